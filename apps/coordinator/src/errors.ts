@@ -20,7 +20,7 @@ export class NodeFaultError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_NODE_FAULT';
 }
 
-/** The state that a coordinator saved for its successor (failover) was written by another release of Circlet. */
+/** The state that a coordinator saved for its successor was written by another release of Circlet. */
 export class StateVersionError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_STATE_VERSION';
 

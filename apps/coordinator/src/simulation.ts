@@ -1,5 +1,5 @@
-// Exports the state machine of elastic training (membership) and the log of trained samples (ledger) for the simulator
-// in tools/campaign, which runs them without processes, sockets or files.
+// Exports the state machine of elastic training and the log of trained samples for the simulator in tools/campaign,
+// which runs them without processes, sockets or files.
 export { driveMembership, type MembershipDriver } from './cluster/job/membership-driver.ts';
 export { ledgerEventHandlers } from './cluster/job/run-ledger.ts';
 export { auditLedger, keepLedger, readLedger, replay } from '@circlet/ledger';

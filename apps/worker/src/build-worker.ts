@@ -41,7 +41,7 @@ import { watchGpus } from './telemetry/gpu-metrics.ts';
 import { measurePeakFlops } from './telemetry/peak-flops.ts';
 import { type WorkerMetrics, workerMetrics } from './telemetry/metrics.ts';
 
-/** The settings of this host. All others, such as the recipe (training config), come from the coordinator process. */
+/** The settings of this host. All others, such as the recipe, come from the coordinator process. */
 export interface BuildOptions {
   readonly threads: number | undefined;
   /** The location of the data on this host. Default: the recipe's. */
@@ -82,7 +82,7 @@ export interface BuiltWorker extends AsyncDisposable {
   assertFitsGpu(): void;
   /** Makes the trainer and the data follow the run's clock, which comes with its checkpoint or from a peer. */
   setClock(clock: StepClock | undefined): void;
-  /** Returns the trainer. If the class weights (the head) are sharded, another rank or world size builds a new one. */
+  /** Returns the trainer. If the class weights are sharded, another rank or world size builds a new one. */
   trainerAt(place: Place): Promise<Trainer>;
   /** Builds the network of another recipe, only to embed with it. The caller disposes of it. */
   readonly createEmbedder: (recipe: Recipe) => Trainer;
@@ -143,7 +143,7 @@ export async function buildWorker(
     return findTrainingFaces(photos, recipe, { runFolder, engine, items, onProgress: link.setProgress });
   };
   const faceFinder = recipe.data.faces === true ? findFaces : undefined;
-  // The verification sets (benchmarks such as LFW) are small, so they are opened first to report their errors early.
+  // The verification sets are small, so they are opened first to report their errors early.
   const verificationSets = await openVerificationSets(recipe, decoders, faceFinder).catch(stopServerAndThrow);
   const data = await openTrainingData(
     recipe,
@@ -162,7 +162,7 @@ export async function buildWorker(
     );
     for (const text of warnings) link.send('note', { level: 'warn', text });
   }
-  // Unless the recipe says whether the head (the class weights) is sharded, the number of classes decides.
+  // Unless the recipe says whether the head is sharded, the number of classes decides.
   const isShardingAutomatic = isHeadLayoutOpen(parseWrittenRecipe(welcome.recipe));
   if (isShardingAutomatic) recipe = shardedIfLarge(recipe, data.split.train.classes.length);
 
@@ -216,7 +216,7 @@ export async function buildWorker(
       const place = { rank: welcome.rank, size: welcome.worldSize };
       assertPlanFits({ ...trainerOptions, place }, memoryPlans, availableBytes);
     },
-    // Embedding uses neither classes nor micro-batches (`numShards`), so both counts are placeholders.
+    // Embedding uses neither classes nor micro-batches, so both counts are placeholders.
     createEmbedder: (other) =>
       createTrainer({ ...trainerOptions, recipe: other, numClasses: 1, group: null, numShards: 1 }),
     async trainerAt(place) {

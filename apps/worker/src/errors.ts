@@ -55,7 +55,7 @@ export class LeftBehindError extends CircletError {
   }
 }
 
-/** The generation (the current set of workers) was dissolved at once, so its running step is discarded. */
+/** The generation was dissolved at once, so its running step is discarded. */
 export class AbandonedError extends CircletError {
   readonly code = 'CIRCLET_WORKER_ABANDONED';
 

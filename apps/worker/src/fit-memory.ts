@@ -9,7 +9,7 @@ const SIMILAR_SIZE = 1.1;
 /** TensorFlow leaves this much of a recent GPU's free memory to CUDA and its libraries. */
 const RESERVED_MIB = 1536;
 
-/** The run's memory plan (its gradient accumulation and activation checkpointing) seems too large for this GPU. */
+/** The run's memory plan seems too large for this GPU. */
 export class PlanTooLargeError extends CircletError {
   readonly code = 'CIRCLET_WORKER_OUT_OF_MEMORY';
   /** The index of the plan that the run should move to. */

@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-// This entry point runs one task, such as training (`join`) or evaluating, which argv or the parent process names.
+// This entry point runs one task, such as training or evaluating, which argv or the parent process names.
 import { once } from 'node:events';
 import { errorText, EXIT, startCrashRecord } from '@circlet/common';
 import { enlargeNativeStacks } from '@circlet/tensorflow/hardware';

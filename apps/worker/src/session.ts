@@ -17,7 +17,7 @@ const CLOCK_SAMPLE_MS = 200;
 type Outcome = { readonly kind: 'exit'; readonly code: number } | { readonly kind: 'rejoin'; readonly reason: string };
 
 /**
- * One connection (`link`) of a worker to its coordinator. The signal `link.ended` aborts when the connection is over. A
+ * One connection of a worker to its coordinator. The signal `link.ended` aborts when the connection is over. A
  * `LeftBehindError` as its reason means that the run continues without this worker, which may join again.
  */
 export class Session {

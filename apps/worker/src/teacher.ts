@@ -10,7 +10,7 @@ import type { TrainingData } from '@circlet/training/loader';
 const BATCH_SIZE = 16;
 
 /**
- * Loads the model that the run distills (the teacher), and adds its embeddings to the batches of `data`.
+ * Loads the model that the run distills, and adds its embeddings to the batches of `data`.
  *
  * @throws CheckpointError if the teacher's files have changed or are damaged
  */

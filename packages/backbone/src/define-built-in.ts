@@ -13,7 +13,7 @@ interface PretrainedWeights {
   readonly newLayers?: RegExp;
 }
 
-/** The `model` section of a recipe (the training config). `recompute` lists stages for activation checkpointing. */
+/** The `model` section of a recipe. `recompute` lists stages for activation checkpointing. */
 type ModelKeys = { readonly width: number; readonly recompute: readonly number[] };
 
 export interface BuiltInBackbone extends BackboneDefinition<ModelKeys> {

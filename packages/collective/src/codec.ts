@@ -1,7 +1,7 @@
 import { copyOf } from './frames.ts';
 import type { Reducer } from './reducer.ts';
 
-/** Converts floats to and from a message's bytes (payload), for ops that only copy values, such as an all-gather. */
+/** Converts floats to and from a message's bytes, for ops that only copy values, such as an all-gather. */
 export interface GatherCodec {
   readonly bytesPerElement: number;
   /**

@@ -53,8 +53,8 @@ const SHARED_MEMORY_FROM_BYTES = 65_536;
 const ALL_REDUCE = { sum: OPERATION.ALL_REDUCE_SUM, mean: OPERATION.ALL_REDUCE_MEAN, max: OPERATION.ALL_REDUCE_MAX };
 
 /**
- * Implements the collective ops over a transport, which carries frames (messages) between ranks. Each op is queued on a
- * lane, an ordered stream like CUDA's. A group of one rank only checks its arguments.
+ * Implements the collective ops over a transport, which carries frames between ranks. Each op is queued on a lane, an
+ * ordered stream like CUDA's. A group of one rank only checks its arguments.
  */
 export function ringGroup(transport: Transport, groupOptions: RingGroupOptions): Group {
   const { rank, size } = transport;

@@ -19,7 +19,7 @@ export const OPERATION = {
 
 const EMPTY = new Uint8Array(0);
 
-/** Copying this many bytes takes 60 µs, as long as a message takes from one rank to the next (a hop). */
+/** Copying this many bytes takes 60 µs, as long as a message takes from one rank to the next. */
 const BYTES_COPIED_IN_A_HOP = 524_288;
 
 /**

@@ -46,7 +46,7 @@ export interface QueuedOp {
   readonly options: CollectiveOptions;
   /** The lane to use if the options name none. It defaults to `bulk`. */
   readonly defaultLane?: 'urgent';
-  /** The code of the op's kind (`OPERATION`), which the header of each message between ranks (frame) carries. */
+  /** The code of the op's kind, which the header of each message between ranks carries. */
   readonly operation: number;
   /** The number of elements in the whole buffer, over all ranks, and the size of each on the wire. */
   readonly total: number;
@@ -198,7 +198,7 @@ export class Scheduler {
         activity.chunk = chunk;
       },
       signal: this.#transport.signal,
-      // This times a wait for all ranks of the host (`everybody`) during an op in shared memory.
+      // This times a wait for all ranks of the host during an op in shared memory.
       trackLocalWait: async (run) => {
         const waitedMs = await trackWait(activity, 'everybody', null, run);
         this.#reportWait(activity, 'everybody', null, performance.now() - waitedMs);

@@ -1,6 +1,6 @@
 // Several hosts may fill one cache at once. `flock` cannot keep them apart, because it succeeds on every node of some
-// Lustre, GPFS and NFS mounts. So each process writes its own temporary copy (a draft) and renames it.
-// A lock file only avoids duplicate work.
+// Lustre, GPFS and NFS mounts. So each process writes its own temporary copy and renames it. A lock file only avoids
+// duplicate work.
 import { createHash, randomBytes } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';

@@ -47,7 +47,7 @@ export function keyedRandom(...key: readonly number[]): RandomStream {
   };
 }
 
-/** Hashes a key to four 32-bit words (lanes). Each integer enters as its low and then its high 32 bits. */
+/** Hashes a key to four 32-bit words. Each integer enters as its low and then its high 32 bits. */
 function keyState(key: readonly number[]): number[] {
   const lanes = Int32Array.of(0x239b961b, 0xab0e9789 | 0, 0x38b34ae5, 0xa1e38b93 | 0);
   for (const word of key) {

@@ -21,7 +21,6 @@ export function softmaxLoss(options: SoftmaxOptions = {}): ShardableLoss {
   warnOfUnknownOptions('softmaxLoss', options, { labelSmoothing });
   const fits = labelSmoothing >= 0 && labelSmoothing < 1;
   throwIfAny('softmax', fits ? [] : [`labelSmoothing must be from 0 to below 1, got ${String(labelSmoothing)}`]);
-  // `linearExponents` takes the scale γ and the margin m.
   return marginSoftmax({ name: 'softmax', logits: 'inner', exponents: linearExponents(1, 0), labelSmoothing });
 }
 

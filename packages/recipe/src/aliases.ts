@@ -2,7 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '@circlet/common';
 import { RecipeInvalidError } from './errors.ts';
 
-/** Common names that a user may write in a recipe (training config) in place of a key. Parsing leaves only the key. */
+/** Common names that a user may write in a recipe in place of a key. Parsing leaves only the key. */
 export const ALIASES: readonly { section: readonly string[]; alias: string; key: string }[] = [
   { section: ['batch'], alias: 'microBatchSize', key: 'shardSize' },
   { section: [], alias: 'ema', key: 'movingAverage' },

@@ -55,7 +55,7 @@ export function memoryPlans(recipe: Recipe, numMicroBatches: number, isRecompute
   if (model.linearProbe === true) return plans;
   const checkpointing = !isRecomputeSet && model.recompute.length === 0 && !needsPlugin('backbone', model.backbone);
   if (checkpointing) plans.push({ numShards: numMicroBatches, checkpointing });
-  // Micro-batches keep their size if the user has chosen it (`shardSize`), or if smaller ones would save nothing.
+  // Micro-batches keep their size if the user has chosen it, or if smaller ones would save nothing.
   if (batch.shardSize !== null || allAtOnceSetting(recipe) !== null) return plans;
   const minSize = model.batchNorm === 'frozen' || model.backbone === 'vit' ? 1 : MIN_BATCH_NORM_IMAGES;
   let lastPlannedCount = numMicroBatches;

@@ -6,8 +6,8 @@ import { DATA_KINDS, type ModelRecipe, type Recipe } from './recipe.ts';
 import { backboneKeys } from './schema.ts';
 import { teacherProblems } from './teacher.ts';
 
-// Checks that the keys of a recipe (the training config) fit together. A pair-level loss compares samples with each
-// other. A class-level loss compares them with the head, the matrix of class weights, which workers may shard by class.
+// Checks that the keys of a recipe fit together. A pair-level loss compares samples with each other. A class-level loss
+// compares them with the head, the matrix of class weights, which workers may shard by class.
 
 /** Tells whether a plugin's loss needs the logits of all classes on one worker, so that the head cannot be sharded. */
 export function needsWholeHead({ losses }: Pick<Recipe, 'losses'>): boolean {

@@ -3,9 +3,9 @@ import { builtInLoss, isPairLevel } from './loss-schema.ts';
 import type { Recipe, WrittenRecipe } from './recipe.ts';
 
 /**
- * The head is the classifier's weight matrix. Workers either replicate it, or shard it by class (model parallelism).
- * `head.sharded: auto` shards it from this many weights: 32,768 classes of 512 dimensions, or 67 MB of gradient in
- * every step. A smaller head stays replicated, because a run with a sharded one is not elastic.
+ * The head is the classifier's weight matrix. Workers either replicate it, or shard it by class. `head.sharded: auto`
+ * shards it from this many weights: 32,768 classes of 512 dimensions, or 67 MB of gradient in every step. A smaller
+ * head stays replicated, because a run with a sharded one is not elastic.
  */
 const LARGE_HEAD_WEIGHTS = 2 ** 24;
 

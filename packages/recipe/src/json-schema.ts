@@ -30,7 +30,7 @@ function schemaWithoutAliases(): Schema {
   return z.toJSONSchema(recipeSchema, { io: 'input' }) as Schema;
 }
 
-/** The schema is cached, because every validation error of a recipe (a training config) looks keys up in it. */
+/** The schema is cached, because every validation error of a recipe looks keys up in it. */
 let rootSchema: Schema | undefined;
 
 /**

@@ -18,7 +18,7 @@ interface OverrideRecord {
 }
 
 /**
- * Returns a copy of a recipe (training config) with some values replaced, as `--set` does, and validates it again.
+ * Returns a copy of a recipe with some values replaced, as `--set` does, and validates it again.
  *
  * @param overrides - Values by dotted key, with numbers for list entries. A mapping replaces the whole mapping, and a new `kind`
  *   drops the keys that only the old kind has.

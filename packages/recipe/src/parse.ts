@@ -10,7 +10,7 @@ import { recipeSchema, recipeSchemaWithPlugins } from './schema.ts';
 import { readYaml } from './yaml.ts';
 
 /**
- * Parses and validates a YAML recipe, fills in the defaults, and resolves ("settles") every `auto` value.
+ * Parses and validates a YAML recipe, fills in the defaults, and resolves every `auto` value.
  *
  * @param autoPrecision - The precision that `precision: auto` resolves to on this hardware.
  * @throws RecipeInvalidError (`CIRCLET_RECIPE_INVALID`) that lists all problems

@@ -3,8 +3,8 @@ import * as z from 'zod';
 import { builtInLoss, commonLossSchema, type LossRecipe, lossSchema } from './loss-schema.ts';
 
 /**
- * This file has the schemas for the entries of a recipe (training config) that name a plugin, a user's file that
- * defines a loss or a transform, for example. Any options are accepted here, and checked once the plugin is loaded.
+ * This file has the schemas for the entries of a recipe that name a plugin, a user's file that defines a loss or a
+ * transform, for example. Any options are accepted here, and checked once the plugin is loaded.
  */
 export const optionsSchema: z.ZodType<OptionValues> = z.record(z.string(), z.unknown());
 

@@ -34,7 +34,7 @@ export function pretrainedTrunk(backbone: string): string {
 }
 
 /**
- * Checks the names and options in a recipe (training config) against the loaded plugins, which are users' files that
+ * Checks the names and options in a recipe against the loaded plugins, which are users' files that
  * define backbones, losses, data sets or transforms. The result has the options' defaults, and lists these plugins and
  * their hash in place of any that it listed before.
  *

@@ -1,7 +1,7 @@
 import { allKeys } from './json-schema.ts';
 import { nearest } from './nearest.ts';
 
-/** Maps the names that other frameworks use, in lower case without separators, to keys of the training config. */
+/** Maps the names that other frameworks use, in lower case without separators, to keys of the recipe. */
 const USUAL_NAMES: ReadonlyMap<string, string> = new Map(
   Object.entries({
     'optimizer.learningRate': ['lr', 'baselr'],

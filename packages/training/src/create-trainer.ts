@@ -51,8 +51,8 @@ export function createTrainer(options: TrainerOptions): Trainer {
   const { group, recipe, totalSteps, stepsPerEpoch, clock = () => UNSHIFTED_CLOCK } = options;
   // The engine compiles and runs graphs. Views let it treat the parts of a flat buffer as separate parameters.
   const engine = withViews(options.engine);
-  // The plan holds what follows from the recipe (training config) and the world size, such as this rank's classes.
-  // Until there is a process group, `place` gives the expected rank and world size.
+  // The plan holds what follows from the recipe and the world size, such as this rank's classes. Until there is a
+  // process group, `place` gives the expected rank and world size.
   let plan = planTraining(options, group ?? options.place ?? null);
   // A trainer that only embeds has one placeholder class, and lacks the parameters of a plugin's loss.
   if (options.numClasses > 1) assertRateFactorsNameLayers(recipe.optimizer, plan.model);
@@ -60,7 +60,6 @@ export function createTrainer(options: TrainerOptions): Trainer {
   const optimizer = optimizerStep(engine, plan, variables, clock);
   const embed = embedder(engine, recipe, plan.model, variables, options.embedPrecision ?? 'fp32');
   const trainingMode = trainingModeEmbedder(engine, recipe, plan.model, variables);
-  // The head is the matrix of class weights. If it is sharded, each rank has its own rows of it.
   const isSharded = (name: string): boolean => plan.head?.sharded === true && isOfHead(name);
   const replicated = variables.all().filter(({ name }) => !isSharded(name));
   // Ranks compare hashes of the replicated variables, one slice at a time, to detect that their copies have diverged.
@@ -69,8 +68,8 @@ export function createTrainer(options: TrainerOptions): Trainer {
   const compression = compressionState(engine, recipe.seed);
   let step = 0;
 
-  // The gradient graphs (programs) are compiled lazily, because the process group may not exist yet. `store` caches
-  // those of every world size so far, and `stepsByPhase` runs them in the current group.
+  // The gradient graphs are compiled lazily, because the process group may not exist yet. `store` caches those of every
+  // world size so far, and `stepsByPhase` runs them in the current group.
   const store = programStore();
   let currentGroup = group;
   let stepsByPhase: Partial<Record<Phase, GradientStep>> = {};
@@ -83,7 +82,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
     return holdVariables(wanted, plan.head, step);
   };
 
-  /** Runs the frozen layers (the `stem`) on pixels. A Float32Array already holds their output. */
+  /** Runs the frozen layers on pixels. A Float32Array already holds their output. */
   const withFeatures = async (microBatches: readonly TrainingBatch[]): Promise<TrainingBatch[]> => {
     const batches: TrainingBatch[] = [];
     for (const { images, ...rest } of microBatches) {
@@ -140,7 +139,6 @@ export function createTrainer(options: TrainerOptions): Trainer {
         throw error;
       }
     },
-    // `commitFlags` are this rank's requests, such as to stop or save, which are all-reduced with the gradients.
     async gradients(microBatches, signal, commitFlags): Promise<Pending> {
       const batches = plan.model.stem === null ? microBatches : await withFeatures(microBatches);
       const phase = phaseAt(plan, step, totalSteps);

@@ -173,7 +173,7 @@ function stage(engine: Engine, spec: StageSpec): Stage {
   };
 }
 
-/** Returns the weights and buffers to evaluate, without the classifier (`HEAD`). Each is its EMA if one is kept. */
+/** Returns the weights and buffers to evaluate, without the classifier. Each is its EMA if one is kept. */
 function sourcesOf({ parameters, buffers, averages }: TrainingVariables): Record<string, Variable> {
   const live = Object.entries({ ...parameters, ...buffers }).filter(([name]) => name !== HEAD);
   return Object.fromEntries(live.map(([name, variable]) => [name, averages[averageName(name)] ?? variable]));

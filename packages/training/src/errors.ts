@@ -23,7 +23,7 @@ export class BatchShapeError extends TrainingError {
   }
 }
 
-/** A training state (weights and optimizer state) does not belong to this recipe's model. Nothing was restored. */
+/** A training state does not belong to this recipe's model. Nothing was restored. */
 export class TrainingStateError extends TrainingError {
   readonly code = 'CIRCLET_TRAINING_STATE';
 

@@ -20,7 +20,7 @@ export interface Trainer extends AsyncDisposable {
   /** The number of steps applied so far, which is also the next step's number. */
   readonly step: number;
   readonly numParameters: number;
-  /** The shapes of the all-reduced gradients. A sharded head (class weights split over the ranks) is not among them. */
+  /** The shapes of the all-reduced gradients. A sharded head is not among them. */
   readonly gradientShapes: readonly (readonly number[])[];
   /** The FLOPs of this rank's convolutions and matrix products in one step. It is null without compiled graphs. */
   readonly flopsPerStep: number | null;

@@ -1,4 +1,4 @@
-// The commands on an index (a store of labeled embeddings, which identifies images) share these flags and helpers.
+// The commands on an index share these flags and helpers.
 import { type Flag, UsageError } from '@circlet/common';
 import { formatRate } from '@circlet/common/threshold';
 import type { Calibration } from '@circlet/index';

@@ -40,7 +40,7 @@ const ALIGNED_FACE_SIZE = { height: 112, width: 112 };
 type Reason = RecipeChoice['reasons'][number];
 
 /**
- * Chooses the recipe (training config) of `circlet train` from the data, the pretrained model and this machine's speed.
+ * Chooses the recipe of `circlet train` from the data, the pretrained model and this machine's speed.
  *
  * @param scheduled - The job, if a launcher such as Slurm has started this process.
  * @returns The recipe with the reasons for it, and whether the data's classes are folders.
@@ -166,7 +166,7 @@ interface TrialInputs {
   readonly scheduled: ScheduledJob | undefined;
 }
 
-/** Times the model and its teacher on a few images (the trial). Without a trial, it assumes a typical CPU's speed. */
+/** Times the model and its teacher on a few images. Without a trial, it assumes a typical CPU's speed. */
 async function measureSpeed(
   { flags, overrides }: TrainRequest,
   { situation, model, teacher, dataset, detector, splitOf, gpus, log, caller, scheduled }: TrialInputs,

@@ -107,7 +107,7 @@ export async function coordinate(
   return await runJob(options, reporter, null, caller);
 }
 
-/** Returns the job's options, and the recipe keys that the user has set (`userValues`). @throws UsageError */
+/** Returns the job's options, and the recipe keys that the user has set. @throws UsageError */
 function buildJob(
   launch: ResolvedLaunch,
   s3Lock: JobOptions['prefixLock'],
@@ -115,7 +115,6 @@ function buildJob(
   const { userFlags, flags, command, scheduled, group: taskGroup, earlier: earlierAttempt, resume } = launch;
   const { recipe, written: recipeWithAutoValues, device, gpus, numWorkers } = launch;
   const numMicroBatches = microBatchesFor(recipe, numWorkers, resume?.shards);
-  // A task group is the processes that a launcher such as Slurm has started. Without one, the default is loopback.
   const ownAddress = taskGroup?.address ?? LOOPBACK;
   const bind = listenAddress('--bind', flags.bind ?? tcpAddress(ownAddress, '*'));
   const isOneHost = command === 'launch' && ownAddress === LOOPBACK;
@@ -214,9 +213,9 @@ function localWorkers(
 }
 
 /**
- * Tells whether `head.sharded: auto` may split the class weights (the head) among the ranks. A sharded head forbids
- * adding workers. With more micro-batches than workers it uses gradient caching, which needs all losses
- * to take the same input.
+ * Tells whether `head.sharded: auto` may split the class weights among the ranks. A sharded head forbids adding
+ * workers. With more micro-batches than workers it uses gradient caching, which needs all losses to take the same
+ * input.
  */
 function suitsShardedHead(
   recipe: Recipe,

@@ -1,5 +1,5 @@
-// Lists the images that `index add` was given, each with the path, label and content hash (digest) by which it is
-// compared with the index's items. A source is a file, a folder, a data set or a table of paths and labels.
+// Lists the images that `index add` was given, each with the path, label and content hash by which it is compared with
+// the index's items. A source is a file, a folder, a data set or a table of paths and labels.
 import { resolve } from 'node:path';
 import { formatCount } from '@circlet/common';
 import { type ImageDataset, imageDigest, imageFile, type Item } from '@circlet/data';

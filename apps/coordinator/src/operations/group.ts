@@ -56,7 +56,6 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   assertReplaceable(table, page, hasIndex);
   writeFileSync(table, csv);
   writeFileSync(page, html + tableMark(csv));
-  // `removed` lists the photos whose items have all been deleted from the index.
   const leftOut = { withoutFace: withoutFace.map(inRoot), removed: removed.map(inRoot), broken: skipped.length };
   return { groups, alone, ...leftOut, ...counts, imageRoot, table, page };
 }

@@ -14,8 +14,8 @@ import { coordinate } from './coordinate.ts';
 import type { LaunchFlags } from './resolve-launch.ts';
 
 /**
- * Trains on this host, or as one of the processes (tasks) that a launcher such as Slurm started on several nodes. With
- * `serve` it waits for workers instead. `caller` is the program that uses the library. Returns the exit code.
+ * Trains on this host, or as one of the processes that a launcher such as Slurm started on several nodes. With `serve`
+ * it waits for workers instead. `caller` is the program that uses the library. Returns the exit code.
  */
 export async function launch(given: LaunchFlags, command: 'launch' | 'serve', caller?: Caller): Promise<number> {
   const flags = withDataSets(given);

@@ -42,8 +42,8 @@ export async function loadModel(
   const startOptions = { ...local, plugin: local.plugin?.map((path) => resolve(path)) };
   let worker = await startModelProcess('model', startOptions, signal);
   const { info } = worker;
-  // A restart loads the path that the worker resolved (`info.source`), as the cwd or `runs/latest` may have changed.
-  // A downloaded or converted model has its origin in `local.source`, and a stable cache path in `local.model`.
+  // A restart loads the path that the worker resolved, as the cwd or `runs/latest` may have changed. A downloaded or
+  // converted model has its origin in `local.source`, and a stable cache path in `local.model`.
   const options = { ...startOptions, model: local.source === undefined ? info.source : local.model };
 
   let restarting: Promise<ModelProcess> | undefined;

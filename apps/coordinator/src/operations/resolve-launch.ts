@@ -1,6 +1,6 @@
-// Resolves the flags of `launch` and `serve` in three steps: where the run starts, its hardware, and its recipe.
-// A run can continue in two ways. --resume names a checkpoint. Or a scheduler such as Slurm restarts the same command,
-// which finds its own earlier attempt (`earlier`) in --run-dir. That attempt's checkpoint wins over --resume.
+// Resolves the flags of `launch` and `serve` in three steps: where the run starts, its hardware, and its recipe. A run
+// can continue in two ways. --resume names a checkpoint. Or a scheduler such as Slurm restarts the same command, which
+// finds its own earlier attempt in --run-dir. That attempt's checkpoint wins over --resume.
 import { UsageError } from '@circlet/common';
 import type { Recipe, WrittenRecipe } from '@circlet/recipe';
 import { chooseGpus, type DeviceChoice, type Gpu } from '@circlet/tensorflow/hardware';
@@ -30,7 +30,7 @@ export interface LaunchFlags extends RecipeFlags, FaceFlags, AccessFlags, Timeou
   readonly moreData?: readonly string[];
   /** Verification sets to score during training, each as `PATH`, `PATH,pairs=FILE` or `PATH,kind=KIND`. */
   readonly validateOn?: readonly string[];
-  /** The YAML of a recipe (training config) made by `train` or a program. It replaces `recipe` and has no flag. */
+  /** The YAML of a recipe made by `train` or a program. It replaces `recipe` and has no flag. */
   readonly recipeText?: string;
   readonly workers?: number;
   readonly device?: string;
@@ -83,7 +83,7 @@ interface Start extends LaunchRequest {
   readonly flags: LaunchFlags & { readonly runUrl?: string };
   readonly earlier: EarlierAttempt | null;
   readonly plan: Awaited<ReturnType<Planner>> | undefined;
-  /** The processes (tasks) that a launcher such as Slurm has started, or null for a single one. */
+  /** The processes that a launcher such as Slurm has started, or null for a single one. */
   readonly group: TaskGroup | null;
   /** The checkpoint to continue from: the earlier attempt's, or else that of --resume. */
   readonly resume: ResumePoint | null;
@@ -160,7 +160,7 @@ async function findStart(request: LaunchRequest, planner: Planner | undefined): 
   return { ...request, flags, earlier, plan, group, resume, resumeFlag, storedRecipeFile };
 }
 
-/** Returns --faces (face alignment) and --bgr (channel order). A resumed run cannot turn them off. */
+/** Returns --faces and --bgr. A resumed run cannot turn them off. */
 function preprocessingFlags(
   { faces, bgr }: LaunchFlags,
   storedRecipeFile: string | undefined,

@@ -2,7 +2,7 @@
 // counts from 1, so a table's groups are matched with an index's labels by the images that they share. For example, if
 // the index holds photos of the table's `group-1` as `anna`, the group's other photos are enrolled as `anna` too.
 //
-// An item (an image in the index) is uncorrected while it has its first `group-N` label, which no user has changed.
+// An item is uncorrected while it has its first `group-N` label, which no user has changed.
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { groupLabel, groupNumber, nextGroupNumber } from '@circlet/common/group-label';

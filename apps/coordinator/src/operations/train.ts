@@ -19,7 +19,7 @@ export { DEFAULT_MINUTES } from './choose-training.ts';
 export { type TrainOptions, DEFAULT_MODEL } from './train-request.ts';
 export { launch };
 
-/** Implements `circlet train`: chooses a training config (recipe), trains with it, and returns the exit code. */
+/** Implements `circlet train`: chooses a recipe, trains with it, and returns the exit code. */
 export async function train(options: TrainOptions, caller?: Caller): Promise<number> {
   if (options.resume !== undefined) return await resumeTraining(options, caller);
   const { data } = options;

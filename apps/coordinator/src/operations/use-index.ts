@@ -157,7 +157,7 @@ export async function openImages(
     const dataset = await open(!needsLabels).catch(async (cause: unknown) => {
       const { code = '' } = cause as NodeJS.ErrnoException;
       const mayLackLabels = needsLabels && ['CIRCLET_DATA_KIND', 'CIRCLET_DATA_NO_IMAGES'].includes(code);
-      // If the source opens once loose (unlabeled) images are allowed, only the labels were missing.
+      // If the source opens once loose images are allowed, only the labels were missing.
       await using loose = mayLackLabels ? await open(true).catch(() => null) : null;
       if (loose === null) throw cause;
       const remedy = `Give a --label=NAME, or take each file's name as its label with --name-pattern='^(?<id>.+)\\.\\w+$', or put the images of each label in a folder of its own`;
@@ -231,7 +231,6 @@ export async function* embedBatches(
     const pending = entries.slice(first, first + IMAGES_PER_BATCH).map((image, at) => embed(image, first + at));
     const batch = (await Promise.all(pending)).flat();
     if (batch.length > 0) yield batch;
-    // `numBefore` counts the images that an earlier call had embedded.
     onProgress?.({ numDone: Math.min(count, first + IMAGES_PER_BATCH), numImages: count, numBefore: 0, numBroken });
   }
   if (numBroken < count) return;

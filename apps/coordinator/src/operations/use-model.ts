@@ -20,7 +20,7 @@ import { importedModel, needsImport } from './import-weights.ts';
 export type CompareOptions = Omit<TaskOptions<'compare'>, 'first' | 'second'> & { readonly images: readonly string[] };
 
 export type EvaluateOptions = TaskOptions<'evaluate'> & {
-  /** The number of processes among which MegaFace's distractors (gallery images of other people) are divided. */
+  /** The number of processes among which MegaFace's distractors are divided. */
   readonly workers: number;
 };
 

@@ -20,7 +20,7 @@ import { isMultiple } from '../loop/validation.ts';
 import type { WorkerMetrics } from '../telemetry/metrics.ts';
 import { type BackgroundSaves, backgroundSaves, PATIENCE_MS } from './background-saves.ts';
 
-/** Why a checkpoint is saved: the recipe's interval (`due`), a new best validation, a request, or the run's end. */
+/** Why a checkpoint is saved: the recipe's interval, a new best validation, a request, or the run's end. */
 export type SaveReason = 'due' | 'best' | 'asked' | 'complete' | 'stopped';
 
 export interface Checkpoints {
@@ -46,15 +46,15 @@ export interface CheckpointDependencies {
   readonly sampler: PlannedSampler;
   /** The host's properties that affect floating-point rounding. The list is empty unless the run is deterministic. */
   readonly arithmetic: readonly string[];
-  /** The training loop's state: the number of batches drawn (`position`) and the best validation so far. */
+  /** The training loop's state: the number of batches drawn and the best validation so far. */
   readonly progress: Progress;
   readonly group: Group;
-  /** This signal is aborted when the generation (the current set of workers) ends, because one joins or leaves. */
+  /** This signal is aborted when the generation ends, because one joins or leaves. */
   readonly ended: AbortSignal;
   readonly runFolder: RunFolder;
   /** The tracker of rank 0's background writes. Unlike `Checkpoints`, it outlives the generation. */
   readonly saves: BackgroundSaves;
-  /** Resolves when the ledger (the file that records which batches were trained) lists the first `batches` batches. */
+  /** Resolves when the ledger lists the first `batches` batches. */
   readonly flushLedger: (batches: number) => Promise<void>;
 }
 
@@ -189,7 +189,7 @@ function checkpointInfo(dependencies: CheckpointDependencies): Parameters<typeof
       ...samplerState(train, sampler, progress.position),
       ...(content && { content }),
     } as unknown as JsonValue,
-    // The seed and the position (the number of batches drawn) determine all randomness of augmentation and dropout.
+    // The seed and the position determine all randomness of augmentation and dropout.
     random: { seed: recipe.seed, position: progress.position },
     metadata: {
       node: process.version,

@@ -20,7 +20,7 @@ export function gpuFailureOf(
 ): Failure {
   if (thrown instanceof PlanTooLargeError) return { ...failureOf(thrown), nextMemoryPlan: thrown.nextMemoryPlan };
   if (!isOutOfMemory(thrown)) return failureOf(thrown);
-  // A memory plan sets the number of micro-batches (`numShards`) and activation checkpointing. The first is in use.
+  // A memory plan sets the number of micro-batches and activation checkpointing. The first is in use.
   const [plan = { numShards, checkpointing: false }] = memoryPlans;
   const failure = failureOf(thrown, gpuMemoryAdvice(parseStoredRecipe(recipe), plan));
   return memoryPlans.length > 1 ? { ...failure, nextMemoryPlan: 1, summary: describeOutOfMemory(thrown) } : failure;

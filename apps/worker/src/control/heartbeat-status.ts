@@ -5,9 +5,8 @@ import type { ControlLink } from './control-link.ts';
 const INTERVAL_MS = 1_000;
 
 /**
- * Sends `whereabouts` (this worker's current phase and pending collective ops) to the coordinator every second. It also
- * sends the flight record (the log of its last operations) on request and when the run is aborted, because a hung
- * worker has no other chance to send it.
+ * Sends `whereabouts` to the coordinator every second. It also sends the flight record on request and when the run is
+ * aborted, because a hung worker has no other chance to send it.
  */
 export function sendHeartbeatStatus(
   link: Pick<ControlLink, 'send' | 'ended' | 'onFlightWanted'>,

@@ -1,6 +1,6 @@
 import { countStrangers, type StrangerReason, strangerSentence } from '@circlet/security';
 
-/** Collects the unauthorized connections and messages ("strangers") that a worker rejects, even before it joins. */
+/** Collects the unauthorized connections and messages that a worker rejects, even before it joins. */
 export interface RejectionLog {
   readonly onStranger: (reason: StrangerReason) => void;
   /** Starts to count and log rejections, including those that were buffered so far. */

@@ -244,7 +244,7 @@ async function train(
   return await trainGeneration({ ...parts, group, replicas, readRequests, signal });
 }
 
-/** Returns log lines with the all-reduce algorithms (`plan`), and a warning if local workers cannot share memory. */
+/** Returns log lines with the all-reduce algorithms, and a warning if local workers cannot share memory. */
 export function connectionNotes(
   group: Pick<Group, 'size' | 'sharesMemory' | 'plan'>,
   members: readonly { readonly host: string }[],

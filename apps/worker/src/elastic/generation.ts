@@ -7,9 +7,8 @@ import type { StepObservers } from '../telemetry/step-reports.ts';
 const CONNECT_TIMEOUT_FACTOR = 2;
 
 /**
- * Connects the process group of a generation (one fixed set of workers, like a rendezvous round of torchelastic), as
- * `init_process_group` does in PyTorch. The group takes over the bound sockets in `lanes`, and reports its collective
- * ops to the metrics, the timeline and the flight recorder (`flight`).
+ * Connects the process group of a generation, as `init_process_group` does in PyTorch. The group takes over the bound
+ * sockets in `lanes`, and reports its collective ops to the metrics, the timeline and the flight recorder.
  *
  * @throws CollectiveError if a member does not connect, or the signal's reason if it is aborted first.
  */

@@ -1,7 +1,7 @@
 // A new run has no peer or checkpoint to take its weights from. Its recipe may replace the random ones in two places:
 //
 // - `model.initialWeights` names pretrained weights for the backbone.
-// - `head.init` derives the class weights (the head) from the backbone's embeddings.
+// - `head.init` derives the class weights from the backbone's embeddings.
 import type { Group } from '@circlet/collective';
 import { imageLoader, type Item, sampleEachClass } from '@circlet/data';
 import { putInitialWeights } from '@circlet/inference';

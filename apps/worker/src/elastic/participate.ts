@@ -27,7 +27,7 @@ export interface ParticipateOptions {
   readonly host: string | undefined;
   /** How the members of a process group authenticate each other. */
   readonly mode: SecurityMode;
-  /** Reports unauthorized peers (strangers). */
+  /** Reports unauthorized peers. */
   readonly rejections: RejectionLog;
   /** A SIGTERM or Ctrl-C aborts this signal, with its name in the reason. */
   readonly leave: AbortSignal;

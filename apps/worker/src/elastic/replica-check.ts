@@ -15,13 +15,13 @@ import { ReplicasUndecidedError, ReplicaUnsoundError } from '../errors.ts';
 import type { RankState } from './rank-state.ts';
 
 /**
- * Keeps the replicas (each rank's copy of the weights and the optimizer state) equal. The check runs when the hashes
- * that the ranks exchange in each step differ, before every checkpoint, and before the state is copied to a new worker.
+ * Keeps the replicas equal. The check runs when the hashes that the ranks exchange in each step differ, before every
+ * checkpoint, and before the state is copied to a new worker.
  */
 export interface ReplicaCheck {
   /**
-   * Compares the complete replicas, and overwrites a minority's with the majority's (heals it). Every rank must call it
-   * at the same step. It returns once all are equal, or when another rank is quarantined (removed from the run).
+   * Compares the complete replicas, and overwrites a minority's with the majority's. Every rank must call it at the
+   * same step. It returns once all are equal, or when another rank is quarantined.
    *
    * @param newcomers - The ranks that have no replica yet and are not compared. Default: none.
    * @throws ReplicaUnsoundError on a rank that has diverged for the second time
@@ -52,7 +52,7 @@ export interface ReplicaEvidence {
   readonly generation: number;
   /** `heal` if a minority is overwritten, `set aside` if it is quarantined, or `undecided` without a majority. */
   readonly verdict: string;
-  /** The ranks that are healed (overwritten with the majority's replica) or quarantined (removed from the run). */
+  /** The ranks that are healed or quarantined. */
   readonly ranks: readonly number[];
   /** Each rank's GPU or CPU model. */
   readonly devices: readonly string[];
@@ -222,7 +222,7 @@ export type ReplicaVerdict =
   | { readonly kind: 'equal' }
   /** `ranks` receive the state of `source`, which belongs to the majority. */
   | { readonly kind: 'heal'; readonly ranks: readonly number[]; readonly source: number }
-  /** `ranks` have diverged again, so they are quarantined (removed from the run). */
+  /** `ranks` have diverged again, so they are quarantined. */
   | { readonly kind: 'set aside'; readonly ranks: readonly number[] }
   /** No majority agrees. */
   | { readonly kind: 'undecided' };

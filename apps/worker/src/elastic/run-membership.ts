@@ -24,7 +24,7 @@ export interface MembershipDependencies {
   >;
   /** Binds sockets for the next generation and returns the `available` message, or null if the worker has ended. */
   readonly prepareAvailable: () => Promise<Omit<ControlBodies['available'], 'generation'> | null>;
-  /** Returns the number of batches consumed and the skipped (`refused`) ones, to report after a reconnection. */
+  /** Returns the number of batches consumed and the skipped ones, to report after a reconnection. */
   readonly dataPosition: () => Pick<ControlBodies['comeBack'], 'batches' | 'refused'>;
   /** Creates the tasks of a generation. The signal is aborted when the generation is abandoned or the worker ends. */
   readonly begin: (prepare: ControlBodies['prepare'], signal: AbortSignal) => GenerationWork;

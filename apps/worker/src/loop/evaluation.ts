@@ -1,5 +1,5 @@
 // Computes a model's retrieval metrics on validation or test images, in two stages:
-// 1. `featuresOf` runs the backbone on all ranks. This is slow, so rank 0 caches the outputs (features).
+// 1. `featuresOf` runs the backbone on all ranks. This is slow, so rank 0 caches the outputs.
 // 2. `scoreFeatures` applies the final linear layer (a whitening or a linear probe) on rank 0, and scores the resulting
 //    embeddings. Trying another linear layer repeats only this stage.
 // Shapes: N = images, D = embedding dimension. An item is the index of an image in its data set.

@@ -91,12 +91,10 @@ async function reportChoice(context: FinishContext, choice: Choice): Promise<voi
   await context.onEvaluated(chosen);
   if (pretrained !== null) link.send('evaluation', scoresMessage('pretrained', 0, pretrained, split));
   if (trained !== null) link.send('evaluation', scoresMessage('trained', trained.step, trained, split));
-  // `conventions` are the footnotes that are printed with the scores.
   const selection = selectionNote(context, choice.candidates.length);
   const conventions = { ...chosen.conventions, ...(selection !== null && { [SELECTION]: selection }) };
   const hasTrainedClasses = countTrainedClasses(split) > 0;
   const { embeddingDimension } = recipe.model;
-  // The threshold is the similarity above which two images count as a match.
   const threshold = calibrateOnImages(test.dataset, chosen.embedded, embeddingDimension, hasTrainedClasses);
   link.send('evaluation', {
     ...scoresMessage('unseen', step, { ...chosen, conventions }, split),

@@ -40,7 +40,7 @@ export interface GenerationOptions {
   readonly trainer: Trainer;
   readonly welcome: ControlBodies['welcome'];
   readonly link: ControlLink;
-  /** The worker's telemetry. Its flight recorder (`flight`) logs phases and progress, to diagnose hangs. */
+  /** The worker's telemetry. Its flight recorder logs phases and progress, to diagnose hangs. */
   readonly observers: StepObservers;
   readonly rankState: RankState;
   /** Rank 0's cache of the evaluated images' features and of the scores from before training. */
@@ -64,7 +64,6 @@ export interface GenerationOptions {
  */
 export async function trainGeneration(options: GenerationOptions): Promise<ControlBodies['finished'] | null> {
   const { worker, trainer, welcome, observers, rankState, memory: evaluationCache, group, signal } = options;
-  // `deal` tells the data loader which micro-batches of the global batch this rank loads.
   const localMicroBatches = assignMicroBatches(welcome.numShards, group.size)[group.rank] ?? { first: 0, count: 0 };
   worker.data.deal(localMicroBatches);
   const beginMs = performance.now();
@@ -75,7 +74,6 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   const checkpoints = createCheckpoints(options);
   if (group.rank === 0) await saveTrainingRecord(evaluation);
   if (trainer.stem !== undefined) {
-    // The stem is the frozen lower layers, whose output is computed once. `position` is the index of the next batch.
     reportPhase(options, trainer.step, 'computing features');
     const { position } = rankState.progress;
     const isStopped = (): boolean => options.link.stopRequested;
@@ -153,7 +151,7 @@ function reportPhase({ link, observers }: GenerationOptions, step: number, phase
   observers.flight.phase(step, phase);
 }
 
-/** Reports each step to the coordinator, to profile.json and to the dashboard's similarity histogram (`density`). */
+/** Reports each step to the coordinator, to profile.json and to the dashboard's similarity histogram. */
 function createTelemetry(
   { worker, trainer, welcome, link, observers, runFolder, group }: GenerationOptions,
   numLocalMicroBatches: number,
@@ -181,7 +179,6 @@ function createTelemetry(
   const onStep: StepReporting['onStep'] = (result) => {
     reporting.onStep(result);
     profile.add(result);
-    // `pending` is the output of the step's forward and backward pass.
     density.step(result.step, result.pending);
   };
   return { reporting: { ...reporting, onStep }, profile };
@@ -212,7 +209,6 @@ function createCheckpoints(options: GenerationOptions): Checkpoints {
     ended: signal,
     runFolder,
     saves,
-    // The ledger is the coordinator's file that records which batches were trained or skipped.
     flushLedger: (batches) => untilRecorded(link, group.generation, batches, signal),
   });
 }
@@ -246,7 +242,7 @@ function createValidation(
   return withVerification(heldOutValidation, worker.verificationSets, evaluation, rankState.progress);
 }
 
-/** Shows nearest neighbors of test (`unseen`) images on the dashboard. They are optional, so a failure only warns. */
+/** Shows nearest neighbors of test images on the dashboard. They are optional, so a failure only warns. */
 async function showRetrievals(evaluation: EvaluationContext, { embedded }: HeldOutScores): Promise<void> {
   const { trainer, data, link, log } = evaluation;
   const { unseen } = data.split;
@@ -260,9 +256,9 @@ async function showRetrievals(evaluation: EvaluationContext, { embedded }: HeldO
 }
 
 /**
- * Saves the training record (what the run trains on) and the list of photos with no face or several. After step 0, the
- * record is saved only if this host sees that the run folder lacks it, or if a resume may have brought a new teacher.
- * A failed write only warns.
+ * Saves the training record and the list of photos with no face or several. After step 0, the record is saved only if
+ * this host sees that the run folder lacks it, or if a resume may have brought a new teacher. A failed write only
+ * warns.
  */
 async function saveTrainingRecord({ trainer, data, recipe, runFolder, signal, log }: EvaluationContext): Promise<void> {
   const { step } = trainer;

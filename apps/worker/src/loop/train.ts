@@ -13,7 +13,7 @@ import type { Validation } from './validation.ts';
 export interface TrainingLoop {
   readonly trainer: Trainer;
   readonly data: TrainingData;
-  /** `progress` counts the batches drawn (`position`) and skipped. `phases` times each part of a step. */
+  /** `progress` counts the batches drawn and skipped. `phases` times each part of a step. */
   readonly progress: Progress;
   readonly phases: Phases;
   /** Returns this rank's flags (stop, save, regroup, its weights' hash), which are all-reduced with the gradients. */
@@ -121,7 +121,6 @@ async function validateAndSave(
 ): Promise<boolean> {
   // `step` counts the applied steps, so the phases below belong to the step numbered `step - 1`.
   const { step } = trainer;
-  // `lastFollowedUpStep` is the last step whose validation and checkpoint are done.
   const needsFollowUp = progress.lastFollowedUpStep < step;
   if (needsFollowUp && validation.isDue(step) && progress.lastValidatedStep < step) {
     await phases.run('validation', step - 1, () => validation.run());

@@ -8,8 +8,8 @@ const ELEMENTS = 4_000_000;
 const ROUNDS = 5;
 
 /**
- * Runs one of `circlet doctor`'s tests of this host (a probe), and sends the parent process the result or the error. In
- * a test with several ranks, the parent also relays their socket addresses (`rendezvous`).
+ * Runs one of `circlet doctor`'s tests of this host, and sends the parent process the result or the error. In a test
+ * with several ranks, the parent also relays their socket addresses.
  *
  * @param settings - The training probe's settings as JSON.
  */

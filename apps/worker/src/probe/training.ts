@@ -6,7 +6,7 @@ import { allReduceCheck, buildNetwork, createTrainer, assignMicroBatches, type T
 import { probeGroup, type Rendezvous } from './group.ts';
 import { runtimeInfo, type RuntimeInfo } from './tensorflow.ts';
 
-/** `circlet doctor` runs short trainings (trials) with these settings on the GPUs, and on a CPU as the reference. */
+/** `circlet doctor` runs short trainings with these settings on the GPUs, and on a CPU as the reference. */
 export interface TrialSettings {
   /** The global batch has this many micro-batches, one for each GPU. */
   readonly numMicroBatches: number;

@@ -49,7 +49,7 @@ export interface Choice {
   readonly trained?: (HeldOutScores & { readonly step: number }) | null;
 }
 
-/** The key of the pretrained backbone at its native input size and crop (`validation.pretrainedInput`). */
+/** The key of the pretrained backbone at its native input size and crop. */
 export const NATIVE_SIZE_KEY = 'own input';
 const MEAN_KEY = 'interpolated';
 const TRAINED_NAME = 'trained';
@@ -199,8 +199,8 @@ async function loadPretrained(context: EvaluationContext, trained: Weights): Pro
   if (!(await broadcastFlag(group, 'initial weights', isLoaded))) return null;
   await copyState(trainer, group, 0);
   const pretrained = await readWeightsOf(trainer, 'backbone');
-  // All candidates share the cached output of the frozen layers (`stem`), whose learning rate factor is 0. That output
-  // is wrong for the pretrained model if a resumed run trained those layers before it froze them.
+  // All candidates share the cached output of the frozen layers, whose learning rate factor is 0. That output is wrong
+  // for the pretrained model if a resumed run trained those layers before it froze them.
   const wasTrainedBeforeFreezing = ([name, { values }]: [string, StateTensor]): boolean =>
     rateFactorOf(recipe.optimizer, name) === 0 && !isDeepStrictEqual(values, trained.get(name)?.values);
   if (trainer.stem !== undefined && [...pretrained].some(wasTrainedBeforeFreezing)) {

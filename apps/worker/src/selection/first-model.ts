@@ -24,8 +24,8 @@ export async function saveFirstModel(context: EvaluationContext): Promise<void> 
   }
   if (recipe.validation.keepPretrained !== true) return;
   if (trainer.stem !== undefined) {
-    // This starts to cache the output of the frozen layers (the stem), so that training reuses what is embedded below.
-    // A position at the run's end computes no batch ahead of time.
+    // This starts to cache the output of the frozen layers, so that training reuses what is embedded below. A position
+    // at the run's end computes no batch ahead of time.
     const options = { position: data.totalSteps, signal, onShare: onProgress, isStopped: () => false };
     await data.cacheFeatures(trainer.stem, options);
   }

@@ -75,7 +75,6 @@ export async function runTrial(options: TrialOptions): Promise<TrialResult> {
   // The timed batches also serve to compare the framings. `<=` adds a warm-up run, which is discarded.
   while (timings.length <= MIN_TIMINGS || isComparing()) {
     for (const [framing, flatEmbeddings] of embeddings.entries()) {
-      // `embed` takes the number of images, and then the size of one forward pass.
       const [embedded, seconds] = await timed(() => trainer.embed(batchAt(numEmbedded, framing), batchSize, batchSize));
       for (const value of embedded) flatEmbeddings.push(value);
       timings.push(seconds);

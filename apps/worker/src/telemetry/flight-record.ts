@@ -10,7 +10,7 @@ type Waiting = ControlBodies['whereabouts']['waiting'][number];
  * current when it is read.
  */
 export interface FlightRecord {
-  /** Starts a generation (one fixed set of workers), whose first phase is `building` the graphs. */
+  /** Starts a generation, whose first phase is `building` the graphs. */
   begin(generation: number, worldSize?: number): void;
   /** Ends the current phase of a step and starts the next. */
   phase(step: number, phase: string): void;
@@ -31,7 +31,7 @@ export interface FlightRecord {
 interface PhaseActivity {
   readonly phase: string;
   readonly beginMs: number;
-  /** The time at which the phase last made progress (moved), from which its idle time is counted. */
+  /** The time at which the phase last made progress, from which its idle time is counted. */
   movedMs: number;
   endMs: number | null;
 }
@@ -124,7 +124,7 @@ function isCollective(activity: RingEntry['activity']): activity is Readonly<Col
 
 type PendingWait = ReturnType<typeof pendingWaits>[number];
 
-/** Lists what an op waits for: a peer's message, room to send, or all ranks of this host (`everybody`). */
+/** Lists what an op waits for: a peer's message, room to send, or all ranks of this host. */
 function pendingWaits({ waits }: Readonly<CollectiveActivity>) {
   return (['receive', 'send', 'everybody'] as const).flatMap((kind) => {
     const wait = waits[kind];

@@ -15,8 +15,8 @@ export interface LocalFlightRecordOptions {
 }
 
 /**
- * Writes this worker's flight record (the log of its last operations, like PyTorch's NCCL flight recorder) and its
- * whereabouts (its current phase) to a file, for when the coordinator is lost and cannot collect them.
+ * Writes this worker's flight record and its whereabouts to a file, for when the coordinator is lost and cannot collect
+ * them.
  *
  * @returns The path, or null if no step has begun or neither folder can be written.
  */

@@ -8,7 +8,7 @@ export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'w
   readonly registry: Registry;
   /** The name of the run's folder. */
   readonly run: string;
-  /** The rank in the most recent generation (one fixed set of workers), or −1 before the first. */
+  /** The rank in the most recent generation, or −1 before the first. */
   readonly rank: number;
   /** This worker's parts of the run's totals, which the coordinator sums. `hardwareLimit` is the peak FLOP/s. */
   readonly parts: {
@@ -34,7 +34,7 @@ export interface WorkerMetrics extends Pick<CollectiveMetrics, 'collective' | 'w
   batchSkipped(): void;
   /** Counts a connection, message or HTTP request that was rejected as unauthorized or malformed. */
   countRejection(reason: StrangerReason): void;
-  /** Counts a checkpoint that was saved, failed or was skipped (`left out`). `seconds` is the time it took to save. */
+  /** Counts a checkpoint that was saved, failed or was skipped. `seconds` is the time it took to save. */
   checkpoint(outcome: 'saved' | 'failed' | 'left out', seconds?: number): void;
 }
 

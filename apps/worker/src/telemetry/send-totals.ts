@@ -9,7 +9,7 @@ interface ReadableMetric {
   get(): Promise<MetricObjectWithValues<MetricValue<string>>>;
 }
 
-/** Maps a cluster-wide metric of the coordinator (the supervising process) to this worker's `source` for it. */
+/** Maps a cluster-wide metric of the coordinator to this worker's `source` for it. */
 interface MetricMapping {
   readonly metric: string;
   readonly labels: readonly string[];

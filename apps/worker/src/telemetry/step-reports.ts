@@ -55,7 +55,6 @@ export function stepReporting(
       }
     },
     onStep({ step, batch, pending, seconds }: StepResult) {
-      // `pending` is the result of the step's forward and backward pass.
       const { loss, learningRate, gradientNorm, statistics, similarities } = pending;
       const numUnreadableImages = data.skipped.length;
       metrics.step({
@@ -100,7 +99,6 @@ export function stepReporting(
     onValidated(step, scores) {
       if (scores === null) return null;
       const { split, validation } = data;
-      // `unseen` is the held-out split. A separate validation set takes its place.
       const message =
         validation === null
           ? scoresMessage('unseen', step, scores, split)

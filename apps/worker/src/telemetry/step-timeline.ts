@@ -15,7 +15,7 @@ export interface StepTimeline {
   phase(phase: PhaseTimes): void;
   collective(report: Pick<CollectiveReport, 'name' | 'lane' | 'bytes' | 'beginMs' | 'endMs'>): void;
   wait(wait: Wait): void;
-  /** Adds an applied step's forward and backward `passes` and its collective ops (`exchanges`), and sends all spans. */
+  /** Adds an applied step's forward and backward `passes` and its collective ops, and sends all spans. */
   applied(step: number, pending: Pick<PendingStep, 'beginMs' | 'passes' | 'exchanges'>): void;
   /** Sends the remaining spans. The worker calls it before its final message. */
   flush(): void;

@@ -147,7 +147,6 @@ function checkedForward(
     );
   };
   const forward = (): ForwardResult => network.forward(images_BHWC, { ...context, recordStatistics });
-  // `refuseTrainable` is called for each tf.variable that the forward pass reads.
   const result = callTraced(definition, forward, refuseTrainable);
   const output: unknown = result.embeddings_BD;
   const expected = [images_BHWC.shape[0], network.embeddingDimension];

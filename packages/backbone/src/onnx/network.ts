@@ -59,7 +59,6 @@ export function onnxNetwork(file: OnnxGraph, options: OnnxNetworkOptions): OnnxN
   const table = networkTable();
   const weights = registerWeights(table, graph, source);
   const planned: PlannedNetwork = { ...graph, weights, recompute };
-  // A segment is the forward pass from one tensor to another.
   const embed = segment(planned, planned.images, planned.embeddings);
   const network = networkOf(table, { name: 'onnx', inputShape, embeddingDimension }, (images_BHWC, context) => {
     const embeddings_BD = embed(images_BHWC, context) as Tensor2D;
@@ -82,7 +81,6 @@ export function onnxNetwork(file: OnnxGraph, options: OnnxNetworkOptions): OnnxN
 /** Registers the weights that the embeddings depend on, in the order of their first use, and returns them. */
 function registerWeights(table: NetworkTable, graph: EmbeddingGraph, source: OnnxGraph): Map<string, OnnxWeight> {
   const used = new Map<string, OnnxWeight>();
-  // `filePlan.steps` lists the nodes that compute the embeddings, in execution order.
   for (const node of graph.filePlan.steps) {
     for (const name of node.inputs) {
       const weight = graph.weights.get(name);

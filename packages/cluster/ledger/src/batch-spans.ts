@@ -5,7 +5,7 @@ import type { Range, RecordOf } from './record.ts';
 // generation is one set of workers within a run, like a rendezvous round of torchelastic. When training resumes from an
 // older checkpoint, the batches after it are rolled back and must be trained again.
 
-/** Consecutive batches of one generation that were all trained, or all skipped (`refused`) for a NaN or infinity. */
+/** Consecutive batches of one generation that were all trained, or all skipped for a NaN or infinity. */
 export interface BatchSpan {
   readonly kind: 'trained' | 'refused';
   readonly run: number;

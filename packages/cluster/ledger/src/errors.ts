@@ -1,8 +1,6 @@
 import { CircletError } from '@circlet/common';
 
-/**
- * The ledger (a run's log of trained samples) was written by a later release, in a format that this one cannot read.
- */
+/** The ledger was written by a later release, in a format that this one cannot read. */
 export class LedgerVersionError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_LEDGER_VERSION';
 

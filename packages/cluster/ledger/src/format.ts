@@ -52,7 +52,6 @@ export function readLedger(path: string, bytes: Buffer): StoredLedger {
     if (records.length === 0) assertKnownFormat(path, line);
     const decoded = decodeLine(chain, line);
     const problem = 'problem' in decoded ? decoded.problem : headerProblem(records.length, decoded.record);
-    // The first test implies the second, and only narrows the type of `decoded` for the lines below.
     if ('problem' in decoded || problem !== null) {
       const damage = { record: records.length + 1, problem: problem ?? '' };
       return { records, chain, wholeBytes, tornBytes: 0, damage };

@@ -18,10 +18,7 @@ import { abandonedBy, appendSpan, mergeSpans, type BatchSpan, withoutPositions }
  * position is a sample's index in the sampler's stream, counted across epochs.
  */
 export interface LedgerKeeper {
-  /**
-   * Records that a generation (one set of workers, until one joins or leaves) starts to train. Later reports belong to
-   * it. Repeats are ignored.
-   */
+  /** Records that a generation starts to train. Later reports belong to it. Repeats are ignored. */
   begin(beginning: Beginning): void;
   /** Records an applied step, and ignores further reports of it. `batch` is the index of its batch in the stream. */
   trained(step: Pick<ControlBodies['progress'], 'step' | 'batch'>): void;

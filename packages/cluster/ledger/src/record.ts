@@ -75,7 +75,7 @@ export type LedgerRecord =
   | (RecordOrigin & { readonly kind: 'abandoned'; readonly steps: Range; readonly positions: Range })
   /** At least one rank applied these steps, after all ranks had agreed to each. */
   | (RecordOrigin & { readonly kind: 'trained'; readonly steps: Range; readonly positions: Range })
-  /** All ranks refused (skipped) this batch, because its loss or gradient was not finite. */
+  /** All ranks refused this batch, because its loss or gradient was not finite. */
   | (RecordOrigin & {
       readonly kind: 'refused';
       readonly step: number;

@@ -33,7 +33,7 @@ export interface History {
   readonly surviving: readonly BatchSpan[];
   /** The corrupt images in whose place another image was trained. */
   readonly replaced: readonly RecordOf<'replaced'>[];
-  /** All batches refused (skipped) for a non-finite loss or gradient, including those that were rolled back. */
+  /** All batches refused for a non-finite loss or gradient, including those that were rolled back. */
   readonly refused: readonly RecordOf<'refused'>[];
   /** The records that are inconsistent with those before them. */
   readonly findings: readonly Finding[];
@@ -45,7 +45,7 @@ type MutableHistory = { -readonly [K in keyof History]: History[K] extends reado
 export function replay(records: readonly LedgerRecord[]): History {
   const history: MutableHistory = { generations: [], surviving: [], replaced: [], refused: [], findings: [] };
   records.forEach((record, index) => {
-    // Once a generation has begun and any rollback (`abandoned`) is applied, its start position can be checked.
+    // Once a generation has begun and any rollback is applied, its start position can be checked.
     const previousKind = records[index - 1]?.kind;
     const isStartComplete = (previousKind === 'began' || previousKind === 'abandoned') && record.kind !== 'abandoned';
     const resumeProblem = isStartComplete ? checkResumePosition(history) : null;

@@ -7,13 +7,13 @@ export interface Change {
   readonly strategy: Partial<Strategy>;
 }
 
-/** This many parallel network streams (lanes) are suggested. */
+/** This many parallel network streams are suggested. */
 const MANY_LANES = 4;
 
 /** Gradient accumulation is suggested up to this factor, because it enlarges the global batch. */
 const MAX_ACCUMULATION = 16;
 
-/** Lists the changes that might speed up a simulated training run (a scenario). Each changes one setting. */
+/** Lists the changes that might speed up a simulated training run. Each changes one setting. */
 export function changesOf(scenario: Scenario, stepSeconds: number): readonly Change[] {
   const { profile, cluster, strategy } = scenario;
   const { numHosts, perHost } = hostsOf(cluster);
@@ -36,9 +36,9 @@ export function changesOf(scenario: Scenario, stepSeconds: number): readonly Cha
 }
 
 /**
- * Doubles the gradient accumulation until a step is nearly as fast as on a single worker (`aloneSeconds`). Only the
- * last micro-batch is all-reduced, so each extra one adds just its loading time and the slowest rank's compute time.
- * The estimate ignores collective ops within the forward pass.
+ * Doubles the gradient accumulation until a step is nearly as fast as on a single worker. Only the last micro-batch is
+ * all-reduced, so each extra one adds just its loading time and the slowest rank's compute time. The estimate ignores
+ * collective ops within the forward pass.
  */
 function accumulationFor(scenario: Scenario, stepSeconds: number): number {
   const { profile, strategy } = scenario;

@@ -15,7 +15,7 @@ export interface Cluster {
   readonly link: Link;
   /** The link between the workers of one host. */
   readonly localLink: Link;
-  /** The maximum throughput of one stream (lane), which a single copying thread limits. */
+  /** The maximum throughput of one stream, which a single copying thread limits. */
   readonly laneBytesPerSecond: number;
   /** The rate at which a worker adds received gradients. */
   readonly addBytesPerSecond: number;
@@ -26,7 +26,7 @@ export interface Strategy {
   readonly algorithm: Algorithm;
   /** The type in which gradients travel between workers. */
   readonly wire: 'fp32' | 'bf16';
-  /** The number of parallel streams (lanes), each of which carries one gradient bucket at a time. */
+  /** The number of parallel streams, each of which carries one gradient bucket at a time. */
   readonly lanes: number;
   /** The number of micro-batches whose gradients a worker accumulates before the all-reduce. */
   readonly accumulation: number;

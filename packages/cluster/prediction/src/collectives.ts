@@ -24,7 +24,7 @@ const GLOBAL_BATCH_OPS = /^(anchors|head)\/(embeddings|parts)/;
 /**
  * Lists a step's collective ops in the order in which they start on their streams. The profile is a measured step,
  * whose ops are called exchanges. With gradient accumulation, only the last micro-batch all-reduces gradients or their
- * low-rank PowerSGD factors (`isFactor`), while other ops that block the forward or backward pass occur in each.
+ * low-rank PowerSGD factors, while other ops that block the forward or backward pass occur in each.
  */
 export function collectivesOf(profile: StepProfile, cluster: Cluster, strategy: Strategy): readonly Collective[] {
   if (cluster.workers === 1) return [];

@@ -3,12 +3,12 @@ import type { Exchange, GradientMatrices, StepProfile } from './profile.ts';
 /** The PowerSGD approximation rank that `predict` suggests. It is the default of `collective.powerSGD.rank`. */
 export const SUGGESTED_POWER_SGD_RANK = 7;
 
-/** Returns whether a collective op (exchange) carries PowerSGD's low-rank factors, which go once a step, in fp32. */
+/** Returns whether a collective op carries PowerSGD's low-rank factors, which go once a step, in fp32. */
 export function isFactor({ name }: Pick<Exchange, 'name'>): boolean {
   return name.startsWith('powersgd/');
 }
 
-/** Returns whether a measured step (profile) ran without PowerSGD, and lists the gradient shapes to simulate it. */
+/** Returns whether a measured step ran without PowerSGD, and lists the gradient shapes to simulate it. */
 export function canCompress({ matrices, exchanges }: StepProfile): boolean {
   return matrices !== undefined && !exchanges.some(isFactor);
 }

@@ -27,7 +27,7 @@ const MIN_SPEEDUP = 1.01;
 
 /**
  * Predicts a training step's time, efficiency and bottleneck on a cluster. It simulates the step from its timing in a
- * smaller run (the profile). @throws ScenarioError
+ * smaller run. @throws ScenarioError
  */
 export function predict(scenario: Scenario): Prediction {
   const { profile, cluster, strategy } = scenario;

@@ -97,7 +97,7 @@ interface StepWithoutWaits {
 }
 
 /**
- * Returns how long the pass waited for other ranks: the time in blocking (`urgent`) ops, such as SyncBatchNorm's.
+ * Returns how long the pass waited for other ranks: the time in blocking ops, such as SyncBatchNorm's.
  *
  * @param exchanges - The ops in the order in which they started.
  * @param until - Only waits up to this many seconds into the pass count.

@@ -19,7 +19,7 @@ const INTEGRATION_STEPS = 4_000;
 /** A cluster scales well if each worker reaches this fraction of the speed that it has when it trains alone. */
 export const GOOD_EFFICIENCY = 0.95;
 
-/** Simulates a step with all ranks as slow as the expected slowest, for which collective ops (`exchanges`) wait. */
+/** Simulates a step with all ranks as slow as the expected slowest, for which collective ops wait. */
 export function stepOf(scenario: Scenario): SimulatedStep {
   const { profile, cluster, strategy } = scenario;
   const slowness = slownessOf(scenario);

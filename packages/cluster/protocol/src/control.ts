@@ -6,12 +6,12 @@ import { MAX_CONTROL_BYTES, MAX_CONTROL_FIELDS } from './limits.ts';
 /** Increment this when an older peer would misunderstand a message. */
 export const PROTOCOL_VERSION = 6;
 
-/** The file in a run's folder that logs skipped batches (`batchRefused`), one JSON line for each batch and rank. */
+/** The file in a run's folder that logs skipped batches, one JSON line for each batch and rank. */
 export const REFUSED_FILE = 'refused.jsonl';
 
 /**
  * The data fields of a generated protobuf class, without its methods and `$` internals. All are read-only and present,
- * also in nested messages and lists (`Field`), because decoding fills in the defaults.
+ * also in nested messages and lists, because decoding fills in the defaults.
  */
 type Fields<T> = {
   readonly [

@@ -15,8 +15,8 @@ export type StepPhase = (typeof STEP_PHASES)[number];
 export const SCORE_NAMES = ['recallAt1', 'recallAt2', 'recallAt4', 'recallAt8', 'map', 'mapAtR', 'rPrecision'] as const;
 
 /**
- * Each evaluation comes with notes of the form `name: value` on how it was scored (`conventions`). A note with this
- * name warns that some evaluated classes were also trained, so the scores are not those of held-out classes.
+ * Each evaluation comes with notes of the form `name: value` on how it was scored. A note with this name warns that
+ * some evaluated classes were also trained, so the scores are not those of held-out classes.
  */
 export const TRAINED_CLASSES = 'trainedClasses';
 

@@ -26,7 +26,7 @@ export interface Speed {
   readonly imagesPerSecond: number | null;
   /** The mean FLOP/s of one worker. */
   readonly flopsPerWorker: number | null;
-  /** That rate as a fraction of the measured peak (`limitPerWorker`), also known as model FLOPs utilization (MFU). */
+  /** That rate as a fraction of the measured peak, also known as model FLOPs utilization (MFU). */
   readonly shareOfLimit: number | null;
 }
 

@@ -44,7 +44,7 @@ export function embeddingPictures(runs: readonly RunFacts[]): readonly Picture[]
   return [roc(summarised), cmc(summarised), ...[...picturesByKind.values()].flat()];
 }
 
-/** Plots one model's 2-D projections (`map`), retrievals and histograms. `suffix` makes its SVG IDs unique. */
+/** Plots one model's 2-D projections, retrievals and histograms. `suffix` makes its SVG IDs unique. */
 function picturesOf({ scores, untrained, map, gallery }: ModelSummary, suffix: string): Picture[] {
   // Figures of equal height share a row, so the histograms, which have no partner, come last.
   return [

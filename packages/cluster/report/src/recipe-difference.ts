@@ -5,7 +5,7 @@ export interface Difference {
   readonly values: readonly (string | null)[];
 }
 
-/** Lists the dotted keys in which recipes (training configurations) differ. A list of scalars counts as one value. */
+/** Lists the dotted keys in which recipes differ. A list of scalars counts as one value. */
 export function recipeDifference(recipes: readonly unknown[]): readonly Difference[] {
   const flat = recipes.map((recipe) => new Map(leaves(recipe, '')));
   const keys = [...new Set(flat.flatMap((values) => [...values.keys()]))];

@@ -5,7 +5,7 @@ import { zapDomain, type ZapDomain } from './zap.ts';
 
 // ZeroMQ's authentication protocol (ZAP) asks a callback whether to accept a client, which is known by its public key,
 // written as Z85 text. On an encrypted (CURVE) socket, the handshake proves that it owns the key. On an unencrypted
-// (PLAIN) one, its password does: the Diffie–Hellman secret that only it and the server can derive (`commonSecret`).
+// (PLAIN) one, its password does: the Diffie–Hellman secret that only it and the server can derive.
 
 /** Z85 writes 4 bytes as 5 characters, so a 32-byte secret or key takes 40. */
 const PASSWORD_CHARACTERS = 40;
@@ -38,9 +38,9 @@ export interface PasswordListOptions {
 }
 
 /**
- * Creates an allow-list for unencrypted sockets, whose clients prove their key with a password (`passwordOptions`).
- * Nothing that a client sends is queued before that. An eavesdropper learns the password, and unless it is single-use
- * can connect with it while the keys are in use.
+ * Creates an allow-list for unencrypted sockets, whose clients prove their key with a password. Nothing that a client
+ * sends is queued before that. An eavesdropper learns the password, and unless it is single-use can connect with it
+ * while the keys are in use.
  */
 export async function passwordList({ keys, admit, onUnproven, isSingleUse }: PasswordListOptions): Promise<AllowList> {
   const spentSingleUseNames = new Set<string>();

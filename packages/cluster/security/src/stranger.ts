@@ -1,12 +1,12 @@
 /**
- * Why an unauthorized peer (a stranger) or its data was rejected. The list is fixed, because its values are metric
- * labels. A frame is a message between two ranks, and a member is a worker that has joined the job.
+ * Why an unauthorized peer or its data was rejected. The list is fixed, because its values are metric labels. A frame
+ * is a message between two ranks, and a member is a worker that has joined the job.
  *
  * - `no-keys`: the peer has no keys, has another job's, or does not speak ZeroMQ.
  * - `unknown-key`: the key was never issued, or belongs to no member.
  * - `expired-token`: the join token has expired.
  * - `junk`: the bytes are neither a frame nor a control message.
- * - `forged`: the frame's authentication tag is not valid for its sender, job and process group (generation).
+ * - `forged`: the frame's authentication tag is not valid for its sender, job and generation.
  * - `replayed`: the frame was received before.
  * - `old-generation`: the frame is from an earlier process group, before a worker joined or left.
  * - `not-a-member`: a control message came from a connection that has not joined.

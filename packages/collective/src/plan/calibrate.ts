@@ -41,14 +41,14 @@ const SUMMED_LENGTH = 262_144;
 
 /**
  * Measures the group's network with its own collective ops, in a few tenths of a second, so that the fastest all-reduce
- * algorithm and chunk size (the plan) can be chosen. Barriers give the latency, and ring all-reduces of growing size
- * give the bandwidth. All-gathers in many small messages (frames) and in one give the fixed cost of a frame. Each
- * measurement takes the slowest rank's time, so all ranks return the same result.
+ * algorithm and chunk size can be chosen. Barriers give the latency, and ring all-reduces of growing size give the
+ * bandwidth. All-gathers in many small messages (frames) and in one give the fixed cost of a frame. Each measurement
+ * takes the slowest rank's time, so all ranks return the same result.
  */
 export async function calibrate(dependencies: CalibrationDependencies): Promise<Calibration> {
   const { group, hosts, reducer, usePlan } = dependencies;
   const { size } = group;
-  // A barrier takes size − 1 hops around the ring. `bulk` is the queue (lane) that also carries the gradients.
+  // A barrier takes size − 1 hops around the ring. `bulk` is the queue that also carries the gradients.
   const barrier = (): Promise<unknown> => group.barrier({ ...OPTIONS, lane: 'bulk' });
   const latencySeconds = (await fastestOf(dependencies, NUM_LATENCY_TRIALS, barrier)) / (size - 1);
 

@@ -89,7 +89,6 @@ function twoLevelSeconds(bytes: number, chunkBytes: number, calibration: Calibra
   const numSegments = Math.min(...hosts.map((ranks) => ranks.length));
   // On each host, `numSegments` ranks all-reduce one segment each, and share the host's bandwidth.
   const sharedLink = { ...calibration, secondsPerByte: calibration.secondsPerByte * numSegments };
-  // `isRingAcross` is the rule by which the real all-reduce picks its algorithm between hosts.
   const allReduceSeconds = isRingAcross(hosts.length, bytes / numSegments) ? ringSeconds : bruckSeconds;
   const acrossHosts = allReduceSeconds(hosts.length, bytes / numSegments, chunkBytes, sharedLink);
   // Each of the two local phases adds a barrier, which takes about `perHost` hops around the host's ring.

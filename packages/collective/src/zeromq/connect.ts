@@ -101,7 +101,7 @@ function assertThreads(threads: number | undefined): void {
 
 function sharedMemoryQueues(size: number, isHierarchical: boolean): Queue[] {
   // Each queue has its own threads in shared memory. `bulk` sums gradient buckets, `urgent` runs small ops, and
-  // `gather` runs the last stage of a hierarchical (two-level) all-reduce.
+  // `gather` runs the last stage of a hierarchical all-reduce.
   const queues: Queue[] = ['bulk'];
   // Two ranks exchange their small buffers in one hop, which is not worth another thread.
   if (size > 2) queues.push('urgent');

@@ -7,9 +7,9 @@ type Transfer = (this: ArrayBuffer, newLength: 0) => ArrayBuffer;
 let transfer: Transfer | undefined;
 
 /**
- * Returns the memory of a message from another rank (a frame) to ZeroMQ at once, and leaves the payload empty.
- * Otherwise it would wait for the garbage collector: V8 runs a full collection every few dozen megabytes, and until
- * then each frame takes fresh pages from the system (docs/contribute/design-notes.md#shared-memory-and-frames).
+ * Returns the memory of a message from another rank to ZeroMQ at once, and leaves the payload empty. Otherwise it would
+ * wait for the garbage collector: V8 runs a full collection every few dozen megabytes, and until then each frame takes
+ * fresh pages from the system (docs/contribute/design-notes.md#shared-memory-and-frames).
  */
 export function freePayload(payload: Uint8Array): void {
   transfer ??= (ArrayBuffer.prototype as { transfer?: Transfer }).transfer ?? transferOfNode20();

@@ -22,7 +22,7 @@ export interface LaneSecurity {
   readonly onStranger: OnStranger;
 }
 
-/** Identifies a process group by its training run (`job`) and by its number within that run (`generation`). */
+/** Identifies a process group by its training run and by its number within that run. */
 export interface GroupIdentity {
   readonly job: string;
   readonly generation: number;
@@ -54,7 +54,7 @@ export interface LaneGuard extends Disposable {
 export interface GroupGuard {
   /** Each connection may call this once, because a second sender would repeat its nonces. */
   sender(peer: number, endpointIndex: number): ProtectFrame;
-  /** Returns the checker of the authentication tags (seals) on a peer's frames. Null unless `authenticated`. */
+  /** Returns the checker of the authentication tags on a peer's frames. Null unless `authenticated`. */
   inspector(peer: number, endpointIndex: number): SealInspector | null;
   /** Returns null unless the mode is `encrypted`. */
   decryptor(peer: number, endpointIndex: number): DecryptFrame | null;

@@ -7,7 +7,7 @@ import { type DecryptFrame, senderOf } from './frame-cipher.ts';
 import { freePayload } from './frame-memory.ts';
 import type { LaneGuard } from './lane-guard.ts';
 
-/** The ranks that may send to a socket, their run (`job`) and world size, and how to verify their messages. */
+/** The ranks that may send to a socket, their run and world size, and how to verify their messages. */
 export interface Senders {
   readonly ranks: readonly number[];
   readonly job: string;
@@ -34,8 +34,8 @@ export interface PullListeners {
 }
 
 /**
- * Reads the frames (messages between ranks) of one lane, an ordered stream of collective ops, until the socket closes.
- * A sender first identifies itself with a HELLO, which it may repeat. `generation` numbers the process groups of an elastic run.
+ * Reads the frames of one lane, an ordered stream of collective ops, until the socket closes. A sender first identifies
+ * itself with a HELLO, which it may repeat. `generation` numbers the process groups of an elastic run.
  */
 export async function readLane(socket: Pull, expected: Senders, listeners: PullListeners): Promise<void> {
   const greeted = new Set<number>();
@@ -102,7 +102,7 @@ function acceptedHeader(
   let header: FrameHeader;
   try {
     if (parts.length !== 2) throw new ProtocolMessageError(`expected a frame of 2 parts, got ${parts.length}`);
-    // `unsealed` strips the authentication tag (the seal) from the header. The tag is verified below.
+    // `unsealed` strips the authentication tag from the header. The tag is verified below.
     header = decodeFrame(mode === 'authenticated' ? unsealed(headerBytes) : headerBytes);
   } catch (error) {
     if (mode !== 'authenticated') throw error;

@@ -22,7 +22,7 @@ interface RingConnection {
   readonly socket: LaneSocket;
   readonly push: PushLane;
   readonly inbox: Inbox;
-  /** The connection's index in the list of addresses that each rank announces (`endpoints`). */
+  /** The connection's index in the list of addresses that each rank announces. */
   readonly endpointIndex: number;
 }
 

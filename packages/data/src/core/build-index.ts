@@ -60,9 +60,8 @@ const UNNAMED_FOLDER = /^(?:new|untitled) folder/i;
 
 /**
  * Makes a data set of the files in a folder or an archive. Their layout, such as `CLASS/x.jpg` or `train/CLASS/x.jpg`,
- * gives each image's class and its `part` (split). Classes and the files in them are sorted by UTF-16 code unit, not by
- * a locale, so that item indices are the same everywhere. Reader version 1 keeps the simpler rules that older runs
- * used.
+ * gives each image's class and its `part`. Classes and the files in them are sorted by UTF-16 code unit, not by a
+ * locale, so that item indices are the same everywhere. Reader version 1 keeps the simpler rules that older runs used.
  *
  * @throws NoImagesError, EmptyClassError, DataLayoutError, DataOptionsError
  */

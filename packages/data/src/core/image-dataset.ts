@@ -159,8 +159,8 @@ export function imageDataset(fields: DatasetFields): ImageDataset {
 const HASH_CHUNK_LENGTH = 2 ** 14;
 
 /**
- * Hashes the classes and each item's class, camera (`sourceIndex`), split (`part`), size and name, in order. Equal
- * fingerprints mean the same image at each index. No file is read, so the cost depends only on the number of images.
+ * Hashes the classes and each item's class, camera, split, size and name, in order. Equal fingerprints mean the same
+ * image at each index. No file is read, so the cost depends only on the number of images.
  */
 export function fingerprintOf(classes: readonly string[], items: Items, sizeOf: (itemIndex: number) => number): string {
   const hash = createHash('sha256');

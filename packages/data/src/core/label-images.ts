@@ -2,7 +2,7 @@
 // 1. The data set's layout gives a rule (a `Labeling`), which finds the split `train` and the folder `ada/visit1`.
 // 2. The class level decides whether the class is `ada` or `ada/visit1`.
 // 3. The image is dropped if its class has a name such as `unknown`.
-// These rules have versions (`readerVersion`), so that a resumed run keeps the labels with which it began.
+// These rules have versions, so that a resumed run keeps the labels with which it began.
 import { DataLayoutError, DataOptionsError } from '../errors.ts';
 import { readFolders } from './class-level.ts';
 import { parentOf } from './file-names.ts';

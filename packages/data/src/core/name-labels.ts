@@ -69,7 +69,7 @@ function compile(option: string, pattern: string | RegExp): RegExp {
 }
 
 /**
- * Returns a warning if the pattern that reads cameras from file names left images without one (no `sourceIndex`).
+ * Returns a warning if the pattern that reads cameras from file names left images without one.
  *
  * @param pattern - A string is the user's flag and must match. A RegExp comes from code that tries it on any folder.
  * @throws DataOptionsError if a pattern given as a string matches no image

@@ -6,7 +6,7 @@ import { wrapperDepth } from './class-level.ts';
 import { fileNameOf, parentOf } from './file-names.ts';
 import { isFullTrainingSet, partOfName, splitsAmong } from './split-names.ts';
 
-/** Where a folder of images lies: in which split (`part`), and at which path `below` that split's folder, or ''. */
+/** Where a folder of images lies: in which split, and at which path `below` that split's folder, or ''. */
 interface Placement {
   readonly part: Part | undefined;
   readonly below: string;

@@ -1,6 +1,6 @@
-// Splits a data set into images to train on (`train`) and images to evaluate on (`unseen`). Some data sets come with
-// predefined splits, called parts, such as the folders train/ and test/. From the others, a rule holds out either whole
-// classes or some images of each class.
+// Splits a data set into images to train on and images to evaluate on. Some data sets come with predefined splits,
+// called parts, such as the folders train/ and test/. From the others, a rule holds out either whole classes or some
+// images of each class.
 import type { Item, Part } from '../contract.ts';
 import { TooFewClassesError } from '../errors.ts';
 import { classIndicesOf } from './class-index.ts';
@@ -156,7 +156,7 @@ export type SplitRule =
 export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSplit {
   if (rule.kind === 'none') return { train: dataset, unseen: null };
   if (rule.kind === 'unseen-folders' && hasParts(dataset)) {
-    // The image `test/cat/1.jpg` has the class `cat` here, so only its path (`id`) shows the folder.
+    // The image `test/cat/1.jpg` has the class `cat` here, so only its path shows the folder.
     const note = (): string => `split: ${describe(rule)}`;
     return {
       train: imagesWhere(dataset, 'train', ({ id }) => !isBelowAny(id, rule.folders), note),

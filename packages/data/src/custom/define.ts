@@ -17,7 +17,7 @@ export interface DatasetItem {
   readonly path?: string;
   /** A unique name. Default: the path. */
   readonly id?: string | number;
-  /** Give it for all items or for none. Without it, classes are held out as the recipe (training config) says. */
+  /** Give it for all items or for none. Without it, classes are held out as the recipe says. */
   readonly split?: 'train' | 'validation' | 'test' | 'query' | 'gallery';
   /** The camera, for re-identification. Give it for all items or for none. */
   readonly camera?: string | number;

@@ -18,7 +18,7 @@ const KEYS = ['label', 'path', 'id', 'split', 'camera'];
 
 /**
  * Opens a data set that a user's plugin defines, by listing and checking its items. `source` is the value of `--data`,
- * and `recipeOptions` is `data.options` in the training config. @throws PluginError (`CIRCLET_PLUGIN_FAILED`)
+ * and `recipeOptions` is `data.options` in the recipe. @throws PluginError (`CIRCLET_PLUGIN_FAILED`)
  */
 export async function openPluginDataset(
   definition: DatasetDefinition,

@@ -5,7 +5,7 @@ import type { PositionKey } from '../transforms/augment.ts';
 import type { RawImage, TransformDefinition } from './define.ts';
 import { isBytes } from './plugin-dataset.ts';
 
-/** This is an entry of `data.transforms` in the training config. `kind` names a transform that a plugin defines. */
+/** This is an entry of `data.transforms` in the recipe. `kind` names a transform that a plugin defines. */
 export interface TransformEntry {
   readonly kind: string;
   readonly options: OptionValues;

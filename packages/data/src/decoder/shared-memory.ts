@@ -42,8 +42,8 @@ export function maybeSharedMemory(): SharedMemory | null {
 }
 
 /**
- * Returns the child's function for handing over the pixels of a task (a group of images). It writes them to shared
- * memory and returns their range. If that fails, it returns the pixels themselves.
+ * Returns the child's function for handing over the pixels of a task. It writes them to shared memory and returns their
+ * range. If that fails, it returns the pixels themselves.
  *
  * @param descriptor This is null if there is no shared memory.
  */

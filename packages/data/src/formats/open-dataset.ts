@@ -128,8 +128,8 @@ function labelSourceOf({ layout, isByFolders }: ImageDataset): LabelSource {
 
 async function openByKind(source: string, options: OpenDatasetOptions): Promise<ImageDataset> {
   const { kind = 'auto', allowLooseImages = false, readerVersion = READER_VERSION } = options;
-  // A prepared set (the output of `circlet prepare`) has already dropped or kept labels such as `unknown`. It is
-  // filtered by version 2 of the file-reading rules, which drops only the labels that the user names.
+  // A prepared set has already dropped or kept labels such as `unknown`. It is filtered by version 2 of the
+  // file-reading rules, which drops only the labels that the user names.
   const preparedOptions = { ...options, readerVersion: 2 } as const;
   if (isS3Url(source) && (kind === 'auto' || kind in READERS)) {
     return withoutUnknownClasses(await openRemotePrepared(source), preparedOptions);

@@ -57,13 +57,13 @@ export async function decodeImage(
   return await withShortErrors(bytes, () => resizeWithSharp(openOnWhite(bytes, decoding), shape, options));
 }
 
-/** Area interpolation (`averagesAreas`) is used up to this file size. libvips shrinks larger files faster. */
+/** Area interpolation is used up to this file size. libvips shrinks larger files faster. */
 const MAX_AVERAGED_FILE_BYTES = 2 ** 15;
 
 /** Half the size is libjpeg's first reduced scale. Smaller images keep PIL's exact pixels. */
 const MIN_SHRINK_ON_LOAD = 2;
 
-/** Tells whether `shrinkOnLoad` (decoding at a reduced scale) applies to a file that is resized to `size`. */
+/** Tells whether `shrinkOnLoad` applies to a file that is resized to `size`. */
 function shrinksOnLoad(bytes: Uint8Array, size: Omit<ImageShape, 'channels'>, options: ResizeOptions): boolean {
   const jpeg = options.shrinkOnLoad === true ? maybeJpegTraits(bytes) : null;
   return jpeg?.isCmyk === false && jpeg.numPixels >= MIN_SHRINK_ON_LOAD ** 2 * size.height * size.width;

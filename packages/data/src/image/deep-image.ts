@@ -22,7 +22,7 @@ const INT16_OFFSET = 2 ** 15;
 const UNSUPPORTED = 'is not read; save it with one or three channels of 16-bit integers or 32-bit floats';
 
 /**
- * Reads the values of a PNG, TIFF, PGM or PPM file of more than 8 bits. A huge PNG or TIFF may be halved (`Reduced`).
+ * Reads the values of a PNG, TIFF, PGM or PPM file of more than 8 bits. A huge PNG or TIFF may be halved.
  *
  * @returns null for any other file
  * @throws Error if the file is corrupt or unsupported

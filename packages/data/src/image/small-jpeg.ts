@@ -3,8 +3,8 @@ import { type Pixels, toChannels } from '@circlet/pixels';
 import { maybeOpenTurboJpeg, type NativeJpegDecoder } from './turbojpeg.ts';
 
 /**
- * Images up to 256×256 are decoded without sharp (libvips), which spends 1 ms before its first pixel. WebAssembly
- * takes a third of libvips' CPU time at 112×112, half at 256×256, and the same at 512×512.
+ * Images up to 256×256 are decoded without sharp, which spends 1 ms before its first pixel. WebAssembly takes a third
+ * of libvips' CPU time at 112×112, half at 256×256, and the same at 512×512.
  */
 const MAX_FAST_PATH_PIXELS = 2 ** 16;
 

@@ -46,7 +46,7 @@ export function prefetchQueue(maxAhead: number, start: (request: LoadRequest) =>
   };
 }
 
-/** Identifies a batch by its images, and by the epoch, step and micro-batch (`shard`) that seed its augmentation. */
+/** Identifies a batch by its images, and by the epoch, step and micro-batch that seed its augmentation. */
 function keyOf({ items, augment }: LoadRequest): string {
   const position = augment === null ? '' : `${augment.epoch}/${augment.step}/${augment.shard}`;
   return `${position}:${items.join(' ')}`;

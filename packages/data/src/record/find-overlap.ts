@@ -1,5 +1,5 @@
 // Finds which classes of a data set a model has seen. The model's training record lists the classes that each run
-// trained or held out. Each has a `name`, which is stored as a hash, and the digests (hashes) of some images.
+// trained or held out. Each has a `name`, which is stored as a hash, and the digests of some images.
 //
 // Images decide first, because folders get renamed: `fruit-7` is trained if it holds images that were trained as
 // `kiwi`. A class without any recorded image is compared by its name.

@@ -1,6 +1,6 @@
 // Searches a data set for the images in a model's training record. Each hit is a sighting. For each class, the record
-// has a `name`, which is stored as a hash, the digests (hashes) of some images, and perhaps a thumbnail of the first.
-// A thumbnail is also called a fingerprint. `images` concatenates the digests, of HASH_DIGITS characters each.
+// has a `name`, which is stored as a hash, the digests of some images, and perhaps a thumbnail of the first. A
+// thumbnail is also called a fingerprint. `images` concatenates the digests, of HASH_DIGITS characters each.
 import { type DecodingOptions, FINGERPRINT_BYTES, gatherImages } from '../copies/fingerprints.ts';
 import { matchFingerprints } from '../copies/match-fingerprints.ts';
 import { indexByClass, itemsOfClass } from '../core/class-index.ts';

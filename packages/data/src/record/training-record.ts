@@ -16,7 +16,7 @@ import { type DigestOptions, imageDigests } from '../image/digest.ts';
 export interface RecordedClass {
   /** This is the hash of the class's name. */
   readonly name: string;
-  /** These are the concatenated digests (content hashes) of some or all of its images. */
+  /** These are the concatenated digests of some or all of its images. */
   readonly images: string;
   /** This is the perceptual fingerprint of the first of them in base64, by which a resized copy is recognized. */
   readonly thumbnail?: string | undefined;
@@ -67,7 +67,7 @@ export async function recordTraining(
   return { format: 1, runs: [run], isComplete: true };
 }
 
-/** Returns the images' thumbnails (perceptual fingerprints), which are blank if hardly any image can be decoded. */
+/** Returns the images' thumbnails, which are blank if hardly any image can be decoded. */
 export async function thumbnailsOf(images: Images, options: DecodingOptions): Promise<Buffer> {
   try {
     return Buffer.from(await imageFingerprints(images, options));

@@ -1,7 +1,7 @@
 import type { Dataset } from '../contract.ts';
 import { DataOptionsError } from '../errors.ts';
 
-/** Returns the source (camera) of every item. @throws DataOptionsError if an item has none */
+/** Returns the source of every item. @throws DataOptionsError if an item has none */
 export function sourcesOf({ name, items }: Pick<Dataset, 'name' | 'items'>): Int32Array {
   return Int32Array.from(items, ({ id, sourceIndex }) => {
     if (sourceIndex !== undefined && sourceIndex >= 0) return sourceIndex;

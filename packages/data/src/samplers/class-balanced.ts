@@ -50,7 +50,6 @@ export function classBalancedSampler(
     orders.set(classIndex, { epoch, pass, images });
     return images;
   };
-  // `position` is the sample's index in the epoch.
   const imageAt = (epoch: number, position: number): number => {
     const { classIndex, turn } = turns[orderOf(epoch)[position] as number] as (typeof turns)[number];
     const numImages = itemsOfClass(byClass, classIndex).length;

@@ -1,8 +1,8 @@
 import { arange, type RandomStream, shuffle } from '../random.ts';
 
 /**
- * Chooses the P classes of each P×K batch in an epoch, by concatenating random permutations (cycles) of all C classes.
- * The numbers of batches in which any two classes appear therefore differ by at most one.
+ * Chooses the P classes of each P×K batch in an epoch, by concatenating random permutations of all C classes. The
+ * numbers of batches in which any two classes appear therefore differ by at most one.
  *
  * If C is not a multiple of P, a batch may span two cycles. To keep its classes distinct, the new cycle's first entries
  * are swapped with later ones that the batch lacks. There are always enough: the batch has t < P classes of the old

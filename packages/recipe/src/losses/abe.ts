@@ -10,7 +10,7 @@ interface Options {
   memory: MemoryRecipe | null;
 }
 
-/** Registers the ABE loss for training configs (recipes). `memory` is a cross-batch memory of recent embeddings. */
+/** Registers the ABE loss for recipes. `memory` is a cross-batch memory of recent embeddings. */
 export const abe: BuiltInLoss<'abe', Options> = registerLoss({
   name: 'abe',
   description: 'Contrastive and divergence losses of an attention-based ensemble (ABE).',

@@ -10,7 +10,7 @@ interface Options {
   shrinkage: number;
 }
 
-/** Lets a training config use BIER's loss, which trains slices of the embedding (learners) as a boosted ensemble. */
+/** Lets a recipe use BIER's loss, which trains slices of the embedding (learners) as a boosted ensemble. */
 export const bier: BuiltInLoss<'bier', Options> = registerLoss({
   name: 'bier',
   description: 'Boosted binomial deviance of BIER.',

@@ -8,7 +8,7 @@ interface Options {
   negativeWeight: number;
 }
 
-/** Registers HDC as a loss for training configs. `check` ensures one equal slice of the embedding for each level. */
+/** Registers HDC as a loss for recipes. `check` ensures one equal slice of the embedding for each level. */
 export const hdc: BuiltInLoss<'hdc', Options> = registerLoss({
   name: 'hdc',
   description: 'Contrastive loss of a hard-aware deeply cascaded embedding (HDC).',

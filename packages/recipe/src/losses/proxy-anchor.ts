@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { type BuiltInLoss, registerLoss } from './register.ts';
 
-/** Lets a training config use Proxy Anchor. Its proxies are the class weights, which must be sharded over ranks. */
+/** Lets a recipe use Proxy Anchor. Its proxies are the class weights, which must be sharded over ranks. */
 export const proxyAnchor: BuiltInLoss<'proxy-anchor', { alpha: number; margin: number }> = registerLoss({
   name: 'proxy-anchor',
   description: 'Proxy Anchor loss.',

@@ -24,7 +24,7 @@ interface BuildContext<Options> {
   readonly tf: typeof Tf;
 }
 
-/** A loss's `check` gets these facts about the recipe (the training config) that lists the loss. */
+/** A loss's `check` gets these facts about the recipe that lists the loss. */
 export interface CheckContext {
   /** The batch sampler: its name, or for a P×K sampler the number K of images per class. */
   readonly sampler: string | { readonly K: number };

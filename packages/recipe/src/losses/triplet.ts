@@ -9,7 +9,7 @@ interface Options {
   memory: MemoryRecipe | null;
 }
 
-/** Registers triplet loss for training configs (recipes). `memory` is a cross-batch memory of recent embeddings. */
+/** Registers triplet loss for recipes. `memory` is a cross-batch memory of recent embeddings. */
 export const triplet: BuiltInLoss<'triplet', Options> = registerLoss({
   name: 'triplet',
   description: 'Triplet loss with mining within the batch.',

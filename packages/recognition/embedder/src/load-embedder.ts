@@ -30,7 +30,7 @@ export interface Embedder {
   readonly expectsAlignedFaces: boolean;
   /** The number of dimensions of an embedding. */
   readonly dimension: number;
-  /** The recipe (training configuration) that produced the model, as YAML. */
+  /** The recipe that produced the model, as YAML. */
   readonly recipe: string;
   /**
    * The similarity from which two images count as the same, with its error rates. It is null if the model was exported without one.

@@ -3,7 +3,7 @@ export function averagePrecision(ranks: Int32Array): { plain: number; trapezoid:
   let [plain, trapezoid] = [0, 0];
   ranks.forEach((rank, index) => {
     const at = (index + 1) / rank;
-    // The trapezoidal rule averages the precision at a match (`at`) with the precision one rank earlier.
+    // The trapezoidal rule averages the precision at a match with the precision one rank earlier.
     const before = rank === 1 ? 1 : index / (rank - 1);
     plain += at;
     trapezoid += (at + before) / 2;

@@ -1,8 +1,8 @@
 import { type RocCurve, rocOfCounts } from './roc.ts';
 
 /**
- * The cosine similarities (scores) of pairs are counted in a histogram over [−1, 1], because 100,000 embeddings have
- * 5·10^9 pairs. With 2^21 cells per unit, only scores within 4.8e-7, a float32 cosine's rounding error, become ties.
+ * The cosine similarities of pairs are counted in a histogram over [−1, 1], because 100,000 embeddings have 5·10^9
+ * pairs. With 2^21 cells per unit, only scores within 4.8e-7, a float32 cosine's rounding error, become ties.
  */
 const CELLS_PER_UNIT = 2 ** 21;
 const NUM_CELLS = 2 * CELLS_PER_UNIT + 1;

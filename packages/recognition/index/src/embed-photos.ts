@@ -1,6 +1,6 @@
-// This is the first step of grouping photos. The index caches a record of each photo under its content hash (digest),
-// so only new photos are embedded. A photo's parts are its faces, or else the whole image. If it shows Anna, who is
-// in the index, and a stranger, its record has Anna's box in `enrolled` and the stranger's embedding in `alone`.
+// This is the first step of grouping photos. The index caches a record of each photo under its content hash, so only
+// new photos are embedded. A photo's parts are its faces, or else the whole image. If it shows Anna, who is in the
+// index, and a stranger, its record has Anna's box in `enrolled` and the stranger's embedding in `alone`.
 import { messageOf } from '@circlet/common';
 import { imageDigest } from '@circlet/data';
 import { fingerprintOfFile } from '@circlet/data/copies';

@@ -130,7 +130,7 @@ async function planChanges(
   return plan;
 }
 
-/** An item keeps its history of corrections (`formerLabels`), which an `update` of its label would clear. */
+/** An item keeps its history of corrections, which an `update` of its label would clear. */
 async function relabelItems(store: Store, changes: Plan['relabelled'], items: readonly Match[]): Promise<void> {
   const idsWithHistory = new Set(items.filter((item) => item.formerLabels !== undefined).map(({ id }) => id));
   for (const { label, ...change } of changes.values()) {

@@ -2,7 +2,7 @@
 //
 // For example, a photo shows Ann and a stranger. Ann's face clusters with others, so it is enrolled as an item of the
 // index, with the label `group-3`. The stranger's face matches none, so its embedding waits for the next call in the
-// list `alone` of the photo's record. Records are keyed by the file's hash (digest), so no photo is embedded twice.
+// list `alone` of the photo's record. Records are keyed by the file's hash, so no photo is embedded twice.
 import { resolve } from 'node:path';
 import type { GroupedPhotos, GroupPhotosOptions, IndexModel } from './contract.ts';
 import { embedPhotos, type PhotoFile } from './embed-photos.ts';

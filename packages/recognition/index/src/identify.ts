@@ -1,6 +1,6 @@
 // Identifying a query, which is an image or a vector, takes three steps: find the nearest enrolled items, score their
-// labels, and name the best label if it reaches the threshold. The caller may give that threshold (`basis: 'given'`).
-// Otherwise it is calibrated on the enrolled items.
+// labels, and name the best label if it reaches the threshold. The caller may give that threshold. Otherwise it is
+// calibrated on the enrolled items.
 import type { Calibrator } from './calibrator.ts';
 import type {
   Calibration,
@@ -93,7 +93,6 @@ export async function identifyFaces(
   // Tiny faces match each other, so a calibrated threshold names none of them.
   const isNameless = (at: number): boolean => faults[at]?.kind === 'small-face' && calibration.basis !== 'given';
   const faces = answers.map((face, at) => (isNameless(at) ? { ...face, label: null } : face));
-  // A doubt is a warning in structured form, with the items or the box that it concerns.
   const faceDoubts = found.flatMap(({ box }, at) => {
     const fault = faults[at];
     return fault ? { ...fault, items: [], box } : [];

@@ -1,6 +1,6 @@
-// An index knows a photo in two ways, both keyed by the hash of its file (digest). Its items are the labelled parts
-// (faces, or the whole image), and its record caches the embeddings of the unlabelled parts (`alone`).
-// This file reads the items, and updates both after the user has moved, deleted or enrolled photos.
+// An index knows a photo in two ways, both keyed by the hash of its file. Its items are the labelled parts (faces, or
+// the whole image), and its record caches the embeddings of the unlabelled parts (`alone`). This file reads the items,
+// and updates both after the user has moved, deleted or enrolled photos.
 import { existsSync } from 'node:fs';
 import { imageDigest } from '@circlet/data';
 import type { IndexItem, IndexModel } from './contract.ts';

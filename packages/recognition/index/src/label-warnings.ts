@@ -1,4 +1,4 @@
-// These checks warn of a doubtful label when rows (embedded images with their labels) are enrolled in an index.
+// These checks warn of a doubtful label when rows are enrolled in an index.
 import type { EnrolmentWarning, Identification, IndexModel, Match } from './contract.ts';
 import type { CheckedRow } from './new-row.ts';
 import { runProbes } from './probes.ts';

@@ -65,7 +65,6 @@ export async function newRow(item: NewItem, position: number, model: IndexModel)
     ...(region !== undefined && isChosenByCaller && { isChosen: isChosenByCaller }),
     vector: givenVector ?? (face ? unitVector(face.embedding, model) : await embed(model, crop ?? path ?? bytes)),
     path: path && resolve(path),
-    // The digest is a hash of the exact file. The fingerprint is a thumbnail, by which copies are recognised.
     digest: imageDigest(bytes),
     image: keepsCopy ? (crop ?? bytes) : null,
     fingerprint: await fingerprintOfFile(crop ?? bytes),

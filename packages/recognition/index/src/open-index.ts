@@ -1,4 +1,4 @@
-// An index holds labelled embeddings (items) in a store, which is SQLite or PostgreSQL, and names new images by them.
+// An index holds labelled embeddings in a store, which is SQLite or PostgreSQL, and names new images by them.
 import { existsSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { isRecord, pendingCalls } from '@circlet/common';
@@ -75,7 +75,7 @@ export async function openIndex(location: string, options: OpenIndexOptions = {}
     if (model === undefined) return indexOn(store, { ...stored, embed: refuseImages }, onWarning);
     if (options.reembed === true && model.sha256 !== stored.sha256) await reembed(store, model, options.onProgress);
     else assertSameModel(store.location, stored, model);
-    // The index records the model's path (`source`). A new path replaces it on request, or if the old one is gone.
+    // The index records the model's path. A new path replaces it on request, or if the old one is gone.
     const isModelPathGone = stored.source !== undefined && isAbsolute(stored.source) && !existsSync(stored.source);
     if (model.sha256 === stored.sha256 && model.source !== undefined && model.source !== stored.source) {
       if (options.reembed === true) await store.writeSource(model);

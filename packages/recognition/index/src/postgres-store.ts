@@ -8,7 +8,7 @@
 //   that the item was moved out of, as opposed to one that was renamed.
 // - The state is one row. It has the model, the `count` of items, and a running total of `changes` to them. It also
 //   caches the similarity `scores` from which the threshold is calibrated for a `target` rate of false matches.
-// - Photos hold what `circlet group` remembers about each file, by its hash (`digest`).
+// - Photos hold what `circlet group` remembers about each file, by its hash.
 import { IndexInputError } from './errors.ts';
 import { connectPostgres, type Row, type Sql } from './postgres-connection.ts';
 import { findNearest, ITEM_COLUMNS, vectorText } from './postgres-search.ts';

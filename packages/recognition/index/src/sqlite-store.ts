@@ -1,11 +1,11 @@
 // The embedded store: one SQLite file, attached as `store`, whose vectors are searched exactly in memory.
 // `Store` documents the methods. These are the tables:
-// - `items`, `vectors` and, optionally, `images` have a row for each enrolled image (item). `former_label` lists its
+// - `items`, `vectors` and, optionally, `images` have a row for each enrolled image. `former_label` lists its
 //   earlier labels. One that ends in MOVE_MARK is a label that the item was moved out of, not one that was renamed.
 // - `state` is one row, with the model, the `count` of items, and a running total of `changes` to them.
 // - `removals` logs the removed ids, so that other processes can drop them from their vector caches.
 // - `scores` caches the similarities from which the threshold is calibrated for a `target` rate of false matches.
-// - `photos` holds what `circlet group` remembers about each file, by its hash (`digest`).
+// - `photos` holds what `circlet group` remembers about each file, by its hash.
 //
 // A removed item must leave no trace. `secure_delete` zeroes a row where it lies, but not the stale copies that remain
 // when a B-tree moves rows between pages. Therefore:

@@ -96,7 +96,7 @@ export interface Store {
   /** Returns the cached similarity scores from which the threshold is calibrated, as JSON. A new model clears them. */
   readScores(): Promise<string | null>;
   writeScores(model: StoredModel, json: string, target: number | null): Promise<void>;
-  /** Records a new path or URL (`source`) from which the store's model is loaded. */
+  /** Records a new path or URL from which the store's model is loaded. */
   writeSource(model: StoredModel): Promise<void>;
   /** Returns a page of what {@link writePhotos} stored, in the order of the digests. */
   readPhotos(after: string, limit: number): Promise<PhotoRow[]>;

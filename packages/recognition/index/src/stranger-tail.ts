@@ -1,4 +1,4 @@
-// Estimates how often a stranger, a query whose label is not enrolled, gets a high score (cosine similarity).
+// Estimates how often a stranger, a query whose label is not enrolled, gets a high score.
 //
 // An index has no strangers, so its own items act as queries (probes), and are scored against the labels other than
 // their own (rivals). High scores are too rare to count, and the highest may be a labelling mistake. So a power law is

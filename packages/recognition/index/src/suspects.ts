@@ -143,7 +143,7 @@ function typicalScore(values: readonly number[]): number {
 /** A score is an outlier if fewer pairs of labels than this are expected to reach it by chance. */
 const MAX_EXPECTED_PAIRS = { lenient: 0.6, strict: 0.1 };
 
-/** Tests a pair's score against a power law that is fitted to the highest scores (the tail) of the other pairs. */
+/** Tests a pair's score against a power law that is fitted to the highest scores of the other pairs. */
 function isOutlier({ rival, isVerified }: Double, rest: Probes, numLabels: number): boolean {
   const tail = fitWideTail(rest);
   const expected = pairsByChance(tail, numLabels, rival.similarity);

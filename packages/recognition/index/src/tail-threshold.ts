@@ -1,9 +1,9 @@
-// Finds the score that only a target fraction (rate) of strangers, or queries that are not enrolled, reaches. It starts
-// from impostor scores: each is an enrolled item's best cosine similarity to a label other than its own.
+// Finds the score that only a target fraction of strangers, or queries that are not enrolled, reaches. It starts from
+// impostor scores: each is an enrolled item's best cosine similarity to a label other than its own.
 //
-// High scores are rare, so a power law has been fitted to the highest ones (the tail). With distance = 1 − score,
-// multiplying the rate by r multiplies the distance by r ^ exponent. For example, if the exponent is 0.5 and 4% of
-// strangers come within a distance of 0.2, then 1% come within 0.2 · (1 / 4) ^ 0.5 = 0.1, which is a score of 0.9.
+// High scores are rare, so a power law has been fitted to the highest ones. With distance = 1 − score, multiplying the
+// rate by r multiplies the distance by r ^ exponent. For example, if the exponent is 0.5 and 4% of strangers come
+// within a distance of 0.2, then 1% come within 0.2 · (1 / 4) ^ 0.5 = 0.1, which is a score of 0.9.
 import { distanceOf, MARGIN, pairsByChance, scoreAt, type Tail, type Tails } from './stranger-tail.ts';
 
 export interface Weighted {

@@ -5,7 +5,7 @@ import { describeMatch, matchWeights, readWeights } from '@circlet/weights';
 import { tryPictures } from './try-pictures.ts';
 
 /**
- * Loads the pretrained weights that the recipe (configuration) names, if any.
+ * Loads the pretrained weights that the recipe names, if any.
  *
  * @param isTried - Whether to warn if another framework's weights give different pictures one embedding.
  * @throws WeightsError on a mismatch

@@ -22,7 +22,7 @@ import {
 } from '@circlet/training';
 import { faceDetector } from './faces.ts';
 
-/** A model file, with the recipe (training configuration) that a training run saves beside it. */
+/** A model file, with the recipe that a training run saves beside it. */
 export interface FoundModel {
   readonly path: string;
   /** Its `precision` is the one that the model computes in here, whichever it was trained in. */

@@ -4,7 +4,7 @@ import { CheckpointDamagedError } from './errors.ts';
 
 /** This is a scratch file for tensors that arrive before the checkpoint writer reaches them, and are too large to keep in memory. */
 export interface StagedTensors extends AsyncDisposable {
-  /** Appends the next piece (consecutive values) of a tensor. @throws errors of the file system */
+  /** Appends the next piece of a tensor. @throws errors of the file system */
   add(name: string, piece: Float32Array): Promise<void>;
   /** Reads a tensor's pieces back in order, if it has any. @throws CheckpointDamagedError if they have changed */
   pieces(name: string): AsyncIterable<Float32Array> | undefined;

@@ -26,7 +26,7 @@ interface Formula {
 }
 
 /**
- * Finds activations that are spelled out in several steps (nodes), and replaces the last step with the fused op. In
+ * Finds activations that are spelled out in several steps, and replaces the last step with the fused op. In
  * `s = Sigmoid(x); y = Mul(x, s)`, the second step becomes `y = Swish(x)`. Exporters order the factors in many ways, so
  * a formula is recognized by its values at `POINTS` instead of by its form. The earlier steps stay in the list.
  */

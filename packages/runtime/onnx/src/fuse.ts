@@ -54,9 +54,9 @@ function isAllZeros(constant: Value | undefined): boolean {
   return stored !== undefined && !(stored instanceof tf.Tensor) && !stored.values.some((value) => value !== 0);
 }
 
-// Each rule fuses one pattern of ONNX nodes (steps). It gets the pattern's last step, and walks backwards by tensor
-// name: `match.producer('y', 'Mul')` is the Mul that computes y, and `soleProducer` also requires y to have one reader.
-// It returns steps that replace those with the same output, or undefined. A step's `op` overrides its implementation.
+// Each rule fuses one pattern of ONNX nodes. It gets the pattern's last step, and walks backwards by tensor name:
+// `match.producer('y', 'Mul')` is the Mul that computes y, and `soleProducer` also requires y to have one reader. It
+// returns steps that replace those with the same output, or undefined. A step's `op` overrides its implementation.
 // `operandOrders` tries both a + b and b + a. `liesAlong` checks that a weight is a vector along one axis of a tensor.
 
 /** Replaces normalised · scale + offset with one layer norm, along any one axis. */

@@ -3,7 +3,7 @@ import { consumersOf, dependentsOf } from './graph.ts';
 import type { Plan, Step } from './plan.ts';
 import { numbersOf, type Value } from './value.ts';
 
-// This is a pattern matcher for the nodes (steps) of an ONNX graph (plan), like `torch.fx.subgraph_rewriter`.
+// This is a pattern matcher for the nodes of an ONNX graph, like `torch.fx.subgraph_rewriter`.
 
 /** The view of a plan that a rule matches against. A name may be undefined, so that look-ups can be chained. */
 export interface Match {

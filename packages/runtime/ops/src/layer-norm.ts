@@ -18,7 +18,7 @@ function standardise(x_MD: tf.Tensor, epsilon: number): { normalised_MD: tf.Tens
   return { normalised_MD: tf.mul(centred_MD, inverseStd_M1), inverseStd_M1 };
 }
 
-/** A custom op, whose forward pass (`composed`) and gradient are each one fused layer. */
+/** A custom op, whose forward pass and gradient are each one fused layer. */
 const LAYER_NORM: KernelDefinition<'x' | 'scale' | 'offset'> = {
   name: 'CircletLayerNorm',
   composed: ({ x, scale, offset }, attributes) => {

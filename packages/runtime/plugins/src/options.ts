@@ -37,7 +37,7 @@ export function checkOptions(
     const got = input === undefined ? 'it is missing' : `got ${describeValue(input)}`;
     problems.push(...issues.map(({ message }) => `${key}: ${message} (${got})`));
     if (issues.length > 0 || value === undefined) continue;
-    // Options must be JSON, because they reach the worker processes inside the recipe (the training config).
+    // Options must be JSON, because they reach the worker processes inside the recipe.
     if (isPlainData(value)) values[key] = value;
     else problems.push(`${key}: expected a value that JSON can hold, got ${describeValue(value)}`);
   }

@@ -3,7 +3,7 @@ import type { DeviceTensor, HostArray, ProgramDefinition, TensorSpec } from './e
 import { ProgramDefinitionError } from './errors.ts';
 
 /**
- * Returns an input of a program (a compiled graph), after checking it against the declared shape and type.
+ * Returns an input of a program, after checking it against the declared shape and type.
  *
  * @param value - A typed array must have the right length, and a device tensor the right shape and type.
  * @param tensorClass - The class of the device tensors that belong to the engine which runs the graph.

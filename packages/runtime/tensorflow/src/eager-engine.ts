@@ -15,9 +15,9 @@ import type {
 import { BackendMissingError, ProgramDefinitionError, RunAbandonedError } from './errors.ts';
 
 /**
- * Returns an engine that runs programs (functions of tfjs ops) op by op, like PyTorch's eager mode, on any tfjs backend
- * (`cpu`, `wasm`, …). It works without TensorFlow. It shares no arithmetic with the engine that compiles programs to
- * graphs, so it serves as the reference for that one.
+ * Returns an engine that runs programs op by op, like PyTorch's eager mode, on any tfjs backend (`cpu`, `wasm`, …). It
+ * works without TensorFlow. It shares no arithmetic with the engine that compiles programs to graphs, so it serves as
+ * the reference for that one.
  *
  * It always computes in float32, and serves only one worker, because a synchronous function cannot wait for peers.
  *

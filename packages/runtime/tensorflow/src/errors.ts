@@ -133,7 +133,7 @@ export class TraceUnusedError extends TensorFlowError {
   }
 }
 
-/** A program (a compiled graph) was defined or called wrongly, for example with an input of the wrong shape. */
+/** A program was defined or called wrongly, for example with an input of the wrong shape. */
 export class ProgramDefinitionError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_PROGRAM';
 
@@ -142,7 +142,7 @@ export class ProgramDefinitionError extends TensorFlowError {
   }
 }
 
-/** The caller cancelled the execution of a program (a compiled graph) through its AbortSignal. */
+/** The caller cancelled the execution of a program through its AbortSignal. */
 export class RunAbandonedError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_ABANDONED';
   /** Whether the program updates variables, in which case some of them may have changed. */

@@ -20,7 +20,7 @@ export interface ProductChain {
   readonly onValue?: (largest: number | undefined) => void;
 }
 
-/** Measures the peak FLOP/s of an engine (which compiles and runs graphs), from the fastest of several runs. */
+/** Measures the peak FLOP/s of an engine, from the fastest of several runs. */
 export async function productRate(engine: Engine, definition: ProductChain): Promise<number> {
   const { name, precision, chain, x, weight, product, runs, onValue = () => undefined } = definition;
   const ones = new Float32Array(numElements(x)).fill(1);

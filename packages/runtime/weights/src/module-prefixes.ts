@@ -36,7 +36,7 @@ export function candidatePrefixes(tensors: TensorMap, network: Network): string[
   const stemShape = torchShape(network.parameters[0]?.shape ?? []).join();
   const filters = [...tensors].filter(([, { shape }]) => shape.length === 4);
   const fitting = filters.filter(([, { shape }]) => shape.join() === stemShape);
-  // If no convolution has the shape of the first layer (stem), trying the first one gives the most helpful error.
+  // If no convolution has the shape of the first layer, trying the first one gives the most helpful error.
   const stems = (fitting.length > 0 ? fitting : filters.slice(0, 1)).map(([name]) => name).slice(0, MAX_PREFIXES);
   const ordered = stems.sort((a, b) => Number(SECOND_COPY.test(a)) - Number(SECOND_COPY.test(b)));
   const prefixes = ordered.flatMap((name) => {

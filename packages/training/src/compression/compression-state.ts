@@ -55,7 +55,6 @@ export function compressionState(engine: Engine, seed: number): CompressionState
 function initialState(engine: Engine, compression: Compression, seed: number): Record<string, DeviceTensor> {
   const specs = compressionInputs(compression);
   const state: Record<string, DeviceTensor> = {};
-  // A stack is a group of gradient matrices that are compressed together.
   compression.stacks.forEach((_, index) => {
     const [error, q] = [specs[errorName(index)], specs[warmStartName(index)]] as [TensorSpec, TensorSpec];
     state[errorName(index)] = engine.upload(error, new Float32Array(numValues([error])));

@@ -14,7 +14,7 @@ const MIN_ANCHOR_FRACTION = 0.1;
 /** The result of the checks when none of them has failed. */
 export interface CheckedData {
   readonly sampler: PlannedSampler;
-  /** Its `unseen` (the held-out images) is null if no metric can be computed on them. */
+  /** Its `unseen` is null if no metric can be computed on them. */
   readonly split: DatasetSplit;
   readonly warnings: readonly string[];
 }
@@ -38,7 +38,7 @@ export function checkTrainingData(
 
   const sampler = createSampler();
   const pairLoss = recipe.losses.find(isPairLevel);
-  // P×K batches always have positives, and a cross-batch memory (`memoryOf`) finds them in earlier batches.
+  // P×K batches always have positives, and a cross-batch memory finds them in earlier batches.
   if (pairLoss !== undefined && typeof recipe.data.sampler === 'string' && memoryOf(recipe) === null) {
     const fraction = fractionWithPositive(split.train, sampler, recipe.batch.global);
     const howMany = fraction === 0 ? 'no anchor has' : `only ${(100 * fraction).toFixed(1)}% of the anchors have`;
@@ -126,7 +126,6 @@ function positivesAdvice(train: ImageDataset, globalBatch: number): string {
 /** Returns the fraction of the images in the first batches that share their batch with another image of their class. */
 function fractionWithPositive({ items }: ImageDataset, sampler: PlannedSampler, globalBatch: number): number {
   let numWithPositive = 0;
-  // A position is a batch's index in the sampler's stream, and a shard is a micro-batch.
   for (let position = 0; position < MAX_SAMPLED_STEPS; position++) {
     const [epoch, step] = [Math.floor(position / sampler.stepsPerEpoch), position % sampler.stepsPerEpoch];
     const sizes = new Map<number | undefined, number>();

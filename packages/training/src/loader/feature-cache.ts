@@ -6,7 +6,7 @@ const BLOCK_SIZE = 64;
 /** One cache holds at most this many float32 values, 2 GiB. The features of further images are computed whenever they are needed. */
 const MAX_VALUES = 2 ** 29;
 
-/** Caches the D features that frozen layers give for each image (item), so that they are computed only once. */
+/** Caches the D features that frozen layers give for each image, so that they are computed only once. */
 export interface FeatureCache {
   /** Returns the batch that the loader would, with features in place of the pixels. */
   load(items: Int32Array): Promise<TrainingBatch>;

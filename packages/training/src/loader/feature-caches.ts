@@ -10,7 +10,7 @@ export interface FillOptions {
   readonly isStopped: () => boolean;
 }
 
-/** A data split (`images`), and the indices (`items`) of the images whose features are computed ahead of time. */
+/** A data split, and the indices of the images whose features are computed ahead of time. */
 interface FillRequest {
   readonly images: ImageDataset;
   readonly loader: Pick<Loader, 'load'>;

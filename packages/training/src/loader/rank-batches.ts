@@ -16,7 +16,7 @@ export interface RankBatches {
   batches(position: number): Promise<TrainingBatch[]>;
   /** Returns the corrupt images that were found since the last call, each with its replacement. */
   takeReplaced(): readonly ReplacedImage[];
-  /** Returns the data set indices (items) of the images of these micro-batches, by default this rank's, from a position to the run's end. */
+  /** Returns the data set indices of the images of these micro-batches, by default this rank's, from a position to the run's end. */
   itemsFrom(position: number, range?: MicroBatchRange): Int32Array;
 }
 

@@ -1,7 +1,7 @@
 import type { AugmentOptions, ImageShape, OpenDatasetOptions } from '@circlet/data';
 import type { DataRecipe, Recipe } from '@circlet/recipe';
 
-/** Converts the `data` section of a recipe (training config) to the options with which its data set is opened. */
+/** Converts the `data` section of a recipe to the options with which its data set is opened. */
 export function datasetOptionsOf(data: DataRecipe): OpenDatasetOptions {
   const { kind, outsideLinks, readerVersion, layout, columns, namePattern, cameraPattern, imageRoot } = data;
   return {
@@ -22,7 +22,7 @@ export function rememberedLabels({
   return { ...(classLevel !== 'auto' && { classLevel }), ...(unknownLabels !== 'auto' && { unknownLabels }) };
 }
 
-/** Returns the recipe's options for a plugin's data format, if other data to open has that same format (`kind`). */
+/** Returns the recipe's options for a plugin's data format, if other data to open has that same format. */
 export function pluginOptionsOf(data: DataRecipe, kind: string): OpenDatasetOptions['pluginOptions'] {
   return kind === data.kind ? data.options : undefined;
 }

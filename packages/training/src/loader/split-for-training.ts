@@ -19,8 +19,9 @@ export interface TrainingSplit extends CheckedData {
 }
 
 /**
- * Splits a data set into training, validation and test (`unseen`) images, and creates the sampler, whose batches have
- * `numMicroBatches` micro-batches. `data.quarterTurns` adds each class's rotations by 90°, 180° and 270° as new classes.
+ * Splits a data set into training, validation and test images, and creates the sampler, whose batches have
+ * `numMicroBatches` micro-batches. `data.quarterTurns` adds each class's rotations by 90°, 180° and 270° as new
+ * classes.
  *
  * @param more - The training images of the data sets in `data.more`.
  * @throws DataError, TrainingDataError
@@ -125,7 +126,6 @@ function withValidation(
   { data: { classSides, readerVersion }, validation: { classEvery: every, by = 'class' } }: Recipe,
 ): DatasetSplit & { readonly validation: ImageDataset | null } {
   if (every === undefined) return { ...split, validation: null };
-  // `classSides` lists the classes that the recipe pins to training, validation or test.
   const { train, unseen: validation } = holdOut(
     split.train,
     { unseenEvery: every, unseenBy: by, classSides, readerVersion },

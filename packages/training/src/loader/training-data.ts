@@ -34,7 +34,7 @@ interface CacheOptions extends FillOptions {
 
 /** One rank's access to the data of a run: its training batches, and the held-out splits. */
 export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingRecord'>, AsyncDisposable {
-  /** The training images (`train`) and the held-out test images (`unseen`). */
+  /** The training images and the held-out test images. */
   readonly split: DatasetSplit;
   /** These are shown before the first step, for example if the run cannot be evaluated. */
   readonly warnings: readonly string[];
@@ -62,8 +62,8 @@ export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingReco
   /** The training images from which whitening is computed. */
   readonly trainSample: HeldOut;
   /**
-   * Makes all further batches hold the output of the frozen layers (`Trainer.stem`) instead of pixels. It computes
-   * the features for the remaining steps now, and those of other images at their first use.
+   * Makes all further batches hold the output of the frozen layers instead of pixels. It computes the features for the
+   * remaining steps now, and those of other images at their first use.
    */
   cacheFeatures(extract: FeatureExtractor, options: CacheOptions): Promise<void>;
   /** Makes all further batches hold this teacher's embeddings. It may be called once. */

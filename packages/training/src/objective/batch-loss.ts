@@ -14,7 +14,7 @@ export interface BatchLossInputs {
   readonly labels_B: tf.Tensor1D;
   /** This rank's class weights, or null unless they are sharded over the ranks. */
   readonly head_RD: tf.Tensor2D | null;
-  /** The cross-batch memory (a queue of past embeddings for pair losses), if the recipe has one. */
+  /** The cross-batch memory, if the recipe has one. */
   readonly memory: EmbeddingMemory | undefined;
   /** The teacher's embeddings. Only a plan with the loss `similarity` reads them. */
   readonly teacher_BE: tf.Tensor | undefined;
@@ -22,7 +22,7 @@ export interface BatchLossInputs {
 
 /**
  * Computes the losses that need the global batch: pair-level ones, the teacher's similarities, and class-level ones if
- * the head (the class weights) is sharded over the ranks. Every rank gets the same value, and the full gradient of its own embeddings.
+ * the head is sharded over the ranks. Every rank gets the same value, and the full gradient of its own embeddings.
  *
  * @param gathered The all-gathered outputs [B, D] that the losses take: embeddings, or the features before the neck.
  * @param numRanks The number of ranks that compute this. Logged statistics are divided by it, as they are summed later.

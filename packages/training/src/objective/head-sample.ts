@@ -1,7 +1,7 @@
 import { keyedRandom, randomUse } from '@circlet/data';
 import type { HeadPlan } from '../plan/head-plan.ts';
 
-/** The class weights (rows of the head) that one rank uses in a step of Partial FC, with the labels to match. */
+/** The class weights that one rank uses in a step of Partial FC, with the labels to match. */
 export interface HeadSample {
   /** These ascending indices select among this rank's rows. */
   readonly rows: Int32Array;

@@ -18,7 +18,7 @@ import { type AnchorShard, type BatchResult, lossOfShardedAnchors } from './shar
 
 /**
  * Each step reports four statistics: the mean positive similarity, the mean negative similarity, the fraction of
- * negative pairs that are already beyond the loss's margin (`pastBoundary`), and the number of valid anchors.
+ * negative pairs that are already beyond the loss's margin, and the number of valid anchors.
  */
 export const NUM_STATISTICS = 4;
 
@@ -35,8 +35,8 @@ export interface Objective {
 }
 
 /**
- * Computes the class-level (classification) losses of one micro-batch, divided by the global batch size. The values and
- * gradients of all micro-batches therefore add up to those of the global batch.
+ * Computes the class-level losses of one micro-batch, divided by the global batch size. The values and gradients of all
+ * micro-batches therefore add up to those of the global batch.
  */
 export function classObjective(
   losses: readonly WeightedLoss<ClassLevelLoss>[],
@@ -46,7 +46,6 @@ export function classObjective(
   globalBatch: number,
 ): Objective {
   return fp32(() => {
-    // `input` names the network output that a loss takes, and `head_CD` holds the class weights.
     const results = losses.map(({ loss, head: computeLoss = classHead(loss), weight, input, parts }) => {
       const result = headOfParts(computeLoss, parts)(outputs[input], head_CD, labels_B);
       return { value: tf.mul<tf.Scalar>(tf.sum(result.losses_B), weight / globalBatch), result };

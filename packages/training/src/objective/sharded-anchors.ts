@@ -66,7 +66,6 @@ function splitLocalAndRemote<X extends tf.Tensor>(rows: X, { rank, rowCounts }: 
 }
 
 function averageOverRanks({ loss, statistics, sample_2RK }: LossResult, { rank, rowCounts }: AnchorShard): BatchResult {
-  // `pastBoundary` is the fraction of negative pairs that already satisfy the loss's margin.
   const { meanPositive, meanNegative, pastBoundary, validAnchors, zeroVectors } = statistics;
   const weighted = [loss, meanPositive, meanNegative, pastBoundary].map((mean) => tf.mul(mean, validAnchors));
   const row = stackWithGradientOfFirst([...weighted, validAnchors, zeroVectors]);

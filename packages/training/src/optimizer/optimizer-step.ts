@@ -67,8 +67,8 @@ export function optimizerStep(
     async run(inputs, values) {
       const { step } = values;
       const update = updateHead !== null && step < freezeBackbone.steps ? updateHead : updateAll;
-      // Like PyTorch, Adam counts each parameter's own updates. The classifier (`head`) is updated in every step, and a
-      // frozen backbone's count starts when it is unfrozen.
+      // Like PyTorch, Adam counts each parameter's own updates. The classifier is updated in every step, and a frozen
+      // backbone's count starts when it is unfrozen.
       const { headStart, backboneStart } = clock();
       const headCount = step + 1 - headStart;
       const backboneCount = Math.max(1, step + 1 - Math.max(backboneStart, freezeBackbone.steps));

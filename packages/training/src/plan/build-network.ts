@@ -14,7 +14,7 @@ import { onnxBackbone } from '@circlet/weights/onnx-backbone';
 const lastBuilt = new WeakMap<object, { readonly key: string; readonly network: Network }>();
 
 /**
- * Returns the network that a training config (recipe) describes, with a built-in backbone, a plugin's or an ONNX graph.
+ * Returns the network that a recipe describes, with a built-in backbone, a plugin's or an ONNX graph.
  *
  * @param seed The recipe's seed. It decides the weights of a tfjs model that a plugin creates.
  * @throws BackboneOptionsError, PluginError

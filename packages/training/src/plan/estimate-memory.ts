@@ -66,7 +66,6 @@ function activationBytes(engine: Engine, plan: TrainingPlan): number {
     variables: {},
     body({ inputs: tensors }) {
       const weights = trainableNames.map((name) => tensors[name] as tf.Tensor);
-      // `withLossTensors` makes the losses read their own parameters from `tensors`.
       const loss = (): tf.Scalar => withLossTensors(tensors, () => totalLoss(plan, tensors)).result;
       return { loss: weights.length === 0 ? loss() : tf.valueAndGrads(loss)(weights).value };
     },

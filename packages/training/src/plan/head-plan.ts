@@ -2,7 +2,7 @@ import { classRange } from '@circlet/loss';
 import type { Recipe } from '@circlet/recipe';
 import { TrainingPlanError } from '../errors.ts';
 
-/** Which rows of the classification head (the class weights) a rank holds, and how many of them a step uses. */
+/** Which rows of the classification head a rank holds, and how many of them a step uses. */
 export interface HeadPlan {
   /** The number of classes on all ranks together. */
   readonly numClasses: number;

@@ -57,7 +57,6 @@ export function buildModel(
     trainable: spec.trainable && rateFactorOf(optimizer, spec.name) > 0,
   }));
   const statistics = network.buffers.map(({ name, shape }) => ({ name, shape }));
-  // `probe` is set for linear probing, in which the whole backbone is frozen.
   const areStatisticsFrozen = recipe.model.batchNorm === 'frozen' || network.probe !== undefined;
   if (areStatisticsFrozen) {
     // Every parameter needs a role. These take that of their norm's scale, although they are never decayed.

@@ -43,8 +43,8 @@ export interface TrainerOptions {
 }
 
 /**
- * How the losses over the global batch get all embeddings. These are the losses on pairs of samples (pair-level), and
- * the classification losses (class-level) if the head, their matrix of class weights, is sharded over the ranks.
+ * How the losses over the global batch get all embeddings. These are the losses on pairs of samples, and the
+ * classification losses if the head, their matrix of class weights, is sharded over the ranks.
  *
  * - `direct`: each rank executes one graph in a step, with an all-gather inside it.
  * - `cached`: some rank accumulates gradients, so all ranks use gradient caching. They compute the embeddings first,

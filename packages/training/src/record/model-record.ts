@@ -1,6 +1,6 @@
-// A training record lists the classes and some images that a model and its ancestors (its initial weights and teacher)
-// were trained on, so that an evaluation can tell whether its data is held out. A run keeps the record in its folder
-// from the first step on, and a finished model has it in its metadata too.
+// A training record lists the classes and some images that a model and its ancestors were trained on, so that an
+// evaluation can tell whether its data is held out. A run keeps the record in its folder from the first step on, and a
+// finished model has it in its metadata too.
 import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
@@ -91,7 +91,7 @@ export async function ancestorsRecord(
 /** Records are cached, because a search index needs one at every calibration, and deriving it reads the data. */
 const recordsOfLoadedModels = new Map<string, Promise<TrainingRecord | null>>();
 
-/** Returns the labels that a model was trained on. Each item (a `Sighting`) is a label and its image's digest. */
+/** Returns the labels that a model was trained on. Each item is a label and its image's digest. */
 export async function trainedLabels(weights: string, items: readonly Sighting[]): Promise<string[]> {
   const key = `${statSync(weights, { throwIfNoEntry: false })?.mtimeMs} ${weights}`;
   const reading = recordsOfLoadedModels.get(key) ?? trainingRecordOf(weights);

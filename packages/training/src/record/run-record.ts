@@ -1,6 +1,6 @@
-// A run evaluates on classes that it holds out of training (`unseen`). Its scores are too good if an ancestor (its
-// initial weights, its teacher, or theirs) was trained on those classes. To detect this leak, every run passes on a
-// training record, which lists what it and its ancestors were trained on.
+// A run evaluates on classes that it holds out of training. Its scores are too good if an ancestor (its initial
+// weights, its teacher, or theirs) was trained on those classes. To detect this leak, every run passes on a training
+// record, which lists what it and its ancestors were trained on.
 import { type DatasetSplit, type ImageDataset, splitDataset, subset } from '@circlet/data';
 import { findOverlap, mergeRecords, pickEvenly, recordTraining, type TrainingRecord } from '@circlet/data/record';
 import type { Recipe } from '@circlet/recipe';

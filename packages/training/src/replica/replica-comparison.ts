@@ -1,7 +1,7 @@
 import type { Group } from '@circlet/collective';
 import type { Trainer } from '../trainer.ts';
 
-/** The hashes of each rank's replica (its copy of the weights and optimizer state). Every rank gets this table. */
+/** The hashes of each rank's replica. Every rank gets this table. */
 export interface ReplicaComparison {
   readonly step: number;
   /** The hashes by rank and then by slice, each as 16 hexadecimal digits. A rank that is not compared has none. */

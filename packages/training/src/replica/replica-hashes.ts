@@ -5,8 +5,8 @@ import { numValues } from '../plan/model.ts';
 import { numReplicaSlices, sliceReplica, type TensorRange } from './replica-slices.ts';
 
 /**
- * Hashes a replica (the weights and optimizer state, which must be equal on all ranks) in slices, which are consecutive
- * ranges of its values. The ranks compare one slice's hash in each step to detect corruption.
+ * Hashes a replica in slices, which are consecutive ranges of its values. The ranks compare one slice's hash in each
+ * step to detect corruption.
  */
 export interface ReplicaHashes {
   /** The number of slices. Every value belongs to exactly one of them. */
@@ -18,8 +18,8 @@ export interface ReplicaHashes {
 }
 
 /**
- * Creates the hashes of `variables`. Each slice has its own graph (`Program`), which is compiled at its first use.
- * `ports: false` says that such a graph has no collective ops.
+ * Creates the hashes of `variables`. Each slice has its own graph, which is compiled at its first use. `ports: false`
+ * says that such a graph has no collective ops.
  *
  * @param variables - They must be the same on all ranks, and in the same order.
  * @param requestedSlices - Default: {@link numReplicaSlices} of their size.

@@ -13,8 +13,8 @@ const MAX_SLICES = 64;
 const MAX_SLICE_VALUES = 2 ** 22;
 
 /**
- * Returns into how many slices (ranges) a rank's replica of the weights and optimizer state is divided. The ranks
- * compare the hash of one slice in each step to detect corruption, so a slice must be quick to hash.
+ * Returns into how many slices a rank's replica of the weights and optimizer state is divided. The ranks compare the
+ * hash of one slice in each step to detect corruption, so a slice must be quick to hash.
  */
 export function numReplicaSlices(numValues: number): number {
   const preferred = Math.min(MAX_SLICES, Math.ceil(numValues / MIN_SLICE_VALUES));

@@ -21,7 +21,7 @@ export interface TrainingVariables extends Disposable {
   readonly memory: Variables;
   /** `optimizer/loss-scaling`, in fp16. */
   readonly scaling: Variables;
-  /** The optimizer's parameter groups. The tensors of a flat group (`isFlat`) share one vector. */
+  /** The optimizer's parameter groups. The tensors of a flat group share one vector. */
   readonly groups: readonly ParameterGroup[];
   /** Looks up variables that own their memory, unlike views: a group, its optimizer state or EMA, or `BUFFERS`. */
   storage(names: readonly string[]): Variables;

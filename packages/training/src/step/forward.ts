@@ -94,9 +94,8 @@ function forwardTraining(
   };
 }
 
-/** Runs the layers after the frozen ones (the stem): the rest of the backbone and the linear layer, if they exist. */
+/** Runs the layers after the frozen ones: the rest of the backbone and the linear layer, if they exist. */
 function forwardAfterStem({ network, stem }: Model, stem_BS: tf.Tensor2D, context: ForwardContext): ForwardResult {
-  // `finish` is the backbone's trainable rest. `projection` is a final linear layer: a linear probe or a whitening.
   const features_BD = stem?.finish?.(stem_BS, context) ?? stem_BS;
   const embeddings_BD = network.projection?.project(features_BD, context) ?? features_BD;
   // With a linear probe the backbone is frozen, so a loss on its features would train nothing.

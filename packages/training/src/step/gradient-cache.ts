@@ -28,7 +28,7 @@ export interface CachedGradients {
   readonly localGradients: Float32Array;
   /** The gradients of the losses' own parameters and the changes to their buffers, or null if they have none. */
   readonly lossUpdates: Float32Array | null;
-  /** If the class weights (head) are sharded: this rank's gradient, which the caller disposes, and the total norm². */
+  /** If the class weights are sharded: this rank's gradient, which the caller disposes, and the total norm². */
   readonly head: { readonly gradient: DeviceTensor; readonly squaredNorm: number } | null;
   /** The [B, D] embeddings of the global batch. */
   readonly embeddings: Float32Array;

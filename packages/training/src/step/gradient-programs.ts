@@ -92,7 +92,6 @@ function inputSpecs(plan: TrainingPlan, position: MicroBatchPosition): Record<st
     dropoutSeeds: { shape: [batchesInRun, 2], dtype: 'int32' },
     ...teacherInput(plan, 'cosine'), // This is empty unless the recipe distils with that loss.
   };
-  // `gathering` says how a loss sees the global batch: by an all-gather in this graph, or by gradient caching.
   if (plan.gathering === 'direct') {
     inputs['allLabels'] = { shape: [plan.recipe.batch.global], dtype: 'int32' };
     Object.assign(inputs, headRowsInput(plan), teacherInput(plan, 'similarity'));
@@ -220,7 +219,7 @@ export function totalsLength(model: Model): number {
   return 1 + NUM_STATISTICS + numValues(model.buffers) + numValues(model.lossBuffers);
 }
 
-/** Returns a gradient's shape on this rank. With Partial FC, the class weights (head) have only the sampled rows. */
+/** Returns a gradient's shape on this rank. With Partial FC, the class weights have only the sampled rows. */
 export function gradientShape({ head, rank }: TrainingPlan, { name, shape }: GradientSpec): readonly number[] {
   return name === HEAD && head?.sampled === true ? [head.rowsInStep[rank] as number, ...shape.slice(1)] : shape;
 }

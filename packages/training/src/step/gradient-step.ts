@@ -132,7 +132,7 @@ async function computeGradients(
     const similaritiesOnDevice = cachedSimilarities ?? removeOutput(outputs, SIMILARITIES);
     cachedSimilarities = undefined; // `sampling.take` disposes of the tensor, so the `catch` below must not.
     const similarities = await sampling.take(similaritiesOnDevice);
-    // Sharded class weights (the head) are part of the global loss, so the caching pass has computed their gradient.
+    // Sharded class weights are part of the global loss, so the caching pass has computed their gradient.
     if (cached?.head != null) outputs[gradientName(HEAD)] = cached.head.gradient;
     return {
       tensors: outputs,

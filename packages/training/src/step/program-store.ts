@@ -1,6 +1,6 @@
 import type { Program } from '@circlet/tensorflow';
 
-/** Caches programs (compiled graphs), so that a return to an earlier world size compiles nothing. */
+/** Caches programs, so that a return to an earlier world size compiles nothing. */
 export interface ProgramStore extends Disposable {
   /** Returns the graph with this key, and compiles it if it is missing. */
   take(key: string, compile: () => Program): Program;

@@ -5,7 +5,7 @@ import { compileBatchLoss, compileTrainingEmbedding } from './gradient-cache.ts'
 import { compileGradients, type MicroBatchPosition } from './gradient-programs.ts';
 import type { ProgramStore } from './program-store.ts';
 
-/** A program (a traced graph) that a step needs, which may not be compiled yet. Equal keys mean equal programs. */
+/** A program that a step needs, which may not be compiled yet. Equal keys mean equal programs. */
 export interface NeededProgram {
   readonly key: string;
   readonly compile: () => Program;

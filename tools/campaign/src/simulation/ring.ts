@@ -15,7 +15,7 @@ export interface Ring {
 export interface RingEnd {
   readonly rank: number;
   readonly process: SimulatedProcess;
-  /** All-gathers one value from each rank. All ranks must call the same ops in the same order on each stream (lane). */
+  /** All-gathers one value from each rank. All ranks must call the same ops in the same order on each stream. */
   exchange<T>(name: string, lane: string, own: T, signal?: AbortSignal): Promise<readonly T[]>;
   /** Aborts this rank's collective ops and notifies the other ranks. */
   abort(reason: string): void;

@@ -87,7 +87,7 @@ const REPLACEMENT_MS = 150_000;
 /** The time between two progress lines. */
 const PROGRESS_MS = 10_000;
 
-/** Trains under injected faults. Returns 1 if a fault-tolerance guarantee (promise) is broken. @throws UsageError */
+/** Trains under injected faults. Returns 1 if a fault-tolerance guarantee is broken. @throws UsageError */
 export async function chaos(flags: ChaosFlags): Promise<number> {
   const settings = parseSettings(flags);
   // To simulate a full disk, `againWithOwnDisk` reruns this command in a child with a private tmpfs at `folder/disk`.
@@ -177,7 +177,7 @@ async function runTrial(
   return brokenGuarantees.length === 0 ? EXIT.OK : EXIT.FAILURE;
 }
 
-/** Tells whether a recipe (training config) is bitwise reproducible at any world size. @throws RecipeInvalidError */
+/** Tells whether a recipe is bitwise reproducible at any world size. @throws RecipeInvalidError */
 export function isBitwiseReproducible(recipe: string, set: readonly string[] = []): boolean {
   // The trial runs with one thread. 'fp32' is a placeholder for `precision: auto`, as only `deterministic` is read.
   return overriddenRecipe(readRecipe(recipe), { threads: '1', set }, 'fp32').deterministic;
@@ -214,7 +214,7 @@ function newFolder(keep: string | undefined): string {
   return folder;
 }
 
-/** Prints progress, and logs `vitals` (each process's memory, descriptors and threads), which reveal leaks. */
+/** Prints progress, and logs `vitals`, which reveal leaks. */
 function progressPrinter({ json = false }: ChaosFlags, folder: string, steps: number): TrialProgress {
   const style = styleFor(process.stdout, process.env);
   const print = (text: string): void => {

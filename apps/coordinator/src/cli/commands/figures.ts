@@ -123,7 +123,7 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
   const { value: numWorkers } = numWorkersOf(workers, null, gpus);
   const { value: autoDtype } = autoPrecision(null, gpus.slice(0, numWorkers));
   const baseRecipe = effectiveRecipe(readRecipe(flags.recipe ?? DEFAULT_RECIPE, autoDtype), flags, autoDtype);
-  // A fixed micro-batch size (`shardSize`) gives all runs the same BatchNorm statistics with any number of workers.
+  // A fixed micro-batch size gives all runs the same BatchNorm statistics with any number of workers.
   const recipe = applyOverrides(baseRecipe, {
     'batch.shardSize': baseRecipe.batch.global / microBatchesFor(baseRecipe, numWorkers),
   });
@@ -169,7 +169,7 @@ function readFinishedRuns({ out, plan }: Settings): ReadonlyMap<string, RunFacts
   return new Map(complete.map(({ name }) => [name, readRun(join(out, name))]));
 }
 
-/** Returns the plotted values as JSON (null if unknown). Of the gradient maps, it has only marked points (`states`). */
+/** Returns the plotted values as JSON (null if unknown). Of the gradient maps, it has only marked points. */
 function plottedValuesJson({ gradients, ...facts }: FigureFacts): string {
   const { states: markedPoints, losses } = gradients;
   const gradientsByLoss = losses.map(({ name, atStates: gradientsAtPoints }) => ({ name, ...gradientsAtPoints }));

@@ -170,8 +170,8 @@ interface Splits extends Pick<Inspection, 'splitNote' | 'trainedClasses'> {
 }
 
 /**
- * Uses each image's predefined split (`part`) if all have one. Otherwise it holds out one class in `every`, as
- * `circlet launch` would, or without `every` what `circlet train` would.
+ * Uses each image's predefined split if all have one. Otherwise it holds out one class in `every`, as `circlet launch`
+ * would, or without `every` what `circlet train` would.
  */
 function splitsOf(dataset: ImageDataset, every: number | undefined): Splits {
   const parts = new Set(dataset.items.map(({ part }) => part));

@@ -27,7 +27,7 @@ const MAX_WAIT_SECONDS = 7 * 24 * 3600;
 /** A join token must expire, at the latest after a year. */
 const MAX_TOKEN_MINUTES = 366 * 24 * 60;
 
-/** Passes a flag's value on unchecked, because the schema of the recipe (the training config) validates it later. */
+/** Passes a flag's value on unchecked, because the schema of the recipe validates it later. */
 const recipeValue = (_flag: string, value: unknown): number | string =>
   typeof value === 'number' ? value : String(value);
 

@@ -92,7 +92,6 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
   const faces = detector && (await findFacesInWorker(dataset, detector, { valueRange: options.resize.valueRange }));
   faces?.warnings.forEach(print);
   const stop = new AbortController();
-  // The runner is the npx or Nx process that started this one.
   exitWithRunner();
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => stop.abort());
   const manifest = await prepareWithProgress(faces?.dataset ?? dataset, {

@@ -12,9 +12,9 @@ import { readable } from '@circlet/protocol';
 const MAX_LINES = 20;
 
 /**
- * Formats the audit of a run's ledger (its log of trained samples): the verdict first, then the details. A position is
- * an index into the sampler's stream of samples, and a generation is a stretch of training with the same workers.
- * `refused` lists the batches skipped as non-finite, and `replaced` the corrupt images for which others were trained.
+ * Formats the audit of a run's ledger: the verdict first, then the details. A position is an index into the sampler's
+ * stream of samples, and a generation is a stretch of training with the same workers. `refused` lists the batches
+ * skipped as non-finite, and `replaced` the corrupt images for which others were trained.
  */
 export function formatAudit(audit: Audit, style: Style): string {
   const { plan, generations, findings, refused: nonFiniteBatches, replaced, tornBytes, abandonedPositions } = audit;

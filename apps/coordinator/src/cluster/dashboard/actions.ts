@@ -55,7 +55,6 @@ export function actionRoutes({ token, state, dispatch, send, log, nowMs }: Actio
       if (stopping || phase === 'ended') return refused('the run is stopping, with all of its workers');
       if (settings.hasFixedSize) return refused('the head is sharded, so the run needs every worker');
       if (countRemaining(state(), member.id) < settings.minWorkers) {
-        // `workers(2)` is the text '2 workers'.
         return refused(`the run needs ${workers(settings.minWorkers)}; stop it instead`);
       }
       log('asked on the page', { what: 'drain', rank: member.rank, host: member.join.host, pid: member.join.pid });

@@ -3,9 +3,9 @@ import type { ControlBodies } from '@circlet/protocol';
 import { bytesOnEdge, edgeName } from '../health/stragglers/find-straggler.ts';
 import { addTimings, type Member, NO_STRAGGLER } from '../health/stragglers/watch.ts';
 
-/** Tracks the throughput and waits of each link (edge) of the all-reduce ring, and whether it is slow. */
+/** Tracks the throughput and waits of each link of the all-reduce ring, and whether it is slow. */
 export interface RingWatch {
-  /** Adds a rank's step timings (`pace`). `ring` lists the workers of the current process group. */
+  /** Adds a rank's step timings. `ring` lists the workers of the current process group. */
   pace(ring: readonly Member[], rank: number, timing: ControlBodies['pace']): void;
   /** Adds a rank's status, which lists the peers that it is waiting for. */
   whereabouts(numRanks: number, rank: number, whereabouts: ControlBodies['whereabouts']): void;
@@ -58,7 +58,6 @@ export function ringWatch(): RingWatch {
           bytesPerSecond: bytes === undefined ? null : bytesOnEdge(bytes, numRanks),
           busy: busy.get(from) ?? 0,
           waiting: waits.get(to) ?? 0,
-          // `who` names the slow rank, host or link, such as 'edge 1→2'.
           isSlow: straggler?.who === edgeName(from, to),
         };
       });

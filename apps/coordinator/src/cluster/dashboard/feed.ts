@@ -61,7 +61,7 @@ export function liveFeed({ state, sinceMs, intervalMs, ...earlier }: LiveFeedDep
   let pendingEvents: RunEvent[] = [];
   let pendingDensities: PairDensity[] = [];
   let timer: NodeJS.Timeout | null = null;
-  /** The tables of workers and of their network links (`edges`) as last sent, so that only changed rows follow. */
+  /** The tables of workers and of their network links as last sent, so that only changed rows follow. */
   let lastSent: LongParts = { workers: [], edges: [] };
 
   const broadcast = (message: FeedMessage): void => {

@@ -32,9 +32,9 @@ import { stepTimelines } from './step-timelines.ts';
 import { workerList } from './worker-list.ts';
 
 /**
- * Builds the dashboard's view of a run from worker messages and membership changes (workers that join or leave), and
- * publishes it on `feed`. `feed.touch` marks parts of the view as changed, so that they are sent to the browsers. A
- * generation is one process group, which lasts until the membership changes.
+ * Builds the dashboard's view of a run from worker messages and membership changes, and publishes it on `feed`.
+ * `feed.touch` marks parts of the view as changed, so that they are sent to the browsers. A generation is one process
+ * group, which lasts until the membership changes.
  */
 export interface LiveRun extends Disposable {
   readonly feed: LiveFeed;
@@ -78,7 +78,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   const { recipe, folder, metrics, tokenFile, state, nowMs, earlier } = options;
   const boundary = decisionBoundary(recipe.losses);
   const workers = workerList(nowMs);
-  // This tracks each link (edge) of the all-reduce ring, from the ranks' timings (`pace`) and waits (`whereabouts`).
+  // This tracks each link of the all-reduce ring, from the ranks' timings and waits.
   const ring = ringWatch();
   const scores = thinnedSeries(SCORE_COLUMNS, MAX_SCORE_ROWS, earlier?.curves?.validations);
   let verifications = earlier?.curves?.verifications ?? [];
@@ -301,7 +301,6 @@ const PHASES: Readonly<Record<MembershipState['phase'], RunStatus['phase']>> = {
  */
 function decisionBoundary(losses: Recipe['losses']): Boundary | null {
   const loss = losses.find(({ kind }) => kind === 'pair-circle' || kind === 'class-circle');
-  // The kinds are checked again to narrow the type.
   if (loss?.kind !== 'pair-circle' && loss?.kind !== 'class-circle') return null;
   const { margin } = loss;
   const optimumPositive = loss.optimumPositive ?? 1 + margin;

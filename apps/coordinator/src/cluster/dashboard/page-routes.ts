@@ -17,7 +17,7 @@ export function livePageRoutes(live: () => Pick<LiveRun, 'feed' | 'plots'> | nul
   };
 }
 
-/** Serves the latest retrieval gallery. It is one image (a contact sheet) of queries and their neighbours. */
+/** Serves the latest retrieval gallery. It is one image of queries and their neighbours. */
 function galleryRoute(latestJpegBase64: () => string | null): PageHandler {
   return ({ method }, response) => {
     const latest = latestJpegBase64();

@@ -43,6 +43,5 @@ const query = z.object({ name: z.string(), neighbours: z.array(neighbour) });
 const schema = z.object({
   format: z.literal(1),
   densities: z.array(density),
-  // `sheet` is one JPEG of all queries and their neighbours, each a square of `tile` pixels.
   retrievals: z.object({ step: count, sheet: z.base64(), tile: count, queries: z.array(query) }).nullable(),
 });

@@ -28,7 +28,7 @@ export interface StepTimelinesDependencies {
 
 /** Traces are requested once in this many of the workers' reporting intervals, which are a second in a small run. */
 const REPORTS_PER_TRACE = 3;
-/** The wait for a requested step is limited, because its process group (`generation`) may end before that step. */
+/** The wait for a requested step is limited, because its process group may end before that step. */
 const MAX_WAIT_MS = 60_000;
 /** Readings compare a worker's clock with the coordinator's. This many of them cover two minutes. */
 const MAX_CLOCK_READINGS = 64;

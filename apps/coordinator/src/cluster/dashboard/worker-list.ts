@@ -46,7 +46,7 @@ export function workerList(nowMs: () => number): WorkerList {
   return {
     receive: (id, heartbeat) => void heartbeats.set(id, heartbeat),
     changed(before, after) {
-      // A member names its device (`engine`) when it is ready, and the state drops that when the generation ends.
+      // A member names its device when it is ready, and the state drops that when the generation ends.
       if (before.phase !== after.phase) {
         for (const { id, ready } of [...before.members, ...after.members])
           if (ready !== null) devices.set(id, ready.engine);

@@ -7,8 +7,8 @@ import type { Progress, RunShape } from '../output/reporter.ts';
 import type { AccessOptions } from '../security/job-security.ts';
 
 /**
- * The state that a coordinator (the process that supervises the workers) saves so that another can take over its run.
- * `membership` says which workers train. The cryptographic keys and the log of trained samples are in other files.
+ * The state that a coordinator saves so that another can take over its run. `membership` says which workers train. The
+ * cryptographic keys and the log of trained samples are in other files.
  */
 export interface DurableState {
   readonly job: DurableJob;
@@ -23,7 +23,7 @@ export interface DurableState {
 export interface DurableJob {
   /** The address that the workers connect to, with its port. */
   readonly address: string;
-  /** The folder that holds all runs (`--runs`), or null if `--run-dir` named this run's folder. */
+  /** The folder that holds all runs, or null if `--run-dir` named this run's folder. */
   readonly runsRoot: string | null;
   /** The folder of the run that is resumed, or null. */
   readonly resumedRun: string | null;

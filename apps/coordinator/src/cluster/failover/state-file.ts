@@ -10,7 +10,7 @@ import { decodeState, encodeState } from './state-format.ts';
 
 /**
  * The file in which a coordinator saves its state, so that another can take over if it is killed. Each coordinator of a
- * run has its own, named by its number (`incarnation`).
+ * run has its own, named by its number.
  */
 export interface StateFile {
   /** How many coordinators the run has had, this one included. */

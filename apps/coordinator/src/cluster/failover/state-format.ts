@@ -7,7 +7,7 @@ import type { DurableState } from './durable-state.ts';
 /** The header's version. The state, with which a new coordinator takes over a run, may change with every release. */
 const STATE_FORMAT = 1;
 
-/** Encodes two lines of JSON: a header with Circlet's version (`circlet`) and the state's SHA-256, and the state. */
+/** Encodes two lines of JSON: a header with Circlet's version and the state's SHA-256, and the state. */
 export function encodeState(state: DurableState, version: string): Buffer {
   const body = Buffer.from(JSON.stringify(state, encodeNotFinite));
   const header = JSON.stringify({ format: STATE_FORMAT, circlet: version, bytes: body.length, sha256: sha256(body) });

@@ -9,8 +9,8 @@ export interface FlightMember {
 }
 
 /**
- * Writes each worker's last operations (its flight record) and current phase (`whereabouts`) to the run folder after a
- * failure or hang, like PyTorch's flight recorder.
+ * Writes each worker's last operations and current phase to the run folder after a failure or hang, like PyTorch's
+ * flight recorder.
  */
 export interface FlightRecords {
   receive(id: string, record: ControlBodies['flightRecord']): void;

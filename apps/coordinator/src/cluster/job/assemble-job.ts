@@ -34,7 +34,7 @@ type Recorders = Pick<Job, 'directory' | 'observer' | 'stragglers' | 'ledger' | 
  * Builds a job, which is the coordinator's side of one training run, and stores it in `context.job`. The function is
  * synchronous, so no worker's message arrives before all parts exist.
  *
- * If this coordinator replaces a killed one (`context.predecessor`), the parts start from that one's saved state.
+ * If this coordinator replaces a killed one, the parts start from that one's saved state.
  */
 export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3FolderLock?: PrefixLock): Job {
   const { options, metrics, warn } = context;

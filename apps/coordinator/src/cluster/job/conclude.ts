@@ -37,7 +37,7 @@ export async function conclude(job: Job, outcome: Outcome, { waitForWorkers, sto
   switch (outcome.kind) {
     case 'failed':
       metrics.failure(outcome.code);
-      // Under a launcher such as Slurm (`scheduled`), a node's fault gets an exit code that makes the job retry.
+      // Under a launcher such as Slurm, a node's fault gets an exit code that makes the job retry.
       if (options.scheduled !== undefined && (isNodeFault(outcome) || LOST_DATA.includes(outcome.code))) {
         throw new NodeFaultError(outcome.message);
       }
@@ -61,7 +61,6 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
   const { options, reporter, directory, observer, stragglers } = job;
   const { numWorkers, local, circletVersion } = options;
   const { generation, settings } = job.membership.state;
-  // `observer` has collected the workers' messages: the plan that they agreed on at the start, and the evaluations.
   const { first: firstPlan } = observer;
   if (firstPlan === null) throw new RunFailedError('the workers finished without a plan; report this as a bug');
   if (observer.heldOut?.choice?.hasPretrainedInput === true) adoptPretrainedInput(job);
@@ -71,7 +70,7 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
     devices: observer.observed.devices ?? [],
     numWorkers,
     threads: local?.threads ?? null,
-    // A worker times only process groups (generations) that it was in. With several, the observer's total is used.
+    // A worker times only generations that it was in. With several, the observer's total is used.
     finished: generation === 1 ? outcome.finished : { ...outcome.finished, trainSeconds: observer.trainSeconds },
     agreed: firstPlan,
     lastLoss: observer.last?.loss ?? null,
@@ -116,7 +115,7 @@ function adoptPretrainedInput({ membership, directory, reporter }: Job): void {
   );
 }
 
-/** Saves what helps to explain a failure: the curves, each worker's last operations (flight record) and the trace. */
+/** Saves what helps to explain a failure: the curves, each worker's last operations and the trace. */
 export async function recordFailure(job: Job, error: Error): Promise<void> {
   job.observer.failed(error);
   await Promise.all([job.history.save(), job.plots.save()]);

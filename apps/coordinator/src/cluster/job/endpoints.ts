@@ -14,7 +14,7 @@ import { metricsRoutes } from '../telemetry/metrics-routes.ts';
 import { type ControlHandlers, type ControlServer, controlServer } from './control-server.ts';
 import type { Job, JobContext } from './job.ts';
 
-/** Creates the job's keys, or takes those of a failed coordinator (`predecessor`). Minting a token saves them. */
+/** Creates the job's keys, or takes those of a failed coordinator. Minting a token saves them. */
 export function openSecurity(context: JobContext): Promise<JobSecurity> {
   const { options, predecessor, onStranger, warn } = context;
   const { mode, tokenMs } = options.access;
@@ -78,7 +78,6 @@ export function openControl(context: JobContext, { socketOptions }: JobSecurity)
     },
     disconnected: workerProbe(context),
   };
-  // `incarnation` is the number of this coordinator, which rises with each failover.
   return controlServer(options.bind, socketOptions, handlers, incarnation, options.timeouts.heartbeatTimeoutMs, pingMs);
 }
 

@@ -91,7 +91,6 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
       // While a large group forms, every tick would bring new messages, and each write would delay the group.
       const isForming = state.phase === 'forming' || state.phase === 'preparing';
       if (isForming && state.members.length > MAX_UNBATCHED_MEMBERS) return;
-      // `heard` is the sequence number of a worker's last received message.
       const due = state.members.filter(
         ({ id, heard, isDisconnected }) => !isDisconnected && heard > (acknowledged.get(id) ?? 0),
       );

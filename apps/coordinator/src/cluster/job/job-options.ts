@@ -26,7 +26,7 @@ export interface JobOptions {
   readonly bf16BucketMegabytes?: number | null | undefined;
   /** The value of `--device`. Default: auto. */
   readonly device?: DeviceChoice;
-  /** Whether sharding the class weights (head) is left to the workers. `recipe` says replicated until they decide. */
+  /** Whether sharding the class weights is left to the workers. `recipe` says replicated until they decide. */
   readonly isHeadOpen?: boolean;
   /** The plugin files that the user of this process named. Local workers load these, and never those of a stored recipe. */
   readonly plugins?: readonly string[] | undefined;

@@ -34,7 +34,7 @@ export interface JobContext {
   readonly predecessor: Predecessor | null;
   /** This coordinator's number within the run. It starts at 1, and rises each time a dead coordinator is replaced. */
   readonly incarnation: number;
-  /** The folder and ledger (the log of trained samples) of the run that is resumed, or null. */
+  /** The folder and ledger of the run that is resumed, or null. */
   readonly resumed: RunLedgerOptions['resumed'];
   /** Looks up this host's processes. */
   readonly tree: ProcessTree;
@@ -66,7 +66,7 @@ export interface JobEndpoints {
   readonly pageTokenFile: string;
 }
 
-/** A job with its run folder, its `membership` (which decides which workers train) and everything that observes it. */
+/** A job with its run folder, its `membership` and everything that observes it. */
 export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, Disposable {
   readonly directory: RunDirectory;
   /** Null unless the run is kept in object storage. */

@@ -38,7 +38,7 @@ export interface LocalWorkersDependencies {
 /**
  * Starts the worker processes of this host, and reports each exit to `membership`, the state machine that decides which
  * workers train. A worker is known by its slot, an index that it keeps across restarts. In a multi-node job, the other
- * tasks (the processes that Slurm or torchrun started) start their share of the workers too.
+ * tasks start their share of the workers too.
  *
  * @param adopted - The running workers of a killed coordinator that this one replaces. No new ones are started then.
  */

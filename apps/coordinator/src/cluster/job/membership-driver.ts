@@ -27,9 +27,9 @@ export interface MembershipDriverDependencies {
 }
 
 /**
- * Runs the membership state machine, which decides which workers form each process group (generation). It writes the
- * ledger (the log of trained samples) first, then the state, and only then sends messages. So whatever a worker has
- * been sent is on disk, and another coordinator can take over at any moment.
+ * Runs the membership state machine, which decides which workers form each generation. It writes the ledger first, then
+ * the state, and only then sends messages. So whatever a worker has been sent is on disk, and another coordinator can
+ * take over at any moment.
  *
  * @param from - A new state, or that of a coordinator that was killed.
  */

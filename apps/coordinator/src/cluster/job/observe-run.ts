@@ -52,7 +52,7 @@ export interface RunObserver {
   readonly trainSeconds: number;
   /** The last applied step. */
   readonly last: Progress | null;
-  /** The evaluations of the model that the run kept (`heldOut`), the pretrained model, and a raw-pixel baseline. */
+  /** The evaluations of the model that the run kept, the pretrained model, and a raw-pixel baseline. */
   readonly heldOut: ControlBodies['evaluation'] | null;
   readonly pretrained: ControlBodies['evaluation'] | null;
   /** The last step's model has its own evaluation if the run kept the pretrained backbone. */
@@ -291,7 +291,6 @@ export function observeRun(
       removedMembers(before, after).forEach(({ join }) => metrics.totals.gone(join.instance));
       const { recipe } = after.settings;
       if (recipe !== before.settings.recipe) tryWriting('recipe.yaml', () => directory.write('recipe.yaml', recipe));
-      // The first memory plan is the one in use. It sets the micro-batches (`numShards`) and activation checkpointing.
       const [plan] = after.settings.memoryPlans ?? [];
       if (plan !== undefined && plan !== before.settings.memoryPlans?.[0]) {
         const chosen = { shards: plan.numShards, activationCheckpointing: plan.checkpointing };

@@ -90,7 +90,6 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
         return;
       case 'metricsText':
         return receivers.relay.received(from, message.body.text, message.body.isSummary === true);
-      // Only the dashboard (`live`) needs these plots: the similarity histogram and the example retrievals.
       case 'density':
       case 'retrievals':
         return;

@@ -15,8 +15,8 @@ import { createRunDirectory, type RunDirectory, runDirectoryAt } from '../run-fo
 // coordinator can replace a killed one. Each coordinator of a run has a number, its `incarnation`.
 
 /**
- * Returns the run folder. It is a new one, unless an earlier attempt is continued in place or this
- * coordinator takes over the folder of a killed one (`predecessor`).
+ * Returns the run folder. It is a new one, unless an earlier attempt is continued in place or this coordinator takes
+ * over the folder of a killed one.
  * @throws UsageError
  */
 export function openRunDirectory(
@@ -49,7 +49,7 @@ function reopen(directory: RunDirectory): RunDirectory {
   return directory;
 }
 
-/** Writes recipe.yaml and run.json, and copies a resumed run's training record (what its model was trained on). */
+/** Writes recipe.yaml and run.json, and copies a resumed run's training record. */
 export function writeRunSettings(options: JobOptions, directory: RunDirectory): void {
   const { numWorkers, numShards, local, resumePath: checkpointPath, circletVersion, access } = options;
   if (options.detector !== undefined) directory.write(DETECTOR_FILE, options.detector);

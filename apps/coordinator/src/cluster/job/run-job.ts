@@ -61,7 +61,7 @@ export async function runJob(
   try {
     if (predecessor === null) writeRunSettings(options, job.directory);
     job.failover.save(job.membership.state);
-    // An S3 bucket (`mirror`) that cannot be written to is reported now, not at the first checkpoint.
+    // An S3 bucket that cannot be written to is reported now, not at the first checkpoint.
     if (predecessor === null) await job.mirror?.saveAll();
     reporter.note(`The dashboard is at ${page.origin}/, with Prometheus metrics at ${page.origin}/metrics`);
     // If this process starts no workers itself, the user starts them on other hosts.
@@ -133,7 +133,7 @@ function listenForStop(job: Job, reporting: AbortController, caller?: Caller): (
     reporter[Symbol.dispose]();
     process.exit(EXIT.INTERRUPTED);
   };
-  // Under a launcher such as Slurm (`scheduled`), stop requests come from any of the job's nodes.
+  // Under a launcher such as Slurm, stop requests come from any of the job's nodes.
   if (job.options.scheduled !== undefined)
     return job.options.scheduled.stop.subscribe({ first: onStop, second: onForce });
   const aborting = caller === undefined ? undefined : addAbortListener(caller.signal, () => onStop('aborted'));
@@ -149,7 +149,7 @@ function listenForStop(job: Job, reporting: AbortController, caller?: Caller): (
 function inviteWorkers({ options, predecessor, security, control, reporter, warn }: Job): TokenFile | null {
   const { tokenFile: path, tokenMs } = options.access;
   const initialToken = security.joinToken();
-  // The file is refreshed several times in a token's lifetime (`tokenMs`), so that its token never expires.
+  // The file is refreshed several times in a token's lifetime, so that its token never expires.
   const everyMs = Math.min(30_000, tokenMs / 8);
   const tokenFile =
     initialToken === null

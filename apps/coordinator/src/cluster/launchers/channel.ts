@@ -13,7 +13,7 @@ import type { Offer } from './placement.ts';
  * The leader is the task that coordinates training. A slot is a worker's index, which it keeps across restarts.
  */
 export type TaskMessage =
-  // Every other task sends its GPUs and cores (`offer`), stop requests, and its workers' output lines, crashes and exits.
+  // Every other task sends its GPUs and cores, stop requests, and its workers' output lines, crashes and exits.
   | { readonly kind: 'offer'; readonly offer: Offer }
   | { readonly kind: 'stop'; readonly reason: string }
   | { readonly kind: 'line'; readonly slot: number; readonly text: string }

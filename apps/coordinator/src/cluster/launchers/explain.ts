@@ -62,7 +62,6 @@ export function explainEnvironment(
   const isAlone = task === null || task.size === 1;
   return {
     derived: [
-      // The null check is repeated only to narrow the type of `task`.
       ...(task === null || isAlone ? singleHostSettings(workers) : multiTaskSettings(task)),
       {
         what: 'devices',

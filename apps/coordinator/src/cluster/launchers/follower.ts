@@ -24,7 +24,7 @@ export interface FollowOptions {
   readonly offer: Offer;
   /** The key that authenticates the job's processes. It comes from a shared file or an environment variable. */
   readonly secret: JobSecret;
-  /** The user's code files (plugins) that this node was given. Those that the leader names are never loaded. */
+  /** The user's code files that this node was given. Those that the leader names are never loaded. */
   readonly plugins?: readonly string[];
   readonly timeoutMs: number;
   readonly stop: AbortSignal;
@@ -37,8 +37,8 @@ const RETRY_MS = 250;
 const WARN_AFTER_MS = 15_000;
 
 /**
- * Runs the workers of this task (a process that a launcher such as Slurm started) for the leader, the task that runs
- * the coordinator. Nodes start in any order and their names may not resolve at first, so it keeps trying to connect.
+ * Runs the workers of this task for the leader, the task that runs the coordinator. Nodes start in any order and their
+ * names may not resolve at first, so it keeps trying to connect.
  *
  * @returns The job's exit code, or another task that leads it.
  * @throws RendezvousError, UsageError

@@ -142,7 +142,7 @@ class Rendezvous implements ConnectedTasks {
         if (hasMinTasks && !isLastCallOver)
           lastCall = setTimeout(() => finishIfGathered(/* isLastCallOver */ true), lastCallMs).unref();
 
-        // Errors wait until all tasks have connected, unless the tasks disagree on how many they are (`size`).
+        // Errors wait until all tasks have connected, unless the tasks disagree on how many they are.
         const disagreesOnTaskCount = others.some(({ size }) => size !== task.size);
         const isWaitOver = all.length === task.size || (hasMinTasks && isLastCallOver) || disagreesOnTaskCount;
         if (!isWaitOver && !signal.aborted) return;
@@ -178,7 +178,7 @@ export async function redirectLatecomers(task: Task, { rank, host }: Leader, sec
   return { [Symbol.dispose]: stopListening };
 }
 
-/** Returns why a task cannot train. A problem that one of the job's other tasks (`all`) does not have is its node's fault. */
+/** Returns why a task cannot train. A problem that one of the job's other tasks does not have is its node's fault. */
 function problemOf(offer: Offer, leaderOffer: Offer, all: readonly Offer[]): Error | null {
   const who = `Task ${offer.rank} on ${offer.host}`;
   if (offer.version !== leaderOffer.version) {

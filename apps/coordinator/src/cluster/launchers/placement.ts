@@ -2,7 +2,7 @@ import { UsageError } from '@circlet/common';
 
 /**
  * The resources of one task, which is a process that a launcher such as Slurm started. At the rendezvous, each task
- * sends this with its Circlet `version`, its index among the tasks (`rank`) and their number (`size`).
+ * sends this with its Circlet `version`, its index among the tasks and their number.
  */
 export interface Offer {
   readonly version: string;
@@ -66,7 +66,7 @@ export function placeWorkers(
   const gpusKey = ({ gpus }: Offer): string => gpus.map(({ uuid }) => uuid).join();
   let numLeft = maxWorkers;
   const assignments = offers.map((offer, index) => {
-    // Tasks that see the same GPUs (`peers`) split them into contiguous ranges of at least one GPU.
+    // Tasks that see the same GPUs split them into contiguous ranges of at least one GPU.
     const peers = offers.filter((other) => gpusKey(other) === gpusKey(offer));
     const ids = offer.gpus.map(({ id }) => id);
     if (ids.length > 0 && ids.length < peers.length && totalWorkers === undefined) {

@@ -60,7 +60,7 @@ export function clusterSpec(variable: string, env: Environment): Topology {
  * An elastic PyTorchJob sets PET_NNODES to `MIN:MAX`. Unless it has a Master it sets no rank, because torchrun would
  * assign one. Its pods, and their Services, are named `JOB-worker-INDEX`. With `hostNetwork`, HOSTNAME names the node,
  * so the pod's name must come from POD_NAME. The rank is PET_NODE_RANK (which the caller reads), else RANK, else the
- * index in the pod's name. A job of several pods with none of these gets an error (`problems`).
+ * index in the pod's name. A job of several pods with none of these gets an error.
  */
 export function elasticPyTorchJob(env: Environment): Topology {
   const [, min, max] = /^(\d+):(\d+)$/.exec(env['PET_NNODES'] ?? '') ?? [];

@@ -43,8 +43,8 @@ type Coordinate = (job: ScheduledJob) => Promise<number>;
 
 /**
  * Runs one task, which is one of the processes that a launcher such as Slurm or torchrun started. All tasks meet at
- * task 0 and send their resources (an `Offer`). The one whose node holds the run's newest checkpoint leads: it runs the
- * coordinator, and the others run workers for it. All exit with the same code, after the leader has written everything.
+ * task 0 and send their resources. The one whose node holds the run's newest checkpoint leads: it runs the coordinator,
+ * and the others run workers for it. All exit with the same code, after the leader has written everything.
  *
  * @throws RendezvousError, NodeFaultError, UsageError, and what `coordinate` throws.
  */

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { UsageError } from '@circlet/common';
 import { readPrivateFile, writePrivateFile } from '@circlet/security';
 
-/** The secret by which the tasks of a job (the processes that its launcher started) recognize each other. */
+/** The secret by which the tasks of a job recognize each other. */
 export interface JobSecret extends Disposable {
   /** The file that holds it, or null when it came from the environment. */
   readonly file: string | null;

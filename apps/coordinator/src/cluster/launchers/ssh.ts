@@ -10,9 +10,9 @@ import { newSecret, SECRET_VARIABLE } from './secret.ts';
 import { parseRendezvous, type TaskFlags } from './task.ts';
 import type { TaskStop } from './task-stop.ts';
 
-// `--hosts` starts one `circlet` process (a task) on each host over ssh, and controls it through its standard
-// input. The first line holds environment variables, including the secret by which the tasks recognize each other. The
-// end of the input stops the job, and the kernel closes the input even when this process is killed.
+// `--hosts` starts one `circlet` process on each host over ssh, and controls it through its standard input. The first
+// line holds environment variables, including the secret by which the tasks recognize each other. The end of the input
+// stops the job, and the kernel closes the input even when this process is killed.
 
 const OVER_SSH = 'CIRCLET_OVER_SSH';
 /** This input line stops a task at once. Any other line after the first is the reason for an orderly stop. */

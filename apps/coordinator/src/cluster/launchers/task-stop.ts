@@ -3,7 +3,7 @@ import { EXIT } from '@circlet/common';
 import type { Caller } from '../../caller.ts';
 import { onStopRequests, type StopHandlers } from '../processes/stop-requests.ts';
 
-/** Collects requests to stop a job, from signals to this task (a process that Slurm, say, started) or other tasks. */
+/** Collects requests to stop a job, from signals to this task or other tasks. */
 export interface TaskStop extends Disposable {
   /** Aborted, with the reason, by the first request. */
   readonly signal: AbortSignal;

@@ -35,8 +35,8 @@ const NUM_PORTS = 5_000;
 const OR_ALONE = 'or pass --standalone to train in this process alone';
 
 /**
- * Works out which task of a job this process is. The flags come first, then the innermost launcher that sets a rank.
- * A `hint` holds what one launcher's environment variables say: the rank, world size and address (`meetingPoint`).
+ * Works out which task of a job this process is. The flags come first, then the innermost launcher that sets a rank. A
+ * `hint` holds what one launcher's environment variables say: the rank, world size and address.
  *
  * @returns Null without a launcher, and with `--standalone`.
  * @throws UsageError when the launcher leaves the job's size or address open.

@@ -30,8 +30,8 @@ export function wrapperWarning(task: Task | null, environment: NodeJS.ProcessEnv
 }
 
 /**
- * Returns the name of an ancestor of `child` that neither catches, ignores nor blocks SIGTERM, or null. It reads /proc for the
- * parent, and under Slurm for all ancestors up to the process that Slurm started (`taskPid`).
+ * Returns the name of an ancestor of `child` that neither catches, ignores nor blocks SIGTERM, or null. It reads /proc
+ * for the parent, and under Slurm for all ancestors up to the process that Slurm started.
  */
 function ancestorKilledBySigterm(child: number, taskPid: string | undefined): string | null {
   let [pid, parent] = [child, hostProcessTree().info(child)?.parent ?? 0];

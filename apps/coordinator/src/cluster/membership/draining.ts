@@ -3,8 +3,8 @@ import { candidatesOf } from './forming.ts';
 import { agreedPlan, type Decision, isInGeneration, log, type MembershipState, send } from './state.ts';
 
 /**
- * Asks all workers to end the generation (the current process group, like a torchelastic rendezvous round) after this
- * step, so that a group with other members can form and no work is lost.
+ * Asks all workers to end the generation after this step, so that a group with other members can form and no work is
+ * lost.
  */
 export function drain(state: MembershipState, nowMs: number, reason: string): Decision {
   const { generation } = state;

@@ -1,10 +1,9 @@
-// A generation is a process group with fixed members. Between two generations, each worker sends a `waitingReport`
-// with its step and whether it has weights (`hasState`). These functions choose the next members from those reports.
-// For example, rank 1 of 3 crashes, and the others report steps 41 and 40. They become ranks 0 and 1 of the next
-// generation, and the second copies the weights of the first.
-// A worker may be asked to leave (`isLeaving`), or the whole run to stop (`stopping`). A slot is the index of a worker
-// that the coordinator started itself, and a rank or slot of −1 means none. `hasFixedSize` means that the class weights
-// (the head) are sharded over the ranks, so that every rank is needed.
+// A generation is a process group with fixed members. Between two generations, each worker sends a `waitingReport` with
+// its step and whether it has weights. These functions choose the next members from those reports. For example, rank 1
+// of 3 crashes, and the others report steps 41 and 40. They become ranks 0 and 1 of the next generation, and the second
+// copies the weights of the first. A worker may be asked to leave, or the whole run to stop. A slot is the index of a
+// worker that the coordinator started itself, and a rank or slot of −1 means none. `hasFixedSize` means that the class
+// weights (the head) are sharded over the ranks, so that every rank is needed.
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
 import { concludeIfFinished, fail, failureWith, onStop } from './ending.ts';
@@ -115,8 +114,8 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
     if (rank < 0) return { ...member, rank };
     return { ...member, rank, waitingReport: null, ready: null, hasSettled: false, activity: 'forming the group' };
   });
-  // The ledger (the log of trained samples) gets the source rank's steps (`account`) and is flushed (`record`) before
-  // this state is saved, because a coordinator that takes over will not ask for these steps again.
+  // The ledger gets the source rank's steps and is flushed before this state is saved, because a coordinator that takes
+  // over will not ask for these steps again.
   const waitingReport = chosen[prepared.source]?.waitingReport;
   const updateLedger: Decision['effects'] =
     waitingReport === undefined ? [] : [{ kind: 'account', waitingReport }, { kind: 'record' }];
@@ -138,9 +137,9 @@ function inRankOrder({ settings, prepared }: MembershipState, candidates: readon
 }
 
 /**
- * Decides where training continues. The lagging ranks (`receivers`) copy the weights of the furthest one (`source`).
- * If they cannot, `source` is −1 and all take the weights and step from the checkpoint at `resumePath`, if any.
- * Unlike `step`, `batches` counts skipped batches too.
+ * Decides where training continues. The lagging ranks copy the weights of the furthest one. If they cannot, `source` is
+ * −1 and all take the weights and step from the checkpoint at `resumePath`, if any. Unlike `step`, `batches` counts
+ * skipped batches too.
  */
 function startingPoint(
   state: MembershipState,

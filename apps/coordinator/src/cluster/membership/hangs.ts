@@ -18,10 +18,9 @@ const MAX_ATTEMPTS = 3;
 type Standstill = Extract<MembershipEvent, { kind: 'standstill' }>;
 
 /**
- * Handles a permanent hang (standstill) of the generation, the current process group. Workers that are stuck are
- * dropped, and if none with weights remains, training restarts from the last checkpoint. If none is stuck, a message was
- * lost, so the group is formed again and repeats the step.
- * `stuckRanks` is the stuck rank, `all`, or null for a lost message.
+ * Handles a permanent hang of the generation, the current process group. Workers that are stuck are dropped, and if
+ * none with weights remains, training restarts from the last checkpoint. If none is stuck, a message was lost, so the
+ * group is formed again and repeats the step. `stuckRanks` is the stuck rank, `all`, or null for a lost message.
  */
 export function onStandstill(state: MembershipState, event: Standstill): Decision {
   const { generation, late: stuckRanks, reason, nowMs } = event;
@@ -54,7 +53,7 @@ function countHangsInRow({ step, standstill: previousHang, lastCheckpoint }: Mem
 }
 
 function weightsSurvive({ settings, members }: MembershipState, dropped: ReadonlySet<MemberState>): boolean {
-  // With a sharded head (`hasFixedSize`), every rank has weights that no other has.
+  // With a sharded head, every rank has weights that no other has.
   if (settings.hasFixedSize) return dropped.size === 0;
   return members.some((member) => !dropped.has(member) && hasCurrentWeights(member));
 }

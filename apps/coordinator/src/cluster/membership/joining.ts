@@ -22,9 +22,9 @@ import { peerTimeoutMs } from './timeouts.ts';
 
 // The coordinator handles three messages of a worker here:
 //   join        It has connected. After the `welcome`, it opens its data and compiles its graphs.
-//   available   It can enter the next generation (a process group, like a rendezvous round of torchelastic).
+//   available   It can enter the next generation.
 //   leaving     It wants to exit, for example after SIGTERM.
-// Each handler is pure. Its `Decision` has the next state and effects (messages and logs). `andThen` chains two.
+// Each handler is pure. Its `Decision` has the next state and effects. `andThen` chains two.
 
 /** Admits a worker to the run, or refuses it with an error code. */
 export function onJoin(state: MembershipState, id: string, nowMs: number, join: ControlBodies['join']): Decision {
@@ -44,7 +44,7 @@ export function onJoin(state: MembershipState, id: string, nowMs: number, join: 
   const former = state.members.find((member) => member.finished === null && isSameWorker(member.join, join));
   if (former !== undefined) {
     const code = 'CIRCLET_COORDINATOR_WORKER_LOST';
-    // The old member is removed as lost, though its process may live (`isGone: false`). The join is then handled again.
+    // The old member is removed as lost, though its process may live. The join is then handled again.
     const lost = lose(state, former, nowMs, { code, how: 'has rejoined', isGone: false });
     return andThen(lost, (next) => onJoin(next, id, nowMs, join));
   }
@@ -121,7 +121,6 @@ function predictRank(
  * restarts). The old connection must then be dead.
  */
 function isSameWorker(a: ControlBodies['join'], b: ControlBodies['join']): boolean {
-  // A place is a local worker's slot or another worker's host, and `instance` identifies a process.
   return placeOf(a) === placeOf(b) && (a.slot >= 0 || a.instance === b.instance);
 }
 
@@ -196,14 +195,14 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
   };
   const holdsWeights = isInGeneration(member) || member.waitingReport?.hasState === true;
   if (!holdsWeights) {
-    // If the coordinator starts the workers (`restartsWorkers`), the first generation cannot form without all of them.
+    // If the coordinator starts the workers, the first generation cannot form without all of them.
     const isNeededToStart = !state.hasTrained && state.settings.restartsWorkers && join.slot >= 0;
     return andThen(marked, (next) => (isNeededToStart ? stopForTooFew(next, reason) : release(next, [member])));
   }
   return state.phase === 'running' ? andThen(marked, (next) => drainForLeavers(next, nowMs, reason)) : marked;
 }
 
-/** Ends (drains) the generation after this step so that members can leave, or stops the run if too few remain. */
+/** Ends the generation after this step so that members can leave, or stops the run if too few remain. */
 export function drainForLeavers(state: MembershipState, nowMs: number, reason: string): Decision {
   const staying = state.members.filter((member) => isInGeneration(member) && !member.isLeaving).length;
   const isEnough = staying + candidatesOf(state, nowMs).length >= state.settings.minWorkers;
@@ -253,8 +252,8 @@ function deviceMismatch(
 
 /**
  * Resolves `precision: auto` for workers that users start by hand: bf16 if all of them support it, and fp32 otherwise.
- * `autoRecipes` holds the recipe (training config) for each answer. When a newcomer changes the answer, the earlier
- * workers are told to join again (`leftBehind`). Once the first process group (generation) has formed, it is fixed.
+ * `autoRecipes` holds the recipe for each answer. When a newcomer changes the answer, the earlier workers are told to
+ * join again. Once the first generation has formed, it is fixed.
  */
 function settlePrecision(state: MembershipState, newcomer: ControlBodies['join']): Decision {
   const { settings, members, generation } = state;

@@ -29,9 +29,9 @@ import {
 // These functions decide what an elastic run does when it loses a worker. Each returns the next state and the effects
 // to perform. Usually the worker is removed, its restart is scheduled, and the others form a new process group.
 //
-// A local worker is one that the coordinator starts and restarts. It keeps its index (slot) across restarts. Failures
-// are counted by place: `slot 2` for a local worker, and `host gpu-07` for one that joined by hand. A place that fails
-// repeatedly is quarantined ("set aside"), which keeps it out of training for a while.
+// A local worker is one that the coordinator starts and restarts. It keeps its index across restarts. Failures are
+// counted by place: `slot 2` for a local worker, and `host gpu-07` for one that joined by hand. A place that fails
+// repeatedly is quarantined, which keeps it out of training for a while.
 
 /** A silent worker whose process still exists has this long to return before it is replaced. */
 export const RETURN_MS = 30_000;
@@ -45,8 +45,8 @@ const LOCAL_ENDPOINT = /^(ipc:|tcp:\/\/127\.)/;
 type SlotAndHost = Parameters<typeof placeOf>[0];
 
 /**
- * Abandons the generation, which is the current process group (like a torchelastic rendezvous round). All members
- * discard the current step, leave the group and report their state, so that a new group can form.
+ * Abandons the generation, which is the current process group. All members discard the current step, leave the group
+ * and report their state, so that a new group can form.
  */
 export function abandon(state: MembershipState, nowMs: number, reason: string): Decision {
   const { phase, generation } = state;
@@ -69,7 +69,7 @@ export function onExited(state: MembershipState, slot: number, how: string, nowM
 
 /**
  * Handles a closed connection, which may be the fault of either end. A worker that has weights or was started by the
- * coordinator is only marked as away, and keeps training while it reconnects. Any other is lost at once (`CUT_OFF`).
+ * coordinator is only marked as away, and keeps training while it reconnects. Any other is lost at once.
  */
 export function onDisconnected(state: MembershipState, id: string, nowMs: number): Decision {
   const member = state.members.find((other) => other.id === id);
@@ -178,7 +178,7 @@ export function onSuspect(
   if (!isAboutCurrentGroup || state.phase === 'forming') return { state, effects: [] };
   const text = `${describe(member)} reports: ${reason}`;
   const culprit = state.members.find((other) => isInGeneration(other) && other.rank === rank);
-  // A rank is blamed only while the members connect to each other (`preparing`).
+  // A rank is blamed only while the members connect to each other.
   if (state.phase !== 'preparing' || culprit === undefined) return abandon(state, nowMs, text);
   const times = state.blamed?.id === culprit.id ? state.blamed.times + 1 : 1;
   if (times < MAX_BLAMES) return abandon({ ...state, blamed: { id: culprit.id, times } }, nowMs, text);

@@ -3,9 +3,9 @@ import { type Decision, log, type MembershipState, type MemberState, send } from
 
 /**
  * Moves the run to a memory plan that needs less GPU memory, if a worker runs short before the first optimizer step. A
- * plan sets the number of micro-batches (`numShards`) and activation checkpointing. All workers must use one plan, so
- * the message `leftBehind` tells each to join again and get the new one. The worker with the least memory therefore
- * decides, whatever the order in which they arrive.
+ * plan sets the number of micro-batches and activation checkpointing. All workers must use one plan, so the message
+ * `leftBehind` tells each to join again and get the new one. The worker with the least memory therefore decides,
+ * whatever the order in which they arrive.
  *
  * @returns Null if the failure has another cause, or no smaller plan is left.
  */

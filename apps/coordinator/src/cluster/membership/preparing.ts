@@ -16,8 +16,8 @@ import {
 } from './state.ts';
 
 /**
- * Handles a worker's `ready` message in the coordinator's state machine. A generation (a newly formed process group)
- * starts to train, or is committed, once all members are ready and agree on the data, the step and the compiled graphs.
+ * Handles a worker's `ready` message in the coordinator's state machine. A generation starts to train, or is committed,
+ * once all members are ready and agree on the data, the step and the compiled graphs.
  */
 export function onReady(
   state: MembershipState,

@@ -1,6 +1,6 @@
 /**
  * The recent failures of one place where workers run: another host, or a slot (a local worker's index, which it keeps
- * across restarts). Too many quarantine the place, which keeps it out of the next process groups (generations).
+ * across restarts). Too many quarantine the place, which keeps it out of the next generations.
  */
 export interface FailureRecord {
   readonly place: string;
@@ -32,8 +32,8 @@ export function quarantinedUntilMs(records: readonly FailureRecord[], place: str
 
 /**
  * Counts a failure, and quarantines the place if it has too many. Failures before the window or the last quarantine do
- * not count. If the run needs the place (`isNeeded`), progress since its last failure also resets the count, because a
- * quarantine would halt training.
+ * not count. If the run needs the place, progress since its last failure also resets the count, because a quarantine
+ * would halt training.
  *
  * @param maxFailures - The number of failures that cause a quarantine. With 0, none is counted.
  */

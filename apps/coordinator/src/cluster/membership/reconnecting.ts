@@ -1,6 +1,6 @@
-// Workers (members) reconnect after a network break, or after a new coordinator has replaced a dead one. Either side
-// may have missed messages, so the worker resends its unacknowledged ones, and the coordinator repeats its orders.
-// Each handler is pure: it returns the next state, and the effects that its caller performs.
+// Workers reconnect after a network break, or after a new coordinator has replaced a dead one. Either side may have
+// missed messages, so the worker resends its unacknowledged ones, and the coordinator repeats its orders. Each handler
+// is pure: it returns the next state, and the effects that its caller performs.
 import type { ControlBodies } from '@circlet/protocol';
 import { formIfPossible } from './forming.ts';
 import { welcome } from './joining.ts';
@@ -60,7 +60,7 @@ function restartsAfterTakeover(state: MembershipState, alive: readonly number[],
   return restarts;
 }
 
-/** Welcomes a member back, and tells it what its generation (process group) is doing. */
+/** Welcomes a member back, and tells it what its generation is doing. */
 export function onReconnected(
   state: MembershipState,
   member: MemberState,
@@ -76,7 +76,6 @@ export function onReconnected(
   const updated = withMember(state, reconnected);
   const isStillTraining = isTraining(state) && isInGeneration(reconnected) && comeBack.generation === state.generation;
   const effects = [
-    // `heard` is the sequence number of the last message received. The worker resends the later ones.
     send(member.id, 'welcomeBack', { sequence: member.heard, peerTimeoutMs: peerTimeoutMs(state.settings) }),
     ...(isStillTraining ? catchUpLedger(comeBack) : []),
     ...pendingOrders(updated, reconnected),
@@ -85,7 +84,7 @@ export function onReconnected(
   return andThen({ state: updated, effects }, (next) => formIfPossible(next, nowMs));
 }
 
-/** Adds the batches that the ledger (the log of trained samples) has missed, and then flushes it to disk. */
+/** Adds the batches that the ledger has missed, and then flushes it to disk. */
 function catchUpLedger({ generation, batches, refused }: ControlBodies['comeBack']): Effect[] {
   // The effect `account` takes a waiting worker's full report, but the ledger reads none of these fields.
   const placeholders = { hasState: true, step: 0, endpoints: [], arithmetic: [], metricsAddress: '' };

@@ -30,7 +30,7 @@ export function reshard(state: MembershipState, numRemaining: number): Decision 
   const members = state.members.map((member) => ({
     ...member,
     isOutdated: true,
-    // A waiting worker has reported whether it holds usable weights (`hasState`), which it now does not.
+    // A waiting worker has reported whether it holds usable weights, which it now does not.
     waitingReport: member.waitingReport === null ? null : { ...member.waitingReport, hasState: false },
   }));
   const reason = `no replacement came within ${Math.round(settings.waitMs / 1000)} s`;

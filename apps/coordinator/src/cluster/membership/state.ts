@@ -2,8 +2,8 @@ import type { ControlBodies, ControlKind } from '@circlet/protocol';
 import type { FailureRecord } from './quarantine.ts';
 
 /**
- * The coordinator's record of one worker (a member), from the time it joins. `ControlBodies['x']` is the content of the
- * message `x` between them.
+ * The coordinator's record of one worker, from the time it joins. `ControlBodies['x']` is the content of the message
+ * `x` between them.
  *
  * A generation is a process group with fixed members. A slot is the index of a worker that the coordinator started,
  * which it keeps across restarts. The ledger is the log of trained samples.
@@ -147,9 +147,9 @@ export interface MembershipSettings {
   /** This many failures within ten minutes quarantine a host or slot for five. The default is 3, and 0 turns it off. */
   readonly maxFailures?: number;
   /**
-   * Whether the classifier's weights (the head) are sharded, so that each rank has rows that no other has. Workers then
-   * keep their ranks, and all restore the last checkpoint when one is lost. The world size changes only by re-sharding,
-   * when no replacement has come within `waitMs`.
+   * Whether the classifier's weights are sharded, so that each rank has rows that no other has. Workers then keep their
+   * ranks, and all restore the last checkpoint when one is lost. The world size changes only by re-sharding, when no
+   * replacement has come within `waitMs`.
    */
   readonly hasFixedSize: boolean;
   /** The fewest workers that a sharded head is re-sharded over. Absent: it is never re-sharded. */
@@ -166,7 +166,7 @@ export interface MembershipSettings {
   /** The id of the job, which is the path of its run folder. */
   readonly job: string;
   readonly recipe: string;
-  /** The training config (`recipe`) for each value of `precision: auto`. Absent if the workers do not decide it. */
+  /** The recipe for each value of `precision: auto`. Absent if the workers do not decide it. */
   readonly autoRecipes?: Readonly<Record<'bf16' | 'fp32', string>>;
   /** The kind of device that every worker must use. Absent: either. */
   readonly device?: 'cpu' | 'gpu';

@@ -21,10 +21,10 @@ import {
 import { onTick } from './ticking.ts';
 
 /**
- * The state machine of elastic training (membership): returns the next state and the effects of an event. Like
- * torchelastic's rendezvous, it decides which workers form each process group (generation). It is pure, as the caller
- * owns the clock, the network and the processes, so tests can reach every branch and simulate whole runs. `Phase` in
- * state.ts has the diagram. A `standstill` is a permanent hang, and `takenOver` follows a coordinator failover.
+ * The state machine of elastic training: returns the next state and the effects of an event. Like torchelastic's
+ * rendezvous, it decides which workers form each generation. It is pure, as the caller owns the clock, the network and
+ * the processes, so tests can reach every branch and simulate whole runs. `Phase` in state.ts has the diagram. A
+ * `standstill` is a permanent hang, and `takenOver` follows a coordinator failover.
  */
 export function step(state: MembershipState, event: MembershipEvent): Decision {
   if (state.phase === 'ended') return onEventAfterEnd(state, event);
@@ -62,7 +62,7 @@ function onMessage(
     return sender === undefined ? onJoin(state, id, nowMs, message.body) : onJoinedAgain(state, sender, nowMs);
   }
   if (sender === undefined) return onNonMember(state, id, message);
-  // Workers resend unacknowledged messages, so a sequence number up to the last one received (`heard`) is a repeat.
+  // Workers resend unacknowledged messages, so a sequence number up to the last one received is a repeat.
   if (sequence > 0 && sequence <= sender.heard) return { state, effects: [] };
   const activity = message.kind === 'heartbeat' ? message.body.phase : sender.activity;
   const member = { ...sender, activity, lastHeartbeatMs: nowMs, heard: Math.max(sender.heard, sequence) };
@@ -78,7 +78,7 @@ function onMessage(
       return onSuspect(updated, member, nowMs, message.body);
     case 'leaving':
       return onLeaving(updated, member, nowMs, message.body.reason);
-    // Once a step is applied, the memory plan (micro-batches and activation checkpointing) can no longer change.
+    // Once a step is applied, the memory plan can no longer change.
     case 'progress':
       return {
         // The message has the optimizer step's zero-based index, and the state counts the applied steps.
@@ -130,9 +130,9 @@ function withGoodbye(id: string, { state, effects }: Decision): Decision {
 
 /**
  * Handles the message `settled`, by which a rank says that it has reported all its trained batches. It is the barrier
- * before a checkpoint: once every rank of the current process group (generation) has sent it, the effect `record`
- * flushes the log of trained samples, and the answer `recorded` lets all ranks save. Connections keep their order, so
- * no report is still in flight.
+ * before a checkpoint: once every rank of the current generation has sent it, the effect `record` flushes the log of
+ * trained samples, and the answer `recorded` lets all ranks save. Connections keep their order, so no report is still
+ * in flight.
  */
 function onSettled(
   state: MembershipState,

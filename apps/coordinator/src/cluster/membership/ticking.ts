@@ -31,7 +31,6 @@ export function onTick(state: MembershipState, nowMs: number): Decision {
     if (loss !== null) return andThen(lose(state, member, nowMs, loss), (next) => onTick(next, nowMs));
   }
   let decision: Decision = { state, effects: [] };
-  // `keepSpares` lists the workers beyond `maxWorkers`, which wait to replace a lost one.
   for (const decide of [restart, formIfPossible, drainForNewcomers, keepSpares, checkMinWorkers]) {
     decision = andThen(decision, (next) => decide(next, nowMs));
   }

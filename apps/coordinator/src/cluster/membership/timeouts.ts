@@ -22,8 +22,8 @@ export function peerTimeoutMs({ heartbeatTimeoutMs = DEFAULT_TIMEOUTS.heartbeatT
 }
 
 /**
- * How long a connected worker's event loop may send nothing before the worker is lost. It sends a status every second while it
- * trains (`silenceMs`), but cannot while it traces its graphs or evaluates (`buildingSilenceMs`).
+ * How long a connected worker's event loop may send nothing before the worker is lost. It sends a status every second
+ * while it trains, but cannot while it traces its graphs or evaluates.
  */
 export function silenceTimeouts(timeouts: Timeouts): { silenceMs: number; buildingSilenceMs: number } {
   const silenceMs = Math.max(30_000, 2 * timeouts.heartbeatTimeoutMs, 2 * timeouts.hangTimeoutMs);

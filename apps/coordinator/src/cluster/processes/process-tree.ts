@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { processInfo, type ProcessInfo } from '@circlet/common/system';
 
-/** An ancestor of this process. Process ids are reused, so its start time (`began`) identifies it too. */
+/** An ancestor of this process. Process ids are reused, so its start time identifies it too. */
 export interface Ancestor {
   readonly pid: number;
   readonly began: string;

@@ -9,7 +9,7 @@ import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 import type { ProcessTree } from './process-tree.ts';
 import { startWorker } from './worker-program.ts';
 
-/** A worker process on this host. Process ids are reused, so its start time (`began`) identifies it too. */
+/** A worker process on this host. Process ids are reused, so its start time identifies it too. */
 export interface StartedProcess {
   readonly slot: number;
   readonly pid: number;
@@ -86,8 +86,8 @@ const OOM_KILL_HINT =
   `If this worker was one of them, ${LESS_MEMORY}`;
 
 /**
- * A CPU worker gets one glibc heap (arena) for this many threads. By default each thread has its own, whose free memory
- * no other can use. Fewer arenas lower the peak memory, but with too few the threads wait for each other's locks.
+ * A CPU worker gets one glibc heap for this many threads. By default each thread has its own, whose free memory no
+ * other can use. Fewer arenas lower the peak memory, but with too few the threads wait for each other's locks.
  */
 const THREADS_PER_ARENA = 4;
 

@@ -51,7 +51,6 @@ export function startWorker<Name extends TaskName>(
   options: TaskOptions<Name>,
   { label = [], env = process.env, ...rest }: ProcessOptions,
 ): RecordedProcess {
-  // `spawnRecorded` adds crash diagnostics (`child.crash`). `AWAIT_REQUEST` makes the worker read its task from IPC.
   const child = spawnRecorded(process.execPath, [programPath('worker'), name, ...label, AWAIT_REQUEST], {
     ...rest,
     windowsHide: true,

@@ -48,7 +48,6 @@ export function readRun(run: string): RunFacts {
   const weightsWarning = missingWeights(recipe);
   const trainingStartEvent = events.find(({ event }) => event === 'training');
   return {
-    // `latest` is resolved to the folder's real name.
     name: basename(realpathSync(folder)),
     recipe: {
       name: recipe.name,
@@ -72,7 +71,6 @@ export function readRun(run: string): RunFacts {
     curves: curvesOf(curveHistory),
     scores: report?.scores ?? null,
     margins: report?.margins,
-    // The baselines are the initial weights, a discarded fine-tuning (`trained`), and pixels as embeddings.
     pretrained: report?.pretrained ?? null,
     trained: report?.trained ?? null,
     rawPixels: report?.rawPixels ?? null,

@@ -60,7 +60,6 @@ const schema: z.ZodType<ModelSummary> = z.object({
   ...{ scores, untrained: scores.nullable(), rawPixels: scores.nullable() },
   map: z.object({
     ...{ classes: z.array(z.string()), sheet, umap: z.object(coordinates) },
-    // `shares` are the fractions of the variance that the two axes explain.
     pca: z.object({ ...coordinates, shares: numbers }),
   }),
   gallery: z.object({ sheet, best: rows, worst: rows }).nullable(),

@@ -36,7 +36,7 @@ export interface RunDirectory {
   log(event: string, fields?: Readonly<Record<string, unknown>>): void;
   /** Points the `latest` link beside the folder to this run. */
   publish(): void;
-  /** Removes the folder if it holds no results. Hang dumps (flight records) count unless the run was `stopped`. */
+  /** Removes the folder if it holds no results. Hang dumps count unless the run was `stopped`. */
   discardIfEmpty(ending?: 'ended' | 'stopped'): void;
 }
 

@@ -21,8 +21,8 @@ export interface WorkerDevice {
 }
 
 /**
- * Lists the devices of the process group (generation) that has just begun. A worker that has left stays in the list if
- * no present one has its kind (device model and precision), so the list covers all that contributed to the weights.
+ * Lists the devices of the generation that has just begun. A worker that has left stays in the list if no present one
+ * has its kind (device model and precision), so the list covers all that contributed to the weights.
  */
 export function workerDevices(state: MembershipState, earlier: readonly WorkerDevice[]): WorkerDevice[] {
   const ranks = state.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);

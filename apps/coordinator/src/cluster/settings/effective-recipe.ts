@@ -35,7 +35,7 @@ export function readStoredRecipe(path: string): Recipe {
 }
 
 /**
- * Reads a built-in recipe (preset) or a recipe file and applies the flags. Its `auto` values stay unresolved.
+ * Reads a built-in recipe or a recipe file and applies the flags. Its `auto` values stay unresolved.
  *
  * @param resumedFile - The stored recipe of the resumed run. Its `data.readerVersion`, the version of the rules that
  * turn files into classes and splits, holds unless `--set` changes it.

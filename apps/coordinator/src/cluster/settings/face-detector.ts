@@ -1,5 +1,5 @@
-// A model, a run or a prepared set (from `circlet prepare`) that aligns faces keeps its detector in its folder,
-// and the detector's hash in its recipe.
+// A model, a run or a prepared set that aligns faces keeps its detector in its folder, and the detector's hash in its
+// recipe.
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { DETECTOR_FILE } from '@circlet/checkpoint';

@@ -1,5 +1,5 @@
-// Finds the flags and the keys of a recipe (training config) that a user has set, but that the run does not follow.
-// They get warnings instead of errors, because scripts and stored recipes contain them.
+// Finds the flags and the keys of a recipe that a user has set, but that the run does not follow. They get warnings
+// instead of errors, because scripts and stored recipes contain them.
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '@circlet/common';
 import { ignoredKeys, readYaml, type Recipe, valuesByKey } from '@circlet/recipe';
@@ -30,7 +30,7 @@ function withoutPrintedDefaults(values: KeyValues): KeyValues {
 export function ignoredKeyWarnings(userValues: KeyValues, recipe: Recipe): string[] {
   const { bf16Buckets, bucketMegabytes, wire } = recipe.collective;
   const ignored = ignoredKeys(recipe);
-  // `bf16Buckets` all-reduces gradients in bfloat16, and overrides the general dtype (`wire`) and bucket size.
+  // `bf16Buckets` all-reduces gradients in bfloat16, and overrides the general dtype and bucket size.
   if (bf16Buckets != null) {
     const needs = 'collective.bf16Buckets: null';
     if (wire === 'fp32') ignored.push({ key: 'collective.wire', needs });

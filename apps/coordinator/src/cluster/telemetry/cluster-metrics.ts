@@ -9,7 +9,7 @@ import { hasCommitted, isTraining, type MemberState, type MembershipState } from
 export interface ClusterMetrics {
   /** Updates the metrics after a change in the coordinator's record of which workers belong to the run. */
   changed(before: MembershipState, after: MembershipState, nowMs: number): void;
-  /** Records an optimizer step, which ends a recovery once the new generation has started (is committed). */
+  /** Records an optimizer step, which ends a recovery once the new generation has started. */
   applied(nowMs: number): void;
   /** Counts a lost worker by its error code. */
   lost(code: string): void;
@@ -133,7 +133,7 @@ export function clusterMetrics(registry: Registry): ClusterMetrics {
 
 /** Returns whether a generation was aborted in the middle of a step, instead of finishing that step first. */
 function isAbandoned(before: MembershipState, after: MembershipState): boolean {
-  // A planned end goes through `draining` and keeps its reason (`cause`). An abort while draining overwrites it.
+  // A planned end goes through `draining` and keeps its reason. An abort while draining overwrites it.
   return after.phase !== 'ended' && (before.phase === 'running' || after.cause !== before.cause);
 }
 

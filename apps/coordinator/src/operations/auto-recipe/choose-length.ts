@@ -38,7 +38,7 @@ interface Plan extends Length {
   readonly affordableEpochs: number;
 }
 
-/** Returns the plan of the largest input size that fits. The user's flags (`situation.fixed`) override the budget. */
+/** Returns the plan of the largest input size that fits. The user's flags override the budget. */
 export function chooseLength(situation: Situation, workload: Workload): Length {
   const { pretrained, imageSize, fixed } = situation;
   const shapes = fixed.inputShape === undefined ? inputShapes(pretrained.model, imageSize) : [fixed.inputShape];
@@ -128,7 +128,7 @@ function validationSettings(
   };
 }
 
-/** Tells whether the output of the frozen layers (the stem) can be cached. That needs a ViT or an ONNX graph. */
+/** Tells whether the output of the frozen layers can be cached. That needs a ViT or an ONNX graph. */
 function canCache({ pretrained, graph, speed, fixed }: Situation): boolean {
   const canCut = pretrained.model.backbone === 'vit' || graph !== undefined;
   return canCut && speed.stem !== null && fixed.uncached !== true;

@@ -20,9 +20,9 @@ export interface RecipeChoice {
 }
 
 /**
- * Chooses a recipe (training config) for fine-tuning a pretrained model on this data and hardware. The function is
- * pure. Its mode is `probe` (a linear probe), `fine-tune`, or `quick` (fine-tuning tuned for few steps).
- * `situation.fixed` holds the values that the user set with flags.
+ * Chooses a recipe for fine-tuning a pretrained model on this data and hardware. The function is pure. Its mode is
+ * `probe` (a linear probe), `fine-tune`, or `quick` (fine-tuning tuned for few steps). `situation.fixed` holds the
+ * values that the user set with flags.
  */
 export function chooseRecipe(situation: Situation): RecipeChoice {
   const chosen = chooseMode(situation);

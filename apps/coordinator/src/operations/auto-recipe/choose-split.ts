@@ -141,7 +141,7 @@ export function chooseValidation({ rule: testRule, train, trainSizes, inherited 
     return { classEvery: undefined, by: undefined, rule: testRule, trainSizes, numValidationImages: 0, reason };
   }
   const { unseenEvery, unseenBy, classSides } = found.rule;
-  // A recipe has one list of pinned classes (`classSides`), which the test and validation rules share.
+  // A recipe has one list of pinned classes, which the test and validation rules share.
   const namesOn = (side: keyof ClassSides): string[] => [
     ...new Set([...(testRule.classSides?.[side] ?? []), ...(classSides?.[side] ?? [])]),
   ];

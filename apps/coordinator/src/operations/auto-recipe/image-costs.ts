@@ -30,7 +30,7 @@ export interface ImageCosts {
   readonly teacher: number;
 }
 
-/** Scales the trial's times (`speed`) to an input size and to the run's number of devices. */
+/** Scales the trial's times to an input size and to the run's number of devices. */
 export function imageCosts(
   { pretrained: { model }, speed, teacher: teacherTiming, numGpus, numDevices = Math.max(1, numGpus) }: Situation,
   { mode, numWorkers }: { readonly mode: Mode; readonly numWorkers: number },

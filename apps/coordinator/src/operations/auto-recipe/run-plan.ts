@@ -67,7 +67,7 @@ export function deriveSettings(situation: Situation, plan: RunPlan): DerivedSett
   return { ...rates, learningRate, framing, pretrainedInput };
 }
 
-/** Keeps the whole image, unless the model's own crop has scored better (`framings`) by over the margin of error. */
+/** Keeps the whole image, unless the model's own crop has scored better by over the margin of error. */
 function chooseFraming(
   { pretrained, imageSize, framings, fixed }: Situation,
   { inputShape }: Length,

@@ -8,7 +8,7 @@ import type { GraphTraits } from './graph-traits.ts';
 /** The result of a short benchmark of the pretrained model on this machine. */
 type Trial = TaskResult<'trial'>;
 
-/** The data, pretrained model, hardware and flags from which `circlet train` chooses a recipe (training config). */
+/** The data, pretrained model, hardware and flags from which `circlet train` chooses a recipe. */
 export interface Situation {
   readonly split: SplitChoice;
   /** The typical size of the images. */

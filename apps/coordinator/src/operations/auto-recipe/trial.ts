@@ -45,7 +45,6 @@ export function withoutTrial(numCores: number): Pick<Situation, 'speed' | 'frami
       decodeSeconds: 0.002,
       embedSeconds: 0.06 / numCores,
       gradientSeconds: 0.06 / numCores,
-      // The stem is the frozen lower layers. `isExact` means that they compute in fp32, as evaluation needs.
       stem: { seconds: 0.04 / numCores, isExact: true },
       applySeconds: 0.05,
     },

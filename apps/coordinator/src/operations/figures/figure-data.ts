@@ -1,7 +1,7 @@
 import type { BalancePanel, FigureFacts, GradientFacts, RunFacts, Sweep } from '@circlet/report';
 import type { FigurePlan, PlannedRun, PlannedSweep } from './plan.ts';
 
-/** These rows of a run's summary (its `facts`) differ between the runs, so the figures' common summary omits them. */
+/** These rows of a run's summary differ between the runs, so the figures' common summary omits them. */
 const PER_RUN_SETTINGS = new Set(['Losses', 'Parameters', 'Started', 'Weights from step', 'Unreadable images']);
 
 /**

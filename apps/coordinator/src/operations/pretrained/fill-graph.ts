@@ -1,4 +1,4 @@
-// This file makes an ONNX graph the backbone of a recipe (training config). For example, --pretrained=net.onnx turns
+// This file makes an ONNX graph the backbone of a recipe. For example, --pretrained=net.onnx turns
 // `model: { backbone: iresnet, depth: 50, linearProbe: true }` into `{ backbone: onnx, onnx: …, linearProbe: true }`,
 // with the graph's input shape and embedding size. `depth` is dropped, because it describes the replaced network.
 import type { WrittenRecipe } from '@circlet/recipe';

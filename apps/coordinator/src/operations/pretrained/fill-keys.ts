@@ -1,4 +1,4 @@
-// Fills the keys that a recipe (training config) leaves out from a pretrained model, and reports those that contradict it.
+// Fills the keys that a recipe leaves out from a pretrained model, and reports those that contradict it.
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '@circlet/common';
 import { formatRecipe, overrideWritten, pretrainedTrunk, type WrittenRecipe } from '@circlet/recipe';

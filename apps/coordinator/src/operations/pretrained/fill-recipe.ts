@@ -1,6 +1,6 @@
-// Completes a recipe (training config) from its pretrained weights. With --pretrained=hf://facebook/dinov2-small, for
-// example, the model's JSON files supply the backbone, input size and normalization that the user has left out.
-// That metadata comes from an earlier run's recipe, an ONNX file or a config.json. A bare PyTorch file has none.
+// Completes a recipe from its pretrained weights. With --pretrained=hf://facebook/dinov2-small, for example, the
+// model's JSON files supply the backbone, input size and normalization that the user has left out. That metadata comes
+// from an earlier run's recipe, an ONNX file or a config.json. A bare PyTorch file has none.
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, sep } from 'node:path';
 import { expandHome, UsageError } from '@circlet/common';
@@ -147,7 +147,7 @@ async function fillFromOnnxFile(
   return recipe;
 }
 
-/** Fills the keys from the config.json that timm or transformers (the `library`) has written. */
+/** Fills the keys from the config.json that timm or transformers has written. */
 async function fillFromConfig(
   { document, flags, resumed, backbone }: WeightsRequest,
   pretrained: PretrainedModel,

@@ -1,5 +1,5 @@
-// Turns an ONNX file, as in `--pretrained=model.onnx`, into keys of a recipe (training config). The graph is cut at the
-// tensor that serves as the embedding, and is stored in the recipe without its weights (`packBackbone`).
+// Turns an ONNX file, as in `--pretrained=model.onnx`, into keys of a recipe. The graph is cut at the tensor that
+// serves as the embedding, and is stored in the recipe without its weights.
 import { readable, UsageError } from '@circlet/common';
 import { MAX_RECIPE_GRAPH_BYTES, type ModelRecipe, type OverrideValue, overrideWritten } from '@circlet/recipe';
 import { HubModel, type HubOptions, isHubUrl } from '@circlet/storage';

@@ -3,7 +3,7 @@ import type { DataRecipe, ModelRecipe } from '@circlet/recipe';
 import * as z from 'zod';
 import { scalePixels } from '../../cluster/settings/recipe-overrides.ts';
 
-/** A pretrained network's preprocessing in a recipe's (training config's) terms: `fill` stretches, `cover` crops. */
+/** A pretrained network's preprocessing in a recipe's terms: `fill` stretches, `cover` crops. */
 export interface Preprocessing extends Pick<DataRecipe, 'resize' | 'normalization'> {
   readonly inputShape: ModelRecipe['inputShape'];
 }

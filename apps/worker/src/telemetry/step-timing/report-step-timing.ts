@@ -4,7 +4,7 @@ import type { PendingStep } from '@circlet/training';
 import type { HostLoad } from './host-load.ts';
 import type { SendQueues } from './send-queues.ts';
 
-/** The report: timings summed since the last one, the host's load, and how busy each TCP link was (`edges`). */
+/** The report: timings summed since the last one, the host's load, and how busy each TCP link was. */
 type TimingReport = ControlBodies['pace'];
 
 /** Reports this rank's step timings regularly, from which the coordinator finds stragglers and their causes. */

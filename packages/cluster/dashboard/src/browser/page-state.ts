@@ -17,7 +17,7 @@ export type Part = keyof LiveState | 'steps' | 'events' | 'densities';
 
 /** The browser's copy of the run's state, which it builds from the coordinator's messages. */
 export interface PageState {
-  /** The run's status, scores, workers and network links (`edges`). It is null until the first message, `hello`. */
+  /** The run's status, scores, workers and network links. It is null until the first message, `hello`. */
   readonly live: LiveState | null;
   /** The loss and other values of each step, with neighboring steps merged in a long run. */
   readonly steps: ThinnedSeries<typeof STEP_COLUMNS>;

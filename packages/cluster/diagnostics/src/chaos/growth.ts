@@ -4,9 +4,9 @@ import type { Vitals } from './vitals.ts';
 const MIB = 1_048_576;
 
 /**
- * The resources that are checked for leaks, each with the growth that is tolerated (`slack`). Freed memory is not
- * always returned at once. Also, a TensorFlow graph that was compiled for an earlier world size keeps views of shared
- * memory that is already unmapped. These count as 32 MiB outside the heap for each worker, so that slack covers 16.
+ * The resources that are checked for leaks, each with the growth that is tolerated. Freed memory is not always returned
+ * at once. Also, a TensorFlow graph that was compiled for an earlier world size keeps views of shared memory that is
+ * already unmapped. These count as 32 MiB outside the heap for each worker, so that slack covers 16.
  */
 const QUANTITIES = [
   { name: 'resident memory', key: 'residentBytes', unit: 'MiB', slack: 24 * MIB },
@@ -39,7 +39,7 @@ export interface Growth {
  */
 const MIN_SAMPLES = 8;
 
-/** Detects leaks by comparing each process's early samples of its resource use (`Vitals`) with its late ones. */
+/** Detects leaks by comparing each process's early samples of its resource use with its late ones. */
 export function growthOf(all: readonly Vitals[]): Growth[] {
   const names = [...new Set(all.map(({ who }) => who))].toSorted();
   return names.flatMap((who) => {

@@ -13,7 +13,7 @@ export interface FaultOutcome extends Recovery {
     | { readonly kind: 'recovered'; readonly what: string }
     /** The run did not recover in time, or it ended. */
     | { readonly kind: 'stuck'; readonly what: string; readonly reason: string }
-    /** This machine does not permit the fault (`impossible`), or the worker could not take it (`failed`). */
+    /** This machine does not permit the fault, or the worker could not take it. */
     | { readonly kind: 'impossible'; readonly reason: string }
     | { readonly kind: 'failed'; readonly reason: string }
     /** The run finished before the fault began or ended. */
@@ -49,7 +49,7 @@ export async function injectFaults(options: InjectionOptions): Promise<FaultOutc
     const { step, fault, waitsForAll } = planned;
     // With `waitsForAll`, a fault strikes only a healthy run: the earlier faults are over, and all workers are back.
     if (waitsForAll) await Promise.all(outcomes);
-    // Corrupting a message or dropping a link needs connected ranks, so a broken group (generation) must form again.
+    // Corrupting a message or dropping a link needs connected ranks, so a broken group must form again.
     const needsLinks = fault.kind === 'corrupt' || fault.kind === 'drop';
     if (needsLinks) await Promise.all(groupBreakingFaults);
     if (fault.kind === 'coordinator') await Promise.all(coordinatorFaults);

@@ -11,7 +11,7 @@ export interface FaultTarget {
   readonly inside: string;
   /** The private tmpfs that holds the run, or null if none could be mounted. */
   readonly ownDisk: string | null;
-  /** Returns the process ID of the worker in a slot (its index, which restarts keep), or null if there is none. */
+  /** Returns the process ID of the worker in a slot, or null if there is none. */
   processOf(slot: number): number | null;
   /** Kills the coordinator and starts its successor. Returns null if the run has already ended. */
   replaceCoordinator(): Replacement | null;

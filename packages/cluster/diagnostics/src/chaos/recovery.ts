@@ -26,7 +26,7 @@ export interface RecoveryWatch {
   readonly isDone: boolean;
   /** Takes an event of the run's log. `view` has the run's number of workers and the last generation that formed. */
   event(event: RunEvent, view: RunView, nowMs: number): void;
-  /** Signals that the fault has ended: its duration (`forMs`) has passed, or a new coordinator has started. */
+  /** Signals that the fault has ended: its duration has passed, or a new coordinator has started. */
   over(): void;
 }
 

@@ -7,7 +7,7 @@ export type Fault =
   /** Suspends the worker with SIGSTOP. A null duration lasts until a `continue` fault. */
   | { readonly kind: 'stop'; readonly victim: Victim; readonly forMs: number | null }
   | { readonly kind: 'continue'; readonly victim: Victim }
-  /** Lets the worker run for only a fraction (`share`) of the time. */
+  /** Lets the worker run for only a fraction of the time. */
   | { readonly kind: 'slow'; readonly victim: Victim; readonly share: number; readonly forMs: number }
   /** Flips one bit of the worker's next message to another rank. */
   | { readonly kind: 'corrupt'; readonly victim: Victim }

@@ -58,7 +58,7 @@ export interface TrialResult {
   readonly seconds: number;
   /** The run's error, or null if it finished. */
   readonly failure: string | null;
-  /** The check that each planned sample was trained once, or null if the run left no log of its samples (ledger). */
+  /** The check that each planned sample was trained once, or null if the run left no log of its samples. */
   readonly audit: Audit | null;
   /** The comparison with the reference run, or null if there was none. */
   readonly bits: BitComparison | null;
@@ -126,7 +126,7 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
   const { code, signal, errors } = await run.ended;
   if (stop.aborted) return null;
   const seconds = (performance.now() - beginMs) / 1000;
-  // The run's processes are recognized by the socket folder's path in their environment (`mark`).
+  // The run's processes are recognized by the socket folder's path in their environment.
   const leftovers = await leftoversOf({ mark: faultSocketFolder, temporary, before, pids });
   const seriesCounts = series.filter((count) => !Number.isNaN(count));
   return {

@@ -23,7 +23,7 @@ export interface Vitals {
   readonly resources: number;
   /**
    * How many of the descriptors, sockets and handles are pipes to running workers that this process started. This
-   * number grows without a leak when a replacement coordinator (supervisor) restarts workers. Absent means 0.
+   * number grows without a leak when a replacement coordinator restarts workers. Absent means 0.
    */
   readonly workerPipes?: number;
 }

@@ -12,7 +12,7 @@ export function inlineSvg({ title, summary, draw }: Picture): Markup {
   return markup`<svg viewBox="0 0 ${width} ${height}" role="img" aria-label="${title}. ${summary}">${content}</svg>`;
 }
 
-/** Renders a hidden SVG that defines each sprite sheet (one image of many thumbnails) that the figures use. */
+/** Renders a hidden SVG that defines each sprite sheet that the figures use. */
 export function sheetsOf(pictures: readonly Picture[]): Markup {
   const sheets = new Map(pictures.flatMap(({ sheet }) => (sheet === undefined ? [] : [[sheet.id, sheet.content]])));
   if (sheets.size === 0) return markup``;

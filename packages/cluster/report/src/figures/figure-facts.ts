@@ -13,7 +13,7 @@ export interface FigureFacts {
   readonly missing: readonly string[];
 }
 
-/** The gradients of several losses over the plane of (s_n, s_p), and at a few marked points (`states`). */
+/** The gradients of several losses over the plane of (s_n, s_p), and at a few marked points. */
 export interface GradientFacts {
   /** Each state is a named example point, with its s_p (`positive`) and s_n (`negative`). */
   readonly states: readonly { readonly name: string; readonly positive: number; readonly negative: number }[];

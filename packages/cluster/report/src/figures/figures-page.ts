@@ -46,7 +46,7 @@ function section(label: string, pictures: readonly Picture[]): Markup | null {
   )}</section>`;
 }
 
-/** Tabulates each loss's gradients at a few marked points (`states`) of the (s_n, s_p) plane. */
+/** Tabulates each loss's gradients at a few marked points of the (s_n, s_p) plane. */
 function gradientTable({ states, losses }: GradientFacts): Markup {
   // A loss's `atStates` holds ∂L/∂s_p (`positive`) and ∂L/∂s_n (`negative`) for each of these points.
   const rows = states.flatMap(({ name, positive, negative }, index) => {

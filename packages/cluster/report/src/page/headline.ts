@@ -25,7 +25,7 @@ export const ENDINGS: Readonly<Record<RunFacts['outcome']['kind'], string>> = {
 /** The row has room for this many figures. A later section repeats any that does not fit. */
 const NUM_FIGURES = 6;
 
-/** Shows the key figures of a run, beginning with Recall@1 and its 95% margin of error (`margins`). */
+/** Shows the key figures of a run, beginning with Recall@1 and its 95% margin of error. */
 export function figures(run: RunFacts): Markup {
   const { scores, pretrained = null, rawPixels, threshold = null, curves, work, steps, epochs } = run;
   const speed = speedOf(work);

@@ -13,7 +13,7 @@ export interface EmojiDrawing {
   readonly height: number;
 }
 
-/** The built-in emoji data set: each emoji is a class, and each vendor's icon set draws one image (item) of it. */
+/** The built-in emoji data set: each emoji is a class, and each vendor's icon set draws one image of it. */
 export interface EmojiCatalogue {
   /** The class names are sorted. */
   readonly classes: readonly string[];

@@ -58,7 +58,6 @@ export function ijbPrefix(root: string): 'ijbb' | 'ijbc' {
 export async function readIjbImages(root: string): Promise<IjbImages> {
   const prefix = ijbPrefix(root);
   const names: string[] = [];
-  // A `column` is a growable typed array, whose `values()` returns what was pushed.
   const landmarks = column(Float64Array);
   const scores = column(Float64Array);
   const landmarksPath = join(root, 'meta', `${prefix}_name_5pts_score.txt`);

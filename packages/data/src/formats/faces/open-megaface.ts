@@ -28,7 +28,6 @@ export async function openMegaface(path: string, options: LinkOptions): Promise<
   const images = all.flatMap(({ path: id, person, isNoisy }, index): ListedImage[] => {
     if (isNoisy) return [];
     const isProbe = index < probes.length;
-    // `part` is the image's split.
     return [{ id, className: `${isProbe ? 'facescrub' : 'megaface'}/${person}`, part: isProbe ? 'query' : 'gallery' }];
   });
   const numNoisy = all.length - images.length;

@@ -2,7 +2,7 @@ import type { Part } from '../../contract.ts';
 import { MAX_PREPARED_SHARDS } from '../../limits.ts';
 import { NO_SOURCE, PARTS, type RecordHeader } from './record.ts';
 
-// A prepared set (the output of `circlet prepare`) has shard files, and an index with a little-endian entry per image:
+// A prepared set has shard files, and an index with a little-endian entry per image:
 //
 //    0  8 B  first bytes of the image's SHA-256   20  u32  size of the record
 //    8  u64  offset of the record in its shard    24  u32  item index in the original data set (`place`)

@@ -9,8 +9,8 @@ import { openPrepared, type ShardAccess } from './open-prepared.ts';
 import { isIntactRecord } from './record.ts';
 
 /**
- * Opens a prepared set (the shard files and index that `circlet prepare` writes) at an `s3://` URL. Its index is
- * downloaded, and each image's record is read by its byte range, through the local cache.
+ * Opens a prepared set at an `s3://` URL. Its index is downloaded, and each image's record is read by its byte range,
+ * through the local cache.
  *
  * @throws DataStorageError, and the errors of `openPrepared`
  */

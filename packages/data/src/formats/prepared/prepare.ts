@@ -146,7 +146,6 @@ async function writeBatch(dataset: ImageDataset, images: Batch, preparation: Pre
   }
   for (const [itemIndex, image] of images) {
     if (image instanceof Error) continue;
-    // `sourceIndex` is the image's camera, and `part` its split.
     const { id, classIndex, sourceIndex, part } = itemAt(itemIndex);
     await preparation.addRecord(encodeRecord({ name: id, image, place: itemIndex, classIndex, sourceIndex, part }));
   }

@@ -4,8 +4,8 @@ import type { Pixels } from '@circlet/pixels';
 import type { Part } from '../../contract.ts';
 import { MAX_PREPARED_NAME_BYTES } from '../../limits.ts';
 
-// The shard files that `circlet prepare` writes (a prepared set) hold one record for each image. A record is
-// little-endian and starts at a multiple of 8 (docs/use/file-formats.md, "Prepared sets"):
+// The shard files that `circlet prepare` writes hold one record for each image. A record is little-endian and starts at
+// a multiple of 8 (docs/use/file-formats.md, "Prepared sets"):
 //
 //    0  u32  magic, the letters CREC               20  u32  class
 //    4  u32  CRC-32 of everything from byte 8      24  u16  source (camera), or 65,535 for none

@@ -30,7 +30,6 @@ export function openCuhk03Splits(path: string, options: LinkOptions): ImageDatas
   };
   const [train, query, gallery] = [rowsOf('train'), rowsOf('query'), rowsOf('gallery')];
   const isClassic = query.length === gallery.length && query.every(([image], index) => image === gallery[index]?.[0]);
-  // A `Part` is a subset of the data, such as `train` or `query`. An image's `source` is its camera.
   const imagesOf = (rows: readonly Row[], part: Part): ListedImage[] =>
     rows.map(([image, person, camera]) => ({
       id: localPathOf(path, image),

@@ -10,7 +10,7 @@ import { FormatError } from '../../errors.ts';
 import { asDataError } from '../folder.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
 
-/** The split (`Part`) that each folder holds. `train` must come first, so that its persons are known in the others. */
+/** The split that each folder holds. `train` must come first, so that its persons are known in the others. */
 const MARKET_FOLDERS: Readonly<Record<string, Part>> = {
   bounding_box_train: 'train',
   query: 'query',

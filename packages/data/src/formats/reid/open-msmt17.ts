@@ -8,7 +8,7 @@ import { shortListNotes } from '../published-lists.ts';
 
 const FORMAT = 'MSMT17';
 
-/** The split (`Part`) that each list holds. */
+/** The split that each list holds. */
 const MSMT17_LISTS: Readonly<Record<string, Part>> = {
   'list_train.txt': 'train',
   'list_val.txt': 'validation',

@@ -145,7 +145,7 @@ function candidateTables(files: Listing<FoundFile>['files']): string[] {
   return numTables > MAX_TABLES ? candidates.filter((path) => parentOf(path) === '') : candidates;
 }
 
-/** Several tables make one data set if each has a split (`part`) or a folder of its own, or if they are shards. */
+/** Several tables make one data set if each has a split or a folder of its own, or if they are shards. */
 function assertSingleDataset(root: string, names: readonly string[]): void {
   const tables = [...new Set(names.map((name) => name.replace(SHARD, '')))];
   const parts = new Set(tables.flatMap((name) => partOfTable(name) ?? []));

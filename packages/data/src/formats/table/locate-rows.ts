@@ -129,7 +129,7 @@ function chooseRule(rows: readonly TableRow[], { table, root, tableFolder, finde
       }
     }
   }
-  // The same names may be in train_images and test_images, so the folder named after the rows' split (`part`) wins.
+  // The same names may be in train_images and test_images, so the folder named after the rows' split wins.
   const part = rows[0]?.part ?? 'train';
   const matchingSplit = best.filter(({ base }) => base.split('/').some((name) => parseSplitName(name)?.part === part));
   const [rule, another] = matchingSplit.length > 0 ? matchingSplit : best;

@@ -19,8 +19,8 @@ const SPLIT_FLAGS: readonly (readonly [string, Part])[] = [
 ];
 
 /**
- * Reads the split (`Part`) of each table row. It comes from the split column, or else from boolean columns (flags).
- * `is_query` or `is_gallery` overrides both. Call `partOf` for each row, and then `finish`.
+ * Reads the split of each table row. It comes from the split column, or else from boolean columns. `is_query` or
+ * `is_gallery` overrides both. Call `partOf` for each row, and then `finish`.
  */
 export class SplitColumns {
   readonly #path: string;

@@ -34,7 +34,6 @@ export function logUnusedImages(root: string, used: readonly string[], skipLog: 
         continue;
       }
       const reason = reasonToSkip(name, READER_VERSION) ?? 'notListed';
-      // `litter` means hidden and system files.
       if (reason !== 'litter' && reason !== 'notAnImage') skipLog.add(reason, printablePath(path));
     }
   };

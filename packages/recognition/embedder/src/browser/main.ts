@@ -17,7 +17,6 @@ async function start(): Promise<void> {
   let waiting: Promise<unknown> = Promise.resolve();
   const embed = (image: Parameters<typeof embedder.seen>[0]) => {
     const work = waiting.then(async () => {
-      // `seen` returns the resized pixels that the network receives, which the page displays.
       const seen = await embedder.seen(image);
       const [embedding] = await embedder.embed([image]);
       return { seen, embedding: embedding as Float32Array };

@@ -1,5 +1,5 @@
-// `circlet embed` writes a metadata file (`about`) beside its embeddings. A later run compares the stored settings with
-// the wanted ones, and then refuses to overwrite the file, recomputes all rows, updates some, or does nothing.
+// `circlet embed` writes a metadata file beside its embeddings. A later run compares the stored settings with the
+// wanted ones, and then refuses to overwrite the file, recomputes all rows, updates some, or does nothing.
 import { readFileSync, statSync } from 'node:fs';
 import { isCount } from '@circlet/common';
 import type { LabelFlags, ReaderVersion } from '@circlet/data';
@@ -103,7 +103,7 @@ export function metadataOf({ model, data, unitLength, mirrored }: EmbeddingSetti
 }
 
 /**
- * Says why the stored embeddings belong to another job and must not be overwritten (`another model`), or returns null.
+ * Says why the stored embeddings belong to another job and must not be overwritten, or returns null.
  * @param formerHash The hash that older files hold for the wanted model.
  */
 export function describeSettingsChange(

@@ -1,7 +1,7 @@
-// Implements `circlet embed`, which writes one row (embedding) for each image of a data set. It saves work in two ways:
+// Implements `circlet embed`, which writes one row for each image of a data set. It saves work in two ways:
 //
 // - Resuming: after an interruption, the same command continues the partial output at its next image.
-// - Reusing: after the data set has changed, an image with a known digest (content hash) keeps its old row.
+// - Reusing: after the data set has changed, an image with a known digest keeps its old row.
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { formatCount, type ProgressStream, readable } from '@circlet/common';
@@ -43,7 +43,7 @@ export interface EmbedFlags extends LinkFlags, LabelFlags, PrecisionFlag {
   readonly flip?: boolean;
   /** Skips the L2 normalization. */
   readonly raw?: boolean;
-  /** The most unreadable images to skip before failing. The default is that of the model's training configuration. */
+  /** The most unreadable images to skip before failing. The default is that of the model's recipe. */
   readonly maxBroken?: number | string;
   readonly threads?: number | string;
   readonly json?: boolean;

@@ -19,7 +19,7 @@ import { otherOwner, PROGRESS, readProgress } from './saved-progress.ts';
 
 /**
  * `circlet embed` writes these files in the folder `files.unfinished`, and moves them out when all are complete: the
- * embeddings, each row's image (`items`), the unreadable images (`broken`), and last of all the metadata (`about`).
+ * embeddings, each row's image, the unreadable images, and last of all the metadata.
  */
 export const PARTS = { embeddings: 'embeddings', items: 'items', broken: 'broken', about: 'about.json' } as const;
 

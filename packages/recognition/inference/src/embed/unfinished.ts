@@ -159,7 +159,7 @@ async function openWriter(
   };
 }
 
-/** Opens the three partial files: the embeddings, each row's image (`items`) and the corrupt images (`broken`). */
+/** Opens the three partial files: the embeddings, each row's image and the corrupt images. */
 async function openParts(
   { unfinished }: EmbeddingFiles,
   { rows, bytes }: SavedProgress,

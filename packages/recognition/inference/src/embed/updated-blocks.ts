@@ -1,5 +1,5 @@
-// When `circlet embed` updates a file, an image with a known digest (content hash) keeps its row (embedding). Only the
-// other images go through the network. This file merges both kinds of rows into the order of the data set.
+// When `circlet embed` updates a file, an image with a known digest keeps its row. Only the other images go through the
+// network. This file merges both kinds of rows into the order of the data set.
 //
 // An item is an image's index. Rows travel in blocks, and a block's `next` is the first item after it. If only item 2
 // of five is new, the computed block {items: [2], next: 3} is filled up to [0, 1, 2], and a last block holds [3, 4].

@@ -6,8 +6,8 @@ import { MAX_COUNTS_BYTES } from '../limits.ts';
 import { writeOutput } from './output-file.ts';
 
 // MegaFace ranks true matches among a million images of other people (distractors), of which each process takes a part.
-// `ahead_MS` counts the distractors that outrank each of M matches at each of S gallery sizes (`sizes`). `impostors` is
-// a histogram of their scores, `ranges` says which were counted, and `numZero` counts those with an all-zero embedding.
+// `ahead_MS` counts the distractors that outrank each of M matches at each of S gallery sizes. `impostors` is a
+// histogram of their scores, `ranges` says which were counted, and `numZero` counts those with an all-zero embedding.
 
 /** The counts of two parts can be merged only if they have the same origin. */
 export interface CountsOrigin {

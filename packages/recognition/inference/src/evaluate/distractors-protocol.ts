@@ -81,7 +81,6 @@ function countAndSavePart(
     return {
       protocol: 'megaface-part',
       numProbes,
-      // `impostors` is the histogram of the scores of all (probe, distractor) pairs.
       numDistractors: counts.impostors.reduce((sum, cell) => sum + cell, 0) / numProbes,
       conventions: { scores: `of all ${share.numParts} parts together, by --merge; this one is in ${share.counts}` },
     };

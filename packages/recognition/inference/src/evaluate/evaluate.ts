@@ -74,7 +74,7 @@ const EMBEDDING_CONVENTIONS = {
 /** Shapes: N = embedded images, D = dimension. */
 interface Measurement extends Embedded {
   readonly dimension: number;
-  /** The metrics, with footnotes (`conventions`) on how they were computed. */
+  /** The metrics, with footnotes on how they were computed. */
   readonly result: Printable<AnyScores>;
   /** The number of unreadable images that this process skipped. */
   readonly numSkipped: number;
@@ -82,7 +82,7 @@ interface Measurement extends Embedded {
 
 /**
  * Evaluates a trained model by a protocol, which is a benchmark's rules of evaluation. It selects the held-out images,
- * drops duplicates (copies), embeds and scores the rest, prints the scores, and stores a threshold if asked to.
+ * drops duplicates, embeds and scores the rest, prints the scores, and stores a threshold if asked to.
  * @throws WorkerUsageError, and the errors of the data, the model and the protocol
  */
 export async function evaluateModel(options: EvaluateOptions): Promise<Evaluation> {
@@ -191,7 +191,6 @@ async function report(
   options: EvaluateOptions,
 ): Promise<Evaluation> {
   const { print } = options;
-  // `numBrokenElsewhere` counts the unreadable images that other processes skipped in a distributed evaluation.
   const { curve, perClass: _perClass, numBrokenElsewhere = 0, ...scores } = result;
   const embedding = EMBEDDING_CONVENTIONS[mirroringOf(options)];
   const copyRule = copies === null ? 'not looked for, and scored like other images' : 'left out';

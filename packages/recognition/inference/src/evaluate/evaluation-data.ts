@@ -95,7 +95,6 @@ export async function selectImages(
   const canRepeatSplit = isTrainingSource && !changesLabels(data, selection.labels);
   // `unseen` is the held-out split, or null if the recipe holds nothing out.
   const heldOutByRecipe = (): ImageDataset => (canRepeatSplit ? splitDataset(whole, data).unseen : null) ?? whole;
-  // `overlap.trained` names the classes of this data that the model was trained on.
   const overlap = await findOverlap(record, whole, { onShare: onProgress });
   const evidence = { record, overlap, isTrainingSource };
   const selected = (dataset: ImageDataset, notes: readonly string[] = []): SelectedImages => ({

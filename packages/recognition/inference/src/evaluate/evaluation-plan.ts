@@ -1,6 +1,6 @@
-// Decides which images `circlet evaluate` scores, before the network is loaded. A protocol (a benchmark's rules) names
-// the images that it needs. Its `calibration` says how they are paired: by 'labels', or by a list of pairs as in LFW.
-// That is undefined for protocols that score templates, videos or distractors.
+// Decides which images `circlet evaluate` scores, before the network is loaded. A protocol names the images that it
+// needs. Its `calibration` says how they are paired: by 'labels', or by a list of pairs as in LFW. That is undefined
+// for protocols that score templates, videos or distractors.
 import { type ProgressStream, WorkerUsageError } from '@circlet/common';
 import { phaseProgress } from '@circlet/common/progress';
 import type { ImageDataset } from '@circlet/data';

@@ -27,7 +27,7 @@ export function queriesAndGallery(
     : { queries, gallery: rowsOfPart(dataset, embedded, dimension, 'gallery') };
 }
 
-/** Returns the camera (`sourceIndex`) of each image, for re-identification, or null if an image has none. */
+/** Returns the camera of each image, for re-identification, or null if an image has none. */
 export function maybeCamerasOf(dataset: ImageDataset, items: Int32Array): Int32Array | null {
   const cameras = items.map((item) => dataset.items.at(item)?.sourceIndex ?? -1);
   return cameras.includes(-1) ? null : cameras;

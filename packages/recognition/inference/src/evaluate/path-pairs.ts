@@ -7,7 +7,7 @@ const MAX_FOLDS = 10;
 
 /**
  * Sets up the verification of a `PATH PATH 0|1` list, in which 1 means that both images show the same class. It returns
- * the images to embed (`items`), the pairs on which to calibrate a threshold, and the scoring function.
+ * the images to embed, the pairs on which to calibrate a threshold, and the scoring function.
  * @throws DataTableError for a missing image; PairListError if there are too few pairs or an image is corrupt
  */
 export function pathPairs(

@@ -21,7 +21,7 @@ export function reRankingOf(given: ReRanking | string | undefined): ReRanking | 
   );
 }
 
-/** The part of MegaFace's distractors (a million images of other people) that this process compares with queries. */
+/** The part of MegaFace's distractors that this process compares with queries. */
 export interface CountedPartOptions {
   readonly kind: 'part';
   /** The part's number, from 1. */

@@ -35,11 +35,10 @@ export interface ProtocolOptions {
   readonly data: string;
 }
 
-/** Given a data set, each protocol returns the images to embed (`items`) and the function that scores them. */
+/** Given a data set, each protocol returns the images to embed and the function that scores them. */
 const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>> = {
   retrieval: ({ ks = [] }) =>
     onAllImages(async (input) => ({
-      // `onShare` is the progress callback, which receives the fraction that is done.
       ...(await scoreUnseen(input.dataset, input, input.dimension, { ks, onShare: input.onShare })),
     })),
   // Verification has no options. It scores the data set's own list of pairs, or else all pairs of its images.

@@ -10,7 +10,7 @@ import type {
 } from '@circlet/evaluation';
 import type { Embedded } from '../embed/embed-items.ts';
 
-/** The result of one process's share of MegaFace's distractors (images of other people). Metrics need all shares. */
+/** The result of one process's share of MegaFace's distractors. Metrics need all shares. */
 export interface CountedPart {
   readonly protocol: 'megaface-part';
   readonly numProbes: number;
@@ -57,7 +57,7 @@ export interface Scoring<S = AnyScores> {
   readonly numEmbeddedLater?: number;
   /** The pairs for calibrating a similarity threshold: `labels` forms them by class, or a list names images of the data set. */
   readonly calibration?: 'labels' | DatasetPairs;
-  /** Computes the metrics. It may add a ROC `curve`, and `numBrokenElsewhere` (other processes' corrupt images). */
+  /** Computes the metrics. It may add a ROC `curve`, and `numBrokenElsewhere`. */
   score(input: ProtocolInput): Promise<Printable<S>>;
 }
 

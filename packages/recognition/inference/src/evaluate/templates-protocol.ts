@@ -33,7 +33,7 @@ export function templatesProtocol(data: string): Protocol<TemplateVerificationSc
   });
 }
 
-/** Returns IJB's 1:N identification: each probe (query) template is searched among one template of every subject. */
+/** Returns IJB's 1:N identification: each probe template is searched among one template of every subject. */
 export function identificationProtocol(data: string): Protocol<IdentificationScores> {
   return ijbProtocol('identification', data, async (options) => {
     const { gallery, probes } = await readIdentification(data);

@@ -11,7 +11,7 @@ import type { Scoring } from './scoring.ts';
 
 /**
  * Returns the verification of listed pairs of videos, as in YouTube Faces. A video's embedding is the mean over its
- * intact frames, which `templateEmbeddings` computes as it does for any set of images (template).
+ * intact frames, which `templateEmbeddings` computes as it does for any set of images.
  * @throws PairListError if a video is missing or has no readable frame
  */
 export function videoPairs(list: PairList, dataset: ImageDataset): Scoring<ListedPairsScores> {

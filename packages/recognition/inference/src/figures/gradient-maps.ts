@@ -44,7 +44,7 @@ const NAMED_POINTS: GradientMaps['states'] = [
 
 type Gradients = (engine: Engine, states: readonly State[]) => Promise<ToyGradients>;
 
-/** The margins m are those of Circlet's training configurations. Circle loss has several, as in the paper. */
+/** The margins m are those of Circlet's recipes. Circle loss has several, as in the paper. */
 const LOSSES: Readonly<Record<string, Gradients>> = {
   'Triplet, m 0.3': (engine, states) => pairGradients(engine, tripletLoss({ margin: 0.3 }), states),
   [`AM-Softmax, γ ${GAMMA}, m 0.35`]: classLevel(amSoftmaxLoss({ gamma: GAMMA, margin: 0.35 })),

@@ -21,7 +21,7 @@ export interface ToyGradients {
 
 /**
  * Returns the gradients of a class-level loss with two classes, whose cosines are s_p and s_n. The engine is the
- * TensorFlow runtime, and `compile` traces a function into a graph (a program), like `torch.compile`.
+ * TensorFlow runtime, and `compile` traces a function into a graph, like `torch.compile`.
  */
 export async function classGradients(
   engine: Engine,

@@ -67,7 +67,7 @@ export function openEmbeddingsFile(path: string, blockValues: number = BLOCK_VAL
     },
     async itemsOf(rows) {
       try {
-        // A .jsonl file has no separate list of images (`items`), because its own lines name them.
+        // A .jsonl file has no separate list of images, because its own lines name them.
         return await itemsOfRows(files.items ?? path, rows);
       } catch (error) {
         throw asIndexError(files.items ?? path, error);

@@ -7,7 +7,7 @@ import { type EmbeddingTensors, type FoundModel, modelHash } from '../open-model
 import type { EmbeddingRows } from './embedding-index.ts';
 
 export interface IndexOptions {
-  /** The model's file and its recipe (training config). `tensors` are its weights, which are hashed to identify it. */
+  /** The model's file and its recipe. `tensors` are its weights, which are hashed to identify it. */
   readonly model: FoundModel;
   readonly tensors: EmbeddingTensors;
   readonly trainer: EmbedDatasetOptions['trainer'];

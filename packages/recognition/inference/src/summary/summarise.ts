@@ -139,7 +139,7 @@ async function loadInitialWeights(trainer: Trainer, recipe: Recipe, print: (line
   }
 }
 
-/** Returns a callback that takes the finished fraction (`share`) of the images, and prints it at intervals. */
+/** Returns a callback that takes the finished fraction of the images, and prints it at intervals. */
 function progressPrinter(numImages: number, when: string, print: (line: string) => void): (share: number) => void {
   const progress = progressLine({ write: (line) => print(`${when}: ${line.trimEnd()}`) });
   return (share) => progress.update({ numDone: Math.round(share * numImages), numImages, numBefore: 0, numBroken: 0 });

@@ -96,7 +96,7 @@ type RequestFunction = (operation: FileOperation, fields?: RequestFields) => Pro
 const MAX_CHUNKS_IN_FLIGHT = 8;
 
 /**
- * Creates a worker's client for the run folder, where the coordinator (the process that leads the run) keeps files.
+ * Creates a worker's client for the run folder, where the coordinator keeps files.
  * @param path - The run folder's path on the coordinator's host.
  * @param send - Delivers a request to the coordinator's `RunFolderServer`, and returns its answer.
  */

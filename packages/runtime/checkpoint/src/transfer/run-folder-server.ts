@@ -81,7 +81,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     return result;
   };
 
-  /** Returns the temporary path (the draft) of the upload numbered `upload`, until `commit` renames it. */
+  /** Returns the temporary path of the upload numbered `upload`, until `commit` renames it. */
   const draftOf = ({ upload = 0, isCheckpoint = false, step = 0, name = '' }: FileRequest): string =>
     isCheckpoint
       ? join(checkpoints, `.${checkpointName(step)}.partial-${upload}`)

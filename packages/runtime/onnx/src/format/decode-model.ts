@@ -56,7 +56,7 @@ export function decodeOnnxTensor(bytes: Uint8Array): OnnxTensor {
   return typedTensor(onnx.TensorProto.decode(bytes));
 }
 
-/** @param weightless The initializers (stored tensors) that get only a shape. Their values come from elsewhere. */
+/** @param weightless The initializers that get only a shape. Their values come from elsewhere. */
 export function graphOf(model: ModelProto, weightless: ReadonlySet<string> = new Set()): OnnxGraph {
   const opset = Number(model.opsetImport?.find(({ domain }) => isDefaultDomain(domain))?.version ?? 1);
   return { ...convertGraph(model.graph), parameters: declaredParameters(model.graph) };

@@ -38,7 +38,6 @@ export const PRODUCT_OPS: OpTable = {
       }
       const scaled = (x: Value, factor: number): Value => (factor === 1 ? x : mapValue(x, (y) => tf.mul(y, factor)));
       const product = mapRows(left, (a_MI) => matrixProduct(a_MI, b_IO));
-      // `combine` adds with broadcasting, and skips an absent `c`.
       return combine([scaled(product, alpha), c && scaled(c, beta)], tf.add);
     },
   },

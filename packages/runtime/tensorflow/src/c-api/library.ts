@@ -24,8 +24,8 @@ export interface LoadedLibrary {
 }
 
 /**
- * Opens TensorFlow's C API. The libraries are pinned before koffi (the C FFI) loads them, because unloading
- * TensorFlow at exit, while its threads still run, crashes the process.
+ * Opens TensorFlow's C API. The libraries are pinned before koffi loads them, because unloading TensorFlow at exit,
+ * while its threads still run, crashes the process.
  *
  * @param directory - The folder with `libtensorflow_cc` and `libtensorflow_framework`.
  * @param logLevel - The level below which the C++ code prints nothing, from the moment it is loaded.

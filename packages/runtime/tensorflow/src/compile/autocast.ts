@@ -5,7 +5,7 @@ import { inputTypes } from './precision.ts';
 import type { Recomputation } from './recomputation.ts';
 import type { XlaClusters } from './xla-clusters.ts';
 
-/** The trace (the graph under construction) that receives the casts. */
+/** The trace that receives the casts. */
 interface CastTarget {
   readonly graph: Graph;
   readonly xla: XlaClusters;

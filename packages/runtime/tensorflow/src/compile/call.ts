@@ -29,7 +29,7 @@ export async function callAsync(
   const op = createOp(runtime, name, inputs, options);
   const status = api.TF_NewStatus();
   try {
-    // koffi (the C FFI) writes the results into these arrays, and needs one slot even if there is no result.
+    // koffi writes the results into these arrays, and needs one slot even if there is no result.
     const results: (Pointer | null)[] = new Array<Pointer | null>(Math.max(numOutputs, 1)).fill(null);
     const count: [number] = [numOutputs];
     // This names the op in the report of a native crash.

@@ -44,7 +44,7 @@ export class FunctionRunner {
   readonly #functionName: string;
   readonly #callOptions: CallOptions;
   readonly #server: PortServer;
-  /** A run blocks one pool thread for the graph, and one for each stream (lane) of collective ops. */
+  /** A run blocks one pool thread for the graph, and one for each stream of collective ops. */
   readonly #numThreads: number;
   /** Wherever a run may be stopped, the graph passes a dummy token through this queue, which fails once cancelled. */
   readonly #cancellationQueue: HostQueue | null;

@@ -52,7 +52,7 @@ export interface Retrace {
 }
 
 /**
- * Builds a graph by running the definition's function (`body`) once on symbolic tensors.
+ * Builds a graph by running the definition's function once on symbolic tensors.
  *
  * @throws ProgramDefinitionError when the body is asynchronous, returns non-tensors, or updates unknown variables
  * @throws TraceValueError or another of the Trace…Errors when the body cannot be traced

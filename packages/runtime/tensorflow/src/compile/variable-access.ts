@@ -7,9 +7,9 @@ import { ProgramDefinitionError } from '../errors.ts';
 import { boolAttribute, type GraphNode, operationOf, typeAttribute } from './graph.ts';
 import type { Trace } from './trace.ts';
 
-// A TensorFlow graph reaches a variable (a weight or optimizer state) through a resource handle, and runs independent
-// ops in any order. So an update could overtake a read of the same variable. To prevent that, updates are queued during
-// tracing, and `finish` adds each with control dependencies on the reads. A traced function thus sees only old values.
+// A TensorFlow graph reaches a variable through a resource handle, and runs independent ops in any order. So an update
+// could overtake a read of the same variable. To prevent that, updates are queued during tracing, and `finish` adds
+// each with control dependencies on the reads. A traced function thus sees only old values.
 //
 // A flat variable packs many tensors (its parts) into one vector, like FSDP's `FlatParameter`.
 // A `GraphNode` is a symbolic tensor, and `graph.add1` adds an op with one output.

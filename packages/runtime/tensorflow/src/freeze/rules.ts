@@ -88,7 +88,7 @@ const fusePadding: Rule = (y) => {
 
 /**
  * Merges an op into the convolution that feeds it. For relu(conv(x) + bias + residual), it applies three times, and
- * leaves one op with the `fused_ops` BiasAdd, Add and Relu. A convolution that other ops read too (`isShared`) stays.
+ * leaves one op with the `fused_ops` BiasAdd, Add and Relu. A convolution that other ops read too stays.
  */
 const fuseIntoConvolution: Rule = (y, isShared) => {
   const name = fusedNameOf(y);

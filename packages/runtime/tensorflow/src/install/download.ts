@@ -65,7 +65,7 @@ export async function downloadPinnedWheel(
       { fault: 'damaged' },
     );
   } catch (cause) {
-    // A full disk (`isFull`) is no network failure, so the caller reports it.
+    // A full disk is no network failure, so the caller reports it.
     throw cause instanceof InstallError || isFull(cause) ? cause : explainFailure(wheel, index.url, cause);
   } finally {
     await agent?.destroy();

@@ -91,7 +91,7 @@ export async function installForDevice(device: string, signal: AbortSignal): Pro
   await installTensorflow({ machine, report: progressReporter(process.stderr), signal });
 }
 
-/** Returns the flavour (the CPU or GPU build) that the user chose, if any, or null if they named their own folder. */
+/** Returns the flavour that the user chose, if any, or null if they named their own folder. */
 function downloadChoice(): { readonly flavour?: Flavour } | null {
   const choice = readChoice() ?? {};
   return (process.env['CIRCLET_TENSORFLOW_DIR'] ?? '') !== '' || 'directory' in choice ? null : choice;

@@ -9,7 +9,7 @@ export const TENSORFLOW_VERSION = '2.21.0';
 
 export type Flavour = 'cpu' | 'gpu';
 
-/** What the user chose with `circlet install`: a folder of libraries, or the build (flavour) to download. */
+/** What the user chose with `circlet install`: a folder of libraries, or the build to download. */
 export type Choice = { readonly directory: string } | { readonly flavour: Flavour };
 
 /** Returns the cache that all checkouts of Circlet share: `$XDG_CACHE_HOME/circlet`, or else `~/.cache/circlet`. */

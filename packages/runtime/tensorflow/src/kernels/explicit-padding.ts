@@ -19,7 +19,6 @@ const CONVOLUTIONS = [
  * which is slow on CPUs.
  */
 export function explicitPaddingKernels(): void {
-  // `wrap` takes tfjs's original kernel, and returns the kernel that handles the calls with numeric padding.
   const overrideIfPadded = (kernelName: string, wrap: (original: tf.KernelFunc) => Kernel): void =>
     overrideKernel(kernelName, (original) => {
       const explicit = kernelFunction(wrap(original));

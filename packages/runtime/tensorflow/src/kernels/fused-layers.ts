@@ -14,7 +14,7 @@ import { gpusOf, type Runtime, usesOneDnn } from '../runtime.ts';
 
 /** A layer with fewer values stays separate ops, because it would not repay the time of its compilation. */
 const MIN_VALUES = 2 ** 16;
-/** A frozen graph (for inference, with constant weights) runs far more often, so smaller layers repay compilation. */
+/** A frozen graph runs far more often, so smaller layers repay compilation. */
 const MIN_FROZEN_VALUES = 2 ** 13;
 
 type OneDnnLayer = (trace: Trace, inputs: readonly GraphNode[], layer: FusedLayer) => GraphNode[] | null;

@@ -97,8 +97,8 @@ function traceConvolution(
   if (trace === undefined || !isSuitable(mapShape, filterShape, attrs)) return null;
   const [images, height, width] = mapShape;
   const [, , inChannels = 0, outChannels = 0] = filterShape;
-  // A frozen graph (with constant weights) prepares a direct convolution's filter once. For a single image, that beats
-  // transforming the filter in every run.
+  // A frozen graph prepares a direct convolution's filter once. For a single image, that beats transforming the filter
+  // in every run.
   if (trace.isFrozen && images === 1) return null;
   // `trace.operands` applies autocast. Under mixed precision that gives 16-bit operands, which rules Winograd out.
   const inputNodes = backend.getInputTensorIds(operands).map((id) => trace.node(id));

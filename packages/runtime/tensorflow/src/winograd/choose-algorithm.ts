@@ -18,8 +18,8 @@ const MIN_PROGRAM_FLOPS = 50e9;
 const MIN_CONVOLUTION_FLOPS = 0.5e9;
 
 /**
- * Traces a function into a graph (a program) with the faster algorithm, Winograd's or the direct one, for each 3×3
- * convolution, like `cudnn.benchmark` (docs/contribute/design-notes.md#winograd-convolutions). The choice changes neither the
+ * Traces a function into a graph with the faster algorithm, Winograd's or the direct one, for each 3×3 convolution,
+ * like `cudnn.benchmark` (docs/contribute/design-notes.md#winograd-convolutions). The choice changes neither the
  * graph's hash nor the order of its collective ops.
  * @throws RuntimeOptionsError if CIRCLET_CONVOLUTIONS has an unknown value, and as `traceProgram` does
  */

@@ -26,7 +26,7 @@ import type { OnnxModel } from './read-model.ts';
 
 export type OnnxBackboneOptions = Parameters<typeof onnxNetwork>[1];
 
-/** A parsed ONNX file, in which the description of the image input (`images`) is optional. */
+/** A parsed ONNX file, in which the description of the image input is optional. */
 type SourceModel = Omit<OnnxModel, 'images'> & Partial<OnnxModel>;
 type Initializer = onnx.TensorProto.$Properties;
 
@@ -81,7 +81,7 @@ function constantNode(tensor: Initializer): onnx.NodeProto.$Properties {
 
 /**
  * Keeps each initializer whole, keeps only its shape, or drops it. Constants stay whole. The network's parameters and
- * buffers (`weights`) need only their shapes, because checkpoints hold their values.
+ * buffers need only their shapes, because checkpoints hold their values.
  */
 function stripWeights(
   { proto, graph, hasProjection }: SourceModel,

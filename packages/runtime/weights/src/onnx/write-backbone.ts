@@ -38,7 +38,6 @@ export function encodeBackbone(
     ...graph.initializer.filter(({ name }) => !trained.has(name ?? '')),
     ...Array.from(trained, ([name, { shape, values }]) => floatTensor(name, shape, values)),
   ];
-  // `head` is the pooling and the embedding layer. `projection` is a linear probe or whitening after them.
   graph.node.push(...network.head.map(nodeProto));
   let output = network.embedding;
   if (network.projection !== undefined) {

@@ -43,7 +43,7 @@ interface Found {
 
 interface Search {
   visits: number;
-  /** The class names of the pickled objects that the reader does not know (`OpaqueObject`), for the error message. */
+  /** The class names of the pickled objects that the reader does not know, for the error message. */
   readonly classes: Set<string>;
 }
 

@@ -5,7 +5,7 @@ import { FLOOR_SECONDS } from './deadline.ts';
 /** A rank's wait for `peer` (negative: for all ranks) in collective op number `sequence` of the stream `lane`. */
 export type Waiting = ControlBodies['whereabouts']['waiting'][number];
 
-/** A rank's last status report: its phase, step, time without progress (`idleSeconds`) and waits in collective ops. */
+/** A rank's last status report: its phase, step, time without progress and waits in collective ops. */
 export interface RankStatus {
   readonly rank: number;
   /** The age of the report. */
@@ -139,7 +139,7 @@ function blockingWait({ waiting }: RankStatus['whereabouts'], incoming: Waiting 
   return same ?? waiting.toSorted((a, b) => b.seconds - a.seconds)[0];
 }
 
-/** Tells whether a rank has left the op that it is awaited in, and waits in a later op of the same stream (lane). */
+/** Tells whether a rank has left the op that it is awaited in, and waits in a later op of the same stream. */
 function hasPassed({ waiting }: RankStatus['whereabouts'], incoming: Waiting): boolean {
   if (waiting.some((wait) => isSameCollective(wait, incoming))) return false;
   return waiting.some(({ lane, sequence }) => lane === incoming.lane && sequence > incoming.sequence);

@@ -22,7 +22,7 @@ export const STAY_RATIO = 1.12;
 const MIN_STEP_FRACTION = 0.05;
 /** A link that is busy for less than this fraction of the time is not the bottleneck. */
 const MIN_BUSY_FRACTION = 0.4;
-/** A link (edge) this many times slower than the median one is slow. */
+/** A link this many times slower than the median one is slow. */
 const EDGE_RATIO = 2;
 /** Any of these marks a host as busy: its load average per core, or the fraction of time spent waiting or stolen. */
 const BUSY = { loadPerCore: 1.25, cpuPressure: 0.3, cpuSteal: 0.05 };
@@ -110,8 +110,8 @@ function describeLoad({ load: { load: loadAverage, cores, cpuPressure, cpuSteal 
 }
 
 /**
- * Finds a slow link (edge) of the all-reduce ring. All links carry the same bytes in a step, so a slow one is busy for
- * longer. A link's rate is its bytes divided by its busy time.
+ * Finds a slow link of the all-reduce ring. All links carry the same bytes in a step, so a slow one is busy for longer.
+ * A link's rate is its bytes divided by its busy time.
  */
 function slowEdge(timings: readonly RankTimings[]): Straggler | null {
   const edges = timings.flatMap(({ rank, host, seconds, exchangedBytes, busySeconds }) =>

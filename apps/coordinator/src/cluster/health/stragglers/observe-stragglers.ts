@@ -5,7 +5,7 @@ import type { CoordinatorMetrics } from '../../telemetry/metrics.ts';
 import type { TimingReport } from './rank-timings.ts';
 import { addTimings, type Member, NO_STRAGGLER, type AnnouncedStraggler } from './watch.ts';
 
-/** Reports stragglers (slow ranks that all others wait for) to the user, the metrics, events.jsonl and the report. */
+/** Reports stragglers to the user, the metrics, events.jsonl and the report. */
 export interface StragglerObserver {
   /** Adds the step timings of the worker `from`, which is one of the process group's `members`. */
   pace(members: readonly Member[], from: string, timing: TimingReport): void;

@@ -1,7 +1,7 @@
 import { ENTER_RATIO, findStraggler, STAY_RATIO, type Straggler } from './find-straggler.ts';
 import { accumulateTimings, emptyTimings, type TimingReport, type RankTimings } from './rank-timings.ts';
 
-/** A straggler (a slow rank, host or link that all ranks wait for) that has been reported to the user. */
+/** A straggler that has been reported to the user. */
 export interface AnnouncedStraggler {
   readonly straggler: Straggler;
   /** The first step of the round (a window of a few steps over which ranks are compared) that first showed it. */
@@ -51,9 +51,9 @@ const LEAVE_ROUNDS = 4;
 export const NO_STRAGGLER: DetectorState = { sums: new Map(), announced: null, suspect: null, missed: 0 };
 
 /**
- * Adds one rank's timing report (`pace`), and decides whether a straggler has appeared or recovered. Ranks are compared
- * once per round of a few steps. The decision has hysteresis, in both rounds and slowdown, so that a rank near the
- * threshold is not announced repeatedly.
+ * Adds one rank's timing report, and decides whether a straggler has appeared or recovered. Ranks are compared once per
+ * round of a few steps. The decision has hysteresis, in both rounds and slowdown, so that a rank near the threshold is
+ * not announced repeatedly.
  */
 export function addTimings(
   state: DetectorState,

@@ -21,7 +21,7 @@ export function workerClock(readings: readonly ClockReading[]): WorkerClock | nu
   const knots = bestReadings(readings.toSorted((a, b) => a.workerMs - b.workerMs));
   const [first] = knots;
   if (first === undefined) return null;
-  /** Finds the readings on both sides of a time, and the fraction (`share`) of the way from one to the other. */
+  /** Finds the readings on both sides of a time, and the fraction of the way from one to the other. */
   const around = (workerMs: number): { before: ClockReading; after: ClockReading; share: number } => {
     const next = lowerBound(knots, workerMs);
     const after = knots[next] ?? (knots.at(-1) as ClockReading);

@@ -22,8 +22,8 @@ export interface Controls {
 export const NOT_THE_TOKEN = 'That is not the token of this run.';
 
 /**
- * Creates the buttons that stop the run, save a checkpoint or drain a worker (let it leave after this step). Each asks
- * for confirmation and needs the run's access token.
+ * Creates the buttons that stop the run, save a checkpoint or drain a worker. Each asks for confirmation and needs the
+ * run's access token.
  */
 export function controls(token: PageToken, announce: (text: string) => void): Controls {
   const dialog = byId('ask') as HTMLDialogElement;

@@ -37,7 +37,7 @@ export function gallery(fetchBlob: (path: string) => Promise<Blob>): (page: Page
   };
 }
 
-/** Builds the row of one query. All thumbnails are tiles of one image (the sheet) at `url`, with a row per query. */
+/** Builds the row of one query. All thumbnails are tiles of one image at `url`, with a row per query. */
 function lookup(retrievals: GalleryFacts, row: number, url: string): HTMLElement {
   const { name = '', neighbours = [] } = retrievals.queries[row] ?? {};
   const tile = (column: number, kind: string, label: string): HTMLElement => {

@@ -18,7 +18,7 @@ const NUM_LISTED_LINKS = 3;
 const MARK_ANGLE = Math.PI / 24;
 const CENTERED = { 'text-anchor': 'middle', 'dominant-baseline': 'middle' };
 
-/** Draws the all-reduce ring, with the throughput of each link (edge) and the link that the ranks wait for. */
+/** Draws the all-reduce ring, with the throughput of each link and the link that the ranks wait for. */
 export function ring(): (page: PageState) => void {
   const caption = element('p', { class: 'aside' });
   const root = element('div', { class: 'ring', role: 'img' });
@@ -101,7 +101,7 @@ interface Layout {
   readonly nodeRadius: number;
 }
 
-/** Draws the all-reduce ring, with a node for each rank and an arc for each network link (edge) to the next rank. */
+/** Draws the all-reduce ring, with a node for each rank and an arc for each network link to the next rank. */
 function drawRing(
   ranks: readonly WorkerFacts[],
   edges: readonly EdgeFacts[],

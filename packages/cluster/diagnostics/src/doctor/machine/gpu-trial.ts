@@ -61,7 +61,7 @@ export async function runGpuTrial(devices: readonly (Gpu | null)[]): Promise<Gpu
   const hasFp16 = gpus.every(({ capability }) => (capability ?? 0) >= VOLTA_COMPUTE_CAPABILITY);
   const precisionWithoutBf16 = hasFp16 ? 'fp16' : null;
   const mixedPrecision = gpus.length === 0 || hasNativeBf16(gpus) ? 'bf16' : precisionWithoutBf16;
-  // This starts a worker for each target, and gives all results (`found`) or the first error and its `rank`.
+  // This starts a worker for each target, and gives all results or the first error and its `rank`.
   const train = (
     targets: readonly (Gpu | null)[],
     { isReference }: { isReference: boolean },

@@ -28,9 +28,9 @@ export interface LeadOptions {
 const ACKNOWLEDGE_MS = 5_000;
 
 /**
- * Leads `circlet doctor`'s network checks from the first host. It waits for a `hello` from each other host (guest), and
- * has every host test the echo server of every other (`try`, answered by `tried`). It then sends all of them the
- * findings (`verdict`, answered by `heard`).
+ * Leads `circlet doctor`'s network checks from the first host. It waits for a `hello` from each other host, and has
+ * every host test the echo server of every other (`try`, answered by `tried`). It then sends all of them the findings
+ * (`verdict`, answered by `heard`).
  *
  * @throws PortInUseError
  */
@@ -99,7 +99,7 @@ async function listen(bind: string): Promise<Router> {
   return socket;
 }
 
-/** The leader is tested like any guest. It dialled nobody, and its address counts as chosen by the user (`isGiven`). */
+/** The leader is tested like any guest. It dialled nobody, and its address counts as chosen by the user. */
 function leaderAsHost(card: LeadOptions['card'], boundHost: string, advertisedHost: string, echoPort: number): Host {
   const listensOnAllAddresses = advertisedHost !== boundHost;
   return {

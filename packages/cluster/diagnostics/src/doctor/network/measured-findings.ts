@@ -18,8 +18,8 @@ interface MeasuredEdge extends Measured {
 }
 
 /**
- * Judges the bandwidth, latency and clock offset that `circlet doctor` measured on each connection (edge) between two
- * hosts, and merges one host's similar problems. `aheadMs` is how far the target's clock is ahead of the source's.
+ * Judges the bandwidth, latency and clock offset that `circlet doctor` measured on each connection between two hosts,
+ * and merges one host's similar problems. `aheadMs` is how far the target's clock is ahead of the source's.
  */
 export function measuredFindings(edges: readonly Edge[], names: readonly string[]): Finding[] {
   const measured = edges.flatMap(({ from, to, attempt }) =>

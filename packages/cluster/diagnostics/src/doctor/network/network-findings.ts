@@ -7,8 +7,8 @@ import type { HostCard } from './messages.ts';
 import type { Edge } from './try-edge.ts';
 
 /**
- * Returns the results (findings) of `circlet doctor`'s checks of a cluster. Each card is a host's description of
- * itself, and each edge is the test of the connection from one host to another.
+ * Returns the results of `circlet doctor`'s checks of a cluster. Each card is a host's description of itself, and each
+ * edge is the test of the connection from one host to another.
  */
 export function networkFindings(cards: readonly HostCard[], edges: readonly Edge[], numExpected: number): Finding[] {
   const names = cards.map(({ name, address }) => `${name} (${address})`);

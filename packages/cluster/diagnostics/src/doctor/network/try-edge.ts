@@ -41,10 +41,10 @@ const MAX_MEASURE_MS = 5_000;
 /** The test keeps as many messages in flight as the gradient all-reduce does. */
 const IN_FLIGHT = 8;
 
-/** Tests one network link (an edge): connects to an echo server, and measures latency, clock offset and bandwidth. */
+/** Tests one network link: connects to an echo server, and measures latency, clock offset and bandwidth. */
 export async function tryEdge(address: string): Promise<Attempt> {
-  // Like a worker's socket, this one queues nothing for a peer that is not connected.
-  // Replies have the same size limit as the messages of a host that joins the doctor (a guest).
+  // Like a worker's socket, this one queues nothing for a peer that is not connected. Replies have the same size limit
+  // as the messages of a host that joins the doctor.
   const socket = new Dealer({
     ipv6: isIPv6Address(address),
     ...{ linger: 0, immediate: true, sendHighWaterMark: IN_FLIGHT, maxMessageSize: MAX_GUEST_BYTES },
