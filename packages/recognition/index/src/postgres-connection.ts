@@ -56,8 +56,23 @@ export async function connectPostgres(
   return { transaction, close: () => Promise.race([pool.end(), sleep(timeoutMs, undefined, { ref: false })]) };
 }
 
+const TLS_OPTIONS = 'sslmode=verify-full&sslrootcert=FILE';
+
 /** Each pattern is matched against an error's code and message. */
 const REMEDIES: readonly (readonly [RegExp, string])[] = [
+  // Unlike libpq, `pg` tries no TLS unless the URL asks for it, and then always verifies the certificate.
+  [
+    /no encryption|SSL off|(?:SSL|TLS)\b.* required|connection is insecure/i,
+    `The connection is not encrypted. If the server demands TLS, add ${TLS_OPTIONS} to the URL, where FILE is the certificate of the server's authority.`,
+  ],
+  [/^ERR_TLS_CERT_ALTNAME_INVALID /, "TLS needs the URL to name the host as the server's certificate does."],
+  [/^CERT_(?:HAS_EXPIRED|NOT_YET_VALID) /, "Renew the server's TLS certificate, or correct this host's clock."],
+  [
+    /^\w*(?:SELF_SIGNED|UNABLE_TO_(?:GET_ISSUER|VERIFY))\w* /,
+    `The server's TLS certificate is not trusted. Put ${TLS_OPTIONS} in the URL, where FILE is the certificate of its authority, or its own if it is self-signed.`,
+  ],
+  [/does not support SSL/, 'Turn TLS on in the server, or take sslmode and sslrootcert out of the URL.'],
+  [/^E[A-Z]+ .*, (?:open '|read$)/, 'Check the TLS files that the URL names in sslrootcert, sslcert and sslkey.'],
   [
     /extension "vector"/,
     'Install pgvector on the server, and have a superuser run CREATE EXTENSION vector in this database.',

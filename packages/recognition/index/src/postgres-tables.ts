@@ -45,7 +45,8 @@ export async function prepareTables(
       await migrate(sql, tables);
     }
     await readState(sql, tables); // This throws if a newer release wrote the tables.
-    const isRecent = `string_to_array(extversion, '.')::int[] >= '{0,8}'`;
+    // Only two numbers are compared, because a provider's version may have a suffix, as in 0.8.0.google-3.
+    const isRecent = `regexp_match(extversion, '^([0-9]+)[.]([0-9]+)')::int[] >= '{0,8}'`;
     return {
       isOld: (await sql(`SELECT 1 FROM ${stateTable} WHERE version = 1`)).length > 0,
       hasIterativeScan: (await sql(`SELECT 1 FROM pg_extension WHERE extname = 'vector' AND ${isRecent}`)).length > 0,

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { inspect } from 'node:util';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { freePort } from '../../../../test/e2e/support/free-port.ts';
 import { failure } from '../../../../vitest.matchers.ts';
 import { openIndex } from '../src/index.ts';
 import { range, vectorModel, view, views } from './support/inputs.ts';
@@ -19,8 +20,10 @@ const PASSWORD = 'secret-4711';
 describe.skipIf(programs === '')('an index in PostgreSQL', () => {
   let folder: string;
   let server: ReturnType<typeof spawn>;
+  let port: number;
   let numIndexes = 0;
-  const url = (login = `circlet:${PASSWORD}`): string => `postgres://${login}@localhost/postgres?host=${folder}`;
+  const url = (login = `circlet:${PASSWORD}`): string =>
+    `postgres://${login}@localhost/postgres?host=${folder}&port=${port}`;
   const newLocation = (): string => `${url()}&index=test${numIndexes++}`;
   const options = { model: vectorModel(32) };
 
@@ -38,10 +41,22 @@ describe.skipIf(programs === '')('an index in PostgreSQL', () => {
     const user = { cwd: folder, ...(process.getuid?.() === 0 ? { uid: 65534, gid: 65534 } : {}) };
     const login = ['--username=circlet', '--pwfile=password', '--auth=scram-sha-256'];
     execFileSync(join(programs, 'initdb'), ['data', ...login, '--encoding=UTF8', '--no-locale', '--no-sync'], user);
-    server = spawn(join(programs, 'postgres'), ['-D', 'data', '-k', folder, '-h', '', '-F'], {
-      ...user,
-      stdio: 'ignore',
-    });
+    // Over TCP, the server demands TLS, with a self-signed certificate for localhost.
+    const request = 'req -x509 -newkey ed25519 -nodes -subj /CN=localhost -keyout data/server.key -out data/server.crt';
+    execFileSync('openssl', request.split(' '), { ...user, stdio: 'ignore' });
+    writeFileSync(
+      join(folder, 'data', 'pg_hba.conf'),
+      'local all all scram-sha-256\nhostssl all all all scram-sha-256',
+    );
+    port = await freePort();
+    server = spawn(
+      join(programs, 'postgres'),
+      ['-D', 'data', '-k', folder, '-h', '127.0.0.1', '-p', `${port}`, '-lF'],
+      {
+        ...user,
+        stdio: 'ignore',
+      },
+    );
     await vi.waitFor(() => sql('SELECT 1'), { timeout: 120_000, interval: 200 });
   });
   afterAll(async () => {
@@ -127,7 +142,7 @@ describe.skipIf(programs === '')('an index in PostgreSQL', () => {
   it('gives up on connections that have gone silent, and answers on new ones', async () => {
     const sockets: Socket[] = [];
     const proxy = createServer((client) => {
-      const upstream = connect(join(folder, '.s.PGSQL.5432'));
+      const upstream = connect(join(folder, `.s.PGSQL.${port}`));
       sockets.push(
         client.on('error', () => undefined),
         upstream.on('error', () => undefined),
@@ -143,6 +158,31 @@ describe.skipIf(programs === '')('an index in PostgreSQL', () => {
     await index.close();
     sockets.forEach((socket) => socket.destroy());
     proxy.close();
+  });
+
+  it('opens with a version of pgvector that has a provider’s suffix', async () => {
+    await (await openIndex(newLocation(), options)).close();
+    await sql(`UPDATE pg_extension SET extversion = extversion || '.google-3' WHERE extname = 'vector'`);
+    await using index = await openIndex(newLocation(), options);
+    expect(await index.count()).toBe(0);
+  });
+
+  it('names the options of TLS in its errors, and connects with them', async () => {
+    const certificate = join(folder, 'data', 'server.crt');
+    const at = (host: string, query: string): string =>
+      `postgres://circlet:${PASSWORD}@${host}:${port}/postgres?index=tls${query}`;
+    const verified = `&sslmode=verify-full&sslrootcert=${certificate}`;
+    for (const [location, ...words] of [
+      [at('localhost', ''), 'not encrypted', 'sslmode=verify-full&sslrootcert=FILE'],
+      [at('localhost', '&sslmode=verify-full'), 'not trusted', 'sslmode=verify-full&sslrootcert=FILE'],
+      [at('localhost', `${verified}.missing`), 'server.crt.missing', 'TLS files'],
+      [at('127.0.0.1', verified), 'name the host'],
+      [`${url()}${verified}`, 'Turn TLS on'],
+    ] as const) {
+      await expect(openIndex(location, options)).rejects.toThrow(failure('CIRCLET_INDEX_UNAVAILABLE', ...words));
+    }
+    await using index = await openIndex(at('localhost', verified), options);
+    expect(await index.addAll(views(32, [1], 1))).toEqual([1]);
   });
 
   it('names missing rights, and its own way to make backups', async () => {
