@@ -1,7 +1,12 @@
+import { realpathSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { configDefaults, defineConfig, type Plugin, type ViteUserConfig } from 'vitest/config';
+
+// Tests compare temporary paths with resolved ones, and on macOS the temporary folder is behind a link.
+process.env['TMPDIR'] = realpathSync(tmpdir());
 
 /**
  * A test imports other projects as sources, so that Vitest alone needs no build. Nx's test targets have just built those projects,
