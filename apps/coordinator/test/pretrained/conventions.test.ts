@@ -128,7 +128,10 @@ describe('a preprocessing file', () => {
       { normalization: half, resize: { kernel: 'pil-bilinear', fit: 'cover' } },
     ],
     [
-      { 'processor_config.json': { image_processor: { size: 112, image_mean: [0.5], image_std: [0.5] } } },
+      {
+        'processor_config.json': { image_processor: { size: 112, image_mean: [0.5], image_std: [0.5] } },
+        'preprocessor_config.json': { size: 112, image_mean: 0.1, image_std: 0.1 },
+      },
       { normalization: half },
     ],
     [{ 'config.json': { input_size: [3, 112, 112], mean: 0.5, std: 0.5 } }, { normalization: half }],

@@ -8,6 +8,7 @@ import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
 import { graphTraits, lowerLayers } from '../../src/operations/auto-recipe/graph-traits.ts';
 import { exportModel } from '../../src/cli/commands/export.ts';
 import { convertWeights } from '../../src/operations/import-weights.ts';
+import { needsExport } from '../../src/operations/pretrained/export-lines.ts';
 import { recipeWithPretrained } from '../../src/operations/pretrained/fill-recipe.ts';
 import { pretrainedSections } from '../../src/operations/pretrained/pretrained-model.ts';
 import { readStoredRecipe } from '../../src/cluster/settings/effective-recipe.ts';
@@ -166,10 +167,20 @@ describe('an imported ONNX model', () => {
 it.each([
   [TRAINING, TIMM, 'timm.create_model'],
   [`${TRAINING}model: { backbone: resnet18, width: 0.0625, inputShape: [16, 16, 3] }`, TIMM, 'timm.create_model'],
-  [TRAINING, { model_type: 'siglip' }, 'AutoModel'],
+  [TRAINING, { model_type: 'clip' }, 'visual_projection'],
 ])('a folder with another architecture gets the lines that export it (%#)', async (text, config, line) => {
   const pretrained = mkdtempSync(join(home, 'folder-'));
   writeFileSync(join(pretrained, 'config.json'), JSON.stringify(config));
   cpSync(join(GOLDEN, 'state.safetensors'), join(pretrained, 'model.safetensors'));
   await expect(fill(text, { pretrained })).rejects.toEqual(usageError(line, 'torch.onnx.export'));
+});
+
+it('a folder with only OpenCLIP’s files gets the lines that export it', async () => {
+  const pretrained = mkdtempSync(join(home, 'folder-'));
+  writeFileSync(join(pretrained, 'open_clip_config.json'), '{}');
+  await expect(fill(TRAINING, { pretrained })).rejects.toEqual(usageError('open_clip.create_model'));
+});
+
+it.each(['timm', 'transformers', 'open_clip'] as const)('the lines for %s load the named revision', (library) => {
+  expect(needsExport(library, 'hf://acme/net@v2').message).toMatch(/acme\/net(?:@|", revision=")v2"/);
 });

@@ -19,7 +19,8 @@ const MAX_CONFIG_BYTES = 16 * 2 ** 20;
 const PROCESSOR_FILE = 'preprocessor_config.json';
 /** Since version 5 of transformers, a processor of images and text keeps the same keys in this file. */
 const JOINT_PROCESSOR_FILE = 'processor_config.json';
-const OPEN_CLIP_FILES = ['open_clip_config.json', 'preprocess_cfg.json'];
+export const OPEN_CLIP_CONFIG = 'open_clip_config.json';
+const OPEN_CLIP_FILES = [OPEN_CLIP_CONFIG, 'preprocess_cfg.json'];
 
 type Config = Record<string, unknown>;
 
@@ -54,10 +55,17 @@ export class ModelConfigs {
     if (library === 'timm' || looksLikeTimm) return timmPreprocessing(timm, this.#warnerFor('config.json'));
 
     const modelType = config?.['model_type'];
+    // transformers prefers the joint file too.
+    const joint = (await this.#readOptional(JOINT_PROCESSOR_FILE))?.['image_processor'];
+    if (joint !== undefined) return transformersPreprocessing(joint, modelType, this.#warnerFor(JOINT_PROCESSOR_FILE));
     const processor = await this.read(PROCESSOR_FILE);
-    if (processor !== null) return transformersPreprocessing(processor, modelType, this.#warnerFor(PROCESSOR_FILE));
-    const joint = await this.#readOptional(JOINT_PROCESSOR_FILE);
-    return transformersPreprocessing(joint?.['image_processor'], modelType, this.#warnerFor(JOINT_PROCESSOR_FILE));
+    return processor && transformersPreprocessing(processor, modelType, this.#warnerFor(PROCESSOR_FILE));
+  }
+
+  /** Returns the library that wrote the model's files. `config` is the config.json, which OpenCLIP does not write. */
+  async library(config: Config | null): Promise<Library | null> {
+    if (config !== null) return libraryOf(config);
+    return (await this.#readOptional(OPEN_CLIP_CONFIG)) === null ? null : 'open_clip';
   }
 
   /** Works like `preprocessing`, and falls back on OpenCLIP's files. */
@@ -96,7 +104,7 @@ function configFolder(folder: string): string {
   return files.some((file) => existsSync(join(folder, file))) ? folder : dirname(folder);
 }
 
-export function libraryOf(config: Config | null): Library | null {
+function libraryOf(config: Config | null): Library | null {
   if (config?.['architecture'] !== undefined) return 'timm';
   return config?.['model_type'] !== undefined ? 'transformers' : null;
 }

@@ -1,12 +1,13 @@
 // Chooses how images are normalized for a pretrained ONNX model: (pixel − mean) / deviation, with pixels from 0 to 255.
 // Some graphs scale their own input, for example by beginning with x / 255. Such a graph gets unnormalized pixels.
-import { messageOf, readable, UsageError } from '@circlet/common';
+import { isRecord, messageOf, readable, UsageError } from '@circlet/common';
 import type { HubOptions } from '@circlet/storage';
 import type { OnnxModel } from '@circlet/weights';
 import { statedPreprocessing as circletPreprocessing } from '../../cluster/settings/model-metadata.ts';
 import {
   imageNetPreprocessing,
   inGrey,
+  openClipPreprocessing,
   type Preprocessing,
   timmPreprocessing,
   transformersPreprocessing,
@@ -61,7 +62,7 @@ export function preprocessingInMetadata(
 ): Preprocessing | null {
   const own = circletPreprocessing(metadata);
   if (own !== null) return { ...own, inputShape };
-  const key = ['pretrained_cfg', 'preprocessor_config'].find((each) => each in metadata);
+  const key = ['pretrained_cfg', 'preprocessor_config', 'preprocess_cfg'].find((each) => each in metadata);
   if (key === undefined) return null;
   const onProblem = warnOfProblem(`the model's metadata ${key}`, log);
   let config: unknown;
@@ -70,6 +71,7 @@ export function preprocessingInMetadata(
   } catch (error) {
     onProblem(`it is not valid JSON (${readable(messageOf(error), 200)})`);
   }
+  if (key === 'preprocess_cfg') return isRecord(config) ? openClipPreprocessing(config, onProblem) : null;
   return key === 'pretrained_cfg'
     ? timmPreprocessing(config, onProblem)
     : transformersPreprocessing(config, undefined, onProblem);

@@ -9,7 +9,7 @@ import { isOnnxFile, realWeightsPath } from '../../cluster/settings/effective-re
 import { fetchSface, SFACE, SFACE_NOTICE } from '../../cluster/settings/pinned-files.ts';
 import { type Architecture, architectureOf } from './architecture.ts';
 import { type Library, needsExport } from './export-lines.ts';
-import { libraryOf, ModelConfigs } from './model-configs.ts';
+import { ModelConfigs, OPEN_CLIP_CONFIG } from './model-configs.ts';
 import { describeOnnx, type OnnxChoices } from './onnx-backbone.ts';
 import { imageNetPreprocessing, type Preprocessing, unnormalized } from './preprocessing.ts';
 
@@ -23,7 +23,7 @@ export interface PretrainedModel {
   /** The built-in backbone that the config.json describes. It is null if there is none, and for an ONNX file. */
   readonly architecture: Architecture | null;
   readonly preprocessing: Preprocessing | null;
-  /** The library that wrote the config.json. */
+  /** The library that wrote the model's configuration. */
   readonly library?: Library | null;
 }
 
@@ -67,7 +67,7 @@ export async function pretrainedSections(
     return { model: { ...onnx.architecture, initialWeights: described.source }, data: { resize, normalization } };
   }
   const { source: initialWeights, architecture, preprocessing, library } = described;
-  // A timm or transformers network that Circlet has not built in must be exported as ONNX first.
+  // A library's network that Circlet has not built in must be exported as ONNX first.
   if (architecture === null && library != null) throw needsExport(library, initialWeights);
   if (architecture === null || preprocessing === null) throw unknownNetwork(source);
   if (options.withWeights !== false && hubUrlOf(source) !== null)
@@ -81,8 +81,9 @@ export function isDescribed(source: string): boolean {
   const path = expandHome(source);
   if (hubUrlOf(source) !== null || existsSync(join(path, 'config.json'))) return true;
   if (isOnnxFile(path)) return existsSync(path);
-  // A folder counts as an ONNX model only if it has neither PyTorch weights nor a run's recipe.
-  return isOnnxFile(firstExisting(path, [...WEIGHTS_FILES, 'recipe.yaml', ...ONNX_FILES]) ?? '');
+  // A folder counts as a model of ONNX or OpenCLIP only if it has neither PyTorch weights nor a run's recipe.
+  const file = firstExisting(path, [...WEIGHTS_FILES, 'recipe.yaml', ...ONNX_FILES]);
+  return isOnnxFile(file ?? '') || (file === undefined && existsSync(join(path, OPEN_CLIP_CONFIG)));
 }
 
 /**
@@ -101,7 +102,7 @@ async function openOnDisk(source: string, { log }: HubOptions): Promise<Pretrain
   const path = resolve(expandHome(source));
   const configs = new ModelConfigs(source, /* hub */ null, log);
   const config = await configs.read('config.json');
-  const library = libraryOf(config);
+  const library = await configs.library(config);
   const architecture = config === null ? null : architectureOf(config);
   const asOnnx = async (onnxPath: string): Promise<PretrainedModel> => {
     const preprocessing = await configs.onnxPreprocessing(config);
@@ -117,7 +118,7 @@ async function openOnHub(source: string, url: string, options: PretrainedOptions
   const hub = new HubModel(url, options);
   const configs = new ModelConfigs(source, hub, options.log);
   const config = await configs.read('config.json');
-  const library = libraryOf(config);
+  const library = await configs.library(config);
   const architecture = config === null ? null : architectureOf(config);
   if (isOnnxFile(source)) {
     await hub.fetchWeights();
@@ -129,8 +130,8 @@ async function openOnHub(source: string, url: string, options: PretrainedOptions
     return { source: `${hub.url}/${file}`, architecture: null, preprocessing: await configs.onnxPreprocessing(config) };
 
   const preprocessing = config === null ? null : await configs.preprocessing(config);
-  // Without a config.json, only the weights show that the model exists.
-  if (options.withWeights !== false || config === null) await hub.fetchWeights();
+  // Without a configuration, only the weights show that the model exists. OpenCLIP's are of no use before an export.
+  if (library !== 'open_clip' && (options.withWeights !== false || config === null)) await hub.fetchWeights();
   return { source: hub.url, architecture, preprocessing, library };
 }
 
