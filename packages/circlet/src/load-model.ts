@@ -32,6 +32,8 @@ export interface Model extends AsyncDisposable {
   readonly faces: boolean;
   /** The calibrated threshold of `compare`, if the model has one. */
   readonly threshold: Threshold | null;
+  /** The threshold that the model's makers recommend, as OpenCV does for SFace. It applies if `threshold` is null. */
+  readonly publishedThreshold?: number | undefined;
   /** Returns the L2-normalised embedding of an image, so the dot product of two is their cosine similarity. */
   embed(image: ImageInput, options?: Pick<CallOptions, 'signal'>): Promise<Float32Array>;
   /** Returns the embeddings of any number of images, in their order. */

@@ -8,6 +8,7 @@ import { dirname, join, resolve } from 'node:path';
 import { DETECTOR_FILE } from '@circlet/checkpoint';
 import { CIRCLET_VERSION, commandLine, messageOf, UsageError } from '@circlet/common';
 import { rename } from '@circlet/common/system';
+import { PUBLISHED_THRESHOLD_KEY } from '@circlet/common/internal';
 import { thresholdMetadata } from '@circlet/common/threshold';
 import { formatRecipe, type ModelRecipe, type Recipe, resnetFeatures, type WrittenRecipe } from '@circlet/recipe';
 import { HubModel, type HubOptions, isHubUrl, s3CacheFolder } from '@circlet/storage';
@@ -27,7 +28,7 @@ import { type FaceFlags, withDetector } from '../cluster/settings/face-detector.
 import { FACES, importedThreshold } from '../cluster/settings/model-metadata.ts';
 import { withPlugins } from '../cluster/settings/recipe-plugins.ts';
 import { oneOf } from '../cluster/settings/parse-values.ts';
-import { SFACE, SFACE_NOTICE, YUNET } from '../cluster/settings/pinned-files.ts';
+import { SFACE, SFACE_NOTICE, SFACE_THRESHOLD, YUNET } from '../cluster/settings/pinned-files.ts';
 import { recipeWithPretrained } from './pretrained/fill-recipe.ts';
 import { cropNote } from '../cluster/settings/framing.ts';
 import { isDescribed, pretrainedSections } from './pretrained/pretrained-model.ts';
@@ -84,6 +85,8 @@ export async function convertWeights(
   const { threshold, note: thresholdNote } = importedThreshold(file.metadata, recipe.data, hasNewTensors);
   const { recordMetadata, trainingRecordOf } = await import('@circlet/training/record');
   const metadata = { ...thresholdMetadata(threshold), ...recordMetadata(await trainingRecordOf(file.path)) };
+  if (file.format === 'ONNX' && (await isPlainSface(file.path, flags)))
+    metadata[PUBLISHED_THRESHOLD_KEY] = String(SFACE_THRESHOLD);
   if (detector !== null) await writeFile(join(out, DETECTOR_FILE), detector.bytes);
   await writeWeights(model, network, matched.tensors, 'circlet', metadata);
   await writeFile(join(out, 'recipe.yaml'), formatRecipe(recipe));
@@ -98,6 +101,16 @@ export async function convertWeights(
     description: `${describeMatch(file, matched)}\n${settingsNote}${newLayerNote}${thresholdNote}`,
     doubt: collapseWarning,
   };
+}
+
+/** Tells whether a file is SFace, from wherever it came, and no flag changes what it computes. */
+async function isPlainSface(path: string, flags: ImportFlags): Promise<boolean> {
+  const { recipe, onnxOutput, bgr, imageSize, set = [] } = flags;
+  const isChanged = (recipe ?? onnxOutput ?? imageSize) !== undefined || bgr === true || set.length > 0;
+  if (isChanged) return false;
+  const hash = createHash('sha256');
+  for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);
+  return hash.digest('hex') === SFACE.sha256;
 }
 
 /** Returns a warning if a model embeds different pictures alike. A host that cannot run it can still import it. */
@@ -122,8 +135,10 @@ async function tryModel(model: string, { plugin }: ImportFlags, log: HubOptions[
 export async function importedModel(source: string, log: HubOptions['log']): Promise<string> {
   if (!needsImport(source)) return source;
   // The hashes of the default face model are known, so once it is converted it needs neither the Hub nor its files.
-  if (source === SFACE.url)
-    return convertOnce(source, createHash('sha256').update(CIRCLET_VERSION + SFACE.sha256 + YUNET.sha256), log);
+  if (source === SFACE.url) {
+    const key = createHash('sha256').update(CIRCLET_VERSION + SFACE.sha256 + YUNET.sha256 + SFACE_THRESHOLD);
+    return convertOnce(source, key, log);
+  }
   const hub = isHubUrl(source) ? new HubModel(source, { log }) : null;
   if (hub !== null && !isOnnxFile(source) && (await fetchCircletFiles(hub))) return hub.fetchWeights();
   const flags = { weights: hub?.url ?? resolve(source), names: 'auto' };

@@ -1,4 +1,5 @@
 import { duration, formatCount, progressBar, progressDisplay, type ProgressStream } from '@circlet/common';
+import { formatSpeed } from '@circlet/common/format';
 import type { PrepareProgress } from '@circlet/data';
 
 /** The bar gets the first of these lengths that fits. */
@@ -41,7 +42,12 @@ function partsOf({ numDone, numItems, numBroken, numDuplicates, numBefore }: Pre
   const rate = seconds > 0 ? (numDone - numBefore) / seconds : 0;
   return [
     `${formatCount(numDone)} of ${formatCount(numItems)} images`,
-    ...(rate > 0 ? [`${formatCount(Math.round(rate))} images/s`, `${duration((numItems - numDone) / rate)} left`] : []),
+    ...(rate > 0
+      ? [
+          `${rate < 10 ? formatSpeed(rate) : formatCount(Math.round(rate))} images/s`,
+          `${duration((numItems - numDone) / rate)} left`,
+        ]
+      : []),
     ...(numBroken > 0 ? [`${formatCount(numBroken)} skipped`] : []),
     ...(numDuplicates > 0 ? [`${formatCount(numDuplicates)} duplicates`] : []),
   ];

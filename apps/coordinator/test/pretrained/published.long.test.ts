@@ -114,6 +114,17 @@ describe('the default face model', () => {
     expect(await startOfTraining()).toBe(`${SFACE.url}@${hub.commit}/${SFACE.file}`);
   });
 
+  it('decides by its makers’ threshold until it has another', async () => {
+    const { calibration } = await enrol([at('people/p0')], { index: at('one'), label: 'a', faces: true }, context);
+    expect(calibration).toMatchObject({ threshold: 0.363, basis: 'fallback', falseIdentificationRate: null });
+    writeFileSync(at('sface.onnx'), standInModel());
+    const flags = { weights: at('sface.onnx'), faces: true, detector: at('yunet.onnx'), names: 'auto' };
+    await convertWeights({ ...flags, out: at('local') }, log);
+    await using model = await loadModel({ model: at('local'), threads: 1, maxBatch: 1 });
+    const photo = at('people/p0/0.ppm');
+    expect(await model.compare(photo, photo)).toMatchObject({ same: true, threshold: 0.363, falseAcceptRate: null });
+  });
+
   it('is not replaced by a model that finds no faces', async () => {
     const flags = { index: at('other'), model: at('bgr'), faces: true };
     await expect(enrol([at('people')], flags, context)).rejects.toEqual(usageError('--faces', at('bgr')));

@@ -21,7 +21,8 @@ export async function answerCalls(options: TaskOptions<'model'>): Promise<void> 
     recordPhase(call.method);
     if (call.method === 'embed') return model.embed(call.images, { firstNumber: call.firstNumber });
     if (call.method === 'embedFaces') return model.embedFaces(call.images, call.scope, { face: call.face });
-    return compareWith(model, call.images, decisionRule(call.calibration, call.choice, model.thresholdHint));
+    const rule = decisionRule(call.calibration, call.choice, model.thresholdHint, model.info.publishedThreshold);
+    return compareWith(model, call.images, rule);
   });
 }
 

@@ -38,7 +38,8 @@ export function calibrator(store: Store, model: IndexModel): Calibrator {
     const key = [count, threshold, falseIdentificationRate].join();
     if (last?.scores !== measured || last.key !== key) {
       // An index that is too small to calibrate on falls back on the model's own threshold for pairs of images.
-      const goal = { count, target: falseIdentificationRate, pairs: model.threshold ?? null };
+      const { threshold: pairs = null, publishedThreshold: published } = model;
+      const goal = { count, target: falseIdentificationRate, pairs, published };
       const calibration =
         threshold === undefined ? chooseThreshold(measured, goal) : calibrationAt(measured, count, threshold, 'given');
       last = { scores: measured, key, calibration };

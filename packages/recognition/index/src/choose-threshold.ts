@@ -61,6 +61,8 @@ export interface ThresholdGoal {
   readonly target: number;
   /** The model's threshold for pairs. */
   readonly pairs: Threshold | null;
+  /** The threshold that the model's makers recommend. */
+  readonly published?: number | undefined;
 }
 
 /** Returns the lowest threshold at which the expected rate of false identifications is at most the target. */
@@ -69,7 +71,7 @@ export function chooseThreshold(scores: Scores, goal: ThresholdGoal): Calibratio
   const impostors = impostorsOf(scores, scores.labelProbes, count);
   const { ranked, numLabels, lowestRate } = impostors;
   if (numLabels < MIN_LABELS) {
-    const { threshold, origin } = fallback(scores, ranked[0]?.score, target, goal.pairs);
+    const { threshold, origin } = fallback(scores, ranked[0]?.score, goal);
     return completeCalibration(scores, { threshold, basis: 'fallback', falseIdentificationRate: null }, [
       `The threshold is ${origin}, because an index of fewer than ${MIN_LABELS} labels cannot be calibrated. Enrol more labels, or give a threshold.`,
     ]);
@@ -133,8 +135,7 @@ function impostorsOf(scores: Scores, probes: readonly Probe[], count: number): I
 function fallback(
   scores: Scores,
   highestImpostor: number | undefined,
-  target: number,
-  modelThreshold: Threshold | null,
+  { target, pairs: modelThreshold, published }: ThresholdGoal,
 ): { threshold: number; origin: string } {
   const points =
     modelThreshold === null ? [] : [modelThreshold, ...modelThreshold.stricter].sort((a, b) => a.value - b.value);
@@ -144,6 +145,9 @@ function fallback(
       threshold: point.value,
       origin: `the model's for pairs, with ${formatRate(point.falseAcceptRate)} false accepts`,
     };
+  }
+  if (point === undefined && published !== undefined && published > (highestImpostor ?? -1)) {
+    return { threshold: published, origin: "the one that the model's makers recommend for pairs" };
   }
   if (highestImpostor === undefined) return { threshold: LAST_RESORT, origin: 'a guess' };
   const genuine = weighted(scores.labelProbes, 'genuine').filter(({ score }) => score > highestImpostor);

@@ -39,6 +39,8 @@ export interface IndexModel {
   readonly source?: string | undefined;
   /** The model's threshold for pairs. It helps while the index is too small to calibrate on. */
   readonly threshold?: Threshold | null;
+  /** The threshold that the model's makers recommend, which takes the place of a missing `threshold`. */
+  readonly publishedThreshold?: number | undefined;
   /** The values that the model reads as black and white in an image of more than 8 bits. */
   readonly valueRange?: 'auto' | readonly [black: number, white: number] | undefined;
   embed(images: readonly (Uint8Array | string)[]): Promise<Float32Array[]>;

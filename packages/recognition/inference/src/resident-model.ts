@@ -2,11 +2,13 @@ import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
-import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
-import { readable, WorkerUsageError } from '@circlet/common';
+import { missingThresholdHint, readModelMetadata, readModelThreshold } from '@circlet/checkpoint';
+import { commandLine, readable, WorkerUsageError } from '@circlet/common';
+import { PUBLISHED_THRESHOLD_KEY } from '@circlet/common/internal';
 import type { Threshold } from '@circlet/common/threshold';
 import { bytesDecoder, type ImageShape, MAX_IMAGE_BYTES } from '@circlet/data';
 import type { EmbeddedFace } from '@circlet/index';
+import { isS3Url } from '@circlet/storage';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { decodersThatFit, usableCores, usableMemoryBytes } from '@circlet/tensorflow/hardware';
 import { shapeOf } from '@circlet/training/loader';
@@ -64,6 +66,8 @@ export interface ModelInfo {
   readonly faces: boolean;
   /** The calibrated cosine similarity from which two images count as the same, if the model has one. */
   readonly threshold: Threshold | null;
+  /** The threshold that the model's makers recommend, which applies until it has a calibrated one. */
+  readonly publishedThreshold?: number | undefined;
   /** The values that the model reads as black and white in an image of more than 8 bits. */
   readonly valueRange?: 'auto' | readonly [black: number, white: number] | undefined;
 }
@@ -110,6 +114,7 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
     throw new WorkerUsageError('--min-face-size: this model does not look for faces. Omit it, or use a face model.');
   }
   const threshold = readModelThreshold(found.path);
+  const published = readModelMetadata(found.path)[PUBLISHED_THRESHOLD_KEY];
   const tensors = await readEmbeddingTensors(found.path);
   // This makes oneDNN compute on the calling thread too, which would otherwise only wait for the thread pool.
   process.env['TF_ONEDNN_THREADPOOL_USE_CALLER_THREAD'] ??= '1';
@@ -135,8 +140,11 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
   const faces = recipe.data.faces === true;
   const source = options.source ?? pinnedPath(options.model);
   return {
-    thresholdHint: missingThresholdHint(options.source ?? options.model),
-    info: { name: recipe.name, source, sha256, inputShape, dimension, faces, threshold, valueRange },
+    thresholdHint: options.source === undefined ? missingThresholdHint(options.model) : importFirstHint(options.source),
+    info: {
+      ...{ name: recipe.name, source, sha256, inputShape, dimension, faces, threshold, valueRange },
+      ...(published !== undefined && { publishedThreshold: Number(published) }),
+    },
     found,
     tensors,
     trainer: network,
@@ -222,4 +230,12 @@ export function readImageFile(path: string): Buffer {
       cause,
     });
   }
+}
+
+/** `evaluate` stores a threshold in the model's file, which a copy in a cache would lose. */
+function importFirstHint(source: string): string {
+  const first = isS3Url(source)
+    ? 'Download it to a FOLDER'
+    : `Import it with: ${commandLine('import')} --weights=${source} --out=FOLDER`;
+  return `This model has no threshold. ${first}, and calibrate one with: ${commandLine('evaluate')} --model=FOLDER --data=PATH --save-threshold`;
 }

@@ -22,6 +22,9 @@ export const SFACE: PinnedFile = {
   sha256: '0ba9fbfa01b5270c96627c4ef784da859931e02f04419c829e83484087c34e79',
 };
 
+/** OpenCV's `sface.py` takes two faces for one person from this cosine on. It states no error rates. */
+export const SFACE_THRESHOLD = 0.363;
+
 export const SFACE_NOTICE =
   'The face model is SFace, which OpenCV publishes under the Apache-2.0 licence. Its makers do not disclose its training data, so check that you may use it (docs/use/faces.md#check-the-licences-and-the-law).';
 
@@ -50,7 +53,7 @@ export async function fetchSface(options: HubOptions): Promise<string> {
   const hub = new HubModel(`${SFACE.url}/${SFACE.file}`, options);
   await fetchPinned(hub, SFACE.file, SFACE.sha256).catch((cause: unknown) => {
     throw new UsageError(
-      `The face model cannot be downloaded from ${SFACE.url}: ${messageOf(cause)}. Get ${SFACE.file} from there or from github.com/opencv/opencv_zoo, and import it with --faces (docs/use/faces.md#use-other-weights).`,
+      `The face model cannot be downloaded from ${SFACE.url}: ${messageOf(cause)}. Get ${SFACE.file} from there or from github.com/opencv/opencv_zoo, and ${YUNET.file} too. Then import the first with --faces --detector=${YUNET.file} (docs/use/faces.md#use-other-weights).`,
       { cause },
     );
   });

@@ -30,7 +30,7 @@ const NO_THRESHOLD =
 
 /** Returns the endpoints that need only the model. */
 export function modelEndpoints(model: Pick<ResidentModel, 'info' | 'embed'>): Endpoint[] {
-  const { dimension, faces, threshold } = model.info;
+  const { dimension, faces, threshold, publishedThreshold } = model.info;
   return [
     endpoint({
       method: 'post',
@@ -68,7 +68,8 @@ export function modelEndpoints(model: Pick<ResidentModel, 'info' | 'embed'>): En
             `Expected two images, got ${images.length}. Send them as in: curl -F a=@a.jpg -F b=@b.jpg`,
           );
         }
-        return await compareWith(model, images, decisionRule(threshold, options, NO_THRESHOLD), { signal });
+        const rule = decisionRule(threshold, options, NO_THRESHOLD, publishedThreshold);
+        return await compareWith(model, images, rule, { signal });
       },
     }),
   ];

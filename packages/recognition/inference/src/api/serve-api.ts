@@ -72,9 +72,10 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   await using model = await openResidentModel({ ...options, onBatch });
   model.found.caveats.forEach(warn);
   const { name, sha256, inputShape, dimension, faces, threshold } = model.info;
-  if (threshold === null) print(model.thresholdHint);
   const indexOptions = { print, stream, outsideLinks: options.outsideLinks === true, classLevel: options.classLevel };
   await using index = options.index === undefined ? null : await openServedIndex(options.index, model, indexOptions);
+  // An index calibrates a threshold of its own.
+  if ((threshold ?? model.info.publishedThreshold) === undefined && !isEditable(index)) print(model.thresholdHint);
   // All graphs are compiled now, so that no request waits for that.
   await model.warmUp(maxBatch);
   // The first identification loads the index's vectors and calibrates it, which no request should wait for either.

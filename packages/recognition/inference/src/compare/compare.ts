@@ -24,7 +24,7 @@ export async function compareImages(flags: CompareFlags, print: (line: string) =
   await using model = await openResidentModel({ ...flags, threads, maxBatch: 1, decoders: 1 });
   model.found.caveats.forEach((caveat) => print(caveat));
   const stored = model.info.threshold;
-  const rule = decisionRule(stored, flags, model.thresholdHint);
+  const rule = decisionRule(stored, flags, model.thresholdHint, model.info.publishedThreshold);
   const comparison = await compareWith(model, paths, rule);
   if (flags.json === true) print(JSON.stringify(comparison));
   else comparisonLines(comparison, stored).forEach((line) => print(line));

@@ -26,13 +26,18 @@ export interface Comparison extends DecisionRule {
   readonly similarity: number;
 }
 
+const PUBLISHED_WARNING =
+  "This threshold is the one that the model's makers recommend. Measure its error rates on your own images.";
+
 /**
- * Chooses the threshold. `stored` is the model's calibration; without one, `hint` is shown. @throws WorkerUsageError
+ * Chooses the threshold. `stored` is the model's calibration. Without one, the threshold that its makers have
+ * `published` decides, or else `hint` is shown. @throws WorkerUsageError
  */
 export function decisionRule(
   stored: Threshold | null,
   { threshold, far }: ThresholdChoice,
   hint: string,
+  published?: number,
 ): DecisionRule {
   const calibrated = ({ value, falseAcceptRate, falseRejectRate }: OperatingPoint): DecisionRule => {
     return { threshold: value, falseAcceptRate, falseRejectRate, warnings: stored?.warnings ?? [] };
@@ -49,7 +54,11 @@ export function decisionRule(
   }
   if (stored === null) {
     if (far !== undefined) throw new WorkerUsageError(hint);
-    return { threshold: null, ...unknownRates, warnings: [hint] };
+    return {
+      threshold: published ?? null,
+      ...unknownRates,
+      warnings: [published === undefined ? hint : PUBLISHED_WARNING],
+    };
   }
   if (far === undefined) return calibrated(stored);
   const point = stored.stricter.find(({ targetFalseAcceptRate }) => targetFalseAcceptRate === Number(far));
