@@ -1,6 +1,7 @@
 // `circlet group` clusters images or faces by their embeddings. This file formats the groups as CSV and as HTML.
 import { createHash } from 'node:crypto';
 import { escapeHtml, formatCount } from '@circlet/common';
+import { escapedLabel, ESCAPES_COLUMN } from '@circlet/data/internal';
 
 /** An image or a face. Its path is relative to the folder that was grouped. */
 export interface GroupedImage {
@@ -32,17 +33,20 @@ img { width: 100%; aspect-ratio: 1; border-radius: 4px; overflow: hidden }`;
 export function groupsTable(groups: readonly Group[], ungrouped: readonly GroupedImage[]): string {
   const all = [...groups, { label: UNGROUPED, images: ungrouped }];
   const hasFaces = all.some(({ images }) => images[0]?.box !== undefined);
+  const hasEscapes = groups.some(({ label }) => escapedLabel(label) !== label);
   const quoted = (text: string): string => `"${text.replaceAll('"', '""')}"`;
   const rows = all.flatMap(({ label, images }) =>
     images.map(({ path, box = [], landmarks }) => [
-      quoted(path),
-      /^[\w-]+$/.test(label) ? label : quoted(label),
+      // A spreadsheet would take `=1.jpg` for a formula.
+      quoted(/^[\p{L}\p{N}_.]/u.test(path) ? path : `./${path}`),
+      /^[\w-]+$/.test(escapedLabel(label)) ? label : quoted(escapedLabel(label)),
       ...box.map(Math.round),
       ...(landmarks === undefined ? [] : [landmarks.map((value) => value.toFixed(2)).join(' ')]),
     ]),
   );
   const header = ['path', 'label', ...(hasFaces ? ['left', 'top', 'right', 'bottom', 'landmarks'] : [])];
-  return [header, ...rows].map((cells) => `${cells.join(',')}\n`).join('');
+  if (hasEscapes) header.push(ESCAPES_COLUMN);
+  return [header, ...rows].map((cells) => `${header.map((_, at) => cells[at] ?? '').join(',')}\n`).join('');
 }
 
 /** Returns the last line of the page, by which a later run sees whether the table has been edited. */

@@ -1,15 +1,15 @@
 // A fingerprint is a tiny thumbnail and a checksum, both made from the image as an RGB square of SIDE × SIDE pixels.
 // Shapes: N = images, F = bytes of a fingerprint.
 import type { Images } from '../core/image-dataset.ts';
+import { differInDetail } from './compare-squares.ts';
 import {
   type DecodingOptions,
   FINGERPRINT_BYTES,
   forEachSquare,
   gatherImages,
   imageFingerprints,
-  SIDE,
 } from './fingerprints.ts';
-import { checksumOf, contrastOf, nearestEarlier, originalsOf } from './match-fingerprints.ts';
+import { checksumOf, nearestEarlier, originalsOf } from './match-fingerprints.ts';
 
 /** A set of images, or only their fingerprints. */
 type Source = Images | Uint8Array;
@@ -21,8 +21,6 @@ export interface CopyOptions extends DecodingOptions {
 
 /** Fingerprinting takes about this fraction of the time, and matching and verifying take the rest. */
 const DECODING_SHARE = 0.95;
-/** In any spot of 2×2 pixels, copies differ by at most twice the image's contrast, and at most this many levels. */
-const MAX_SPOT_DIFFERENCE = 32;
 
 /**
  * Finds exact, resized and re-encoded copies, without a model. Images whose fingerprints match are decoded again and
@@ -47,7 +45,7 @@ export async function findCopies(images: Images, options: CopyOptions = {}): Pro
     const isExact = checksumOf(fingerprints_NF, match) === checksumOf(fingerprints_NF, index);
     if (hasPixels && !isExact) toVerify.push(match, index);
   }
-  for (const index of await falseCopies(all, toVerify, fingerprints_NF, options)) nearest_N[index] = -1;
+  for (const index of await falseCopies(all, toVerify, options)) nearest_N[index] = -1;
 
   const originals_N = originalsOf(fingerprints_NF, nearest_N);
   return originals_N.subarray(numEarlier).map((original) => original - numEarlier);
@@ -95,12 +93,7 @@ async function fingerprintAll({ ranges, count }: Concatenation, options: Decodin
 }
 
 /** Decodes `pairs`, which is [match, image, match, image, …], and returns the images that differ from their match. */
-async function falseCopies(
-  all: Concatenation,
-  pairs: readonly number[],
-  fingerprints_NF: Uint8Array,
-  options: DecodingOptions,
-): Promise<number[]> {
+async function falseCopies(all: Concatenation, pairs: readonly number[], options: DecodingOptions): Promise<number[]> {
   const images = gatherImages(pairs.length, (at) => locate(all, pairs[at] as number) as readonly [Images, number]);
   const differing: number[] = [];
   let match: Uint8Array | null = null;
@@ -109,11 +102,7 @@ async function falseCopies(
       match = square;
       return;
     }
-    const index = pairs[at] as number;
-    const limit = Math.min(MAX_SPOT_DIFFERENCE, 2 * contrastOf(fingerprints_NF, index));
-    const differs =
-      !match || !square || hasDifferingSpot(match, square, limit) || hasDifferingSpot(square, match, limit);
-    if (differs) differing.push(index);
+    if (!match || !square || differInDetail(match, square)) differing.push(pairs[at] as number);
   });
   return differing;
 }
@@ -121,32 +110,4 @@ async function falseCopies(
 /** Maps a step's progress, from 0 to 1, to the range from `begin` to `end` of the overall progress. */
 function withProgressRange(options: DecodingOptions, begin: number, end: number): DecodingOptions {
   return { ...options, onShare: (share) => options.onShare?.(begin + share * (end - begin)) };
-}
-
-/**
- * Returns whether some 2×2 pixels of `square` lie outside the range of the nearby pixels of `other` by more than `limit`
- * on average. Blurring and small shifts stay inside that range, but another letter or other eyes do not.
- */
-function hasDifferingSpot(square: Uint8Array, other: Uint8Array, limit: number): boolean {
-  // The squares are [SIDE, SIDE, 3]. This is [SIDE / 2, SIDE / 2, 3], and sums the excess of each spot's 4 pixels.
-  const spots = new Uint16Array(square.length / 4);
-  for (let at = 0; at < square.length; at++) {
-    const value = square[at] as number;
-    if (value === other[at]) continue;
-    const channel = at % 3;
-    const x = ((at - channel) / 3) % SIDE;
-    const y = Math.floor(at / (3 * SIDE));
-    let lowest = 255;
-    let highest = 0;
-    for (let row = Math.max(0, y - 1); row <= Math.min(SIDE - 1, y + 1); row++) {
-      for (let column = Math.max(0, x - 1); column <= Math.min(SIDE - 1, x + 1); column++) {
-        const nearby = other[3 * (row * SIDE + column) + channel] as number;
-        lowest = Math.min(lowest, nearby);
-        highest = Math.max(highest, nearby);
-      }
-    }
-    const spot = 3 * (Math.floor(y / 2) * (SIDE / 2) + Math.floor(x / 2)) + channel;
-    spots[spot] = (spots[spot] as number) + Math.max(0, value - highest, lowest - value);
-  }
-  return spots.some((sum) => sum > 4 * limit);
 }

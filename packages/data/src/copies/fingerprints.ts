@@ -51,8 +51,14 @@ export async function imageFingerprints(images: Images, options: DecodingOptions
 }
 
 /** Returns the fingerprint of one image file, or null if it is unreadable. It decodes in this process, and starts no other. */
-export function fingerprintOfFile(bytes: Uint8Array): Promise<Uint8Array | null> {
-  return decodeImage(bytes, SQUARE, RESIZE).then(fingerprintOf, () => null);
+export async function fingerprintOfFile(bytes: Uint8Array): Promise<Uint8Array | null> {
+  const square = await squareOfFile(bytes);
+  return square && fingerprintOf(square);
+}
+
+/** Returns an image file as the RGB square that its fingerprint is made from, or null if it is unreadable. */
+export function squareOfFile(bytes: Uint8Array): Promise<Uint8Array | null> {
+  return decodeImage(bytes, SQUARE, RESIZE).catch(() => null);
 }
 
 /** Returns a view of images from any data sets. `imageAt` gives each one's data set and its index there. */
@@ -110,7 +116,7 @@ function paddedWithBlanks(images: Images): ImageDataset {
 }
 
 /** Average-pools [64, 64, 3] to grey [16, 16] (16 pixels per cell) and to coarse RGB [4, 4, 3] (256 per cell). */
-function fingerprintOf(square: Uint8Array): Uint8Array {
+export function fingerprintOf(square: Uint8Array): Uint8Array {
   const means = new Float32Array(CHECKSUM_OFFSET);
   for (let cell = 0; cell < GREY_BYTES; cell++) {
     const [row, column] = [Math.floor(cell / 16), cell % 16];

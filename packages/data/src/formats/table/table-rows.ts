@@ -10,6 +10,7 @@ import {
   headerForData,
   LANDMARK_ROLES,
 } from './columns.ts';
+import { ESCAPES_COLUMN, MISSING, unescapedLabel } from './label-cells.ts';
 import { openTableFile } from './read-table.ts';
 import { SplitColumns } from './split-columns.ts';
 import type { ReadOptions, Table } from './table.ts';
@@ -36,8 +37,6 @@ export interface TableRows {
   readonly warnings: readonly string[];
 }
 
-/** How spreadsheets, pandas and databases write a missing value. */
-const MISSING = /^(?:|nan|null|#?n\/a|<na>|\\N)$/i;
 /** A list with one entry, such as `['cat']`, is read as that label. */
 const LIST_OF_ONE = /^\['?([^\s,']*)'?\]$/;
 
@@ -76,10 +75,12 @@ export async function readRows(
   const splitColumns = new SplitColumns(path, columns, nameOf);
   const readCoordinates = coordinateReader(path, nameOf);
 
+  const hasEscapes = header.some((name) => name.toLowerCase().replace(/\W/g, '_') === ESCAPES_COLUMN);
   const rows: TableRow[] = [];
   const readRow = (cells: readonly string[], row: number): void => {
     const cell = (role: string): string => cellText(cells, byRole.get(role));
-    const label = cell('label').replace(LIST_OF_ONE, '$1');
+    const literal = hasEscapes ? unescapedLabel(cell('label')) : undefined;
+    const label = literal ?? cell('label').replace(LIST_OF_ONE, '$1').replaceAll('\xa0', ' ');
     const isIncomplete = cell('path') === '' || (label === '' && !isLabelOptional);
     if (isIncomplete) return skipLog.add('incompleteRow', `${basename(path)} row ${row}`);
     const rival = rivals.find(({ column, agrees }) => !agrees(label, cells[column] ?? ''));
@@ -89,7 +90,7 @@ export async function readRows(
     rows.push({
       row,
       path: cell('path'),
-      label: label.normalize('NFC').replaceAll('\xa0', ' '),
+      label: label.normalize('NFC'),
       part,
       camera: cell('camera') || undefined,
       box: box && cornersOf(path, row, box, boxRoles),
