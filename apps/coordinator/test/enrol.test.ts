@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { imageFile, keyedRandom } from '@circlet/data';
@@ -182,4 +182,56 @@ it('enrols a face once, whether a table, grouping or a folder brings it', async 
   const crop = await imageFile({ kind: 'file', path: await put('old.png', 7), ...faceAt(0) }, {});
   await index.enrol([{ image: crop.bytes, vector: await pixelsOf(crop.bytes), faces: [], label: 'dan' }]);
   expect(await addFaces('old.png', ['dan'])).toMatchObject({ added: [], moved: [] });
+});
+
+it.each([false, true])('keeps a correction after a photo is tagged and moved, with a face model: %s', async (faces) => {
+  standIn.faces = faces;
+  const path = await put('people/ann/0.png', 1);
+  await add('people');
+  await index.move(1, 'bea');
+  const tag = (to: string, ImageDescription: string): Promise<unknown> =>
+    sharp(readFileSync(path)).withExif({ IFD0: { ImageDescription } }).toFile(to);
+  await tag(path, 'rating 4');
+  expect(await add('people')).toMatchObject({ added: [], present: 1, replaced: [], gone: [] });
+  await tag(at('people/ann/best.png'), 'rating 5');
+  rmSync(path);
+  expect(await add('people')).toMatchObject({ added: [], moved: [{ path: at('people/ann/best.png') }] });
+  expect(await labels()).toEqual(['bea']);
+});
+
+it('writes a table whose cells stay text in a spreadsheet, and reads it back unchanged', async () => {
+  const names = [
+    '=1+1',
+    '+49',
+    '-',
+    '@ann',
+    '007',
+    '3-4',
+    'TRUE',
+    'May 5',
+    'Nan',
+    "'=x'",
+    "['a']",
+    ' a, "b" ',
+    'Zoë',
+    '42',
+  ];
+  const groups = names.map((label, thing) => ({ label, images: [{ path: `${'=+-@ '[thing % 5]}${thing}.png` }] }));
+  for (const [thing, { images }] of groups.entries()) await put(images[0]?.path as string, thing);
+  const table = groupsTable(groups, []);
+  expect(table.split('\n').filter((row) => !/^"\.\/[^"]*","'/.test(row))).toEqual([
+    'path,label,labels_escaped',
+    '"./-12.png","Zoë",',
+    '"./@13.png",42,',
+    '',
+  ]);
+  writeFileSync(at('groups.csv'), table);
+  await add('groups.csv', { unknownLabels: 'keep' });
+  const read = (await index.list()).map(({ label, path }) => [label, path]);
+  expect(read.sort()).toEqual(groups.map(({ label, images }) => [label, at(images[0]?.path as string)]).sort());
+
+  // A table without the last column is read as it is written.
+  await put('a.png', 20);
+  writeFileSync(at('groups.csv'), `path,label\n"a.png","'=1+1"\n`);
+  expect(await add('groups.csv')).toMatchObject({ added: [{ label: "'=1+1" }] });
 });

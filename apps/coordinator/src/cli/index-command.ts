@@ -1,7 +1,7 @@
 // The commands on an index share these flags and helpers.
-import { type Flag, UsageError } from '@circlet/common';
+import { commandLine, type Flag, readable, UsageError } from '@circlet/common';
 import { formatRate } from '@circlet/common/threshold';
-import type { Calibration } from '@circlet/index';
+import type { Calibration, IndexItem } from '@circlet/index';
 import { LOAD_MODEL_FLAGS, MODEL } from '@circlet/worker/tasks';
 import { prepareReporter } from '../operations/prepare-progress.ts';
 import type { TaskContext } from '../cluster/processes/worker-program.ts';
@@ -92,5 +92,29 @@ export function calibrationLines({ threshold, falseIdentificationRate, missRate,
     `An image gets a label at a similarity of ${threshold.toFixed(4)} or more`,
     `  strangers that get a label: ${rate(falseIdentificationRate)}; enrolled things that are missed: ${rate(missRate)}`,
     ...warnings.map((text) => `  ${text}`),
+  ];
+}
+
+export function itemLine({ id, label, path, box, metadata }: Omit<IndexItem, 'digest'>): string {
+  const fields = [
+    String(id).padStart(6),
+    label,
+    path ?? '',
+    box?.map(Math.round).join(',') ?? '',
+    Object.keys(metadata).length > 0 ? JSON.stringify(metadata) : '',
+  ];
+  return fields
+    .filter(Boolean)
+    .map((field) => readable(field, 500))
+    .join('  ');
+}
+
+/** Lists the items that stay enrolled without their files. `fault` says what those files are or have. */
+export function goneLines(gone: readonly IndexItem[], fault: string): string[] {
+  if (gone.length === 0) return [];
+  return [
+    `These items stay enrolled, although their files ${fault}:`,
+    ...gone.map(itemLine),
+    `To erase them, pass their ids to: ${commandLine('index')} remove`,
   ];
 }

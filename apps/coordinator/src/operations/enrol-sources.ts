@@ -2,8 +2,9 @@
 // the index's items. A source is a file, a folder, a data set or a table of paths and labels.
 import { resolve } from 'node:path';
 import { formatCount } from '@circlet/common';
-import { type ImageDataset, imageDigest, imageFile, type Item } from '@circlet/data';
+import { type ImageDataset, imageFile, type Item } from '@circlet/data';
 import type { IndexItem } from '@circlet/index';
+import type { PhotoKeys } from '@circlet/index/internal';
 import type { TaskContext } from '../cluster/processes/worker-program.ts';
 import type { SourceImage } from './file-changes.ts';
 import type { LoadedModel } from './load-model.ts';
@@ -23,9 +24,10 @@ export interface SourceJob {
 type Described = (SourceImage | null)[];
 
 /** Describes the images of all sources, in order. */
-export async function sourceImages(job: SourceJob, items: readonly IndexItem[]): Promise<Described> {
+export async function sourceImages(job: SourceJob, keys: PhotoKeys, items: readonly IndexItem[]): Promise<Described> {
   const bySource: Described[] = [];
-  for (const dataset of job.images.datasets) bySource.push(await describeImages(job, dataset, dataset.items.keys()));
+  for (const dataset of job.images.datasets)
+    bySource.push(await describeImages(job, keys, dataset, dataset.items.keys()));
   return job.flags.label === undefined ? relabelGroups(job, items, bySource) : bySource.flat();
 }
 
@@ -59,6 +61,7 @@ function relabelGroups(job: SourceJob, items: readonly IndexItem[], bySource: re
 /** Reads the path, label and digest of some images of a data set. */
 async function describeImages(
   { model, flags, context }: SourceJob,
+  keys: PhotoKeys,
   dataset: ImageDataset,
   positions: Iterable<number>,
 ): Promise<Described> {
@@ -73,7 +76,7 @@ async function describeImages(
     const image = {
       path: path && resolve(path),
       label,
-      digest: imageDigest(bytes),
+      digest: await keys.ofFile(bytes, path && resolve(path)),
       isByFolder: dataset.isByFolders === true,
     };
     // A row with a face's box and landmarks is enrolled as the whole photo with that box, and not as the crop.
@@ -84,7 +87,8 @@ async function describeImages(
     const [left = 0, top = 0, right = 0, bottom = 0] = photo.box;
     if (!isExifRotated || Math.min(right - left, bottom - top) <= 1) return image;
     const face = { box: photo.box, landmarks: photo.landmarks, cropDigest: image.digest };
-    return { ...image, path: resolve(photo.path), digest: imageDigest(photo.bytes), face };
+    const photoPath = resolve(photo.path);
+    return { ...image, path: photoPath, digest: await keys.ofFile(photo.bytes, photoPath), face };
   }
   const found: Described = [];
   for (const position of positions) {
@@ -95,7 +99,7 @@ async function describeImages(
 }
 
 /** Sources skip images with a label such as `unknown`. This reopens them to list those, as some may be enrolled. */
-export async function unknownImages(job: SourceJob): Promise<SourceImage[]> {
+export async function unknownImages(job: SourceJob, keys: PhotoKeys): Promise<SourceImage[]> {
   const found: Described[] = [];
   for (const [at, { skipped = [], classes, isByFolders }] of job.images.datasets.entries()) {
     // A file that moves to a folder of unknown images is reported as gone anyway.
@@ -105,7 +109,7 @@ export async function unknownImages(job: SourceJob): Promise<SourceImage[]> {
     await using reopened = await openImages([job.sources[at] as string], flags, context, /* needsLabels */ true);
     const [dataset, known] = [reopened.datasets[0] as ImageDataset, new Set(classes)];
     const positions = [...dataset.items.keys()].filter((position) => !known.has(classOf(dataset, position)));
-    found.push(await describeImages(job, dataset, positions));
+    found.push(await describeImages(job, keys, dataset, positions));
   }
   return found.flat().filter((image) => image !== null);
 }

@@ -16,6 +16,7 @@ import {
   type NewItem,
   type Suspect,
 } from '@circlet/index';
+import { curatorOf, FILE_KEYS, type PhotoKeys } from '@circlet/index/internal';
 import type { TaskContext } from '../cluster/processes/worker-program.ts';
 import { storedModel } from '../cluster/settings/stored-model.ts';
 import { sourceImages, type SourceJob, unknownImages } from './enrol-sources.ts';
@@ -74,6 +75,8 @@ interface Job extends SourceJob {
 
 /** The index and the sources, as they were before anything was enrolled. */
 interface Comparison {
+  readonly keys: PhotoKeys;
+  /** Their digests are the keys of their photos, as are those of the `inputs`. */
   readonly items: readonly IndexItem[];
   /** The sources' images by position. An unreadable one is null. */
   readonly inputs: readonly (SourceImage | null)[];
@@ -141,16 +144,21 @@ export async function enrolImages(job: Job): Promise<Enrolment> {
 async function compareWithIndex(job: Job): Promise<Comparison> {
   const { sources, index } = job;
   const { label, box } = job.flags;
+  // An empty index has no picture to recognise, so no file is decoded for that.
+  const keys = (await index.count()) === 0 ? FILE_KEYS : await curatorOf(index).photoKeys();
   const items: IndexItem[] = [];
-  for await (const item of allItems(index, undefined)) items.push(item);
-  const inputs = await sourceImages(job, items);
+  for await (const item of allItems(index, undefined)) {
+    items.push({ ...item, digest: item.digest && keys.ofDigest(item.digest) });
+  }
+  const inputs = await sourceImages(job, keys, items);
+  await keys.save();
   const changes = fileChanges(items, inputs, {
     sources: sources.map((source) => resolve(source)),
     isLabelGiven: label !== undefined,
     hasBox: box !== undefined,
     exists: existsSync,
   });
-  return { items, inputs, changes };
+  return { keys, items, inputs, changes };
 }
 
 /** Embeds and enrols the images that the index lacks. */
@@ -244,11 +252,11 @@ async function applyFlagsToPresent({ index, flags, context }: Job, items: readon
  */
 async function itemsMarkedUnknown(
   job: Job,
-  { items, inputs }: Comparison,
+  { keys, items, inputs }: Comparison,
   matchedIds: ReadonlySet<number>,
 ): Promise<IndexItem[]> {
   if (items.length === 0) return [];
-  const unknown = (await unknownImages(job)).flatMap(itemFinder(items));
+  const unknown = (await unknownImages(job, keys)).flatMap(itemFinder(items));
   const sourceLabels = new Set(inputs.map((image) => image?.label));
   return unknown.filter(
     (item) => !matchedIds.has(item.id) && (isUncorrectedGroup(item) || sourceLabels.has(item.label)),

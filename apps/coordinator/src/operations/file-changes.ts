@@ -1,5 +1,5 @@
 // Syncs an index with the images of `index add`. An item is an image that the index already holds, and the two are
-// matched by the digest of the file's content. If cat/1.jpg has moved to dog/1.jpg, its item gets that path and label.
+// matched by a digest that stands for the picture. If cat/1.jpg has moved to dog/1.jpg, its item gets that path and label.
 //
 // A sync must not undo the corrections that a user has made in the index:
 // - After `index rename` or `merge` of cat to feline, cat is among the item's `formerLabels`, so cat/1.jpg still fits.

@@ -16,7 +16,10 @@ export interface GroupFlags extends Partial<IndexFlags>, Pick<ImageFlags, 'outsi
   readonly output: string;
 }
 
-export interface Grouping extends Pick<GroupedPhotos, 'withoutFace' | 'removed' | 'embedded' | 'added'> {
+export interface Grouping extends Pick<
+  GroupedPhotos,
+  'withoutFace' | 'removed' | 'gone' | 'forgotten' | 'embedded' | 'added'
+> {
   readonly groups: readonly Group[];
   readonly alone: readonly GroupedImage[];
   readonly broken: number;
@@ -38,7 +41,11 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   }
   const hasIndex = flags.index !== undefined;
   assertReplaceable(table, page, hasIndex);
-  const { images, withoutFace, removed, skipped, ...counts } = await groupFolder(source, flags, context);
+  const { images, withoutFace, removed, gone, forgotten, skipped, ...counts } = await groupFolder(
+    source,
+    flags,
+    context,
+  );
   const inRoot = (path: string): string => relativePath(imageRoot, path);
   const { groups, alone } = collectGroups(images, imageRoot);
   // Given only a box, `faceFault` checks only the face's size.
@@ -57,7 +64,12 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   writeFileSync(table, csv);
   writeFileSync(page, html + tableMark(csv));
   const leftOut = { withoutFace: withoutFace.map(inRoot), removed: removed.map(inRoot), broken: skipped.length };
-  return { groups, alone, ...leftOut, ...counts, imageRoot, table, page };
+  // The index may also hold the photos of other folders, such as those on a disk that is not connected.
+  const lost = {
+    gone: gone.filter(({ path }) => path?.startsWith(join(imageRoot, sep))),
+    forgotten: forgotten.map(inRoot),
+  };
+  return { groups, alone, ...leftOut, ...lost, ...counts, imageRoot, table, page };
 }
 
 /** Refuses to overwrite earlier output, unless its table is unedited and an index can produce it again. */

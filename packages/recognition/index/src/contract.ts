@@ -139,7 +139,7 @@ export interface IndexItem {
   readonly metadata: Readonly<Record<string, unknown>>;
   /** The absolute path of the image, if it was added as a path. */
   readonly path: string | null;
-  /** The first 32 digits of the image file's SHA-256. It is null for a vector that came without an image. */
+  /** The first 32 digits of the image file's SHA-256, as first seen. It is null for a vector that came without an image. */
   readonly digest: string | null;
   /** The item's face or box in that file. A whole image has none. */
   readonly box?: readonly number[];
@@ -267,6 +267,10 @@ export interface GroupedPhotos {
   readonly withoutFace: readonly string[];
   /** The photos that are left out, because all their items have been removed from the index. */
   readonly removed: readonly string[];
+  /** These items stay enrolled, although their files are gone or hold other pictures. */
+  readonly gone: readonly IndexItem[];
+  /** These photos had faces or images without a label, and are gone or have changed. Their embeddings are erased. */
+  readonly forgotten: readonly string[];
   /** The files that could not be read. */
   readonly skipped: readonly { readonly path: string; readonly reason: string }[];
   /** The number of photos that this call embedded. */
@@ -321,7 +325,7 @@ export interface ImageIndex extends Index {
   remove(which: number | readonly number[] | { readonly label: string }): Promise<number>;
   /** Returns items in the order of their ids. */
   list(options?: ListOptions): Promise<IndexItem[]>;
-  /** Returns an item's image file or crop, or null if the index has none, or the file at its path has changed or gone. */
+  /** Returns an item's image file or crop, or null if the index has none, or the picture at its path has changed or gone. */
   image(id: number): Promise<Buffer | null>;
   /** Returns the nearest items, nearest first. */
   search(query: Query, options?: SearchOptions): Promise<Match[]>;
@@ -331,7 +335,7 @@ export interface ImageIndex extends Index {
   identifyFaces(faces: readonly EmbeddedFace[], options?: IdentifyOptions): Promise<Identification>;
   /** Measures the error rates now. A given rate becomes the index's default. `identify` calibrates by itself as the index changes. */
   calibrate(options?: Pick<IdentifyOptions, 'falseIdentificationRate'>): Promise<Calibration>;
-  /** Returns the likely mistakes. It checks up to 20,000 items, spread evenly over the labels, and each costs a search. */
+  /** Returns the likely mistakes that nobody has dismissed. It checks up to 20,000 items, spread evenly over the labels, and each costs a search. */
   suspects(): Promise<Suspect[]>;
   /** Ends the use of the index, after the calls that are under way. The model stays open. */
   close(): Promise<void>;

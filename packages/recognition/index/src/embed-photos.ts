@@ -1,21 +1,24 @@
-// This is the first step of grouping photos. The index caches a record of each photo under its content hash, so only
+// This is the first step of grouping photos. The index caches a record of each photo under its key (`photoKeys`), so only
 // new photos are embedded. A photo's parts are its faces, or else the whole image. If it shows Anna, who is in the
 // index, and a stranger, its record has Anna's box in `enrolled` and the stranger's embedding in `alone`.
+import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '@circlet/common';
-import { imageDigest } from '@circlet/data';
 import { fingerprintOfFile } from '@circlet/data/copies';
 import { areaOf, sharedArea } from '@circlet/data/faces';
 import type { GroupPhotosOptions, IndexModel } from './contract.ts';
 import { imageBytes, unitVector } from './inputs.ts';
+import type { PhotoKeys } from './photo-keys.ts';
 import type { Part, PhotoRecord } from './photo-records.ts';
 import { embed, isFaceModel } from './regions.ts';
 
 export interface PhotoFile {
   readonly path: string;
+  /** The photo's key, which is the digest of the first file that had its pixels. */
   readonly digest: string;
 }
 
 interface IndexContents {
+  readonly keys: PhotoKeys;
   readonly records: ReadonlyMap<string, PhotoRecord>;
   /** The enrolled items are keyed by their photo's digest. This file looks up no numeric keys. */
   readonly items: ReadonlyMap<string | number, readonly Pick<Part, 'box'>[]>;
@@ -31,7 +34,7 @@ const BAD_FILE_CODE = /^CIRCLET_(?:DATA_IMAGE_|INDEX_INPUT)/;
 export async function embedPhotos(
   paths: readonly string[],
   model: IndexModel,
-  { records, items, save }: IndexContents,
+  { keys, records, items, save }: IndexContents,
   { signal, onProgress }: GroupPhotosOptions,
 ): Promise<{ files: PhotoFile[]; skipped: { path: string; reason: string }[]; numEmbedded: number }> {
   const files: PhotoFile[] = [];
@@ -55,13 +58,13 @@ export async function embedPhotos(
 
   for (let first = 0; first < paths.length; first += IMAGES_PER_BATCH) {
     signal?.throwIfAborted();
-    // Identical files of one batch share a promise, so that they are embedded once.
+    // Files of one picture in a batch share a promise, so that they are embedded once.
     const promiseByDigest = new Map<string, Promise<PhotoRecord>>();
     const toSave = new Map<string, PhotoRecord>();
     const batch = paths.slice(first, first + IMAGES_PER_BATCH).map(async (path): Promise<PhotoFile[]> => {
       try {
         const bytes = await imageBytes(path);
-        const file = { path, digest: imageDigest(bytes) };
+        const file = { path, digest: await keys.ofFile(bytes, path) };
         if (isUpToDate(records.get(file.digest), model)) return [file];
         const record = promiseByDigest.get(file.digest) ?? newRecord(file, bytes);
         promiseByDigest.set(file.digest, record);
@@ -73,8 +76,14 @@ export async function embedPhotos(
         return [];
       }
     });
-    files.push(...(await Promise.all(batch)).flat());
+    for (const file of (await Promise.all(batch)).flat()) {
+      files.push(file);
+      const record = toSave.get(file.digest) ?? (records.get(file.digest) as PhotoRecord);
+      const picture = keys.pictureOf(file.digest);
+      if (!isDeepStrictEqual(record.picture, picture)) toSave.set(file.digest, { ...record, picture });
+    }
     await save([...toSave]);
+    await keys.save();
     onProgress?.(files.length + skipped.length, skipped.length);
   }
   return { files, skipped, numEmbedded };

@@ -8,7 +8,7 @@ import { imageBytes } from './inputs.ts';
 import { type Entry, withEnrolled } from './known-photos.ts';
 import type { LiveLabels } from './live-labels.ts';
 import { type Part, type PhotoRecord, writeRecords } from './photo-records.ts';
-import { cropsOf } from './regions.ts';
+import { cropsOf, hasPicture } from './regions.ts';
 import type { NewRow, Store } from './store.ts';
 
 const PHOTOS_PER_WRITE = 500;
@@ -30,16 +30,25 @@ export async function enrolParts(
     const rowOf = new Map<Part, Omit<NewRow, 'label'>>();
     for (const [digest, record] of batch) {
       signal?.throwIfAborted();
-      const path = record.path as string;
+      const { path, picture } = record;
       const parts = labelledParts(record);
       const hasFaces = parts[0]?.box !== undefined;
-      const crops = hasFaces ? await cropsOf(await readUnchangedFile(path, digest), parts, model) : [];
+      const crops = hasFaces ? await cropsOf(await readUnchangedFile(digest, record), parts, model) : [];
       // One of several faces counts as chosen by hand, so `index add` does not relabel it by its photo's folder.
       const isChosen = record.alone.length + record.enrolled.length > 1;
       for (const [at, part] of parts.entries()) {
         const image = crops[at] ?? null;
         const fingerprint = image === null ? record.fingerprint : await fingerprintOfFile(image);
-        rowOf.set(part, { ...part, metadata: {}, path, digest, image, fingerprint, ...(isChosen && { isChosen }) });
+        rowOf.set(part, {
+          ...part,
+          metadata: {},
+          path,
+          digest,
+          picture,
+          image,
+          fingerprint,
+          ...(isChosen && { isChosen }),
+        });
       }
     }
 
@@ -59,10 +68,16 @@ export async function enrolParts(
   return numAdded;
 }
 
-async function readUnchangedFile(path: string, digest: string): Promise<Uint8Array> {
-  const bytes = await imageBytes(path).catch(() => null);
-  if (bytes !== null && imageDigest(bytes) === digest) return bytes;
+/** Returns the file of a record that has parts without a label, or null if it has changed or gone. */
+export async function unchangedFile(digest: string, { path, picture }: PhotoRecord): Promise<Buffer | null> {
+  const bytes = await imageBytes(path as string).catch(() => null);
+  return bytes !== null && (imageDigest(bytes) === digest || (await hasPicture(bytes, picture))) ? bytes : null;
+}
+
+async function readUnchangedFile(digest: string, record: PhotoRecord): Promise<Uint8Array> {
+  const bytes = await unchangedFile(digest, record);
+  if (bytes !== null) return bytes;
   throw new IndexImagesError(
-    `${path} has changed or gone since it was read. Group the photos again, which goes on from here.`,
+    `${record.path} has changed or gone since it was read. Group the photos again, which goes on from here.`,
   );
 }

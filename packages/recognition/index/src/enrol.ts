@@ -8,8 +8,10 @@ import { groupNumber } from '@circlet/common/group-label';
 import type { EnrolledItem, IndexModel, Match, NewItem } from './contract.ts';
 import { isSamePart } from './embed-photos.ts';
 import { IndexError, IndexInputError } from './errors.ts';
+import { markEnrolled } from './known-photos.ts';
 import { checkAgainstIndex, checkSpellings, conflictsAmong, type Index, keptLabelWarning } from './label-warnings.ts';
 import { type CheckedRow, newRow } from './new-row.ts';
+import { isSameFingerprint } from './regions.ts';
 import type { RowChange, Store } from './store.ts';
 
 export type Enrol = (items: readonly NewItem[], options: { readonly skipsKnown: boolean }) => Promise<EnrolledItem[]>;
@@ -64,6 +66,10 @@ async function checkAndAdd(index: Index, rows: readonly CheckedRow[], skipsKnown
   const { added, relabelled, results } = await planChanges(index, rows, neighbours, skipsKnown);
   const ids = await store.add(model, added);
   await relabelItems(store, relabelled, neighbours.flat());
+  await markEnrolled(store, added).catch((error: unknown) => {
+    // The items are stored, and the next grouping repairs the records.
+    if (!(error instanceof IndexError)) throw error;
+  });
   // The new rows are now compared with each other, to warn of those that match under different labels.
   const conflictsById = await conflictsAmong(index, added, ids).catch((error: unknown) => {
     if (!(error instanceof IndexError)) throw error;
@@ -93,14 +99,15 @@ async function planChanges(
   skipsKnown: boolean,
 ): Promise<Plan> {
   const spellingWarnings = await checkSpellings(store, rows, neighbours);
+  const isOfPhoto = await photoTest(store, skipsKnown ? neighbours.flat() : []);
   const plan: Plan = { added: [], relabelled: new Map(), results: [] };
   const { added, relabelled, results } = plan;
   const positionByKey = new Map<string, number>();
   for (const [at, row] of rows.entries()) {
-    const { label, box, digest, metadata, vector, image } = row;
+    const { label, box, digest, picture, metadata, vector, image } = row;
     const matches = neighbours[at] as Match[];
     const warnings = [...row.warnings];
-    const sameImages = skipsKnown ? matches.filter((match) => isSameImage(match, row)) : [];
+    const sameImages = skipsKnown ? matches.filter((match) => isOfPhoto(match, row) && isSameImage(match, row)) : [];
     const existing = sameImages.find((item) => makesRedundant(item, row));
     if (existing !== undefined) {
       if (existing.label !== label) warnings.push(keptLabelWarning(existing.label));
@@ -118,7 +125,9 @@ async function planChanges(
       continue;
     }
     // Equal rows of one call share a key, and only the first of them is stored.
-    const key = skipsKnown ? JSON.stringify([label, digest ?? vector.join(), box, metadata]) : String(at);
+    const key = skipsKnown
+      ? JSON.stringify([label, picture?.pixelDigest ?? digest ?? vector.join(), box, metadata])
+      : String(at);
     const isNew = !positionByKey.has(key);
     if (isNew) {
       positionByKey.set(key, added.length);
@@ -136,16 +145,28 @@ async function relabelItems(store: Store, changes: Plan['relabelled'], items: re
   for (const { label, ...change } of changes.values()) {
     if (idsWithHistory.has(change.id)) {
       await store.update([change]);
-      await store.relabel([change.id], label, /* mustBeNew */ false);
+      await store.relabel({ ids: [change.id] }, label, 'move');
     } else {
       await store.update([{ ...change, label }]);
     }
   }
 }
 
-/** Tells whether an item and a row are the same image, face, box or bare vector. */
+/** Returns a test of whether one of these items comes from a row's photo, or is a bare vector as the row is. */
+async function photoTest(store: Store, items: readonly Match[]): Promise<(item: Match, row: CheckedRow) => boolean> {
+  const ids = items.map(({ id }) => id);
+  const pictures = await store.pictures(ids);
+  const fingerprints = await store.fingerprints(ids.filter((id) => !pictures.has(id)));
+  return ({ id, digest }, row) => {
+    if (digest === row.digest) return true;
+    const picture = pictures.get(id);
+    if (picture === undefined) return isSameFingerprint(fingerprints.get(id), row.fingerprint);
+    return picture.pixelDigest === row.picture?.pixelDigest;
+  };
+}
+
+/** Tells whether an item and a row of one photo are the same image, face, box or bare vector. */
 function isSameImage(item: Match, row: CheckedRow): boolean {
-  if (item.digest !== row.digest) return false;
   if (item.landmarks !== undefined && row.landmarks !== undefined) return isSamePart(item, row);
   return item.similarity >= (row.digest === null ? 1 - 1e-6 : SAME_IMAGE);
 }

@@ -2,18 +2,20 @@
 //
 // For example, a photo shows Ann and a stranger. Ann's face clusters with others, so it is enrolled as an item of the
 // index, with the label `group-3`. The stranger's face matches none, so its embedding waits for the next call in the
-// list `alone` of the photo's record. Records are keyed by the file's hash, so no photo is embedded twice.
+// list `alone` of the photo's record. A photo is known by its pixels, so none is embedded twice.
 import { resolve } from 'node:path';
-import type { GroupedPhotos, GroupPhotosOptions, IndexModel } from './contract.ts';
+import type { GroupedPhotos, GroupPhotosOptions, IndexItem, IndexModel } from './contract.ts';
 import { embedPhotos, type PhotoFile } from './embed-photos.ts';
 import { enrolParts } from './enrol-parts.ts';
 import { IndexInputError } from './errors.ts';
-import { checkedKeys } from './inputs.ts';
+import { checkedKeys, imageBytes } from './inputs.ts';
 import type { Entry, ItemsByPhoto, PhotoKey } from './known-photos.ts';
-import { followMovedFiles, itemsByPhoto, outdatedRecords } from './known-photos.ts';
+import { followMovedFiles, gonePhotos, goneTest, itemsByPhoto, outdatedRecords } from './known-photos.ts';
 import { labelParts, type Photo } from './label-parts.ts';
 import { type LiveLabels, liveLabels } from './live-labels.ts';
+import { FILE_KEYS, photoKeys } from './photo-keys.ts';
 import { type Part, type PhotoRecord, readRecords, writeRecords } from './photo-records.ts';
+import { imageOf } from './regions.ts';
 import type { Store } from './store.ts';
 
 interface TargetIndex {
@@ -34,6 +36,7 @@ export async function groupPhotos(
   }
   const store = target?.store;
   const records = store ? await readRecords(store) : new Map<string, PhotoRecord>();
+  const keys = store ? await photoKeys(store, model, records) : FILE_KEYS;
   async function save(changed: readonly Entry[]): Promise<void> {
     for (const [digest, record] of changed) records.set(digest, record);
     if (store) await writeRecords(store, changed);
@@ -42,43 +45,51 @@ export async function groupPhotos(
   // 1. The photos that lack a record are embedded.
   const countChanges = async (): Promise<number> => (await store?.state())?.changes ?? 0;
   const changesAtStart = await countChanges();
-  let items = await itemsByPhoto(store, model);
+  let items = await itemsByPhoto(store, model, keys);
   const absolute = paths.map((path) => resolve(path));
-  const { files, skipped, numEmbedded } = await embedPhotos(absolute, model, { records, items, save }, options);
+  const { files, skipped, numEmbedded } = await embedPhotos(absolute, model, { keys, records, items, save }, options);
 
   // 2. Embedding may take hours, so the items are read again if they have changed. Moved files get their new paths.
   const changesAtRead = await countChanges();
-  if (changesAtRead !== changesAtStart) items = await itemsByPhoto(store, model);
+  if (changesAtRead !== changesAtStart) items = await itemsByPhoto(store, model, keys);
   // The map is filled backwards, so that the first of identical files gives the path.
   const pathOf = new Map(files.toReversed().map(({ digest, path }) => [digest, path]));
-  await save(outdatedRecords(records, items, pathOf));
-  if (store) await followMovedFiles(store, items, files, pathOf);
+  const isGone = goneTest(files);
+  const report = { ...gonePhotos(records, items, isGone), skipped, embedded: numEmbedded };
+  await save(outdatedRecords(records, items, pathOf, isGone));
+  if (store) await followMovedFiles(store, keys, items, files, pathOf);
 
   // 3. Clustering chooses labels for the unlabelled parts.
   const digestsInOrder = [...pathOf.keys()].reverse();
   const entries = digestsInOrder.map((digest): Entry => [digest, records.get(digest) as PhotoRecord]);
   const unlabelled = entries.filter(([, { alone }]) => alone.length > 0);
-  const photos = photosToCluster(items, unlabelled);
+  const photos = photosToCluster(items, unlabelled, (item) => imageOf(store as Store, item, model));
   const hasNewPhotos = unlabelled.some(([, { isNew }]) => isNew);
   const identify = items.size > 0 ? target?.identify : undefined;
   const labels = hasNewPhotos ? await labelParts([...photos.values()], { identify, signal }) : new Map<Part, string>();
-  if (!store) return { ...describeFiles(files, photos, records, labels), skipped, embedded: numEmbedded, added: 0 };
+  if (!store) return { ...describeFiles(files, photos, records, labels), ...report, added: 0 };
 
   // 4. The parts that got a label are enrolled. `live` applies the user's concurrent renames, merges and removals.
   const live = liveLabels(store, [...items.values()].flat(), changesAtRead, labels);
   const added = await enrolParts(store, model, unlabelled, live, signal);
-  return { ...describeFiles(files, photos, records, live), skipped, embedded: numEmbedded, added };
+  return { ...describeFiles(files, photos, records, live), ...report, added };
 }
 
 /** Lists the enrolled photos first, because copies, which a `fingerprint` reveals, take the earliest one's labels. */
-function photosToCluster(items: ItemsByPhoto, unlabelled: readonly Entry[]): Map<PhotoKey, Photo> {
+function photosToCluster(
+  items: ItemsByPhoto,
+  unlabelled: readonly Entry[],
+  imageOfItem: (item: IndexItem) => Promise<Uint8Array | null>,
+): Map<PhotoKey, Photo> {
   const photos = new Map<PhotoKey, Photo>();
   for (const [key, parts] of items) {
     const wholeImage = parts.find(({ box }) => !box);
-    photos.set(key, { parts, fingerprint: wholeImage?.fingerprint ?? null, isNew: false });
+    const read = wholeImage && (() => imageOfItem(wholeImage));
+    photos.set(key, { parts, fingerprint: wholeImage?.fingerprint ?? null, read, isNew: false });
   }
-  for (const [digest, { alone, fingerprint, isNew }] of unlabelled) {
-    photos.set(digest, { parts: [...(items.get(digest) ?? []), ...alone], fingerprint, isNew });
+  for (const [digest, { alone, fingerprint, path, isNew }] of unlabelled) {
+    const read = (): Promise<Uint8Array | null> => imageBytes(path as string).catch(() => null);
+    photos.set(digest, { parts: [...(items.get(digest) ?? []), ...alone], fingerprint, read, isNew });
   }
   return photos;
 }

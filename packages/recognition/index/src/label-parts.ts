@@ -5,8 +5,8 @@
 // 3. In a cluster with labelled points, each other point takes the nearest of their labels.
 // 4. Any other cluster takes the label that the index identifies it as, or else becomes a new group.
 import { groupLabel, nextGroupNumber } from '@circlet/common/group-label';
-import { FINGERPRINT_BYTES, matchFingerprints } from '@circlet/data/copies';
 import type { IndexItem } from './contract.ts';
+import { findOriginals } from './copies.ts';
 import { groupVectors } from './group-vectors.ts';
 import type { Part } from './photo-records.ts';
 import { isTinyFace } from './regions.ts';
@@ -18,6 +18,8 @@ type PhotoPart = Part & Partial<Pick<IndexItem, 'label' | 'formerLabels'>>;
 export interface Photo {
   readonly parts: readonly PhotoPart[];
   readonly fingerprint: Uint8Array | null;
+  /** Returns the image that the fingerprint was made from, or null if it is lost. */
+  readonly read?: (() => Promise<Uint8Array | null>) | undefined;
   /** Whether the photo is being grouped for the first time. */
   readonly isNew: boolean;
 }
@@ -122,9 +124,7 @@ async function majorityLabel(
 }
 
 async function mergeCopies(photos: readonly Photo[]): Promise<Point[]> {
-  const blank = new Uint8Array(FINGERPRINT_BYTES);
-  // A photo's id is the position of the first photo with a matching fingerprint.
-  const photoIds = await matchFingerprints(Buffer.concat(photos.map(({ fingerprint }) => fingerprint ?? blank)));
+  const photoIds = await findOriginals(photos);
   const pointsByPhoto = new Map<number, Point[]>();
   for (const [at, { parts, isNew }] of photos.entries()) {
     const photoId = photoIds[at] as number;

@@ -68,6 +68,12 @@ export async function checkSpellings(
   return otherSpellings(possiblyNewLabels, known);
 }
 
+/** Warns if a label that has just been given is spelt like another of the store's. */
+export async function checkSpelling(store: Store, label: string): Promise<EnrolmentWarning[]> {
+  const others = (await store.labels()).flatMap((known) => (known.label === label ? [] : known.label));
+  return otherSpellings([label], others).get(label) ?? [];
+}
+
 /** Returns a warning for each new label that is spelt like a known one, or like an earlier new one. */
 function otherSpellings(labels: readonly string[], known: readonly string[]): Map<string, EnrolmentWarning[]> {
   const byKey = new Map(known.flatMap((label) => spellingKeys(label).map((key) => [key, label])));
@@ -76,7 +82,7 @@ function otherSpellings(labels: readonly string[], known: readonly string[]): Ma
   for (const label of new Set(labels.filter((label) => !knownLabels.has(label)))) {
     const keys = spellingKeys(label);
     const other = keys.map((key) => byKey.get(key)).find((found) => found !== undefined);
-    const message = `The new label '${label}' looks like another spelling of '${other}'. If they are one, merge the labels.`;
+    const message = `The label '${label}' looks like another spelling of '${other}'. If they are one, merge the labels.`;
     if (other !== undefined) warnings.set(label, [{ kind: 'other-spelling', message, label: other }]);
     else for (const key of keys) byKey.set(key, label);
   }

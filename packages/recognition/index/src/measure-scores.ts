@@ -1,6 +1,7 @@
 // Measures the scores from which an index's threshold and error rates follow.
 import type { Probe, Scores } from './choose-threshold.ts';
 import type { IndexItem } from './contract.ts';
+import { readDismissals } from './dismissals.ts';
 import { type ProbeResult, runProbes } from './probes.ts';
 import type { Store, StoredModel } from './store.ts';
 import { fitTails } from './stranger-tail.ts';
@@ -18,7 +19,10 @@ export async function measureScores(
   // Items may have been added between the two calls, even to an empty index.
   const count = Math.max(countBefore, sample.length);
   const all = await runProbes(store, model, sample, count, signal);
-  const { probes, misfiled, doubles } = screen(all);
+  const isDismissed = await readDismissals(store);
+  const { probes, misfiled: setAside, doubles } = screen(all, isDismissed);
+  // One odd photo must not set the threshold for all labels, even if its own label is right.
+  const misfiled = setAside.filter(({ probe, rival }) => !isDismissed('misfiled', probe.item, rival.label));
 
   const groups = new Map([...new Set(sample.map(({ label }) => label))].map((label, group) => [label, group]));
   // A probe is an item used as a query. Its genuine score is -1, a miss at any threshold, if another label wins.
@@ -33,7 +37,10 @@ export async function measureScores(
     genuine: own === null ? null : nearest?.label === item.label ? nearest.similarity : -1,
   });
   const [closest] = closestFirst(probes);
-  const copied = all.find(({ conflict }) => conflict !== undefined);
+  const copied = all.find(
+    ({ item, conflict: other }) =>
+      other !== undefined && !isDismissed('copy', item, other.label) && !isDismissed('copy', other, item.label),
+  );
   return {
     count,
     changes,

@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { readable } from '@circlet/common';
 import { imageDigest, NoFaceError } from '@circlet/data';
 import { fingerprintOfFile } from '@circlet/data/copies';
+import { pixelDigest } from '@circlet/data/internal';
 import type { EmbeddedFace, EnrolmentWarning, IndexModel, NewItem } from './contract.ts';
 import { IndexInputError } from './errors.ts';
 import { checkedBox, checkedKeys, checkedLabel, checkedMetadata, imageBytes, pathOf, unitVector } from './inputs.ts';
@@ -59,13 +60,15 @@ export async function newRow(item: NewItem, position: number, model: IndexModel)
   const warnings = face === undefined ? [] : [otherFacesWarning(faces), faceFault(face)];
   // By default, the store keeps a copy only of an image that has no file.
   const keepsCopy = keepImage ?? path === null;
+  const [digest, ofPixels] = [imageDigest(bytes), await pixelDigest(bytes)];
   return {
     ...fields,
     ...region,
     ...(region !== undefined && isChosenByCaller && { isChosen: isChosenByCaller }),
     vector: givenVector ?? (face ? unitVector(face.embedding, model) : await embed(model, crop ?? path ?? bytes)),
     path: path && resolve(path),
-    digest: imageDigest(bytes),
+    digest,
+    picture: ofPixels === null ? undefined : { pixelDigest: ofPixels, fileDigests: [digest] },
     image: keepsCopy ? (crop ?? bytes) : null,
     fingerprint: await fingerprintOfFile(crop ?? bytes),
     warnings: warnings.filter((warning) => warning !== null),

@@ -2,7 +2,6 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { isRecord, pendingCalls } from '@circlet/common';
-import { groupLabel, nextGroupNumber } from '@circlet/common/group-label';
 import { calibrator } from './calibrator.ts';
 import type {
   EnrolmentWarning,
@@ -12,6 +11,8 @@ import type {
   ItemChange,
   NewItem,
 } from './contract.ts';
+import { curator, curators } from './curator.ts';
+import { readDismissals } from './dismissals.ts';
 import { enroller } from './enrol.ts';
 import { IndexInputError } from './errors.ts';
 import { groupPhotos } from './group-photos.ts';
@@ -124,7 +125,8 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     return enrolled.map(({ id }) => id);
   }
 
-  return {
+  const edits = curator(store, model, enrol);
+  const index: ImageIndex = {
     location: store.location,
     model: { sha256: model.sha256, dimension: model.dimension, source: model.source },
     addAll: tracked(addAll),
@@ -139,14 +141,10 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
       const labelOf = async (vector: Float32Array): Promise<string | null> => (await identify(gallery, vector)).label;
       return groupPhotos(paths, model, options, { store, identify: labelOf });
     }),
-    rename: tracked((from, to) => relabelAll(store, from, to, /* mustBeNew */ true)),
-    merge: tracked((from, into) => relabelAll(store, from, into, /* mustBeNew */ false)),
-    move: tracked((ids, label) => store.relabel(checkedIds(ids), checkedLabel(label), /* mustBeNew */ false)),
-    split: tracked(async (ids) => {
-      const label = groupLabel(nextGroupNumber(await store.groupLabels()));
-      if ((await store.relabel(checkedIds(ids), label, /* mustBeNew */ true)) > 0) return label;
-      throw new IndexInputError('The index has none of these items. List its items to see their ids.');
-    }),
+    rename: tracked((from, to) => edits.relabel('rename', { label: from }, to)),
+    merge: tracked((from, into) => edits.relabel('merge', { label: from }, into)),
+    move: tracked((ids, label) => edits.relabel('move', { ids: checkedIds(ids) }, label)),
+    split: tracked((ids) => edits.split({ ids: checkedIds(ids) })),
     update: tracked((changes) => update(store, model, changes)),
     labels: tracked(async () => (await store.labels()).sort((a, b) => (a.label < b.label ? -1 : 1))),
     backup: tracked((folder) => {
@@ -154,11 +152,11 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
       throw new IndexInputError('Expected the place of a backup to be a local folder.');
     }),
     remove: tracked((which) => {
-      if (!isRecord(which)) return store.remove(checkedIds(which));
+      if (!isRecord(which)) return edits.remove({ ids: checkedIds(which) });
       // An item of `list` or `search` has a label too, and must not take the label's other items with it.
       if ('id' in which)
         throw new IndexInputError('Expected an id or a label, got an item. Erase it with: remove(item.id)');
-      return store.remove({ label: checkedLabel(checkedKeys(which, 'label').label) });
+      return edits.remove(checkedKeys(which, 'label'));
     }),
     list: tracked((options = {}) => {
       const { label, after, limit } = checkedKeys(options, 'label', 'after', 'limit');
@@ -184,23 +182,21 @@ function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenInd
     calibrate: tracked((options = {}) =>
       thresholds.recalibrate(checkedKeys(options, 'falseIdentificationRate').falseIdentificationRate),
     ),
-    suspects: tracked(() => runJob('suspects', store, model, MAX_CHECKED_ITEMS)),
+    suspects: tracked(async () => {
+      const found = await runJob('suspects', store, model, MAX_CHECKED_ITEMS);
+      const isDismissed = await readDismissals(store);
+      return found.filter(({ kind, item, other }) => !isDismissed(kind, item, other.label));
+    }),
     close,
     [Symbol.asyncDispose]: close,
   };
-}
-
-async function relabelAll(store: Store, from: string, to: string, mustBeNew: boolean): Promise<number> {
-  const [label, next] = [checkedLabel(from), checkedLabel(to)];
-  const count = await store.relabel({ label }, next, mustBeNew && label !== next);
-  if (count > 0) return count;
-  throw new IndexInputError(`The index has no label '${label}'. List its labels to see how they are spelt.`);
+  curators.set(index, edits);
+  return index;
 }
 
 async function imageById(store: Store, model: IndexModel, id: number): Promise<Buffer | null> {
-  // The store lists items by ascending id, so the wanted one is the first after id − 1.
-  const [item] = await store.list({ after: checkedInteger('an id', id, 1) - 1, limit: 1 });
-  return item?.id === id ? await imageOf(store, item, model) : null;
+  const [item] = await store.list({ ids: [checkedInteger('an id', id, 1)] });
+  return item === undefined ? null : await imageOf(store, item, model);
 }
 
 async function update(store: Store, model: IndexModel, changes: readonly ItemChange[]): Promise<void> {

@@ -1,6 +1,6 @@
 // What an index remembers of the photos that it has grouped, so that none is embedded twice.
 import type { IndexItem } from './contract.ts';
-import type { Store } from './store.ts';
+import type { PhotoRow, Picture, Store } from './store.ts';
 
 /** A whole image or a face, with its embedding. */
 export interface Part extends Pick<IndexItem, 'box' | 'landmarks'> {
@@ -12,6 +12,8 @@ export interface PhotoRecord {
   readonly model: string | null;
   /** Faces of fewer pixels than this were not sought. */
   readonly minFaceSize?: number | undefined;
+  /** This stays when the photo's items are removed, so that a tag in its file does not bring them back. */
+  readonly picture?: Picture | undefined;
   /** The parts that have no label. */
   readonly alone: readonly Part[];
   /** The parts that have become items. They stay listed when their items are removed, and so never return. */
@@ -26,15 +28,27 @@ export interface PhotoRecord {
 
 const RECORDS_PER_CALL = 2000;
 
-/** Returns the records by the digests of their photos. */
+/** Returns the records by the keys of their photos. */
 export async function readRecords(store: Store): Promise<Map<string, PhotoRecord>> {
   const records = new Map<string, PhotoRecord>();
   for (let after: string | undefined = ''; after !== undefined;) {
-    const page = await store.readPhotos(after, RECORDS_PER_CALL);
-    for (const { digest, json } of page) records.set(digest, JSON.parse(json, decoded) as PhotoRecord);
-    after = page.at(-1)?.digest;
+    const page = await recordsAfter(store, after);
+    for (const [key, record] of page) records.set(key, record);
+    after = page.at(-1)?.[0];
   }
   return records;
+}
+
+/** Returns a page of records, in the order of their keys. */
+export async function recordsAfter(store: Store, after: string): Promise<(readonly [key: string, PhotoRecord])[]> {
+  return (await store.readPhotos(after, RECORDS_PER_CALL)).map(parsed);
+}
+
+export async function recordsOf(
+  store: Store,
+  keys: readonly string[],
+): Promise<(readonly [key: string, PhotoRecord])[]> {
+  return (await store.photosOf(keys)).map(parsed);
 }
 
 export async function writeRecords(
@@ -56,6 +70,10 @@ function encoded({ alone, path, fingerprint, ...rest }: PhotoRecord): string {
     path: alone.length > 0 ? path : null,
     fingerprint: alone.length > 0 && fingerprint !== null ? base64(fingerprint) : null,
   });
+}
+
+function parsed({ digest, json }: PhotoRow): readonly [key: string, PhotoRecord] {
+  return [digest, JSON.parse(json, decoded) as PhotoRecord];
 }
 
 function decoded(key: string, value: unknown): unknown {

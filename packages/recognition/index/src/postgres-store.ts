@@ -8,6 +8,7 @@
 //   that the item was moved out of, as opposed to one that was renamed.
 // - The state is one row. It has the model, the `count` of items, and a running total of `changes` to them. It also
 //   caches the similarity `scores` from which the threshold is calibrated for a `target` rate of false matches.
+//   Its `dismissals` are the suspects that a user has found to be no mistakes.
 // - Photos hold what `circlet group` remembers about each file, by its hash.
 import { IndexInputError } from './errors.ts';
 import { connectPostgres, type Row, type Sql } from './postgres-connection.ts';
@@ -29,12 +30,16 @@ import {
   labelInUseError,
   labelsOf,
   MOVE_MARK,
+  needsNewLabel,
   type NewRow,
   parseItem,
   parseLabelledVector,
+  parsePictures,
   type PhotoRow,
+  pictureJson,
   regionJson,
   type RowChange,
+  rowsToRestore,
   sampleSql,
   type Selection,
   type Store,
@@ -42,6 +47,8 @@ import {
   type StoreState,
 } from './store.ts';
 
+/** Its parameters are the result of {@link selectionValues}. */
+const IS_SELECTED = '($1::text IS NULL OR label = $1) AND ($2::bigint[] IS NULL OR id = ANY($2))';
 const ROWS_PER_UPDATE = 500;
 const DEFAULT_TIMEOUT_SECONDS = 30;
 
@@ -64,8 +71,13 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
     assertSameModel(location, current.model, model);
     return current;
   }
-  const conditionOf = (which: Selection): [string, unknown] =>
-    'label' in which ? ['label = $1', which.label] : ['id = ANY($1)', which];
+  const isInUse = async (sql: Sql, label: string): Promise<boolean> =>
+    (await sql(`SELECT 1 FROM ${items} WHERE label = $1 LIMIT 1`, label)).length > 0;
+  const selectPhotos = (condition: string, ...values: unknown[]): Promise<PhotoRow[]> =>
+    transaction(async (sql) => {
+      if (!(await hasTable(sql, photos))) return [];
+      return (await sql(`SELECT * FROM ${photos} WHERE ${condition}`, ...values)) as (Row & PhotoRow)[];
+    });
   /** Additions share this lock. A removal takes it alone, so that no new item names a removed original. */
   const lockItems = (sql: Sql, mode: 'exclusive' | 'shared'): Promise<Row[]> =>
     sql(`SELECT pg_advisory_xact_lock${mode === 'shared' ? '_shared' : ''}(hashtext($1))`, items);
@@ -91,25 +103,40 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       }),
     remove: (which) =>
       transaction(async (sql) => {
-        const [condition, value] = conditionOf(which);
         await lockItems(sql, 'exclusive');
-        const ids = (await sql(`DELETE FROM ${items} WHERE ${condition} RETURNING id`, value)).map(({ id }) => id);
+        const removed = await sql(`DELETE FROM ${items} WHERE ${IS_SELECTED} RETURNING id`, ...selectionValues(which));
+        const ids = removed.map(({ id }) => id);
         await promoteNearCopies(sql, items, ids);
         await sql(`UPDATE ${stateTable} SET count = count - $1, changes = changes + $1`, ids.length);
         return ids.length;
       }),
-    relabel: (which, label, mustBeNew) =>
+    relabel: (which, label, how) =>
       transaction(async (sql) => {
-        const [condition, value] = conditionOf(which);
         await lockItems(sql, 'exclusive');
-        const isInUse = mustBeNew && (await sql(`SELECT 1 FROM ${items} WHERE label = $1 LIMIT 1`, label)).length > 0;
+        const isRefused = needsNewLabel(how) && (await isInUse(sql, label));
         const { length } = await sql(
-          `UPDATE ${items} SET former_label = ${formerLabelsSql('$2', which)}, label = $2 WHERE ${condition} RETURNING id`,
-          ...[value, label],
+          `UPDATE ${items} SET former_label = ${formerLabelsSql('$3', how)}, label = $3 WHERE ${IS_SELECTED} RETURNING id`,
+          ...[...selectionValues(which), label],
         );
-        if (isInUse && length > 0) throw labelInUseError(label); // This rolls the update back.
+        if (isRefused && length > 0) throw labelInUseError(label); // This rolls the update back.
         await sql(`UPDATE ${stateTable} SET changes = changes + $1`, length);
         return length;
+      }),
+    undoRelabel: (which, former) =>
+      transaction(async (sql) => {
+        await lockItems(sql, 'exclusive');
+        const selected = await sql(
+          `SELECT id, former_label FROM ${items} WHERE ${IS_SELECTED}`,
+          ...selectionValues(which),
+        );
+        const rows = rowsToRestore(selected, former, await isInUse(sql, former));
+        await sql(
+          `UPDATE ${items} SET label = $1, former_label = history
+            FROM unnest($2::bigint[], $3::text[]) AS restored (id, history) WHERE ${items}.id = restored.id`,
+          ...[former, rows.map(({ id }) => id), rows.map(({ history }) => history)],
+        );
+        await sql(`UPDATE ${stateTable} SET changes = changes + $1`, rows.length);
+        return rows.length;
       }),
     update: (changes) =>
       transaction(async (sql) => {
@@ -123,9 +150,9 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       return rows.map(({ label, count }) => ({ label: label as string, count: Number(count) }));
     },
     groupLabels: async () => (await queryOnce(groupLabelsSql(items))).flatMap(labelsOf),
-    async list({ label = null, after = 0, limit = null }) {
-      const text = `SELECT ${ITEM_COLUMNS} FROM ${items} WHERE id > $1 AND label = coalesce($2, label) ORDER BY id LIMIT $3`;
-      return (await queryOnce(text, after, label, limit)).map(parseItem);
+    async list({ after = 0, limit = null, ...which }) {
+      const text = `SELECT ${ITEM_COLUMNS} FROM ${items} WHERE ${IS_SELECTED} AND id > $3 ORDER BY id LIMIT $4`;
+      return (await queryOnce(text, ...selectionValues(which), after, limit)).map(parseItem);
     },
     nearest: (model, queries, k) =>
       transaction(async (sql) => {
@@ -152,6 +179,7 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       );
       return new Map(rows.map(({ id, fingerprint }) => [Number(id), fingerprint as Buffer]));
     },
+    pictures: async (ids) => parsePictures(await queryOnce(`SELECT id, picture FROM ${items} WHERE id = ANY($1)`, ids)),
     async sample(size) {
       const rows = await queryOnce(
         `SELECT ${ITEM_COLUMNS}, vector FROM (${sampleSql(items, size)}) AS sample JOIN ${items} USING (id) ORDER BY id`,
@@ -192,11 +220,8 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
         await lockModel(sql, model);
         await sql(`UPDATE ${stateTable} SET model = $1`, modelJson(model));
       }),
-    readPhotos: (after, limit) =>
-      transaction(async (sql) => {
-        const text = `SELECT * FROM ${photos} WHERE digest > $1 ORDER BY digest LIMIT $2`;
-        return (await hasTable(sql, photos)) ? ((await sql(text, after, limit)) as (Row & PhotoRow)[]) : [];
-      }),
+    readPhotos: (after, limit) => selectPhotos('digest > $1 ORDER BY digest LIMIT $2', after, limit),
+    photosOf: (digests) => selectPhotos('digest = ANY($1)', digests),
     writePhotos: (rows) =>
       transaction(async (sql) => {
         if (!(await hasTable(sql, photos))) await sql(`CREATE TABLE ${photos} (digest text PRIMARY KEY, json text)`);
@@ -205,6 +230,14 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
           ...[rows.map(({ digest }) => digest), rows.map(({ json }) => json)],
         );
       }),
+    readDismissals: async () =>
+      ((await queryOnce(`SELECT dismissals FROM ${stateTable}`))[0]?.['dismissals'] ?? '') as string,
+    async addDismissal(line) {
+      await queryOnce(
+        `UPDATE ${stateTable} SET dismissals = concat(dismissals, $1::text), changes = changes + 1`,
+        line,
+      );
+    },
     backup: () =>
       Promise.reject(
         new IndexInputError(
@@ -213,6 +246,10 @@ export async function openPostgresStore(url: string, createFor: StoredModel | nu
       ),
     close,
   };
+}
+
+function selectionValues({ label, ids }: Selection): unknown[] {
+  return [label ?? null, ids ?? null];
 }
 
 function parseUrl(url: string): { location: string; name: string; timeoutMs: number } {
@@ -233,9 +270,10 @@ function parseUrl(url: string): { location: string; name: string; timeoutMs: num
 async function insertItem(sql: Sql, items: string, item: NewRow): Promise<number> {
   const { label, metadata, path, digest, vector, fingerprint, image } = item;
   const [row] = await sql(
-    `INSERT INTO ${items} (label, metadata, path, digest, vector, fingerprint, image, region, original)
-      VALUES ($1, $2, $3, $4, $5::vector, $6, $7, $8, (${originalSql(items, '$1', '$5::vector')})) RETURNING id`,
-    ...[label, JSON.stringify(metadata), path, digest, vectorText(vector), fingerprint, image, regionJson(item)],
+    `INSERT INTO ${items} (label, metadata, path, digest, vector, fingerprint, image, region, picture, original)
+      VALUES ($1, $2, $3, $4, $5::vector, $6, $7, $8, $9, (${originalSql(items, '$1', '$5::vector')})) RETURNING id`,
+    ...[label, JSON.stringify(metadata), path, digest, vectorText(vector), fingerprint, image],
+    ...[regionJson(item), pictureJson(item)],
   );
   return Number(row?.['id']);
 }
@@ -247,8 +285,9 @@ async function updateItem(sql: Sql, items: string, change: RowChange): Promise<v
   await sql(
     `UPDATE ${items} SET label = coalesce($2, label), path = coalesce($3, path),
       former_label = coalesce($4, CASE WHEN $2 IS NULL THEN former_label END),
-      metadata = coalesce($5, metadata), image = coalesce($6, image) WHERE id = $1`,
-    ...[id, label, path, formerLabel, metadata && JSON.stringify(metadata), image],
+      metadata = coalesce($5, metadata), image = coalesce($6, image), picture = coalesce($7, picture)
+      WHERE id = $1`,
+    ...[id, label, path, formerLabel, metadata && JSON.stringify(metadata), image, pictureJson(change)],
   );
 }
 

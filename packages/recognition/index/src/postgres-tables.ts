@@ -48,7 +48,7 @@ export async function prepareTables(
     // Only two numbers are compared, because a provider's version may have a suffix, as in 0.8.0.google-3.
     const isRecent = `regexp_match(extversion, '^([0-9]+)[.]([0-9]+)')::int[] >= '{0,8}'`;
     return {
-      isOld: (await sql(`SELECT 1 FROM ${stateTable} WHERE version = 1`)).length > 0,
+      isOld: (await sql(`SELECT 1 FROM ${stateTable} WHERE version < $1`, FORMAT_VERSION)).length > 0,
       hasIterativeScan: (await sql(`SELECT 1 FROM pg_extension WHERE extname = 'vector' AND ${isRecent}`)).length > 0,
     };
   });
@@ -65,12 +65,21 @@ export async function prepareTables(
   return { hasIterativeScan };
 }
 
-/** Brings the tables from version 1 to version 2, unless another server has done so. */
+/** Brings the tables to the latest version, unless another server has done so. */
 async function migrate(sql: Sql, tables: Tables): Promise<void> {
   const { items, stateTable } = tables;
   await sql(`LOCK TABLE ${items} IN ACCESS EXCLUSIVE MODE`);
-  if ((await sql(`UPDATE ${stateTable} SET version = $1 WHERE version = 1 RETURNING 1`, FORMAT_VERSION)).length === 0)
-    return;
+  const [{ version }] = (await sql(`SELECT version FROM ${stateTable}`)) as [Row];
+  if ((version as number) >= FORMAT_VERSION) return;
+  if (version === 1) await migrateToVersion2(sql, tables);
+  // The pictures need the photos, so `photoKeys` fills them in when it meets those.
+  await sql(`ALTER TABLE ${items} ADD picture text`);
+  await sql(`ALTER TABLE ${stateTable} ADD dismissals text`);
+  await sql(`UPDATE ${stateTable} SET version = $1`, FORMAT_VERSION);
+}
+
+async function migrateToVersion2(sql: Sql, tables: Tables): Promise<void> {
+  const { items } = tables;
   await sql(`ALTER TABLE ${items} ADD region text, ADD former_label text, ADD original bigint`);
   await sql(`CREATE INDEX ON ${items} (original) WHERE original IS NOT NULL`);
   await sql(`CREATE INDEX ON ${items} (label, id) WHERE original IS NULL`);

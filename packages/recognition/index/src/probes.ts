@@ -1,8 +1,8 @@
 // Evaluates an index by leave-one-out: each of its own items acts as a query (a probe) against the others.
 // Copies of a probe's image are left out too, because they would match it perfectly.
 // A label's score is the probe's cosine to a weighted mean of that label's photos. A rival is any label but its own.
-import { matchFingerprints } from '@circlet/data/copies';
 import type { IndexItem, Match } from './contract.ts';
+import { type CopyTest, copyTest } from './copies.ts';
 import { isTinyFace } from './regions.ts';
 import { type LabelQuery, type LabelScore, MIN_DISTANCE, NEIGHBOURS, scoreLabels } from './score-labels.ts';
 import type { SampledItem, Store, StoredModel } from './store.ts';
@@ -33,10 +33,11 @@ export async function runProbes(
 ): Promise<ProbeResult[]> {
   const sample = items.filter((item) => !isTinyFace(item));
   const results: ProbeResult[] = [];
+  const testAmong = copyTest(store);
   const batchSize = Math.min(MAX_BATCH_PROBES, Math.ceil(MAX_BATCH_PRODUCTS / (count * model.dimension)));
   for (let first = 0; first < sample.length; first += batchSize) {
     const batch = sample.slice(first, first + batchSize);
-    const queries = await queriesFor(store, model, batch);
+    const queries = await queriesFor(store, model, batch, testAmong);
     const scores = await scoreLabels(store, model, queries);
     results.push(...queries.map((query, at) => resultOf(query, scores[at] as LabelScore[])));
     signal?.throwIfAborted();
@@ -50,12 +51,17 @@ interface ProbeQuery extends LabelQuery {
 }
 
 /** Finds each probe's neighbours, whose labels will be scored, and the items to leave out of the scores (`except`). */
-async function queriesFor(store: Store, model: StoredModel, probes: readonly SampledItem[]): Promise<ProbeQuery[]> {
-  const firstSearch = await neighboursOf(store, model, probes, { skipsOwnLabel: false });
+async function queriesFor(
+  store: Store,
+  model: StoredModel,
+  probes: readonly SampledItem[],
+  testAmong: CopyTest,
+): Promise<ProbeQuery[]> {
+  const firstSearch = await neighboursOf(store, model, probes, testAmong, { skipsOwnLabel: false });
   // A label with many photos can fill all of a probe's neighbours. A second search without it then finds the rivals.
   const numRivals = ({ probe, others }: Neighbours): number => others.filter((one) => one.label !== probe.label).length;
   const withFewRivals = firstSearch.filter((found) => numRivals(found) < NEIGHBOURS / 2).map(({ probe }) => probe);
-  const secondSearch = await neighboursOf(store, model, withFewRivals, { skipsOwnLabel: true });
+  const secondSearch = await neighboursOf(store, model, withFewRivals, testAmong, { skipsOwnLabel: true });
   return firstSearch.map(({ probe, copies, others }) => {
     const more = secondSearch.find((found) => found.probe === probe) ?? { copies: [], others: [] };
     const neighbours = [...others, ...more.others];
@@ -88,21 +94,22 @@ async function neighboursOf(
   store: Store,
   model: StoredModel,
   probes: readonly SampledItem[],
+  testAmong: CopyTest,
   { skipsOwnLabel }: { readonly skipsOwnLabel: boolean },
 ): Promise<Neighbours[]> {
   if (probes.length === 0) return [];
   const queries = probes.map(({ vector, label }) => (skipsOwnLabel ? { vector, exceptLabel: label } : { vector }));
   const found = await store.nearest(model, queries, NEIGHBOURS);
-  // A fingerprint is a tiny thumbnail. Items whose fingerprints match get the same number in `originalOf`.
-  const fingerprints = await store.fingerprints([...probes, ...found.flat()].map(({ id }) => id));
-  const firstMatchIndices = await matchFingerprints(Buffer.concat([...fingerprints.values()]));
-  const originalOf = new Map([...fingerprints.keys()].map((id, at) => [id, firstMatchIndices[at]]));
-  return probes.map((probe, at) => {
-    // A probe without a fingerprint gets -1, which matches no other item.
-    const original = originalOf.get(probe.id) ?? -1;
-    const matches = (found[at] as Match[]).filter((match) => match.id !== probe.id && !isTinyFace(match));
-    const isCopy = ({ id, similarity }: Match): boolean =>
-      similarity >= 1 - MIN_DISTANCE || originalOf.get(id) === original;
-    return { probe, copies: matches.filter(isCopy), others: matches.filter((match) => !isCopy(match)) };
-  });
+  const areCopies = await testAmong([...probes, ...found.flat()]);
+  const results: Neighbours[] = [];
+  for (const [at, probe] of probes.entries()) {
+    const result: Neighbours = { probe, copies: [], others: [] };
+    for (const match of found[at] as Match[]) {
+      if (match.id === probe.id || isTinyFace(match)) continue;
+      const isCopy = match.similarity >= 1 - MIN_DISTANCE || (await areCopies(probe, match));
+      result[isCopy ? 'copies' : 'others'].push(match);
+    }
+    results.push(result);
+  }
+  return results;
 }

@@ -1,15 +1,19 @@
 // An item or a query may be a part of an image: a face, or a box that the caller gives.
 import { messageOf } from '@circlet/common';
 import { CROPPED_FACE, croppedFiles, imageDigest } from '@circlet/data';
+import { fingerprintOfFile } from '@circlet/data/copies';
 import { areaOf, sharedArea } from '@circlet/data/faces';
+import { pixelDigest } from '@circlet/data/internal';
 import type { EmbeddedFace, EnrolmentWarning, FaceSearch, IndexItem, IndexModel } from './contract.ts';
 import { IndexInputError } from './errors.ts';
 import { imageBytes, unitVector } from './inputs.ts';
-import type { Store } from './store.ts';
+import type { Picture, Store } from './store.ts';
 
 /** A box is left, top, right and bottom in pixels. Like landmarks, it alternates x and y. */
 type Box = readonly number[];
 type Region = Pick<IndexItem, 'box' | 'landmarks'>;
+/** All that cropping needs of a model. */
+type Range = Pick<IndexModel, 'valueRange'>;
 type FaceModel = IndexModel & Required<Pick<IndexModel, 'embedFaces'>>;
 
 /** Smaller faces resemble each other more than their owners (docs/benchmarks.md#small-and-blurred-faces). */
@@ -28,7 +32,7 @@ export async function embed(model: IndexModel, image: Uint8Array | string): Prom
 let lastCrop: Promise<unknown> = Promise.resolve();
 
 /** Returns each region as an image file. Images take turns, because each is held at full size. @throws IndexError */
-export function cropsOf(bytes: Uint8Array, regions: readonly Region[], { valueRange }: IndexModel): Promise<Buffer[]> {
+export function cropsOf(bytes: Uint8Array, regions: readonly Region[], { valueRange }: Range): Promise<Buffer[]> {
   const crops = lastCrop.then(() => croppedFiles(bytes, regions, { valueRange }));
   lastCrop = crops.catch(() => undefined);
   return crops.catch((cause: unknown) => {
@@ -98,17 +102,38 @@ export function boxText(box: Box): string {
   return box.map(Math.round).join(',');
 }
 
-/** Returns the kept copy of an item's image or crop, or else the file at its path if that still has the same content. */
-async function fileOf(store: Store, item: IndexItem): Promise<{ bytes: Buffer; isCrop: boolean } | null> {
+/** Tells whether a file has the pixels of a picture, whatever its tags. */
+export async function hasPicture(bytes: Uint8Array, picture: Picture | undefined): Promise<boolean> {
+  if (picture === undefined) return false;
+  return picture.fileDigests.includes(imageDigest(bytes)) || (await pixelDigest(bytes)) === picture.pixelDigest;
+}
+
+/** A fingerprint ends in a checksum of its pixels, so an equal one stands in for a picture that was never stored. */
+export function isSameFingerprint(one: Uint8Array | null | undefined, other: Uint8Array | null | undefined): boolean {
+  return one != null && other != null && Buffer.compare(one, other) === 0;
+}
+
+/** Tells whether a file is an item's photo, whatever its tags. */
+export async function isPhotoOf(store: Store, item: IndexItem, bytes: Uint8Array, range: Range): Promise<boolean> {
+  if (imageDigest(bytes) === item.digest) return true;
+  const picture = (await store.pictures([item.id])).get(item.id);
+  if (picture !== undefined) return await hasPicture(bytes, picture);
+  const [image] = item.box === undefined ? [bytes] : await cropsOf(bytes, [item], range).catch(() => []);
+  const stored = (await store.fingerprints([item.id])).get(item.id);
+  return isSameFingerprint(stored, image && (await fingerprintOfFile(image)));
+}
+
+/** Returns the kept copy of an item's image or crop, or else the file at its path if that still has the same picture. */
+async function fileOf(store: Store, item: IndexItem, range: Range): Promise<{ bytes: Buffer; isCrop: boolean } | null> {
   const storedCopy = await store.image(item.id);
   if (storedCopy !== null && item.box !== undefined) return { bytes: storedCopy, isCrop: true };
   const bytes = storedCopy ?? (item.path === null ? null : await imageBytes(item.path).catch(() => null));
-  return bytes !== null && imageDigest(bytes) === item.digest ? { bytes, isCrop: false } : null;
+  return bytes !== null && (await isPhotoOf(store, item, bytes, range)) ? { bytes, isCrop: false } : null;
 }
 
 /** Returns an item's image or crop, or null if it is lost. */
-export async function imageOf(store: Store, item: IndexItem, model: IndexModel): Promise<Buffer | null> {
-  const file = await fileOf(store, item);
+export async function imageOf(store: Store, item: IndexItem, model: Range): Promise<Buffer | null> {
+  const file = await fileOf(store, item, model);
   if (file === null || file.isCrop || item.box === undefined) return file?.bytes ?? null;
   return (await cropsOf(file.bytes, [item], model))[0] as Buffer;
 }
@@ -120,7 +145,7 @@ export async function embedAgain(store: Store, item: IndexItem, model: IndexMode
     const image = await imageOf(store, item, model);
     return image && (await embed(model, image));
   }
-  const file = await fileOf(store, item);
+  const file = await fileOf(store, item, model);
   if (file === null) return null;
   // The face is not detected again. In a stored crop it always lies at CROPPED_FACE.
   const face: NonNullable<FaceSearch['face']> = file.isCrop ? CROPPED_FACE : { box, landmarks };

@@ -5,6 +5,7 @@
 // - `state` is one row, with the model, the `count` of items, and a running total of `changes` to them.
 // - `removals` logs the removed ids, so that other processes can drop them from their vector caches.
 // - `scores` caches the similarities from which the threshold is calibrated for a `target` rate of false matches.
+//   Its `dismissals` are the suspects that a user has found to be no mistakes.
 // - `photos` holds what `circlet group` remembers about each file, by its hash.
 //
 // A removed item must leave no trace. `secure_delete` zeroes a row where it lies, but not the stale copies that remain
@@ -29,10 +30,14 @@ import {
   labelInUseError,
   labelsOf,
   MOVE_MARK,
+  needsNewLabel,
   noIndexError,
   parseLabelledVector,
+  parsePictures,
   type PhotoRow,
+  pictureJson,
   regionJson,
+  rowsToRestore,
   sampleSql,
   type Selection,
   type Store,
@@ -59,7 +64,8 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
   const file = await openSqliteFile(path);
   const { query } = file;
   const tables = sqliteTables(file, location);
-  const { number: queryNumber, isCurrent: hasCurrentFormat, relativeOf, itemOf, modelJson, state } = tables;
+  const { number: queryNumber, relativeOf, itemOf, modelJson, state } = tables;
+  const hasHistory = (): boolean => tables.version() >= 2;
   /** Runs a write transaction, and logs it in `history`, by which the vector caches detect a restored backup. */
   const writeRevision = <Result>(work: () => Result): Promise<Result> =>
     file.write(() => {
@@ -75,12 +81,14 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     file.close();
     throw error;
   }
-  const cache = vectorCache(file, hasCurrentFormat, numRemovals);
+  const cache = vectorCache(file, hasHistory, numRemovals);
 
-  function itemsById(ids: readonly number[]): Map<number, IndexItem> {
-    const rows = query(`SELECT ${ITEM_COLUMNS} FROM items WHERE label IS NOT NULL AND ${HAS_ID}`, JSON.stringify(ids));
-    return new Map(rows.map(itemOf).map((item) => [item.id, item]));
+  function selectRows({ label, ids }: Selection, after = 0, limit = -1): Row[] {
+    const sql = `SELECT ${ITEM_COLUMNS} FROM items WHERE id > ? AND label = coalesce(?, label)
+      ${ids ? `AND ${HAS_ID}` : ''} ORDER BY id LIMIT ?`;
+    return query(sql, after, label ?? null, ...(ids ? [JSON.stringify(ids)] : []), limit);
   }
+  const idsOf = (which: Selection): number[] => selectRows(which).map(({ id }) => id as number);
 
   function idsByLabel(labels: readonly string[]): Map<string, Set<number>> {
     const ids = new Map(labels.map((label) => [label, new Set<number>()]));
@@ -90,10 +98,11 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
     return ids;
   }
 
-  function idsOf(which: Selection): number[] {
-    if ('label' in which) return [...(idsByLabel([which.label]).get(which.label) ?? [])];
-    return [...itemsById(which).keys()];
-  }
+  const selectPhotos = (condition: string, ...values: (string | number)[]): Promise<PhotoRow[]> =>
+    file.read(() => {
+      if (queryNumber("SELECT count(*) FROM store.sqlite_schema WHERE name = 'photos'") === 0) return [];
+      return query(`SELECT * FROM photos WHERE ${condition}`, ...values) as (Row & PhotoRow)[];
+    });
 
   function findNearest(search: FlatSearch, queries: readonly StoreQuery[], k: number): Match[][] {
     const excepted = idsByLabel(queries.flatMap(({ exceptLabel }) => exceptLabel ?? []));
@@ -101,7 +110,8 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
       queries.map(({ vector, exceptLabel = '' }) => ({ vector, except: excepted.get(exceptLabel) })),
       k,
     );
-    const items = itemsById(found.flat().map(({ id }) => id));
+    const rows = selectRows({ ids: found.flat().map(({ id }) => id) });
+    const items = new Map(rows.map((row) => [row['id'], itemOf(row)]));
     return found.map((hits) => hits.map(({ id, similarity }) => ({ ...(items.get(id) as IndexItem), similarity })));
   }
 
@@ -144,8 +154,8 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
           const { label, metadata, path, digest, vector, fingerprint, image } = row;
           const id = firstId + offset;
           query(
-            'INSERT INTO items (id, label, metadata, path, digest, region, relative_path) VALUES (?, ?, ?, ?, ?, ?, ?)',
-            ...[id, label, JSON.stringify(metadata), path, digest, regionJson(row), relativeOf(path)],
+            'INSERT INTO items (id, label, metadata, path, digest, region, relative_path, picture) VALUES (?, ?, ?, ?, ?, ?, ?, ?)',
+            ...[id, label, JSON.stringify(metadata), path, digest, regionJson(row), relativeOf(path), pictureJson(row)],
           );
           query('INSERT INTO vectors VALUES (?, ?)', id, bytesOf(vector));
           if ((fingerprint ?? image) !== null) query('INSERT INTO images VALUES (?, ?, ?)', id, fingerprint, image);
@@ -165,27 +175,37 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
       if (mayHaveStaleCopies || isWasteful) await compact(mayHaveStaleCopies);
       return numRemoved;
     },
-    relabel: (which, label, mustBeNew) =>
+    relabel: (which, label, how) =>
       writeRevision(() => {
         const ids = idsOf(which);
-        if (mustBeNew && ids.length > 0 && idsOf({ label }).length > 0) throw labelInUseError(label);
+        if (needsNewLabel(how) && ids.length > 0 && idsOf({ label }).length > 0) throw labelInUseError(label);
         query(
-          `UPDATE items SET former_label = ${formerLabelsSql('?', which)}, label = ? WHERE ${HAS_ID}`,
+          `UPDATE items SET former_label = ${formerLabelsSql('?', how)}, label = ? WHERE ${HAS_ID}`,
           ...[label, label, JSON.stringify(ids)],
         );
         query('UPDATE state SET changes = changes + ?1, edits = edits + ?1', ids.length);
         return ids.length;
       }),
+    undoRelabel: (which, former) =>
+      writeRevision(() => {
+        const rows = rowsToRestore(selectRows(which), former, idsOf({ label: former }).length > 0);
+        for (const { id, history } of rows) {
+          query('UPDATE items SET label = ?, former_label = ? WHERE id = ?', former, history, id);
+        }
+        query('UPDATE state SET changes = changes + ?1, edits = edits + ?1', rows.length);
+        return rows.length;
+      }),
     update: (changes) =>
       writeRevision(() => {
         const isItem = 'id = ? AND label IS NOT NULL';
-        for (const { id, label, path, movedFrom, metadata, image } of changes) {
+        for (const { id, label, path, movedFrom, metadata, image, picture } of changes) {
           if (label !== undefined) query(`UPDATE items SET label = ?, former_label = NULL WHERE ${isItem}`, label, id);
           if (path !== undefined)
             query(`UPDATE items SET path = ?, relative_path = ? WHERE ${isItem}`, path, relativeOf(path), id);
           if (movedFrom !== undefined)
             query(`UPDATE items SET former_label = ? WHERE ${isItem}`, movedFrom + MOVE_MARK, id);
           if (metadata) query(`UPDATE items SET metadata = ? WHERE ${isItem}`, JSON.stringify(metadata), id);
+          if (picture) query(`UPDATE items SET picture = ? WHERE ${isItem}`, pictureJson({ picture }), id);
           if (image) {
             query(
               `INSERT INTO images SELECT id, NULL, ? FROM items WHERE ${isItem}
@@ -207,16 +227,12 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
       ),
     groupLabels: () =>
       file.read(() =>
-        (hasCurrentFormat()
+        (hasHistory()
           ? query(groupLabelsSql('items'))
           : query('SELECT DISTINCT label FROM items WHERE label IS NOT NULL')
         ).flatMap(labelsOf),
       ),
-    list: ({ label = null, after = 0, limit = -1 }) =>
-      file.read(() => {
-        const sql = `SELECT ${ITEM_COLUMNS} FROM items WHERE id > ? AND label = coalesce(?, label) ORDER BY id LIMIT ?`;
-        return query(sql, after, label, limit).map(itemOf);
-      }),
+    list: ({ after, limit, ...which }) => file.read(() => selectRows(which, after, limit).map(itemOf)),
     async nearest(model, queries, k) {
       // Each turn loads one page of vectors, until the cache is up to date and can be searched.
       for (;;) {
@@ -250,6 +266,7 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         const rows = query(sql, JSON.stringify(ids));
         return new Map(rows.map(({ id, fingerprint }) => [id as number, new Uint8Array(fingerprint as ArrayBuffer)]));
       }),
+    pictures: (ids) => file.read(() => parsePictures(selectRows({ ids }))),
     sample: (size) =>
       file.read(() =>
         query(
@@ -282,17 +299,19 @@ export async function openSqliteStore(folder: string, createFor: StoredModel | n
         assertSameModel(location, state().model, model);
         query('UPDATE state SET model = ?', modelJson(model));
       }),
-    readPhotos: (after, limit) =>
-      file.read(() => {
-        if (queryNumber("SELECT count(*) FROM store.sqlite_schema WHERE name = 'photos'") === 0) return [];
-        return query('SELECT * FROM photos WHERE digest > ? ORDER BY digest LIMIT ?', after, limit) as (Row &
-          PhotoRow)[];
-      }),
+    readPhotos: (after, limit) => selectPhotos('digest > ? ORDER BY digest LIMIT ?', after, limit),
+    photosOf: (digests) => selectPhotos('digest IN (SELECT value FROM json_each(?))', JSON.stringify(digests)),
     writePhotos: (rows) =>
       writeRevision(() => {
         query('CREATE TABLE IF NOT EXISTS store.photos (digest TEXT PRIMARY KEY, json TEXT)');
         for (const { digest, json } of rows) query('REPLACE INTO photos VALUES (?, ?)', digest, json);
         query('UPDATE state SET edits = edits + ?', rows.length);
+      }),
+    readDismissals: () => file.read(() => (query('SELECT * FROM scores')[0]?.['dismissals'] ?? '') as string),
+    addDismissal: (line) =>
+      writeRevision(() => {
+        query("UPDATE scores SET dismissals = coalesce(dismissals, '') || ?", line);
+        query('UPDATE state SET changes = changes + 1');
       }),
     backup: (target) => writeBackup(file, resolve(target)),
     close() {
@@ -306,7 +325,7 @@ function writeTombstones({ query }: SqliteFile, ids: readonly number[]): void {
   const json = JSON.stringify(ids);
   query(
     `UPDATE items SET label = NULL, metadata = NULL, path = NULL, digest = NULL, region = NULL,
-      former_label = NULL, relative_path = NULL WHERE ${HAS_ID}`,
+      former_label = NULL, relative_path = NULL, picture = NULL WHERE ${HAS_ID}`,
     json,
   );
   query(`UPDATE vectors SET vector = NULL WHERE ${HAS_ID}`, json);

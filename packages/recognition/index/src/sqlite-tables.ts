@@ -32,9 +32,8 @@ interface SqliteTables {
   itemOf(row: Row): IndexItem;
   modelJson(model: StoredModel): string;
   state(): StoreState;
-  /** Whether the file has the latest format. */
-  isCurrent(): boolean;
-  /** Upgrades a file of version 1. Only writers call it, so an old file can still be read from a read-only disk. */
+  version(): number;
+  /** Upgrades a file of an earlier version. Only writers call it, so an old file can still be read from a read-only disk. */
   migrate(): void;
   /** Gives an empty file its tables. @throws IndexError if it is empty and there is no model */
   create(model: StoredModel | null): Promise<void>;
@@ -58,11 +57,19 @@ export function sqliteTables(file: SqliteFile, location: string): SqliteTables {
   }
 
   const isEmpty = (): boolean => queryNumber('SELECT count(*) FROM store.sqlite_schema') === 0;
-  const isCurrent = (): boolean => queryNumber('SELECT version FROM state') === FORMAT_VERSION;
+  const version = (): number => queryNumber('SELECT version FROM state');
 
   function migrate(): void {
-    const { model } = state();
-    if (isCurrent()) return;
+    const { model } = state(); // This throws if a newer release wrote the file.
+    if (version() === FORMAT_VERSION) return;
+    if (version() === 1) migrateToVersion2(model);
+    // The pictures need the photos, so `photoKeys` fills them in when it meets those.
+    query('ALTER TABLE items ADD picture TEXT');
+    query('ALTER TABLE scores ADD dismissals TEXT');
+    query('UPDATE state SET version = ?', FORMAT_VERSION);
+  }
+
+  function migrateToVersion2(model: StoredModel): void {
     for (const column of ['region', 'former_label', 'relative_path']) query(`ALTER TABLE items ADD ${column} TEXT`);
     query('ALTER TABLE state ADD edits INTEGER DEFAULT 0');
     // Each write appends a random token. A process that misses a token it has seen knows that a backup was restored.
@@ -73,7 +80,7 @@ export function sqliteTables(file: SqliteFile, location: string): SqliteTables {
       query('UPDATE items SET relative_path = ? WHERE id = ?', relativeOf(path as string), id as number);
     }
     // `edits` counts updated rows, of which SQLite may keep stale copies until the next VACUUM.
-    query('UPDATE state SET version = ?, model = ?, edits = ?', FORMAT_VERSION, modelJson(model), rows.length);
+    query('UPDATE state SET model = ?, edits = ?', modelJson(model), rows.length);
   }
 
   async function create(model: StoredModel | null): Promise<void> {
@@ -89,7 +96,7 @@ export function sqliteTables(file: SqliteFile, location: string): SqliteTables {
     });
   }
 
-  return { number: queryNumber, relativeOf, itemOf, modelJson, state, isCurrent, migrate, create };
+  return { number: queryNumber, relativeOf, itemOf, modelJson, state, version, migrate, create };
 }
 
 /** Chooses between a file's two stored paths. Unless both are present, it returns `absolute` as it is. */

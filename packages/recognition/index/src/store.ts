@@ -3,8 +3,11 @@
 import type { IndexItem, IndexModel, ItemChange, LabelCount, ListOptions, Match } from './contract.ts';
 import { type IndexError, IndexFormatError, IndexInputError, IndexModelError } from './errors.ts';
 
-/** The version of the tables. A change to them needs a migration. Version 2 added an item's box and former labels. */
-export const FORMAT_VERSION = 2;
+/**
+ * The version of the tables. A change to them needs a migration. Version 2 added an item's box and former labels, and
+ * version 3 its picture and the dismissed suspects.
+ */
+export const FORMAT_VERSION = 3;
 
 /** A call waits this long for another process's lock. */
 export const LOCK_TIMEOUT_MS = 60_000;
@@ -30,6 +33,13 @@ export interface LabelledVector extends Pick<IndexItem, 'id' | 'label' | 'box' |
   readonly vector: Float32Array;
 }
 
+/** What a photo is known by, although programs write tags into its file. */
+export interface Picture {
+  readonly pixelDigest: string;
+  /** The digests of the files in which it has been seen. They save decoding those again. */
+  readonly fileDigests: readonly string[];
+}
+
 export interface NewRow extends Omit<IndexItem, 'id' | 'formerLabels' | 'movedFrom'> {
   /** It is L2-normalized, like every vector that a store sees. */
   readonly vector: Float32Array;
@@ -37,12 +47,15 @@ export interface NewRow extends Omit<IndexItem, 'id' | 'formerLabels' | 'movedFr
   readonly image: Uint8Array | null;
   /** The thumbnail by which copies of the image are recognised. */
   readonly fingerprint: Uint8Array | null;
+  /** That of the whole photo, also for a face or box. */
+  readonly picture?: Picture | undefined;
 }
 
 export interface RowChange extends Omit<ItemChange, 'keepImage'> {
   readonly metadata?: IndexItem['metadata'] | undefined;
   /** The file to keep. Null leaves the kept one as it is. */
   readonly image?: Uint8Array | null;
+  readonly picture?: Picture | undefined;
 }
 
 export interface StoreQuery {
@@ -57,8 +70,14 @@ export interface PhotoRow {
   readonly json: string;
 }
 
-/** The items with some ids, or those of a label. */
-export type Selection = readonly number[] | { readonly label: string };
+/** Selects the items that have the label and are among the ids. At least one of the two is given. */
+export interface Selection {
+  readonly label?: string | undefined;
+  readonly ids?: readonly number[] | undefined;
+}
+
+/** `rename` and `merge` concern a label, and `move` and `split` single items. `rename` and `split` need a new label. */
+export type Relabelling = 'rename' | 'merge' | 'move' | 'split';
 
 /** Where an index keeps its items. Each method is one transaction, and those that take a model refuse any but the store's. */
 export interface Store {
@@ -68,11 +87,13 @@ export interface Store {
   state(): Promise<StoreState>;
   add(model: StoredModel, rows: readonly NewRow[]): Promise<number[]>;
   remove(which: Selection): Promise<number>;
-  /** Gives items a label, adds the one that they had to their former ones, and returns their number. With `mustBeNew`, a label in use is refused. */
-  relabel(which: Selection, label: string, mustBeNew: boolean): Promise<number>;
+  /** Gives items a label, adds the one that they had to their former ones, and returns their number. */
+  relabel(which: Selection, label: string, how: Relabelling): Promise<number>;
+  /** Reverses the last `relabel` of those items that it took out of the label `former`, and returns their number. */
+  undoRelabel(which: Selection, former: string): Promise<number>;
   /** Sets the given fields of each item. A new label clears the former ones. */
   update(changes: readonly RowChange[]): Promise<void>;
-  list(options: ListOptions): Promise<IndexItem[]>;
+  list(options: ListOptions & Selection): Promise<IndexItem[]>;
   /** Returns all labels, in any order. */
   labels(): Promise<LabelCount[]>;
   /** Returns every label of an unnamed group, such as `group-3`, that an item has or had. It may return others too. */
@@ -89,6 +110,8 @@ export interface Store {
   /** Returns the kept copy of an item's image. */
   image(id: number): Promise<Buffer | null>;
   fingerprints(ids: readonly number[]): Promise<Map<number, Uint8Array>>;
+  /** An item has no picture if it is a bare vector, or was stored in a format before 3. */
+  pictures(ids: readonly number[]): Promise<Map<number, Picture>>;
   /** Returns the items of {@link sampleSql} with their vectors. */
   sample(size: number): Promise<SampledItem[]>;
   /** Switches to another model. It changes nothing, and returns false, if an item has no new vector. */
@@ -100,8 +123,12 @@ export interface Store {
   writeSource(model: StoredModel): Promise<void>;
   /** Returns a page of what {@link writePhotos} stored, in the order of the digests. */
   readPhotos(after: string, limit: number): Promise<PhotoRow[]>;
+  photosOf(digests: readonly string[]): Promise<PhotoRow[]>;
   /** Adds or replaces rows. */
   writePhotos(rows: readonly PhotoRow[]): Promise<void>;
+  /** Returns the lines of JSON that `addDismissal` has stored. */
+  readDismissals(): Promise<string>;
+  addDismissal(line: string): Promise<void>;
   backup(folder: string): Promise<void>;
   close(): Promise<void>;
 }
@@ -130,10 +157,36 @@ export function sampleSql(table: string, size: number): string {
 export const MOVE_MARK = '\t';
 
 /** Returns SQL for `former_label` with the item's label appended, unless that equals the new label in `parameter`. */
-export function formerLabelsSql(parameter: string, which: Selection): string {
-  const isRename = 'label' in which;
-  const line = isRename ? 'label' : `label || '${MOVE_MARK}'`;
+export function formerLabelsSql(parameter: string, how: Relabelling): string {
+  const line = how === 'rename' || how === 'merge' ? 'label' : `label || '${MOVE_MARK}'`;
   return `CASE WHEN label = ${parameter} THEN former_label ELSE coalesce(former_label || '\n', '') || ${line} END`;
+}
+
+export function needsNewLabel(how: Relabelling): boolean {
+  return how === 'rename' || how === 'split';
+}
+
+/**
+ * Returns the rows whose last change took them out of the label `former`, each with its history before that.
+ * @throws IndexError if that label was renamed or merged away and `isInUse` again, perhaps for another thing
+ */
+export function rowsToRestore(
+  rows: readonly Readonly<Record<string, unknown>>[],
+  former: string,
+  isInUse: boolean,
+): { id: number; history: string | null }[] {
+  return rows.flatMap((row) => {
+    const lines = formerLines(row);
+    const last = lines.pop();
+    if (last === former && isInUse) {
+      throw new IndexInputError(
+        `The label '${former}' is in use again, so nothing was undone. Move the items instead.`,
+      );
+    }
+    return last?.replace(MOVE_MARK, '') === former
+      ? [{ id: Number(row['id']), history: lines.join('\n') || null }]
+      : [];
+  });
 }
 
 function formerLines({ former_label: former }: Readonly<Record<string, unknown>>): string[] {
@@ -152,7 +205,7 @@ export function labelsOf(row: Readonly<Record<string, unknown>>): string[] {
 
 /** Parses the single row of a store's `state` table. @throws IndexError if a newer release wrote it */
 export function parseState(location: string, row: Readonly<Record<string, unknown>>): StoreState {
-  if (row['version'] !== 1 && row['version'] !== FORMAT_VERSION) {
+  if (![1, 2, FORMAT_VERSION].includes(row['version'] as number)) {
     throw new IndexFormatError(
       `${location} has format ${String(row['version'])}, and this release reads formats 1 to ${FORMAT_VERSION}. Upgrade Circlet.`,
     );
@@ -169,6 +222,15 @@ export function parseState(location: string, row: Readonly<Record<string, unknow
 /** Returns the column `region` of a row. */
 export function regionJson({ box, landmarks, isChosen }: NewRow): string | null {
   return box === undefined ? null : JSON.stringify({ box, landmarks, isChosen });
+}
+
+export function pictureJson({ picture }: Pick<NewRow, 'picture'>): string | null {
+  return picture === undefined ? null : JSON.stringify(picture);
+}
+
+export function parsePictures(rows: readonly Readonly<Record<string, unknown>>[]): Map<number, Picture> {
+  const withPicture = rows.filter(({ picture }) => typeof picture === 'string');
+  return new Map(withPicture.map(({ id, picture }) => [Number(id), JSON.parse(picture as string) as Picture]));
 }
 
 /** Parses a row of a store's items, which lacks `region` and `former_label` in version 1. */

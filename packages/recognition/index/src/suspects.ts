@@ -9,6 +9,7 @@
 import { median } from '@circlet/common';
 import { MIN_LABELS } from './choose-threshold.ts';
 import type { Suspect } from './contract.ts';
+import type { IsDismissed } from './dismissals.ts';
 import { type ProbeResult, runProbes } from './probes.ts';
 import type { Store, StoredModel } from './store.ts';
 import { distanceOf, fitWideTail, pairsByChance } from './stranger-tail.ts';
@@ -56,7 +57,7 @@ export async function findSuspects(
 }
 
 /** Finds the misfiled photos and then the doubles, and removes their scores from the probes. */
-export function screen(all: Probes): Screening {
+export function screen(all: Probes, isDismissed: IsDismissed = () => false): Screening {
   const matches = closestFirst(all);
   const typicalStranger = matches[Math.floor(matches.length / 2)]?.rival.similarity ?? -1;
   const topFifthStranger = matches[Math.floor(matches.length / 5)]?.rival.similarity ?? -1;
@@ -64,8 +65,10 @@ export function screen(all: Probes): Screening {
   const misfiledProbes = new Set(misfiled.map(({ probe }) => probe));
   const wellFiled = all.filter((probe) => !misfiledProbes.has(probe));
   const numLabels = new Set(all.map(({ item }) => item.label)).size;
-  const { probes, doubles } = removeDoubles(withoutPairs(wellFiled, misfiled), numLabels, typicalStranger);
-  return { probes, misfiled, typicalStranger, doubles };
+  const { doubles: found } = removeDoubles(withoutPairs(wellFiled, misfiled), numLabels, typicalStranger);
+  // Two labels that a user has declared to be two things are look-alikes, as strangers may be.
+  const doubles = found.filter(({ probe, rival }) => !isDismissed('same-thing', probe.item, rival.label));
+  return { probes: withoutPairs(wellFiled, [...misfiled, ...doubles]), misfiled, typicalStranger, doubles };
 }
 
 const MISFILED_RATIO = 0.6;

@@ -1,5 +1,7 @@
-import { renameSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fingerprintOfFile, matchFingerprints } from '@circlet/data/copies';
+import sharp from 'sharp';
 import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../../../vitest.folders.ts';
 import { groupPhotos, type IndexModel, openIndex } from '../src/index.ts';
@@ -65,4 +67,26 @@ it('searches a photo again only for smaller faces than before', async () => {
     [1, 1],
     [0, 1],
   ]);
+});
+
+it('takes filled-in forms of one design for different pictures', async () => {
+  await using folder = await temporaryFolder();
+  const paths: string[] = [];
+  for (const at of range(0, 24)) {
+    // Each form has one short stroke of its own.
+    const page = await sharp(await photo(at % 6))
+      .greyscale()
+      .raw()
+      .toBuffer();
+    for (const pixel of [0, 1, 64, 65]) page[64 * 20 + 2 * at + pixel] = (page[64 * 20 + 2 * at + pixel] ?? 0) ^ 128;
+    paths.push(join(folder.path, `${at}.png`));
+    await sharp(page, { raw: { width: 64, height: 64, channels: 1 } }).toFile(paths[at] as string);
+  }
+  const fingerprints = await Promise.all(paths.map((path) => fingerprintOfFile(readFileSync(path))));
+  expect(new Set(await matchFingerprints(Buffer.concat(fingerprints as Uint8Array[]))).size).toBe(6);
+  await using index = await openIndex(join(folder.path, 'index'), { model });
+  await index.group(paths);
+  expect((await index.labels()).map(({ count }) => count)).toEqual([4, 4, 4, 4, 4, 4]);
+  await index.move(1, 'other');
+  expect((await index.suspects()).map(({ kind }) => kind)).not.toContain('copy');
 });

@@ -1,13 +1,13 @@
 import { once } from 'node:events';
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import Database from 'libsql';
 import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../../../vitest.folders.ts';
 import { failure } from '../../../../vitest.matchers.ts';
 import { openIndex } from '../src/index.ts';
-import { photo, pixelModel, randomVector, range, vectorModel, view, views } from './support/inputs.ts';
+import { photo, pixelModel, randomVector, range, tagged, vectorModel, view, views } from './support/inputs.ts';
 
 const options = { model: vectorModel(16), onWarning: () => undefined };
 /** A release wrote this index, whose 73 items have 16 dimensions. */
@@ -36,6 +36,37 @@ it('reads a file of format 1 as it is, and migrates it whole at the first change
   await index.add(query, { label: 'lost' });
   writeFileSync(file, FORMAT_1);
   expect(await content()).toEqual(before);
+});
+
+it('migrates a file of format 2, and knows its photos after they are tagged', async () => {
+  await using folder = await temporaryFolder();
+  const at = (name: string): string => join(folder.path, name);
+  // This holds an index and its photos. One is alone, one was moved, one is a box, and heap/3-0.png was erased.
+  const golden = gunzipSync(readFileSync(join(import.meta.dirname, 'golden/format-2.json.gz'))).toString();
+  const contents = JSON.parse(golden) as Record<string, string>;
+  for (const [name, bytes] of Object.entries(contents)) {
+    mkdirSync(dirname(at(name)), { recursive: true });
+    writeFileSync(at(name), bytes, 'latin1');
+  }
+  // A lone photo has only an absolute path.
+  const database = new Database(at('index/index.sqlite'));
+  database.prepare(`UPDATE photos SET json = replace(json, '/tmp/album', ?)`).run(folder.path);
+  database.close();
+  const unchanged = readFileSync(at('index/index.sqlite'));
+  const photos = Object.keys(contents).flatMap((name) => (name.endsWith('.png') ? at(name) : []));
+  const tag = async (path: string, rating: number): Promise<void> =>
+    writeFileSync(path, await tagged(readFileSync(path), rating));
+  // An erased photo left only the digest of its file, so the index must meet that file once more.
+  for (const path of photos.filter((path) => path !== at('heap/3-0.png'))) await tag(path, 1);
+  await using index = await openIndex(at('index'), { model: pixelModel(8) });
+  const items = await index.list();
+  expect(await Promise.all(items.map(({ id }) => index.image(id)))).not.toContain(null);
+  expect([items.length, readFileSync(at('index/index.sqlite')).equals(unchanged)]).toEqual([18, true]);
+  for (const rating of [2, 3]) {
+    expect(await index.group(photos)).toMatchObject({ embedded: 0, added: 0, removed: [at('heap/3-0.png')], gone: [] });
+    expect(await index.list()).toEqual(items);
+    for (const path of photos) await tag(path, rating);
+  }
 });
 
 it('calibrates and screens a large index in a thread, beside a writer, and passes its errors on', async () => {

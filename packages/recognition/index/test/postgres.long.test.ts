@@ -8,9 +8,9 @@ import { inspect } from 'node:util';
 import pg from 'pg';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { freePort } from '../../../../test/e2e/support/free-port.ts';
-import { failure } from '../../../../vitest.matchers.ts';
+import { failure, naming } from '../../../../vitest.matchers.ts';
 import { openIndex } from '../src/index.ts';
-import { range, vectorModel, view, views } from './support/inputs.ts';
+import { photo, pixelModel, range, tagged, vectorModel, view, views } from './support/inputs.ts';
 import { storeSuite } from './support/store-suite.ts';
 
 /** `.ci/tools` sets this to the folder of PostgreSQL's programs, which have pgvector. */
@@ -123,7 +123,21 @@ describe.skipIf(programs === '')('an index in PostgreSQL', () => {
       { id: 1, label: 'mug', metadata: { price: 4 }, path: '/a.jpg', digest: 'd', similarity: 1 },
     ]);
     expect([await index.add([0, 1], { label: 'cup' }), await index.rename('mug', 'jug')]).toEqual([2, 1]);
-    expect(await sql('SELECT version, target FROM circlet_old_state')).toEqual([{ version: 2, target: 0.05 }]);
+    expect(await sql('SELECT version, target FROM circlet_old_state')).toEqual([{ version: 3, target: 0.05 }]);
+  });
+
+  it('migrates the tables of format 2, and knows their photos after they are tagged', async () => {
+    const [location, path, model] = [`${url()}&index=second`, join(folder, 'a.png'), pixelModel(8)];
+    writeFileSync(path, await photo(1));
+    await using before = await openIndex(location, { model });
+    await before.add(path, { label: 'a' });
+    const items = await before.list();
+    await sql(`ALTER TABLE circlet_second_items DROP picture; ALTER TABLE circlet_second_state DROP dismissals;
+      UPDATE circlet_second_state SET version = 2`);
+    writeFileSync(path, await tagged(await photo(1)));
+    await using index = await openIndex(location, { model });
+    expect([await index.group([path]), await index.list()]).toMatchObject([{ embedded: 0, gone: [] }, items]);
+    expect(await sql('SELECT picture FROM circlet_second_items')).toEqual([{ picture: naming('pixelDigest') }]);
   });
 
   it('takes the bursts of a migrated index out of its graph', async () => {
@@ -133,7 +147,8 @@ describe.skipIf(programs === '')('an index in PostgreSQL', () => {
     await before.addAll([...views(32, range(0, 5), 2), ...burst]);
     const graph = `SELECT id, original, pg_relation_size('circlet_video_items_graph') FROM circlet_video_items ORDER BY id`;
     const expected = await sql(graph);
-    await sql(`ALTER TABLE circlet_video_items DROP region, DROP former_label, DROP original;
+    await sql(`ALTER TABLE circlet_video_items DROP region, DROP former_label, DROP original, DROP picture;
+      ALTER TABLE circlet_video_state DROP dismissals;
       UPDATE circlet_video_state SET version = 1`);
     await (await openIndex(location)).close();
     expect(await sql(graph)).toEqual(expected);

@@ -1,6 +1,6 @@
 import { commandLine, formatCount, UsageError } from '@circlet/common';
 import type { Command } from '../command.ts';
-import { INDEX_MODEL_FLAGS, indexCommand } from '../index-command.ts';
+import { goneLines, INDEX_MODEL_FLAGS, indexCommand } from '../index-command.ts';
 import { OUTSIDE_LINKS } from '../shared-flags.ts';
 import { group, type GroupFlags } from '../../operations/group.ts';
 
@@ -30,12 +30,14 @@ export const command: Command<GroupFlags & { readonly json?: boolean }> = {
         throw new UsageError(`Name one folder of images, as in: ${commandLine('group')} photos`);
       const grouping = await group(source, flags, context);
       const { groups, alone, withoutFace, removed, broken, embedded, added, imageRoot, table, page } = grouping;
+      goneLines(grouping.gone, 'are gone or have changed').forEach((line) => context.onLine(line));
       const counts = [
         `Groups: ${formatCount(groups.length)}`,
         `in a group: ${formatCount(groups.reduce((sum, { images }) => sum + images.length, 0))}`,
         `alone: ${formatCount(alone.length)}`,
         withoutFace.length > 0 && `photos without a face: ${formatCount(withoutFace.length)}`,
         removed.length > 0 && `removed from the index earlier: ${formatCount(removed.length)}`,
+        grouping.forgotten.length > 0 && `alone earlier, and now gone: ${formatCount(grouping.forgotten.length)}`,
         broken > 0 && `unreadable: ${formatCount(broken)}`,
       ];
       context.onLine(counts.filter(Boolean).join('; '));

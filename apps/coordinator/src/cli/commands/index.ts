@@ -1,14 +1,17 @@
 import { commandLine, counted, formatCount, isRecord, messageOf, readable, UsageError } from '@circlet/common';
-import { type IndexItem, MAX_CHECKED_ITEMS, openIndex, type Suspect } from '@circlet/index';
+import { type ImageIndex, type IndexItem, MAX_CHECKED_ITEMS, openIndex, type Suspect } from '@circlet/index';
+import { curatorOf } from '@circlet/index/internal';
 import type { Command } from '../command.ts';
 import {
   BOX,
   calibrationLines,
   FALSE_IDENTIFICATION_RATE,
+  goneLines,
   INDEX,
   INDEX_MODEL_FLAGS,
   indexCommand,
   type IndexContext,
+  itemLine,
   parseBox,
 } from '../index-command.ts';
 import { KIND, LABEL_FLAGS, OUTSIDE_LINKS } from '../shared-flags.ts';
@@ -115,11 +118,7 @@ async function add(flags: Flags, sources: readonly string[], context: IndexConte
     );
   for (const { id, path } of replaced)
     context.onLine(`Item ${id} is erased, because another picture has replaced ${readable(path ?? '', 500)}`);
-  if (gone.length > 0) {
-    context.onLine('These items stay enrolled, although their files are gone, have changed or are labelled unknown:');
-    gone.forEach((item) => context.onLine(itemLine(item)));
-    context.onLine(`To erase them, pass their ids to: ${commandLine('index')} remove`);
-  }
+  goneLines(gone, 'are gone, have changed or are labelled unknown').forEach((line) => context.onLine(line));
   const others = [
     present > 0 && `; ${formatCount(present)} already enrolled`,
     moved.length > 0 && `; ${formatCount(moved.length)} moved`,
@@ -208,7 +207,7 @@ async function relabel(
   await using index = await openIndex(location);
   const moved = await index[action](from, to);
   onLine(`Moved ${counted(moved, 'item')} from '${from}' to '${to}'`);
-  return { moved };
+  return { moved, ...(await warnOfSpelling(index, to, onLine)) };
 }
 
 async function move(
@@ -224,10 +223,16 @@ async function move(
   await using index = await openIndex(location);
   const moved = await index.move(ids, label);
   onLine(`Moved ${counted(moved, 'item')} to '${label}'`);
-  if (moved === ids.length) return { moved };
+  if (moved === ids.length) return { moved, ...(await warnOfSpelling(index, label, onLine)) };
   throw new UsageError(
     `${index.location} lacks ${ids.length - moved} of the ids. See what it has with: ${commandLine('index')} list`,
   );
+}
+
+async function warnOfSpelling(index: ImageIndex, label: string, onLine: IndexContext['onLine']): Promise<object> {
+  const warnings = await curatorOf(index).checkSpelling(label);
+  for (const { message } of warnings) onLine(message);
+  return warnings.length === 0 ? {} : { warnings };
 }
 
 async function backup(
@@ -262,20 +267,6 @@ async function reembed(flags: Flags, _args: unknown, context: IndexContext): Pro
   const { location, model } = opened.index;
   context.onLine(`${location} now holds the embeddings of model ${model.sha256.slice(0, 12)}`);
   return { index: location, model };
-}
-
-function itemLine({ id, label, path, box, metadata }: Omit<IndexItem, 'digest'>): string {
-  const fields = [
-    String(id).padStart(6),
-    label,
-    path ?? '',
-    box?.map(Math.round).join(',') ?? '',
-    Object.keys(metadata).length > 0 ? JSON.stringify(metadata) : '',
-  ];
-  return fields
-    .filter(Boolean)
-    .map((field) => readable(field, 500))
-    .join('  ');
 }
 
 function jsonObject(flag: string, text: unknown): object {

@@ -61,3 +61,11 @@ export async function sideBySide(left: number, right: number): Promise<Buffer> {
     .png()
     .toBuffer();
 }
+
+/** Returns a PNG with the same pixels and a rating in its header, as a photo manager would write it. */
+export function tagged(png: Uint8Array, rating = 5): Promise<Buffer> {
+  return sharp(png)
+    .withExif({ IFD0: { ImageDescription: `rating ${rating}` } })
+    .png()
+    .toBuffer();
+}

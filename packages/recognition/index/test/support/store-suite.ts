@@ -1,13 +1,16 @@
 // Both stores must pass these tests.
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import sharp from 'sharp';
 import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../../../../vitest.folders.ts';
 import { failure, naming } from '../../../../../vitest.matchers.ts';
 import { type IndexItem, isIndex, openIndex } from '../../src/index.ts';
-import { photo, pixelModel, randomVector, range, sideBySide, vectorModel, view, views } from './inputs.ts';
+import { curatorOf } from '../../src/internal.ts';
+import { openStore } from '../../src/open-store.ts';
+import { readRecords } from '../../src/photo-records.ts';
+import { photo, pixelModel, randomVector, range, sideBySide, tagged, vectorModel, view, views } from './inputs.ts';
 
 const model = pixelModel(8);
 
@@ -73,6 +76,86 @@ export function storeSuite(newLocation: () => string): void {
     expect(await index.group(files())).toEqual({ ...second, embedded: 0, added: 0 });
     await using other = await openIndex(location, { model: pixelModel(7), reembed: true });
     expect(await other.group(files())).toEqual({ ...second, embedded: 1, added: 0 });
+  });
+
+  it('knows a photo by its pixels, lets lone ones be named, and reports deleted ones', async () => {
+    await using folder = await temporaryFolder();
+    const at = (name: string): string => join(folder.path, name);
+    for (const thing of range(1, 10)) {
+      for (const shot of range(0, thing < 7 ? 3 : 1)) writeFileSync(at(`${thing}-${shot}`), await photo(thing, shot));
+    }
+    const files = (): string[] => readdirSync(folder.path).map(at);
+    const location = newLocation();
+    await using index = await openIndex(location, { model });
+    const { alone } = curatorOf(index);
+    await index.group(files());
+    await index.remove({ label: 'group-1' });
+    await index.merge('group-2', 'Ann');
+    const items = await index.list();
+    for (const file of files()) writeFileSync(file, await tagged(readFileSync(file)));
+    expect(await index.image(items[0]?.id as number)).not.toBeNull();
+    expect(await index.enrol([{ image: at('2-0'), label: 'Ann' }])).toMatchObject([{ isNew: false }]);
+    renameSync(at('1-0'), at('erased and moved'));
+    expect(await index.group(files())).toMatchObject({ embedded: 0, added: 0, removed: { length: 3 }, gone: [] });
+    expect(await index.list()).toEqual(items);
+
+    const { keys } = await alone.list('');
+    const images = await Promise.all(keys.map((key) => alone.image(key)));
+    const key = keys[images.findIndex((image) => image?.equals(readFileSync(at('7-0'))))] as string;
+    expect(await alone.name([key], 'ann')).toMatchObject([{ warnings: [{ kind: 'other-spelling', label: 'Ann' }] }]);
+    expect([await alone.name([key], 'twice'), await alone.image(key)]).toEqual([[], null]);
+    await index.remove({ label: 'ann' });
+    await index.remove(await index.add(await photo(8), { label: 'by hand' }));
+    const store = await openStore(location, null);
+    const records = await readRecords(store).finally(() => store.close());
+    expect([...records.values()].filter(({ fingerprint }) => fingerprint !== null)).toMatchObject([
+      { path: at('9-0') },
+    ]);
+
+    rmSync(at('9-0'));
+    rmSync(at('3-0'));
+    writeFileSync(at('3-1'), await photo(3, 9));
+    expect(await index.group(files())).toMatchObject({
+      removed: { length: 5 },
+      gone: [{ path: at('3-0') }, { path: at('3-1') }],
+      forgotten: [at('9-0')],
+    });
+  });
+
+  it('edits only the items that still have the label, and undoes a change without a trace', async () => {
+    await using index = await openIndex(newLocation(), { model: vectorModel(32) });
+    const curator = curatorOf(index);
+    await index.addAll(views(32, [1, 2], 3));
+    await index.rename('thing 1', 'a');
+    const before = await index.list();
+    const ids = [1, 2, 3];
+    for (const how of ['merge', 'move'] as const) {
+      expect(await curator.relabel(how, { label: 'a', ids: [...ids, 4] }, 'thing 2')).toBe(3);
+      expect(await curator.undo({ label: 'thing 2', ids: [...ids, 4] }, 'a')).toBe(3);
+      expect(await index.list()).toEqual(before);
+    }
+    await index.rename('a', 'b');
+    await index.rename('thing 2', 'a');
+    await expect(curator.undo({ label: 'b', ids }, 'a')).rejects.toThrow(failure('CIRCLET_INDEX_INPUT', 'in use'));
+    await index.merge('a', 'b');
+    await index.move(1, 'c');
+    expect([await curator.remove({ label: 'b', ids }), await index.count()]).toEqual([2, 4]);
+  });
+
+  it('lists a dismissed suspect no more, even after a rename or the removal of its item', async () => {
+    const location = newLocation();
+    await using index = await openIndex(location, { model: vectorModel(64) });
+    const twin = range(5, 9).map((shot) => ({ vector: view(64, 0, shot), label: 'twin' }));
+    await index.addAll([...views(64, range(0, 20), 4), ...twin, { vector: view(64, 2, 9), label: 'thing 3' }]);
+    const [suspects, before] = [await index.suspects(), await index.calibrate()];
+    expect(suspects.map(({ kind }) => kind).sort()).toEqual(['misfiled', 'same-thing']);
+    for (const { kind, item, other } of suspects) await curatorOf(index).dismiss(kind, item.id, other.id);
+    await index.rename('twin', 'sibling');
+    await index.remove(suspects.find(({ kind }) => kind === 'same-thing')?.item.id as number);
+    await using again = await openIndex(location);
+    const after = await again.calibrate();
+    expect([await again.suspects(), after.doubts.filter(({ kind }) => kind === 'same-thing')]).toEqual([[], []]);
+    expect(after.threshold).toBeGreaterThan(before.threshold);
   });
 
   it('adds, lists and removes items, which last, and never reuses an id', async () => {

@@ -1,0 +1,3 @@
+// Helpers for Circlet's other packages. Nothing here is promised to users.
+export { curatorOf } from './curator.ts';
+export { FILE_KEYS, type PhotoKeys } from './photo-keys.ts';
