@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { createRequire } from 'node:module';
 import type { AddressInfo } from 'node:net';
@@ -310,6 +310,74 @@ describe.skipIf(chromium === null)('in a browser', () => {
     expect(await page.locator('#view li strong').allTextContents()).toEqual(['Café 4999']);
     await index.remove((await index.list()).map(({ id }) => id));
     await page.close();
+  });
+
+  it('does no more than a stale tab asked, undoes a merge, and names a lone picture', async () => {
+    // Each of these two photos shows another thing, so both stay alone.
+    mkdirSync(at('heap'));
+    for (const name of ['02', '05']) copyFileSync(at(`images/class-${name}/0.pgm`), at(`heap/${name}.pgm`));
+    await using index = await openIndex(at('guarded'));
+    await index.remove((await index.list()).map(({ id }) => id));
+    await run(place, ['group', 'heap', '--model=model', '--index=guarded', '--threads=1']);
+    const vector = new Float32Array(index.model.dimension).fill(1);
+    const image = readFileSync(A);
+    await index.addAll(['Ann Lee', 'Ann Lee', 'Bea', 'Bea', 'Bea'].map((label) => ({ image, vector, label })));
+    const counts = async (): Promise<string[]> =>
+      (await index.labels()).map(({ label, count }) => `${label}: ${count}`);
+    const questions: string[] = [];
+    const page = await visit(`${guarded}/#token=${TOKEN}`);
+    page.on('dialog', (dialog) => void (questions.push(dialog.message()), dialog.accept()));
+    const rename = async (name: string): Promise<void> => {
+      await page.getByPlaceholder('New or existing name').fill(name);
+      await page.keyboard.press('Enter');
+    };
+
+    await page.getByRole('link', { name: 'Suspects' }).click();
+    const dismissals = page.getByRole('button', { name: 'Not a mistake' });
+    await dismissals.first().waitFor();
+    const numSuspects = await dismissals.count();
+    await dismissals.first().click();
+    await shown(page, '#done', 'Dismissed');
+    expect(await index.suspects()).toHaveLength(numSuspects - 1);
+
+    await page.goto(`${guarded}/#label=Bea`);
+    await rename('Ann Lee');
+    await shown(page, '#view', '5 pictures');
+    await page.reload();
+    await page.getByRole('button', { name: 'Undo the merge' }).click();
+    await shown(page, '#view', '2 pictures');
+    expect(await counts()).toEqual(['Ann Lee: 2', 'Bea: 3']);
+
+    await index.merge('Bea', 'Ann Lee');
+    await page.getByRole('button', { name: 'Remove all' }).click();
+    await shown(page, '#view', '3 pictures');
+    expect([questions.at(-1), await counts()]).toEqual([naming('Erase 2 pictures'), ['Ann Lee: 3']]);
+    await index.add(vector, { label: 'Ann Lee' });
+    await rename('Cy');
+    await shown(page, '#problem', 'edited elsewhere');
+
+    await page.getByRole('link', { name: 'Alone' }).click();
+    await page.locator('#view .choice img').first().waitFor();
+    await page.getByRole('checkbox').first().press('Space');
+    await page.keyboard.press('Enter');
+    await page.keyboard.type('ann lee\n');
+    await shown(page, '#last-edit', 'another spelling');
+    await expectAccessible(page);
+    expect(await counts()).toEqual(['Ann Lee: 4', 'ann lee: 1']);
+    await page.close();
+
+    const reader = await visit(`${guarded}/#token=${READ_TOKEN}`);
+    const controls = reader.locator('#app :is(button, input):not([id^=photo-], [type=search], .more):visible');
+    await reader.locator('#read-only').waitFor();
+    await reader.setInputFiles('#photo-file', A);
+    await reader.locator('#neighbours li').first().waitFor();
+    expect(await controls.count()).toBe(0);
+    for (const view of ['label=Ann+Lee', 'groups', 'alone', 'suspects']) {
+      await reader.goto(`${guarded}/#${view}`);
+      await reader.locator('#view-content:not(:has-text("…"))').waitFor();
+      expect(await controls.count()).toBe(0);
+    }
+    await reader.close();
   });
 
   it('counts and names the faces of a photo, enrols the one that is clicked, and shows what a warning means', async () => {

@@ -1,21 +1,12 @@
-// The views that manage the index: its labels, one label's items, the unnamed groups and the suspects.
+// The views that manage the index: its labels, one label's items, the unnamed groups, the lone pictures
+// and the suspects.
 // An item is an enrolled picture, a group is an unnamed cluster such as `group-3`, and a suspect is a likely mistake.
 import { counted } from '@circlet/common/format';
-import { button, byId, type Child, labelForm, pagedList, tag } from './dom.ts';
-import {
-  countOf,
-  isGroup,
-  type LabelCount,
-  linkTo,
-  moveItems,
-  namedLabels,
-  removeItems,
-  renameOrMerge,
-  splitItems,
-  unnamedGroups,
-} from './labels.ts';
+import { announce, button, byId, type Child, labelForm, pagedList, tag } from './dom.ts';
+import { moveItems, nameLonePictures, removeItems, renameOrMerge, splitItems } from './edits.ts';
+import { countOf, isGroup, type LabelCount, linkTo, namedLabels, unnamedGroups } from './labels.ts';
 import { itemTile, picturesOf, thumbnail, tile } from './pictures.ts';
-import { call, type Item, listItems } from './server.ts';
+import { access, call, idsOfLabel, ifEditable, type Item, itemById, post } from './server.ts';
 
 interface Suspect {
   readonly kind: 'misfiled' | 'same-thing' | 'copy';
@@ -23,7 +14,7 @@ interface Suspect {
   readonly other: Item;
 }
 
-const [TILES_PER_PAGE, ROWS_PER_PAGE, PICTURES_PER_GROUP, ITEMS_PER_REQUEST] = [84, 20, 6, 1000];
+const [TILES_PER_PAGE, ROWS_PER_PAGE, PICTURES_PER_GROUP] = [84, 20, 6];
 
 export const note = (...text: Child[]): HTMLElement => tag('p', { class: 'about' }, ...text);
 
@@ -55,13 +46,18 @@ export function groupsView(): Child[] {
   }
   function rowOf({ label, count }: LabelCount): HTMLLIElement {
     const form = labelForm('Who or what is this?', 'Name', async (name) => {
-      if (await renameOrMerge(label, name)) dismiss(row, 'input');
+      if (await renameOrMerge(label, name, count)) takeAway(row, 'input');
     });
-    const row = tag('li', {}, tile(label, picturesOf(label, PICTURES_PER_GROUP), counted(count, 'picture')), form);
+    const row = tag(
+      'li',
+      {},
+      tile(label, picturesOf(label, PICTURES_PER_GROUP), counted(count, 'picture')),
+      ...ifEditable(form),
+    );
     return row;
   }
   return [
-    note('A name that exists merges the two. Open a group to split or remove it.'),
+    ...ifEditable(note('A name that exists merges the two. Open a group to split or remove it.')),
     pagedList('rows groups', groups, ROWS_PER_PAGE, rowOf),
   ];
 }
@@ -76,12 +72,12 @@ export async function suspectsView(): Promise<Child[]> {
     const action = (text: string, change: () => Promise<boolean>): HTMLElement =>
       button(text, async () => {
         // Moving or merging into a label that has just been merged away would bring it back.
-        const gone = [item, other].find(({ label }) => countOf(label) === 0);
-        if (gone !== undefined) {
-          dismiss(row, 'button');
-          throw new Error(`Nothing was changed, because “${gone.label}” is gone. Reload the page to check again.`);
+        for (const { id, label } of [item, other]) {
+          if ((await itemById(id))?.label === label) continue;
+          takeAway(row, 'button');
+          throw new Error(`Nothing was changed, because “${label}” has been edited. Reload the page to check again.`);
         }
-        if (await change()) dismiss(row, 'button');
+        if (await change()) takeAway(row, 'button');
       });
     const remove = ({ id, label }: Item): HTMLElement =>
       action(`Remove from “${label}”`, () => removeItems(label, [id]));
@@ -92,18 +88,23 @@ export async function suspectsView(): Promise<Child[]> {
     const [explanation = '', ...actions] = {
       misfiled: [
         'The first picture fits the other label better.',
-        action(`Move to “${other.label}”`, () => moveItems([item.id], other.label)),
+        action(`Move to “${other.label}”`, () => moveItems(item.label, [item.id], other.label)),
         remove(item),
       ],
       'same-thing': ['These two labels may be one.', ...merge(other, item), ...merge(item, other)],
       copy: ['One picture has two labels.', remove(item), remove(other)],
     }[kind];
+    const keep = action('Not a mistake', async () => {
+      await post('suspects/dismiss', { kind, item: item.id, other: other.id });
+      announce('Dismissed. This is not listed again.');
+      return true;
+    });
     const pair = tag('div', { class: 'evidence' }, itemTile(item), itemTile(other));
     const row = tag(
       'li',
       {},
       pair,
-      tag('div', {}, tag('p', {}, explanation), tag('div', { class: 'sources' }, ...actions)),
+      tag('div', {}, tag('p', {}, explanation), ...ifEditable(tag('div', { class: 'sources' }, ...actions, keep))),
     );
     return row;
   }
@@ -111,7 +112,7 @@ export async function suspectsView(): Promise<Child[]> {
 }
 
 /** Takes away a row that is done, and passes the focus to the next one's control. */
-function dismiss(row: HTMLElement, controlSelector: string): void {
+function takeAway(row: HTMLElement, controlSelector: string): void {
   const next = row.nextElementSibling ?? row.previousElementSibling;
   (next?.querySelector<HTMLElement>(controlSelector) ?? byId('view-title')).focus();
   row.remove();
@@ -119,33 +120,55 @@ function dismiss(row: HTMLElement, controlSelector: string): void {
 
 /** @param reload - Shows the view afresh. */
 export async function labelView(label: string, reload: () => Promise<void>): Promise<Child[]> {
-  const items: Item[] = [];
-  for (let after: number | null = 0; after !== null;) {
-    const page = await listItems({ label, after, limit: ITEMS_PER_REQUEST });
-    items.push(...page.items);
-    after = page.next;
-  }
-  if (items.length === 0) return [note('This label has no pictures. It may have been renamed or removed.')];
-  const selected = new Set<number>();
+  const ids = await idsOfLabel(label);
+  if (ids.length === 0) return [note('This label has no pictures. It may have been renamed or removed.')];
   async function refreshIfChanged(isChanged: Promise<boolean>): Promise<void> {
     if (!(await isChanged)) return;
     if (countOf(label) > 0) await reload();
     else location.replace(isGroup(label) ? '#groups' : '#labels');
   }
   const rename = labelForm('New or existing name', 'Rename or merge', async (name) => {
-    if (await renameOrMerge(label, name)) location.replace(linkTo(name));
+    if (await renameOrMerge(label, name, ids)) location.replace(linkTo(name));
   });
+  const removeAll = button('Remove all', () => refreshIfChanged(removeItems(label, ids)), 'danger');
+  return [
+    ...ifEditable(tag('div', { class: 'sources' }, rename, removeAll)),
+    ...selectableTiles(ids, 'Select those that do not belong.', (selected) => [
+      button('Split off', () => refreshIfChanged(splitItems(label, [...selected]))),
+      button('Remove', () => refreshIfChanged(removeItems(label, [...selected])), 'danger'),
+      labelForm('Another label', 'Move', (name) => refreshIfChanged(moveItems(label, [...selected], name))),
+    ]),
+  ];
+}
+
+export async function aloneView(reload: () => Promise<void>): Promise<Child[]> {
+  const keys: string[] = [];
+  for (let after: string | null = ''; after !== null;) {
+    const page: { keys: string[]; next: string | null } = await call('GET', 'alone', { after });
+    keys.push(...page.keys);
+    after = page.next;
+  }
+  if (keys.length === 0) return [note('Grouping has left no picture alone.')];
+  return selectableTiles(keys, 'Select those of one person or thing to name them.', (selected) => [
+    labelForm('Who or what is this?', 'Name', async (name) => {
+      if (await nameLonePictures([...selected], name)) await reload();
+    }),
+  ]);
+}
+
+/** Returns pictures with checkboxes, and the bar of actions that appears when some are selected. */
+function selectableTiles<Id extends number | string>(
+  ids: readonly Id[],
+  instruction: string,
+  actionsFor: (selected: ReadonlySet<Id>) => HTMLElement[],
+): Child[] {
+  const selected = new Set<Id>();
   const count = tag('strong', { role: 'status' });
-  const selectionBar = tag(
-    'div',
-    { class: 'sources selection', hidden: '' },
-    count,
-    button('Split off', () => refreshIfChanged(splitItems([...selected]))),
-    button('Remove', () => refreshIfChanged(removeItems(label, [...selected])), 'danger'),
-    labelForm('Another label', 'Move', (name) => refreshIfChanged(moveItems([...selected], name))),
-  );
-  function rowOf({ id }: Item): HTMLLIElement {
-    const box = tag('input', { type: 'checkbox', 'aria-label': `Picture ${id}` });
+  const selectionBar = tag('div', { class: 'sources selection', hidden: '' }, count, ...actionsFor(selected));
+  function rowOf(id: Id): HTMLLIElement {
+    if (!access.canEdit) return tag('li', {}, thumbnail(id));
+    const name = `Picture ${typeof id === 'number' ? id : ids.indexOf(id) + 1}`;
+    const box = tag('input', { type: 'checkbox', 'aria-label': name });
     box.onchange = () => {
       selected[box.checked ? 'add' : 'delete'](id);
       selectionBar.hidden = selected.size === 0;
@@ -154,22 +177,14 @@ export async function labelView(label: string, reload: () => Promise<void>): Pro
     box.onkeydown = (event) => {
       if (event.key !== 'Enter') return;
       event.preventDefault();
-      selectionBar.querySelector('button')?.focus();
+      selectionBar.querySelector<HTMLElement>('button, input')?.focus();
     };
     return tag('li', {}, tag('label', { class: 'choice' }, box, thumbnail(id)));
   }
+  const keyboardHelp = tag('span', { class: 'keys' }, ' Space selects, and Enter goes to the actions.');
   return [
-    tag(
-      'div',
-      { class: 'sources' },
-      rename,
-      button('Remove all', () => refreshIfChanged(removeItems(label)), 'danger'),
-    ),
-    note(
-      `${counted(items.length, 'picture')}. Select those that do not belong.`,
-      tag('span', { class: 'keys' }, ' Space selects, and Enter goes to the actions.'),
-    ),
-    pagedList('tiles', items, TILES_PER_PAGE, rowOf),
-    selectionBar,
+    note(`${counted(ids.length, 'picture')}. `, ...ifEditable<Child>(instruction, keyboardHelp)),
+    pagedList('tiles', ids, TILES_PER_PAGE, rowOf),
+    ...ifEditable(selectionBar),
   ];
 }

@@ -17,6 +17,9 @@ export function tag<Name extends keyof HTMLElementTagNameMap>(
   return node;
 }
 
+/** Draws the view that the URL names again. */
+export const reloadView = (): void => void dispatchEvent(new Event('hashchange'));
+
 const NOTICE_MS = 5000;
 let noticeTimer: ReturnType<typeof setTimeout> | undefined;
 

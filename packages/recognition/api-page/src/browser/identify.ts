@@ -4,9 +4,10 @@
 import { counted } from '@circlet/common/format';
 import { element } from './element.ts';
 import { announce, button, byId, fill, show, tag } from './dom.ts';
-import { isGroup, refreshLabels, removeItems, suggest } from './labels.ts';
+import { removeItems } from './edits.ts';
+import { isGroup, refreshLabels, suggest } from './labels.ts';
 import { itemTile, picturesOf, setSource, tile, tileById } from './pictures.ts';
-import { call, type Item, listItems } from './server.ts';
+import { access, call, ifEditable, type Item, itemById } from './server.ts';
 
 interface Answer {
   readonly label: string | null;
@@ -56,12 +57,13 @@ const labelInput = element('label', HTMLInputElement);
 let photo: Blob | null = null;
 let faces: readonly Face[] = [];
 let chosenFace = 0;
+let isIdentified = false;
 /** Numbers the requests for an answer, so that an outdated one is dropped. */
 let latestRequest = 0;
 
-/** Shows a photo and its answer. An index that is not editable can only list the nearest images. */
-export async function usePhoto(newPhoto: Blob, isEditable: boolean): Promise<void> {
-  [photo, chosenFace, labelInput.value] = [newPhoto, 0, ''];
+/** Shows a photo and its answer. An embeddings file or a folder, which has no labels, can only list the nearest images. */
+export async function usePhoto(newPhoto: Blob, hasLabels: boolean): Promise<void> {
+  [photo, chosenFace, isIdentified, labelInput.value] = [newPhoto, 0, false, ''];
   latestRequest++;
   for (const id of ['answer', 'warnings', 'faces', 'photo-faces']) fill(id);
   for (const id of ['enrol', 'nearest', 'details']) show(id, false);
@@ -73,7 +75,7 @@ export async function usePhoto(newPhoto: Blob, isEditable: boolean): Promise<voi
   );
   if (photo !== newPhoto) return; // The user has chosen another photo meanwhile.
   show('photo-frame', isVisible);
-  await (isEditable ? identify() : search()).catch((error: unknown) => {
+  await (hasLabels ? identify() : search()).catch((error: unknown) => {
     if (photo !== newPhoto) return;
     fill('reason');
     throw error;
@@ -83,7 +85,7 @@ export async function usePhoto(newPhoto: Blob, isEditable: boolean): Promise<voi
 
 /** Answers again for a photo that has an answer, since its labels may have been changed in another view. */
 export async function refreshAnswer(): Promise<void> {
-  if (!byId('enrol').hidden) await identify();
+  if (isIdentified) await identify();
 }
 
 export async function enrol(): Promise<void> {
@@ -94,7 +96,7 @@ export async function enrol(): Promise<void> {
     doubts,
   } = await call<{ ids: [number]; doubts: Doubt[] }>('POST', 'items', options, photo);
   // The item is read back, because a picture that was enrolled before keeps its corrected label.
-  const [item] = (await listItems({ after: id - 1, limit: 1 })).items;
+  const item = await itemById(id);
   labelInput.value = '';
   announce(`Enrolled as “${item?.label ?? label}”.`);
   // Only the enrolment's warnings that name another label (a match or a similar spelling) are carried over.
@@ -153,14 +155,15 @@ async function identify(enrolmentDoubts: readonly Doubt[] = []): Promise<void> {
   choose(chosenFace);
   const faceName = faces.length === 1 ? 'this face' : 'the chosen face';
   fill('enrol-title', `Enrol ${faces.length === 0 ? 'this photo' : faceName} as`);
-  show('enrol', true);
+  show('enrol', access.canEdit);
+  isIdentified = true;
 
   const { falseIdentificationRate, missRate, warnings, doubts } = result;
   const percent = (rate: number): string => `${Number((100 * rate).toPrecision(2))}%`;
   const details = [
     ...(falseIdentificationRate === null ? [] : [`About ${percent(falseIdentificationRate)} of strangers get a name.`]),
     ...(missRate === null ? [] : [`About ${percent(missRate)} of photos of enrolled things are missed.`]),
-    ...warnings.filter((text) => !doubts.some(({ message }) => message === text)),
+    ...warnings.filter((text) => !doubts.some(({ message, box }) => box !== undefined && message === text)),
   ];
   fill('rates', ...details.map((text) => tag('li', {}, text)));
   show('details', details.length > 0);
@@ -174,9 +177,12 @@ function showAnswer(
 ): void {
   fill('reason', reasonFor(answer, threshold));
   // A warning about a face shows only for that face, and one about items only if enrolment has not given it already.
+  // The items must concern this answer. The others are for the view of the suspects.
+  const closest = answer.neighbours.filter(({ label }) => label === answer.neighbours[0]?.label);
   const shouldShow = ({ box, items }: Doubt): boolean =>
     box === undefined
-      ? !enrolmentDoubts.some((told) => told.items.some((id) => items.includes(id)))
+      ? closest.some(({ id }) => items.includes(id)) &&
+        !enrolmentDoubts.some((told) => told.items.some((id) => items.includes(id)))
       : box.join() === answer.box?.join();
   fill('warnings', ...[...enrolmentDoubts, ...doubts.filter(shouldShow)].map(warningOf));
   suggest(answer.neighbours);
@@ -192,7 +198,7 @@ function showAnswer(
       'li',
       { class: isMatch ? 'match' : '' },
       itemTile(item, `${item.similarity.toFixed(3)}${isMatch ? ', a match' : ''}`),
-      remove,
+      ...ifEditable(remove),
     );
   });
   fill('neighbours', ...tiles);

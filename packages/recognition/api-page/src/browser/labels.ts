@@ -1,7 +1,7 @@
 // The index's labels, which all views share. A group is a cluster that nobody has named, such as `group-3`.
 import { counted } from '@circlet/common/format';
 import { groupNumber } from '@circlet/common/group-label';
-import { announce, fill } from './dom.ts';
+import { fill } from './dom.ts';
 import { call } from './server.ts';
 
 export interface LabelCount {
@@ -55,46 +55,4 @@ export function unnamedGroups(): LabelCount[] {
 export function suggest(offered: readonly { readonly label: string }[]): void {
   const names = new Set(offered.slice(0, MAX_SUGGESTIONS).map(({ label }) => label));
   fill('labels', ...[...names].map((name) => new Option(name)));
-}
-
-/** Renames a label, or merges it into one that exists if the user agrees. It returns whether it did. */
-export async function renameOrMerge(from: string, to: string): Promise<boolean> {
-  await refreshLabels();
-  const merges = countOf(to) > 0;
-  const withCount = (label: string): string => `“${label}” (${counted(countOf(label), 'picture')})`;
-  if (from === to || (merges && !confirm(`Merge ${withCount(from)} into ${withCount(to)}?`))) return false;
-  await call('POST', merges ? 'labels/merge' : 'labels/rename', { from, to });
-  await refreshLabels();
-  announce(merges ? `Merged “${from}” into “${to}”.` : `Renamed “${from}” to “${to}”.`);
-  return true;
-}
-
-/** Many ids would not fit into a URL. */
-const idsBody = (ids: readonly number[]): Blob => new Blob([JSON.stringify({ ids })], { type: 'application/json' });
-
-/** Relabels items. Like the other edits it returns whether it took place, but the user cannot cancel it. */
-export async function moveItems(ids: readonly number[], label: string): Promise<true> {
-  const { moved } = await call<{ moved: number }>('POST', 'items/move', { label }, idsBody(ids));
-  await refreshLabels();
-  announce(`Moved ${counted(moved, 'picture')} to “${label}”.`);
-  return true;
-}
-
-/** Moves items to a new unnamed group. */
-export async function splitItems(ids: readonly number[]): Promise<true> {
-  const { label } = await call<{ label: string }>('POST', 'items/split', {}, idsBody(ids));
-  await refreshLabels();
-  announce(`Moved ${counted(countOf(label), 'picture')} to “${label}”.`);
-  return true;
-}
-
-/** Erases some items of a label, or all of them, if the user agrees. It returns whether it did. */
-export async function removeItems(label: string, ids?: readonly number[]): Promise<boolean> {
-  const what = `${counted(ids?.length ?? countOf(label), 'picture')} of “${label}”`;
-  if (!confirm(`Erase ${what} from the index? Your own files stay.`)) return false;
-  if (ids === undefined) await call('DELETE', 'items', { label });
-  else await call('POST', 'items/remove', {}, idsBody(ids));
-  await refreshLabels();
-  announce(`Removed ${what}.`);
-  return true;
 }

@@ -3,11 +3,12 @@
 import { counted } from '@circlet/common/format';
 import { camera } from './camera.ts';
 import { element } from './element.ts';
-import { groupsView, labelsView, labelView, note, suspectsView } from './collection.ts';
+import { aloneView, groupsView, labelsView, labelView, note, suspectsView } from './collection.ts';
 import { attempt, byId, type Child, fill, onUse, show } from './dom.ts';
+import { showLastEdit } from './edits.ts';
 import { enrol, refreshAnswer, usePhoto } from './identify.ts';
 import { isGroup, namedLabels, refreshLabels, suggest } from './labels.ts';
-import { call, TOKEN_KEY } from './server.ts';
+import { access, call, TOKEN_KEY } from './server.ts';
 
 interface View {
   readonly tab: string;
@@ -21,6 +22,7 @@ const NOT_EDITABLE =
 const VIEWS: readonly View[] = [
   { tab: '#labels', title: 'Labels', content: labelsView },
   { tab: '#groups', title: 'Groups without a name', content: groupsView },
+  { tab: '#alone', title: 'Pictures in no group', content: () => aloneView(showView) },
   {
     tab: '#suspects',
     title: 'Likely mistakes',
@@ -29,7 +31,8 @@ const VIEWS: readonly View[] = [
   },
 ];
 
-let isEditable = false;
+/** Whether the server has an index, and not an embeddings file or a folder of images. */
+let hasLabels = false;
 /** Numbers the changes of view, so that a slow one does not replace a later one. */
 let latestRequest = 0;
 
@@ -41,7 +44,7 @@ function currentView(): View | undefined {
 }
 
 async function showView(): Promise<void> {
-  if (!isEditable) return;
+  if (!hasLabels) return;
   const [view, request] = [currentView(), ++latestRequest];
   for (const link of byId('tabs').querySelectorAll('a')) {
     link.setAttribute('aria-current', String(link.hash === (view?.tab ?? '#identify')));
@@ -62,11 +65,14 @@ async function showView(): Promise<void> {
 }
 
 async function connect(): Promise<void> {
-  const { index } = await call<{ index: { rows: number; editable: boolean } | null }>('GET', '.');
-  isEditable = index?.editable === true;
-  if (!isEditable) fill('status', `The index has ${counted(index?.rows ?? 0, 'item')}. ${NOT_EDITABLE}`);
+  const { index } = await call<{ index: { rows: number; editable: boolean; readOnlyToken?: true } | null }>('GET', '.');
+  access.canEdit = index?.editable === true;
+  hasLabels = access.canEdit || index?.readOnlyToken === true;
+  show('read-only', index?.readOnlyToken === true);
+  showLastEdit();
+  if (!hasLabels) fill('status', `The index has ${counted(index?.rows ?? 0, 'item')}. ${NOT_EDITABLE}`);
   show('login', false);
-  show('tabs', isEditable);
+  show('tabs', hasLabels);
   show('app', true);
   await showView();
 }
@@ -74,7 +80,7 @@ async function connect(): Promise<void> {
 function submitPhoto(photo: Blob | undefined): void {
   if (photo === undefined) return;
   if (currentView() !== undefined) location.hash = '#identify';
-  void attempt(() => usePhoto(photo, isEditable));
+  void attempt(() => usePhoto(photo, hasLabels));
 }
 
 function jpegOf(frame: ImageBitmap): Promise<Blob> {

@@ -1,7 +1,7 @@
 // Shows the pictures of items. Each is fetched only when it comes near the screen.
 import { tag } from './dom.ts';
 import { linkTo } from './labels.ts';
-import { type Item, listItems, send } from './server.ts';
+import { type Item, itemById, listItems, send } from './server.ts';
 
 const loaders = new WeakMap<Element, () => Promise<void>>();
 const observer = new IntersectionObserver(
@@ -28,11 +28,14 @@ export function setSource(image: HTMLImageElement, file: Blob): Promise<void> {
   return image.decode().finally(() => URL.revokeObjectURL(url));
 }
 
-export function thumbnail(id: number): HTMLElement {
+/** Returns the picture of an item by its id, or of a lone picture by its key. */
+export function thumbnail(id: number | string): HTMLElement {
   return lazy(tag('span', { class: 'thumbnail' }), async () => {
     const image = tag('img', { alt: '' });
     // An `img` element cannot send the token.
-    await setSource(image, await (await send('GET', `items/${id}/thumbnail`)).blob());
+    const sent =
+      typeof id === 'number' ? send('GET', `items/${id}/thumbnail`) : send('GET', 'alone/thumbnail', { key: id });
+    await setSource(image, await (await sent).blob());
     return [image];
   });
 }
@@ -56,7 +59,7 @@ export function itemTile({ id, label }: Item, note = ''): HTMLElement {
 /** Returns the tile of an item whose label is not known yet. */
 export function tileById(id: number): HTMLElement {
   return lazy(tag('span', {}, tag('span', { class: 'thumbnail' })), async () => {
-    const { items } = await listItems({ after: id - 1, limit: 1 });
-    return items.filter((item) => item.id === id).map((item) => itemTile(item));
+    const item = await itemById(id);
+    return item === undefined ? [] : [itemTile(item)];
   });
 }

@@ -8,7 +8,14 @@ export interface Item {
 
 type Options = Readonly<Record<string, string | number>>;
 
+export const ITEMS_PER_REQUEST = 1000;
 export const TOKEN_KEY = 'circlet-token';
+
+/** Whether the server lets this tab's token change the index. */
+export const access = { canEdit: false };
+
+/** Returns the controls, unless the token can only read. */
+export const ifEditable = <Control>(...controls: Control[]): Control[] => (access.canEdit ? controls : []);
 
 export async function send(
   method: string,
@@ -42,4 +49,23 @@ export async function call<Answer>(...request: Parameters<typeof send>): Promise
 
 export function listItems(options: Options): Promise<{ items: Item[]; next: number | null }> {
   return call('GET', 'items', options);
+}
+
+export async function itemById(id: number): Promise<Item | undefined> {
+  return (await listItems({ after: id - 1, limit: 1 })).items.find((item) => item.id === id);
+}
+
+export async function idsOfLabel(label: string): Promise<number[]> {
+  const ids: number[] = [];
+  for (let after: number | null = 0; after !== null;) {
+    const page = await listItems({ label, after, limit: ITEMS_PER_REQUEST });
+    ids.push(...page.items.map(({ id }) => id));
+    after = page.next;
+  }
+  return ids;
+}
+
+/** Sends the options as JSON, because many ids would not fit into a URL. */
+export function post<Answer>(path: string, options: object): Promise<Answer> {
+  return call('POST', path, {}, new Blob([JSON.stringify(options)], { type: 'application/json' }));
 }

@@ -2,6 +2,7 @@ import { type ImageIndex, MAX_CHECKED_ITEMS, type NewItem } from '@circlet/index
 import * as z from 'zod';
 import type { ResidentModel } from '../resident-model.ts';
 import { ROUNDING as FLOAT32_TOLERANCE } from '../search/search.ts';
+import { editEndpoints, id, label, suspectKind } from './edit-endpoints.ts';
 import { type Endpoint, endpoint } from './endpoints.ts';
 import type { ApiMetrics } from './instruments.ts';
 import { MAX_LISTED_ITEMS, MAX_NEIGHBOURS, MAX_REQUEST_IMAGES } from './limits.ts';
@@ -10,14 +11,6 @@ import { ApiError } from './responses.ts';
 import { isEditable, type ReadOnlyGallery } from './served-index.ts';
 import type { Thumbnails } from './thumbnails.ts';
 
-const id = z.int().min(1).describe('The id of an item.');
-const ids = z
-  .union([id, z.array(id).min(1).max(MAX_LISTED_ITEMS)])
-  .describe('The ids of items. One that is gone is passed over.');
-const label = z
-  .string()
-  .min(1)
-  .meta({ description: 'The name of the thing or person, in printable characters.', examples: ['blue-mug'] });
 const metadata = z.record(z.string(), z.unknown()).describe('Any JSON object.');
 const k = z.int().min(1).max(MAX_NEIGHBOURS).default(10).describe('The most neighbours to return.');
 const threshold = z.number().min(-1).max(1).optional().describe('The lowest cosine similarity that counts as a match.');
@@ -29,13 +22,11 @@ const Matches = z.array(Item.extend({ similarity: z.number() }));
 const FileMatch = z
   .object({ row: z.int(), item: z.int(), id: z.string(), class: z.string(), similarity: z.number() })
   .describe('An image of an embeddings file or a folder.');
-const Removed = z.object({ removed: z.int().describe('The number of items that were erased.') });
-const Moved = z.object({ moved: z.int().describe('The number of items that were given the label.') });
 const Suspects = z.object({
   unchecked: z.int().optional().describe('The number of items that were not checked, if the index is too large.'),
   suspects: z.array(
     z.object({
-      kind: z.enum(['misfiled', 'same-thing', 'copy']),
+      kind: suspectKind,
       item: Item,
       other: Matches.element.describe('The nearest item of the other label.'),
     }),
@@ -249,76 +240,6 @@ export function indexEndpoints(
       },
     }),
     endpoint({
-      method: 'delete',
-      path: '/items',
-      name: 'removeLabel',
-      summary: 'Erases all items of a label.',
-      isWrite: true,
-      options: z.object({ label }),
-      response: Removed,
-      answer: async ({ options }) => ({ removed: await requireEditableIndex().remove(options) }),
-    }),
-    endpoint({
-      method: 'delete',
-      path: '/items/{id}',
-      name: 'removeItem',
-      summary: 'Erases an item.',
-      isWrite: true,
-      options: z.object({ id }),
-      response: Removed,
-      async answer({ options }) {
-        if ((await requireEditableIndex().remove(options.id)) > 0) return { removed: 1 };
-        throw new ApiError(404, `There is no item ${options.id}. GET /items lists them.`);
-      },
-    }),
-    endpoint({
-      method: 'post',
-      path: '/items/{id}/move',
-      name: 'moveItem',
-      summary: 'Gives an item another label.',
-      isWrite: true,
-      hasNoImages: true,
-      options: z.object({ id, label }),
-      response: Moved,
-      async answer({ options }) {
-        if ((await requireEditableIndex().move(options.id, options.label)) > 0) return { moved: 1 };
-        throw new ApiError(404, `There is no item ${options.id}. GET /items lists them.`);
-      },
-    }),
-    endpoint({
-      method: 'post',
-      path: '/items/move',
-      name: 'moveItems',
-      summary: 'Gives several items another label, in one write.',
-      isWrite: true,
-      hasNoImages: true,
-      options: z.object({ ids, label }),
-      response: Moved,
-      answer: async ({ options }) => ({ moved: await requireEditableIndex().move(options.ids, options.label) }),
-    }),
-    endpoint({
-      method: 'post',
-      path: '/items/split',
-      name: 'splitItems',
-      summary: 'Moves several items to a new unnamed group, in one write.',
-      isWrite: true,
-      hasNoImages: true,
-      options: z.object({ ids }),
-      response: z.object({ label }),
-      answer: async ({ options }) => ({ label: await requireEditableIndex().split(options.ids) }),
-    }),
-    endpoint({
-      method: 'post',
-      path: '/items/remove',
-      name: 'removeItems',
-      summary: 'Erases several items, in one write.',
-      isWrite: true,
-      hasNoImages: true,
-      options: z.object({ ids }),
-      response: Removed,
-      answer: async ({ options }) => ({ removed: await requireEditableIndex().remove(options.ids) }),
-    }),
-    endpoint({
       method: 'get',
       path: '/labels',
       name: 'listLabels',
@@ -344,20 +265,6 @@ export function indexEndpoints(
         return Suspects.parse({ suspects: found, ...(unchecked > 0 && { unchecked }) });
       },
     }),
-    ...(['rename', 'merge'] as const).map((action) =>
-      endpoint({
-        method: 'post',
-        path: `/labels/${action}`,
-        name: `${action}Label`,
-        summary:
-          action === 'rename' ? 'Gives a label a name that is not in use.' : 'Gives all items of a label another one.',
-        isWrite: true,
-        hasNoImages: true,
-        options: z.object({ from: label, to: label }),
-        response: Moved,
-        answer: async ({ options }) => ({ moved: await requireEditableIndex()[action](options.from, options.to) }),
-      }),
-    ),
     endpoint({
       method: 'get',
       path: '/items/{id}/thumbnail',
@@ -371,5 +278,6 @@ export function indexEndpoints(
         return await thumbnails.of(bytes, `Item ${options.id}`);
       },
     }),
+    ...editEndpoints(requireEditableIndex, thumbnails),
   ];
 }

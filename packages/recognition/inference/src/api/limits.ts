@@ -4,8 +4,11 @@ export const MAX_REQUEST_IMAGES = 64;
 /** The maximum number of neighbours that a search through `circlet api` returns for each image. A larger `k` is refused with status 400. */
 export const MAX_NEIGHBOURS = 1_000;
 
-/** The maximum number of items that `circlet api` lists, moves or removes in one request. A larger `limit` or more `ids` are refused with status 400. */
+/** The maximum number of items that `circlet api` lists, or lone pictures that it names, in one request. A larger `limit` or more `keys` are refused with status 400. */
 export const MAX_LISTED_ITEMS = 1_000;
+
+/** The maximum number of `ids` that `circlet api` relabels or removes in one request. More are refused with status 400 or 413. */
+export const MAX_EDITED_ITEMS = 100_000;
 
 /** The maximum size of a form's field other than a file, in a request to `circlet api`. A larger one is refused with status 413. */
 export const MAX_FIELD_BYTES: number = 2 ** 16;

@@ -1,6 +1,6 @@
 import { isRecord, readable } from '@circlet/common';
 import * as z from 'zod';
-import { MAX_FIELD_BYTES, MAX_METADATA_VALUES } from './limits.ts';
+import { MAX_EDITED_ITEMS, MAX_FIELD_BYTES, MAX_METADATA_VALUES } from './limits.ts';
 import { ApiError } from './responses.ts';
 
 export interface ApiRequest<Options> {
@@ -21,7 +21,7 @@ export interface RequestRules<Options extends z.ZodObject = z.ZodObject> {
 }
 
 const MAX_PART_HEADER_BYTES = 4_096;
-const UNREPEATABLE_OPTIONS = ['label', 'id', 'ids', 'from', 'to', 'box', 'boxes'];
+const UNREPEATABLE_OPTIONS = ['label', 'id', 'ids', 'keys', 'from', 'to', 'box', 'boxes'];
 
 type Rules = RequestRules & { readonly maxImages: number };
 
@@ -159,11 +159,11 @@ function parseJson(body: Buffer, rules: Rules): Content {
 /** JSON of millions of tiny values takes many times its size to parse, so its brackets and commas are counted first. */
 function assertFewValues(body: Buffer, rules: Rules): void {
   const { maxImages, dimension, options } = rules;
-  const hasNestedOptions = ['metadata', 'boxes', 'ids'].some((name) => name in options.shape);
+  const hasNestedOptions = ['metadata', 'boxes', 'keys'].some((name) => name in options.shape);
   // An image may need two commas, because a data URL contains one. A vector needs one for each dimension.
   const forInputs = (2 + (dimension ?? 0)) * maxImages;
   const forOptions = 16 + (hasNestedOptions ? MAX_METADATA_VALUES : 0); // 16 covers outer brackets and plain options.
-  let numSeparatorsLeft = forInputs + forOptions;
+  let numSeparatorsLeft = forInputs + forOptions + ('ids' in options.shape ? MAX_EDITED_ITEMS : 0);
   for (const character of '[{,') {
     for (let at = body.indexOf(character); at >= 0; at = body.indexOf(character, at + 1)) {
       if (--numSeparatorsLeft < 0) throw tooManyImages(rules);

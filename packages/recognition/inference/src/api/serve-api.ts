@@ -86,10 +86,14 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   collectDefaultMetrics({ register: metrics.registry });
   await using pictures = thumbnails();
   const endpoints = [...modelEndpoints(model), ...indexEndpoints(model, index, pictures, metrics)];
-  const describe = async (): Promise<object> => ({
+  const describe = async (hasReadToken: boolean): Promise<object> => ({
     model: { name, sha256, inputShape, dimension, faces },
     threshold,
-    index: index && { rows: await index.count(), editable: isEditable(index) },
+    index: index && {
+      rows: await index.count(),
+      editable: isEditable(index) && !hasReadToken,
+      ...(isEditable(index) && hasReadToken && { readOnlyToken: true }),
+    },
   });
   const stopping = new AbortController();
   const stopped = once(stopping.signal, 'abort');

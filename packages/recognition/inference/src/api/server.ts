@@ -10,6 +10,7 @@ import {
   SecurityError,
   servePage,
 } from '@circlet/security';
+import { bearerCheck } from '@circlet/security/internal';
 import type { Endpoint } from './endpoints.ts';
 import { indexHealth } from './index-health.ts';
 import type { ApiMetrics } from './instruments.ts';
@@ -28,7 +29,7 @@ export interface ApiServerOptions extends BodyLimits {
   readonly maxQueue: number;
   readonly origins: AllowedOrigins;
   /** Returns what `GET /` says about the model and the index. */
-  describe(): Promise<object>;
+  describe(hasReadToken: boolean): Promise<object>;
   /** Makes a cheap query of the index, if there is one, for `/health`. */
   readonly pingIndex: () => Promise<unknown>;
   /** The HTML that a browser gets at `/`. */
@@ -151,8 +152,10 @@ export async function startApiServer(endpoints: readonly Endpoint[], options: Ap
   }
   const health: PageHandler = (_request, response) =>
     void healthStatus().then((status) => sendAnswer(response, status === 'ok' ? 200 : 503, { status }));
-  const about: PageHandler = (_request, response) =>
-    void options.describe().then(
+  // The guard has admitted the request, so its token is one of the two.
+  const hasReadToken = options.readToken === undefined ? () => false : bearerCheck(options.readToken);
+  const about: PageHandler = (request, response) =>
+    void options.describe(hasReadToken(request.headers.authorization)).then(
       (description) => sendAnswer(response, 200, { ...description, limits }),
       (error: unknown) => sendError(response, describeError(error, options)),
     );
