@@ -5,8 +5,9 @@ import sharp from 'sharp';
 import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../../../vitest.folders.ts';
 import { groupPhotos, type IndexModel, openIndex } from '../src/index.ts';
+import { curatorOf } from '../src/internal.ts';
 import { openStore } from '../src/open-store.ts';
-import { photo, pixelModel, randomVector, range } from './support/inputs.ts';
+import { photo, pixelModel, randomVector, range, sideBySide, tagged } from './support/inputs.ts';
 
 const model = pixelModel(8);
 
@@ -89,4 +90,29 @@ it('takes filled-in forms of one design for different pictures', async () => {
   expect((await index.labels()).map(({ count }) => count)).toEqual([4, 4, 4, 4, 4, 4]);
   await index.move(1, 'other');
   expect((await index.suspects()).map(({ kind }) => kind)).not.toContain('copy');
+});
+
+it('names one lone face of a tagged photo, and does not bring it back after its removal', async () => {
+  await using folder = await temporaryFolder();
+  const path = join(folder.path, 'two.png');
+  writeFileSync(path, await sideBySide(1, 2));
+  const faces = [0, 64].map((left) => ({
+    box: [left, 0, left + 64, 64],
+    landmarks: [22, 29, 42, 29, 32, 41, 24, 52, 40, 52].map((value, at) => value + (at % 2 ? 0 : left)),
+    score: 1,
+    embedding: randomVector(64, left),
+  }));
+  const embedFaces: IndexModel['embedFaces'] = () => Promise.resolve(faces);
+  await using index = await openIndex(join(folder.path, 'index'), { model: { ...model, faces: true, embedFaces } });
+  const { alone } = curatorOf(index);
+  await index.group([path]);
+  writeFileSync(path, await tagged(readFileSync(path)));
+  const [first, second] = (await alone.list('')).keys as [string, string];
+  const crop = await alone.image(second);
+  await alone.name([second], 'Ann');
+  expect(await index.list()).toMatchObject([{ label: 'Ann', box: faces[1]?.box, isChosen: true }]);
+  expect([await index.image(1), (await alone.list('')).keys]).toEqual([crop, [first]]);
+  expect(await index.group([path])).toMatchObject({ embedded: 0, images: [{ label: 'Ann' }, { label: null }] });
+  await index.remove(1);
+  expect(await index.group([path])).toMatchObject({ embedded: 0, images: [{ box: faces[0]?.box }] });
 });
