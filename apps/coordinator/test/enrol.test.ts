@@ -234,4 +234,7 @@ it('writes a table whose cells stay text in a spreadsheet, and reads it back unc
   await put('a.png', 20);
   writeFileSync(at('groups.csv'), `path,label\n"a.png","'=1+1"\n`);
   expect(await add('groups.csv')).toMatchObject({ added: [{ label: "'=1+1" }] });
+  await put('b.png', 21);
+  writeFileSync(at('groups.csv'), `path,label,labels_escaped\nb.png,'t Hooft,\n`);
+  expect(await add('groups.csv')).toMatchObject({ added: [{ label: "'t Hooft" }] });
 });

@@ -19,5 +19,7 @@ export function escapedLabel(label: string): string {
 
 /** Reverses {@link escapedLabel}, or returns undefined for a cell that is not escaped. */
 export function unescapedLabel(cell: string): string | undefined {
-  return /^'(.+?)'?$/s.exec(cell)?.[1];
+  const label = /^'(.+?)'?$/s.exec(cell)?.[1];
+  // Some spreadsheets save a cell without its first apostrophe, so that of `'t Hooft` may be the label's own.
+  return label === undefined || escapedLabel(label) === label ? undefined : label;
 }
