@@ -3,15 +3,19 @@
 import { FINGERPRINT_BYTES, matchFingerprints } from '@circlet/data/copies';
 import { differInDetail, matchCopies, squareOfFile } from '@circlet/data/internal';
 import type { IndexItem } from './contract.ts';
-import type { Photo } from './label-parts.ts';
 import { imageOf, isSameFingerprint } from './regions.ts';
 import type { Store } from './store.ts';
+
+interface Image {
+  readonly fingerprint: Uint8Array | null;
+  readonly read?: (() => Promise<Uint8Array | null>) | undefined;
+}
 
 /** Each square takes 12 kB. */
 const MAX_CACHED_SQUARES = 4096;
 
 /** Returns for each photo the position of the first one that it is a copy of, or else its own. */
-export function findOriginals(photos: readonly Pick<Photo, 'fingerprint' | 'read'>[]): Promise<Int32Array> {
+export function findOriginals(photos: readonly Image[]): Promise<Int32Array> {
   const blank = new Uint8Array(FINGERPRINT_BYTES);
   return matchCopies(Buffer.concat(photos.map(({ fingerprint }) => fingerprint ?? blank)), async (at) => {
     const bytes = await photos[at]?.read?.();
