@@ -17,6 +17,12 @@ export interface StartOptions {
   readonly tf32?: boolean;
 }
 
+/**
+ * One thread launches a GPU's kernels while another serves the queues of the collective ops. TensorFlow's default of
+ * one for each core only adds wake-ups.
+ */
+const GPU_INTER_OP_THREADS = 2;
+
 const DIAGNOSIS_TIMEOUT_MS = 120_000;
 const MAX_LOG_LINES = 8;
 
@@ -42,6 +48,7 @@ export function startTensorflow({ directory, threads, deterministic, tf32 }: Sta
     runtime = startRuntime({
       directory,
       ...(intraOpThreads === undefined ? {} : { intraOpThreads }),
+      ...(gpu === null ? {} : { interOpThreads: GPU_INTER_OP_THREADS }),
       ...(deterministic === true ? { deterministic } : {}),
       ...(tf32 === true && mayUseTf32() ? { tf32 } : {}),
       ...(gpu === null || gpuHasBf16(gpu.capability) ? {} : { emulateBf16: true }),

@@ -1,6 +1,6 @@
 import koffi from 'koffi';
 import { describe, expect, it } from 'vitest';
-import { detachView, viewMemory } from '../src/c-api/foreign-memory.ts';
+import { detachView, RecurringViews, viewMemory } from '../src/c-api/foreign-memory.ts';
 
 /** This is native memory of the size of a gradient bucket. */
 const LENGTH = 6_000_000;
@@ -25,6 +25,23 @@ describe('a view of foreign memory', () => {
     for (let turn = 0; turn < 100; turn++) detachView(viewFloats(koffi.address(memory), LENGTH));
     // A single view that was left would add 24 MB.
     expect(process.memoryUsage().external - before).toBeLessThan(12e6);
+  });
+
+  it("keeps V8's count of external memory level while the buckets of a step come and go", () => {
+    const memory = new Float32Array(LENGTH).fill(7);
+    const [address, views] = [koffi.address(memory), new RecurringViews()];
+    const counts: number[] = [];
+    for (let step = 0; step < 3; step++) {
+      const buckets = [1, 2, 3, 4].map(() => views.open(address, LENGTH));
+      counts.push(process.memoryUsage().external);
+      expect(buckets.map((bucket) => bucket.at(-1))).toEqual([7, 7, 7, 7]);
+      for (const bucket of buckets) views.detach(bucket, address);
+      counts.push(process.memoryUsage().external);
+      expect(buckets.map(({ length }) => length)).toEqual([0, 0, 0, 0]);
+    }
+    // Only a rise starts a collection, and an unrelated collection may lower the count. The buckets have 96 MB.
+    const rises = counts.slice(1).map((count, index) => count - (counts[index] as number));
+    expect(Math.max(...rises)).toBeLessThan(12e6);
   });
 
   it('is empty for a null pointer', () => {

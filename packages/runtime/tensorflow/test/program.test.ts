@@ -184,3 +184,23 @@ describe('tracing', () => {
     expect([...(await y!.read())]).toEqual([...numbers(16, 5).map((value) => value + 1)]);
   });
 });
+
+it('all-reduces a long tensor in pieces, which are empty once the op has ended', async () => {
+  const length = 2 ** 22 + 5;
+  using program = engine.compile({
+    ...{ name: 'long', precision: 'fp32', ports: true, variables: {} },
+    inputs: { x: { shape: [length], dtype: 'float32' } },
+    body: ({ inputs: { x } }) => ({ y: ops.allReduce(x!) }),
+  });
+  const held: Float32Array[] = [];
+  const allReduce = (_port: unknown, pieces: readonly Float32Array[]) => {
+    expect(pieces.map((piece) => piece.length)).toEqual([2 ** 22, 5]);
+    for (const piece of pieces) piece[piece.length - 1]! *= 10;
+    return Promise.resolve(void held.push(...pieces));
+  };
+  const x = new Float32Array(length).fill(1).fill(2, -1);
+  const { y } = await program.run({ x }, { collectives: { allReduce } as never });
+  using sum = y!;
+  expect([...(await sum.read()).subarray(-7)]).toEqual([1, 10, 1, 1, 1, 1, 20]);
+  expect(held.map((piece) => piece.length)).toEqual([0, 0]);
+});

@@ -2,7 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { cLibrary } from '@circlet/common/system';
 import koffi from 'koffi';
-import type { CApi, NativeFunction, Pointer } from './declarations.ts';
+import type { NativeFunction, Pointer } from './declarations.ts';
 
 type Transfer = (this: ArrayBuffer, newLength: 0) => ArrayBuffer;
 
@@ -27,15 +27,43 @@ export function viewMemory(address: Pointer | null, numBytes: number): ArrayBuff
   return view;
 }
 
-/** Makes sure that a tensor holds what was written to the view of its memory. */
-export function flushView(api: CApi, tensor: Pointer, { buffer }: ArrayBufferView): void {
-  if (ARE_VIEWS_COPIES && buffer.byteLength > 0) copy(api.TF_TensorData(tensor) as Pointer, buffer, buffer.byteLength);
+/** Smaller views are too few to add up to much. */
+const MIN_STAND_IN_BYTES = 2 ** 18;
+
+/**
+ * Opens and detaches views that come and go in every step, without starting garbage collections. V8 starts a full one
+ * whenever its count of external memory has risen by 64 MB or less, as it does with a few buckets in flight. So each
+ * detached view leaves a stand-in of its size, which nothing can reach, until the next view of that size replaces it.
+ */
+export class RecurringViews {
+  readonly #standIns = new Map<number, Uint8Array[]>();
+
+  // Both methods add before they subtract, because V8 measures from the lowest count that it has seen.
+  open(address: Pointer | null, length: number): Float32Array {
+    const view = new Float32Array(viewMemory(address, Float32Array.BYTES_PER_ELEMENT * length));
+    const standIn = this.#standIns.get(length)?.pop();
+    if (standIn !== undefined) detachView(standIn);
+    return view;
+  }
+
+  detach(view: Float32Array, address: Pointer | null): void {
+    if (!ARE_VIEWS_COPIES && view.byteLength >= MIN_STAND_IN_BYTES) {
+      const standIns = this.#standIns.get(view.length) ?? [];
+      standIns.push(new Uint8Array(viewMemory(address, view.byteLength)));
+      this.#standIns.set(view.length, standIns);
+    }
+    detachView(view);
+  }
+}
+
+/** Makes sure that the memory holds what was written to its view. */
+export function flushView(address: Pointer | null, { buffer }: ArrayBufferView): void {
+  if (ARE_VIEWS_COPIES && buffer.byteLength > 0) copy(address as Pointer, buffer, buffer.byteLength);
 }
 
 /**
  * Detaches a view, so that code which still holds it sees an empty array instead of freed memory. V8 then also stops
- * counting it as external memory. It would otherwise start a full garbage collection for every 64 MB of views, which
- * cost two workers with IResNet100 a tenth of each step.
+ * counting it as external memory.
  */
 export function detachView(view: Float32Array | Uint8Array): void {
   transfer ??= arrayBufferTransfer();

@@ -1,7 +1,7 @@
 import type { Pointer } from '../c-api/declarations.ts';
-import { detachView, flushView, viewMemory } from '../c-api/foreign-memory.ts';
+import { flushView, type RecurringViews } from '../c-api/foreign-memory.ts';
 import { DT } from '../dtypes.ts';
-import { newHostTensor } from '../eager/host-tensor.ts';
+import { newHostTensor, readHostTensor } from '../eager/host-tensor.ts';
 import type { Runtime } from '../runtime.ts';
 import { checked } from '../status.ts';
 
@@ -10,34 +10,45 @@ import { checked } from '../status.ts';
  * it, so the only way to hand changed values to TensorFlow is `toHandle`.
  */
 export interface HostView extends Disposable {
-  readonly values: Float32Array;
-  /** Returns a new handle, which the caller owns, of the memory behind `values`. */
+  /** The values in consecutive pieces, which are empty once the view is disposed. */
+  readonly pieces: readonly Float32Array[];
+  /** Returns a new handle, which the caller owns, of the memory behind `pieces`. */
   toHandle(): Pointer;
 }
 
 /**
  * Opens a host view of a tensor. With `CIRCLET_COPY_HOST_VIEWS=1` the view is always a copy, as it is for a tensor on a GPU, so
  * that tests on a CPU notice code that expects its writes to reach the original.
+ *
+ * @param lengths - The lengths of the pieces, which add up to the tensor's.
  */
-export function hostView({ api }: Runtime, handle: Pointer, length: number): HostView {
+export function hostView(
+  { api }: Runtime,
+  handle: Pointer,
+  views: RecurringViews,
+  lengths: readonly number[],
+): HostView {
   let tensor = checked(api, 'read', (status) => api.TFE_TensorHandleResolve(handle, status));
-  let values = new Float32Array(viewMemory(api.TF_TensorData(tensor), 4 * length));
-  const close = (): void => {
-    detachView(values);
-    api.TF_DeleteTensor(tensor);
-  };
   if (process.env['CIRCLET_COPY_HOST_VIEWS'] === '1') {
-    const copy = newHostTensor(api, [length], DT.FLOAT, values);
-    close();
-    tensor = copy;
-    values = new Float32Array(viewMemory(api.TF_TensorData(copy), 4 * length));
+    const values = readHostTensor(api, tensor) as Float32Array;
+    api.TF_DeleteTensor(tensor);
+    tensor = newHostTensor(api, [values.length], DT.FLOAT, values);
   }
+  let next = api.TF_TensorData(tensor);
+  const opened = lengths.map((length) => {
+    const address = next;
+    if (next !== null) next += BigInt(Float32Array.BYTES_PER_ELEMENT * length);
+    return { address, piece: views.open(address, length) };
+  });
   return {
-    values,
+    pieces: opened.map(({ piece }) => piece),
     toHandle() {
-      flushView(api, tensor, values);
+      for (const { address, piece } of opened) flushView(address, piece);
       return checked(api, 'upload', (status) => api.TFE_NewTensorHandle(tensor, status));
     },
-    [Symbol.dispose]: close,
+    [Symbol.dispose]() {
+      for (const { address, piece } of opened) views.detach(piece, address);
+      api.TF_DeleteTensor(tensor);
+    },
   };
 }

@@ -1,4 +1,5 @@
 import type { Pointer } from '../c-api/declarations.ts';
+import { RecurringViews } from '../c-api/foreign-memory.ts';
 import { DT } from '../dtypes.ts';
 import { newHandle } from '../eager/eager-binding.ts';
 import type { Collectives, Port, PortTimes } from '../engine.ts';
@@ -35,10 +36,14 @@ const MAX_IN_FLIGHT = { bulk: 3, urgent: 1 };
 
 const QUEUE_CAPACITY = 1;
 
+/** An all-reduce gets a longer tensor in pieces of 16 MiB, because opening one large view starts a garbage collection. */
+const MAX_PIECE_LENGTH = 2 ** 22;
+
 interface ServedPort extends Port {
   readonly node: PortNode;
   readonly outbound: HostQueue;
   readonly inbound: HostQueue;
+  readonly views: RecurringViews;
 }
 
 export function createPortServer(runtime: Runtime, program: string, nodes: readonly PortNode[]): PortServer {
@@ -55,6 +60,7 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
     node,
     outbound: hostQueue(runtime, `${program}/port${index}/out`, float32TypesFor(node.lengths), QUEUE_CAPACITY),
     inbound: hostQueue(runtime, `${program}/port${index}/in`, float32TypesFor(node.resultLengths), QUEUE_CAPACITY),
+    views: new RecurringViews(),
   }));
   const queues = ports.flatMap((port) => [port.outbound, port.inbound]);
 
@@ -120,9 +126,18 @@ interface OutboundTensors {
 async function takeOutbound(runtime: Runtime, port: ServedPort, cancellation: Pointer): Promise<OutboundTensors> {
   const handles = await port.outbound.dequeue(cancellation);
   const leftMs = performance.now();
-  const views = handles.map((handle, index) => hostView(runtime, handle, port.node.lengths[index] ?? 0));
+  const views = handles.map((handle, index) =>
+    hostView(runtime, handle, port.views, piecesOf(port, port.node.lengths[index] ?? 0)),
+  );
   handles.forEach((handle) => runtime.api.TFE_DeleteTensorHandle(handle));
   return { views, leftMs, release: () => views.forEach((view) => view[Symbol.dispose]()) };
+}
+
+function piecesOf({ kind }: Port, length: number): number[] {
+  if (kind !== 'allReduce' || length === 0) return [length];
+  return Array.from({ length: Math.ceil(length / MAX_PIECE_LENGTH) }, (_, index) =>
+    Math.min(MAX_PIECE_LENGTH, length - index * MAX_PIECE_LENGTH),
+  );
 }
 
 /** Runs one port's collective op, and returns the result to the graph. */
@@ -161,7 +176,7 @@ async function runCollective(
   signal: AbortSignal,
 ): Promise<readonly Pointer[]> {
   signal.throwIfAborted();
-  const buffers = views.map(({ values }) => values);
+  const buffers = views.flatMap(({ pieces }) => pieces);
   if (port.kind === 'allReduce') {
     // The sum is computed in place, because no other op uses this memory (port-graph.ts).
     await collectives.allReduce(port, buffers, signal);

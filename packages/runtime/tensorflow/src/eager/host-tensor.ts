@@ -36,7 +36,7 @@ export function newHostTensor(api: CApi, shape: readonly number[], dtype: number
     withTensorBytes(api, tensor, (bytes) => {
       bytes.set(new Uint8Array(source.buffer, source.byteOffset, length));
       // Electron forbids views of native memory, so there `bytes` is a copy, which this writes back.
-      flushView(api, tensor, bytes);
+      flushView(api.TF_TensorData(tensor), bytes);
     });
   }
   return tensor;

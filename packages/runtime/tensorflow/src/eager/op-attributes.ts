@@ -25,7 +25,7 @@ export function setEagerAttribute(api: CApi, op: Pointer, attribute: OpAttribute
         : api.TFE_OpSetAttrBool(op, name, value === true ? 1 : 0);
     case ATTRIBUTE.TYPE:
       return isList(value)
-        ? api.TFE_OpSetAttrTypeList(op, name, Int32Array.from(value as ArrayLike<number>), value.length)
+        ? api.TFE_OpSetAttrTypeList(op, name, typeListOf(value as ArrayLike<number>), value.length)
         : api.TFE_OpSetAttrType(op, name, value as number);
     case ATTRIBUTE.SHAPE: {
       const shape = value as readonly number[];
@@ -36,6 +36,18 @@ export function setEagerAttribute(api: CApi, op: Pointer, attribute: OpAttribute
     default:
       throw new Error(`attribute ${name} has the unknown kind ${attribute.type}`);
   }
+}
+
+const typeLists = new WeakMap<ArrayLike<number>, Int32Array>();
+
+/**
+ * Converts each list once, because the queues pass theirs in every step. While views of gradient buckets are open, V8
+ * collects its young garbage before it allocates any new array.
+ */
+function typeListOf(types: ArrayLike<number>): Int32Array {
+  const converted = typeLists.get(types) ?? Int32Array.from(types);
+  typeLists.set(types, converted);
+  return converted;
 }
 
 export function isList(value: unknown): value is ArrayLike<unknown> {
