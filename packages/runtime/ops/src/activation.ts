@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { compiledLayer, fusedLayer, fusible } from './fusible.ts';
+import { compiledLayer, fusedLayer, fusedPreluGradient, fusible } from './fusible.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 // Each `KernelDefinition` is like a `torch.autograd.Function`. `composed` is its forward pass from tfjs ops, unless the
@@ -34,10 +34,12 @@ const PRELU: KernelDefinition<'x' | 'alpha'> = {
       const [x, alpha] = saved as [tf.Tensor, tf.Tensor];
       const dy = firstGradient(dys);
       const axes = Array.from({ length: x.rank - 1 }, (_, axis) => axis);
-      const [dx, dAlpha] = fusible((): [tf.Tensor, tf.Tensor] => [
-        tf.tidy(() => tf.where(tf.greater(x, 0), dy, tf.mul(dy, alpha))),
-        tf.tidy(() => tf.sum(tf.mul(dy, tf.minimum(x, 0)), axes)),
-      ]);
+      const [dx, dAlpha] =
+        fusedPreluGradient(dy, x, alpha) ??
+        fusible((): [tf.Tensor, tf.Tensor] => [
+          tf.tidy(() => tf.where(tf.greater(x, 0), dy, tf.mul(dy, alpha))),
+          tf.tidy(() => tf.sum(tf.mul(dy, tf.minimum(x, 0)), axes)),
+        ]);
       return { x: () => dx, alpha: () => dAlpha };
     },
   },

@@ -4,6 +4,7 @@ import { fp32 } from './precision.ts';
 /** A backend that can compile several ops into one kernel adds these methods to tfjs's interface. */
 interface FusingBackend {
   fusibleScope<T>(body: () => T): T;
+  fusePreluGradient(dy: tf.Tensor, x: tf.Tensor, alpha: tf.Tensor): [dx: tf.Tensor, dAlpha: tf.Tensor] | null;
   compileLayer(layer: FusedLayer): tf.Tensor[] | null;
 }
 
@@ -26,6 +27,11 @@ export interface FusedLayer {
 export function fusible<T>(body: () => T): T {
   const backend = tf.backend() as Partial<FusingBackend>;
   return backend.fusibleScope === undefined ? body() : backend.fusibleScope(body);
+}
+
+/** Returns PReLU's gradients if the backend fuses them with that of the batch norm which computed x, or else null. */
+export function fusedPreluGradient(dy: tf.Tensor, x: tf.Tensor, alpha: tf.Tensor): [tf.Tensor, tf.Tensor] | null {
+  return (tf.backend() as Partial<FusingBackend>).fusePreluGradient?.(dy, x, alpha) ?? null;
 }
 
 /** Runs a layer as one kernel in a CPU graph. It returns null anywhere else, and for a layer too small to gain. */

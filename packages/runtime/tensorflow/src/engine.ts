@@ -204,6 +204,8 @@ export interface Engine extends AsyncDisposable {
   readonly description: string;
   /** Whether programs run on a GPU, where launching an op can take longer than computing it. Default: false. */
   readonly usesGpu?: boolean;
+  /** Whether XLA would compute float32 products in TF32 against the runtime's options. Default: false. */
+  readonly hasUnwantedTf32?: boolean;
   createVariable(name: string, spec: TensorSpec, initial: HostArray): Variable;
   upload(spec: TensorSpec, value: HostArray): DeviceTensor;
   compile(definition: ProgramDefinition): Program;

@@ -151,6 +151,12 @@ function setEnvironment({ xla, tf32, deterministic }: RuntimeOptions): void {
     // Without this flag, automatic clustering applies only to GPUs.
     process.env['TF_XLA_FLAGS'] = `${process.env['TF_XLA_FLAGS'] ?? ''} --tf_xla_cpu_global_jit`.trim();
   }
+  // XLA would otherwise skip roundings to 16 bits, and then store such activations in float32. A value that does not
+  // begin with a dash names a file of flags.
+  const xlaFlags = (process.env['XLA_FLAGS'] ?? '').trim();
+  if (/^(-|$)/.test(xlaFlags) && !xlaFlags.includes('xla_allow_excess_precision')) {
+    process.env['XLA_FLAGS'] = `${xlaFlags} --xla_allow_excess_precision=false`.trim();
+  }
   if (process.arch === 'x64') {
     // TensorFlow leaves oneDNN off on CPUs without AVX512-VNNI. Convolutions gain from it there too, and all hosts of a
     // run should use the same kernels.

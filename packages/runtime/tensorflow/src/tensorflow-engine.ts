@@ -17,6 +17,7 @@ export function tensorflowEngine(runtime: Runtime): Engine {
   return {
     description: describe(runtime),
     usesGpu: gpusOf(runtime).length > 0,
+    hasUnwantedTf32: runtime.hasUnwantedTf32 === true,
     createVariable: (name, spec, initial) =>
       new NativeVariable(runtime, name, `${prefix}/variable${numNames++}`, spec, initial),
     upload: (spec, value) => placeTensor(runtime, spec, value),

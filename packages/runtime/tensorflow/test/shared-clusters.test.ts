@@ -10,10 +10,11 @@ const INPUTS = Object.entries({ x: [6, 8], scale: [8], weight: [8, 8] }).map(([n
   return { name, shape, values: numbers(tf.util.sizeFromShape(shape), seed) };
 });
 
-/** Runs a function as a graph with XLA, compares it with eager ops, and returns the shared functions that it calls. */
+/** Runs a function as a graph with XLA, compares it with eager ops, and returns an attribute of each call of a shared function. */
 async function callsOf(
   body: (...inputs: tf.Tensor[]) => tf.Tensor[],
   precision: Precision = 'fp32',
+  attribute = 'f',
 ): Promise<unknown[]> {
   using added = vi.spyOn(Graph.prototype, 'addOperation');
   using program = engine.compile({
@@ -28,7 +29,7 @@ async function callsOf(
     expect(error.dataSync()[0], `result ${index}`).toBeLessThan(precision === 'fp32' ? 1e-4 : 5e-2);
   }
   const calls = added.mock.calls.filter(([type]) => type === 'PartitionedCall');
-  return calls.map(([, , attributes]) => attributes.find(({ name }) => name === 'f')?.value);
+  return calls.map(([, , attributes]) => attributes.find(({ name }) => name === attribute)?.value);
 }
 
 /** Returns the output and gradients of equal blocks with activation checkpointing. */
@@ -65,14 +66,13 @@ it('tells apart clusters that differ in a constant or in the order of their oper
 });
 
 it('writes a value once, however many clones of it are read', async () => {
-  using added = vi.spyOn(Graph.prototype, 'reshape');
   const layer = (x: tf.Tensor): tf.Tensor[] =>
     ops.fusible(() => {
       const y = tf.square(x);
       return [tf.neg(y), tf.neg(tf.clone(y)), tf.reshape(tf.neg(y), [8, 6]), y];
     });
-  expect(await callsOf((x) => [...layer(x), ...layer(tf.abs(x))])).toHaveLength(2);
-  expect(added.mock.calls.map(([{ output }]) => output.index)).toEqual([0, 1, 1, 1, 0, 1, 1, 1]);
+  const calls = await callsOf((x) => [...layer(x), ...layer(tf.abs(x))], 'fp32', 'Tout');
+  expect(calls.map((types) => (types as unknown[]).length)).toEqual([2, 2]);
 });
 
 it('leaves clusters with other ops to TensorFlow', async () => {

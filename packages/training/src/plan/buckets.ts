@@ -29,31 +29,29 @@ export function planBuckets(parameters: readonly Sized[], firstBytes: number, by
   return current.length === 0 ? buckets : [...buckets, current];
 }
 
-/** The gradients of one all-reduce. */
-export interface Bucket {
-  readonly names: readonly string[];
+/** How the gradients are divided among all-reduces, by their parameters' names. */
+export interface GradientBuckets {
+  readonly buckets: readonly (readonly string[])[];
+  /** Whether the buckets travel in bfloat16. */
   readonly bf16: boolean;
+  /** The gradients that stay in float32 beside such buckets. */
+  readonly small: readonly string[];
 }
 
 /** Gradients of up to this many values, such as those of norm layers, stay in float32. Together they are a few hundred kilobytes. */
 const MAX_FLOAT32_VALUES = 4096;
 
-/** Returns a recipe's all-reduce buckets. `bf16Buckets` sends large gradients in bf16, then small ones in float32. */
-export function gradientBuckets(parameters: readonly Sized[], collective: Recipe['collective']): Bucket[] {
+export function gradientBuckets(parameters: readonly Sized[], collective: Recipe['collective']): GradientBuckets {
   const { firstBucketMegabytes, bucketMegabytes, bf16Buckets = null } = collective;
-  const bucketsOf = (some: readonly Sized[], megabytes: number, bf16: boolean): Bucket[] => {
-    // `planBuckets` counts four bytes for each value, so a MiB of bfloat16 values counts as two.
-    const unit = (bf16 ? 2 : 1) * 2 ** 20;
-    return planBuckets(some, firstBucketMegabytes * unit, megabytes * unit).map((indices) => ({
-      names: indices.map((index) => (some[index] as Sized).name),
-      bf16,
-    }));
+  const bf16 = bf16Buckets !== null;
+  const isSmall = ({ shape }: Sized): boolean => bf16 && numElements(shape) <= MAX_FLOAT32_VALUES;
+  const large = parameters.filter((each) => !isSmall(each));
+  // `planBuckets` counts four bytes for each value, so a MiB of bfloat16 values counts as two.
+  const unit = (bf16 ? 2 : 1) * 2 ** 20;
+  const planned = planBuckets(large, firstBucketMegabytes * unit, (bf16Buckets?.megabytes ?? bucketMegabytes) * unit);
+  return {
+    buckets: planned.map((indices) => indices.map((index) => (large[index] as Sized).name)),
+    bf16,
+    small: parameters.filter(isSmall).map(({ name }) => name),
   };
-  if (bf16Buckets === null) return bucketsOf(parameters, bucketMegabytes, false);
-  const isLarge = ({ shape }: Sized): boolean => numElements(shape) > MAX_FLOAT32_VALUES;
-  const small = parameters.filter((each) => !isLarge(each)).map(({ name }) => name);
-  return [
-    ...bucketsOf(parameters.filter(isLarge), bf16Buckets.megabytes, true),
-    ...(small.length === 0 ? [] : [{ names: small, bf16: false }]),
-  ];
 }

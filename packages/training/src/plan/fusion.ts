@@ -3,9 +3,18 @@ import type { Engine } from '@circlet/tensorflow';
 
 /**
  * Returns whether training uses XLA, TensorFlow's fusing compiler. By default it does on a GPU, unless the run is
- * deterministic. XLA then compiles PReLU, GELU, LayerNorm, softmax and the optimizer's update. If the recipe (training
- * config) sets `xla: true`, it also compiles the forward and backward passes.
+ * deterministic. XLA then compiles at least PReLU, GELU, LayerNorm, softmax and the optimizer's update.
  */
 export function usesXla({ xla, deterministic }: Recipe, { usesGpu = false }: Engine): boolean {
   return xla ?? (usesGpu && !deterministic);
+}
+
+/**
+ * Returns whether XLA also compiles the forward and backward passes. That is the default where it is known to move
+ * fewer bytes: for an IResNet in 16 bits, whose batch norms it fuses. SyncBatchNorm would cut the passes at every layer.
+ */
+export function compilesPasses(recipe: Recipe, engine: Engine): boolean {
+  const { xla, model, precision } = recipe;
+  const movesFewerBytes = model.backbone === 'iresnet' && model.batchNorm === 'per-shard' && precision !== 'fp32';
+  return xla ?? (usesXla(recipe, engine) && movesFewerBytes && engine.hasUnwantedTf32 !== true);
 }

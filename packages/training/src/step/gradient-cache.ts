@@ -1,5 +1,5 @@
 import type { Group } from '@circlet/collective';
-import { sumOfSquares } from '@circlet/ops';
+import { allReduce, sumOfSquares } from '@circlet/ops';
 import type { DeviceTensor, Engine, PortTimes, Program, Variable } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { batchObjective } from '../objective/batch-loss.ts';
@@ -13,7 +13,7 @@ import { HEAD } from '../plan/model.ts';
 import { batchLossInputs, type TrainingPlan } from '../plan/training-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
 import { forwardRun, imagesSpec } from './forward.ts';
-import { gradientName, headRowsInput, sumOverHeadShards, parameterInStep, SIMILARITIES } from './gradient-programs.ts';
+import { gradientName, headRowsInput, parameterInStep, SIMILARITIES } from './gradient-programs.ts';
 import { groupCollectives } from './group-collectives.ts';
 import { concatenatedFloats, readAndDispose } from './host-arrays.ts';
 import { pack } from './packing.ts';
@@ -211,7 +211,7 @@ export function compileBatchLoss(
         tf.dispose(updates);
       }
       if (headGradient === undefined) return outputs;
-      const squaredNorm = sumOverHeadShards(plan, sumOfSquares(headGradient));
+      const squaredNorm = allReduce(sumOfSquares(headGradient), { name: 'head/squaredNorm', lane: 'bulk' });
       return { ...outputs, [gradientName(HEAD)]: headGradient, [HEAD_SQUARED_NORM]: squaredNorm };
     },
   });

@@ -1,4 +1,4 @@
-import { allReduce, allReduceBucket, fp32, fusible, secondsUntil, sumOfSquares } from '@circlet/ops';
+import { allReduceBucket, fp32, fusible, secondsUntil, sumOfSquares } from '@circlet/ops';
 import type { Engine, Program, ProgramScope, TensorSpec, Variable } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { compressionInputs, powerSGD } from '../compression/power-sgd.ts';
@@ -9,7 +9,7 @@ import { specsOf } from '../objective/losses.ts';
 import { PAIR_LOSS_UPDATES } from '../objective/run-loss.ts';
 import { isAligned, isUsedIn16Bits } from '../optimizer/parameter-groups.ts';
 import { gradientBuckets } from '../plan/buckets.ts';
-import { usesXla } from '../plan/fusion.ts';
+import { compilesPasses, usesXla } from '../plan/fusion.ts';
 import { HEAD, type Model, numValues } from '../plan/model.ts';
 import type { TrainingPlan } from '../plan/training-plan.ts';
 import { flatVariablesOf } from '../state/flat-variables.ts';
@@ -34,6 +34,9 @@ export const TOTALS = 'totals';
 
 /** The last graph outputs the squared L2 norms of the backbone's and the head's gradient under this name. */
 export const SQUARED_NORMS = 'squaredNorms';
+
+/** The squared norm of a sharded head's gradient is summed over the ranks under this name. */
+const SHARDED_HEAD_NORM = 'shardedHeadNorm';
 
 /** The last graph outputs a sample of the loss's similarities under this name, except under gradient caching. */
 export const SIMILARITIES = 'similarities';
@@ -72,11 +75,11 @@ export function compileGradients(
     body: (scope) => {
       const passes = (): LocalResults => localResults(plan, scope);
       // XLA never compiles the all-reduce or the norm, so that they keep TensorFlow's order of additions.
-      const { local, loss, lastOnly } = plan.recipe.xla === true ? fusible(passes) : passes();
+      const { local, loss, lastOnly } = compilesPasses(plan.recipe, engine) ? fusible(passes) : passes();
       const sums = position.first ? local : accumulate(local, plan, scope);
       if (!position.last) return { ...sums, [FORWARD_SECONDS]: secondsUntil(loss) };
       const reduced = allReduceGradients(sums, plan, scope.inputs);
-      const flattened = flattenGradients(reduced, parameters);
+      const { [SHARDED_HEAD_NORM]: _onlyForNorms, ...flattened } = flattenGradients(reduced, parameters);
       const norms = fp32(() => squaredNorms(engine, plan, reduced, flattened));
       return { ...flattened, [SQUARED_NORMS]: norms, ...lastOnly, [FORWARD_SECONDS]: secondsUntil(loss) };
     },
@@ -111,9 +114,9 @@ function inputSpecs(plan: TrainingPlan, position: MicroBatchPosition): Record<st
   return inputs;
 }
 
-/** Returns the weights that a GPU casts to 16 bits as one vector. With `xla: true`, each cast is fused with what follows it instead. */
+/** Returns the weights that a GPU casts to 16 bits as one vector. If XLA compiles the passes, it fuses each cast instead. */
 function castTogether(engine: Engine, { model, recipe }: TrainingPlan): string[] {
-  if (engine.usesGpu !== true || recipe.xla === true) return [];
+  if (engine.usesGpu !== true || compilesPasses(recipe, engine)) return [];
   return model.parameters
     .filter((parameter) => isUsedIn16Bits(parameter) && isSmall(parameter, engine) && isAligned(parameter))
     .map(({ name }) => name);
@@ -160,13 +163,20 @@ function allReduceGradients(sums: Tensors, plan: TrainingPlan, inputs: Tensors):
     Object.assign(outputs, compressed.state);
     toAllReduce = toAllReduce.filter(({ name }) => !(name in compressed.sums));
   }
-  gradientBuckets(toAllReduce, plan.recipe.collective).forEach(({ names: parameters, bf16 }, bucket) => {
-    const names = parameters.map(gradientName);
-    const gradients = names.map((name) => sums[name] as tf.Tensor);
-    const results = allReduceBucket(gradients, { name: `bucket${bucket}`, bf16 });
-    names.forEach((name, position) => (outputs[name] = results[position] as tf.Tensor));
-  });
-  outputs[TOTALS] = allReduce(sums[TOTALS] as tf.Tensor, { name: TOTALS, lane: 'bulk' });
+  const allReduceTogether = (names: readonly string[], options: { name: string; bf16?: boolean }): void => {
+    const values = names.map((name) => outputs[name] as tf.Tensor);
+    allReduceBucket(values, options).forEach((sum, position) => (outputs[names[position] as string] = sum));
+  };
+  const { buckets, bf16, small } = gradientBuckets(toAllReduce, plan.recipe.collective);
+  buckets.forEach((names, index) => allReduceTogether(names.map(gradientName), { name: `bucket${index}`, bf16 }));
+  // Every collective op costs a round trip through the host, so all small float32 values share one.
+  const withTotals = small.map(gradientName);
+  const headGradient = sums[gradientName(HEAD)];
+  if (plan.head?.sharded === true && headGradient !== undefined) {
+    outputs[SHARDED_HEAD_NORM] = fp32(() => sumOfSquares(headGradient));
+    withTotals.push(SHARDED_HEAD_NORM);
+  }
+  allReduceTogether([TOTALS, ...withTotals], { name: TOTALS });
   return outputs;
 }
 
@@ -197,18 +207,16 @@ function squaredNorms(engine: Engine, plan: TrainingPlan, separate: Tensors, fla
   }
   const head = flattened[gradientName(HEAD)];
   const squaredNorm = (gradients: tf.Tensor[]): tf.Tensor => tf.addN([tf.scalar(0), ...gradients.map(sumOfSquares)]);
-  return tf.stack([squaredNorm(backbone), sumOverHeadShards(plan, squaredNorm(head === undefined ? [] : [head]))]);
+  return tf.stack([
+    squaredNorm(backbone),
+    separate[SHARDED_HEAD_NORM] ?? squaredNorm(head === undefined ? [] : [head]),
+  ]);
 }
 
 /** Returns the same values in fewer tensors: one vector of all small tensors, followed by the large ones. */
 function packSmall(tensors: readonly tf.Tensor[]): tf.Tensor[] {
   const small = tensors.filter((tensor) => isSmall(tensor));
   return [...(small.length === 0 ? [] : [pack(small)]), ...tensors.filter((tensor) => !isSmall(tensor))];
-}
-
-/** Turns the squared norm of this rank's head gradient into that of the whole head, which needs an all-reduce if the head is sharded. */
-export function sumOverHeadShards({ head }: TrainingPlan, squaredNorm: tf.Tensor): tf.Tensor {
-  return head?.sharded === true ? allReduce(squaredNorm, { name: 'head/squaredNorm', lane: 'bulk' }) : squaredNorm;
 }
 
 export function gradientName(parameter: string): string {

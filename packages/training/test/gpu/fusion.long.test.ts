@@ -44,3 +44,31 @@ it(
   },
   TIMEOUT_MS,
 );
+
+it(
+  "compiles a GPU's passes in bf16 by default, which rounds no worse than TensorFlow's kernels",
+  async () => {
+    const sharded = { 'head.sharded': true };
+    const bf16 = { ...sharded, precision: 'bf16', 'collective.bf16Buckets': { megabytes: 0.02 } };
+    const exact = await stepOfTwoWorkers(sharded);
+    const [fused, unfused] = [
+      await stepOfTwoWorkers(bf16, true),
+      await stepOfTwoWorkers({ ...bf16, xla: false }, true),
+    ];
+    expect(fused).toMatchObject({ replicasAreEqual: true, stops: [true, true] });
+    console.log(
+      updateError(fused, exact),
+      updateError(unfused, exact),
+      fused.pending.loss,
+      unfused.pending.loss,
+      exact.pending.loss,
+    );
+    expect(updateError(fused, unfused)).toBeGreaterThan(0);
+    expect(updateError(fused, exact)).toBeLessThan(1.5 * updateError(unfused, exact));
+    // The small gradients, the loss and the norm of the head's gradient share one all-reduce.
+    const names = fused.pending.exchanges.flatMap(({ name, lane }) => (lane === 'bulk' ? name.split('#')[0] : []));
+    expect(names.filter((name) => !name?.startsWith('bucket'))).toEqual(['totals']);
+    expect(fused.pending.gradientNorm / exact.pending.gradientNorm).toBeCloseTo(1, 1);
+  },
+  TIMEOUT_MS,
+);

@@ -5,6 +5,7 @@ import { isTracedId } from '../compile/trace.ts';
 import { createEagerBinding } from '../eager/eager-binding.ts';
 import { createSavedModels } from '../eager/saved-models.ts';
 import { addFusedLayer } from '../kernels/fused-layers.ts';
+import { FusibleBatchNorm } from '../kernels/fusible-batch-norm.ts';
 import { registerKernels } from '../kernels/register.ts';
 import { BINDING_CONSTANTS, type OpAttribute, type TensorValues } from '../native-binding.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
@@ -78,6 +79,12 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
     /** `fusible()` of @circlet/ops calls this. Eager ops are never fused. */
     fusibleScope<T>(body: () => T): T {
       return activeProgram === undefined ? body() : activeProgram.trace.xla.scope(body);
+    }
+
+    /** `fusedPreluGradient()` of @circlet/ops calls this. */
+    fusePreluGradient(dy: tf.Tensor, x: tf.Tensor, alpha: tf.Tensor): [tf.Tensor, tf.Tensor] | null {
+      if (activeProgram === undefined) return null;
+      return new FusibleBatchNorm(activeProgram.trace, tfjs.backend).preluGradient(dy, x, alpha);
     }
 
     /** `fusedLayer()` of @circlet/ops calls this to make a layer one fused op. Null leaves it to ordinary ops. */

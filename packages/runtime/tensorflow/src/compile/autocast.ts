@@ -75,10 +75,10 @@ export class Autocast {
 
   cast(node: GraphNode, dtype: number): GraphNode {
     if (node.dtype === dtype) return node;
-    // Each layer that XLA fuses gets its own cast to float32. If it shared the cast with its backward pass, the float32
-    // copy would be written to memory and kept.
-    const layer = dtype === DT.FLOAT ? (this.#trace.xla.layerCluster ?? '') : '';
-    const key = castKey(node, dtype) + layer;
+    // Each cluster of XLA gets its own cast to float32, and in a whole pass also its own casts of the weights. If it
+    // shared a cast with its backward pass, the copy would be written to memory and kept.
+    const { openCluster = '', isInWholePass } = this.#trace.xla;
+    const key = castKey(node, dtype) + (dtype === DT.FLOAT || isInWholePass ? openCluster : '');
     const cached = this.#castCache.get(key);
     // With activation checkpointing, the backward pass reads a recomputed copy of the cached cast.
     if (cached !== undefined) return this.#trace.recomputation.insteadOf(cached);

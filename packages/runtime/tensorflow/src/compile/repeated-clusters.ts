@@ -1,4 +1,4 @@
-// Finds the clusters that occur more than once in a graph. A cluster is a group of ops with the same `_XlaScope`
+// Finds the clusters of a graph, and those that are equal. A cluster is a group of ops with the same `_XlaScope`
 // attribute, such as one GELU, which XLA compiles together. A `GraphNode` is a tensor: one output of an op.
 // Clusters are compared by a hash of their listing, in which tensors are named by position. The listing of relu(x + y)
 // is roughly "Add(input 0, input 1), Relu(op 0)", wherever it stands in the graph.
@@ -11,7 +11,8 @@ import type { GraphNode, RecordedOp } from './graph.ts';
 /** XLA is known to compile these ops. Only they may go into a shared function, which must be compiled whole. */
 const COMPILABLE_OPS: ReadonlySet<string> = new Set(
   `Abs Add AddN AddV2 Cast Div Erf Exp Greater GreaterEqual Identity Less LessEqual LogicalAnd Max Maximum Mean Minimum
-   Mul Neg RealDiv Relu Relu6 Reshape Rsqrt Select SelectV2 Sigmoid Softmax Sqrt Square Sub Sum Tanh`.split(/\s+/),
+   Mul Neg RealDiv Relu Relu6 Reshape Rsqrt Select SelectV2 Sigmoid Softmax Sqrt Square Sub Sum Tanh
+   Conv2D Conv2DBackpropFilter Conv2DBackpropInput MatMul PadV2 Slice`.split(/\s+/),
 );
 
 /** A cluster, described as a function that can replace it. */
@@ -25,8 +26,8 @@ export interface Cluster {
   readonly exported: readonly { readonly node: GraphNode; readonly outputIndex: number }[];
 }
 
-/** Groups the ops by scope, finds the values that are read outside each scope, and keeps the clusters that recur. */
-export function repeatedClusters(ops: ReadonlyMap<Pointer, RecordedOp>, body: FunctionBody): Cluster[] {
+/** Groups the ops by scope, finds the values that are read outside each scope, and keeps those that can be functions. */
+export function findClusters(ops: ReadonlyMap<Pointer, RecordedOp>, body: FunctionBody): Cluster[] {
   const scopes = new Map<unknown, { readonly members: RecordedOp[]; readonly readOutside: Map<string, GraphNode> }>();
   const markIfReadOutside = (node: GraphNode, readerScope?: unknown): void => {
     const scope = scopeOf(ops.get(node.output.oper) as RecordedOp);
@@ -40,9 +41,13 @@ export function repeatedClusters(ops: ReadonlyMap<Pointer, RecordedOp>, body: Fu
   }
   if (scopes.size === 0) return [];
   body.outputs.forEach((node) => markIfReadOutside(node));
-  const clusters = [...scopes.values()].flatMap(
+  return [...scopes.values()].flatMap(
     ({ members, readOutside }) => maybeCluster(members, [...readOutside.values()], ops) ?? [],
   );
+}
+
+/** Keeps the clusters that occur more than once. */
+export function repeatedClusters(clusters: readonly Cluster[]): Cluster[] {
   const counts = new Map<string, number>();
   for (const { name } of clusters) counts.set(name, (counts.get(name) ?? 0) + 1);
   return clusters.filter(({ name }) => counts.get(name) !== 1);

@@ -5,9 +5,9 @@ import type { Pointer } from '../c-api/declarations.ts';
 import type { Runtime } from '../runtime.ts';
 import { addFunction, type FunctionBody } from './add-function.ts';
 import { Graph, type GraphNode, type Predecessor, type RecordedOp, xlaCallAttributes } from './graph.ts';
-import { type Cluster, keyOf, nonXlaAttributes, repeatedClusters } from './repeated-clusters.ts';
+import { type Cluster, findClusters, keyOf, nonXlaAttributes, repeatedClusters } from './repeated-clusters.ts';
 
-/** The graph is copied in units: a whole repeated cluster, or any other op. */
+/** The graph is copied in units: a whole cluster, or any other op. */
 type Unit = RecordedOp | Cluster;
 const isCluster = (unit: Unit): unit is Cluster => 'ops' in unit;
 
@@ -16,8 +16,12 @@ const registeredNames = new WeakMap<Runtime, Set<string>>();
 /** Registers a graph like {@link addFunction}, after it has replaced equal clusters with calls of one function. */
 export function addFunctionSharingClusters(runtime: Runtime, name: string, body: FunctionBody): void {
   const ops = neededOps(body);
-  const clusters = repeatedClusters(ops, body);
-  const order = clusters.length === 0 ? null : topologicalOrder(ops, clusters);
+  const clusters = findClusters(ops, body);
+  // Even a single cluster is better as a function, because TensorFlow's graph optimizer then cannot break it up.
+  const order =
+    clusters.length === 0
+      ? null
+      : (topologicalOrder(ops, clusters) ?? topologicalOrder(ops, repeatedClusters(clusters)));
   if (order === null) return addFunction(runtime, name, body);
   const graph = new Graph(runtime.api);
   try {
@@ -33,11 +37,18 @@ function copyBody(graph: Graph, body: FunctionBody, units: Unit[], register: (cl
   // An original op maps to its copy or its cluster's call. A cluster's exported tensor maps to a result of that call.
   const copiedOps = new Map<Pointer, Pointer>();
   const callResults = new Map<string, GraphNode>();
-  const copyOf = (node: GraphNode): GraphNode =>
-    callResults.get(keyOf(node)) ?? withOperation(node, copiedOps.get(node.output.oper) as Pointer);
+  // TensorFlow does not infer the shapes of a call's results, so it cannot drop the Reshapes that change nothing. There
+  // are hundreds, and each costs the host time. This maps each Reshape to its input.
+  const reshaped = new Map<Pointer, GraphNode>();
+  const copyOf = (node: GraphNode): GraphNode => {
+    const input = reshaped.get(node.output.oper);
+    if (input !== undefined && hasShapeOf(input, node)) return copyOf(input);
+    return callResults.get(keyOf(node)) ?? withOperation(node, copiedOps.get(node.output.oper) as Pointer);
+  };
   for (const unit of units) {
     const waitsFor = controlInputs(unit, copiedOps);
     if (!isCluster(unit)) {
+      if (unit.type === 'Reshape' && waitsFor.length === 0) reshaped.set(unit.operation, unit.inputs[0] as GraphNode);
       copiedOps.set(unit.operation, copyOp(graph, unit, copyOf, unit.attributes, waitsFor));
       continue;
     }
@@ -46,9 +57,9 @@ function copyBody(graph: Graph, body: FunctionBody, units: Unit[], register: (cl
     const attributes = xlaCallAttributes(unit.name, unit.inputs, unit.outputs);
     const call = graph.addOperation('PartitionedCall', [unit.inputs.map(copyOf)], attributes, waitsFor);
     for (const { operation } of unit.ops) copiedOps.set(operation, call);
-    // TensorFlow does not infer the shapes of a call's results. A Reshape sets one, and copies nothing.
     for (const { node, outputIndex } of unit.exported) {
-      callResults.set(keyOf(node), graph.reshape({ ...node, output: { oper: call, index: outputIndex } }, node.shape));
+      const result = { ...(unit.outputs[outputIndex] as GraphNode), output: { oper: call, index: outputIndex } };
+      callResults.set(keyOf(node), hasShapeOf(result, node) ? result : graph.reshape(result, node.shape));
     }
   }
   // Effects are ops that must run although no output depends on them, such as variable updates.
@@ -140,6 +151,10 @@ function copyOp(
 
 function dependenciesOf({ inputs, predecessors }: RecordedOp): Pointer[] {
   return [...inputs.flat().map(({ output }) => output.oper), ...predecessors];
+}
+
+function hasShapeOf(node: GraphNode, other: GraphNode): boolean {
+  return node.isStatic && node.shape.join() === other.shape.join();
 }
 
 function withOperation(node: GraphNode, oper: Pointer): GraphNode {

@@ -126,6 +126,7 @@ export class Trace implements TensorBinding {
   ): TensorMetadata[] {
     if (RANDOM_OPS.has(name)) throw new TraceRandomError(this.#callbacks.where());
     const inputs = inputIds.map((id) => this.node(id));
+    this.xla.cutBefore(name);
     // A broadcast comparison of int32 tensors is done in int64, because TensorFlow runs int32 ops only on the host.
     const widen = (node: GraphNode) => this.#autocast.cast(node, DT.INT64);
     const outputs = needsInt64(name, inputs)
@@ -135,7 +136,11 @@ export class Trace implements TensorBinding {
     if (outputs[0]?.isStatic === false) {
       throw new TraceValueError(this.#callbacks.where(), 'makes a tensor whose shape depends on values');
     }
-    return outputs.map((node) => this.register(node));
+    // A Reshape that changes nothing would hide where its input comes from, and could make equal blocks look different.
+    const [x] = inputs;
+    const [y] = outputs;
+    const isRedundant = name === 'Reshape' && x?.dtype === y?.dtype && x?.shape.join() === y?.shape.join();
+    return (isRedundant && this.xla.isInWholePass ? inputs.slice(0, 1) : outputs).map((node) => this.register(node));
   }
 
   /** Adds an op to the graph, with its operands cast as under `torch.autocast`. */
@@ -242,6 +247,7 @@ export class Trace implements TensorBinding {
   // These members give kernels access to mixed precision, and `Autocast` documents them.
   readonly fp32Scope: Autocast['fp32Scope'] = (body) => this.#autocast.fp32Scope(body);
   readonly operands: Autocast['operands'] = (op, nodes) => this.#autocast.operands(op, nodes);
+  readonly cast: Autocast['cast'] = (node, dtype) => this.#autocast.cast(node, dtype);
   readonly castTogether: Autocast['castTogether'] = (nodes, flat) => this.#autocast.castTogether(nodes, flat);
   readonly float32 = (id: number): GraphNode => this.#autocast.float32(this.node(id));
   get productType(): number {

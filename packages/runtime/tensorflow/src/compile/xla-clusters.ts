@@ -11,6 +11,10 @@ import type { AddedOp } from './recomputation.ts';
 // There are two modes. In layer mode, each scope covers one layer, such as a GELU, and matrix products stay outside. In
 // whole-pass mode, a scope covers the forward and backward pass. The first product in a scope turns that mode on.
 //
+// A whole pass is cut at the first convolution or matrix product after each residual sum, and after its mirror image in
+// the backward pass. A network's equal blocks thus become equal clusters, which are compiled once. The sum stays in one
+// cluster with the batch norm that follows it, and XLA fuses nothing into a product anyway.
+//
 // A collective op (a port), such as an all-reduce, splits a scope into two clusters. Its data leaves the graph and
 // returns, so TensorFlow misses the dependency. A cluster starts only when all its inputs exist, so a single cluster
 // for `f(allReduce(g(x)))` would wait for its own output and deadlock.
@@ -20,6 +24,8 @@ const MAX_FUSED_PARTS = 16;
 
 /** Gradients leave a cluster at its end, so it ends after this many conv weight gradients, to let all-reduces start. */
 const FILTER_GRADIENTS_PER_CLUSTER = 16;
+
+const SUMS: ReadonlySet<string> = new Set(['Add', 'AddV2']);
 
 /** These ops launch nothing, so they are compiled only to keep a cluster in one piece. */
 const VIEWS: ReadonlySet<string> = new Set(['Identity', 'Reshape']);
@@ -33,11 +39,15 @@ const EPILOGUES: ReadonlySet<string> = new Set(['Cast', 'Sum', 'Identity']);
 export class XlaClusters {
   readonly isEnabled: boolean;
   readonly #clusterOfOp = new Map<Pointer, string>();
+  /** The number of products that were compiled up to each op. */
+  readonly #productsUpTo = new Map<Pointer, number>();
+  #numProducts = 0;
   #scopeDepth = 0;
   #reachesPorts = false;
   #mode: 'layer' | 'whole-pass' = 'layer';
   #clusterNumber = 0;
   #numFilterGradients = 0;
+  #hasResidualSum = false;
 
   constructor(isEnabled: boolean) {
     this.isEnabled = isEnabled;
@@ -64,24 +74,31 @@ export class XlaClusters {
     return this.#mode === 'whole-pass';
   }
 
-  /** The cluster of the single layer that is being traced, if there is one. */
-  get layerCluster(): string | undefined {
-    return this.#mode === 'layer' ? this.#openCluster : undefined;
+  /** Whether the ops that are traced now belong to a pass that XLA compiles as a whole. */
+  get isInWholePass(): boolean {
+    return this.#mode === 'whole-pass' && this.openCluster !== undefined;
   }
 
-  get #openCluster(): string | undefined {
+  /** The cluster that is being traced, if there is one. */
+  get openCluster(): string | undefined {
     return this.isEnabled && this.#scopeDepth > 0 ? `scope${this.#clusterNumber}` : undefined;
   }
 
   /** Ends the current cluster before a collective op. */
   cutAtPort(): void {
-    this.#reachesPorts ||= this.#openCluster !== undefined;
+    this.#reachesPorts ||= this.openCluster !== undefined;
     this.#startNewCluster();
   }
 
   #startNewCluster(): void {
     this.#clusterNumber++;
     this.#numFilterGradients = 0;
+    this.#hasResidualSum = false;
+  }
+
+  /** Ends the cluster if an op of this type begins the next block. Call it before the op's operands are cast. */
+  cutBefore(type: string): void {
+    if (this.#hasResidualSum && PRODUCT_OPS.has(type)) this.#startNewCluster();
   }
 
   /**
@@ -93,8 +110,15 @@ export class XlaClusters {
     const cluster = this.#clusterFor(op, original);
     if (cluster === undefined) return add(op.attributes);
     const outputs = add([...op.attributes, boolAttribute('_XlaCompile', true), stringAttribute('_XlaScope', cluster)]);
-    for (const { output } of outputs) this.#clusterOfOp.set(output.oper, cluster);
-    if (PRODUCT_OPS.has(op.type)) this.#mode = 'whole-pass';
+    if (PRODUCT_OPS.has(op.type)) {
+      this.#mode = 'whole-pass';
+      this.#numProducts++;
+    }
+    for (const { output } of outputs) {
+      this.#clusterOfOp.set(output.oper, cluster);
+      this.#productsUpTo.set(output.oper, this.#numProducts);
+    }
+    this.#hasResidualSum ||= this.#isResidualSum(op);
     if (op.type === 'Conv2DBackpropFilter') {
       this.#numFilterGradients++;
       if (this.#numFilterGradients === FILTER_GRADIENTS_PER_CLUSTER) this.#startNewCluster();
@@ -102,9 +126,16 @@ export class XlaClusters {
     return outputs;
   }
 
+  /** Returns whether an op adds two batches of images of one shape, one of which has skipped a product. */
+  #isResidualSum({ type, inputs }: AddedOp): boolean {
+    const [a, b] = inputs.flat();
+    if (!SUMS.has(type) || a?.shape.length !== 4 || a.shape.join() !== b?.shape.join()) return false;
+    return this.#productsUpTo.get(a.output.oper) !== this.#productsUpTo.get(b.output.oper);
+  }
+
   #clusterFor(op: AddedOp, original: Pointer | undefined): string | undefined {
     if (this.#mode === 'layer' && original !== undefined) return this.#recomputedClusterOf(original);
-    const open = this.#openCluster;
+    const open = this.openCluster;
     if (open !== undefined) return this.#isWorthFusing(op, open) ? open : undefined;
     return this.#mode === 'layer' ? this.#epilogueClusterOf(op) : undefined;
   }
@@ -119,8 +150,8 @@ export class XlaClusters {
     const operands = inputs.flat();
     if (Math.max(operands.length, numOutputs) > MAX_FUSED_PARTS) return false;
     if (VIEWS.has(type)) return operands.some(({ output }) => this.#clusterOfOp.get(output.oper) === cluster);
-    // Constants stay outside, because several clusters share them.
-    return !operands.every(({ isConstant }) => isConstant);
+    // Constants stay outside, because several clusters share them. In a whole pass, each cluster has its own casts.
+    return (type === 'Cast' && this.#mode === 'whole-pass') || !operands.every(({ isConstant }) => isConstant);
   }
 
   /** An epilogue's other operands are constants, so it gives the cluster no new input to wait for. */

@@ -1,7 +1,11 @@
 import * as tf from '@tensorflow/tfjs-core';
+import type { TfjsBackend } from '../backend/backend-contract.ts';
 import { boolAttribute, floatAttribute, stringAttribute, typeAttribute } from '../compile/graph.ts';
 import { DT } from '../dtypes.ts';
+import { FusibleBatchNorm } from './fusible-batch-norm.ts';
 import type { Kernel } from './kernel.ts';
+
+type Tensors = Record<'x' | 'scale' | 'offset' | 'dy' | 'reserve1' | 'reserve2', tf.Tensor>;
 
 function batchNormAttributes(epsilon: number, training: boolean) {
   return [
@@ -34,8 +38,20 @@ const inference: Kernel = ({ x, scale, offset, mean, variance }, attributes, bac
 };
 
 /** TensorFlow's fused batch norm takes one pass over memory, not five, and takes 16-bit data with fp32 statistics. */
-export const batchNormKernels: Readonly<Record<string, Kernel>> = {
-  CircletBatchNormTraining: training,
-  CircletBatchNormTrainingGradient: trainingGradient,
-  CircletBatchNormInference: inference,
-};
+export function batchNormKernels(tfjs: TfjsBackend): Record<string, Kernel> {
+  return {
+    CircletBatchNormTraining(inputs, attributes, backend) {
+      const trace = tfjs.activeProgram()?.trace;
+      if (trace?.xla.isInWholePass !== true) return training(inputs, attributes, backend);
+      return new FusibleBatchNorm(trace, backend).forward(inputs as Tensors, attributes['epsilon'] as number);
+    },
+    CircletBatchNormTrainingGradient(inputs, attributes, backend) {
+      const trace = tfjs.activeProgram()?.trace;
+      const fusible = trace === undefined ? null : new FusibleBatchNorm(trace, backend);
+      return fusible?.hasComputed(inputs['reserve2'] as tf.Tensor) === true
+        ? fusible.backward(inputs as Tensors)
+        : trainingGradient(inputs, attributes, backend);
+    },
+    CircletBatchNormInference: inference,
+  };
+}

@@ -23,7 +23,7 @@ import { winogradKernels } from './winograd.ts';
 /** Registers TensorFlow's fast kernels for @circlet/ops, and replaces tfjs-node's kernels that cannot be traced. */
 export function registerKernels(runtime: Runtime, tfjs: TfjsBackend, functions: FusedFunctions): void {
   const kernels: Record<string, Kernel> = {
-    ...batchNormKernels,
+    ...batchNormKernels(tfjs),
     CircletBiasAdd: biasAdd,
     CircletBitHash: bitHashKernel(tfjs),
     CircletMatMul: matMul,

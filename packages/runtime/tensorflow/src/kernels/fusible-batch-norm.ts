@@ -1,0 +1,125 @@
+// Batch norm for a pass that XLA compiles as a whole. It is spelled out as elementwise ops and sums, which XLA fuses with
+// the activation and the residual sum. It computes in float32, and rounds its results to the type of x.
+import * as tf from '@tensorflow/tfjs-core';
+import type { KernelBackend } from '../backend/backend-contract.ts';
+import type { GraphNode } from '../compile/graph.ts';
+import type { Trace } from '../compile/trace.ts';
+
+// Shapes: C = channels, on the last axis. Each channel's statistics are taken over its values on all other axes.
+
+const NON_CHANNEL_AXES = [0, 1, 2];
+
+type Inputs<Name extends string> = Readonly<Record<Name, tf.Tensor>>;
+
+/** Batch norm's result is (x − mean) · factor + offset. */
+type Operands = [x: tf.Tensor, mean_C: tf.Tensor, factor_C: tf.Tensor, offset_C: tf.Tensor];
+type PreluOperands = [dy: tf.Tensor, alpha_C: tf.Tensor, ...Operands];
+
+// These hold nodes, because tfjs disposes of a kernel's intermediate tensors.
+const operandsOfResults = new WeakMap<GraphNode, readonly GraphNode[]>();
+const operandsOfPreluGradients = new WeakMap<GraphNode, readonly GraphNode[]>();
+const inverseStds = new WeakSet<GraphNode>();
+
+export class FusibleBatchNorm {
+  readonly #trace: Trace;
+  readonly #backend: KernelBackend;
+
+  constructor(trace: Trace, backend: KernelBackend) {
+    this.#trace = trace;
+    this.#backend = backend;
+  }
+
+  /** Returns y, the mean, the unbiased variance, and as reserves the mean, 1/√(biased variance + ε) and a dummy. */
+  forward({ x, scale, offset }: Inputs<'x' | 'scale' | 'offset'>, epsilon: number): tf.Tensor[] {
+    return this.#trace.fp32Scope(() => {
+      const count = x.size / scale.size;
+      // Both sums take one pass over x, as in XLA's own batch norm. Rounding can make their difference negative.
+      const mean_C = tf.mul(tf.sum(x, NON_CHANNEL_AXES), 1 / count);
+      const meanSquare_C = tf.mul(tf.sum(tf.square(x), NON_CHANNEL_AXES), 1 / count);
+      const variance_C = tf.relu(tf.sub(meanSquare_C, tf.square(mean_C)));
+      const inverseStd_C = tf.rsqrt(tf.add(variance_C, epsilon));
+      const operands: Operands = [x, mean_C, tf.mul(inverseStd_C, scale), offset];
+      const y = this.#roundedLike(x, normalize(...operands));
+      operandsOfResults.set(this.#nodeOf(y), this.#nodesOf(operands));
+      inverseStds.add(this.#nodeOf(inverseStd_C));
+      return [y, mean_C, tf.mul(variance_C, count / (count - 1)), tf.clone(mean_C), inverseStd_C, tf.clone(mean_C)];
+    });
+  }
+
+  /** Returns whether `forward` has computed a batch norm's second reserve. TensorFlow's kernel has other reserves. */
+  hasComputed(reserve2: tf.Tensor): boolean {
+    return inverseStds.has(this.#nodeOf(reserve2));
+  }
+
+  /** dx = scale/√(v+ε) · (dy − mean(dy) − x̂ · mean(dy · x̂)), x̂ = (x − mean)/√(v+ε). */
+  backward(inputs: Inputs<'dy' | 'x' | 'scale' | 'reserve1' | 'reserve2'>): tf.Tensor[] {
+    const { dy, x, scale, reserve1: mean_C, reserve2: inverseStd_C } = inputs;
+    return this.#trace.fp32Scope(() => {
+      const ofPrelu = this.#tensorsOf<PreluOperands>(operandsOfPreluGradients.get(this.#nodeOf(dy)));
+      const [dy1, dy2, dy3] = ofPrelu === undefined ? [dy, dy, dy] : preluGradients(...ofPrelu);
+      const count = x.size / scale.size;
+      const standardized = tf.mul(tf.sub(x, mean_C), inverseStd_C);
+      const dOffset_C = tf.sum(dy1, NON_CHANNEL_AXES);
+      const dScale_C = tf.sum(tf.mul(dy2, standardized), NON_CHANNEL_AXES);
+      const [meanDy_C, slope_C] = [tf.mul(dOffset_C, 1 / count), tf.mul(dScale_C, 1 / count)];
+      const projectedDy = tf.sub(tf.sub(dy3, meanDy_C), tf.mul(standardized, slope_C));
+      return [this.#roundedLike(x, tf.mul(projectedDy, tf.mul(inverseStd_C, scale))), dScale_C, dOffset_C];
+    });
+  }
+
+  /**
+   * Returns the gradients of PReLU(y, α), or null unless y is a result of `forward`. They are computed from that batch
+   * norm's input, which its gradient reads anyway, so neither y nor its gradient ever reaches memory.
+   */
+  preluGradient(dy: tf.Tensor, y: tf.Tensor, alpha_C: tf.Tensor): [tf.Tensor, tf.Tensor] | null {
+    const operands = this.#tensorsOf<Operands>(operandsOfResults.get(this.#nodeOf(y)));
+    if (operands === undefined) return null;
+    return this.#trace.fp32Scope(() => {
+      const normalized = normalize(...operands);
+      const gradient = tf.where(tf.greater(normalized, 0), dy, tf.mul(dy, alpha_C));
+      operandsOfPreluGradients.set(this.#nodeOf(gradient), this.#nodesOf([dy, alpha_C, ...operands]));
+      return [gradient, tf.sum(tf.mul(dy, tf.minimum(normalized, 0)), NON_CHANNEL_AXES)];
+    });
+  }
+
+  #roundedLike(x: tf.Tensor, result: tf.Tensor): tf.Tensor {
+    return this.#tensorOf(this.#trace.cast(this.#nodeOf(result), this.#nodeOf(x).dtype));
+  }
+
+  #nodeOf(tensor: tf.Tensor): GraphNode {
+    return this.#nodesOf([tensor])[0] as GraphNode;
+  }
+
+  #nodesOf(tensors: readonly tf.Tensor[]): GraphNode[] {
+    return this.#backend.getInputTensorIds(tensors).map((id) => this.#trace.node(id));
+  }
+
+  #tensorOf(node: GraphNode): tf.Tensor {
+    return this.#backend.createOutputTensor(this.#trace.register(node));
+  }
+
+  #tensorsOf<Tensors extends tf.Tensor[]>(nodes: readonly GraphNode[] | undefined): Tensors | undefined {
+    return nodes?.map((node) => this.#tensorOf(node)) as Tensors | undefined;
+  }
+}
+
+function normalize(...[x, mean_C, factor_C, offset_C]: Operands): tf.Tensor {
+  return tf.add(tf.mul(tf.sub(x, mean_C), factor_C), offset_C);
+}
+
+/**
+ * Returns the gradient of PReLU's input three times, with the test of its sign spelled in three ways. If batch norm's
+ * two sums and its result shared one mask, XLA would write that to memory in a pass of its own.
+ */
+function preluGradients(
+  ...[dy, alpha_C, x, mean_C, factor_C, offset_C]: PreluOperands
+): [tf.Tensor, tf.Tensor, tf.Tensor] {
+  const scaled = tf.mul(tf.sub(x, mean_C), factor_C);
+  const threshold_C = tf.neg(offset_C);
+  const ifNegative = tf.mul(dy, alpha_C);
+  return [
+    tf.where(tf.greater(tf.add(scaled, offset_C), 0), dy, ifNegative),
+    tf.where(tf.greater(scaled, threshold_C), dy, ifNegative),
+    tf.where(tf.lessEqual(scaled, threshold_C), ifNegative, dy),
+  ];
+}
