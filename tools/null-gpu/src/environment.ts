@@ -35,6 +35,9 @@ export interface NullGpuOptions {
   readonly logFolder?: string;
 }
 
+/** XLA launches each kernel itself instead of recording CUDA graphs, so the log counts them all. It has nothing to time here. */
+export const XLA_FLAGS = '--xla_gpu_enable_command_buffer= --xla_gpu_autotune_level=0';
+
 /** Returns the variables that put a new process, and every process that it starts, on the null GPU. */
 export function nullGpuEnvironment(installation: Installation, options: NullGpuOptions = {}): Record<string, string> {
   const { cacheHome, build } = installation;
@@ -53,8 +56,7 @@ export function nullGpuEnvironment(installation: Installation, options: NullGpuO
     TF_GPU_ALLOCATOR: options.timing === true ? '' : 'cuda_malloc',
     // TensorFlow guards the buffers of cuDNN's autotuning with a pattern that only a kernel can check.
     TF_DISABLE_RZ_CHECK: '1',
-    // XLA launches each kernel itself instead of recording CUDA graphs, so the log counts them all. It has nothing to time here.
-    XLA_FLAGS: '--xla_gpu_enable_command_buffer= --xla_gpu_autotune_level=0',
+    XLA_FLAGS,
     NULL_GPU_HOME: cacheHome,
     NULL_GPU_COUNT: String(options.gpus ?? ''),
     NULL_GPU_MEMORY: options.memoryGiB?.join() ?? '',

@@ -1,3 +1,5 @@
+export { byteCountEnvironment, kernelBytes } from './bytes/count-bytes.ts';
+export { KERNEL_KINDS, type KernelBytes, type KernelKind } from './bytes/kernel-bytes.ts';
 export { nullGpuEnvironment, type NullGpuOptions } from './environment.ts';
 export { NullGpuError } from './errors.ts';
 export { type Installation, installNullGpu } from './install.ts';

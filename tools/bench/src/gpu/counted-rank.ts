@@ -1,4 +1,7 @@
-// Runs the steps that counts.ts counts: node counted-rank.js CONFIGURATION_AS_JSON. It prints the steps' timings as JSON.
+// Runs the steps that counts.ts counts: node counted-rank.js CONFIGURATION_AS_JSON [bytes]. It prints the steps' timings as
+// JSON. With `bytes`, it times nothing, and marks the second step's phases in TensorFlow's log for bytes.ts.
+import { constants, type NodeGCPerformanceDetail } from 'node:perf_hooks';
+import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { Group } from '@circlet/collective';
 import { mark, pauseLog } from '@circlet/null-gpu';
 import { applyOverrides, parseRecipe, presetText, withBf16Buckets } from '@circlet/recipe';
@@ -10,16 +13,30 @@ import type { CountedConfiguration, HostTime } from './counts.ts';
 const WARM_UP_STEPS = 30;
 const TIMED_STEPS = 21;
 
-/** Returns rank 0 of a process group whose collectives take no time: sums stay as they are, and peers contribute zeros. */
+/** At this speed, several gradient buckets are in flight at once, as with a late peer or a link of 10 Gbit/s. */
+const BYTES_PER_MS = 1e6;
+
+/**
+ * Returns rank 0 of a process group whose collectives wait, but compute nothing: sums stay as they are, and peers
+ * contribute zeros.
+ */
 function groupWithoutPeers(size: number): Group {
+  let linkFreeMs = 0;
+  const transfer = async (buffers: readonly ArrayBufferView[]): Promise<void> => {
+    const ms = buffers.reduce((sum, { byteLength }) => sum + byteLength, 0) / BYTES_PER_MS;
+    linkFreeMs = Math.max(linkFreeMs, performance.now()) + ms;
+    const waitMs = linkFreeMs - performance.now();
+    await (waitMs < 1 ? nextTurn() : sleep(waitMs));
+  };
   const collectives: Partial<Group> = {
     rank: 0,
     size,
-    allReduce: () => Promise.resolve(),
-    reduceScatter: (all, counts) => Promise.resolve(all.slice(0, counts[0])),
-    allGather(local, counts) {
+    allReduce: (buffers) => transfer([buffers].flat()),
+    reduceScatter: (all, counts) => transfer([all]).then(() => all.slice(0, counts[0])),
+    async allGather(local, counts) {
+      await transfer([local]);
       const OfSameType = local.constructor as new (length: number) => typeof local;
-      return Promise.resolve(new OfSameType(counts.reduce((sum, count) => sum + count)));
+      return new OfSameType(counts.reduce((sum, count) => sum + count));
     },
   };
   return collectives as Group;
@@ -27,7 +44,9 @@ function groupWithoutPeers(size: number): Group {
 
 const { preset, numClasses, worldSize, overrides } = JSON.parse(process.argv[2] ?? '') as CountedConfiguration;
 const recipe = withBf16Buckets(applyOverrides(parseRecipe(presetText(preset)), { precision: 'bf16', ...overrides }));
-await using engine = tensorflowEngine(startRuntime({ intraOpThreads: 2, interOpThreads: 2 }));
+const countsBytes = process.argv[3] === 'bytes';
+// A GPU worker has two inter-op threads. With one, the log has the ops in order.
+await using engine = tensorflowEngine(startRuntime({ intraOpThreads: 2, interOpThreads: countsBytes ? 1 : 2 }));
 await using trainer = createTrainer({
   engine,
   group: groupWithoutPeers(worldSize),
@@ -63,18 +82,30 @@ function cpuMsSince(begin: NodeJS.CpuUsage): number {
 
 async function timeSteps(): Promise<HostTime[]> {
   using _paused = pauseLog();
+  let fullCollections = 0;
+  new PerformanceObserver((list) => {
+    const kinds = list
+      .getEntries()
+      .map((entry) => (entry as unknown as { detail: NodeGCPerformanceDetail }).detail.kind);
+    fullCollections += kinds.filter((kind) => kind === constants.NODE_PERFORMANCE_GC_MAJOR).length;
+  }).observe({ entryTypes: ['gc'] });
   const times: HostTime[] = [];
   for (let step = 0; step < WARM_UP_STEPS + TIMED_STEPS; step++) {
-    const [beginMs, beginCpu] = [performance.now(), process.cpuUsage()];
-    let [applyBeginMs, applyBeginCpu] = [beginMs, beginCpu];
+    const beginCpu = process.cpuUsage();
+    let applyBeginCpu = beginCpu;
+    fullCollections = 0;
     await runStep((label) => {
-      if (label === 'apply') [applyBeginMs, applyBeginCpu] = [performance.now(), process.cpuUsage()];
+      if (label === 'apply') applyBeginCpu = process.cpuUsage();
     });
-    const [endMs, cpuMs, applyCpuMs] = [performance.now(), cpuMsSince(beginCpu), cpuMsSince(applyBeginCpu)];
-    times.push({ wallMs: endMs - beginMs, applyMs: endMs - applyBeginMs, cpuMs, applyCpuMs });
+    times.push({ cpuMs: cpuMsSince(beginCpu), applyCpuMs: cpuMsSince(applyBeginCpu), fullCollections });
   }
   return times.slice(WARM_UP_STEPS);
 }
 
-console.log(JSON.stringify(await timeSteps()));
-await runStep(mark);
+if (countsBytes) {
+  await runStep(() => undefined);
+  await runStep((label) => process.stderr.write(`\nPHASE ${label}\n`));
+} else {
+  console.log(JSON.stringify(await timeSteps()));
+  await runStep(mark);
+}

@@ -13,16 +13,15 @@ export interface CountedConfiguration {
 }
 
 export interface HostTime {
-  readonly wallMs: number;
-  /** The optimizer's part of `wallMs`. */
-  readonly applyMs: number;
-  /** The CPU time of all threads. Unlike the wall time, it hardly depends on what else the machine runs. */
+  /** The CPU time of all threads. It leaves out the wait for the all-reduce, and hardly depends on other programs. */
   readonly cpuMs: number;
   /** The optimizer's part of `cpuMs`. */
   readonly applyCpuMs: number;
+  /** V8's full garbage collections. */
+  readonly fullCollections: number;
 }
 
-/** What one step asks of the driver, and the median time that the host needs for it. */
+/** What one step asks of the driver, the host's median time for it, and the mean number of collections. */
 export interface StepCounts extends HostTime {
   readonly name: string;
   /** A call of cuDNN or cuBLAS counts as one launch. */
@@ -65,7 +64,7 @@ export const COUNTED_CONFIGURATIONS: readonly CountedConfiguration[] = [
   { name: 'ViT-S/14, AdamW', preset: 'retrieval', numClasses: 100, worldSize: 1, overrides: VIT },
 ];
 
-/** Runs steps of rank 0 on the null GPU, without the all-reduce itself, and counts the last one. */
+/** Runs steps of rank 0 on the null GPU, with an all-reduce that only waits, and counts the last one. */
 export async function countStep(installation: Installation, configuration: CountedConfiguration): Promise<StepCounts> {
   const program = fileURLToPath(new URL('./counted-rank.js', import.meta.url));
   const { exitCode, stdout, stderr, logs } = await runOnNullGpu(
@@ -91,10 +90,9 @@ function stepCounts(name: string, events: readonly LogEvent[], times: readonly H
     hostCopies: deviceToHost.count + hostToDevice.count,
     megabytesToHost: deviceToHost.bytes / 1e6,
     synchronisations: syncs,
-    wallMs: median(times.map(({ wallMs }) => wallMs)),
-    applyMs: median(times.map(({ applyMs }) => applyMs)),
     cpuMs: median(times.map(({ cpuMs }) => cpuMs)),
     applyCpuMs: median(times.map(({ applyCpuMs }) => applyCpuMs)),
+    fullCollections: times.reduce((sum, { fullCollections }) => sum + fullCollections, 0) / times.length,
     kernels,
   };
 }
@@ -107,10 +105,9 @@ const HEADINGS = [
   'transfers',
   'MB out',
   'syncs',
-  'wall ms',
-  'in apply',
   'CPU ms',
   'in apply',
+  'full GCs',
 ];
 
 export const COUNTS_HEADER: string =
@@ -121,7 +118,7 @@ export function countsRow(counts: StepCounts): string {
   const values = [launches, applyLaunches, deviceCopies, hostCopies, megabytesToHost, synchronisations];
   return (
     counts.name.padEnd(NAME_WIDTH) +
-    columns([...values, counts.wallMs, counts.applyMs], 0) +
-    columns([counts.cpuMs, counts.applyCpuMs], 1)
+    columns(values, 0) +
+    columns([counts.cpuMs, counts.applyCpuMs, counts.fullCollections], 1)
   );
 }

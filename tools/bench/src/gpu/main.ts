@@ -4,6 +4,7 @@ import { runBench } from '../command-line.ts';
 import { columns, row } from '../report.ts';
 import { GPU_TABLE, WHOLE_GPU_TABLE } from '../step/configuration.ts';
 import { timeTable } from '../step/table.ts';
+import { BYTE_VARIANTS, bytesTable, countBytes, countPeerBytes, type StepBytes } from './bytes.ts';
 import { timeCopies } from './copies.ts';
 import { COUNTED_CONFIGURATIONS, COUNTS_HEADER, countsRow, countStep, type StepCounts } from './counts.ts';
 import { type GpuOptions, parseOptions, USAGE } from './options.ts';
@@ -21,9 +22,25 @@ async function printCounts({ json }: GpuOptions): Promise<void> {
   if (json) console.log(JSON.stringify({ counts }));
 }
 
+async function printBytes({ classes, peerPython, json }: GpuOptions): Promise<void> {
+  const installation = installNullGpu();
+  const bytes: Record<string, StepBytes> = {};
+  const peer = peerPython === null ? null : await countPeerBytes(peerPython, classes);
+  if (peer !== null) bytes['PyTorch'] = peer.bytes;
+  for (const [name, overrides] of Object.entries(BYTE_VARIANTS)) {
+    bytes[name] = await countBytes(installation, classes, overrides);
+  }
+  console.log(`One step of face-r100 in bf16, with 128 images and ${classes} classes. These are counts, not speeds.`);
+  if (peer !== null) console.log(`The peer is eager ${peer.version}, with autocast and channels-last.`);
+  console.log(bytesTable(bytes, peer === null ? null : 'PyTorch'));
+  if (json) console.log(JSON.stringify({ bytes }));
+}
+
 /** Runs the GPU benchmark: the scaling over workers first, and then the measurements of one GPU. */
 async function bench(options: GpuOptions): Promise<void> {
-  if (options.counts) return printCounts(options);
+  if (options.counts) await printCounts(options);
+  if (options.bytes) await printBytes(options);
+  if (options.counts || options.bytes) return;
   const scaling = await timeScaling(options);
   if (options.cpuWorkers !== null) {
     if (options.json) console.log(JSON.stringify({ scaling }));

@@ -3,6 +3,8 @@ import { readFlags } from '../command-line.ts';
 export interface GpuOptions {
   /** Count a step's launches and copies on the null GPU instead of timing a real one. */
   readonly counts: boolean;
+  /** Count the bytes that a step's kernels read and write, on the null GPU and in PyTorch. */
+  readonly bytes: boolean;
   /** Measure only the scaling, with this many CPU workers. If it is null, the GPUs are used. */
   readonly cpuWorkers: number | null;
   readonly full: boolean;
@@ -22,6 +24,7 @@ Ratios are PyTorch's time over ours: above 1 is faster.
   npx nx run bench:gpu --peer-python=python3
 
   --counts           count a step's launches, copies and synchronisations on the null GPU; this needs no GPU
+  --bytes            count the bytes that the kernels of a face-r100 step move; this needs no GPU, nor a torch with CUDA
   --cpu-workers=N    run only the scaling comparison, with N CPU workers, a small network and Gloo; this needs no GPU
   --full             five networks (default: IResNet100 and ResNet50), at batches of 8, 32 and 128, in fp32 and bf16
   --pairs=N          timed steps of each side (default 20)
@@ -38,12 +41,13 @@ Ratios are PyTorch's time over ours: above 1 is faster.
 export function parseOptions(args: readonly string[]): GpuOptions | null {
   const flags = readFlags(args, {
     texts: ['cpu-workers', 'pairs', 'threads', 'classes', 'peer-python'],
-    switches: ['counts', 'full', 'json'],
+    switches: ['counts', 'bytes', 'full', 'json'],
     usage: USAGE,
   });
   if (flags === null) return null;
   const options: GpuOptions = {
     counts: flags.isSet('counts'),
+    bytes: flags.isSet('bytes'),
     cpuWorkers: flags.isSet('cpu-workers') ? flags.count('cpu-workers', 2) : null,
     full: flags.isSet('full'),
     pairs: flags.count('pairs', 20),

@@ -6,6 +6,7 @@ describe('the command line of bench:gpu', () => {
   it('times the short table without a peer by default', () => {
     expect(parseOptions([])).toEqual({
       counts: false,
+      bytes: false,
       cpuWorkers: null,
       full: false,
       pairs: 20,
@@ -19,6 +20,7 @@ describe('the command line of bench:gpu', () => {
   it('takes all that --help names', () => {
     const args = [
       '--counts',
+      '--bytes',
       '--cpu-workers=2',
       '--full',
       '--pairs=3',
@@ -29,6 +31,7 @@ describe('the command line of bench:gpu', () => {
     ];
     expect(parseOptions(args)).toEqual({
       counts: true,
+      bytes: true,
       cpuWorkers: 2,
       full: true,
       pairs: 3,
