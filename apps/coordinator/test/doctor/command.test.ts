@@ -22,6 +22,9 @@ it.each<[Partial<DoctorFlags>, readonly string[]]>([
   [{ bind: 'tcp://127.0.0.1:*', hosts: '1' }, ['--hosts', '1', '256']],
   [{ bind: '127.0.0.1' }, ['--bind', '127.0.0.1']],
   [{ patience: '0' }, ['--patience', '0']],
+  [{ recipe: 'face-r100' }, ['--recipe', '--gpus']],
+  [{ gpus: true, data: 'faces' }, ['--data', '--recipe']],
+  [{ gpus: true, recipe: 'face-r100', timeout: '0' }, ['--timeout', '0']],
 ])('refuses wrong flags, case %#', async (flags, named) => {
   await expect(doctor({ ...usual, ...flags })).rejects.toThrow(usageError(...named));
 });

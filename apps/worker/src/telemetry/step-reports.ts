@@ -57,8 +57,9 @@ export function stepReporting(
     onStep({ step, batch, pending, seconds }: StepResult) {
       const { loss, learningRate, gradientNorm, statistics, similarities } = pending;
       const numUnreadableImages = data.skipped.length;
+      const communication = communicationTimes(pending);
       metrics.step({
-        ...communicationTimes(pending),
+        ...communication,
         seconds,
         loss,
         learningRate,
@@ -77,6 +78,7 @@ export function stepReporting(
         gradientNorm,
         images: recipe.batch.global,
         seconds: Object.entries(seconds).map(([phase, value]) => ({ phase, seconds: value })),
+        waitedSeconds: communication.waitedSeconds,
         meanPositive: statistics.meanPositive,
         meanNegative: statistics.meanNegative,
         batch,

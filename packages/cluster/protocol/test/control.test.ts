@@ -82,6 +82,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     batch: u32,
     positiveQuantiles: fc.array(double, { maxLength: 5 }),
     negativeQuantiles: fc.array(double, { maxLength: 5 }),
+    waitedSeconds: double,
   }),
   totals: fc.record({
     totals: fc.array(fc.record({ metric: text, labels: texts, value: double }), { maxLength: 3 }),

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
-import { EXIT, styleFor, UsageError } from '@circlet/common';
+import { EXIT, section, styleFor, UsageError } from '@circlet/common';
 import {
   beGuest,
   check,
@@ -17,8 +17,11 @@ import {
   MAX_HOSTS,
   runGpuTrial,
 } from '@circlet/diagnostics';
+import { type Comparison, formatVariants, variantsFinding } from '@circlet/diagnostics/internal';
 import { type Gpu, listGpus } from '@circlet/tensorflow/hardware';
 import type { Command } from '../command.ts';
+import { PLUGIN, SET } from '../shared-flags.ts';
+import { checkedRecipe, type RecipeTrial, tryVariants, writeDoctorReport } from '../../operations/try-recipe.ts';
 import { listenAddress, wholeNumber } from '../../cluster/settings/parse-values.ts';
 
 /** Flags of `doctor`, as text. */
@@ -32,13 +35,22 @@ export interface DoctorFlags {
   readonly runs: string;
   readonly gpus?: boolean;
   readonly json?: boolean;
+  readonly recipe?: string;
+  readonly data?: string;
+  readonly pretrained?: string;
+  readonly set?: readonly string[];
+  readonly plugin?: readonly string[];
+  readonly timeout?: string;
 }
+
+/** On the newest GPUs, the driver first compiles every kernel. */
+const VARIANT_TIMEOUT_SECONDS = 900;
 
 export const command: Command<DoctorFlags> = {
   group: 'Prepare and examine',
   summary: 'Check that this machine and its network can train',
   description:
-    'Checks that this machine can train. With --bind and --peer it checks several hosts together, and tries every pair in both directions.',
+    'Checks that this machine can train. With --bind and --peer it checks several hosts together, and tries every pair in both directions. With --gpus and --recipe it finds the flags with which that recipe trains fastest.',
   flags: [
     {
       name: 'bind',
@@ -58,12 +70,30 @@ export const command: Command<DoctorFlags> = {
       help: 'Train a tiny network on all GPUs, compare it with the CPU, and print a block for bug reports',
     },
     { name: 'patience', value: 'SECONDS', help: 'Time to wait for the other hosts', default: '60' },
-    { name: 'runs', value: 'FOLDER', help: 'Folder whose disk is checked', default: 'runs' },
+    {
+      name: 'runs',
+      value: 'FOLDER',
+      help: 'Folder whose disk is checked, and which gets the report of --recipe',
+      default: 'runs',
+    },
     { name: 'json', help: 'Print every finding with its severity as one JSON object' },
+    ...section('Try a recipe (with --gpus)', [
+      {
+        name: 'recipe',
+        value: 'NAME|FILE',
+        help: 'Train its first steps with and without XLA, bf16 buckets and mixed precision, and compare and time them',
+      },
+      { name: 'data', value: 'PATH', help: 'Training images, as for launch' },
+      { name: 'pretrained', value: 'PATH', help: 'Pretrained weights, as for launch' },
+      SET,
+      PLUGIN,
+      { name: 'timeout', value: 'SECONDS', help: `Time for each variant; default: ${VARIANT_TIMEOUT_SECONDS}` },
+    ]),
   ],
   examples: [
     'doctor',
     'doctor --gpus',
+    'doctor --gpus --recipe=face-r100 --data=PATH',
     '# On the first of two hosts, and then on the other:',
     'doctor --bind=tcp://10.0.0.1:7000 --nodes=2',
     'doctor --peer=tcp://10.0.0.1:7000',
@@ -74,6 +104,7 @@ export const command: Command<DoctorFlags> = {
 /** Checks whether this machine, or several, can train. Returns the exit code, which is 1 if something must be fixed. */
 export async function doctor(flags: DoctorFlags): Promise<number> {
   const network = parseNetworkFlags(flags);
+  const trial = parseRecipeFlags(flags);
   if (flags.bind === undefined && (flags.nodes ?? flags.hosts) !== undefined) {
     process.stderr.write('--nodes has no effect without --bind, which leads a check of several hosts.\n');
   }
@@ -83,21 +114,46 @@ export async function doctor(flags: DoctorFlags): Promise<number> {
   print('Examining this machine.');
   const examination = await examineMachine(process.env, resolve(flags.runs));
   const gpuCheck = flags.gpus === true ? await tryGpus(print) : null;
-  const localExamination = {
-    ...examination,
-    findings: [...examination.findings, ...(gpuCheck === null ? [] : [gpuCheck.finding])],
-  };
+  let comparison: Comparison | null = null;
+  // The variants are tried even if the tiny network fails, because one of them may avoid the cause.
+  if (trial !== null && gpuCheck !== null && gpuCheck.gpus.length > 0) {
+    comparison = await tryVariants(trial, gpuCheck.gpus, print);
+    if (comparison === null) return EXIT.INTERRUPTED;
+  }
+  const gpuFindings = [gpuCheck?.finding ?? [], comparison === null ? [] : variantsFinding(comparison)].flat();
+  const localExamination = { ...examination, findings: [...examination.findings, ...gpuFindings] };
   const findings =
     network === null ? localExamination.findings : await checkWithOtherHosts(localExamination, network, print);
   const isFit = !hasError(findings);
+  const blocks = [
+    ...(gpuCheck === null ? [] : [formatGpuTrial(gpuCheck.trial, gpuCheck.gpus, (await gpuFacts(process.env)).gpus)]),
+    ...(comparison === null ? [] : [formatVariants(comparison)]),
+  ];
+  const textFor = (stream: { readonly isTTY?: boolean }, environment: NodeJS.ProcessEnv): string =>
+    [formatFindings(findings, styleFor(stream, environment)), ...blocks].join('\n\n');
+  print(textFor(process.stdout, process.env));
+  const report = trial === null ? undefined : writeDoctorReport(trial, textFor({ isTTY: false }, {}), comparison);
+  if (report !== undefined) print(`\nAttach ${report} to a bug report. It names your files, so read it first.`);
   if (flags.json === true) {
-    process.stdout.write(`${JSON.stringify({ host: hostname(), isFit, findings, gpuTrial: gpuCheck?.trial })}\n`);
-  } else {
-    print(formatFindings(findings, styleFor(process.stdout, process.env)));
-    if (gpuCheck !== null)
-      print(`\n${formatGpuTrial(gpuCheck.trial, gpuCheck.gpus, (await gpuFacts(process.env)).gpus)}`);
+    const result = { host: hostname(), isFit, findings, gpuTrial: gpuCheck?.trial, ...comparison, report };
+    process.stdout.write(`${JSON.stringify(result)}\n`);
   }
   return isFit ? EXIT.OK : EXIT.FAILURE;
+}
+
+/** Returns the training to try, or null without --recipe. @throws UsageError */
+function parseRecipeFlags(flags: DoctorFlags): RecipeTrial | null {
+  const { recipe, data, pretrained, set, plugin, timeout } = flags;
+  const launchFlags = Object.entries({ recipe, data, pretrained, set, plugin }).flatMap(([name, values = []]) =>
+    [values].flat().map((value) => `--${name}=${value}`),
+  );
+  if (launchFlags.length === 0 && timeout === undefined) return null;
+  if (recipe === undefined || flags.gpus !== true) {
+    const given = launchFlags[0]?.split('=')[0] ?? '--timeout';
+    throw new UsageError(`${given} is for trying a recipe on the GPUs, which needs both --gpus and --recipe.`);
+  }
+  const timeoutSeconds = wholeNumber('--timeout', timeout ?? VARIANT_TIMEOUT_SECONDS, 1, 86_400);
+  return { launchFlags, recipe: checkedRecipe(launchFlags), runs: resolve(flags.runs), timeoutSeconds };
 }
 
 interface TriedGpus {

@@ -43,11 +43,14 @@ export function processesWith(mark: string): { readonly pid: number; readonly co
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
     .flatMap((name) => {
-      // The file reads "pid (name) state …", where the state Z means zombie and X means dead.
-      const isAlive = !/\) [ZX] /.test(readOrEmpty(`/proc/${name}/stat`));
-      if (!isAlive || !readOrEmpty(`/proc/${name}/environ`).includes(mark)) return [];
+      if (hasEnded(Number(name)) || !readOrEmpty(`/proc/${name}/environ`).includes(mark)) return [];
       return [{ pid: Number(name), command: readOrEmpty(`/proc/${name}/cmdline`).split('\0').join(' ').trim() }];
     });
+}
+
+export function hasEnded(pid: number): boolean {
+  // The file reads "pid (name) state …", where the state Z means zombie and X means dead.
+  return /^$|\) [ZX] /.test(readOrEmpty(`/proc/${pid}/stat`));
 }
 
 /** Sends a signal, and returns whether the process existed. */

@@ -1,0 +1,74 @@
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { programPath, STOP_SIGNALS, UsageError } from '@circlet/common';
+import {
+  compareVariants,
+  type Comparison,
+  runVariant,
+  variantFlags,
+  variantName,
+  type VariantRun,
+} from '@circlet/diagnostics/internal';
+import { type Gpu, hasNativeBf16 } from '@circlet/tensorflow/hardware';
+
+/** A training that `doctor --gpus` is to try. */
+export interface RecipeTrial {
+  /** The user's flags for `launch`. */
+  readonly launchFlags: readonly string[];
+  /** The recipe that results from them, as YAML. */
+  readonly recipe: string;
+  readonly runs: string;
+  readonly timeoutSeconds: number;
+}
+
+/** Returns the recipe that `launch` would train. @throws UsageError with `launch`'s own message */
+export function checkedRecipe(launchFlags: readonly string[]): string {
+  const args = [programPath('coordinator'), 'launch', '--standalone', '--check', ...launchFlags];
+  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  if (status !== 0) throw new UsageError(`launch refuses these flags. ${stderr.trim()}`);
+  return stdout;
+}
+
+/** Trains each variant in turn, because each needs all GPUs. It returns null if the user has interrupted it. */
+export async function tryVariants(
+  { launchFlags, runs, timeoutSeconds }: RecipeTrial,
+  gpus: readonly Gpu[],
+  print: (text: string) => void,
+): Promise<Comparison | null> {
+  const interruption = new AbortController();
+  const interrupt = (): void => interruption.abort();
+  const onWarning = (text: string): void => print(`  warning: ${text}`);
+  const settings = { launchFlags, runs, timeoutSeconds, gpu: gpus[0] ?? null, signal: interruption.signal, onWarning };
+  const variants = variantFlags(gpus.length, hasNativeBf16(gpus));
+  const results: VariantRun[] = [];
+  for (const signal of STOP_SIGNALS) process.on(signal, interrupt);
+  try {
+    for (const [index, flags] of variants.entries()) {
+      print(`Training variant ${index + 1} of ${variants.length} of the recipe, with ${variantName(flags)}.`);
+      results.push(await runVariant(flags, settings));
+      if (interruption.signal.aborted) return null;
+    }
+  } finally {
+    for (const signal of STOP_SIGNALS) process.off(signal, interrupt);
+  }
+  return compareVariants(results);
+}
+
+/** Writes what the doctor has printed, the recipe and each variant's steps into a new file, and returns its path. */
+export function writeDoctorReport(
+  { runs, recipe }: RecipeTrial,
+  printed: string,
+  comparison: Comparison | null,
+): string {
+  const fenced = (language: string, lines: readonly string[]): string => ['```' + language, ...lines, '```'].join('\n');
+  const variants = (comparison?.variants ?? []).flatMap(({ flags, warnings, steps }) => [
+    `## Warnings and steps with ${variantName(flags)}`,
+    fenced('text', [...warnings, ...steps.map((step) => JSON.stringify(step))]),
+  ]);
+  const parts = ['# circlet doctor --gpus', printed, '## Recipe', fenced('yaml', [recipe.trim()]), ...variants];
+  const path = join(runs, `doctor-${new Date().toISOString().replaceAll(/[-:]|\..*/g, '')}.md`);
+  mkdirSync(runs, { recursive: true });
+  writeFileSync(path, `${parts.join('\n\n')}\n`);
+  return path;
+}

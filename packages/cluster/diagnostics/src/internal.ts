@@ -1,0 +1,3 @@
+export { compareVariants, type Comparison, variantFlags } from './doctor/variants/compare-variants.ts';
+export { runVariant, type VariantRun } from './doctor/variants/run-variant.ts';
+export { formatVariants, variantName, variantsFinding } from './doctor/variants/variants-text.ts';

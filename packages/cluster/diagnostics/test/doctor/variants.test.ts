@@ -1,0 +1,57 @@
+import { expect, it } from 'vitest';
+import { compareVariants, formatVariants, variantFlags, type VariantRun, variantsFinding } from '../../src/internal.ts';
+
+/** Returns a run whose first half is slow, and whose later steps take `gradients` + 30 ms, 20 of them for the input. */
+function run(flag: string | null, gradients: number, step: object = {}, failure: string | null = null): VariantRun {
+  const steps = Array.from({ length: 10 }, (_, index) => ({
+    ...{ loss: 200, gradientNorm: 40, images: 512, waitedSeconds: 0.015, utilization: 0.5 },
+    seconds: { 'waiting for data': 0.02, gradients: index < 5 ? 30 : gradients, apply: 0.01, checkpoint: 9 },
+    ...step,
+  }));
+  return { flags: flag === null ? [] : [flag], steps, startSeconds: 20, warnings: [], failure };
+}
+
+it('divides a step into host, device, all-reduce and input', () => {
+  const textOf = (step: object): string => variantsFinding(compareVariants([run(null, 0.07, step)])).text;
+  expect(textOf({})).toContain('100.0 ms (host 15.0, device 50.0, all-reduce 15.0, input 20.0), or 5120 images/s');
+  expect(textOf({ utilization: 0.75 })).toContain('(host 0.0, device 75.0, all-reduce 5.0, input 20.0)');
+  expect(textOf({ utilization: undefined })).toContain('(host and device 65.0, all-reduce 15.0, input 20.0)');
+});
+
+it('recommends the fastest variant that agrees with the most cautious one that trains', () => {
+  const comparison = compareVariants([
+    run(null, 0.1),
+    run('--wrong-loss', 0.01, { loss: 210 }),
+    run('--wrong-gradient', 0.01, { gradientNorm: 20 }),
+    run('--fast', 0.05, { loss: 201, gradientNorm: 42 }),
+    run('--reference', 0.2),
+    run('--computes-nothing', 0.01, { loss: 0, gradientNorm: 0 }),
+    { ...run('--hangs', 0.01), steps: [], failure: 'it trained 0 steps' },
+  ]);
+  expect(comparison.variants.map(({ problem }) => problem === null)).toEqual([1, 0, 0, 1, 1, 0, 0].map(Boolean));
+  expect(comparison).toMatchObject({ reference: ['--reference'], fastest: { flags: ['--fast'] } });
+  expect(variantsFinding(comparison)).toMatchObject({ severity: 'ok', text: expect.stringContaining('flags --fast;') });
+  expect(formatVariants(comparison)).toMatch(/^FAILED --hangs\n +it trained 0 steps$/m);
+});
+
+it('recommends no flag for a gain within the noise', () => {
+  expect(compareVariants([run(null, 0.1), run('--other', 0.098)]).fastest?.flags).toEqual([]);
+});
+
+it('is an error if the recipe fails as it is, and says what works instead', () => {
+  const broken = run(null, 0.1, {}, 'ptxas failed');
+  const findingOf = (...runs: VariantRun[]) => variantsFinding(compareVariants(runs));
+  expect(findingOf(broken, run('--cautious', 0.2))).toMatchObject({
+    severity: 'error',
+    text: expect.stringMatching(/ptxas failed.*--cautious, but no other variant confirms/),
+  });
+  expect(findingOf(broken)).toMatchObject({ severity: 'error', text: expect.stringContaining('no variant') });
+});
+
+it('tries buckets only on several GPUs, and fp16 only without bf16', () => {
+  expect([variantFlags(8, true), variantFlags(1, true), variantFlags(8, false)].map(({ length }) => length)).toEqual([
+    6, 4, 4,
+  ]);
+  expect(variantFlags(8, true).flat()).not.toContain('--precision=fp16');
+  expect(variantFlags(8, false).flat()).toContain('--precision=fp16');
+});
