@@ -100,5 +100,5 @@ it('docs/contribute/architecture.md names functions that the sources have', () =
 it('finds the documents, and files in them', () => {
   expect(documents.length).toBeGreaterThan(20);
   const named = read('docs/contribute/architecture.md').match(FILE);
-  expect(named).toEqual(expect.arrayContaining(['port-graph.ts', 'packages/runtime/tensorflow/src/engine.ts']));
+  expect(named).toEqual(expect.arrayContaining(['collective-graph.ts', 'packages/runtime/tensorflow/src/engine.ts']));
 });

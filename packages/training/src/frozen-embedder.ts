@@ -32,7 +32,7 @@ export async function frozenEmbedder(
     Array.from(tensors, ([name, { shape }]) => ({ name, shape })),
   );
   const valuesOf = (name: string): Float32Array => tensors.get(name)?.values as Float32Array;
-  // These graphs have no collective ops (ports), and a CPU runs their ops one after the other.
+  // These graphs have no collective ops, and a CPU runs their ops one after the other.
   const common = { ports: false, cancellable: false, sequential: true, variables: {} };
 
   // `folded` lists the inference weights. Some are computed once, as by folding a batch norm into its convolution.

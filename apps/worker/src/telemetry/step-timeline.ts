@@ -70,7 +70,6 @@ export function stepTimeline(send: (trace: Trace) => void, readings: Pick<ClockR
       if (first !== undefined && last !== undefined) add('step', `step ${step}`, first.beginMs, last.endMs);
       const toMs = (offsetSeconds: number): number => beginMs + 1_000 * offsetSeconds;
       for (const { name, readySeconds, endSeconds } of exchanges) {
-        // "Ports" are the collective ops inside the compiled graph.
         add('ports', name, toMs(readySeconds), toMs(endSeconds), /* overlaps */ true);
       }
       for (const { name, beginSeconds, endSeconds } of passes) add('step', name, toMs(beginSeconds), toMs(endSeconds));

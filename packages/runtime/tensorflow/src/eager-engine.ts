@@ -123,7 +123,7 @@ function eagerProgram(definition: ProgramDefinition, withBackend: OnBackend): Pr
   return {
     name,
     ports: [],
-    // There is no graph here, so there are no collective ops (ports), no FLOP count and nothing to hash.
+    // There is no graph here, so there are no collective ops, no FLOP count and nothing to hash.
     hash: name,
     flops: null,
     prepare: () => undefined,

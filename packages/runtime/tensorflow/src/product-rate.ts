@@ -29,7 +29,6 @@ export async function productRate(engine: Engine, definition: ProductChain): Pro
   using program = engine.compile({
     name,
     precision,
-    // A port is a collective op inside a graph, and this graph has none.
     ports: false,
     inputs: { x: { shape: x, dtype: 'float32' }, weight: { shape: weight, dtype: 'float32' } },
     variables: {},

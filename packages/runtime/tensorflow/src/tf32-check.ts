@@ -18,7 +18,6 @@ export async function float32BitInProduct(engine: Engine, xla: boolean): Promise
   using program = engine.compile({
     name: 'tf32-check',
     precision: 'fp32',
-    // `ports` enables collective ops, which this graph does not need.
     ports: false,
     xla,
     variables: {},

@@ -58,7 +58,6 @@ export function memoryStep(
   const program = engine.compile({
     name: 'remember',
     precision: 'fp32',
-    // `ports` enables collective ops, which this graph does not need.
     ports: false,
     inputs: {
       [BATCH_EMBEDDINGS]: { shape: [global, plan.model.network.embeddingDimension], dtype: 'float32' },

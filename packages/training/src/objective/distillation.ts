@@ -16,12 +16,12 @@ const TEMPERATURE = 0.2;
 
 /** Returns the spec of the input {@link TEACHER} if the plan has this loss, and otherwise no input. */
 export function teacherInput(
-  { teacher, runSize, recipe }: TrainingPlan,
+  { teacher, samplesInGraph, recipe }: TrainingPlan,
   loss: Distillation['loss'],
 ): Record<string, TensorSpec> {
   if (teacher?.loss !== loss) return {};
-  // The cosine loss needs only the samples of one forward pass (`runSize`).
-  const numSamples = loss === 'cosine' ? runSize : recipe.batch.global;
+  // The cosine loss needs only the samples of one forward pass.
+  const numSamples = loss === 'cosine' ? samplesInGraph : recipe.batch.global;
   return { [TEACHER]: { shape: [numSamples, teacher.dimension], dtype: 'float32' } };
 }
 

@@ -128,7 +128,7 @@ function compileUpdate(
   return engine.compile({
     name,
     precision: 'fp32',
-    ports: false, // The graph has no collective ops.
+    ports: false,
     xla,
     inputs: {
       // The classifier's scalars come first, and then the backbone's.
@@ -225,7 +225,7 @@ function compileEma(
   return engine.compile({
     name: 'average',
     precision: 'fp32',
-    ports: false, // The graph has no collective ops.
+    ports: false,
     inputs: warmup === true ? { factors: { shape: [2], dtype: 'float32' } } : {},
     variables: variables.storage([...names, ...names.map(averageName)]),
     body(scope) {

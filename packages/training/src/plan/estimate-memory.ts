@@ -6,7 +6,7 @@ import { memoryIn, memorySpecs } from '../objective/cross-batch-memory.ts';
 import { cosineDistillation, TEACHER, teacherInput } from '../objective/distillation.ts';
 import { withLossTensors } from '../objective/loss-state.ts';
 import { classObjective } from '../objective/objective.ts';
-import { forwardRun, imagesSpec } from '../step/forward.ts';
+import { forwardPasses, imagesSpec } from '../step/forward.ts';
 import { usesXla } from './fusion.ts';
 import { HEAD, numValues } from './model.ts';
 import { planTraining, type TrainerOptions, type TrainingPlan } from './training-plan.ts';
@@ -40,12 +40,12 @@ export function estimateMemory(options: Omit<TrainerOptions, 'group'>): number {
 
 /** Returns the traced pass's peak bytes. `head` is the class weights, and `memory` the cross-batch memory (XBM). */
 function activationBytes(engine: Engine, plan: TrainingPlan): number {
-  const { recipe, model, head, memory, rank, batchesInRun } = plan;
+  const { recipe, model, head, memory, rank, passesInGraph } = plan;
   const dimension = model.network.embeddingDimension;
   const inputs: Record<string, TensorSpec> = {
     images: imagesSpec(plan),
     labels: { shape: [recipe.batch.global], dtype: 'int32' },
-    dropoutSeeds: { shape: [batchesInRun, 2], dtype: 'int32' },
+    dropoutSeeds: { shape: [passesInGraph, 2], dtype: 'int32' },
     // At most one of these adds an input: the one that names the plan's distillation loss.
     ...teacherInput(plan, 'cosine'),
     ...teacherInput(plan, 'similarity'),
@@ -60,7 +60,7 @@ function activationBytes(engine: Engine, plan: TrainingPlan): number {
   using program = engine.compile({
     name: 'memory-estimate',
     precision: recipe.precision,
-    ports: plan.ports,
+    ports: plan.hasCollectives,
     xla: usesXla(recipe, engine),
     inputs,
     variables: {},
@@ -73,19 +73,20 @@ function activationBytes(engine: Engine, plan: TrainingPlan): number {
   return program.peakBytes ?? 0;
 }
 
-/** Builds the loss of one graph's `runSize` samples, at its real sizes. Zeros stand in for the rest of the batch. */
+/** Builds the loss of one graph's `samplesInGraph` samples, at its real sizes. Zeros stand in for the rest of the batch. */
 function totalLoss(plan: TrainingPlan, tensors: Tensors): tf.Scalar {
-  const { recipe, losses, head, runSize, batchesInRun } = plan;
+  const { recipe, losses, head, samplesInGraph, passesInGraph } = plan;
   const { global } = recipe.batch;
-  // A graph makes `batchesInRun` forward passes. `tensors` holds both the weights and the images.
-  const weightsByPass = Array<Tensors>(batchesInRun).fill(tensors);
-  const { outputs, penalties } = forwardRun(plan, weightsByPass, tensors);
+  // `tensors` holds both the weights and the images.
+  const weightsByPass = Array<Tensors>(passesInGraph).fill(tensors);
+  const { outputs, penalties } = forwardPasses(plan, weightsByPass, tensors);
   const labels_B = tensors['labels'] as tf.Tensor1D;
   const head_CD = tensors[HEAD] as tf.Tensor2D;
   const terms = [...penalties];
   // Pair losses and a sharded head need the global batch. An unsharded head, below, needs only this graph's samples.
   if (plan.gathering !== 'none') {
-    const pad = (rows: tf.Tensor2D): tf.Tensor2D => tf.concat([rows, tf.zeros([global - runSize, rows.shape[1]])]);
+    const pad = (rows: tf.Tensor2D): tf.Tensor2D =>
+      tf.concat([rows, tf.zeros([global - samplesInGraph, rows.shape[1]])]);
     const gathered = fp32(() => ({ embeddings: pad(outputs.embeddings), features: pad(outputs.features) }));
     const compared = {
       labels_B,
@@ -96,7 +97,9 @@ function totalLoss(plan: TrainingPlan, tensors: Tensors): tf.Scalar {
     terms.push(batchObjective(plan, gathered, compared, /* numRanks */ 1).value);
   }
   if (head?.sharded === false) {
-    terms.push(classObjective(losses.classLevel, outputs, head_CD, tf.slice(labels_B, 0, runSize), global).value);
+    terms.push(
+      classObjective(losses.classLevel, outputs, head_CD, tf.slice(labels_B, 0, samplesInGraph), global).value,
+    );
   }
   if (plan.teacher?.loss === 'cosine') {
     terms.push(cosineDistillation(outputs.embeddings, tensors[TEACHER] as tf.Tensor2D, /* weight */ 1, global).value);

@@ -7,7 +7,7 @@ export interface Pass {
 }
 
 /** The times of one execution of a gradient graph, on the clock of `performance.now()`. */
-export interface RunTimes {
+export interface GraphTimes {
   readonly beginMs: number;
   readonly endMs: number;
   /** The time until the loss was computed, or NaN where it cannot be measured. */
@@ -19,23 +19,23 @@ export interface StepTimes {
   /** When gradient caching's first pass, which embeds the batch and differentiates the loss, ended. Else null. */
   readonly embeddedMs: number | null;
   /** The executions of the compiled forward and backward graph, one for each gradient accumulation step. */
-  readonly runs: readonly RunTimes[];
+  readonly graphs: readonly GraphTimes[];
   /** This is when the last gradient was computed. After it, the last graph only waited for the all-reduce. */
   readonly backwardEndMs: number;
 }
 
 /** Converts a step's timestamps into its forward and backward passes, in chronological order. */
-export function passesOf({ beginMs, embeddedMs, runs, backwardEndMs }: StepTimes): Pass[] {
+export function passesOf({ beginMs, embeddedMs, graphs, backwardEndMs }: StepTimes): Pass[] {
   const pass = (name: Pass['name'], fromMs: number, toMs: number): Pass => ({
     name,
     beginSeconds: (fromMs - beginMs) / 1000,
     endSeconds: (toMs - beginMs) / 1000,
   });
-  const passesOfRun = (run: RunTimes): Pass[] => {
-    const endMs = Math.min(run.endMs, backwardEndMs);
-    if (Number.isNaN(run.forwardSeconds)) return [pass('forward and backward', run.beginMs, endMs)];
-    const lossMs = Math.min(run.beginMs + 1000 * run.forwardSeconds, endMs);
-    return [pass('forward', run.beginMs, lossMs), pass('backward', lossMs, endMs)];
+  const passesOfGraph = (graph: GraphTimes): Pass[] => {
+    const endMs = Math.min(graph.endMs, backwardEndMs);
+    if (Number.isNaN(graph.forwardSeconds)) return [pass('forward and backward', graph.beginMs, endMs)];
+    const lossMs = Math.min(graph.beginMs + 1000 * graph.forwardSeconds, endMs);
+    return [pass('forward', graph.beginMs, lossMs), pass('backward', lossMs, endMs)];
   };
-  return [...(embeddedMs === null ? [] : [pass('forward', beginMs, embeddedMs)]), ...runs.flatMap(passesOfRun)];
+  return [...(embeddedMs === null ? [] : [pass('forward', beginMs, embeddedMs)]), ...graphs.flatMap(passesOfGraph)];
 }

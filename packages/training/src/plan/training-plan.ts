@@ -83,16 +83,16 @@ export interface TrainingPlan {
   readonly ranks: readonly MicroBatchRange[];
   /** The micro-batches of this rank. */
   readonly localMicroBatches: MicroBatchRange;
-  /** The number of gradient accumulation steps: how often this rank executes a gradient graph (a "run") in one step. */
-  readonly numRuns: number;
-  /** The samples in one run: one micro-batch, or all of this rank's with SyncBatchNorm or `batch.keepActivations`. */
-  readonly runSize: number;
-  /** The forward passes in one run, each with its own batch statistics and dropout mask. SyncBatchNorm has one. */
-  readonly batchesInRun: number;
+  /** How often this rank executes a gradient graph in one step. */
+  readonly accumulationSteps: number;
+  /** The samples in one graph: one micro-batch, or all of this rank's with SyncBatchNorm or `batch.keepActivations`. */
+  readonly samplesInGraph: number;
+  /** The forward passes in one graph, each with its own batch statistics and dropout mask. SyncBatchNorm has one. */
+  readonly passesInGraph: number;
   /** The number of samples of the global batch that each rank embeds. */
   readonly rowCounts: readonly number[];
-  /** Whether the graphs contain collective ops (ports), such as the all-reduce of the gradients. */
-  readonly ports: boolean;
+  /** Whether the graphs contain collective ops, such as the all-reduce of the gradients. */
+  readonly hasCollectives: boolean;
   /** The gradients that PowerSGD compresses; null if all are all-reduced as they are. */
   readonly compression: Compression | null;
 }
@@ -123,7 +123,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const microBatchSize = global / numMicroBatches;
   const rowCounts = ranks.map(({ count }) => count * microBatchSize);
   const split = { numMicroBatches, microBatchSize, rank, ranks, localMicroBatches, rowCounts };
-  const { accumulates, graphsDiffer, ...runs } = planRuns(recipe, split);
+  const { accumulates, graphsDiffer, ...accumulation } = planAccumulation(recipe, split);
 
   const losses = buildLosses(recipe.losses, { numClasses, embeddingDimension, seed: recipe.seed });
   assertLossesFit(recipe, losses);
@@ -138,10 +138,23 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const canShardAnchors = size > 1 && !graphsDiffer && losses.pairLevel.some(({ isPerAnchor }) => isPerAnchor);
   const model = buildModel(network, recipe, head, specsOf([...losses.pairLevel, ...losses.classLevel]));
   const anchors = canShardAnchors && shardsAnchors(recipe, memory?.size ?? 0) ? { rank, rowCounts } : null;
-  // Deterministic mode sums the gradients outside the graph, so even a single rank needs ports.
-  const ports = size > 1 || recipe.deterministic;
+  // Deterministic mode sums the gradients outside the graph, so even a single rank needs collective ops.
+  const hasCollectives = size > 1 || recipe.deterministic;
   const compression = size > 1 ? planCompression(recipe, model, head) : null;
-  return { recipe, model, losses, head, teacher, gathering, memory, anchors, ...split, ...runs, ports, compression };
+  return {
+    recipe,
+    model,
+    losses,
+    head,
+    teacher,
+    gathering,
+    memory,
+    anchors,
+    ...split,
+    ...accumulation,
+    hasCollectives,
+    compression,
+  };
 }
 
 /**
@@ -150,22 +163,43 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
  * - With `batch.keepActivations` it runs it once, with 3 passes of 32. A rank with 2 then has a different graph.
  * - By default it runs it 3 times, and accumulates the gradients.
  */
-function planRuns(
+function planAccumulation(
   recipe: Recipe,
   split: Pick<TrainingPlan, 'numMicroBatches' | 'microBatchSize' | 'ranks' | 'localMicroBatches'>,
-): Pick<TrainingPlan, 'numRuns' | 'runSize' | 'batchesInRun'> & { accumulates: boolean; graphsDiffer: boolean } {
+): Pick<TrainingPlan, 'accumulationSteps' | 'samplesInGraph' | 'passesInGraph'> & {
+  accumulates: boolean;
+  graphsDiffer: boolean;
+} {
   const { numMicroBatches, microBatchSize, ranks } = split;
   const { count } = split.localMicroBatches;
   if (recipe.model.batchNorm === 'synchronised') {
-    return { numRuns: 1, runSize: count * microBatchSize, batchesInRun: 1, accumulates: false, graphsDiffer: false };
+    return {
+      accumulationSteps: 1,
+      samplesInGraph: count * microBatchSize,
+      passesInGraph: 1,
+      accumulates: false,
+      graphsDiffer: false,
+    };
   }
   // Deterministic mode accumulates single micro-batches, so that the bits do not depend on the world size.
   if (recipe.batch.keepActivations && !recipe.deterministic) {
     const graphsDiffer = numMicroBatches % ranks.length !== 0;
-    return { numRuns: 1, runSize: count * microBatchSize, batchesInRun: count, accumulates: false, graphsDiffer };
+    return {
+      accumulationSteps: 1,
+      samplesInGraph: count * microBatchSize,
+      passesInGraph: count,
+      accumulates: false,
+      graphsDiffer,
+    };
   }
   const accumulates = recipe.deterministic || ranks.some((range) => range.count > 1);
-  return { numRuns: count, runSize: microBatchSize, batchesInRun: 1, accumulates, graphsDiffer: false };
+  return {
+    accumulationSteps: count,
+    samplesInGraph: microBatchSize,
+    passesInGraph: 1,
+    accumulates,
+    graphsDiffer: false,
+  };
 }
 
 function assertLossesFit(recipe: Recipe, losses: Losses): void {
@@ -225,7 +259,7 @@ export function allReducedParameters({ model, head }: Pick<TrainingPlan, 'model'
  * different graphs, so only the graphs' collective ops and their order are included.
  */
 export function planHash({ recipe, numMicroBatches, model, head, losses }: TrainingPlan, lastGraph: Program): string {
-  const ports = lastGraph.ports.map(({ name, kind, lane, numElements }) => [
+  const collectives = lastGraph.ports.map(({ name, kind, lane, numElements }) => [
     name,
     kind,
     lane,
@@ -235,7 +269,7 @@ export function planHash({ recipe, numMicroBatches, model, head, losses }: Train
   const parameters = model.parameters.map(({ name, shape }) => [name, name === HEAD ? shape.slice(1) : shape]);
   const numClasses = head?.numClasses ?? 0;
   const hash = createHash('sha256').update(
-    JSON.stringify({ recipe, numShards: numMicroBatches, numClasses, parameters, ports }),
+    JSON.stringify({ recipe, numShards: numMicroBatches, numClasses, parameters, collectives }),
   );
   // Initial weights that a plugin brings do not follow from the recipe, and replicas must start equal.
   for (const { initializer } of [...model.network.parameters, ...specsOf([...losses.pairLevel, ...losses.classLevel])])

@@ -24,7 +24,7 @@ const PERIOD = 251;
 /** The host adds this to the sum. Without it, a single rank could not tell its input from the result. */
 const HOST_OFFSET = 1_000;
 
-/** Compiles the check once, as a graph with collective ops (`ports`). It can then run with groups of any size. */
+/** Compiles the check once, as a graph with collective ops. It can then run with groups of any size. */
 export function allReduceCheck(engine: Engine): AllReduceCheck {
   const spec = { shape: [LENGTH], dtype: 'float32' } as const;
   const program = engine.compile({

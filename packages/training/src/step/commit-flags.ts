@@ -64,7 +64,6 @@ export function withCommitFlags(
   flags: CommitFlags | undefined,
 ): Collectives {
   if (flags === undefined) return collectives;
-  // `ports` are the graph's collective ops, and the `bulk` lane carries the gradient buckets.
   const last = ports.findLast(({ kind, lane }) => kind === 'allReduce' && lane === 'bulk');
   return {
     ...collectives,

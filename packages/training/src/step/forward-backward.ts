@@ -2,10 +2,10 @@ import { fp32 } from '@circlet/ops';
 import type { ProgramScope } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { LOSS_PREFIX } from '../objective/loss-state.ts';
-import { lossOfRun } from '../objective/run-loss.ts';
+import { lossOfGraph } from '../objective/graph-loss.ts';
 import { HEAD } from '../plan/model.ts';
 import type { TrainingPlan } from '../plan/training-plan.ts';
-import { forwardRun } from './forward.ts';
+import { forwardPasses } from './forward.ts';
 import { unscaled, withScaledGradient } from './loss-scaling.ts';
 import { pack } from './packing.ts';
 
@@ -47,10 +47,10 @@ export function forwardAndBackward(
   // A differentiated function can return only the loss, and tfjs disposes of its other tensors unless they are kept.
   let kept: SideOutputs | undefined;
   const objective = (): tf.Scalar => {
-    const parameters = Array.from({ length: plan.batchesInRun }, () => ({ ...scope.variables }));
+    const parameters = Array.from({ length: plan.passesInGraph }, () => ({ ...scope.variables }));
     for (const { name, microBatch, tensor } of leaves) (parameters[microBatch] as tf.NamedTensorMap)[name] = tensor;
-    const forward = forwardRun(plan, parameters, scope.inputs);
-    const loss = lossOfRun(plan, forward, parameters[0] as tf.NamedTensorMap, scope.inputs);
+    const forward = forwardPasses(plan, parameters, scope.inputs);
+    const loss = lossOfGraph(plan, forward, parameters[0] as tf.NamedTensorMap, scope.inputs);
     const { sample_2RK: similarities, remembered_BD: memoryRows } = loss;
     kept = {
       lossBufferChanges: loss.bufferChanges.map((change) => tf.keep(fp32(() => pack([change])))),
@@ -81,7 +81,7 @@ export function forwardAndBackward(
 function copiesForLaterMicroBatches(plan: TrainingPlan, scope: ProgramScope, trainable: readonly string[]): Leaf[] {
   const ofNetwork = trainable.filter((name) => name !== HEAD && !name.startsWith(LOSS_PREFIX));
   const copies: Leaf[] = [];
-  for (let microBatch = 1; microBatch < plan.batchesInRun; microBatch++) {
+  for (let microBatch = 1; microBatch < plan.passesInGraph; microBatch++) {
     for (const name of ofNetwork)
       copies.push({ name, microBatch, tensor: tf.clone(scope.variables[name] as tf.Tensor) });
   }

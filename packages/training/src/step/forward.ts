@@ -25,21 +25,21 @@ export function normalise(images_BHWC: tf.Tensor, { mean, deviation, bgr }: Data
 
 type Tensors = Readonly<Record<string, tf.Tensor>>;
 
-/** Describes a training graph's input of `runSize` images, or of the output of the frozen layers (`stem`). */
-export function imagesSpec({ model: { network, stem }, runSize }: TrainingPlan): TensorSpec {
+/** Describes a training graph's input of `samplesInGraph` images, or of the output of the frozen layers (`stem`). */
+export function imagesSpec({ model: { network, stem }, samplesInGraph }: TrainingPlan): TensorSpec {
   return stem === null
-    ? { shape: [runSize, ...network.inputShape], dtype: 'uint8' }
-    : { shape: [runSize, stem.length], dtype: 'float32' };
+    ? { shape: [samplesInGraph, ...network.inputShape], dtype: 'uint8' }
+    : { shape: [samplesInGraph, stem.length], dtype: 'float32' };
 }
 
 /**
- * Computes the forward pass of one graph execution (a run), usually on one micro-batch. If it has several, each goes
+ * Computes the forward pass of one graph, usually on one micro-batch. If it has several, each goes
  * through the network separately, with its own batch statistics and dropout mask.
  *
  * @param parameters - One set of parameters for each micro-batch.
  * @param inputs - The graph's inputs `images` and `dropoutSeeds`, which has the shape [micro-batches, 2].
  */
-export function forwardRun(
+export function forwardPasses(
   { model, recipe }: TrainingPlan,
   parameters: readonly Tensors[],
   inputs: Tensors,

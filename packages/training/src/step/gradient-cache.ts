@@ -8,11 +8,11 @@ import { TEACHER, teacherInput } from '../objective/distillation.ts';
 import { withLossTensors } from '../objective/loss-state.ts';
 import { type LossInput, specsOf } from '../objective/losses.ts';
 import { NUM_STATISTICS } from '../objective/objective.ts';
-import { PAIR_LOSS_UPDATES } from '../objective/run-loss.ts';
+import { PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
 import { HEAD } from '../plan/model.ts';
 import { batchLossInputs, type TrainingPlan } from '../plan/training-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
-import { forwardRun, imagesSpec } from './forward.ts';
+import { forwardPasses, imagesSpec } from './forward.ts';
 import { gradientName, headRowsInput, parameterInStep, SIMILARITIES } from './gradient-programs.ts';
 import { groupCollectives } from './group-collectives.ts';
 import { concatenatedFloats, readAndDispose } from './host-arrays.ts';
@@ -32,8 +32,8 @@ export interface CachedGradients {
   readonly head: { readonly gradient: DeviceTensor; readonly squaredNorm: number } | null;
   /** The [B, D] embeddings of the global batch. */
   readonly embeddings: Float32Array;
-  /** The timings of the collective ops (ports) in the loss's graph. It has some if the ranks divide the loss's work. */
-  readonly ports: readonly PortTimes[];
+  /** The timings of the collective ops in the loss's graph. It has some if the ranks divide the loss's work. */
+  readonly collectiveTimes: readonly PortTimes[];
 }
 
 /** The inputs besides the images that change from step to step. */
@@ -90,9 +90,9 @@ export function gradientCache(
         group === null
           ? local
           : await waited(group.allGather(local, counts, { name: 'embeddings', lane: 'urgent', ...options }));
-      const ports: PortTimes[] = [];
+      const collectiveTimes: PortTimes[] = [];
       const onPort = (times: PortTimes): void => {
-        if (times.port.lane === 'urgent') ports.push(times);
+        if (times.port.lane === 'urgent') collectiveTimes.push(times);
       };
       const outputs = await batchLoss.run(
         { embeddings, labels, ...headRows, ...teacher },
@@ -107,7 +107,7 @@ export function gradientCache(
         lossUpdates: PAIR_LOSS_UPDATES in outputs ? await readAndDispose(outputs[PAIR_LOSS_UPDATES]) : null,
         head: await readHeadGradient(outputs),
         embeddings,
-        ports,
+        collectiveTimes,
       };
     },
   };
@@ -119,15 +119,15 @@ export function compileTrainingEmbedding(
   plan: TrainingPlan,
   parameters: Readonly<Record<string, Variable>>,
 ): Program {
-  const { recipe, batchesInRun } = plan;
+  const { recipe, passesInGraph } = plan;
   return engine.compile({
     name: 'training-embedding',
     precision: recipe.precision,
     ports: false,
-    inputs: { images: imagesSpec(plan), dropoutSeeds: { shape: [batchesInRun, 2], dtype: 'int32' } },
+    inputs: { images: imagesSpec(plan), dropoutSeeds: { shape: [passesInGraph, 2], dtype: 'int32' } },
     variables: parameters,
     body: ({ inputs, variables }) => {
-      const { outputs } = forwardRun(plan, [variables], inputs);
+      const { outputs } = forwardPasses(plan, [variables], inputs);
       // All of these losses take the same output: either the final embeddings or the features before the neck.
       const [input] = batchLossInputs(plan) as [LossInput];
       return { embeddings: outputs[input] };
@@ -160,7 +160,7 @@ export function compileBatchLoss(
   return engine.compile({
     name: 'batch-loss',
     precision: 'fp32',
-    ports: plan.ports && ranksShareWork,
+    ports: plan.hasCollectives && ranksShareWork,
     inputs: {
       embeddings: { shape: [global, model.network.embeddingDimension], dtype: 'float32' },
       labels: { shape: [global], dtype: 'int32' },

@@ -6,7 +6,7 @@ import { BATCH_EMBEDDINGS } from '../objective/cross-batch-memory.ts';
 import { teacherInput } from '../objective/distillation.ts';
 import { NUM_STATISTICS } from '../objective/objective.ts';
 import { specsOf } from '../objective/losses.ts';
-import { PAIR_LOSS_UPDATES } from '../objective/run-loss.ts';
+import { PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
 import { isAligned, isUsedIn16Bits } from '../optimizer/parameter-groups.ts';
 import { gradientBuckets } from '../plan/buckets.ts';
 import { compilesPasses, usesXla } from '../plan/fusion.ts';
@@ -20,8 +20,6 @@ import { isSmall, pack } from './packing.ts';
 // A gradient graph runs the forward pass, the loss and the backward pass, usually of one micro-batch. With gradient
 // accumulation a step runs several: each takes the sums so far as inputs and outputs the new sums, so it changes no
 // state. The last one also all-reduces the sums and computes the gradient norm.
-//
-// A `Program` is a compiled graph, and a port is a collective op inside one. The head is the matrix of class weights.
 
 /** A graph's position among the micro-batches of a step. */
 export interface MicroBatchPosition {
@@ -67,7 +65,7 @@ export function compileGradients(
   return engine.compile({
     name: `gradients${position.first ? '-first' : ''}${position.last ? '-last' : ''}`,
     precision: plan.recipe.precision,
-    ports: plan.ports && position.last,
+    ports: plan.hasCollectives && position.last,
     inputs: inputSpecs(plan, position),
     variables: parameters,
     xla: usesXla(plan.recipe, engine),
@@ -86,13 +84,12 @@ export function compileGradients(
   });
 }
 
-/** Lists the inputs of a graph, which takes `runSize` samples in `batchesInRun` forward passes. */
 function inputSpecs(plan: TrainingPlan, position: MicroBatchPosition): Record<string, TensorSpec> {
-  const { model, runSize, batchesInRun } = plan;
+  const { model, samplesInGraph, passesInGraph } = plan;
   const inputs: Record<string, TensorSpec> = {
     images: imagesSpec(plan),
-    labels: { shape: [runSize], dtype: 'int32' },
-    dropoutSeeds: { shape: [batchesInRun, 2], dtype: 'int32' },
+    labels: { shape: [samplesInGraph], dtype: 'int32' },
+    dropoutSeeds: { shape: [passesInGraph, 2], dtype: 'int32' },
     ...teacherInput(plan, 'cosine'), // This is empty unless the recipe distils with that loss.
   };
   if (plan.gathering === 'direct') {
@@ -101,7 +98,7 @@ function inputSpecs(plan: TrainingPlan, position: MicroBatchPosition): Record<st
   }
   if (plan.gathering === 'cached') {
     // An earlier graph has computed the gradients of the embeddings, and the updates of the pair losses' own tensors.
-    inputs['embeddingGradients'] = { shape: [runSize, model.network.embeddingDimension], dtype: 'float32' };
+    inputs['embeddingGradients'] = { shape: [samplesInGraph, model.network.embeddingDimension], dtype: 'float32' };
     const numUpdates = numValues(specsOf(plan.losses.pairLevel));
     if (numUpdates > 0) inputs[PAIR_LOSS_UPDATES] = { shape: [numUpdates], dtype: 'float32' };
   }

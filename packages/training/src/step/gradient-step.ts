@@ -1,16 +1,15 @@
-// Computes a step's gradients on one rank. A "run" is one execution of a compiled forward and backward graph (a
-// program), and a "port" is a collective op inside a graph. With gradient accumulation, a step has several runs.
+// Computes a step's gradients on one rank. With gradient accumulation, a step has several graphs.
 //
-// 1. A loss over the global batch needs all embeddings at once. With several runs, a caching pass therefore embeds all
+// 1. A loss over the global batch needs all embeddings at once. With several graphs, a caching pass therefore embeds all
 //    micro-batches first. Its result, `cached`, has that loss and its gradient for the embeddings.
-// 2. Each run backpropagates its images and accumulates the gradients. The last run all-reduces the sum.
+// 2. Each graph backpropagates its images and accumulates the gradients. The last graph all-reduces the sum.
 // 3. The host reads the loss, the gradient norms, and a sample of pair similarities for the dashboard.
 import { defaultReducer, type Group, type Reducer } from '@circlet/collective';
 import type { Collectives, DeviceTensor, HostArray, PortTimes, Program } from '@circlet/tensorflow';
 import { BATCH_EMBEDDINGS, BATCH_LABELS } from '../objective/cross-batch-memory.ts';
 import { NUM_STATISTICS } from '../objective/objective.ts';
 import { HEAD } from '../plan/model.ts';
-import type { RunTimes } from '../plan/passes.ts';
+import type { GraphTimes } from '../plan/passes.ts';
 import { planHash, type TrainingPlan } from '../plan/training-plan.ts';
 import type { CommitFlags, PendingStep, TrainingBatch } from '../trainer.ts';
 import { withCommitFlags } from './commit-flags.ts';
@@ -21,7 +20,7 @@ import { disposeAll, readAndDispose } from './host-arrays.ts';
 import { microBatchTree } from './micro-batch-tree.ts';
 import type { ProgramStore } from './program-store.ts';
 import { type SimilaritySampling, similaritySampling } from './similarity-sample.ts';
-import { assertFitsPlan, gatherStepInputs, inputsOfRun, type StepInputs } from './step-inputs.ts';
+import { assertFitsPlan, gatherStepInputs, inputsOfGraph, type StepInputs } from './step-inputs.ts';
 import type { NeededProgram, StepPrograms } from './step-programs.ts';
 import { type StepTimings, timingsOf } from './step-timings.ts';
 
@@ -62,7 +61,7 @@ interface GradientOptions {
 interface StepContext {
   readonly plan: TrainingPlan;
   readonly group: Group | null;
-  /** There is one program for each run. */
+  /** There is one program for each accumulation step. */
   readonly programs: readonly Program[];
   readonly cache: GradientCache | null;
   readonly sampling: SimilaritySampling;
@@ -83,7 +82,7 @@ export function gradientStep(
   group: Group | null,
 ): GradientStep {
   const take = ({ key, compile }: NeededProgram): Program => store.take(key, compile);
-  const programs = needed.runs.map(take);
+  const programs = needed.gradients.map(take);
   const cachePrograms =
     needed.cache === null ? null : { embedding: take(needed.cache.embedding), batchLoss: take(needed.cache.batchLoss) };
   const gatherWait = { ms: 0 };
@@ -96,13 +95,14 @@ export function gradientStep(
   const cache = cachePrograms === null ? null : gradientCache(plan, cachePrograms, group, awaitAndTime);
   const sampling = similaritySampling(() => performance.now());
   const reducer = plan.recipe.deterministic ? defaultReducer() : null;
-  const collectives = plan.ports && group !== null ? groupCollectives(group, plan.recipe.collective.wire) : undefined;
+  const collectives =
+    plan.hasCollectives && group !== null ? groupCollectives(group, plan.recipe.collective.wire) : undefined;
   const context = { plan, group, programs, cache, sampling, reducer, collectives, waited: awaitAndTime, gatherWait };
   return {
     planHash: planHash(plan, programs.at(-1) as Program),
     flops: flopsOf([
       ...programs,
-      // The caching pass executes its embedding graph once for each run.
+      // The caching pass executes its embedding graph once for each accumulation step.
       ...(cachePrograms === null ? [] : [...programs.map(() => cachePrograms.embedding), cachePrograms.batchLoss]),
     ]),
     run: (microBatches, options) => computeGradients(context, microBatches, options),
@@ -123,11 +123,11 @@ async function computeGradients(
   const cached = (await cache?.compute(inputs.batches, inputs, signal)) ?? null;
   const embeddedMs = cached === null ? null : performance.now();
 
-  const runs: Runs = { outputs: {}, times: [], portTimes: [] };
+  const results: GraphResults = { outputs: {}, times: [], collectiveTimes: [] };
   let cachedSimilarities = cached?.similarities;
   try {
-    await executeRuns(context, inputs, cached, options, runs);
-    const { outputs } = runs;
+    await executeGraphs(context, inputs, cached, options, results);
+    const { outputs } = results;
     const { normSyncMs, ...lossAndNorms } = await readLossAndNorms(outputs, cached, group, signal);
     const similaritiesOnDevice = cachedSimilarities ?? removeOutput(outputs, SIMILARITIES);
     cachedSimilarities = undefined; // `sampling.take` disposes of the tensor, so the `catch` below must not.
@@ -140,62 +140,62 @@ async function computeGradients(
       batch: plan.memory === null ? {} : batchForMemory(inputs.labels, cached),
       ...lossAndNorms,
       similarities,
-      ...timingsOf(runs, cached, { beginMs, embeddedMs, gatherWaitMs: gatherWait.ms, normSyncMs }),
+      ...timingsOf(results, cached, { beginMs, embeddedMs, gatherWaitMs: gatherWait.ms, normSyncMs }),
     };
   } catch (error) {
-    disposeAll(runs.outputs);
+    disposeAll(results.outputs);
     cached?.head?.gradient[Symbol.dispose]();
     cachedSimilarities?.[Symbol.dispose]();
     throw error;
   }
 }
 
-/** The results of a step's runs so far. */
-interface Runs {
-  /** The latest run's outputs. After the last run, they hold the all-reduced gradients. */
+/** The results of a step's graphs so far. */
+interface GraphResults {
+  /** The latest graph's outputs. After the last graph, they hold the all-reduced gradients. */
   outputs: Record<string, DeviceTensor>;
-  readonly times: RunTimes[];
-  readonly portTimes: PortTimes[];
+  readonly times: GraphTimes[];
+  readonly collectiveTimes: PortTimes[];
 }
 
-/** Executes the runs in turn. It writes their results into `runs`, so that the caller can free them after an error. */
-async function executeRuns(
+/** Executes the graphs in turn. It writes their results into `results`, so that the caller can free them after an error. */
+async function executeGraphs(
   { plan, group, programs, reducer, collectives }: StepContext,
   inputs: StepInputs,
   cached: CachedGradients | null,
   { lossScale, compressionInputs, signal, commitFlags }: GradientOptions,
-  runs: Runs,
+  results: GraphResults,
 ): Promise<void> {
   // A single worker reports no collectives, even in deterministic mode, where its graphs contain some.
   const onPort = (times: PortTimes): void => {
-    if (plan.ranks.length > 1) runs.portTimes.push(times);
+    if (plan.ranks.length > 1) results.collectiveTimes.push(times);
   };
-  // Deterministic mode sums the gradients along a fixed binary tree. Otherwise each run adds to the previous outputs.
+  // Deterministic mode sums the gradients along a fixed binary tree. Otherwise each graph adds to the previous outputs.
   const tree = reducer === null ? null : microBatchTree(plan, group, reducer);
   for (const index of inputs.batches.keys()) {
-    const isLast = index === plan.numRuns - 1;
-    const values = inputsOfRun(plan, inputs, cached, index, lossScale);
-    if (tree === null) Object.assign(values, runs.outputs);
+    const isLast = index === plan.accumulationSteps - 1;
+    const values = inputsOfGraph(plan, inputs, cached, index, lossScale);
+    if (tree === null) Object.assign(values, results.outputs);
     if (isLast) Object.assign(values, compressionInputs);
 
     const beginMs = performance.now();
-    // In deterministic mode, every run hands its gradients to the tree. Otherwise only the last run communicates, as
+    // In deterministic mode, every graph hands its gradients to the tree. Otherwise only the last graph communicates, as
     // with DDP's `no_sync`. Either way, `withCommitFlags` only appends the flags to the last gradient bucket.
-    const runCollectives = tree?.collectives(index) ?? (isLast ? collectives : undefined);
+    const graphCollectives = tree?.collectives(index) ?? (isLast ? collectives : undefined);
     const program = programs[index] as Program;
     const outputs = await program.run(values, {
       ...(signal && { signal }),
-      ...(runCollectives && { collectives: withCommitFlags(runCollectives, program, commitFlags) }),
+      ...(graphCollectives && { collectives: withCommitFlags(graphCollectives, program, commitFlags) }),
       ...(isLast && { onPort }),
     });
-    disposeAll(runs.outputs);
-    runs.outputs = outputs;
+    disposeAll(results.outputs);
+    results.outputs = outputs;
     const endMs = performance.now();
     const [forwardSeconds = NaN] = await readAndDispose(removeOutput(outputs, FORWARD_SECONDS));
-    runs.times.push({ beginMs, endMs, forwardSeconds });
+    results.times.push({ beginMs, endMs, forwardSeconds });
   }
   // `mark()` writes this rank's stop and save requests into the flags. Without an all-reduce, nothing has called it.
-  if (!plan.ports) commitFlags?.mark();
+  if (!plan.hasCollectives) commitFlags?.mark();
 }
 
 /**
@@ -209,7 +209,7 @@ async function readLossAndNorms(
   group: Group | null,
   signal: AbortSignal | undefined,
 ): Promise<Pick<StepGradients, 'loss' | 'statistics' | 'squaredNorms'> & { normSyncMs: number }> {
-  // `totals` begins with the runs' loss and its statistics, which exclude the losses of the caching pass.
+  // `totals` begins with the graphs' loss and its statistics, which exclude the losses of the caching pass.
   const totals = (await outputs[TOTALS]?.read()) as Float32Array;
   const [localBackbone = NaN, localHead = NaN] = await readAndDispose(removeOutput(outputs, SQUARED_NORMS));
   const values = Float32Array.of(localBackbone, cached?.head?.squaredNorm ?? localHead, cached?.loss ?? 0);

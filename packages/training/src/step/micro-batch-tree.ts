@@ -13,34 +13,33 @@ import type { TrainingPlan } from '../plan/training-plan.ts';
 /** Accumulates the gradients of one step in deterministic mode, separately for each all-reduce in the graph. */
 export interface MicroBatchTree {
   /**
-   * Returns the collective ops for the graph of this rank's micro-batch number `run`. The all-reduce of an earlier
+   * Returns the collective ops for the graph of this rank's micro-batch number `index`. The all-reduce of an earlier
    * micro-batch only records its input. That of the last one returns the sum over all micro-batches of all ranks.
    */
-  collectives(run: number): Collectives;
+  collectives(index: number): Collectives;
 }
 
 /** The tensors of one gradient bucket. They are either copies or views of the graph's own memory. */
 type Values = readonly Float32Array[];
 
-/** This rank runs its gradient graph `numRuns` times in a step, once for each of its consecutive micro-batches. */
 export function microBatchTree(
-  { localMicroBatches, ranks: microBatchesByRank, numMicroBatches, numRuns }: TrainingPlan,
+  { localMicroBatches, ranks: microBatchesByRank, numMicroBatches, accumulationSteps }: TrainingPlan,
   group: Group | null,
   reducer: Reducer,
 ): MicroBatchTree {
-  // These are the subtree sums of the earlier runs, by the all-reduce's name. Each has about log₂ `numRuns` of them.
+  // These are the subtree sums of the earlier micro-batches, by the all-reduce's name. Each has about log₂ `accumulationSteps` of them.
   const partialSums = new Map<string, SubtreeSum<Values>[]>();
   const addInto = (target: Values, source: Values): Values => {
     target.forEach((values, index) => reducer.add(values, source[index] as Float32Array));
     return target;
   };
   return {
-    collectives: (run) => ({
+    collectives: (index) => ({
       async allReduce({ name, lane }, buffers, signal) {
-        const microBatch = localMicroBatches.first + run;
+        const microBatch = localMicroBatches.first + index;
         const leaf = { subtree: { begin: microBatch, end: microBatch + 1 }, sum: buffers };
         const terms = [...(partialSums.get(name) ?? []), leaf];
-        if (run < numRuns - 1) {
+        if (index < accumulationSteps - 1) {
           // `addUp` merges sibling subtrees as far as it can, and returns the sums that remain.
           const sums = addUp<Values>(numMicroBatches, terms, addInto);
           partialSums.set(name, withCopyOf(buffers, sums));

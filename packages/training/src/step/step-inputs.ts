@@ -1,11 +1,11 @@
-// Builds the inputs of a step's runs. A run is one execution of the forward and backward graph. It takes one
+// Builds the inputs of a step's gradient graphs. Each takes one
 // micro-batch, or all of this rank's if SyncBatchNorm or `batch.keepActivations` needs them at once.
 import type { Group } from '@circlet/collective';
 import type { DeviceTensor, HostArray } from '@circlet/tensorflow';
 import { BatchShapeError } from '../errors.ts';
 import { TEACHER } from '../objective/distillation.ts';
 import { sampleHead } from '../objective/head-sample.ts';
-import { PAIR_LOSS_UPDATES } from '../objective/run-loss.ts';
+import { PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
 import type { TrainingPlan } from '../plan/training-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
 import type { CachedGradients, CacheInputs, Waited } from './gradient-cache.ts';
@@ -13,7 +13,7 @@ import { HEAD_ROWS, LOSS_SCALE } from './gradient-programs.ts';
 import { concatenatedLabels, joinedBatch, teacherEmbeddings } from './host-arrays.ts';
 
 export interface StepInputs extends CacheInputs {
-  /** There is one batch for each run. */
+  /** There is one batch for each graph. */
   readonly batches: readonly TrainingBatch[];
 }
 
@@ -26,7 +26,7 @@ export async function gatherStepInputs(
 ): Promise<StepInputs> {
   // The step blocks on these all-gathers, so they take the urgent stream. `rowCounts` has each rank's sample count.
   const options = { lane: 'urgent' as const, ...(signal && { signal }) };
-  const batches = plan.runSize === plan.microBatchSize ? microBatches : [joinedBatch(microBatches)];
+  const batches = plan.samplesInGraph === plan.microBatchSize ? microBatches : [joinedBatch(microBatches)];
   let labels = concatenatedLabels(batches);
   if (plan.gathering !== 'none' && group !== null) {
     labels = await awaitAndTime(group.allGather(labels, plan.rowCounts, { name: 'labels', ...options }));
@@ -48,47 +48,47 @@ export async function gatherStepInputs(
     teacher[TEACHER] =
       group === null ? local : await awaitAndTime(group.allGather(local, counts, { name: TEACHER, ...options }));
   }
-  return { batches, labels, headRows, teacher, dropoutSeeds: (run) => dropoutSeedsOf(plan, step, run) };
+  return { batches, labels, headRows, teacher, dropoutSeeds: (graphIndex) => dropoutSeedsOf(plan, step, graphIndex) };
 }
 
 /**
- * Returns a pair for each forward pass of a run: the recipe's seed, and the micro-batch's index since the start of
+ * Returns a pair for each forward pass of a graph: the recipe's seed, and the micro-batch's index since the start of
  * training. A micro-batch thus has the same mask on any rank. A pass over several uses the first one's index.
  */
-function dropoutSeedsOf(plan: TrainingPlan, step: number, run: number): Int32Array {
-  const firstMicroBatch = step * plan.numMicroBatches + plan.localMicroBatches.first + run * plan.batchesInRun;
-  return Int32Array.from({ length: 2 * plan.batchesInRun /* forward passes */ }, (_, index) =>
+function dropoutSeedsOf(plan: TrainingPlan, step: number, graphIndex: number): Int32Array {
+  const firstMicroBatch = step * plan.numMicroBatches + plan.localMicroBatches.first + graphIndex * plan.passesInGraph;
+  return Int32Array.from({ length: 2 * plan.passesInGraph /* forward passes */ }, (_, index) =>
     index % 2 === 0 ? plan.recipe.seed : firstMicroBatch + Math.floor(index / 2),
   );
 }
 
-export function inputsOfRun(
+export function inputsOfGraph(
   plan: TrainingPlan,
   { batches, labels: allLabels, headRows, teacher, dropoutSeeds }: StepInputs,
   cached: CachedGradients | null,
-  run: number,
+  graphIndex: number,
   lossScale: number,
 ): Record<string, HostArray | DeviceTensor> {
-  const batch = batches[run] as TrainingBatch;
+  const batch = batches[graphIndex] as TrainingBatch;
   const { images, labels } = batch;
-  const values: Record<string, HostArray> = { images, labels, dropoutSeeds: dropoutSeeds(run) };
+  const values: Record<string, HostArray> = { images, labels, dropoutSeeds: dropoutSeeds(graphIndex) };
   if (plan.recipe.precision === 'fp16') values[LOSS_SCALE] = Float32Array.of(lossScale);
   // With `direct`, this graph all-gathers the embeddings and computes the losses over the global batch itself.
   if (plan.gathering === 'direct') Object.assign(values, { allLabels }, headRows, teacher);
   if (plan.teacher?.loss === 'cosine') values[TEACHER] = teacherEmbeddings([batch]);
-  if (cached !== null) Object.assign(values, cachedInputs(cached, run, plan));
+  if (cached !== null) Object.assign(values, cachedInputs(cached, graphIndex, plan));
   return values;
 }
 
-/** Returns a run's share of what gradient caching has computed. */
-function cachedInputs(cached: CachedGradients, run: number, plan: TrainingPlan): Record<string, HostArray> {
+/** Returns a graph's share of what gradient caching has computed. */
+function cachedInputs(cached: CachedGradients, graphIndex: number, plan: TrainingPlan): Record<string, HostArray> {
   // `lossUpdates` has the gradients and buffer changes of the losses' own tensors, or is null if they have none.
   const { localGradients, lossUpdates } = cached;
-  const length = localGradients.length / plan.numRuns;
-  const embeddingGradients = localGradients.slice(run * length, (run + 1) * length);
+  const length = localGradients.length / plan.accumulationSteps;
+  const embeddingGradients = localGradients.slice(graphIndex * length, (graphIndex + 1) * length);
   if (lossUpdates === null) return { embeddingGradients };
-  // The updates already cover the global batch, so only one run adds them to the sum.
-  const isFirst = plan.rank === 0 && run === 0;
+  // The updates already cover the global batch, so only one graph adds them to the sum.
+  const isFirst = plan.rank === 0 && graphIndex === 0;
   return { embeddingGradients, [PAIR_LOSS_UPDATES]: isFirst ? lossUpdates : new Float32Array(lossUpdates.length) };
 }
 

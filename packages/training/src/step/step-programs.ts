@@ -17,9 +17,9 @@ export interface CachePrograms {
   readonly batchLoss: NeededProgram;
 }
 
-/** The graphs that one rank executes in a step. `runs` has a gradient graph for each micro-batch. */
+/** The graphs that one rank executes in a step. `gradients` has one for each micro-batch. */
 export interface StepPrograms {
-  readonly runs: readonly NeededProgram[];
+  readonly gradients: readonly NeededProgram[];
   readonly cache: CachePrograms | null;
 }
 
@@ -33,18 +33,22 @@ export function stepPrograms(
   { parameters, memory }: Pick<TrainingVariables, 'parameters' | 'memory'>,
 ): StepPrograms {
   // A loss gets the global batch by an all-gather in the gradient graph (`direct`), or by gradient caching (`cached`).
-  const { gathering, numRuns, recipe, ports: hasCollectives, anchors: pairLossShard } = plan;
+  const { gathering, accumulationSteps, recipe, hasCollectives, anchors: pairLossShard } = plan;
   // The graph that computes that loss also reads the cross-batch memory.
-  const gradients = (position: MicroBatchPosition): NeededProgram => ({
+  const gradientsAt = (position: MicroBatchPosition): NeededProgram => ({
     key: gradientsKey(plan, position),
     compile: () =>
       compileGradients(engine, plan, gathering === 'direct' ? { ...parameters, ...memory } : parameters, position),
   });
   // In deterministic mode the gradients are accumulated outside the graphs, so each graph is both first and last.
-  const runs = Array.from({ length: numRuns }, (_, index) =>
-    gradients(recipe.deterministic ? { first: true, last: true } : { first: index === 0, last: index === numRuns - 1 }),
+  const gradients = Array.from({ length: accumulationSteps }, (_, index) =>
+    gradientsAt(
+      recipe.deterministic
+        ? { first: true, last: true }
+        : { first: index === 0, last: index === accumulationSteps - 1 },
+    ),
   );
-  if (gathering !== 'cached') return { runs, cache: null };
+  if (gathering !== 'cached') return { gradients, cache: null };
   const cache = {
     embedding: {
       key: JSON.stringify(['embedding', ...batchLayout(plan)]),
@@ -55,11 +59,11 @@ export function stepPrograms(
       compile: () => compileBatchLoss(engine, plan, parameters, memory),
     },
   };
-  return { runs, cache };
+  return { gradients, cache };
 }
 
 function gradientsKey(plan: TrainingPlan, position: MicroBatchPosition): string {
-  const allReduces = plan.ports && position.last;
+  const allReduces = plan.hasCollectives && position.last;
   const compresses = plan.compression !== null && position.last;
   const numSyncBatchNormRanks = plan.recipe.model.batchNorm === 'synchronised' ? plan.rowCounts.length : 0;
   const numTrainable = plan.model.parameters.filter(({ trainable }) => trainable).length;
@@ -68,15 +72,15 @@ function gradientsKey(plan: TrainingPlan, position: MicroBatchPosition): string 
 
 /** Returns the part of every key that says how the batch is divided among graphs and ranks. */
 function batchLayout(plan: TrainingPlan): unknown[] {
-  const { gathering, rank, runSize: samplesInGraph, batchesInRun: passesInGraph, rowCounts: samplesByRank } = plan;
+  const { gathering, rank, samplesInGraph, passesInGraph, rowCounts: samplesByRank } = plan;
   const dependsOnRank = gathering === 'direct' || plan.head?.sharded === true;
   return [gathering, samplesInGraph, passesInGraph, dependsOnRank ? [rank, ...samplesByRank] : []];
 }
 
 /** Compiles the first of these graphs that the store lacks, and returns whether there was one. */
 export function compileNext(store: ProgramStore, needed: readonly StepPrograms[]): boolean {
-  const all = needed.flatMap(({ runs, cache }) =>
-    cache === null ? runs : [...runs, cache.embedding, cache.batchLoss],
+  const all = needed.flatMap(({ gradients, cache }) =>
+    cache === null ? gradients : [...gradients, cache.embedding, cache.batchLoss],
   );
   const missing = all.find(({ key }) => !store.has(key));
   if (missing === undefined) return false;

@@ -1,29 +1,29 @@
 // Splits a step's time into computation and communication. Gradient buckets are all-reduced during the backward pass.
 // If that pass ends at 500 ms and the all-reduces last from 100 to 600 ms, 400 ms are hidden and the step waits 100 ms.
 import type { PortTimes } from '@circlet/tensorflow';
-import { passesOf, type RunTimes } from '../plan/passes.ts';
+import { passesOf, type GraphTimes } from '../plan/passes.ts';
 import type { ExchangeTimes, PendingStep } from '../trainer.ts';
 import type { CachedGradients } from './gradient-cache.ts';
 
 export type StepTimings = Pick<PendingStep, 'seconds' | 'beginMs' | 'passes' | 'exchanges'>;
 
 /**
- * Summarises the timings of a step's graph executions (`runs`) and of the collective ops inside them (ports).
+ * Summarises the timings of a step's graphs and of the collective ops inside them.
  *
  * @param measured - `embeddedMs` is the end of gradient caching's first pass, if there is one. `gatherWaitMs` and
  * `normSyncMs` are the waits outside the graphs, for all-gathers and for rank 0's gradient norms.
  */
 export function timingsOf(
-  runs: { readonly times: RunTimes[]; readonly portTimes: PortTimes[] },
+  graphs: { readonly times: GraphTimes[]; readonly collectiveTimes: PortTimes[] },
   cached: CachedGradients | null,
   measured: { beginMs: number; embeddedMs: number | null; gatherWaitMs: number; normSyncMs: number },
 ): StepTimings {
   const { beginMs, embeddedMs, gatherWaitMs, normSyncMs } = measured;
-  const endMs = runs.times.at(-1)?.endMs ?? beginMs;
-  const overlap = overlapOf(runs.portTimes);
+  const endMs = graphs.times.at(-1)?.endMs ?? beginMs;
+  const overlap = overlapOf(graphs.collectiveTimes);
   const backwardEndMs = overlap?.backwardEndMs ?? endMs;
-  runs.portTimes.sort((a, b) => a.port.index - b.port.index);
-  const portsInStartOrder = [...(cached?.ports ?? []), ...runs.portTimes];
+  graphs.collectiveTimes.sort((a, b) => a.port.index - b.port.index);
+  const inStartOrder = [...(cached?.collectiveTimes ?? []), ...graphs.collectiveTimes];
   return {
     seconds: {
       forwardBackward: (backwardEndMs - beginMs) / 1000,
@@ -33,8 +33,8 @@ export function timingsOf(
       allReduceHidden: overlap?.hiddenSeconds ?? 0,
     },
     beginMs,
-    passes: passesOf({ beginMs, embeddedMs, runs: runs.times, backwardEndMs }),
-    exchanges: portsInStartOrder.map((times) => exchangeTimes(times, beginMs)),
+    passes: passesOf({ beginMs, embeddedMs, graphs: graphs.times, backwardEndMs }),
+    exchanges: inStartOrder.map((times) => exchangeTimes(times, beginMs)),
   };
 }
 
@@ -49,7 +49,7 @@ export interface Overlap {
 }
 
 /**
- * Measures the overlap from the timings of a graph's collective ops ("ports"). Only the `bulk` stream counts, which
+ * Measures the overlap from the timings of a graph's collective ops. Only the `bulk` stream counts, which
  * carries the gradient buckets in turn. The `urgent` ops block the computation, so they never overlap with it.
  */
 export function overlapOf(times: readonly PortTimes[]): Overlap | null {

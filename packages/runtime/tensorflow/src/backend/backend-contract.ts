@@ -1,5 +1,5 @@
 import type * as tf from '@tensorflow/tfjs-core';
-import type { PortGraph } from '../compile/port-graph.ts';
+import type { CollectiveGraph } from '../compile/collective-graph.ts';
 import type { Trace } from '../compile/trace.ts';
 import type { EagerBinding } from '../eager/eager-binding.ts';
 import type { OpAttribute, TensorMetadata } from '../native-binding.ts';
@@ -29,12 +29,12 @@ interface TensorEntry {
 }
 
 /**
- * The graph that is being traced, as by `torch.fx`: `trace` records each op instead of running it. `ports` adds
+ * The graph that is being traced, as by `torch.fx`: `trace` records each op instead of running it. `collectives` adds
  * all-reduces and all-gathers to the graph. Without it, those ops return their inputs.
  */
 export interface ActiveProgram {
   readonly trace: Trace;
-  readonly ports?: PortGraph;
+  readonly collectives?: CollectiveGraph;
 }
 
 /** The tfjs backend `tensorflow`. It runs ops at once, except during `tracing`, when it records them in a graph. */

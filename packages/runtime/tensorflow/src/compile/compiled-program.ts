@@ -15,7 +15,7 @@ import type { TracedProgram } from './traced-program.ts';
 
 /**
  * Traces a tfjs function into a TensorFlow graph, and returns it as a `Program`: a compiled graph that can be run many
- * times. While it runs on a thread of Node's pool, JavaScript performs its collective ops, which are called ports.
+ * times. While it runs on a thread of Node's pool, JavaScript performs its collective ops.
  *
  * A graph for inference may be frozen, which folds its weights in, as `torch.jit.freeze` does. It then has no state, so
  * its runs may overlap. Any other graph allows one run at a time.
@@ -37,7 +37,7 @@ export function compileProgram(
 
   return {
     name: definition.name,
-    ports: runner.ports,
+    ports: runner.collectives,
     hash: programHash(definition, traced),
     flops: traced.flops,
     peakBytes: traced.graph.peakMemory.finish(),
@@ -113,7 +113,12 @@ function programHash(definition: ProgramDefinition, traced: TracedProgram): stri
     variables: Object.entries(definition.variables).map(([name, { spec }]) => [name, spec]),
     outputs: traced.outputs.map(({ name, spec }) => [name, spec]),
     // An all-gather's local length differs between ranks, but the list of all ranks' counts does not.
-    ports: traced.ports.map(({ name, kind, lane, lengths, counts }) => [name, kind, lane, counts ?? lengths]),
+    collectives: traced.collectives.map(({ name, kind, lane, lengths, counts }) => [
+      name,
+      kind,
+      lane,
+      counts ?? lengths,
+    ]),
     body: traced.hash,
   };
   return createHash('sha256').update(JSON.stringify(signature)).digest('hex');

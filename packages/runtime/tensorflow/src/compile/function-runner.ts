@@ -9,7 +9,7 @@ import { callAsync, type CallOptions } from './call.ts';
 import { uploadTensor } from './device-values.ts';
 import { stringAttribute } from './graph.ts';
 import { type HostQueue, hostQueue } from './host-queue.ts';
-import { createPortServer, type PortServer, unlessAborted } from './port-server.ts';
+import { createCollectiveServer, type CollectiveServer, unlessAborted } from './collective-server.ts';
 import type { TracedProgram } from './traced-program.ts';
 
 const UNLIMITED_CAPACITY = -1;
@@ -18,8 +18,8 @@ const TF_CANCELLED = 1;
 /** The collective ops of a process group with one rank, which return their inputs. */
 const SINGLE_RANK: Collectives = {
   allReduce: () => Promise.resolve(),
-  allGather: (_port, local) => Promise.resolve(local.slice()),
-  reduceScatter: (_port, all) => Promise.resolve(all.slice()),
+  allGather: (_op, local) => Promise.resolve(local.slice()),
+  reduceScatter: (_op, all) => Promise.resolve(all.slice()),
 };
 
 interface RunControls {
@@ -31,19 +31,19 @@ interface RunControls {
 
 /**
  * Calls a graph that is registered as a TensorFlow function. The graph runs on a thread of Node's pool, while
- * JavaScript performs its collective ops (ports), whose tensors pass through queues.
+ * JavaScript performs its collective ops, whose tensors pass through queues.
  *
  * A run that fails or is aborted rejects at once, but TensorFlow may take long to return. So the next run first waits
  * for the previous call. Only a frozen graph, which has no state, skips that wait.
  */
 export class FunctionRunner {
-  readonly ports: Program['ports'];
+  readonly collectives: Program['ports'];
   readonly #runtime: Runtime;
   readonly #traced: TracedProgram;
   readonly #programName: string;
   readonly #functionName: string;
   readonly #callOptions: CallOptions;
-  readonly #server: PortServer;
+  readonly #server: CollectiveServer;
   /** A run blocks one pool thread for the graph, and one for each stream of collective ops. */
   readonly #numThreads: number;
   /** Wherever a run may be stopped, the graph passes a dummy token through this queue, which fails once cancelled. */
@@ -57,9 +57,9 @@ export class FunctionRunner {
     this.#programName = definition.name;
     this.#functionName = functionName;
     this.#callOptions = callOptionsOf(runtime, definition, traced);
-    this.#server = createPortServer(runtime, functionName, traced.ports);
-    this.ports = this.#server.ports;
-    this.#numThreads = 1 + new Set(this.#server.ports.map(({ lane }) => lane)).size;
+    this.#server = createCollectiveServer(runtime, functionName, traced.collectives);
+    this.collectives = this.#server.ops;
+    this.#numThreads = 1 + new Set(this.#server.ops.map(({ lane }) => lane)).size;
     this.#cancellationQueue = traced.hasCancellationPoints
       ? hostQueue(runtime, `${functionName}/cancellation`, [DT.INT32], UNLIMITED_CAPACITY)
       : null;

@@ -8,19 +8,19 @@ import { DeviceError, ProgramDefinitionError } from '../errors.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
 import type { Graph, GraphNode } from './graph.ts';
 import { guarded, type TracePosition, tracePosition } from './guards.ts';
-import { PortGraph, type PortNode, startOrder } from './port-graph.ts';
+import { CollectiveGraph, type CollectiveNode, startOrder } from './collective-graph.ts';
 import { type TileableConvolution, Trace, type TraceCallbacks } from './trace.ts';
 import { VariableAccess } from './variable-access.ts';
 
-/** A program is the graph of a traced function, as from `torch.compile`. Its collective ops are called ports. */
+/** A program is the graph of a traced function, as from `torch.compile`. */
 export interface TracedProgram {
   readonly graph: Graph;
   /**
-   * The function's placeholders, in this order: the inputs, the variables, two queues for each collective op (port),
+   * The function's placeholders, in this order: the inputs, the variables, two queues for each collective op,
    * and the token queue of the cancellation points, if there are any.
    */
   readonly inputs: readonly GraphNode[];
-  readonly ports: readonly PortNode[];
+  readonly collectives: readonly CollectiveNode[];
   /** Whether the graph has cancellation points: ops that pass a dummy token through a queue, to allow an abort. */
   readonly hasCancellationPoints: boolean;
   readonly updatesVariables: boolean;
@@ -36,19 +36,19 @@ export interface TracedProgram {
   readonly hash: string;
   /** The 3×3 convolutions that Winograd's algorithm can compute, by their size. */
   readonly tileableConvolutions: ReadonlyMap<string, TileableConvolution>;
-  /** The position of each of `ports` in the order of creation. */
-  readonly portOrder: readonly number[];
+  /** The position of each of `collectives` in the order of creation. */
+  readonly collectiveOrder: readonly number[];
 }
 
 /** The settings for tracing a function again, with direct convolutions where those are faster than Winograd ones. */
 export interface Retrace {
   readonly directConvolutions: ReadonlySet<string>;
   /**
-   * The first trace, which used Winograd's algorithm throughout. Its hash and its order of ports are reused, so that
+   * The first trace, which used Winograd's algorithm throughout. Its hash and its order of collective ops are reused, so that
    * they stay equal on workers that choose different convolution algorithms. That order cannot deadlock, because a
    * direct convolution has fewer dependencies than the Winograd one that it replaces.
    */
-  readonly first?: Pick<TracedProgram, 'hash' | 'portOrder'>;
+  readonly first?: Pick<TracedProgram, 'hash' | 'collectiveOrder'>;
 }
 
 /**
@@ -68,8 +68,8 @@ export function traceProgram(
   registerMissingGradients();
   const codeLocation = tracePosition();
   const trace = newTrace(runtime, tfjs, definition, directConvolutions, codeLocation);
-  const portGraph = new PortGraph(trace.graph);
-  const activeProgram = definition.ports ? { trace, ports: portGraph } : { trace };
+  const collectiveGraph = new CollectiveGraph(trace.graph);
+  const activeProgram = definition.ports ? { trace, collectives: collectiveGraph } : { trace };
   return whileTracing(tfjs, activeProgram, () => {
     const { scope, placeholders, variableAccess, names } = symbolicArguments(trace, tfjs, definition);
     // `guarded` throws on what a graph cannot replay, such as Math.random. Its errors cite `codeLocation` and `names`.
@@ -81,26 +81,26 @@ export function traceProgram(
     if (trace.xla.compilesProducts && runtime.hasUnwantedTf32 === true) throw new DeviceError(UNWANTED_TF32);
     const outputs = outputsOf(trace, tfjs, returned);
     const updates = variableAccess.finish();
-    const portOrder = firstTrace?.portOrder ?? portStartOrder(trace, portGraph);
-    const ports = portOrder.map((index) => portGraph.ports[index] as PortNode);
+    const collectiveOrder = firstTrace?.collectiveOrder ?? collectiveStartOrder(trace, collectiveGraph);
+    const collectives = collectiveOrder.map((index) => collectiveGraph.ops[index] as CollectiveNode);
     const hash = firstTrace?.hash ?? trace.hash();
-    const portQueues = ports.flatMap((port) => [port.outbound, port.inbound]);
+    const collectiveQueues = collectives.flatMap((op) => [op.outbound, op.inbound]);
     const { queue, last: lastCancellationOps } = trace.cancellation;
     const cancellationQueues = queue === null ? [] : [queue];
     return {
       graph: trace.graph,
-      inputs: [...placeholders, ...portQueues, ...cancellationQueues],
-      ports,
+      inputs: [...placeholders, ...collectiveQueues, ...cancellationQueues],
+      collectives,
       hasCancellationPoints: queue !== null,
       isFrozen: trace.isFrozen,
       updatesVariables: updates.length > 0,
       channelsFirst: gpusOf(runtime).length > 0 && prefersChannelsFirst(trace),
       outputs,
       flops: trace.flops,
-      effects: [...updates, ...ports.map((port) => port.enqueue), ...lastCancellationOps],
+      effects: [...updates, ...collectives.map((op) => op.enqueue), ...lastCancellationOps],
       hash,
       tileableConvolutions: trace.tileableConvolutions,
-      portOrder,
+      collectiveOrder,
     };
   });
 }
@@ -191,10 +191,10 @@ function outputsOf(trace: Trace, tfjs: TfjsBackend, returned: Record<string, tf.
  * Returns the indices of the collective ops in the order in which they start, which is normally by depth in the graph.
  * XLA's fusion adds dependencies that depths miss, but only on earlier ops, so the order of creation is safe then.
  */
-function portStartOrder(trace: Trace, { ports }: PortGraph): number[] {
-  const hasPortAmongFusedOps = trace.xla.reachesPorts;
-  const sorted = hasPortAmongFusedOps ? ports : startOrder(ports);
-  return sorted.map((port) => ports.indexOf(port));
+function collectiveStartOrder(trace: Trace, { ops }: CollectiveGraph): number[] {
+  const hasCollectiveAmongFusedOps = trace.xla.reachesCollectives;
+  const sorted = hasCollectiveAmongFusedOps ? ops : startOrder(ops);
+  return sorted.map((op) => ops.indexOf(op));
 }
 
 const UNWANTED_TF32 =

@@ -15,7 +15,7 @@ import type { AddedOp } from './recomputation.ts';
 // the backward pass. A network's equal blocks thus become equal clusters, which are compiled once. The sum stays in one
 // cluster with the batch norm that follows it, and XLA fuses nothing into a product anyway.
 //
-// A collective op (a port), such as an all-reduce, splits a scope into two clusters. Its data leaves the graph and
+// A collective op, such as an all-reduce, splits a scope into two clusters. Its data leaves the graph and
 // returns, so TensorFlow misses the dependency. A cluster starts only when all its inputs exist, so a single cluster
 // for `f(allReduce(g(x)))` would wait for its own output and deadlock.
 
@@ -43,7 +43,7 @@ export class XlaClusters {
   readonly #productsUpTo = new Map<Pointer, number>();
   #numProducts = 0;
   #scopeDepth = 0;
-  #reachesPorts = false;
+  #reachesCollectives = false;
   #mode: 'layer' | 'whole-pass' = 'layer';
   #clusterNumber = 0;
   #numFilterGradients = 0;
@@ -64,9 +64,9 @@ export class XlaClusters {
     }
   }
 
-  /** Whether a port was traced inside a scope. Fusion then adds dependencies, so ports must start in traced order. */
-  get reachesPorts(): boolean {
-    return this.#reachesPorts;
+  /** Whether a collective op was traced inside a scope. Fusion then adds dependencies, so all must start in traced order. */
+  get reachesCollectives(): boolean {
+    return this.#reachesCollectives;
   }
 
   /** Whether XLA compiles a convolution or a matrix product. */
@@ -85,8 +85,8 @@ export class XlaClusters {
   }
 
   /** Ends the current cluster before a collective op. */
-  cutAtPort(): void {
-    this.#reachesPorts ||= this.openCluster !== undefined;
+  cutAtCollective(): void {
+    this.#reachesCollectives ||= this.openCluster !== undefined;
     this.#startNewCluster();
   }
 

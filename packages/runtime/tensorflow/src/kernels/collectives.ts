@@ -2,26 +2,25 @@ import { mustBeGroupOfOne } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import type { KernelBackend, TfjsBackend } from '../backend/backend-contract.ts';
 import type { GraphNode } from '../compile/graph.ts';
-import type { PortGraph, PortRequest } from '../compile/port-graph.ts';
+import type { CollectiveGraph, CollectiveRequest } from '../compile/collective-graph.ts';
 import { numElements } from '../dtypes.ts';
 import type { Port } from '../engine.ts';
 import type { Kernel } from './kernel.ts';
 
 /**
- * Implements all-reduce, all-gather and reduce-scatter for @circlet/ops. While a graph is traced, each adds a port: a
- * node at which tensors leave the running graph, are exchanged with the other ranks, and return. A port's lane is its
- * communication stream. In eager mode, or in a graph that is compiled without ports, these ops return their inputs.
+ * Implements all-reduce, all-gather and reduce-scatter for @circlet/ops. While a graph is traced, each adds a
+ * node at which tensors leave the running graph, are exchanged with the other ranks, and return. In eager mode, or in a graph that is compiled without `ports`, these ops return their inputs.
  */
 export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
-  /** Returns a collective op's flattened results, or null without ports. */
+  /** Returns a collective op's flattened results, or null if the graph has none. */
   const addCollective = (
     values: readonly tf.TensorInfo[],
     backend: KernelBackend,
-    addPort: (ports: PortGraph, nodes: readonly GraphNode[]) => readonly GraphNode[],
+    addOp: (collectives: CollectiveGraph, nodes: readonly GraphNode[]) => readonly GraphNode[],
     skipsFloat32Cast = false,
   ): tf.Tensor[] | null => {
     const program = tfjs.activeProgram();
-    if (program?.ports === undefined) {
+    if (program?.collectives === undefined) {
       return null;
     }
     const { trace } = program;
@@ -29,8 +28,8 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
       .getInputTensorIds(values)
       .map((id) => (skipsFloat32Cast ? trace.node(id) : trace.float32(id)));
     // XLA must not fuse ops from both sides of a collective op, because the fused kernel would wait for itself.
-    trace.xla.cutAtPort();
-    return addPort(program.ports, nodes).map((node) => backend.createOutputTensor(trace.register(node)));
+    trace.xla.cutAtCollective();
+    return addOp(program.collectives, nodes).map((node) => backend.createOutputTensor(trace.register(node)));
   };
 
   /** Reduces each tensor over the ranks. The attribute `operation` chooses between the sum and the maximum. */
@@ -41,10 +40,10 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
         ? addCollective(
             values,
             backend,
-            (ports, nodes) => ports.allReduceInBf16(request, nodes),
+            (collectives, nodes) => collectives.allReduceInBf16(request, nodes),
             /* skipsFloat32Cast */ true,
           )
-        : addCollective(values, backend, (ports, nodes) => ports.allReduce(request, nodes));
+        : addCollective(values, backend, (collectives, nodes) => collectives.allReduce(request, nodes));
     return values.map((value, index) =>
       reduced === null ? tf.clone(value) : tf.reshape(reduced[index] as tf.Tensor, value.shape),
     );
@@ -65,8 +64,8 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
       const shape = [rowsByRank[attributes['rank'] as number] as number, ...value.shape.slice(1)];
       const perRow = numElements(value.shape.slice(1));
       const request = { ...requestOf(attributes), counts: rowsByRank.map((count) => count * perRow) };
-      const reduced = addCollective([value], backend, (ports, [node]) => [
-        ports.exchange({ ...request, kind: 'reduceScatter' }, node as GraphNode, numElements(shape)),
+      const reduced = addCollective([value], backend, (collectives, [node]) => [
+        collectives.exchange({ ...request, kind: 'reduceScatter' }, node as GraphNode, numElements(shape)),
       ]);
       if (reduced === null) {
         mustBeGroupOfOne(rowsByRank);
@@ -81,8 +80,8 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
       const perRow = numElements(value.shape.slice(1));
       const totalRows = rowsByRank.reduce((sum, count) => sum + count, 0);
       const request = { ...requestOf(attributes), counts: rowsByRank.map((count) => count * perRow) };
-      const gathered = addCollective([value], backend, (ports, [node]) => [
-        ports.exchange({ ...request, kind: 'allGather' }, node as GraphNode, totalRows * perRow),
+      const gathered = addCollective([value], backend, (collectives, [node]) => [
+        collectives.exchange({ ...request, kind: 'allGather' }, node as GraphNode, totalRows * perRow),
       ]);
       if (gathered === null) {
         mustBeGroupOfOne(rowsByRank);
@@ -93,7 +92,7 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
   };
 }
 
-function requestOf(attributes: tf.NamedAttrMap): Omit<PortRequest, 'kind'> {
+function requestOf(attributes: tf.NamedAttrMap): Omit<CollectiveRequest, 'kind'> {
   const request = { name: attributes['name'] as string, lane: attributes['lane'] as Port['lane'] };
   return attributes['operation'] === 'max' ? { ...request, operation: 'max' } : request;
 }

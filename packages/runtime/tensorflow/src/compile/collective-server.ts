@@ -6,19 +6,19 @@ import type { Collectives, Port, PortTimes } from '../engine.ts';
 import type { Runtime } from '../runtime.ts';
 import { type HostQueue, hostQueue } from './host-queue.ts';
 import { type HostView, hostView } from './host-view.ts';
-import { floats as float32TypesFor, type PortNode } from './port-graph.ts';
+import { floats as float32TypesFor, type CollectiveNode } from './collective-graph.ts';
 
 /**
- * The JavaScript side of a graph's collective ops, which are called ports. It takes each op's tensors from the outbound
- * queue, all-reduces or all-gathers them, and puts the results into the inbound queue. Ports start in order within each
+ * The JavaScript side of a graph's collective ops. It takes each op's tensors from the outbound
+ * queue, all-reduces or all-gathers them, and puts the results into the inbound queue. Ops start in order within each
  * of two lanes, which are like CUDA streams: `bulk` for gradient buckets, and `urgent` for all others.
  */
-export interface PortServer extends Disposable {
-  readonly ports: readonly Port[];
+export interface CollectiveServer extends Disposable {
+  readonly ops: readonly Port[];
   /** The queues' handles, in the order of the function's inputs. */
   readonly queues: readonly Pointer[];
   /**
-   * Serves every port once. The promises reject when a collective op fails or the run is cancelled. Until all of them
+   * Serves every op once. The promises reject when a collective op fails or the run is cancelled. Until all of them
    * have settled, native calls may still use the cancellation manager and the queues.
    */
   serve(
@@ -39,15 +39,19 @@ const QUEUE_CAPACITY = 1;
 /** An all-reduce gets a longer tensor in pieces of 16 MiB, because opening one large view starts a garbage collection. */
 const MAX_PIECE_LENGTH = 2 ** 22;
 
-interface ServedPort extends Port {
-  readonly node: PortNode;
+interface ServedCollective extends Port {
+  readonly node: CollectiveNode;
   readonly outbound: HostQueue;
   readonly inbound: HostQueue;
   readonly views: RecurringViews;
 }
 
-export function createPortServer(runtime: Runtime, program: string, nodes: readonly PortNode[]): PortServer {
-  const ports: ServedPort[] = nodes.map((node, index) => ({
+export function createCollectiveServer(
+  runtime: Runtime,
+  program: string,
+  nodes: readonly CollectiveNode[],
+): CollectiveServer {
+  const ops: ServedCollective[] = nodes.map((node, index) => ({
     name: node.name,
     kind: node.kind,
     lane: node.lane,
@@ -58,28 +62,33 @@ export function createPortServer(runtime: Runtime, program: string, nodes: reado
     ...(node.counts === undefined ? {} : { counts: node.counts }),
     ...(node.operation === undefined ? {} : { operation: node.operation }),
     node,
-    outbound: hostQueue(runtime, `${program}/port${index}/out`, float32TypesFor(node.lengths), QUEUE_CAPACITY),
-    inbound: hostQueue(runtime, `${program}/port${index}/in`, float32TypesFor(node.resultLengths), QUEUE_CAPACITY),
+    outbound: hostQueue(runtime, `${program}/collective${index}/out`, float32TypesFor(node.lengths), QUEUE_CAPACITY),
+    inbound: hostQueue(
+      runtime,
+      `${program}/collective${index}/in`,
+      float32TypesFor(node.resultLengths),
+      QUEUE_CAPACITY,
+    ),
     views: new RecurringViews(),
   }));
-  const queues = ports.flatMap((port) => [port.outbound, port.inbound]);
+  const queues = ops.flatMap((op) => [op.outbound, op.inbound]);
 
   return {
-    ports,
+    ops,
     queues: queues.map(({ resource }) => resource),
     serve: (collectives, signal, cancellation, onPort) =>
       (['urgent', 'bulk'] as const).flatMap((lane) =>
-        serveLane(runtime, ports, lane, collectives, signal, cancellation, onPort),
+        serveLane(runtime, ops, lane, collectives, signal, cancellation, onPort),
       ),
     drain: () => queues.forEach((queue) => queue.drain()),
     [Symbol.dispose]: () => queues.forEach((queue) => queue[Symbol.dispose]()),
   };
 }
 
-/** Pipelines a lane's ports. Each is dequeued from the graph, waits for its turn, and is exchanged with the ranks. */
+/** Pipelines a lane's ops. Each is dequeued from the graph, waits for its turn, and is exchanged with the ranks. */
 function serveLane(
   runtime: Runtime,
-  ports: readonly ServedPort[],
+  ops: readonly ServedCollective[],
   lane: Port['lane'],
   collectives: Collectives,
   signal: AbortSignal,
@@ -95,10 +104,10 @@ function serveLane(
     onPort({ ...times, beginMs: Math.max(times.beginMs, lastEndMs) });
     lastEndMs = times.endMs;
   };
-  for (const port of ports.filter((each) => each.lane === lane)) {
-    // Tensors are dequeued ahead of the communication, one port at a time, so a lane blocks only one pool thread.
-    const outbound = lastDequeue.then(() => takeOutbound(runtime, port, cancellation));
-    // A port starts once its tensors have arrived, the previous port has started, and the port MAX_IN_FLIGHT places
+  for (const op of ops.filter((each) => each.lane === lane)) {
+    // Tensors are dequeued ahead of the communication, one op at a time, so a lane blocks only one pool thread.
+    const outbound = lastDequeue.then(() => takeOutbound(runtime, op, cancellation));
+    // An op starts once its tensors have arrived, the previous op has started, and the op MAX_IN_FLIGHT places
     // before it has ended. All ranks thus communicate in the same order.
     const ready = Promise.all([outbound, lastReady, exchanges.at(-MAX_IN_FLIGHT[lane])]);
     const releaseAndRethrow = (error: unknown): never => {
@@ -106,7 +115,7 @@ function serveLane(
       throw error;
     };
     exchanges.push(
-      ready.then(([tensors]) => exchange(runtime, port, tensors, collectives, signal, report), releaseAndRethrow),
+      ready.then(([tensors]) => exchange(runtime, op, tensors, collectives, signal, report), releaseAndRethrow),
     );
     lastDequeue = outbound;
     lastReady = ready.then(noop);
@@ -115,7 +124,7 @@ function serveLane(
   return [lastDequeue.then(noop), lastReady, ...exchanges];
 }
 
-/** The tensors that a graph has put into a port's outbound queue, as views in host memory. */
+/** The tensors that a graph has put into an op's outbound queue, as views in host memory. */
 interface OutboundTensors {
   readonly views: readonly HostView[];
   /** When the tensors left the graph, by `performance.now()`. */
@@ -123,11 +132,11 @@ interface OutboundTensors {
   release(): void;
 }
 
-async function takeOutbound(runtime: Runtime, port: ServedPort, cancellation: Pointer): Promise<OutboundTensors> {
-  const handles = await port.outbound.dequeue(cancellation);
+async function takeOutbound(runtime: Runtime, op: ServedCollective, cancellation: Pointer): Promise<OutboundTensors> {
+  const handles = await op.outbound.dequeue(cancellation);
   const leftMs = performance.now();
   const views = handles.map((handle, index) =>
-    hostView(runtime, handle, port.views, piecesOf(port, port.node.lengths[index] ?? 0)),
+    hostView(runtime, handle, op.views, piecesOf(op, op.node.lengths[index] ?? 0)),
   );
   handles.forEach((handle) => runtime.api.TFE_DeleteTensorHandle(handle));
   return { views, leftMs, release: () => views.forEach((view) => view[Symbol.dispose]()) };
@@ -140,17 +149,17 @@ function piecesOf({ kind }: Port, length: number): number[] {
   );
 }
 
-/** Runs one port's collective op, and returns the result to the graph. */
+/** Runs one collective op, and returns the result to the graph. */
 async function exchange(
   runtime: Runtime,
-  port: ServedPort,
+  op: ServedCollective,
   { views, leftMs, release }: OutboundTensors,
   collectives: Collectives,
   signal: AbortSignal,
   onPort: (times: PortTimes) => void,
 ): Promise<void> {
   const beginMs = performance.now();
-  const exchanged = runCollective(runtime, port, views, collectives, signal);
+  const exchanged = runCollective(runtime, op, views, collectives, signal);
   const releaseAll = (results: readonly Pointer[] = []): void => {
     release();
     results.forEach((handle) => runtime.api.TFE_DeleteTensorHandle(handle));
@@ -158,8 +167,8 @@ async function exchange(
   let released: Promise<void> | undefined;
   try {
     // This never blocks: the queue has room for one element and is empty.
-    port.inbound.enqueue(await unlessAborted(exchanged, signal));
-    onPort({ port, leftMs, beginMs, endMs: performance.now() });
+    op.inbound.enqueue(await unlessAborted(exchanged, signal));
+    onPort({ port: op, leftMs, beginMs, endMs: performance.now() });
   } finally {
     // An abort throws at once, while the op may still use the memory. So the release always waits for the op.
     released = exchanged.then(releaseAll, () => releaseAll());
@@ -170,22 +179,22 @@ async function exchange(
 /** Returns the handles of the op's results, which the caller must delete. */
 async function runCollective(
   runtime: Runtime,
-  port: ServedPort,
+  op: ServedCollective,
   views: readonly HostView[],
   collectives: Collectives,
   signal: AbortSignal,
 ): Promise<readonly Pointer[]> {
   signal.throwIfAborted();
   const buffers = views.flatMap(({ pieces }) => pieces);
-  if (port.kind === 'allReduce') {
-    // The sum is computed in place, because no other op uses this memory (port-graph.ts).
-    await collectives.allReduce(port, buffers, signal);
+  if (op.kind === 'allReduce') {
+    // The sum is computed in place, because no other op uses this memory (collective-graph.ts).
+    await collectives.allReduce(op, buffers, signal);
     return views.map((view) => view.toHandle());
   }
-  const result = await collectives[port.kind]?.(port, buffers[0] as Float32Array, signal);
-  const [length = 0] = port.node.resultLengths;
+  const result = await collectives[op.kind]?.(op, buffers[0] as Float32Array, signal);
+  const [length = 0] = op.node.resultLengths;
   if (result?.length !== length) {
-    throw new RangeError(`port '${port.name}' expected ${length} values, got ${result?.length ?? 'none'}`);
+    throw new RangeError(`collective op '${op.name}' expected ${length} values, got ${result?.length ?? 'none'}`);
   }
   return [newHandle(runtime, [length], DT.FLOAT, result)];
 }

@@ -5,11 +5,11 @@ import { boolAttribute, type Graph, type GraphNode, stringAttribute, typeAttribu
 import { queueAttributes } from './host-queue.ts';
 
 /**
- * A port is a collective op inside a graph. The graph puts its tensors into an outbound queue, JavaScript all-reduces
- * or all-gathers them (port-server.ts), and the graph takes the results from an inbound queue. Other ops keep running
+ * A collective op inside a graph. The graph puts its tensors into an outbound queue, JavaScript all-reduces
+ * or all-gathers them (collective-server.ts), and the graph takes the results from an inbound queue. Other ops keep running
  * meanwhile.
  */
-export interface PortNode extends PortRequest {
+export interface CollectiveNode extends CollectiveRequest {
   /** The number of elements of each tensor that is sent. */
   readonly lengths: readonly number[];
   /** The number of elements of each tensor that is received. */
@@ -18,11 +18,11 @@ export interface PortNode extends PortRequest {
   readonly outbound: GraphNode;
   readonly inbound: GraphNode;
   readonly enqueue: Pointer;
-  /** The longest path of ops from the graph's inputs to the sent tensors. Ports start in this order. */
+  /** The longest path of ops from the graph's inputs to the sent tensors. Collective ops start in this order. */
   readonly depth: number;
 }
 
-export interface PortRequest {
+export interface CollectiveRequest {
   readonly name: string;
   readonly kind: Port['kind'];
   /** The communication stream: `bulk` for gradient buckets, or `urgent` for ops that must not wait behind them. */
@@ -37,22 +37,22 @@ export interface PortRequest {
 /** Smaller tensors are sent concatenated, because each costs the host 15 µs, as much as copying 64 KiB twice. */
 const MIN_UNCOPIED_ELEMENTS = 16_384;
 
-/** Adds collective ops (ports) to a graph. */
-export class PortGraph {
-  readonly ports: PortNode[] = [];
+/** Adds collective ops to a graph. */
+export class CollectiveGraph {
+  readonly ops: CollectiveNode[] = [];
   readonly #graph: Graph;
 
   constructor(graph: Graph) {
     this.#graph = graph;
   }
 
-  /** All-reduces float32 tensors through one port, and returns their flattened sums in the same order. */
-  allReduce(request: Omit<PortRequest, 'kind'>, values: readonly GraphNode[]): GraphNode[] {
+  /** All-reduces float32 tensors in one collective op, and returns their flattened sums in the same order. */
+  allReduce(request: Omit<CollectiveRequest, 'kind'>, values: readonly GraphNode[]): GraphNode[] {
     const name = this.#numbered(request.name);
     const small = values.filter((value) => !isSentSeparately(value));
     const sent = values.filter(isSentSeparately).map((value, index) => this.#unshared(value, `${name}/${index}`));
     if (small.length > 0) sent.push(this.#concatenated(small, name));
-    const sums = this.#addPort({ ...request, name, kind: 'allReduce' }, sent, sent.map(lengthOf));
+    const sums = this.#addOp({ ...request, name, kind: 'allReduce' }, sent, sent.map(lengthOf));
     // `sums` is [...large, all small ones]. The last is taken off and split, and both lists are merged in input order.
     const smallSums = small.length > 0 ? this.#graph.split(sums.pop() as GraphNode, small.map(lengthOf)) : [];
     return values.map((value) => (isSentSeparately(value) ? sums : smallSums).shift() as GraphNode);
@@ -60,9 +60,9 @@ export class PortGraph {
 
   /**
    * Rounds floating-point tensors to bfloat16, all-reduces them as one buffer, and returns their flattened sums in
-   * float32. Each float32 word of the port carries two values.
+   * float32. Each float32 word of the op carries two values.
    */
-  allReduceInBf16(request: Omit<PortRequest, 'kind'>, values: readonly GraphNode[]): GraphNode[] {
+  allReduceInBf16(request: Omit<CollectiveRequest, 'kind'>, values: readonly GraphNode[]): GraphNode[] {
     const graph = this.#graph;
     const parts = values.map((value) => (value.dtype === DT.BFLOAT16 ? value : graph.cast(value, DT.BFLOAT16)));
     // A zero pads the length to an even 2N. The buffer then goes from bfloat16 [N, 2] to float32 [N] and back.
@@ -77,20 +77,20 @@ export class PortGraph {
   }
 
   /** All-gathers or reduce-scatters a float32 tensor, and returns the flattened result. */
-  exchange(request: PortRequest, value: GraphNode, resultLength: number): GraphNode {
+  exchange(request: CollectiveRequest, value: GraphNode, resultLength: number): GraphNode {
     const name = this.#numbered(request.name);
     const sent = isSentSeparately(value) ? this.#unshared(value, name) : this.#concatenated([value], name);
-    return this.#addPort({ ...request, name }, [sent], [resultLength])[0] as GraphNode;
+    return this.#addOp({ ...request, name }, [sent], [resultLength])[0] as GraphNode;
   }
 
-  /** Appends a number, so that ports with the same name can be told apart. */
+  /** Appends a number, so that ops with the same name can be told apart. */
   #numbered(name: string): string {
-    return `${name}#${this.ports.length}`;
+    return `${name}#${this.ops.length}`;
   }
 
-  #addPort(request: PortRequest, sent: readonly GraphNode[], resultLengths: readonly number[]): GraphNode[] {
+  #addOp(request: CollectiveRequest, sent: readonly GraphNode[], resultLengths: readonly number[]): GraphNode[] {
     const graph = this.#graph;
-    const index = this.ports.length;
+    const index = this.ops.length;
     const outbound = graph.placeholder(`outbound_${index}`, [], DT.RESOURCE);
     const inbound = graph.placeholder(`inbound_${index}`, [], DT.RESOURCE);
     const enqueue = graph.addOperation(
@@ -102,7 +102,7 @@ export class PortGraph {
     const received = graph.add('QueueDequeueV2', [inbound], resultTypes, resultLengths.length);
     const depth = Math.max(...sent.map((node) => node.depth));
     const lengths = sent.map(lengthOf);
-    this.ports.push({ ...request, lengths, resultLengths, outbound, inbound, enqueue, depth });
+    this.ops.push({ ...request, lengths, resultLengths, outbound, inbound, enqueue, depth });
     // A dequeued tensor has no static shape. Its only input is the queue, so it takes its depth from those sent.
     return received.map((node, result) => graph.reshape({ ...node, depth: depth + 1 }, [resultLengths[result] ?? 0]));
   }
@@ -110,11 +110,15 @@ export class PortGraph {
   /**
    * Returns the flattened value in memory that no other op uses, because on a CPU the all-reduce sums in place.
    * Snapshot forwards its input's memory if nothing else refers to it, as with most gradients, and otherwise copies it.
-   * The attribute keeps TensorFlow from merging this op with an equal one of another port.
+   * The attribute keeps TensorFlow from merging this op with an equal one of another collective op.
    */
   #unshared(value: GraphNode, name: string): GraphNode {
     const flat = this.#graph.reshape(value, [lengthOf(value)]);
-    return this.#graph.add1('Snapshot', [flat], [typeAttribute('T', DT.FLOAT), stringAttribute('_circlet_port', name)]);
+    return this.#graph.add1(
+      'Snapshot',
+      [flat],
+      [typeAttribute('T', DT.FLOAT), stringAttribute('_circlet_collective', name)],
+    );
   }
 
   /**
@@ -125,13 +129,13 @@ export class PortGraph {
     const graph = this.#graph;
     const zeroLength = graph.constant([1], DT.INT32, Int32Array.of(0));
     const empty = graph.add1('Empty', [zeroLength], [typeAttribute('dtype', DT.FLOAT), boolAttribute('init', false)]);
-    return graph.concat([...values, empty], [stringAttribute('_circlet_port', name)]);
+    return graph.concat([...values, empty], [stringAttribute('_circlet_collective', name)]);
   }
 }
 
-/** Sorts ports by depth, then by creation. No port then depends on a later one, so the ranks cannot deadlock. */
-export function startOrder(ports: readonly PortNode[]): PortNode[] {
-  return [...ports].sort((a, b) => a.depth - b.depth || ports.indexOf(a) - ports.indexOf(b));
+/** Sorts ops by depth, then by creation. No op then depends on a later one, so the ranks cannot deadlock. */
+export function startOrder(ops: readonly CollectiveNode[]): CollectiveNode[] {
+  return [...ops].sort((a, b) => a.depth - b.depth || ops.indexOf(a) - ops.indexOf(b));
 }
 
 /** Whether a value is sent in its own memory, instead of being concatenated with others. */

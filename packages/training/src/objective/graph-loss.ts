@@ -11,13 +11,13 @@ import { type BufferChanges, withLossTensors } from './loss-state.ts';
 import { type LossInput, specsOf } from './losses.ts';
 import { classObjective, NUM_STATISTICS, type Objective, sumOfObjectives } from './objective.ts';
 
-// A "run" is one forward and backward pass of a rank, on one or more micro-batches. Its loss has two kinds of terms:
+// The loss of a gradient graph, which takes one or more micro-batches, has two kinds of terms:
 //
-// - Local losses need only the run's samples, as classification with an unsharded head (the class weights) does.
-// - Global losses need the embeddings of all ranks: pair-level losses, and classification with a sharded head. The run
+// - Local losses need only the graph's samples, as classification with an unsharded head (the class weights) does.
+// - Global losses need the embeddings of all ranks: pair-level losses, and classification with a sharded head. The graph
 //   either all-gathers them (`direct`), or gets their gradient from an earlier pass (`cached`, gradient caching).
 //
-// Like an `nn.Module`, a loss may have parameters and buffers, which `specsOf` lists. A run must change no state, so
+// Like an `nn.Module`, a loss may have parameters and buffers, which `specsOf` lists. A graph must change no state, so
 // `withLossTensors` evaluates losses on given values of those, and returns each buffer's change instead of applying it.
 //
 // Shapes: B = samples, D = embedding dimension, E = the teacher's, R = this rank's rows of the head.
@@ -37,22 +37,22 @@ interface Term {
  */
 export const PAIR_LOSS_UPDATES = 'pairLossUpdates';
 
-interface RunLoss extends Objective {
-  /** The changes to each of the model's `lossBuffers`. Over all runs and ranks, they add up to the step's change. */
+interface GraphLoss extends Objective {
+  /** The changes to each of the model's `lossBuffers`. Over all graphs and ranks, they add up to the step's change. */
   readonly bufferChanges: readonly tf.Tensor[];
 }
 
 /**
- * Computes the loss of one run. The values and gradients of all runs on all ranks add up to those of the global batch.
+ * Computes the loss of one graph. The values and gradients of all graphs on all ranks add up to those of the global batch.
  *
  * @param inputs The graph's inputs: `labels`, and `allLabels` or `embeddingGradients` if a loss needs the global batch.
  */
-export function lossOfRun(
+export function lossOfGraph(
   plan: TrainingPlan,
   { outputs, penalties }: TrainingForward,
   parameters: Tensors,
   inputs: Tensors,
-): RunLoss {
+): GraphLoss {
   const { losses, recipe, head, model, teacher } = plan;
   const objectives: Objective[] = [];
   const changes: BufferChanges[] = [];
@@ -70,7 +70,7 @@ export function lossOfRun(
     objectives.push(cosineDistillation(outputs.embeddings, teacher_BD, teacher.weight, recipe.batch.global));
   }
   // A penalty is the network's auxiliary loss for one forward pass, so it is weighted by that share of the batch.
-  const samplesPerForward = plan.runSize / plan.batchesInRun; // A run makes `batchesInRun` forward passes.
+  const samplesPerForward = plan.samplesInGraph / plan.passesInGraph;
   const batchFraction = samplesPerForward / recipe.batch.global;
   for (const penalty of penalties) objectives.push(fp32(() => withoutStatistics(tf.mul(penalty, batchFraction))));
   const bufferChanges = model.lossBuffers.map(
@@ -81,7 +81,7 @@ export function lossOfRun(
 }
 
 /**
- * Computes the class-level losses. If they have buffers, each micro-batch of the run is evaluated separately from the
+ * Computes the class-level losses. If they have buffers, each micro-batch of the graph is evaluated separately from the
  * step's old values, so that the result does not depend on the world size. A buffer changes by the micro-batches' mean.
  */
 function localClassLosses(
@@ -90,7 +90,7 @@ function localClassLosses(
   parameters: Tensors,
   labels_B: tf.Tensor1D,
 ): Term {
-  const { losses, recipe, runSize, microBatchSize, numMicroBatches } = plan;
+  const { losses, recipe, samplesInGraph, microBatchSize, numMicroBatches } = plan;
   const evaluate = (batch: NetworkOutputs, labels: tf.Tensor1D): Term =>
     withLossTensors(parameters, () =>
       classObjective(losses.classLevel, batch, parameters[HEAD] as tf.Tensor2D, labels, recipe.batch.global),
@@ -98,7 +98,7 @@ function localClassLosses(
   const hasBuffers = specsOf(losses.classLevel).some(({ trainable }) => !trainable);
   if (!hasBuffers) return evaluate(outputs, labels_B);
   return fp32(() => {
-    const terms = Array.from({ length: runSize / microBatchSize }, (_, index) => {
+    const terms = Array.from({ length: samplesInGraph / microBatchSize }, (_, index) => {
       const rows = <X extends tf.Tensor>(x: X): X => tf.slice(x, index * microBatchSize, microBatchSize) as X;
       return evaluate({ embeddings: rows(outputs.embeddings), features: rows(outputs.features) }, rows(labels_B));
     });
