@@ -41,7 +41,7 @@ it.each([false, true])(
       expect(kernelsOf(events).filter((kernel) => kernel === 'cudnnBackendExecute').length).toBeGreaterThan(300);
       // The step starts with the forward pass. The initial weights, which have the same sizes, were uploaded before it.
       const training = events.slice(
-        events.findIndex((event) => event.kind === 'launch' && /Forward/.test(event.kernel)),
+        events.findIndex((event) => event.kind === 'launch' && event.kernel === 'cudnnBackendExecute'),
       );
       const left = pinnedSizes(training, 'deviceToHost');
       const returned = pinnedSizes(training, 'hostToDevice');

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { kernelsOfModule } from '../src/bytes/hlo.ts';
 import { measureStep } from './support/measure-step.ts';
 import type { Overrides } from './support/trainers.ts';
 
@@ -31,4 +32,28 @@ it('fuses the layers that activation checkpointing computes again, and frees the
   expect(written).toBeLessThan(22);
   expect(peak).toBeGreaterThan(0.5);
   expect(peak).toBeLessThan(2);
+});
+
+it('counts each operand and result of an XLA kernel once, without views and workspaces', () => {
+  const module = `%fused (p: bf16[2,8]) -> f32[8] {
+  %p = bf16[2,8]{1,0} parameter(0)
+  ROOT %r = f32[8]{0} reduce(%p, %zero), dimensions={0}, to_apply=%add
+}
+
+ENTRY %main (x: bf16[2,8], w: f32[8,8]) -> f32[8] {
+  %x = bf16[2,8]{1,0} parameter(0)
+  %w = f32[8,8]{1,0} parameter(1)
+  %cast = bf16[8,8]{1,0} convert(%w)
+  %conv = (bf16[2,8]{1,0}, u8[999]{0}) custom-call(%x, %cast), custom_call_target="__cudnn$convForward"
+  %y = bf16[2,8]{1,0} get-tuple-element(%conv), index=0
+  %mask = pred[2,8]{1,0} compare(%y, %y), direction=GT
+  ROOT %sums = f32[8]{0} fusion(%y), kind=kInput, calls=%fused
+}
+`;
+  expect(kernelsOfModule(module).map(({ kind, bytes }) => [kind, bytes])).toEqual([
+    ['casts and copies', 256 + 128],
+    ['products', 32 + 128 + 32],
+    ['elementwise', 32 + 16],
+    ['reductions', 32 + 32],
+  ]);
 });

@@ -1,5 +1,5 @@
 import type { Group } from '@circlet/collective';
-import { allReduce, sumOfSquares } from '@circlet/ops';
+import { allReduce, fusible, sumOfSquares } from '@circlet/ops';
 import type { DeviceTensor, Engine, PortTimes, Program, Variable } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { batchObjective } from '../objective/batch-loss.ts';
@@ -9,6 +9,7 @@ import { withLossTensors } from '../objective/loss-state.ts';
 import { type LossInput, specsOf } from '../objective/losses.ts';
 import { NUM_STATISTICS } from '../objective/objective.ts';
 import { PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
+import { compilesPasses } from '../plan/fusion.ts';
 import { HEAD } from '../plan/model.ts';
 import { batchLossInputs, type TrainingPlan } from '../plan/training-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
@@ -126,8 +127,10 @@ export function compileTrainingEmbedding(
     ports: false,
     inputs: { images: imagesSpec(plan), dropoutSeeds: { shape: [passesInGraph, 2], dtype: 'int32' } },
     variables: parameters,
+    // The gradient graph repeats this pass, and should round alike.
+    xla: compilesPasses(recipe, engine),
     body: ({ inputs, variables }) => {
-      const { outputs } = forwardPasses(plan, [variables], inputs);
+      const { outputs } = fusible(() => forwardPasses(plan, [variables], inputs));
       // All of these losses take the same output: either the final embeddings or the features before the neck.
       const [input] = batchLossInputs(plan) as [LossInput];
       return { embeddings: outputs[input] };
