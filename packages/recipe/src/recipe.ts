@@ -38,7 +38,7 @@ export interface Recipe {
   readonly maxSteps: number | null;
   readonly precision: 'fp32' | 'bf16' | 'fp16';
   readonly tf32: boolean;
-  /** Whether XLA compiles the step. If absent, a non-deterministic GPU run fuses only some layers and the update. */
+  /** Whether XLA compiles the step. If absent, a non-deterministic GPU run compiles at least some layers and the update. */
   readonly xla?: boolean | undefined;
   readonly seed: number;
   readonly movingAverage: {

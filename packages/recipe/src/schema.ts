@@ -249,7 +249,7 @@ const recipe = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'true compiles the forward and backward passes with XLA, between the collective ops. By default a GPU compiles only PReLU, GELU, LayerNorm, softmax and the optimiser’s update, and false turns that off too.',
+      'true compiles the forward and backward passes with XLA, between the collective ops. A GPU does so by default for an IResNet in 16 bits without SyncBatchNorm. Otherwise it compiles only PReLU, GELU, LayerNorm, softmax and the optimiser’s update, and false turns that off too.',
     ),
   seed: nonNegativeInt
     .max(2 ** 31 - 1)
