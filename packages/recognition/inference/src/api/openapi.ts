@@ -13,7 +13,13 @@ const About = z.object({
     faces: z.boolean().describe('Whether the model finds and aligns the faces of a photo.'),
   }),
   threshold: z.looseObject({ value: z.number() }).nullable().describe('The calibration of /compare.'),
-  index: z.object({ rows: z.int(), editable: z.boolean() }).nullable(),
+  index: z
+    .object({
+      rows: z.int(),
+      editable: z.boolean().describe('Whether this token can change the index.'),
+      readOnlyToken: z.literal(true).optional().describe('It is set if another token could.'),
+    })
+    .nullable(),
   limits: z.object({ maxBodyBytes: z.int(), maxImages: z.int(), maxQueue: z.int(), bodyTimeoutSeconds: z.number() }),
 });
 
@@ -65,6 +71,8 @@ function responses(content: object, errors: Readonly<Record<number, string>>): o
     ...Object.fromEntries(
       Object.entries(errors).map(([status, text]) => [status, { description: text, content: failure }]),
     ),
+    // Node refuses such a request before it is routed, so the answer has no body.
+    431: { description: 'The URL or the headers are too long. Send a long list of ids or keys as a JSON body.' },
   };
 }
 
