@@ -11,6 +11,8 @@ export interface GroupOptions extends CallOptions, PrecisionOption {
   readonly index?: string;
   /** Asks for a face model, which is SFace by default. */
   readonly faces?: boolean;
+  /** The similarity down to which groups merge, instead of the chosen one. A lower one gives coarser groups. */
+  readonly threshold?: number;
   /** The folder for the table and the page. The default is `groups`. */
   readonly output?: string;
   /** Receives the number of images that have been embedded. */
@@ -33,6 +35,8 @@ export interface GroupResult {
   readonly groups: readonly { readonly label: string; readonly images: readonly GroupedImage[] }[];
   /** The images or faces that are in no group. */
   readonly alone: readonly GroupedImage[];
+  /** The threshold that was used, or null if there was nothing to group. */
+  readonly threshold: number | null;
   /** The paths of the photos in which a face model found no face. */
   readonly withoutFace: readonly string[];
   /** The paths of the photos that are left out, because all their items have been removed from the index. */
@@ -54,7 +58,7 @@ export interface GroupResult {
 }
 
 /**
- * Sorts unlabelled images into groups without a threshold, as `circlet group` does. A face model groups every face.
+ * Sorts unlabelled images into groups, as `circlet group` does. A face model groups every face.
  *
  * @example
  * const { groups, alone } = await group({ images: 'photos', model: 'runs/latest' });

@@ -1,6 +1,7 @@
-"""Scores Circlet's groups beside scikit-learn's DBSCAN and average linkage.
+"""Scores Circlet's groups beside scikit-learn's HDBSCAN and SciPy's average linkage.
 
-Reads a JSON list of {file, groups} from stdin. Each peer gets the one threshold that suits all the files best.
+Reads a JSON list of {file, heaps} from stdin. A heap is a {name, rows, groups}, and heaps of one name are averaged.
+Average linkage gets the threshold that the true labels show to be best for that name.
 """
 
 import json
@@ -9,56 +10,43 @@ import sys
 import numpy as np
 from scipy.cluster.hierarchy import fcluster, linkage
 from scipy.spatial.distance import squareform
-from sklearn.cluster import DBSCAN, AgglomerativeClustering
+from sklearn.cluster import HDBSCAN
 from sklearn.metrics.cluster import contingency_matrix
 
 
 def f_scores(classes, groups):
-    """Returns pairwise and BCubed F. An image of group -1 is a group of its own."""
+    """Returns pairwise and BCubed F. An image of group -1 is a group of its own. Strangers have no pairwise F."""
     groups = np.where(groups < 0, -1 - np.arange(len(groups)), groups)
     table = contingency_matrix(classes, groups, sparse=True).tocoo()
     both, by_class, by_group = table.data, np.bincount(table.row, table.data), np.bincount(table.col, table.data)
     pairs = lambda sizes: (sizes * (sizes - 1)).sum()
     precision, recall = ((both**2 / sizes).sum() / len(groups) for sizes in (by_group[table.col], by_class[table.row]))
-    return 200 * pairs(both) / (pairs(by_class) + pairs(by_group)), 200 * precision * recall / (precision + recall)
+    pairwise = 200 * pairs(both) / (pairs(by_class) + pairs(by_group)) if pairs(by_class) else np.nan
+    return pairwise, 200 * precision * recall / (precision + recall)
 
 
-def report(name, scores):
-    print(f"{name:40}", *(f"{pairwise:.1f} / {bcubed:.1f}  " for pairwise, bcubed in scores))
+def scores_of(vectors, classes, groups):
+    """Returns the scores of Circlet, of HDBSCAN, and of average linkage at each threshold."""
+    distances = squareform(np.maximum(0, 1 - vectors @ vectors.T), checks=False)
+    euclidean = squareform(np.sqrt(2 * distances))
+    hdbscan = HDBSCAN(min_cluster_size=3, metric="precomputed", copy=False).fit_predict(euclidean)
+    tree = linkage(distances, "average")
+    cuts = [fcluster(tree, distance, "distance") for distance in np.arange(0.06, 0.91, 0.02)]
+    return [f_scores(classes, found) for found in (groups, hdbscan, *cuts)]
 
 
-sets = []
+print(f"{'':22}{'Circlet':16}{'HDBSCAN':16}Average linkage")
 for given in json.load(sys.stdin):
     with open(given["file"], encoding="utf-8") as lines:
         rows = [json.loads(line) for line in lines]
-    vectors = np.array([row["embedding"] for row in rows], np.float32)
+    vectors = np.array([row["embedding"] for row in rows])
     vectors /= np.linalg.norm(vectors, axis=1, keepdims=True)
-    classes = np.unique([row["class"] for row in rows], return_inverse=True)[1]
-    sets.append((classes, np.maximum(0, 1 - vectors @ vectors.T), np.array(given["groups"])))
-report("Circlet", [f_scores(classes, groups) for classes, _, groups in sets])
-
-thresholds = np.arange(0.06, 0.81, 0.02)
-# scikit-learn cuts SciPy's tree, so the search builds that tree once.
-trees = [linkage(squareform(distances, checks=False), "average") for _, distances, _ in sets]
-best = max(thresholds, key=lambda t: np.sum([f_scores(s[0], fcluster(tree, t, "distance")) for s, tree in zip(sets, trees)]))
-peer = AgglomerativeClustering(None, metric="precomputed", linkage="average", distance_threshold=best)
-report(f"average linkage, distance {best:.2f}", [f_scores(classes, peer.fit_predict(d)) for classes, d, _ in sets])
-
-
-
-def dbscan_scores(classes, distances):
-    """Returns the scores at each setting. Once one group has nine tenths of the images, wider distances are not tried."""
-    scores = {}
-    for core in (2, 3):
-        largest = 0
-        for t in thresholds:
-            if largest < 0.9 * len(classes):
-                groups = DBSCAN(t, min_samples=core, metric="precomputed").fit_predict(distances)
-                largest = np.bincount(groups[groups >= 0], minlength=1).max()
-            scores[f"DBSCAN, distance {t:.2f}, core of {core}"] = f_scores(classes, groups)
-    return scores
-
-
-by_set = [dbscan_scores(classes, distances) for classes, distances, _ in sets]
-tried = {setting: [scores[setting] for scores in by_set] for setting in by_set[0]}
-report(*max(tried.items(), key=lambda entry: np.sum(entry[1])))
+    classes = np.array([row["class"] for row in rows])
+    by_name = {}
+    for heap in given["heaps"]:
+        scores = scores_of(vectors[heap["rows"]], classes[heap["rows"]], np.array(heap["groups"]))
+        by_name.setdefault(heap["name"], []).append(scores)
+    print(given["file"])
+    for name, draws in by_name.items():
+        circlet, hdbscan, *cuts = np.mean(draws, axis=0)
+        print(f"  {name:18}", *(f"{a:5.1f} / {b:5.1f}  " for a, b in (circlet, hdbscan, max(cuts, key=np.nansum))))

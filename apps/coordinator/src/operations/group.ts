@@ -14,6 +14,7 @@ import { type ImageFlags, type IndexFlags, modelSource, openImages } from './use
 
 export interface GroupFlags extends Partial<IndexFlags>, Pick<ImageFlags, 'outsideLinks'> {
   readonly output: string;
+  readonly threshold?: number | undefined;
 }
 
 export interface Grouping extends Pick<
@@ -22,6 +23,7 @@ export interface Grouping extends Pick<
 > {
   readonly groups: readonly Group[];
   readonly alone: readonly GroupedImage[];
+  readonly threshold: number | null;
   readonly broken: number;
   readonly imageRoot: string;
   readonly table: string;
@@ -40,7 +42,8 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
     throw new UsageError(`The output ${dirname(table)} lies among the images. Name another with --output=FOLDER.`);
   }
   const hasIndex = flags.index !== undefined;
-  assertReplaceable(table, page, hasIndex);
+  const isRepeat = hasIndex || flags.threshold !== undefined;
+  assertReplaceable(table, page, isRepeat);
   const { images, withoutFace, removed, gone, forgotten, skipped, ...counts } = await groupFolder(
     source,
     flags,
@@ -60,7 +63,7 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
       .catch(() => null);
   });
   // The table may have been edited while the images were embedded.
-  assertReplaceable(table, page, hasIndex);
+  assertReplaceable(table, page, isRepeat);
   writeFileSync(table, csv);
   writeFileSync(page, html + tableMark(csv));
   const leftOut = { withoutFace: withoutFace.map(inRoot), removed: removed.map(inRoot), broken: skipped.length };
@@ -72,15 +75,15 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   return { groups, alone, ...leftOut, ...lost, ...counts, imageRoot, table, page };
 }
 
-/** Refuses to overwrite earlier output, unless its table is unedited and an index can produce it again. */
-function assertReplaceable(table: string, page: string, hasIndex: boolean): void {
+/** Refuses to overwrite earlier output, unless its table is unedited and this run is meant to follow it. */
+function assertReplaceable(table: string, page: string, isRepeat: boolean): void {
   const existing = [table, page].find((path) => existsSync(path));
   // The page ends with the hash of the table as it was written.
   const isUnedited =
     existsSync(table) &&
     existsSync(page) &&
     readFileSync(page, 'utf8').includes(tableMark(readFileSync(table, 'utf8')));
-  if (existing === undefined || (hasIndex && isUnedited)) return;
+  if (existing === undefined || (isRepeat && isUnedited)) return;
   throw new UsageError(`${existing} exists, and may hold your corrections. Name a new folder with --output=FOLDER.`);
 }
 
@@ -101,7 +104,11 @@ function collectGroups(images: GroupedPhotos['images'], imageRoot: string): { gr
 }
 
 /** Loads the model, embeds the folder's images and clusters them. */
-async function groupFolder(source: string, flags: GroupFlags, context: TaskContext): Promise<GroupedPhotos> {
+async function groupFolder(
+  source: string,
+  flags: GroupFlags,
+  context: TaskContext,
+): Promise<GroupedPhotos & Pick<Grouping, 'threshold'>> {
   const { index: location, faces, plugin, threads, device, precision, minFaceSize, outsideLinks = false } = flags;
   await using images = await openImages([source], { kind: 'folder', outsideLinks }, context, /* needsLabels */ false);
   const paths = images.datasets.flatMap((dataset) =>
@@ -123,14 +130,20 @@ async function groupFolder(source: string, flags: GroupFlags, context: TaskConte
     );
   }
   await using index = location === undefined ? null : await openIndex(location, { model });
+  let threshold: number | null = null;
   const options: GroupPhotosOptions = {
+    threshold: flags.threshold,
+    onThreshold: (used) => (threshold = used),
     signal: context.signal,
     onProgress: (numDone, numBroken) =>
       context.onProgress?.({ numDone, numImages: paths.length, numBefore: 0, numBroken }),
   };
-  const result = await (index === null ? groupPhotos(paths, model, options) : index.group(paths, options));
+  const cache = resolve(flags.output, 'embeddings');
+  const result = await (index === null
+    ? groupPhotos(paths, model, { ...options, cache })
+    : index.group(paths, options));
   for (const { path, reason } of result.skipped)
     context.onLine?.(`Skipped ${readable(relativePath(source, path), 500)}: ${reason}`);
-  if (result.skipped.length < paths.length) return result;
+  if (result.skipped.length < paths.length) return { ...result, threshold };
   throw new UsageError(`None of the ${formatCount(paths.length)} images could be read. Name a folder of image files.`);
 }

@@ -35,7 +35,9 @@ export interface Scores {
   readonly tails: Tails;
   /** For each mistake that was set aside, the ids of two items that seem to be one thing under two labels. */
   readonly suspects: readonly (readonly number[])[];
-  /** The number of those pairs that may as well be look-alikes, because their labels have no other photos. */
+  /** The first so many of those are a misfiled photo with an item of its likely label. Earlier releases lack this. */
+  readonly numMisfiled?: number;
+  /** The number of those pairs that may as well be look-alikes, because no other photos confirm them. */
   readonly numUnverified: number;
   /** The ids of the most similar two items that have different labels, and are neither copies nor suspects. */
   readonly closest: readonly number[] | null;
@@ -179,14 +181,15 @@ function completeCalibration(
       `${formatRate(missRate)} of photos of enrolled labels are missed. Check that items ${scores.closest.join(' and ')}, the most similar under two labels, are two things. Then enrol more photos, allow more false identifications, or train the model on such images.`,
     );
   }
-  if (scores.suspects[0] !== undefined) {
-    const more = scores.suspects.length > 1 ? `, and so do ${formatCount(scores.suspects.length - 1)} more pairs` : '';
-    addDoubtAndWarning(
-      'same-thing',
-      scores.suspects[0],
-      `Items ${scores.suspects[0].join(' and ')} look like one thing under two labels${more}. The threshold leaves them out. List them with: circlet index suspects`,
-    );
-  }
+  const { suspects, numMisfiled = 0 } = scores;
+  const addSuspects = ([first, ...others]: Scores['suspects'], describe: (ids: readonly number[]) => string): void => {
+    if (first === undefined) return;
+    const more = others.length > 0 ? `, and so do ${formatCount(others.length)} more` : '';
+    const advice = 'The threshold leaves them out. List them with: circlet index suspects';
+    addDoubtAndWarning('same-thing', first, `${describe(first)}${more}. ${advice}`);
+  };
+  addSuspects(suspects.slice(0, numMisfiled), ([id]) => `Item ${id} seems to have the wrong label`);
+  addSuspects(suspects.slice(numMisfiled), (ids) => `Items ${ids.join(' and ')} look like one thing under two labels`);
   let rate = point.falseIdentificationRate;
   if (rate !== null && scores.numUnverified > 0) {
     // If these pairs are different things after all, strangers have look-alikes as often as the labels do.
@@ -194,7 +197,7 @@ function completeCalibration(
     const fractionWithLookAlike = (2 * scores.numUnverified) / numLabels;
     rate = Math.min(1, rate + fractionWithLookAlike);
     warnings.push(
-      'The stated rate allows for the suspects being different things that look alike. Correct the labels, or enrol a second photo of each.',
+      'The stated rate allows for the suspects being different things that look alike. Correct the labels, or enrol more photos of each.',
     );
   }
   if (scores.conflict !== null) {

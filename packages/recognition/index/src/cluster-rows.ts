@@ -1,24 +1,18 @@
-// Clusters unit vectors in two steps, on the graph of their nearest neighbours. A row is a vector's index.
+// Clusters vectors in two steps, on the graph of their nearest neighbours. A row is a vector's index.
 // 1. Average linkage merges clusters while the mean similarity between them exceeds a threshold.
 // 2. Each row moves to the cluster that its neighbours vote for. This repairs the faults of step 1, which leaves
 //    fragments at the edge of a large class, and lets outsiders into small ones.
 // Two faces in one photo are different people, so they never share a cluster. `pause` yields to the event loop.
+import { type History, mergedHistory, NO_HISTORY } from './cluster-stability.ts';
 import { neighbourGraph, type Pause } from './neighbour-graph.ts';
 import { dot } from './score-labels.ts';
 
-/** Vectors with the photo of each, and with its nearest other rows and their similarities, nearest first. */
+/** Vectors with the photos that each stands for, and with its nearest other rows and their similarities, nearest first. */
 export interface Graph {
   readonly vectors: readonly Float32Array[];
-  readonly photos: readonly number[];
+  readonly photos: readonly (readonly number[])[];
   readonly neighbours: readonly (readonly number[])[];
   readonly similarities: readonly (readonly number[])[];
-}
-
-interface Thresholds {
-  /** Two clusters merge if the mean similarity between them exceeds this. */
-  readonly merge: number;
-  /** A neighbour votes if its similarity exceeds this. A row that has no such neighbour stays alone. */
-  readonly vote: number;
 }
 
 /** The mean similarity between two sets of unit vectors is the dot product of their sums, divided by their sizes. */
@@ -28,6 +22,7 @@ interface Cluster {
   readonly photos: Set<number>;
   /** The clusters that this one may still merge with. */
   readonly links: Set<Cluster>;
+  history: History;
 }
 
 const NEIGHBOURS = 16;
@@ -35,30 +30,38 @@ const VOTING_ROUNDS = 2;
 /** A vote weighs its similarity above the threshold to this power, so that a few near neighbours outweigh many far ones. */
 const VOTE_POWER = 3;
 
-export async function graphOf(
-  vectors: readonly Float32Array[],
-  photos: readonly number[],
-  pause: Pause,
-): Promise<Graph> {
+export async function graphOf(vectors: readonly Float32Array[], photos: Graph['photos'], pause: Pause): Promise<Graph> {
   return { vectors, photos, ...(await neighbourGraph(vectors, NEIGHBOURS, pause)) };
 }
 
-/** Returns the rows of each cluster, also of those with only one. */
-export async function clusterRows(graph: Graph, { merge, vote }: Thresholds, pause: Pause): Promise<number[][]> {
-  const { photos } = graph;
-  const clusterOf = Array<Cluster | undefined>(photos.length);
-  for (const cluster of await averageLinkage(graph, merge, pause))
-    for (const row of cluster.rows) clusterOf[row] = cluster;
-  // Voting updates only `clusterOf` and the `photos` of each cluster.
+/** During the vote, a cluster is just the set of its rows' photos. */
+type Candidate = Set<number>;
+type ClusterOfRow = (Candidate | undefined)[];
+
+/**
+ * Moves each row to the cluster that its neighbours vote for, and returns the clusters, also those of one row.
+ * A neighbour votes if its similarity exceeds the threshold. A row that has no such neighbour stays alone.
+ */
+export async function voteOnClusters(
+  graph: Graph,
+  clusters: readonly (readonly number[])[],
+  threshold: number,
+  pause: Pause,
+): Promise<number[][]> {
+  const clusterOf: ClusterOfRow = graph.photos.map(() => undefined);
+  for (const rows of clusters) {
+    const cluster = new Set(rows.flatMap((row) => graph.photos[row] as number[]));
+    for (const row of rows) clusterOf[row] = cluster;
+  }
   for (let round = 0; round < VOTING_ROUNDS; round++) {
-    for (const [row, photo] of photos.entries()) {
+    for (const [row, photos] of graph.photos.entries()) {
       if (row % 1024 === 0) await pause();
-      clusterOf[row]?.photos.delete(photo);
-      clusterOf[row] = mostVotedCluster(graph, row, clusterOf, vote);
-      clusterOf[row]?.photos.add(photo);
+      for (const photo of photos) clusterOf[row]?.delete(photo);
+      clusterOf[row] = mostVotedCluster(graph, row, clusterOf, threshold);
+      for (const photo of photos) clusterOf[row]?.add(photo);
     }
   }
-  const rowsOf = new Map<Cluster | number, number[]>();
+  const rowsOf = new Map<Candidate | number, number[]>();
   for (const [row, cluster] of clusterOf.entries()) {
     // A row without a cluster forms its own.
     const rows = rowsOf.get(cluster ?? row);
@@ -68,13 +71,16 @@ export async function clusterRows(graph: Graph, { merge, vote }: Thresholds, pau
   return [...rowsOf.values()];
 }
 
-type ClusterOfRow = readonly (Cluster | undefined)[];
-
-function mostVotedCluster(graph: Graph, row: number, clusterOf: ClusterOfRow, threshold: number): Cluster | undefined {
-  const votes = new Map<Cluster, number>();
+function mostVotedCluster(
+  graph: Graph,
+  row: number,
+  clusterOf: ClusterOfRow,
+  threshold: number,
+): Candidate | undefined {
+  const votes = new Map<Candidate, number>();
   for (const [rank, neighbour] of (graph.neighbours[row] as number[]).entries()) {
     const cluster = clusterOf[neighbour];
-    if (cluster === undefined || cluster.photos.has(graph.photos[row] as number)) continue;
+    if (cluster === undefined || graph.photos[row]?.some((photo) => cluster.has(photo))) continue;
     const excess = (graph.similarities[row]?.[rank] as number) - threshold;
     if (excess > 0) votes.set(cluster, (votes.get(cluster) ?? 0) + excess ** VOTE_POWER);
   }
@@ -87,9 +93,10 @@ function mostVotedCluster(graph: Graph, row: number, clusterOf: ClusterOfRow, th
  * The graph has only 16 neighbours for each row, so 20 near-identical photos link only to each other. Clusters with
  * such crowded rows stay active for another round, on a new graph of the clusters' means.
  */
-async function averageLinkage(graph: Graph, threshold: number, pause: Pause): Promise<Cluster[]> {
+export async function averageLinkage(graph: Graph, threshold: number, pause: Pause): Promise<Cluster[]> {
   const all = graph.vectors.map((vector, row): Cluster => {
-    return { sum: vector.slice(), rows: [row], photos: new Set([graph.photos[row] as number]), links: new Set() };
+    const photos = new Set(graph.photos[row]);
+    return { sum: vector.slice(), rows: [row], photos, links: new Set(), history: NO_HISTORY };
   });
   const isCrowded = (row: number): boolean => (graph.similarities[row]?.[NEIGHBOURS - 1] ?? -1) > threshold;
   let active = all;
@@ -142,7 +149,7 @@ function nearestLinked(cluster: Cluster, threshold: number): Cluster | undefined
   let best: Cluster | undefined;
   let highest = threshold;
   for (const other of cluster.links) {
-    const similarity = dot(cluster.sum, other.sum) / (cluster.rows.length * other.rows.length);
+    const similarity = meanSimilarity(cluster, other);
     const isSimilarEnough = similarity > threshold;
     if (isSimilarEnough && similarity <= highest) continue; // It is not the best, but its link stays.
     if (isSimilarEnough && !sharePhoto(cluster, other)) {
@@ -153,6 +160,10 @@ function nearestLinked(cluster: Cluster, threshold: number): Cluster | undefined
     }
   }
   return best;
+}
+
+function meanSimilarity(a: Cluster, b: Cluster): number {
+  return dot(a.sum, b.sum) / (a.rows.length * b.rows.length);
 }
 
 function sharePhoto(a: Cluster, b: Cluster): boolean {
@@ -167,6 +178,7 @@ function bySize(a: Cluster, b: Cluster): [smaller: Cluster, larger: Cluster] {
 /** Empties the smaller cluster into the larger. */
 function join(a: Cluster, b: Cluster): void {
   const [from, into] = bySize(a, b);
+  into.history = mergedHistory(from, into, meanSimilarity(from, into));
   addTo(into.sum, from.sum);
   for (const row of from.rows.splice(0)) into.rows.push(row);
   for (const photo of from.photos) into.photos.add(photo);

@@ -250,6 +250,13 @@ export interface IdentifiedFace
 
 /** The options of an index's `group`. */
 export interface GroupPhotosOptions {
+  /**
+   * The mean cosine similarity down to which groups merge, so a lower one gives coarser groups. By default, it is chosen
+   * from the photos. If it is given, the unnamed groups that nobody has edited are made anew.
+   */
+  readonly threshold?: number | undefined;
+  /** Receives the threshold that is used, unless there is nothing to group. */
+  readonly onThreshold?: ((threshold: number) => void) | undefined;
   /** Stops the call. The next one goes on from the photos that have been embedded. */
   readonly signal?: AbortSignal | undefined;
   /** Receives the number of files that have been read, and how many of them were skipped. */
@@ -304,7 +311,8 @@ export interface ImageIndex extends Index {
   enrol(items: readonly NewItem[]): Promise<EnrolledItem[]>;
   /**
    * Enrols unlabelled image files, or every face in them. Known labels take their photos, and the rest form the labels
-   * `group-1`, `group-2` and so on, or stay alone. It embeds no photo twice, and changes no item's label.
+   * `group-1`, `group-2` and so on, or stay alone. It embeds no photo twice, and changes no item's label unless it is
+   * given a `threshold`.
    */
   group(paths: readonly string[], options?: GroupPhotosOptions): Promise<GroupedPhotos>;
   /** Gives a label a new name, which must not be in use, and returns the number of its items. */

@@ -5,14 +5,16 @@
 // list `alone` of the photo's record. A photo is known by its pixels, so none is embedded twice.
 import { resolve } from 'node:path';
 import type { GroupedPhotos, GroupPhotosOptions, IndexItem, IndexModel } from './contract.ts';
+import { dissolveGroups } from './dissolve-groups.ts';
 import { embedPhotos, type PhotoFile } from './embed-photos.ts';
 import { enrolParts } from './enrol-parts.ts';
 import { IndexInputError } from './errors.ts';
-import { checkedKeys, imageBytes } from './inputs.ts';
+import { checkedKeys, checkedThreshold, imageBytes } from './inputs.ts';
 import type { Entry, ItemsByPhoto, PhotoKey } from './known-photos.ts';
 import { followMovedFiles, gonePhotos, goneTest, itemsByPhoto, outdatedRecords } from './known-photos.ts';
 import { labelParts, type Photo } from './label-parts.ts';
 import { type LiveLabels, liveLabels } from './live-labels.ts';
+import { openStore } from './open-store.ts';
 import { FILE_KEYS, photoKeys } from './photo-keys.ts';
 import { type Part, type PhotoRecord, readRecords, writeRecords } from './photo-records.ts';
 import { imageOf } from './regions.ts';
@@ -23,23 +25,42 @@ interface TargetIndex {
   identify(vector: Float32Array): Promise<string | null>;
 }
 
+interface CacheOption {
+  /** Without an index, this folder keeps the embeddings for the next call. */
+  readonly cache?: string | undefined;
+}
+
 /** Groups photos, and adds the groups to the `target` index if there is one. @throws IndexError */
 export async function groupPhotos(
   paths: readonly string[],
   model: IndexModel,
-  options: GroupPhotosOptions = {},
+  options: GroupPhotosOptions & CacheOption = {},
   target?: TargetIndex,
 ): Promise<GroupedPhotos> {
-  const { signal } = checkedKeys(options, 'signal', 'onProgress');
+  const { threshold, cache } = checkedKeys(options, 'threshold', 'onThreshold', 'cache', 'signal', 'onProgress');
+  if (threshold !== undefined) checkedThreshold(threshold);
   if (!Array.isArray(paths as unknown) || paths.some((path) => typeof path !== 'string')) {
     throw new IndexInputError("Expected a list of image files, as in: group(['a.jpg', 'b.jpg'])");
   }
+  if (target !== undefined || cache === undefined) return await groupWith(target?.store, paths, model, options, target);
+  const recordStore = await openStore(cache, model);
+  return await groupWith(recordStore, paths, model, options).finally(() => recordStore.close());
+}
+
+async function groupWith(
+  recordStore: Store | undefined,
+  paths: readonly string[],
+  model: IndexModel,
+  options: GroupPhotosOptions,
+  target?: TargetIndex,
+): Promise<GroupedPhotos> {
+  const { threshold, onThreshold, signal } = options;
   const store = target?.store;
-  const records = store ? await readRecords(store) : new Map<string, PhotoRecord>();
+  const records = recordStore ? await readRecords(recordStore) : new Map<string, PhotoRecord>();
   const keys = store ? await photoKeys(store, model, records) : FILE_KEYS;
   async function save(changed: readonly Entry[]): Promise<void> {
     for (const [digest, record] of changed) records.set(digest, record);
-    if (store) await writeRecords(store, changed);
+    if (recordStore) await writeRecords(recordStore, changed);
   }
 
   // 1. The photos that lack a record are embedded.
@@ -50,7 +71,7 @@ export async function groupPhotos(
   const { files, skipped, numEmbedded } = await embedPhotos(absolute, model, { keys, records, items, save }, options);
 
   // 2. Embedding may take hours, so the items are read again if they have changed. Moved files get their new paths.
-  const changesAtRead = await countChanges();
+  let changesAtRead = await countChanges();
   if (changesAtRead !== changesAtStart) items = await itemsByPhoto(store, model, keys);
   // The map is filled backwards, so that the first of identical files gives the path.
   const pathOf = new Map(files.toReversed().map(({ digest, path }) => [digest, path]));
@@ -58,16 +79,26 @@ export async function groupPhotos(
   const report = { ...gonePhotos(records, items, isGone), skipped, embedded: numEmbedded };
   await save(outdatedRecords(records, items, pathOf, isGone));
   if (store) await followMovedFiles(store, keys, items, files, pathOf);
+  if (store && threshold !== undefined) {
+    const { ids, changed } = await dissolveGroups(await itemsByPhoto(store, model, keys), records, pathOf);
+    // The records are written first. After a crash between the two writes, `outdatedRecords` repairs them.
+    await save(changed);
+    await store.remove({ ids });
+    changesAtRead = await countChanges();
+    items = await itemsByPhoto(store, model, keys);
+  }
 
   // 3. Clustering chooses labels for the unlabelled parts.
   const digestsInOrder = [...pathOf.keys()].reverse();
   const entries = digestsInOrder.map((digest): Entry => [digest, records.get(digest) as PhotoRecord]);
   const unlabelled = entries.filter(([, { alone }]) => alone.length > 0);
   const photos = photosToCluster(items, unlabelled, (item) => imageOf(store as Store, item, model));
-  const hasNewPhotos = unlabelled.some(([, { isNew }]) => isNew);
+  const isDue = unlabelled.some(([, { isNew }]) => isNew || threshold !== undefined);
   const identify = items.size > 0 ? target?.identify : undefined;
-  const labels = hasNewPhotos ? await labelParts([...photos.values()], { identify, signal }) : new Map<Part, string>();
-  if (!store) return { ...describeFiles(files, photos, records, labels), ...report, added: 0 };
+  const labels = isDue
+    ? await labelParts([...photos.values()], { identify, threshold, onThreshold, signal })
+    : new Map<Part, string>();
+  if (!store) return { ...describeFiles(files, photos, records, labels), ...report, forgotten: [], added: 0 };
 
   // 4. The parts that got a label are enrolled. `live` applies the user's concurrent renames, merges and removals.
   const live = liveLabels(store, [...items.values()].flat(), changesAtRead, labels);

@@ -1,108 +1,111 @@
 // Clusters embeddings, and chooses the similarity threshold from the data:
-// 1. It clusters a sample roughly, and treats the clusters as pseudo-classes.
-// 2. It whitens all vectors by the clusters' centres, which damps the directions that many classes share.
-// 3. It estimates the highest similarity that a negative pair (two vectors of different classes) reaches by chance.
-// 4. It clusters all vectors with that threshold.
-//
-// A row is a vector's index, and a `Graph` holds the vectors with their nearest neighbours. `clusterRows` takes two
-// similarity thresholds: clusters join above `merge`, and a neighbour draws a row into its cluster above `vote`.
+// 1. A burst of near-copies becomes one point, so that it weighs as much as a single frame.
+// 2. A rough clustering shows how similar two different things get by chance, which is the threshold.
+// 3. The points are clustered down to that threshold, and a cluster that consists of distinct clusters is split.
 import { setImmediate } from 'node:timers/promises';
 import { keyedRandom } from '@circlet/data';
-import { addTo, clusterRows, type Graph, graphOf } from './cluster-rows.ts';
+import { addTo, averageLinkage, type Graph, graphOf, voteOnClusters } from './cluster-rows.ts';
+import { mostStable } from './cluster-stability.ts';
 import type { Pause } from './neighbour-graph.ts';
 import { dot } from './score-labels.ts';
-import { unit, whitened } from './whiten-by-centres.ts';
 
 interface GroupVectorsOptions {
   /** The photo of each vector. Two vectors of one photo never share a group. */
   readonly photos?: readonly number[] | undefined;
+  /** The mean cosine similarity down to which clusters merge. By default, it is chosen from the vectors. */
+  readonly threshold?: number | undefined;
+  /** Receives the threshold that is used. */
+  readonly onThreshold?: ((threshold: number) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Two positions in the sample. */
-type Pair = readonly [number, number];
-
-const [SAMPLE_ROWS, SAMPLE_PAIRS] = [5000, 50_000];
-/** The final `vote` lies this fraction of the way from `merge` to 1, since one neighbour is weak evidence. */
-const VOTE_FRACTION = 0.14;
+/** The frames of a burst are this fraction of the way from the lowest similarities to 1. */
+const BURST_FRACTION = 0.9;
+/** A neighbour votes from this fraction of the way from the threshold to 1, since one neighbour is weak evidence. */
+const VOTE_FRACTION = 0.12;
+/** A cluster that reaches the threshold is taken to last this fraction of the way on to the lowest similarities. */
+const LASTING_FRACTION = 0.15;
+const NUM_PAIRS = 50_000;
 const YIELD_INTERVAL_MS = 100;
 
 /** Returns the groups of unit vectors as lists of rows, the largest first. A doubtful row is in none. */
 export async function groupVectors(
   vectors: readonly Float32Array[],
-  { photos = [...vectors.keys()], signal }: GroupVectorsOptions = {},
+  { photos = [...vectors.keys()], threshold: given, onThreshold, signal }: GroupVectorsOptions = {},
 ): Promise<number[][]> {
-  // A group needs a pair, and something to tell it from.
-  if (vectors.length < 3) return [];
+  // To choose a threshold takes a pair, and something to tell it from.
+  if (vectors.length < (given === undefined ? 3 : 2)) return [];
   const pause = periodicPause(signal);
-  const random = keyedRandom(0);
-  // Each row is sampled with the probability SAMPLE_ROWS / vectors.length.
-  const sampledRows = [...vectors.keys()].filter(() => random.unit() * vectors.length < SAMPLE_ROWS);
-  const sampleOf = <Value>(values: readonly Value[]): Value[] => sampledRows.map((row) => values[row] as Value);
-  const pairs = Array.from({ length: SAMPLE_PAIRS }, (): Pair => [
-    random.below(sampledRows.length),
-    random.below(sampledRows.length),
-  ]);
-  const sample = sampleOf(vectors);
-  const rough = await roughClusters(await graphOf(sample, sampleOf(photos), pause), pairs, pause);
+  const photosOfRows = photos.map((photo) => [photo]);
+  const frames = await graphOf(vectors, photosOfRows, pause);
+  const randomScores = randomPairs(vectors).map(({ similarity }) => similarity);
+  const lowest = quantile(randomScores, 0.02);
 
-  const centres = rough.map((rows) => centreOf(rows, sample));
-  const graph = await graphOf(await whitened(vectors, centres, pause), photos, pause);
+  const burstThreshold = Math.max(lerp(lowest, 1, BURST_FRACTION), given ?? -1);
+  const bursts = (await averageLinkage(frames, burstThreshold, pause)).map(({ rows }) => rows);
+  const graph = await graphOfBursts(frames, bursts, pause);
 
-  // Pairs from two rough clusters count as negative pairs.
-  const clusterOf = new Map(rough.flatMap((rows, at) => rows.map((row) => [row, at])));
-  const negativePairs = pairs.filter(([a, b]) => clusterOf.get(a) !== clusterOf.get(b));
-  const rawScores = similaritiesOf(negativePairs, sample);
-  const whitenedScores = similaritiesOf(negativePairs, sampleOf(graph.vectors));
-  // This is the Good–Turing estimate of the classes that the sample missed, from its rate of singletons.
-  const numUnseen = rough.filter(({ length }) => length === 1).length * (vectors.length / sample.length - 1);
-  const merge = mergeThreshold(graph, rawScores, whitenedScores, rough.length + numUnseen);
-
-  const clusters = await clusterRows(graph, { merge, vote: lerp(merge, 1, VOTE_FRACTION) }, pause);
-  return clusters.filter(({ length }) => length > 1).sort((a, b) => b.length - a.length);
+  const threshold = given ?? (await chanceSimilarity(graph, lowest, pause));
+  onThreshold?.(threshold);
+  const merged = await averageLinkage(graph, threshold, pause);
+  const end = lerp(threshold, Math.min(threshold, lowest), LASTING_FRACTION);
+  const stable = merged.flatMap((cluster) => mostStable(cluster, end).clusters);
+  const clusters = await voteOnClusters(graph, stable, lerp(threshold, 1, VOTE_FRACTION), pause);
+  return clusters
+    .map((points) => points.flatMap((point) => bursts[point] as number[]).sort((a, b) => a - b))
+    .filter(({ length }) => length > 1)
+    .sort((a, b) => b.length - a.length || (a[0] as number) - (b[0] as number));
 }
 
-/** The rough thresholds lie these fractions of the way from the lowest similarities to that of a positive pair. */
-const [ROUGH_MERGE_FRACTION, ROUGH_VOTE_FRACTION] = [0.8, 0.65];
-/** The similarity of a positive pair is taken to lie at least this fraction of the way from the lowest ones to 1. */
-const MIN_POSITIVE_FRACTION = 0.7;
-/** A cluster with more than this share of the sample dominates it. */
-const HUGE_SHARE = 0.4;
-
-/** If similarities range from 0 (`low`) to 0.8 (`high`), clusters merge above 0.64, and neighbours vote above 0.52. */
-async function roughClusters(graph: Graph, pairs: readonly Pair[], pause: Pause): Promise<number[][]> {
-  const low = quantile(similaritiesOf(pairs, graph.vectors), 0.02);
-  // If few classes occur twice, even nearest neighbours are negatives, so the estimate needs a floor.
-  const high = Math.max(typicalPositive(graph), lerp(low, 1, MIN_POSITIVE_FRACTION));
-  const vote = lerp(low, high, ROUGH_VOTE_FRACTION);
-  const fine = await clusterRows(graph, { merge: lerp(low, high, ROUGH_MERGE_FRACTION), vote }, pause);
-  // A class that dominates the sample stays whole, or the pairs between its pieces would pass for typical negatives.
-  const coarse = await clusterRows(graph, { merge: vote, vote }, pause);
-  const huge = coarse.filter(({ length }) => length > HUGE_SHARE * graph.vectors.length);
-  const rowsOfHuge = new Set(huge.flat());
-  const others = fine.map((rows) => rows.filter((row) => !rowsOfHuge.has(row))).filter(({ length }) => length > 0);
-  return [...huge, ...others];
+/** A burst's vector is its mean, which is not normalised, so that it is as similar to others as its frames are. */
+async function graphOfBursts(frames: Graph, bursts: readonly number[][], pause: Pause): Promise<Graph> {
+  if (bursts.length === frames.vectors.length) return frames;
+  const means = bursts.map((rows) => {
+    const [first, ...others] = rows.map((row) => frames.vectors[row] as Float32Array) as [Float32Array];
+    return others.length === 0 ? first : others.reduce(addTo, first.slice()).map((sum) => sum / rows.length);
+  });
+  const photos = bursts.map((rows) => rows.flatMap((row) => frames.photos[row] as number[]));
+  return await graphOf(means, photos, pause);
 }
 
-/** A smaller collection gets the threshold for this many classes. */
-const MIN_CLASSES = 10;
-/** The threshold lies at most this fraction of the way from the negatives' median to 1. */
-const MAX_MERGE_FRACTION = 0.9;
+/** The rough threshold lies this fraction of the way from the lowest similarities to 1. */
+const ROUGH_FRACTION = 0.37;
+/** Its distance is at most this many times the usual one to the nearest neighbour, which keeps look-alikes apart. */
+const MAX_NEIGHBOUR_DISTANCES = 3.25;
+/** Similarities have a longer tail than the normal distribution, by this factor. */
+const TAIL_FACTOR = 1.15;
+const MIN_CLASSES = 3;
 
-/** Estimates how similar the nearest wrong class gets, from the scores of negative pairs before and after whitening. */
-function mergeThreshold(graph: Graph, rawScores: number[], whitenedScores: number[], numClasses: number): number {
-  const dimension = (graph.vectors[0] as Float32Array).length;
-  // The largest of n normal values lies about √(2 ln n) deviations above their median, which is 3 for 100 classes.
-  const numDeviations = Math.sqrt(2 * Math.log(Math.max(MIN_CLASSES, numClasses)));
-  const median = quantile(whitenedScores, 0.5);
+/** Estimates how similar the nearest wrong class gets. Pairs from two rough clusters count as negative pairs. */
+async function chanceSimilarity(graph: Graph, lowest: number, pause: Pause): Promise<number> {
+  const nearestScores = graph.similarities.map(([nearest = 0]) => nearest);
+  const neighbourDistance = 1 - quantile(nearestScores, 0.5);
+  const rough = Math.max(lerp(lowest, 1, ROUGH_FRACTION), 1 - MAX_NEIGHBOUR_DISTANCES * neighbourDistance);
+  const classes = (await averageLinkage(graph, rough, pause)).map(({ rows }) => rows);
+  const clusters = await voteOnClusters(graph, classes, rough, pause);
+  const clusterOf = new Map(clusters.flatMap((rows, at) => rows.map((row) => [row, at])));
+  const negatives = randomPairs(graph.vectors)
+    .filter(({ a, b }) => clusterOf.get(a) !== clusterOf.get(b))
+    .map(({ similarity }) => similarity);
+  if (negatives.length === 0) return rough;
+
+  const median = quantile(negatives, 0.5);
   // Even the cosines of random unit vectors deviate by 1 / √D.
-  const minDeviation = (1 - median) / Math.sqrt(dimension);
-  const byChance = median + numDeviations * Math.max(deviation(whitenedScores), minDeviation);
-  // Families of classes, such as one brand's cartons, leave a tail that the whitened deviation underestimates.
-  const halfwayToPositives = lerp(median, typicalPositive(graph), 0.5);
-  const byFamilies = Math.min(median + numDeviations * deviation(rawScores), halfwayToPositives);
-  const ceiling = lerp(median, 1, MAX_MERGE_FRACTION);
-  return Math.min(ceiling, Math.max(byChance, byFamilies));
+  const minDeviation = (1 - median) / Math.sqrt((graph.vectors[0] as Float32Array).length);
+  // The largest of n normal values lies about √(2 ln n) deviations above their median, which is 3 for 100 classes.
+  const numDeviations = TAIL_FACTOR * Math.sqrt(2 * Math.log(Math.max(MIN_CLASSES, classes.length)));
+  const byChance = median + numDeviations * Math.max(deviation(negatives), minDeviation);
+  return Math.min(byChance, lerp(lowest, 1, BURST_FRACTION));
+}
+
+function randomPairs(vectors: readonly Float32Array[]): { a: number; b: number; similarity: number }[] {
+  const random = keyedRandom(0);
+  const count = vectors.length;
+  return Array.from({ length: Math.min(NUM_PAIRS, 10 * count * (count - 1)) }, () => {
+    const a = random.below(count);
+    const b = (a + 1 + random.below(count - 1)) % count;
+    return { a, b, similarity: dot(vectors[a] as Float32Array, vectors[b] as Float32Array) };
+  });
 }
 
 /** Returns a function for long loops to await. It throws after an abort, and regularly yields to the event loop. */
@@ -114,23 +117,6 @@ function periodicPause(signal: AbortSignal | undefined): Pause {
     await setImmediate();
     lastYieldMs = performance.now();
   };
-}
-
-/** Returns the upper quartile of the similarities to the nearest neighbour. The lower ones may be those of negatives. */
-function typicalPositive({ similarities }: Graph): number {
-  return quantile(
-    similarities.map(([nearest = 0]) => nearest),
-    0.75,
-  );
-}
-
-function centreOf(rows: readonly number[], vectors: readonly Float32Array[]): Float32Array {
-  const zeros = new Float32Array((vectors[0] as Float32Array).length);
-  return unit(rows.map((row) => vectors[row] as Float32Array).reduce(addTo, zeros));
-}
-
-function similaritiesOf(pairs: readonly Pair[], vectors: readonly Float32Array[]): number[] {
-  return pairs.map(([a, b]) => dot(vectors[a] as Float32Array, vectors[b] as Float32Array));
 }
 
 function lerp(from: number, to: number, fraction: number): number {

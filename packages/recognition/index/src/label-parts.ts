@@ -2,10 +2,10 @@
 //
 // 1. A part and its copies in other files become one point.
 // 2. All points are clustered, including those that have a label in the index. No such label changes.
-// 3. In a cluster with labelled points, each other point takes the nearest of their labels.
-// 4. Any other cluster takes the label that the index identifies it as, or else becomes a new group.
+// 3. A point takes a known label only if the index identifies it so, which names few strangers.
+// 4. If most of a cluster's unlabelled points are unknown to the index, they become a new group.
 import { groupLabel, nextGroupNumber } from '@circlet/common/group-label';
-import type { IndexItem } from './contract.ts';
+import type { GroupPhotosOptions, IndexItem } from './contract.ts';
 import { findOriginals } from './copies.ts';
 import { groupVectors } from './group-vectors.ts';
 import type { Part } from './photo-records.ts';
@@ -24,10 +24,9 @@ export interface Photo {
   readonly isNew: boolean;
 }
 
-interface LabelOptions {
+interface LabelOptions extends Pick<GroupPhotosOptions, 'threshold' | 'onThreshold' | 'signal'> {
   /** Returns the label that the index gives to an embedding, or null if it is unknown. */
   readonly identify?: ((vector: Float32Array) => Promise<string | null>) | undefined;
-  readonly signal?: AbortSignal | undefined;
 }
 
 /** A point of the clustering. It has the embedding and the label of the first of its copies. */
@@ -40,20 +39,18 @@ interface Point extends PhotoPart {
 
 /** In two photos that look alike, a face or image is a copy of one that it is this similar to. */
 const MIN_COPY_SIMILARITY = 0.9;
-/** A cluster takes the label that `identify` gives to the majority of up to this many evenly spaced points. */
-const MAX_VOTERS = 5;
-/** Where a cluster has several labels, each is represented by this many of its nearest points. */
+/** Among several labels, each is represented by this many of its nearest parts. */
 const MAX_COMPARED = 8;
 
 /** Returns labels for unlabelled parts: known ones, or new ones like `group-3`. A part that fits none is left out. */
 export async function labelParts(
   photos: readonly Photo[],
-  { identify, signal }: LabelOptions,
+  { identify, ...options }: LabelOptions,
 ): Promise<Map<PhotoPart, string>> {
   const points = (await mergeCopies(photos)).filter((point) => !isTinyFace(point));
   const clusterIndices = await groupVectors(
     points.map(({ vector }) => vector),
-    { photos: points.map(({ photoId }) => photoId), signal },
+    { photos: points.map(({ photoId }) => photoId), ...options },
   );
   const clusters = clusterIndices.map((indices) => indices.map((at) => points[at] as Point));
   const clustered = new Set(clusters.flat());
@@ -74,16 +71,21 @@ export async function labelParts(
 
   const newGroups: Point[][] = [];
   for (const cluster of [...clusters, ...newSingletons]) {
-    signal?.throwIfAborted();
-    const labelled = cluster.filter(({ label }) => label !== undefined);
-    if (labelled.length > 0) {
-      const unlabelled = cluster.filter(({ label }) => label === undefined);
-      for (const point of unlabelled) labelOncePerPhoto(point, nearestLabel(point.vector, labelled));
-      continue;
+    const unlabelled = cluster.filter(({ label }) => label === undefined);
+    const identified = new Map<Point, string>();
+    for (const point of unlabelled) {
+      options.signal?.throwIfAborted();
+      const label = (await identify?.(point.vector)) ?? null;
+      if (label !== null) identified.set(point, label);
     }
-    const identified = identify && (await majorityLabel(cluster, identify));
-    if (identified !== undefined) for (const point of cluster) labelOncePerPhoto(point, identified);
-    else if (cluster.length > 1) newGroups.push(cluster);
+    const unknown = unlabelled.filter((point) => !identified.has(point));
+    const isNewGroup = unknown.length > Math.max(1, identified.size);
+    // Among many photos of a stranger, one may be identified by chance.
+    if (isNewGroup && unlabelled.length === cluster.length) newGroups.push(cluster);
+    else {
+      for (const [point, label] of identified) labelOncePerPhoto(point, label);
+      if (isNewGroup) newGroups.push(unknown);
+    }
   }
 
   const usedLabels = photos
@@ -112,15 +114,6 @@ export function nearestLabel(query: Float32Array, labelled: readonly PhotoPart[]
     );
   });
   return labels[scores.indexOf(Math.max(...scores))] as string;
-}
-
-async function majorityLabel(
-  cluster: readonly Point[],
-  identify: NonNullable<LabelOptions['identify']>,
-): Promise<string | undefined> {
-  const voters = cluster.filter((_, at) => at % Math.ceil(cluster.length / MAX_VOTERS) === 0);
-  const answers = await Promise.all(voters.map(({ vector }) => identify(vector)));
-  return answers.find((label) => 2 * answers.filter((other) => other === label).length > voters.length) ?? undefined;
 }
 
 async function mergeCopies(photos: readonly Photo[]): Promise<Point[]> {

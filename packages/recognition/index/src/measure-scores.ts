@@ -48,6 +48,7 @@ export async function measureScores(
     itemProbes: probes.map(byItems),
     tails: fitTails(probes),
     suspects: [...misfiled, ...doubles].map(({ probe, rival }) => [probe.item.id, rival.nearest.id]),
+    numMisfiled: misfiled.length,
     numUnverified: doubles.filter(({ isVerified }) => !isVerified).length,
     closest: closest === undefined ? null : [closest.probe.item.id, closest.rival.nearest.id],
     conflict: copied?.conflict === undefined ? null : [copied.item.id, copied.conflict.id],

@@ -34,36 +34,44 @@ const MIN_NARROW_SAMPLES = 4;
 /** A threshold lies this far above the scores that it rejects, which covers the rounding of float32 sums. */
 export const MARGIN = 1e-5;
 
+/** A probe's score for a rival. The weights make every label count equally, however many probes it has. */
+export interface RivalScore {
+  readonly probe: ProbeResult;
+  readonly rival: ProbeResult['rivals'][number];
+  readonly weight: number;
+}
+
 export function fitTails(probes: readonly ProbeResult[]): Tails {
-  return { wide: fitWideTail(probes), narrow: fitTail(probes, 1, TAIL_WEIGHT_PER_LABEL.narrow) };
+  const numLabels = new Set(probes.map(({ item }) => item.label)).size;
+  const scores = rivalScores(probes);
+  const bestScores = scores.filter(({ probe, rival }) => rival === probe.rivals[0]);
+  return { wide: fitTail(scores, numLabels, 'wide'), narrow: fitTail(bestScores, numLabels, 'narrow') };
 }
 
-export function fitWideTail(probes: readonly ProbeResult[]): Tail {
-  return fitTail(probes, Infinity, TAIL_WEIGHT_PER_LABEL.wide);
-}
-
-/** Fits the power law to the scores of each probe's best `numRivals` rivals. */
-function fitTail(probes: readonly ProbeResult[], numRivals: number, weightPerLabel: number): Tail {
+/** Returns the scores of all probes for all their rivals, highest first. */
+export function rivalScores(probes: readonly ProbeResult[]): RivalScore[] {
   const probesPerLabel = new Map<string, number>();
   for (const { item } of probes) probesPerLabel.set(item.label, (probesPerLabel.get(item.label) ?? 0) + 1);
-  const numLabels = probesPerLabel.size;
-  // The weights make every label count equally, however many probes it has.
-  const scores = probes.flatMap(({ item, rivals }) => {
-    const weight = 1 / (probesPerLabel.get(item.label) as number);
-    return rivals.slice(0, numRivals).map(({ similarity }) => ({ similarity, weight }));
-  });
-  scores.sort((a, b) => b.similarity - a.similarity);
+  return probes
+    .flatMap((probe) => {
+      const weight = 1 / (probesPerLabel.get(probe.item.label) as number);
+      return probe.rivals.map((rival) => ({ probe, rival, weight }));
+    })
+    .sort((a, b) => b.rival.similarity - a.rival.similarity);
+}
 
-  const wantedWeight = Math.min(MAX_TAIL_WEIGHT, weightPerLabel * numLabels);
+/** Fits the power law to scores in descending order. */
+export function fitTail(scores: readonly RivalScore[], numLabels: number, kind: keyof Tails): Tail {
+  const wantedWeight = Math.min(MAX_TAIL_WEIGHT, TAIL_WEIGHT_PER_LABEL[kind] * numLabels);
   let [tailLength, tailWeight, sumOfLogs] = [0, 0, 0];
   // The first score after the tail is its edge, so one score must be left over.
-  for (const { similarity, weight } of scores.slice(0, -1)) {
+  for (const { rival, weight } of scores.slice(0, -1)) {
     if (tailWeight >= wantedWeight) break;
     tailLength++;
     tailWeight += weight;
-    sumOfLogs += weight * Math.log(distanceOf(similarity));
+    sumOfLogs += weight * Math.log(distanceOf(rival.similarity));
   }
-  const edge = distanceOf(scores[tailLength]?.similarity);
+  const edge = distanceOf(scores[tailLength]?.rival.similarity);
   // MARGIN also serves as an epsilon that keeps the exponent positive, since the power law divides by it.
   if (tailLength === 0) return { edge, numWithin: 1, exponent: MARGIN, numSamples: 1 };
   return {
@@ -72,7 +80,7 @@ function fitTail(probes: readonly ProbeResult[], numRivals: number, weightPerLab
     numWithin: (tailWeight + 1) / numLabels,
     exponent: Math.max(MARGIN, Math.log(edge) - sumOfLogs / tailWeight),
     // Two probes are often each other's best rival, so only half of the best scores are independent.
-    numSamples: numRivals === 1 ? Math.min(tailWeight, tailLength / 2) : tailWeight,
+    numSamples: kind === 'narrow' ? Math.min(tailWeight, tailLength / 2) : tailWeight,
   };
 }
 

@@ -7,12 +7,13 @@
 // the best of the other labels (`rivals`). If kiwis were not enrolled it would be a stranger with a best score of 0.6,
 // so the best rivals show what strangers score. A distance is 1 minus a score.
 import { median } from '@circlet/common';
+import { groupNumber } from '@circlet/common/group-label';
 import { MIN_LABELS } from './choose-threshold.ts';
 import type { Suspect } from './contract.ts';
 import type { IsDismissed } from './dismissals.ts';
 import { type ProbeResult, runProbes } from './probes.ts';
 import type { Store, StoredModel } from './store.ts';
-import { distanceOf, fitWideTail, pairsByChance } from './stranger-tail.ts';
+import { distanceOf, fitTail, pairsByChance, type RivalScore, rivalScores } from './stranger-tail.ts';
 
 type Probes = readonly ProbeResult[];
 type Rival = ProbeResult['rivals'][number];
@@ -65,7 +66,7 @@ export function screen(all: Probes, isDismissed: IsDismissed = () => false): Scr
   const misfiledProbes = new Set(misfiled.map(({ probe }) => probe));
   const wellFiled = all.filter((probe) => !misfiledProbes.has(probe));
   const numLabels = new Set(all.map(({ item }) => item.label)).size;
-  const { doubles: found } = removeDoubles(withoutPairs(wellFiled, misfiled), numLabels, typicalStranger);
+  const found = findDoubles(withoutPairs(wellFiled, misfiled), numLabels, typicalStranger);
   // Two labels that a user has declared to be two things are look-alikes, as strangers may be.
   const doubles = found.filter(({ probe, rival }) => !isDismissed('same-thing', probe.item, rival.label));
   return { probes: withoutPairs(wellFiled, [...misfiled, ...doubles]), misfiled, typicalStranger, doubles };
@@ -84,36 +85,56 @@ function isMisfiled({ probe, rival }: ProbeWithRival, typicalStranger: number, t
 
 /** The model tells two labels apart if their photos are this many times as far from the other as from their own. */
 const DISTINCT_RATIO = 1.5;
+/** Clustering has put the closest photos together, so the pieces of one thing look more distinct than two names for it. */
+const UNNAMED_DISTINCT_RATIO = 2.2;
 /** Below this ratio, the model cannot separate them at all. */
 const INSEPARABLE_RATIO = 1.1;
-/** Mistakes are rare, so any further close pairs are look-alikes. */
-const MAX_DOUBLES_PER_LABEL = 0.03;
+/** Any further close pairs are look-alikes. Doubles that their other photos do not confirm are taken to be rare. */
+const MAX_DOUBLES_PER_LABEL = { verified: 0.3, unverified: 0.03 };
 
 /**
  * Finds the pairs of labels whose scores are outliers, as a generalised ESD test does. Among 0.97, 0.96, 0.7, 0.69, …,
  * the second outlier masks the first. So the closest pairs are removed one by one, and each is tested against the
- * rest. Here 0.96 is the last outlier, which makes it and all pairs before it doubles.
+ * rest. Here 0.96 is the last outlier, which makes it and all pairs before it doubles. Two labels that the model tells
+ * apart are never that last outlier, but they do not hide the doubles after them either.
  */
-function removeDoubles(
-  probes: Probes,
-  numLabels: number,
-  typicalStranger: number,
-): Pick<Screening, 'probes' | 'doubles'> {
-  const maxDoubles = Math.max(2, Math.floor(MAX_DOUBLES_PER_LABEL * numLabels));
+function findDoubles(probes: Probes, numLabels: number, typicalStranger: number): Double[] {
+  const maxOf = (perLabel: number): number => Math.max(2, Math.floor(perLabel * numLabels));
+  const probesOf = probesByLabel(probes);
   const candidates: Double[] = [];
-  let upToLastOutlier = { probes, doubles: [] as Double[] };
-  let rest = probes;
-  while (numLabels > MIN_LABELS && candidates.length < maxDoubles) {
-    const [closest] = closestFirst(rest);
+  let [numDoubles, numUnverified] = [0, 0];
+  let rest = rivalScores(probes);
+  while (numLabels > MIN_LABELS && candidates.length < maxOf(MAX_DOUBLES_PER_LABEL.verified)) {
+    const [closest] = rest;
     if (closest === undefined) break;
-    const separation = separationOf(rest, closest, typicalStranger);
-    if (separation !== null && separation > DISTINCT_RATIO) break;
-    const candidate = { ...closest, isVerified: separation !== null };
+    const labels = labelsOf(closest);
+    const separation = separationOf(probesOf, closest, typicalStranger);
+    const isVerified =
+      separation !== null && separation <= (hasUnnamed(closest) ? UNNAMED_DISTINCT_RATIO : DISTINCT_RATIO);
+    if (!isVerified && ++numUnverified > maxOf(MAX_DOUBLES_PER_LABEL.unverified)) break;
+    const candidate = { probe: closest.probe, rival: closest.rival, isVerified };
     candidates.push(candidate);
-    rest = withoutPairs(rest, [closest]);
-    if (isOutlier(candidate, rest, numLabels)) upToLastOutlier = { probes: rest, doubles: [...candidates] };
+    rest = rest.filter(({ probe, rival }) => !(labels.includes(rival.label) && labels.includes(probe.item.label)));
+    if (separation !== null && !isVerified) continue;
+    const isClear = separation !== null && separation <= DISTINCT_RATIO && numUnverified === 0;
+    const limit = isClear ? MAX_EXPECTED_PAIRS.lenient : MAX_EXPECTED_PAIRS.strict;
+    if (isOutlier(closest.rival, rest, numLabels, limit)) numDoubles = candidates.length;
   }
-  return upToLastOutlier;
+  return candidates.slice(0, numDoubles);
+}
+
+function labelsOf({ probe, rival }: ProbeWithRival): [string, string] {
+  return [probe.item.label, rival.label];
+}
+
+function hasUnnamed(pair: ProbeWithRival): boolean {
+  return labelsOf(pair).some((label) => groupNumber(label) !== null);
+}
+
+function probesByLabel(probes: Probes): Map<string, ProbeResult[]> {
+  const byLabel = new Map(probes.map(({ item }) => [item.label, [] as ProbeResult[]]));
+  for (const probe of probes) byLabel.get(probe.item.label)?.push(probe);
+  return byLabel;
 }
 
 /**
@@ -121,8 +142,12 @@ function removeDoubles(
  * at a distance of 0.4 from the label `kiwi` and kiwis at 0.1, the ratio to `kiwi` is 4. The result is the geometric
  * mean of the ratios to both labels, so it is about 1 for a double. Own scores below a stranger's are ignored.
  */
-function separationOf(probes: Probes, pair: ProbeWithRival, typicalStranger: number): number | null {
-  const photosOf = (label: string): ProbeResult[] => probes.filter((probe) => probe.item.label === label);
+function separationOf(
+  probesOf: ReadonlyMap<string, Probes>,
+  pair: ProbeWithRival,
+  typicalStranger: number,
+): number | null {
+  const photosOf = (label: string): Probes => probesOf.get(label) ?? [];
   // A label with more photos gives higher scores, so a ratio compares two distances to the same label.
   function ratioTo(label: string, otherLabel: string): number | null {
     const ownScores = photosOf(label).flatMap(({ own }) => (own !== null && own >= typicalStranger ? own : []));
@@ -147,11 +172,10 @@ function typicalScore(values: readonly number[]): number {
 const MAX_EXPECTED_PAIRS = { lenient: 0.6, strict: 0.1 };
 
 /** Tests a pair's score against a power law that is fitted to the highest scores of the other pairs. */
-function isOutlier({ rival, isVerified }: Double, rest: Probes, numLabels: number): boolean {
-  const tail = fitWideTail(rest);
+function isOutlier(rival: Rival, rest: readonly RivalScore[], numLabels: number, limit: number): boolean {
+  const tail = fitTail(rest, numLabels, 'wide');
   const expected = pairsByChance(tail, numLabels, rival.similarity);
-  const expectedForRunnerUp = pairsByChance(tail, numLabels, closestFirst(rest)[0]?.rival.similarity);
-  const limit = isVerified ? MAX_EXPECTED_PAIRS.lenient : MAX_EXPECTED_PAIRS.strict;
+  const expectedForRunnerUp = pairsByChance(tail, numLabels, rest[0]?.rival.similarity);
   // If the runner-up is unlikely too, both may be look-alikes. The limit is then relative: with 0.1, this pair must be
   // ten times as rare as the runner-up.
   if (expectedForRunnerUp < MAX_EXPECTED_PAIRS.strict) return expected < limit * expectedForRunnerUp;
@@ -160,16 +184,16 @@ function isOutlier({ rival, isVerified }: Double, rest: Probes, numLabels: numbe
 
 /** Returns the pairs of labels that the model cannot separate. They are suspects even if they are no outliers. */
 function findInseparablePairs(probes: Probes, typicalStranger: number): ProbeWithRival[] {
-  const byLabel = new Map(probes.map(({ item }) => [item.label, [] as ProbeResult[]]));
-  for (const probe of probes) byLabel.get(probe.item.label)?.push(probe);
+  const probesOf = probesByLabel(probes);
   const seen = new Set<string>();
   return closestFirst(probes).filter((match) => {
-    const labels = [match.probe.item.label, match.rival.label];
     const pair = pairKey(match.probe, match.rival);
     if (seen.has(pair)) return false;
     seen.add(pair);
-    const ofPair = labels.flatMap((label) => byLabel.get(label) ?? []);
-    return (separationOf(ofPair, match, typicalStranger) ?? Infinity) < INSEPARABLE_RATIO;
+    return (
+      (separationOf(probesOf, match, typicalStranger) ?? Infinity) <
+      (hasUnnamed(match) ? UNNAMED_DISTINCT_RATIO : INSEPARABLE_RATIO)
+    );
   });
 }
 

@@ -6,10 +6,13 @@ import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../../../vitest.folders.ts';
 import { groupPhotos, type IndexModel, openIndex } from '../src/index.ts';
 import { curatorOf } from '../src/internal.ts';
+import { labelParts } from '../src/label-parts.ts';
 import { openStore } from '../src/open-store.ts';
-import { photo, pixelModel, randomVector, range, sideBySide, tagged } from './support/inputs.ts';
+import { photo, pixelModel, randomVector, range, sideBySide, tagged, views } from './support/inputs.ts';
 
 const model = pixelModel(8);
+
+const unit = (vector: Float32Array): Float32Array => vector.map((value) => value / Math.hypot(...vector));
 
 async function put(folder: string, thing: number, shot: number): Promise<string> {
   const path = join(folder, `${thing}-${shot}`);
@@ -21,7 +24,10 @@ it('follows the renames, merges, splits and removals that are made while it clus
   await using folder = await temporaryFolder();
   await using index = await openIndex(join(folder.path, 'index'), { model });
   const paths = await Promise.all(range(0, 18).map((at) => put(folder.path, at % 6, at)));
-  await index.enrol(['a', 'b', 'c', 'c', 'd'].map((label, at) => ({ image: paths[at], label })));
+  await using unedited = await openIndex(join(folder.path, 'unedited'), { model });
+  for (const one of [index, unedited]) {
+    await one.enrol(['a', 'b', 'c', 'c', 'd'].map((label, at) => ({ image: paths[at], label })));
+  }
   async function correct(): Promise<null> {
     await index.rename('a', 'Ann');
     await index.merge('b', 'Ann');
@@ -31,11 +37,49 @@ it('follows the renames, merges, splits and removals that are made while it clus
   }
   let corrected: Promise<null> | undefined;
   const store = await openStore(index.location, null);
-  const target = { store, identify: () => (corrected ??= correct()) };
+  async function identify(vector: Float32Array): Promise<string | null> {
+    await (corrected ??= correct());
+    return (await unedited.identify(vector, { threshold: 0.7 })).label;
+  }
+  const target = { store, identify };
   const { images } = await groupPhotos(paths, model, {}, target).finally(() => store.close());
   const labels = ['Ann', 'Ann', 'c', 'group-1', null, 'group-2'];
   expect(images.map(({ label }) => label)).toEqual([...labels, ...labels, ...labels]);
   expect((await index.labels()).map(({ count }) => count)).toEqual([6, 3, 3, 3]);
+});
+
+it('gives a label only to what the index identifies, although the rest of the cluster has it', async () => {
+  const parts = views(64, range(0, 8), 6).map(({ vector, label }, at) => ({
+    vector: unit(vector as Float32Array),
+    ...(at % 6 < 3 && { label }),
+  }));
+  const photos = parts.map((part) => ({ parts: [part], fingerprint: null, isNew: true }));
+  const known = [3, 4, 9].map((at) => parts[at]?.vector);
+  const identify = (vector: Float32Array) => Promise.resolve(known.includes(vector) ? 'identified' : null);
+  const labels = await labelParts(photos, { identify });
+  const found = parts.map((part) => labels.get(part)?.replace(/\d+$/, 'N'));
+  expect(found.slice(3, 6)).toEqual(['identified', 'identified', undefined]);
+  expect(found.slice(9, 12)).toEqual(['identified', 'group-N', 'group-N']);
+});
+
+it('makes the groups that nobody has edited anew at a given threshold, without embedding again', async () => {
+  await using folder = await temporaryFolder();
+  await using index = await openIndex(join(folder.path, 'index'), { model });
+  const paths = await Promise.all(range(0, 15).map((at) => put(folder.path, at % 5, at)));
+  await index.group(paths);
+  await index.rename('group-1', 'Ann');
+  await index.remove((await index.list({ label: 'group-2' }))[0]?.id as number);
+  const countsAt = async (threshold: number): Promise<number[]> => {
+    expect(await index.group(paths, { threshold })).toMatchObject({ embedded: 0, removed: { length: 1 } });
+    return (await index.labels()).map(({ count }) => count);
+  };
+  expect([await countsAt(-1), await countsAt(1), await countsAt(0.5)]).toEqual([[3, 11], [3], [3, 3, 3, 3, 2]]);
+  await expect(index.group(paths, { threshold: 2 })).rejects.toThrow('a threshold from -1 to 1');
+
+  const cache = join(folder.path, 'cache');
+  expect(await groupPhotos(paths, model, { cache })).toMatchObject({ embedded: 15 });
+  const { embedded, images } = await groupPhotos(paths, model, { cache, threshold: 0.5 });
+  expect([embedded, new Set(images.map(({ label }) => label)).size]).toEqual([0, 5]);
 });
 
 it.each([true, false])('follows a photo whose path another has taken, which is grouped too: %s', async (isGrouped) => {

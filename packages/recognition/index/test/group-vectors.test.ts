@@ -61,9 +61,41 @@ describe('groupVectors', () => {
   });
 
   it('joins two long bursts of one thing', async () => {
-    const { vectors } = classes([2, 9, 9, 9, 9], 0.4);
+    const { vectors } = classes([2, ...Array<number>(11).fill(9)], 0.6);
     const frames = range(0, 40).map((frame) => vectors[frame % 2] as Float32Array);
     expect((await groupVectors([...frames, ...vectors]))[0]).toEqual(range(0, 42));
+  });
+
+  /** Returns `count` unit vectors near each of the given ones. */
+  function near(centres: readonly Float32Array[], count: number, noise: number): Float32Array[] {
+    return range(0, centres.length * count).map((row) => {
+      const centre = centres[Math.floor(row / count)] as Float32Array;
+      const offset = randomVector(centre.length, row, count, centres.length);
+      const values = centre.map((value, at) => value + noise * (offset[at] as number));
+      const length = Math.hypot(...values);
+      return values.map((value) => value / length);
+    });
+  }
+  const things = (count: number): Float32Array[] => near([new Float32Array(256)], count, 1);
+  const runsOf = (size: number, count: number): number[][] =>
+    range(0, count).map((at) => range(size * at, size * at + size));
+
+  it('gives bursts the groups of their single frames', async () => {
+    expect(await groupVectors(near(near(things(8), 4, 0.8), 5, 0.2))).toEqual(runsOf(20, 8));
+  });
+
+  it('keeps the looks of a thing together, and look-alikes with many photos apart', async () => {
+    expect(await groupVectors(near(near(things(12), 3, 0.8), 4, 0.5))).toEqual(runsOf(12, 12));
+    expect(await groupVectors(near(near(things(6), 2, 1.1), 15, 0.5))).toEqual(runsOf(15, 12));
+  });
+
+  it('makes coarser or finer groups at a given threshold, and the same at the chosen one', async () => {
+    const vectors = near(near(things(6), 3, 0.8), 4, 0.5);
+    let threshold = NaN;
+    const groups = await groupVectors(vectors, { onThreshold: (used) => (threshold = used) });
+    expect(await groupVectors(vectors, { threshold })).toEqual(groups);
+    expect(await groupVectors(vectors, { threshold: 0.65 })).toEqual(runsOf(4, 18));
+    expect(await groupVectors(vectors.slice(0, 12), { threshold: 0 })).toEqual(runsOf(12, 1));
   });
 
   it('groups a handful, and nothing of fewer than three', async () => {

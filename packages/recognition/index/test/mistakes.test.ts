@@ -8,6 +8,15 @@ const DIMENSION = 64;
 const model = vectorModel(DIMENSION);
 const shot = (thing: number, number: number): Float32Array => view(DIMENSION, thing, number);
 
+/** Returns three photos that are near one view. */
+function session(centre: Float32Array, label: string, noise: number): NewItem[] {
+  const key = label.charCodeAt(label.length - 1);
+  return range(0, 3).map((number) => ({
+    vector: randomVector(DIMENSION, 98, key, number).map((value, at) => noise * value + (centre[at] as number)),
+    label,
+  }));
+}
+
 /** Enrols the items, and returns the answers to some queries, with the index's suspects. */
 async function outcome(items: NewItem[], queries: Float32Array[], options = {}) {
   await using folder = await temporaryFolder();
@@ -33,7 +42,28 @@ it.each([
   expect(after.suspects.map((one) => [one.kind, ...[one.item.label, one.other.label].sort()])).toEqual([
     [kind, ...[label, 'thing 0'].sort()],
   ]);
-  expect(after.answers[0]?.warnings).toContainEqual(naming('one thing', clean.length + 1));
+  expect(after.answers[0]?.warnings).toContainEqual(
+    naming(kind === 'misfiled' ? 'wrong label' : 'one thing', clean.length + 1),
+  );
+});
+
+it('names the others when many things have two names, of which one pair looks distinct, and offers the merges', async () => {
+  const [doubled, others] = [range(0, 5), range(6, 30)];
+  const seconds = doubled.flatMap((thing) => [7, 8].map((at) => ({ vector: shot(thing, at), label: `2nd ${thing}` })));
+  const sessions = [0, 1].flatMap((at) => session(view(DIMENSION, 99, at, 0.3), `session ${at}`, 0.1));
+  const queries = others.map((thing) => shot(thing, 9));
+  const { labels, suspects } = await outcome([...views(DIMENSION, range(0, 30), 2), ...seconds, ...sessions], queries);
+  expect(labels.filter((found, at) => found === `thing ${others[at]}`).length).toBeGreaterThan(22);
+  expect(suspects.map(({ kind }) => kind)).toEqual(Array(6).fill('same-thing'));
+});
+
+it.each([
+  ['group-', 1],
+  ['name ', 0],
+])('takes two sessions of one thing that are labelled %s1 and 2 for %d mistakes', async (prefix, numSuspects) => {
+  const sessions = [1, 2].flatMap((at) => session(view(DIMENSION, 99, at, 0.33), `${prefix}${at}`, 0.4));
+  const { suspects } = await outcome([...views(DIMENSION, range(0, 20), 3), ...sessions], []);
+  expect(suspects).toHaveLength(numSuspects);
 });
 
 it('hardly moves its threshold for a pair of single photos, however well they match', async () => {
@@ -49,9 +79,9 @@ it('hardly moves its threshold for a pair of single photos, however well they ma
 });
 
 it('sets a second name aside whose photos come from one session', async () => {
-  const session = shot(0, 8);
+  const centre = shot(0, 8);
   const burst = range(0, 3).map((number) => ({
-    vector: randomVector(DIMENSION, 99, number).map((value, at) => 0.55 * value + (session[at] as number)),
+    vector: randomVector(DIMENSION, 99, number).map((value, at) => 0.55 * value + (centre[at] as number)),
     label: 'second name',
   }));
   const { suspects } = await outcome([...views(DIMENSION, range(0, 20), 3), ...burst], []);

@@ -2,11 +2,13 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { keyedRandom, type RandomStream } from '@circlet/data';
-import { type Calibration, openIndex } from '@circlet/index';
+import { type Calibration, openIndex, type Suspect } from '@circlet/index';
 import { readFlags, runBench } from '../command-line.ts';
+import { groupTwice } from './second-group.ts';
 
 const USAGE = `Measures identify on new photos and strangers, over random splits of the classes. It compares the stated error rates with
-those seen, the rule with the nearest item and the label's mean, and a gallery with the same one after one mistake.
+those seen, the rule with the nearest item and the label's mean, and a gallery with the same one after mistakes.
+It also counts the strangers that a second circlet group gives a label.
 
   circlet embed --model=RUN --images=FOLDER --output=all.jsonl
   npx nx run bench:identify --embeddings=all.jsonl
@@ -119,6 +121,32 @@ await runBench(parse, USAGE, async ({ file, numLabels, numPhotos, wrongRate, num
       record(`cost of ${mistake} to the other labels`, cost);
       record(`splits in which ${mistake} costs over 2 points`, Number(cost > 0.02));
     }
+
+    // A tenth of the labels get their queries enrolled under a second name.
+    const doubled = parts.slice(0, Math.round(numLabels / 10));
+    const secondNames = doubled.flatMap((part) => part.queries.map((row) => ({ ...row, class: `${row.class}?` })));
+    const after = await identifyAll([...gallery, ...secondNames], queries, /* findsSuspects */ true);
+    const isOther = (_: Answer, at: number): boolean => !secondNames.some(({ id }) => id === queries[at]?.id);
+    const [before, { threshold }] = [calibrations[0], after.calibrations[0]] as [Calibration, Calibration];
+    record(
+      'cost of second names for a tenth of the labels to the others',
+      named(rules.identify.filter(isOther), before.threshold) - named(judged(after.found).filter(isOther), threshold),
+    );
+    record('strangers named with those second names', strangersNamed(judged(after.found), threshold));
+    const merges = after.suspects.filter(
+      ({ kind, item, other }) =>
+        kind === 'same-thing' && item.label.replace(/\?$/, '') === other.label.replace(/\?$/, ''),
+    );
+    record('their merges that suspects offers', merges.length / new Set(secondNames.map((row) => row.class)).size);
+
+    const later = parts.flatMap((part) => part.queries.slice(0, 1));
+    const vectorsOf = (some: readonly Row[]): number[][] => some.map((row) => row.embedding);
+    const { isNamed, stated } = await groupTwice(vectorsOf(gallery), vectorsOf(later));
+    const namedRate = (isKnown: boolean): number =>
+      mean(later.flatMap((row, at) => (labels.includes(row.class) === isKnown ? Number(isNamed[at]) : [])));
+    record('second group: strangers named, stated', stated);
+    record('second group: strangers named, seen', namedRate(false));
+    record('second group: photos of known things that get a label', namedRate(true));
   }
   for (const [name, values] of figures) console.log(`${(100 * mean(values)).toFixed(1).padStart(5)}%  ${name}`);
 });
@@ -132,7 +160,8 @@ interface Best {
 async function identifyAll(
   gallery: readonly Row[],
   queries: readonly Row[],
-): Promise<{ found: Best[]; calibrations: Calibration[] }> {
+  findsSuspects = false,
+): Promise<{ found: Best[]; calibrations: Calibration[]; suspects: Suspect[] }> {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-bench-'));
   const { embedding } = gallery[0] as Row;
   try {
@@ -147,7 +176,7 @@ async function identifyAll(
     const calibrations = await Promise.all(
       TARGETS.map((falseIdentificationRate) => index.identify(embedding, { falseIdentificationRate })),
     );
-    return { found, calibrations };
+    return { found, calibrations, suspects: findsSuspects ? await index.suspects() : [] };
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -1,6 +1,6 @@
 import { commandLine, formatCount, UsageError } from '@circlet/common';
 import type { Command } from '../command.ts';
-import { goneLines, INDEX_MODEL_FLAGS, indexCommand } from '../index-command.ts';
+import { goneLines, INDEX_MODEL_FLAGS, indexCommand, THRESHOLD } from '../index-command.ts';
 import { OUTSIDE_LINKS } from '../shared-flags.ts';
 import { group, type GroupFlags } from '../../operations/group.ts';
 
@@ -9,7 +9,7 @@ export const command: Command<GroupFlags & { readonly json?: boolean }> = {
   group: 'Use a model',
   summary: 'Sort unlabelled images or faces into groups',
   description:
-    'Groups the images of a folder, or with a face model every face in them, without a threshold. It writes groups.csv, which train and index add read, and groups.html with the pictures. It changes no image. With --index, known labels take their new photos, a second run embeds only what is new, and your corrections last.',
+    'Groups the images of a folder, or with a face model every face in them. It writes groups.csv, which train and index add read, and groups.html with the pictures. It changes no image. With --index, known labels take their new photos, a second run embeds only what is new, and your corrections last.',
   arguments: '[folder...]',
   flags: [
     { name: 'output', value: 'FOLDER', help: 'Folder for the table and the page', default: 'groups' },
@@ -18,6 +18,10 @@ export const command: Command<GroupFlags & { readonly json?: boolean }> = {
       name: 'index',
       value: 'FOLDER|URL',
       help: 'Index that keeps the groups and their names; a missing one is created',
+    },
+    {
+      ...THRESHOLD,
+      help: 'Similarity down to which groups merge, instead of the chosen one; lower gives coarser groups',
     },
     ...INDEX_MODEL_FLAGS,
     { name: 'json', help: 'Print the groups as one JSON object on the last line' },
@@ -41,6 +45,11 @@ export const command: Command<GroupFlags & { readonly json?: boolean }> = {
         broken > 0 && `unreadable: ${formatCount(broken)}`,
       ];
       context.onLine(counts.filter(Boolean).join('; '));
+      if (grouping.threshold !== null) {
+        context.onLine(
+          `Threshold: ${grouping.threshold.toFixed(2)}. Run again with a lower --threshold for coarser groups, or a higher one for finer groups.`,
+        );
+      }
       if (flags.index === undefined) {
         context.onLine(`Look at ${page}, and name the groups in ${table}`);
         context.onLine(`train and index add read that table with --image-root=${imageRoot}`);

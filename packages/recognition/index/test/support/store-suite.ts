@@ -63,7 +63,10 @@ export function storeSuite(newLocation: () => string): void {
         .resize(48)
         .toBuffer(),
     );
+    // So few labels give a strict threshold at the default rate.
+    await index.calibrate({ falseIdentificationRate: 0.9 });
     const second = await index.group(files());
+    await index.calibrate({ falseIdentificationRate: 0.01 });
     expect(second).toMatchObject({ embedded: 9, added: 10, removed: { length: 4 } });
     expect(await index.list({ limit: corrected.length })).toMatchObject(corrected);
     expect(await Promise.all([1, 2, 3, 4, 5, 7, 8].map(labelsOf))).toEqual([
