@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { countEvents } from '../src/index.ts';
 import { temporaryFolder } from './support/run.ts';
 import { firstDifference, logged, ramp } from './support/this-process.ts';
-import { smallRecipe, twoRanks } from './support/trainers.ts';
+import { unfusedRecipe, twoRanks } from './support/trainers.ts';
 
 const STEP = 7;
 
@@ -38,20 +38,20 @@ it.each([
   const folder = temporaryFolder();
   const about = { epoch: 1, recipe: 'name: small\n', sampler: null, random: null, metadata: {} };
 
-  await using first = twoRanks(smallRecipe({ 'head.sharded': sharded.saved }));
+  await using first = twoRanks(unfusedRecipe({ 'head.sharded': sharded.saved }));
   await first.onBoth(async ({ trainer, group }) => {
     await trainer.restore(await patternOf(trainer));
     await saveCheckpoint(trainer, group, folder, about);
   });
 
-  await using second = twoRanks(smallRecipe({ 'head.sharded': sharded.restored }));
+  await using second = twoRanks(unfusedRecipe({ 'head.sharded': sharded.restored }));
   const { path } = await latestCheckpoint(folder);
   await second.onBoth(({ trainer, group }) => restoreCheckpoint(trainer, group, path));
   for (const { trainer } of second.ranks) await expectPattern(trainer);
 });
 
 it("transfers one rank's state from its GPU to another's", async () => {
-  await using job = twoRanks(smallRecipe({ movingAverage: { decay: 0.9 } }));
+  await using job = twoRanks(unfusedRecipe({ movingAverage: { decay: 0.9 } }));
   const [source, receiver] = job.ranks;
   await source.trainer.restore(await patternOf(source.trainer));
   expect(await receiver.trainer.weightsHash()).not.toBe(await source.trainer.weightsHash());

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { copies } from '../src/index.ts';
 import { expectSumsToReturn } from './support/follow-sums.ts';
 import { kernelsOf, logged } from './support/this-process.ts';
-import { overriding, smallRecipe, twoRanks } from './support/trainers.ts';
+import { overriding, twoRanks, unfusedRecipe } from './support/trainers.ts';
 
 it.each([
   { name: 'a replicated head', overrides: {} },
@@ -13,21 +13,22 @@ it.each([
   { name: 'gradient accumulation and a sharded head', overrides: { 'head.sharded': true }, microBatchesPerRank: 2 },
   { name: 'bfloat16 buckets', overrides: { 'collective.bf16Buckets': { megabytes: 0.05 } } },
   { name: 'XLA and a sharded head', overrides: { xla: true, 'head.sharded': true } },
+  { name: 'XLA and gradient caching', overrides: { xla: true, 'head.sharded': true }, microBatchesPerRank: 2 },
   { name: 'fp16 and AdamW', overrides: { precision: 'fp16', optimizer: { kind: 'adamw', learningRate: 1e-3 } } },
 ])('returns every sum of a step with $name to the GPU', async ({ overrides, microBatchesPerRank = 1 }) => {
-  const pending = await expectSumsToReturn(smallRecipe(overrides), { microBatchesPerRank });
+  const pending = await expectSumsToReturn(unfusedRecipe(overrides), { microBatchesPerRank });
   expect(pending.finite).toBe(true);
 });
 
 it("returns SyncBatchNorm's statistics to the GPU", async () => {
-  const { exchanges } = await expectSumsToReturn(smallRecipe({ 'model.batchNorm': 'synchronised' }));
+  const { exchanges } = await expectSumsToReturn(unfusedRecipe({ 'model.batchNorm': 'synchronised' }));
   // IResNet10 has more than ten batch norms, and each exchanges its statistics in both passes.
   expect(exchanges.filter(({ lane }) => lane === 'urgent').length).toBeGreaterThan(20);
 });
 
 it('trains on after a step was abandoned while a rank waited for its peer', async () => {
   const abandon = new AbortController();
-  await using job = twoRanks(smallRecipe(), {
+  await using job = twoRanks(unfusedRecipe(), {
     wrap: (group) =>
       overriding(group, {
         allReduce(buffers, options) {
@@ -46,7 +47,7 @@ it('trains on after a step was abandoned while a rank waited for its peer', asyn
 });
 
 it('embeds images on the GPU, and reads back only the embeddings', async () => {
-  await using job = twoRanks(smallRecipe());
+  await using job = twoRanks(unfusedRecipe());
   const embed = (): Promise<Float32Array> => job.ranks[0].trainer.embed(new Uint8Array(32 * 16 * 16 * 3), 32);
   await embed();
   const { result, events } = await logged(embed);
@@ -66,7 +67,7 @@ it.each([
 ])('moves no class mask and no weights between host and GPU in a step with $name', async ({ overrides }) => {
   const numClasses = 20_000;
   const exchanged = new Set<number>();
-  await using job = twoRanks(smallRecipe({ ...overrides, 'batch.global': 64 }), {
+  await using job = twoRanks(unfusedRecipe({ ...overrides, 'batch.global': 64 }), {
     numClasses,
     wrap: (group) =>
       overriding(group, {

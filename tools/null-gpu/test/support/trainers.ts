@@ -24,6 +24,11 @@ export function smallRecipe(overrides: Overrides = {}): Recipe {
   return applyOverrides(parseRecipe(SMALL_RECIPE), overrides);
 }
 
+/** XLA would compile this network's passes for each test, which takes far longer than the test itself. */
+export function unfusedRecipe(overrides: Overrides = {}): Recipe {
+  return smallRecipe({ xla: false, ...overrides });
+}
+
 export interface Rank {
   readonly trainer: Trainer;
   readonly group: Group;
