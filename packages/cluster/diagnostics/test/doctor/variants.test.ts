@@ -30,7 +30,10 @@ it('recommends the fastest variant that agrees with the most cautious one that t
   ]);
   expect(comparison.variants.map(({ problem }) => problem === null)).toEqual([1, 0, 0, 1, 1, 0, 0].map(Boolean));
   expect(comparison).toMatchObject({ reference: ['--reference'], fastest: { flags: ['--fast'] } });
-  expect(variantsFinding(comparison)).toMatchObject({ severity: 'ok', text: expect.stringContaining('flags --fast;') });
+  expect(variantsFinding(comparison)).toMatchObject({
+    severity: 'ok',
+    text: expect.stringContaining('flags --fast;') as string,
+  });
   expect(formatVariants(comparison)).toMatch(/^FAILED --hangs\n +it trained 0 steps$/m);
 });
 
@@ -43,9 +46,9 @@ it('is an error if the recipe fails as it is, and says what works instead', () =
   const findingOf = (...runs: VariantRun[]) => variantsFinding(compareVariants(runs));
   expect(findingOf(broken, run('--cautious', 0.2))).toMatchObject({
     severity: 'error',
-    text: expect.stringMatching(/ptxas failed.*--cautious, but no other variant confirms/),
+    text: expect.stringMatching(/ptxas failed.*--cautious, but no other variant confirms/) as string,
   });
-  expect(findingOf(broken)).toMatchObject({ severity: 'error', text: expect.stringContaining('no variant') });
+  expect(findingOf(broken)).toMatchObject({ severity: 'error', text: expect.stringContaining('no variant') as string });
 });
 
 it('tries buckets only on several GPUs, and fp16 only without bf16', () => {
