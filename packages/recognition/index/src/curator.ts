@@ -14,7 +14,7 @@ import type { Selection, Store } from './store.ts';
  * The edits take a label together with ids. They then change only those of the items that still have the label, so a
  * client with an outdated view does no more than it has shown. All but `split` return the number of changed items.
  */
-export interface Curator {
+interface Curator {
   relabel(how: 'rename' | 'merge' | 'move', which: Selection, label: string): Promise<number>;
   /** Moves items to a new unnamed group, and returns its label. */
   split(which: Selection): Promise<string>;

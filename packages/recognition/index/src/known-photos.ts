@@ -56,7 +56,7 @@ function differsFrom(page: readonly IndexItem[]): (item: IndexItem, at: number) 
 }
 
 /** Tells whether a photo is in none of the grouped files, and its own has been deleted or holds another picture. */
-export type IsGone = (key: PhotoKey, path: string | null) => boolean;
+type IsGone = (key: PhotoKey, path: string | null) => boolean;
 
 export function goneTest(files: readonly PhotoFile[]): IsGone {
   const keys = new Set<PhotoKey>(files.map(({ digest }) => digest));
