@@ -150,8 +150,8 @@ export class XlaClusters {
     const operands = inputs.flat();
     if (Math.max(operands.length, numOutputs) > MAX_FUSED_PARTS) return false;
     if (VIEWS.has(type)) return operands.some(({ output }) => this.#clusterOfOp.get(output.oper) === cluster);
-    // Constants stay outside, because several clusters share them. In a whole pass, each cluster has its own casts.
-    return (type === 'Cast' && this.#mode === 'whole-pass') || !operands.every(({ isConstant }) => isConstant);
+    // Constants stay outside, because several clusters share them, and XLA can crash on a cluster that returns one.
+    return !operands.every(({ isConstant }) => isConstant);
   }
 
   /** An epilogue's other operands are constants, so it gives the cluster no new input to wait for. */
