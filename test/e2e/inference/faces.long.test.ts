@@ -210,6 +210,8 @@ it('groups every face of a heap, and writes a table that training and an index r
 
   const options = { images: at('heap'), model: at('a'), threads: 1 };
   await expect(groupImages({ ...options, output: at('groups') })).rejects.toThrow('may hold your corrections');
+  const finer = await groupImages({ ...options, output: at('groups'), threshold: 1 });
+  expect(finer).toMatchObject({ threshold: 1, embedded: 0 });
   await expect(groupImages({ ...options, output: at('heap/groups') })).rejects.toThrow('lies among the images');
   await expect(groupImages({ ...options, images: result.table })).rejects.toThrow('is not a folder');
 
