@@ -12,7 +12,9 @@ describe('each worker gets a GPU of its own', () => {
     const cwd = trainingFolder();
     // CUDA's default order differs from nvidia-smi's here, and the user's indices are nvidia-smi's.
     const machine = { gpus: 4, fastestGpu: 2, env: { CUDA_VISIBLE_DEVICES: '3,1' }, cwd };
-    const { exitCode, stderr, logs } = await circlet('coordinator', ['launch', ...TINY], machine);
+    // A launch loads XLA's kernels through their cache, which no test inside one process does.
+    const flags = [...TINY, '--set=model.recompute=[1,2,3,4]'];
+    const { exitCode, stderr, logs } = await circlet('coordinator', ['launch', ...flags], machine);
     expect(exitCode, stderr).toBe(0);
     expect(logs.map(({ gpus }) => gpus).sort()).toEqual([[1], [3]]);
     const uuids = await listedUuids(4);
