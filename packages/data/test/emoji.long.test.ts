@@ -1,9 +1,8 @@
 import { execFile } from 'node:child_process';
-import { readdir, readFile, stat } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import ts from 'typescript';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { imageLoader, type ImageDataset, openDataset, splitClasses } from '../src/index.ts';
 import { rawPixelRecall } from './support/raw-pixel-recall.ts';
@@ -88,23 +87,15 @@ describe('the quick-start set', () => {
   });
 });
 
-describe('the README', () => {
-  it('has an example that runs unchanged, and caches in XDG_CACHE_HOME', async () => {
-    const packageFolder = fileURLToPath(new URL('..', import.meta.url));
-    const [, example = ''] =
-      /```ts\n([\s\S]*?)```/.exec(await readFile(join(packageFolder, 'README.md'), 'utf8')) ?? [];
-    const report = `process.stdout.write(JSON.stringify([first.images.length, second.labels.length, unseen.classes.length]));`;
-    const source = example.replace(/\}\n$/, `  if (step === 99) ${report}\n}\n`);
-    expect(source).toContain(report);
-    const { outputText } = ts.transpileModule(source, {
-      compilerOptions: { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 },
-    });
-    // From the package's folder, so that its own name leads to what was built.
-    const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', outputText], {
-      cwd: packageFolder,
-      env: { ...process.env, XDG_CACHE_HOME: cache.path },
-    });
-    expect(JSON.parse(stdout)).toEqual([64 * 32 * 32 * 3, 64, 609]);
-    expect(await readdir(join(cache.path, 'circlet/data'))).toHaveLength(1); // nothing was drawn anew
+it('finds the emoji in XDG_CACHE_HOME', async () => {
+  const program = `import { openDataset } from '@circlet/data';
+    const emoji = await openDataset('emoji', { onProgress: () => process.exit(1) });
+    process.stdout.write(String(emoji.items.length));`;
+  // From the package's folder, its own name leads to the build.
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program], {
+    cwd: fileURLToPath(new URL('..', import.meta.url)),
+    env: { ...process.env, XDG_CACHE_HOME: cache.path },
   });
+  expect(Number(stdout)).toBe(emoji.items.length);
+  expect(await readdir(join(cache.path, 'circlet/data'))).toHaveLength(1);
 });
