@@ -3,14 +3,16 @@ import { assertHostsLinked } from '../links/linked-hosts.ts';
 import { columns, row } from '../report.ts';
 import { timeCollectives } from './collectives.ts';
 import { runOnNodes } from './run.ts';
-import { countStep, predictStep } from './table.ts';
+import { countStep, cpuSecondsOfNode, predictStep } from './table.ts';
 
 const USAGE = `Counts the network traffic of a step with a sharded head on 8 to 512 GPUs, and predicts the step's time. Its other two
 forms make nodes from network namespaces, which needs Linux, root and iproute2.
 
   npx nx run bench:scale
 
-  --compute-ms=N     assumed time of a step's passes on one GPU (default 70)
+  --compute-ms=N     the device's time for a step, as doctor --gpus --recipe prints it (default 74)
+  --network-rate=N   MB that one worker sends in a second with one core, encrypted (default 415)
+  --memory-rate=N    the same through shared memory (default 1830); bench:allreduce measures both
   --collectives      time a step's collective ops on nodes of eight ranks instead
   --nodes=N          how many of those nodes (default 8)
   --pairs=N          turns of each side (default 5)
@@ -20,11 +22,15 @@ forms make nodes from network namespaces, which needs Linux, root and iproute2.
   --help             this text`;
 
 function parseOptions(args: readonly string[]) {
-  const texts = ['compute-ms', 'nodes', 'pairs', 'peer-python', 'classes'];
+  const texts = ['compute-ms', 'network-rate', 'memory-rate', 'nodes', 'pairs', 'peer-python', 'classes'];
   const flags = readFlags(args, { texts, switches: ['collectives', 'train'], usage: USAGE });
   if (flags === null) return null;
   const options = {
-    computeMs: flags.count('compute-ms', 70),
+    speeds: {
+      deviceSeconds: flags.count('compute-ms', 74) / 1000,
+      networkBytesPerSecond: flags.count('network-rate', 415) * 1e6,
+      memoryBytesPerSecond: flags.count('memory-rate', 1830) * 1e6,
+    },
     collectives: flags.isSet('collectives'),
     nodes: flags.count('nodes', 8),
     pairs: flags.count('pairs', 5),
@@ -37,7 +43,7 @@ function parseOptions(args: readonly string[]) {
   return options;
 }
 
-await runBench(parseOptions, USAGE, async ({ computeMs, collectives, nodes, pairs, peerPython, train, classes }) => {
+await runBench(parseOptions, USAGE, async ({ speeds, collectives, nodes, pairs, peerPython, train, classes }) => {
   if (collectives || train) await assertHostsLinked();
   if (collectives) {
     console.log(`${''.padEnd(16)}   seconds      Gloo    × Gloo`);
@@ -56,13 +62,19 @@ await runBench(parseOptions, USAGE, async ({ computeMs, collectives, nodes, pair
       `${'first losses'.padEnd(16)}${columns(losses, 5)}\n${'of one worker'.padEnd(16)}${columns(lossesAlone, 5)}`,
     );
   } else {
-    console.log('Counted: the hops of the head, and the MB that a node sends. Predicted: the step.');
-    console.log('GPUs      hops     stats    embed. gradients   step ms');
+    console.log(
+      "Counted: the head's hops, and the MB that a node sends. Predicted: the step, and a node's cores for its ops.",
+    );
+    console.log('GPUs      hops     stats    embed. gradients   step ms     cores');
     for (const workers of [8, 16, 32, 64, 128, 256, 512]) {
-      const { hops, statisticsBytes, embeddingBytes, gradientBytes } = await countStep(workers);
-      const megabytes = [statisticsBytes, embeddingBytes, gradientBytes].map((bytes) => bytes / 1e6);
-      const stepMs = 1000 * predictStep(workers, computeMs / 1000);
-      console.log(`${String(workers).padEnd(4)}${columns([hops], 0)}${columns(megabytes, 2)}${columns([stepMs], 0)}`);
+      const traffic = await countStep(workers, speeds);
+      const megabytes = [traffic.statisticsBytes, traffic.embeddingBytes, traffic.gradientBytes].map(
+        (bytes) => bytes / 1e6,
+      );
+      const stepSeconds = predictStep(workers, speeds);
+      const predicted =
+        columns([1000 * stepSeconds], 0) + columns([cpuSecondsOfNode(traffic, speeds) / stepSeconds], 1);
+      console.log(`${String(workers).padEnd(4)}${columns([traffic.hops], 0)}${columns(megabytes, 2)}${predicted}`);
     }
   }
 });

@@ -8,23 +8,29 @@ const SHAPE = { images: 64, dimension: 512 };
 const GRADIENT_BYTES = 2 * 65_156_160;
 const NUM_BUCKETS = 5;
 
-/** The rates besides the link's are the defaults of `circlet predict`. */
-const HARDWARE: Omit<Cluster, 'workers'> = {
-  workersPerHost: PER_NODE,
-  link: { bytesPerSecond: (0.94 * 100e9) / 8, latencySeconds: 100e-6 },
-  localLink: { bytesPerSecond: 6e9, latencySeconds: 0 },
-  laneBytesPerSecond: 1.9e9,
-  addBytesPerSecond: 13e9,
-};
+const LINK = { bytesPerSecond: (0.94 * 100e9) / 8, latencySeconds: 100e-6 };
+const ADD_BYTES_PER_SECOND = 13e9;
 
-const CALIBRATION: Calibration = {
-  latencySeconds: HARDWARE.link.latencySeconds,
-  secondsPerByte: 1 / HARDWARE.link.bytesPerSecond,
-  secondsPerFrame: 0,
-  secondsPerSummedByte: 1 / HARDWARE.addBytesPerSecond,
-  localSecondsPerByte: 2 / HARDWARE.localLink.bytesPerSecond,
-  streams: 1,
-};
+/** The measured speeds of one worker. */
+export interface WorkerSpeeds {
+  /** The time that its GPU needs for a step. */
+  readonly deviceSeconds: number;
+  /** The bytes that it sends in a second of an encrypted all-reduce over TCP, with one core. It receives as many. */
+  readonly networkBytesPerSecond: number;
+  /** The same for an all-reduce through shared memory. */
+  readonly memoryBytesPerSecond: number;
+}
+
+function calibrationOf({ networkBytesPerSecond, memoryBytesPerSecond }: WorkerSpeeds): Calibration {
+  return {
+    latencySeconds: LINK.latencySeconds,
+    secondsPerByte: 1 / Math.min(LINK.bytesPerSecond, PER_NODE * networkBytesPerSecond),
+    secondsPerFrame: 0,
+    secondsPerSummedByte: 1 / ADD_BYTES_PER_SECOND,
+    localSecondsPerByte: 2 / memoryBytesPerSecond,
+    streams: 1,
+  };
+}
 
 /** The network traffic of one step. The bytes are those that the busiest node sends. */
 export interface StepTraffic {
@@ -36,11 +42,11 @@ export interface StepTraffic {
 }
 
 /** Runs a step's collective ops on all ranks in this process, and counts their messages. */
-export async function countStep(workers: number): Promise<StepTraffic> {
+export async function countStep(workers: number, speeds: WorkerSpeeds): Promise<StepTraffic> {
   const hosts = Array.from({ length: workers / PER_NODE }, (_, node) =>
     Array.from({ length: PER_NODE }, (_unused, local) => node * PER_NODE + local),
   );
-  const plan = choosePlan(CALIBRATION, hosts, {});
+  const plan = choosePlan(calibrationOf(speeds), hosts, {});
   const count = async (run: (group: Group) => Promise<boolean>) => {
     const { hops, bytesByHost } = await countTraffic({ hosts, plan: () => plan }, async (group) => {
       if (!(await run(group))) throw new Error(`rank ${group.rank}: wrong sums`);
@@ -61,8 +67,24 @@ export async function countStep(workers: number): Promise<StepTraffic> {
   };
 }
 
-/** Simulates a step whose passes take `computeSeconds` on one GPU, a third of it forward, with the best algorithm. */
-export function predictStep(workers: number, computeSeconds: number): number {
+/** Returns the CPU time that the workers of one node spend on a step's collective ops. */
+export function cpuSecondsOfNode(traffic: StepTraffic, speeds: WorkerSpeeds): number {
+  const networkBytes = traffic.statisticsBytes + traffic.embeddingBytes + traffic.gradientBytes;
+  const memoryBytes = 2 * (PER_NODE - 1) * GRADIENT_BYTES;
+  return networkBytes / speeds.networkBytesPerSecond + memoryBytes / speeds.memoryBytesPerSecond;
+}
+
+/** Simulates a step with the best algorithm. The forward pass takes a third of the device's time. */
+export function predictStep(workers: number, speeds: WorkerSpeeds): number {
+  const computeSeconds = speeds.deviceSeconds;
+  const cluster: Cluster = {
+    workers,
+    workersPerHost: PER_NODE,
+    link: LINK,
+    localLink: { bytesPerSecond: speeds.memoryBytesPerSecond, latencySeconds: 0 },
+    laneBytesPerSecond: speeds.networkBytesPerSecond,
+    addBytesPerSecond: ADD_BYTES_PER_SECOND,
+  };
   const [batch, rowBytes] = [workers * SHAPE.images, 4 * SHAPE.dimension];
   const blocking = (name: string, kind: Exchange['kind'], bytes: number, share: number): Exchange => ({
     ...{ name, kind, bytes },
@@ -97,7 +119,7 @@ export function predictStep(workers: number, computeSeconds: number): number {
   };
   const times = (['two-level', 'halving-doubling'] as const).map((algorithm) => {
     const strategy = { algorithm, wire: 'bf16', lanes: 1, accumulation: 1, chunkBytes: 2_097_152 } as const;
-    return predict({ profile, cluster: { ...HARDWARE, workers }, strategy, spread: 0 }).stepSeconds;
+    return predict({ profile, cluster, strategy, spread: 0 }).stepSeconds;
   });
   return Math.min(...times);
 }

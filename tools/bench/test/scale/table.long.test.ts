@@ -1,8 +1,10 @@
 import { expect, it } from 'vitest';
-import { countStep, predictStep } from '../../src/scale/table.ts';
+import { countStep, cpuSecondsOfNode, predictStep } from '../../src/scale/table.ts';
+
+const SPEEDS = { deviceSeconds: 0.07, networkBytesPerSecond: 4e8, memoryBytesPerSecond: 2e9 };
 
 it('a sharded head on 64 nodes of 8 takes under 100 hops, and sends what Partial FC must', async () => {
-  const { hops, statisticsBytes, embeddingBytes, gradientBytes } = await countStep(512);
+  const { hops, statisticsBytes, embeddingBytes, gradientBytes } = await countStep(512, SPEEDS);
   const [batch, remote] = [512 * 64, 63 / 64];
   expect(hops).toBeLessThan(100);
   // Each label is gathered once. Five numbers for each image are all-reduced, and four for the step.
@@ -12,6 +14,15 @@ it('a sharded head on 64 nodes of 8 takes under 100 hops, and sends what Partial
 });
 
 it('a predicted step lasts longer than its passes, and longer on more nodes', () => {
-  expect(predictStep(8, 0.07)).toBeGreaterThan(0.07);
-  expect(predictStep(64, 0.07)).toBeGreaterThan(predictStep(8, 0.07));
+  expect(predictStep(8, SPEEDS)).toBeGreaterThan(0.07);
+  expect(predictStep(64, SPEEDS)).toBeGreaterThan(predictStep(8, SPEEDS));
+});
+
+it("a predicted step lasts as long as its workers need to send their share of a node's bytes", async () => {
+  const slow = { ...SPEEDS, networkBytesPerSecond: 5e7 };
+  const traffic = await countStep(32, slow);
+  const sendSeconds = traffic.gradientBytes / 8 / slow.networkBytesPerSecond;
+  expect(predictStep(32, slow)).toBeGreaterThan(sendSeconds);
+  expect(predictStep(32, SPEEDS)).toBeLessThan(sendSeconds);
+  expect(cpuSecondsOfNode(traffic, slow)).toBeGreaterThan(8 * sendSeconds);
 });
