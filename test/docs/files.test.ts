@@ -18,6 +18,7 @@ const EXPLAINED = [
   'profile.json',
   'trained-on.json',
   'trace.json',
+  'runs/doctor-TIME.md',
   'mlflow.json',
   'ledger.jsonl',
   'flight-record-N.json',
