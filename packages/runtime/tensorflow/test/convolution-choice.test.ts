@@ -69,7 +69,7 @@ describe('the choice between Winograd and direct convolutions', () => {
     expect(faces[0]?.ports).toEqual(['chained#1', 'convolved#0']);
     const alone = traceProgram(runtime, tfjs, TWO_PORTS, { directConvolutions: new Set(['2x8x8x64x64']) });
     alone.graph.delete();
-    expect(alone.ports.map(({ name }) => name)).toEqual(['convolved#0', 'chained#1']);
+    expect(alone.collectives.map(({ name }) => name)).toEqual(['convolved#0', 'chained#1']);
   });
 
   it('is always Winograd in deterministic mode', () => {
