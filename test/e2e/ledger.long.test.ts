@@ -2,6 +2,7 @@ import { appendFileSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } 
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { auditOf } from './support/audit.ts';
+import { writeImageFolder } from './support/images.ts';
 import { type Place, temporaryPlace } from './support/place.ts';
 import { circlet, kill, type LiveProcess, type RunningProgram, untilAllGone } from './support/program.ts';
 import { ENDLESS } from './support/recipe.ts';
@@ -129,6 +130,19 @@ describe('circlet audit', () => {
     writeFileSync(own, readFileSync(own, 'utf8').replace(/^seed: 1$/m, 'seed: 2'));
     const reseeded = await auditOf(place, 'reseeded');
     expect([reseeded.code, reseeded.kinds]).toEqual([1, ['plan']]);
+  });
+
+  // The 24 training images fill four batches of 6, and with the second set's 16 they fill five batches of 8.
+  it.each([
+    ['every image is visited once', () => ['data.sampler={ P: 2, K: 3, everyImage: true }', 'batch.global=6'], 3],
+    ['the first data set has a weight', (more: string) => ['data.weight=2', `data.more=[{ source: ${more} }]`], 8],
+    ['a second data set has a weight', (more: string) => [`data.more=[{ source: ${more}, weight: 2 }]`], 7],
+  ])('proves a run whose epochs have another length because %s', async (_why, settings, stepsPerEpoch) => {
+    using place = temporaryPlace();
+    const more = writeImageFolder(join(place.path, 'more'), { classes: 4, imagesPerClass: 4 });
+    const flags = settings(more).map((setting) => `--set=${setting}`);
+    await run(place, ['launch', `--recipe=${place.recipe({ steps: 8 })}`, '--workers=1', '--run-dir=run', ...flags]);
+    expect(await auditOf(place, 'run')).toMatchObject({ code: 0, findings: [], steps: 8, plan: { stepsPerEpoch } });
   });
 
   it('names the batches that no worker applied, as the run does with their images', async () => {

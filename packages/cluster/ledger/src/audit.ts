@@ -62,7 +62,7 @@ export function auditLedger(recipe: Recipe, { records, damage, tornBytes }: Stor
       : [
           ...damageFindings,
           ...planFindings(plan, generations, damage === null),
-          ...epochLengthFindings(plan),
+          ...(canDeriveEpochLength(recipe) ? epochLengthFindings(plan) : []),
           ...history.findings,
           ...coverageFindings(recipe, plan, history),
         ];
@@ -104,6 +104,13 @@ function withBatchOf({ globalBatch, stepsPerEpoch }: PositionPlan, plan: Positio
   const sampler =
     typeof plan.sampler === 'string' ? plan.sampler : { ...plan.sampler, P: globalBatch / plan.sampler.K };
   return { ...plan, globalBatch, stepsPerEpoch, sampler };
+}
+
+/** With weights or `everyImage`, the length depends on the sizes of the classes, which a ledger does not record. */
+function canDeriveEpochLength({ data }: Recipe): boolean {
+  const isWeighted = [data, ...(data.more ?? [])].some(({ weight = 1 }) => weight > 1);
+  const visitsEveryImage = typeof data.sampler === 'object' && data.sampler.everyImage === true;
+  return !isWeighted && !visitsEveryImage;
 }
 
 function epochLengthFindings({ numImages, globalBatch, stepsPerEpoch }: PositionPlan): Finding[] {

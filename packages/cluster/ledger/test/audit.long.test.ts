@@ -241,8 +241,8 @@ describe('auditLedger', () => {
       ).toEqual([naming('record 4', 'began')]);
     });
 
-    const textsOf = (records: readonly LedgerRecord[], kind: string): string[] =>
-      audit(rechained([{ kind: 'ledger', format: 1 }, began, ...records, ended]))
+    const textsOf = (records: readonly LedgerRecord[], kind: string, first = began): string[] =>
+      audit(rechained([{ kind: 'ledger', format: 1 }, first, ...records, ended]))
         .findings.filter((finding) => finding.kind === kind)
         .map(({ text }) => text);
 
@@ -293,6 +293,11 @@ describe('auditLedger', () => {
       const { isProven, findings } = audit(text, { ...recipe, ...change });
       expect(isProven).toBe(false);
       expect(findings.find(({ kind }) => kind === 'plan')?.text).toEqual(says);
+    });
+
+    it('an epoch of another length than the images and the batch size give', () => {
+      const plan = { ...planned(recipe), stepsPerEpoch: 5 };
+      expect(textsOf([trained(0, TOTAL)], 'plan', { ...began, plan })).toEqual([naming('3 steps', 13, 'got 5')]);
     });
 
     it('runs of one job on other data', () => {
