@@ -85,10 +85,15 @@ function planRun(
   };
 }
 
+/** More steps never take less time, so a binary search finds the most that fit. */
 function mostStepsWithin(time: TimeEstimate, workload: Workload): number {
-  let steps = stepsWithAmpleTime(workload);
-  while (steps > 0 && time.secondsFor(steps) > time.availableSeconds) steps--;
-  return steps;
+  let [fitting, tooMany] = [0, stepsWithAmpleTime(workload) + 1];
+  while (tooMany - fitting > 1) {
+    const steps = Math.floor((fitting + tooMany) / 2);
+    if (time.secondsFor(steps) > time.availableSeconds) tooMany = steps;
+    else fitting = steps;
+  }
+  return fitting;
 }
 
 /** Returns the steps of the learning-rate schedule. --epochs sets them, whereas --steps can only raise them. */
