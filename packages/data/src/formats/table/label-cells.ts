@@ -8,7 +8,7 @@ export const ESCAPES_COLUMN = 'labels_escaped';
 export const MISSING: RegExp = /^(?:|nan|null|#?n\/a|<na>|\\N)$/i;
 /** These labels begin with a letter or a pictogram, or are integers that a spreadsheet saves as they are. */
 const PLAIN = /^(?:[\p{L}\p{So}_]|[1-9]\d{0,10}$|0$)/u;
-/** Of those, a spreadsheet still changes truth values and dates, and the reader changes spaces. */
+/** A spreadsheet changes truth values and dates, although they begin with a letter. The reader changes these spaces. */
 const CHANGED = /^(?:true|false)$|^(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)\p{L}*\W*\d|\s$|\xa0/iu;
 
 export function escapedLabel(label: string): string {
