@@ -23,11 +23,10 @@ const POSIX_TESTS = [
   'packages/runtime/checkpoint/test/interrupted-write',
   'packages/data/test/{folder,hostile,links,own-data/files}',
   'packages/cluster/diagnostics/test/chaos/host',
-  'packages/recognition/index/test/operate',
   'packages/cluster/security/test/page-access',
   'packages/runtime/tensorflow/test/{device,hardware}',
   'packages/runtime/tensorflow/test/install/{download,for-command,pip,pip-settings,unpack}',
-  'test/{e2e/tutorial,package/clone-build,storage/without-sdk}',
+  'test/{package/clone-build,storage/without-sdk}',
 ].map((files) => `${files}.test.ts`);
 
 /**
