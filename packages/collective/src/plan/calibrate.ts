@@ -50,12 +50,15 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
   const { size } = group;
   // A barrier takes size − 1 hops around the ring. `bulk` is the queue that also carries the gradients.
   const barrier = (): Promise<unknown> => group.barrier({ ...OPTIONS, lane: 'bulk' });
-  const latencySeconds = (await fastestOf(dependencies, NUM_LATENCY_TRIALS, barrier)) / (size - 1);
+  const hopSeconds = (await fastestOf(dependencies, NUM_LATENCY_TRIALS, barrier)) / (size - 1);
 
   const maxSegmentBytes = 2 ** Math.floor(Math.log2(MAX_BUFFER_BYTES / size));
   const { seconds, segmentBytes, streams } = await timeLargeAllReduce(dependencies, maxSegmentBytes);
   // The ring takes 2(size − 1) steps, and each lasts latencySeconds + segmentBytes · secondsPerByte.
-  const secondsPerByte = Math.max(0, seconds / (2 * (size - 1)) - latencySeconds) / segmentBytes;
+  const stepSeconds = seconds / (2 * (size - 1));
+  // If a hop seems as long as a whole step, a busy CPU has delayed the barriers, so the two terms get equal shares.
+  const latencySeconds = hopSeconds < stepSeconds ? hopSeconds : stepSeconds / 2;
+  const secondsPerByte = (stepSeconds - latencySeconds) / segmentBytes;
   const secondsPerFrame = await measureFrameCost(dependencies, Math.min(GATHER_PART_BYTES, maxSegmentBytes));
 
   const [target, source] = [new Float32Array(SUMMED_LENGTH), new Float32Array(SUMMED_LENGTH)];
