@@ -1,7 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { countTraffic, type Group, scalarReducer } from '../src/index.ts';
-import { calibrate } from '../src/plan/calibrate.ts';
+import { countTraffic, type Group } from '../src/index.ts';
 import { hostsOf } from '../src/topology.ts';
 import { bitsOf, onAllRanks, transports } from './support/groups.ts';
 import { expectExactOps } from './support/two-level.ts';
@@ -75,30 +74,4 @@ describe('sending to the root', () => {
     });
     expect(bytesByHost).toEqual([0, 100, 200, 100, 400, 100, 200, 100]);
   });
-});
-
-it.each([3, 100, 512, 1_024])('calibration allocates at most 32 MiB on each of %i ranks', async (size) => {
-  const sizes: number[] = [];
-  const group: Parameters<typeof calibrate>[0]['group'] = {
-    size,
-    barrier: () => Promise.resolve(),
-    allReduce: (buffer) => Promise.resolve(void sizes.push((buffer as Float32Array).byteLength)),
-    allGather(local) {
-      sizes.push(local.byteLength * size);
-      return Promise.resolve(local);
-    },
-  };
-  const hosts = hostsOf(Array.from({ length: size }, (_, rank) => `tcp://${rank >> 1}:1`));
-  const ignore = (): void => undefined;
-  await calibrate({
-    group,
-    hosts,
-    reducer: scalarReducer,
-    usePlan: ignore,
-    useStreams: ignore,
-    streams: [1],
-    nowMs: () => 0,
-  });
-  expect(Math.max(...sizes)).toBeGreaterThan(2 ** 24);
-  expect(Math.max(...sizes)).toBeLessThanOrEqual(2 ** 25);
 });

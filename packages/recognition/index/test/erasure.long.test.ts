@@ -1,17 +1,15 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { keyedRandom } from '@circlet/data';
 import Database from 'libsql';
-import { afterAll, expect, it } from 'vitest';
+import { expect, it } from 'vitest';
+import { temporaryFolder } from '../../../../vitest.folders.ts';
 import { openIndex } from '../src/index.ts';
 import { photo, randomVector, range, vectorModel } from './support/inputs.ts';
 
-const root = mkdtempSync(join(tmpdir(), 'circlet-test-'));
-afterAll(() => rmSync(root, { recursive: true }));
-
 it('leaves no byte of a removed item in any file', async () => {
-  const location = join(root, 'index');
+  await using folder = await temporaryFolder();
+  const location = join(folder.path, 'index');
   await using index = await openIndex(location, { model: vectorModel(128) });
   const random = keyedRandom(1);
   const secrets = new Map<number, Buffer[]>();
