@@ -1,5 +1,4 @@
-// Keeps contexts, streams and events. Every call finishes its work before it returns, so streams are always idle and events
-// have always happened. Waiting for them only writes a line to the log.
+// Keeps the context of each visible GPU.
 #include <stdatomic.h>
 
 #include "null-gpu.h"
@@ -16,8 +15,6 @@ Handle new_handle(void) {
   static atomic_uintptr_t next = 0x1000;
   return (Handle)atomic_fetch_add(&next, 16);
 }
-
-// Contexts.
 
 Status cuDevicePrimaryCtxRetain(Handle *context, int ordinal) {
   int index = index_of_ordinal(ordinal);
@@ -53,62 +50,3 @@ Status cudaGetDevice(int *ordinal) { return cuCtxGetDevice(ordinal); }
 Status cudaSetDevice(int ordinal) {
   return index_of_ordinal(ordinal) < 0 ? ERROR_INVALID_DEVICE : cuCtxSetCurrent(&contexts[ordinal]);
 }
-
-// Streams and events.
-
-Status cuStreamCreate(Handle *stream, unsigned flags) {
-  *stream = new_handle();
-  return SUCCESS;
-}
-
-Status cuStreamCreateWithPriority(Handle *stream, unsigned flags, int priority) {
-  return cuStreamCreate(stream, flags);
-}
-
-Status cuCtxGetStreamPriorityRange(int *least, int *greatest) {
-  *least = 0;
-  *greatest = -5;
-  return SUCCESS;
-}
-
-Status cudaDeviceGetStreamPriorityRange(int *least, int *greatest) {
-  return cuCtxGetStreamPriorityRange(least, greatest);
-}
-
-Status cuStreamIsCapturing(Handle stream, int *status) {
-  *status = 0;
-  return SUCCESS;
-}
-
-Status cuLaunchHostFunc(Handle stream, void (*callback)(void *), void *argument) {
-  callback(argument);
-  return SUCCESS;
-}
-
-Status cuEventCreate(Handle *event, unsigned flags) {
-  *event = new_handle();
-  return SUCCESS;
-}
-
-// TensorFlow times cuDNN's algorithms to choose one. All take the same time here.
-Status cuEventElapsedTime(float *milliseconds, Handle start, Handle end) {
-  *milliseconds = 1;
-  return SUCCESS;
-}
-
-Status cuEventElapsedTime_v2(float *milliseconds, Handle start, Handle end) {
-  return cuEventElapsedTime(milliseconds, start, end);
-}
-
-// These calls make the host wait for a real GPU.
-
-static Status synchronize(const char *scope) {
-  log_event("sync", current_gpu(), "\"scope\":\"%s\"", scope);
-  return SUCCESS;
-}
-
-Status cuStreamSynchronize(Handle stream) { return synchronize("stream"); }
-Status cudaStreamSynchronize(Handle stream) { return synchronize("stream"); }
-Status cuEventSynchronize(Handle event) { return synchronize("event"); }
-Status cuCtxSynchronize(void) { return synchronize("context"); }
-Status cudaDeviceSynchronize(void) { return synchronize("context"); }

@@ -33,68 +33,70 @@ static void write_changes(char *to, const char *from, size_t bytes) {
 }
 
 // The addresses decide the direction, as they do with CUDA's unified addressing.
-static Status copy(void *to, const void *from, size_t bytes) {
-  if (bytes == 0) return SUCCESS;
-  int to_gpu = gpu_of_address(to);
-  int from_gpu = gpu_of_address(from);
-  if (to_gpu < 0 && from_gpu < 0) return ERROR_INVALID_VALUE;
-  if (!is_skipped(bytes)) write_changes(backing_of(to), backing_of(from), bytes);
+bool has_valid_addresses(const Work *work) {
+  return gpu_of_address(work->to) >= 0 || (work->kind == COPY ? gpu_of_address(work->from) >= 0 : is_pinned(work->to));
+}
 
+bool is_pageable(const Work *copy) {
+  return (gpu_of_address(copy->from) < 0 && !is_pinned(copy->from)) || (gpu_of_address(copy->to) < 0 && !is_pinned(copy->to));
+}
+
+void write_memory(const Work *work) {
+  if (is_skipped(work->bytes)) return;
+  char *to = backing_of(work->to);
+  if (work->kind == COPY) write_changes(to, backing_of(work->from), work->bytes);
+  else if (work->value == 0) write_changes(to, NULL, work->bytes);
+  else for (size_t at = 0; at < work->bytes; at += work->element_size) memcpy(to + at, &work->value, work->element_size);
+}
+
+void log_write(const Work *work, const char *times) {
+  int to_gpu = gpu_of_address(work->to);
+  if (work->kind == FILL) return log_event("memset", to_gpu < 0 ? current_gpu() : to_gpu, "%s,\"bytes\":%zu", times, work->bytes);
+  int from_gpu = gpu_of_address(work->from);
   const char *kind = from_gpu < 0 ? "hostToDevice" : to_gpu < 0 ? "deviceToHost" : "deviceToDevice";
-  bool pageable = (from_gpu < 0 && !is_pinned(from)) || (to_gpu < 0 && !is_pinned(to));
-  log_event(kind, to_gpu < 0 ? from_gpu : to_gpu, "\"bytes\":%zu,\"pageable\":%s,\"firstWord\":%u", bytes,
-            pageable ? "true" : "false", first_word(backing_of(to), bytes));
-  return SUCCESS;
+  log_event(kind, to_gpu < 0 ? from_gpu : to_gpu, "%s,\"bytes\":%zu,\"pageable\":%s,\"firstWord\":%u", times, work->bytes,
+            is_pageable(work) ? "true" : "false", first_word(backing_of(work->to), work->bytes));
 }
 
-// A copy without a stream makes the host wait for a real GPU.
+Status cuMemcpyAsync(void *to, const void *from, size_t bytes, Stream *stream) {
+  return bytes == 0 ? SUCCESS : submit(stream, (Work){COPY, .to = to, .from = from, .bytes = bytes});
+}
+
+#define SAME_AS_COPY __attribute__((alias("cuMemcpyAsync")))
+Status cuMemcpyHtoDAsync_v2(void *to, const void *from, size_t bytes, Stream *stream) SAME_AS_COPY;
+Status cuMemcpyDtoHAsync_v2(void *to, const void *from, size_t bytes, Stream *stream) SAME_AS_COPY;
+Status cuMemcpyDtoDAsync_v2(void *to, const void *from, size_t bytes, Stream *stream) SAME_AS_COPY;
+
+Status cudaMemcpyAsync(void *to, const void *from, size_t bytes, int kind, Stream *stream) {
+  return cuMemcpyAsync(to, from, bytes, stream);
+}
+
+// A copy without a stream makes the host wait.
 static Status blocking_copy(void *to, const void *from, size_t bytes) {
-  log_event("sync", current_gpu(), "\"scope\":\"copy\"");
-  return copy(to, from, bytes);
+  return cuMemcpyAsync(to, from, bytes, NULL) ?: synchronize(NULL, "copy");
 }
 
-Status cuMemcpyAsync(void *to, const void *from, size_t bytes, Handle stream) { return copy(to, from, bytes); }
-Status cuMemcpyHtoDAsync_v2(void *to, const void *from, size_t bytes, Handle stream) { return copy(to, from, bytes); }
-Status cuMemcpyDtoHAsync_v2(void *to, const void *from, size_t bytes, Handle stream) { return copy(to, from, bytes); }
-Status cuMemcpyDtoDAsync_v2(void *to, const void *from, size_t bytes, Handle stream) { return copy(to, from, bytes); }
 Status cuMemcpyHtoD_v2(void *to, const void *from, size_t bytes) { return blocking_copy(to, from, bytes); }
 Status cuMemcpyDtoH_v2(void *to, const void *from, size_t bytes) { return blocking_copy(to, from, bytes); }
 Status cudaMemcpy(void *to, const void *from, size_t bytes, int kind) { return blocking_copy(to, from, bytes); }
 
-Status cudaMemcpyAsync(void *to, const void *from, size_t bytes, int kind, Handle stream) {
-  return copy(to, from, bytes);
+static Status fill(void *address, uint32_t value, uint32_t element_size, size_t count, Stream *stream) {
+  Work work = {FILL, .to = address, .bytes = element_size * count, .value = value, .element_size = element_size};
+  return count == 0 ? SUCCESS : submit(stream, work);
 }
 
-// Fills `count` elements with the lowest `element_size` bytes of `value`.
-static Status fill(void *address, uint32_t value, size_t element_size, size_t count) {
-  if (count == 0) return SUCCESS;
-  int gpu = gpu_of_address(address);
-  if (gpu < 0 && !is_pinned(address)) return ERROR_INVALID_VALUE;
-  log_event("memset", gpu < 0 ? current_gpu() : gpu, "\"bytes\":%zu", element_size * count);
-  if (is_skipped(element_size * count)) return SUCCESS;
-  if (value == 0) {
-    write_changes(backing_of(address), NULL, element_size * count);
-  } else if (element_size == 1) {
-    memset(backing_of(address), (int)value, element_size * count);
-  } else {
-    uint32_t *words = backing_of(address);
-    for (size_t i = 0; i < count; i++) words[i] = value;
-  }
-  return SUCCESS;
+Status cuMemsetD8_v2(void *address, uint8_t value, size_t count) { return fill(address, value, 1, count, NULL); }
+Status cuMemsetD32_v2(void *address, uint32_t value, size_t count) { return fill(address, value, 4, count, NULL); }
+Status cudaMemset(void *address, int value, size_t count) { return fill(address, (uint8_t)value, 1, count, NULL); }
+
+Status cuMemsetD8Async(void *address, uint8_t value, size_t count, Stream *stream) {
+  return fill(address, value, 1, count, stream);
 }
 
-Status cuMemsetD8_v2(void *address, uint8_t value, size_t count) { return fill(address, value, 1, count); }
-Status cuMemsetD32_v2(void *address, uint32_t value, size_t count) { return fill(address, value, 4, count); }
-Status cudaMemset(void *address, int value, size_t count) { return fill(address, (uint8_t)value, 1, count); }
-
-Status cuMemsetD8Async(void *address, uint8_t value, size_t count, Handle stream) {
-  return cuMemsetD8_v2(address, value, count);
+Status cuMemsetD32Async(void *address, uint32_t value, size_t count, Stream *stream) {
+  return fill(address, value, 4, count, stream);
 }
 
-Status cuMemsetD32Async(void *address, uint32_t value, size_t count, Handle stream) {
-  return cuMemsetD32_v2(address, value, count);
-}
-
-Status cudaMemsetAsync(void *address, int value, size_t count, Handle stream) {
-  return cudaMemset(address, value, count);
+Status cudaMemsetAsync(void *address, int value, size_t count, Stream *stream) {
+  return fill(address, (uint8_t)value, 1, count, stream);
 }

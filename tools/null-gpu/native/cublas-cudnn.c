@@ -1,5 +1,7 @@
-// The calls of cuBLAS and cuDNN that must return something. Their products, convolutions and batch norms are only logged,
-// by the defaults that src/default-entry-points.ts generates.
+// The calls of cuBLAS and cuDNN that must return something. Their products, convolutions and batch norms only occupy a
+// stream, through the defaults that src/default-entry-points.ts generates.
+#include <stdlib.h>
+
 #include "null-gpu.h"
 
 // Defines a function that returns a new handle through its only argument.
@@ -9,21 +11,43 @@
     return SUCCESS;             \
   }
 
-// Defines a function that returns a constant through the argument after its handle.
-#define RETURNS(name, type, constant)       \
+// Defines a function that returns a value through the argument after its handle.
+#define RETURNS(name, type, expression)     \
   Status name(Handle handle, type *value) { \
-    *value = constant;                      \
+    *value = expression;                    \
     return SUCCESS;                         \
   }
 
+// A library's handle points to the stream on which it works.
+
+static Status create_library(Stream ***library) {
+  *library = calloc(1, sizeof **library);
+  return SUCCESS;
+}
+
+static Status set_stream(Stream **library, Stream *stream) {
+  *library = stream;
+  return SUCCESS;
+}
+
+Status launch_product(Stream **library, const char *name) { return submit(*library, (Work){PRODUCT, name}); }
+
 // cuBLAS
 
-CREATES_HANDLE(cublasCreate_v2)
+Status cublasCreate_v2(Stream ***library) { return create_library(library); }
+Status cublasSetStream_v2(Stream **library, Stream *stream) { return set_stream(library, stream); }
+
+Status cublasLtMatmul(Handle library, Handle operation, void *alpha, void *a, Handle a_layout, void *b, Handle b_layout,
+                      void *beta, void *c, Handle c_layout, void *d, Handle d_layout, void *algorithm, void *workspace,
+                      size_t workspace_bytes, Stream *stream) {
+  return launch_product(&stream, __func__);
+}
+
 CREATES_HANDLE(cublasLtCreate)
 RETURNS(cublasGetVersion_v2, int, 120901)
 RETURNS(cublasGetPointerMode_v2, int, 0)
 RETURNS(cublasGetMathMode, int, 0)
-RETURNS(cublasGetStream_v2, Handle, NULL)
+RETURNS(cublasGetStream_v2, Stream *, *(Stream **)handle)
 
 // cuDNN
 
@@ -38,7 +62,9 @@ Status cudnnGetProperty(int property, int *value) {
   return SUCCESS;
 }
 
-CREATES_HANDLE(cudnnCreate)
+Status cudnnCreate(Stream ***library) { return create_library(library); }
+Status cudnnSetStream(Stream **library, Stream *stream) { return set_stream(library, stream); }
+
 CREATES_HANDLE(cudnnCreateTensorDescriptor)
 CREATES_HANDLE(cudnnCreateFilterDescriptor)
 CREATES_HANDLE(cudnnCreateConvolutionDescriptor)

@@ -1,4 +1,4 @@
-// Loads and launches kernels. A launch writes the kernel's name to the log and does nothing else.
+// Loads and launches kernels. A launch occupies its stream and computes nothing.
 #include <pthread.h>
 #include <string.h>
 
@@ -30,13 +30,29 @@ Status cuFuncGetAttribute(int *value, int attribute, const char *function) {
   return SUCCESS;
 }
 
-// The launch's grid, stream and arguments follow the function. They are not needed.
-Status cuLaunchKernel(const char *function, ...) {
-  log_launch(function);
-  return SUCCESS;
+typedef struct {
+  unsigned x, y, z;
+} Dim3;
+
+// This is the start of CUlaunchConfig.
+typedef struct {
+  Dim3 grid, block;
+  unsigned shared_bytes;
+  Stream *stream;
+} Launch;
+
+static Status launch(const char *function, Stream *stream) {
+  return injected_error("cuLaunchKernel") ?: submit(stream, (Work){KERNEL, function});
 }
 
-Status cuLaunchKernelEx(const void *configuration, const char *function, ...) { return cuLaunchKernel(function); }
+Status cuLaunchKernel(const char *function, unsigned grid_x, unsigned grid_y, unsigned grid_z, unsigned block_x,
+                      unsigned block_y, unsigned block_z, unsigned shared_bytes, Stream *stream, ...) {
+  return launch(function, stream);
+}
+
+Status cuLaunchKernelEx(const Launch *configuration, const char *function, ...) {
+  return launch(function, configuration->stream);
+}
 
 // The runtime API knows a kernel by the address of its host stub. Code from nvcc registers each stub's name when it is loaded.
 
@@ -79,7 +95,23 @@ Status cudaGetFuncBySymbol(const char **function, const void *stub) {
   return SUCCESS;
 }
 
-Status cudaLaunchKernel(const void *stub, ...) { return cuLaunchKernel(name_of(stub)); }
+Status cudaLaunchKernel(const void *stub, Dim3 grid, Dim3 block, void **arguments, size_t shared_bytes, Stream *stream) {
+  return launch(name_of(stub), stream);
+}
+
+// nvcc turns `kernel<<<…>>>()` into a push of the configuration, and a stub that pops it for cudaLaunchKernel.
+
+static _Thread_local Stream *pushed_stream;
+
+Status __cudaPushCallConfiguration(Dim3 grid, Dim3 block, size_t shared_bytes, Stream *stream) {
+  pushed_stream = stream;
+  return SUCCESS;
+}
+
+Status __cudaPopCallConfiguration(Dim3 *grid, Dim3 *block, size_t *shared_bytes, Stream **stream) {
+  *stream = pushed_stream;
+  return SUCCESS;
+}
 
 // This is the start of cudaFuncAttributes.
 typedef struct {

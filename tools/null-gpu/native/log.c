@@ -20,10 +20,14 @@ static void open_log(void) {
   if (log_file < 0) fail("cannot open the log %s: %m", path);
 }
 
-void log_event(const char *kind, int gpu, const char *fields, ...) {
+bool is_logging(void) {
   static pthread_once_t once = PTHREAD_ONCE_INIT;
   pthread_once(&once, open_log);
-  if (log_file < 0 || getenv("NULL_GPU_PAUSED") != NULL) return;
+  return log_file >= 0 && getenv("NULL_GPU_PAUSED") == NULL;
+}
+
+void log_event(const char *kind, int gpu, const char *fields, ...) {
+  if (!is_logging()) return;
 
   char details[512];
   va_list arguments;
@@ -33,12 +37,10 @@ void log_event(const char *kind, int gpu, const char *fields, ...) {
 
   // One write for each line keeps the lines of different threads apart.
   char line[600];
-  int length = snprintf(line, sizeof line, "{\"kind\":\"%s\",\"gpu\":%d,%s}\n", kind, gpu, details);
+  int length = snprintf(line, sizeof line, "{\"kind\":\"%s\",\"gpu\":%d,\"us\":%.0f%s%s}\n", kind, gpu, now_us(),
+                        *details == '\0' ? "" : ",", details);
   if (write(log_file, line, (size_t)length) != length) fail("cannot write the log: %m");
 }
-
-// Kernel names are C identifiers, which need no escaping. Mangled names can be very long, so they are cut.
-void log_launch(const char *kernel) { log_event("launch", current_gpu(), "\"kernel\":\"%.400s\"", kernel); }
 
 void fail(const char *format, ...) {
   va_list arguments;

@@ -15,6 +15,18 @@ int integer_setting(const char *variable, int fallback) {
   return value == NULL ? fallback : atoi(value);
 }
 
+double number_setting(const char *variable, double fallback) {
+  const char *value = text_setting(variable, NULL);
+  return value == NULL ? fallback : atof(value);
+}
+
+// The variable is NAME:STATUS.
+Status injected_error(const char *function) {
+  const char *call = text_setting("NULL_GPU_FAILING_CALL", "");
+  size_t length = strlen(function);
+  return strncmp(call, function, length) == 0 && call[length] == ':' ? atoi(call + length + 1) : SUCCESS;
+}
+
 int gpu_count(void) {
   int count = integer_setting("NULL_GPU_COUNT", 1);
   return count > MAX_GPUS ? MAX_GPUS : count;

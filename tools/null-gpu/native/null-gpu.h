@@ -15,9 +15,10 @@ enum {
   ERROR_OUT_OF_MEMORY = 2,
   ERROR_NO_DEVICE = 100,
   ERROR_INVALID_DEVICE = 101,
+  ERROR_NOT_READY = 600,
 };
 
-// A context, stream, event, module or descriptor. Callers only pass it back.
+// A context, module or descriptor. Callers only pass it back.
 typedef void *Handle;
 
 // machine.c: the simulated host. An "index" numbers its GPUs as nvidia-smi does, in the order of the PCI bus.
@@ -39,6 +40,9 @@ const char *driver_version(void);
 // Returns the newest CUDA that the driver supports, as 1000 * major + 10 * minor.
 int driver_cuda_version(void);
 int integer_setting(const char *variable, int fallback);
+double number_setting(const char *variable, double fallback);
+// Returns the error with which NULL_GPU_FAILING_CALL makes a function fail, or SUCCESS.
+Status injected_error(const char *function);
 
 // visible-devices.c: the GPUs of this process. An "ordinal" numbers them as CUDA does.
 
@@ -54,11 +58,56 @@ Handle new_handle(void);
 // Returns the index of the GPU on which the calling thread works.
 int current_gpu(void);
 
+// streams.c
+
+typedef struct Stream Stream;
+typedef struct Graph Graph;
+
+// What a stream can be given, and a node of a graph can hold. A product is a call of cuDNN or cuBLAS.
+typedef struct {
+  enum { NOTHING, KERNEL, PRODUCT, COPY, FILL, GRAPH } kind;
+  const char *name;
+  void *to;
+  const void *from;
+  size_t bytes;
+  // A fill repeats the lowest `element_size` bytes of `value`.
+  uint32_t value, element_size;
+  Graph *graph;
+} Work;
+
+// Queues work, or records it if the stream is being captured. A null stream is the default stream.
+Status submit(Stream *stream, Work work);
+// Makes the host wait until a stream has finished its work.
+Status synchronize(Stream *stream, const char *scope);
+// Returns the time of CLOCK_MONOTONIC, which is also Node's `process.hrtime`.
+double now_us(void);
+
+// graphs.c
+
+Graph *new_graph(void);
+Handle add_node(Graph *graph, Work work);
+// Calls `visit` for each node in the order of their creation, and returns the sum of its results.
+double sum_over_nodes(const Graph *graph, double (*visit)(const Work *));
+
+// copies.c
+
+// Returns whether CUDA would accept the addresses of a copy or a fill.
+bool has_valid_addresses(const Work *work);
+void write_memory(const Work *work);
+bool is_pageable(const Work *copy);
+// `times` has the JSON fields that say when the device does the work.
+void log_write(const Work *work, const char *times);
+
+// cublas-cudnn.c
+
+// Queues a product on the stream of a cuBLAS or cuDNN handle.
+Status launch_product(Stream **library, const char *name);
+
 // log.c
 
-// Appends one JSON object to this process's log. `fields` is a printf format for what follows "kind" and "gpu".
+bool is_logging(void);
+// Appends one JSON object to this process's log. `fields` is a printf format for what follows "kind", "gpu" and "us".
 void log_event(const char *kind, int gpu, const char *fields, ...) __attribute__((format(printf, 3, 4)));
-void log_launch(const char *kernel);
 // Ends the process with a message. It is for calls that the null GPU could only answer wrongly.
 _Noreturn void fail(const char *format, ...) __attribute__((format(printf, 1, 2)));
 

@@ -1,6 +1,16 @@
 import { delimiter, join } from 'node:path';
 import type { Installation } from './install.ts';
 
+/** How many microseconds the device's work takes. */
+export interface DeviceTimes {
+  /** A call of cuDNN or cuBLAS, such as a convolution. */
+  readonly productUs: number;
+  /** Any other kernel, a memset, or a copy within the device. */
+  readonly kernelUs: number;
+  /** Each megabyte of a copy between the host and the device. */
+  readonly copiedMegabyteUs: number;
+}
+
 /** The simulated host. */
 export interface NullGpuOptions {
   /** The number of GPUs, from 0 to 16. Default: 1. */
@@ -31,16 +41,26 @@ export interface NullGpuOptions {
    * real GPU. Tensors then hold arbitrary bytes. Default: false.
    */
   readonly timing?: boolean;
+  /** Work occupies its stream for so long, and events and synchronisations wait for it. Default: it takes no time. */
+  readonly deviceTimes?: DeviceTimes;
+  /**
+   * XLA autotunes and records CUDA graphs, as it does on a user's GPU. Default: false, so that XLA compiles faster and
+   * the log names each kernel.
+   */
+  readonly xlaDefaults?: boolean;
+  /** A call that always fails with this CUresult. `cuLaunchKernel` stands for all launches of single kernels. */
+  readonly failingCall?: { readonly name: 'cuLaunchKernel' | 'cuGraphInstantiate'; readonly status: number };
   /** An existing folder in which each process writes its log. Default: nothing is logged. */
   readonly logFolder?: string;
 }
 
-/** XLA launches each kernel itself instead of recording CUDA graphs, so the log counts them all. It has nothing to time here. */
+/** These flags turn off XLA's CUDA graphs and its autotuning. */
 export const XLA_FLAGS = '--xla_gpu_enable_command_buffer= --xla_gpu_autotune_level=0';
 
 /** Returns the variables that put a new process, and every process that it starts, on the null GPU. */
 export function nullGpuEnvironment(installation: Installation, options: NullGpuOptions = {}): Record<string, string> {
   const { cacheHome, build } = installation;
+  const { deviceTimes, failingCall } = options;
   const prepend = (folder: string, variable: string): string =>
     [join(build, folder), ...(process.env[variable] ?? '').split(delimiter)]
       // If this process runs on the null GPU itself, its libraries must not stand in for the real ones.
@@ -56,7 +76,7 @@ export function nullGpuEnvironment(installation: Installation, options: NullGpuO
     TF_GPU_ALLOCATOR: options.timing === true ? '' : 'cuda_malloc',
     // TensorFlow guards the buffers of cuDNN's autotuning with a pattern that only a kernel can check.
     TF_DISABLE_RZ_CHECK: '1',
-    XLA_FLAGS,
+    XLA_FLAGS: options.xlaDefaults === true ? '' : XLA_FLAGS,
     NULL_GPU_HOME: cacheHome,
     NULL_GPU_COUNT: String(options.gpus ?? ''),
     NULL_GPU_MEMORY: options.memoryGiB?.join() ?? '',
@@ -68,6 +88,10 @@ export function nullGpuEnvironment(installation: Installation, options: NullGpuO
     NULL_GPU_FASTEST: String(options.fastestGpu ?? ''),
     NULL_GPU_HOST: String(options.host ?? ''),
     NULL_GPU_TIMING: options.timing === true ? '1' : '',
+    NULL_GPU_PRODUCT_US: String(deviceTimes?.productUs ?? ''),
+    NULL_GPU_KERNEL_US: String(deviceTimes?.kernelUs ?? ''),
+    NULL_GPU_COPIED_MB_US: String(deviceTimes?.copiedMegabyteUs ?? ''),
+    NULL_GPU_FAILING_CALL: failingCall === undefined ? '' : `${failingCall.name}:${failingCall.status}`,
     NULL_GPU_LOG: options.logFolder ?? '',
   };
 }

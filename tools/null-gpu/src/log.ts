@@ -1,7 +1,13 @@
 import { appendFileSync, existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export interface CopyEvent {
+/** When the device does a piece of work. All times are microseconds of the clock of `process.hrtime`. */
+export interface Span {
+  readonly beginUs: number;
+  readonly endUs: number;
+}
+
+export interface CopyEvent extends Span {
   readonly kind: 'hostToDevice' | 'deviceToHost' | 'deviceToDevice';
   readonly gpu: number;
   readonly bytes: number;
@@ -11,14 +17,19 @@ export interface CopyEvent {
   readonly firstWord: number;
 }
 
-/** One line of a log. `gpu` is the physical GPU's index, as nvidia-smi prints it. */
-export type LogEvent =
+/** One line of a log. `gpu` is the physical GPU's index, as nvidia-smi prints it, and `us` is when the host made the call. */
+export type LogEvent = { readonly us: number } & (
   | CopyEvent
   | { readonly kind: 'context'; readonly gpu: number; readonly ordinal: number }
-  | { readonly kind: 'launch'; readonly gpu: number; readonly kernel: string }
-  | { readonly kind: 'memset' | 'peak'; readonly gpu: number; readonly bytes: number }
-  | { readonly kind: 'sync'; readonly gpu: number; readonly scope: 'stream' | 'event' | 'context' | 'copy' }
-  | { readonly kind: 'mark'; readonly label: string };
+  | ({ readonly kind: 'launch'; readonly gpu: number; readonly kernel: string; readonly numKernels: number } & Span)
+  | ({ readonly kind: 'memset'; readonly gpu: number; readonly bytes: number } & Span)
+  | { readonly kind: 'peak'; readonly gpu: number; readonly bytes: number }
+  | { readonly kind: 'graphUpdate' | 'capture'; readonly gpu: number }
+  | { readonly kind: 'sync'; readonly gpu: number; readonly scope: SyncScope; readonly endUs: number }
+  | { readonly kind: 'mark' | 'note'; readonly label: string }
+);
+
+type SyncScope = 'stream' | 'event' | 'context' | 'copy' | 'callback';
 
 export interface ProcessLog {
   readonly pid: number;
@@ -33,7 +44,12 @@ export interface Traffic {
 }
 
 export interface Counts {
+  /** A call of cuDNN or cuBLAS counts as one launch, and so does a whole CUDA graph. */
   readonly launches: number;
+  /** The launches that the same work would take without CUDA graphs. */
+  readonly kernels: number;
+  /** How often a node of a CUDA graph got new addresses. */
+  readonly graphUpdates: number;
   readonly syncs: number;
   readonly memsets: Traffic;
   readonly hostToDevice: Traffic;
@@ -61,8 +77,19 @@ export function readLog(folder: string, pid: number): ProcessLog {
 
 /** Starts a section in this process's log. It does nothing where no log is written. */
 export function mark(label: string): void {
+  append('mark', label);
+}
+
+/** Writes a line for the timeline into this process's log, without starting a section. */
+export function note(label: string): void {
+  append('note', label);
+}
+
+function append(kind: 'mark' | 'note', label: string): void {
   const folder = process.env['NULL_GPU_LOG'];
-  if (folder) appendFileSync(join(folder, `${process.pid}.jsonl`), `${JSON.stringify({ kind: 'mark', label })}\n`);
+  if (!folder || 'NULL_GPU_PAUSED' in process.env) return;
+  const event: LogEvent = { kind, label, us: Number(process.hrtime.bigint() / 1000n) };
+  appendFileSync(join(folder, `${process.pid}.jsonl`), `${JSON.stringify(event)}\n`);
 }
 
 /** Stops this process's log until the result is disposed, so that writing it does not count as the host's time. Call it while the GPU is idle. */
@@ -80,7 +107,7 @@ export function section(events: readonly LogEvent[], label: string): readonly Lo
 }
 
 export function copies(events: readonly LogEvent[], kind: CopyEvent['kind']): CopyEvent[] {
-  return events.filter((event): event is CopyEvent => event.kind === kind);
+  return events.filter((event): event is CopyEvent & LogEvent => event.kind === kind);
 }
 
 export function countEvents(events: readonly LogEvent[]): Counts {
@@ -91,6 +118,8 @@ export function countEvents(events: readonly LogEvent[]): Counts {
   const ofKind = (kind: LogEvent['kind']): Traffic => traffic((event) => event.kind === kind);
   return {
     launches: ofKind('launch').count,
+    kernels: events.reduce((sum, event) => sum + (event.kind === 'launch' ? event.numKernels : 0), 0),
+    graphUpdates: ofKind('graphUpdate').count,
     syncs: ofKind('sync').count,
     memsets: ofKind('memset'),
     hostToDevice: ofKind('hostToDevice'),
@@ -110,6 +139,7 @@ export function formatCounts(counts: Counts): string {
   const traffic = ({ count, bytes }: Traffic): string => `${count} (${(bytes / 1e6).toFixed(1)} MB)`;
   return [
     `launches ${counts.launches}`,
+    `graph updates ${counts.graphUpdates}`,
     `syncs ${counts.syncs}`,
     `memsets ${counts.memsets.count}`,
     `host to device ${traffic(counts.hostToDevice)}`,

@@ -1,9 +1,10 @@
-// Runs the steps that counts.ts counts: node counted-rank.js CONFIGURATION_AS_JSON [bytes]. It prints the steps' timings as
-// JSON. With `bytes`, it times nothing, and marks the second step's phases in TensorFlow's log for bytes.ts.
+// Runs the steps of one rank on the null GPU: node counted-rank.js CONFIGURATION_AS_JSON MODE. With `counts`, it prints the
+// steps' timings as JSON, and logs one more step. With `timeline`, it logs several. With `bytes`, it marks the second step's
+// phases in TensorFlow's log.
 import { constants, type NodeGCPerformanceDetail } from 'node:perf_hooks';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { Group } from '@circlet/collective';
-import { mark, pauseLog } from '@circlet/null-gpu';
+import { mark, note, pauseLog } from '@circlet/null-gpu';
 import { applyOverrides, parseRecipe, presetText, withBf16Buckets } from '@circlet/recipe';
 import { startRuntime, tensorflowEngine } from '@circlet/tensorflow';
 import { createTrainer, createCommitFlags } from '@circlet/training';
@@ -13,28 +14,27 @@ import type { CountedConfiguration, HostTime } from './counts.ts';
 const WARM_UP_STEPS = 30;
 const TIMED_STEPS = 21;
 
-/** At this speed, several gradient buckets are in flight at once, as with a late peer or a link of 10 Gbit/s. */
-const BYTES_PER_MS = 1e6;
-
 /**
  * Returns rank 0 of a process group whose collectives wait, but compute nothing: sums stay as they are, and peers
  * contribute zeros.
  */
-function groupWithoutPeers(size: number): Group {
+function groupWithoutPeers(size: number, megabyteUs: number): Group {
   let linkFreeMs = 0;
-  const transfer = async (buffers: readonly ArrayBufferView[]): Promise<void> => {
-    const ms = buffers.reduce((sum, { byteLength }) => sum + byteLength, 0) / BYTES_PER_MS;
-    linkFreeMs = Math.max(linkFreeMs, performance.now()) + ms;
+  const transfer = async (buffers: readonly ArrayBufferView[], name = 'an op'): Promise<void> => {
+    const bytes = buffers.reduce((sum, { byteLength }) => sum + byteLength, 0);
+    note(`${name} begins with ${bytes.toLocaleString('en')} bytes`);
+    linkFreeMs = Math.max(linkFreeMs, performance.now()) + (bytes * megabyteUs) / 1e9;
     const waitMs = linkFreeMs - performance.now();
     await (waitMs < 1 ? nextTurn() : sleep(waitMs));
+    note(`${name} ends`);
   };
   const collectives: Partial<Group> = {
     rank: 0,
     size,
-    allReduce: (buffers) => transfer([buffers].flat()),
-    reduceScatter: (all, counts) => transfer([all]).then(() => all.slice(0, counts[0])),
-    async allGather(local, counts) {
-      await transfer([local]);
+    allReduce: (buffers, options) => transfer([buffers].flat(), options?.name),
+    reduceScatter: (all, counts, options) => transfer([all], options?.name).then(() => all.slice(0, counts[0])),
+    async allGather(local, counts, options) {
+      await transfer([local], options?.name);
       const OfSameType = local.constructor as new (length: number) => typeof local;
       return new OfSameType(counts.reduce((sum, count) => sum + count));
     },
@@ -42,14 +42,15 @@ function groupWithoutPeers(size: number): Group {
   return collectives as Group;
 }
 
-const { preset, numClasses, worldSize, overrides } = JSON.parse(process.argv[2] ?? '') as CountedConfiguration;
+const configuration = JSON.parse(process.argv[2] ?? '') as CountedConfiguration;
+const { preset, numClasses, worldSize, overrides, reducedMegabyteUs = 1_000 } = configuration;
 const recipe = withBf16Buckets(applyOverrides(parseRecipe(presetText(preset)), { precision: 'bf16', ...overrides }));
 const countsBytes = process.argv[3] === 'bytes';
 // A GPU worker has two inter-op threads. With one, the log has the ops in order.
 await using engine = tensorflowEngine(startRuntime({ intraOpThreads: 2, interOpThreads: countsBytes ? 1 : 2 }));
 await using trainer = createTrainer({
   engine,
-  group: groupWithoutPeers(worldSize),
+  group: groupWithoutPeers(worldSize, reducedMegabyteUs),
   recipe,
   numClasses,
   numShards: worldSize,
@@ -107,5 +108,6 @@ if (countsBytes) {
   await runStep((label) => process.stderr.write(`\nPHASE ${label}\n`));
 } else {
   console.log(JSON.stringify(await timeSteps()));
-  await runStep(mark);
+  const numLogged = process.argv[3] === 'timeline' ? TIMED_STEPS : 1;
+  for (let step = 0; step < numLogged; step++) await runStep(mark);
 }

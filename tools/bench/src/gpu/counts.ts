@@ -1,5 +1,12 @@
 import { fileURLToPath } from 'node:url';
-import { countEvents, type Installation, type LogEvent, runOnNullGpu, section } from '@circlet/null-gpu';
+import {
+  countEvents,
+  type Installation,
+  type LogEvent,
+  type NullGpuOptions,
+  runOnNullGpu,
+  section,
+} from '@circlet/null-gpu';
 import type { OverrideValue } from '@circlet/recipe';
 import { columns, median } from '../report.ts';
 
@@ -10,6 +17,8 @@ export interface CountedConfiguration {
   readonly numClasses: number;
   readonly worldSize: number;
   readonly overrides?: Readonly<Record<string, OverrideValue>>;
+  /** How long the all-reduce takes for each megabyte. Default: 1,000, so that several buckets are in flight at once. */
+  readonly reducedMegabyteUs?: number;
 }
 
 export interface HostTime {
@@ -24,21 +33,30 @@ export interface HostTime {
 /** What one step asks of the driver, the host's median time for it, and the mean number of collections. */
 export interface StepCounts extends HostTime {
   readonly name: string;
-  /** A call of cuDNN or cuBLAS counts as one launch. */
+  /** The launches without CUDA graphs. A call of cuDNN or cuBLAS counts as one. */
   readonly launches: number;
+  /** The launches that remain with CUDA graphs, and the nodes of those graphs that get new addresses. */
+  readonly submissions: number;
+  readonly graphUpdates: number;
   readonly applyLaunches: number;
   /** Memsets and copies within the device, which cost the host about as much as a launch. */
   readonly deviceCopies: number;
   readonly hostCopies: number;
   readonly megabytesToHost: number;
   readonly synchronisations: number;
-  /** The number of launches of each kernel, by its mangled name. */
+  /** The number of launches of each kernel outside CUDA graphs, by its mangled name. */
   readonly kernels: Readonly<Record<string, number>>;
 }
 
 /** The coordinator resolves `head.sharded: auto` to true for so many classes. */
 const SHARDED = { 'head.sharded': true };
-const FACE = { preset: 'face-r100', numClasses: 360_232, worldSize: 8, overrides: SHARDED };
+export const FACE: CountedConfiguration = {
+  name: 'face-r100',
+  preset: 'face-r100',
+  numClasses: 360_232,
+  worldSize: 8,
+  overrides: SHARDED,
+};
 const REID = { preset: 'reid-r50', numClasses: 751, worldSize: 8 };
 
 /** `circlet train` fine-tunes this network on one GPU, with a learning rate that falls from block to block. */
@@ -58,34 +76,47 @@ const VIT = {
 
 /** The numbers of classes are those of Glint360K and Market-1501. */
 export const COUNTED_CONFIGURATIONS: readonly CountedConfiguration[] = [
-  { name: 'face-r100', ...FACE },
+  FACE,
   { name: 'reid-r50', ...REID, overrides: { 'model.batchNorm': 'per-shard' } },
   { name: 'reid-r50, SyncBN', ...REID, overrides: { 'model.batchNorm': 'synchronised' } },
   { name: 'ViT-S/14, AdamW', preset: 'retrieval', numClasses: 100, worldSize: 1, overrides: VIT },
 ];
 
-/** Runs steps of rank 0 on the null GPU, with an all-reduce that only waits, and counts the last one. */
-export async function countStep(installation: Installation, configuration: CountedConfiguration): Promise<StepCounts> {
+/** Runs counted-rank.ts on the null GPU, with the XLA flags that users get. */
+export async function runCountedRank(
+  installation: Installation,
+  configuration: CountedConfiguration,
+  mode: 'counts' | 'timeline',
+  machine: NullGpuOptions = {},
+): Promise<{ readonly stdout: string; readonly events: readonly LogEvent[] }> {
   const program = fileURLToPath(new URL('./counted-rank.js', import.meta.url));
   const { exitCode, stdout, stderr, logs } = await runOnNullGpu(
     installation,
-    [process.execPath, program, JSON.stringify(configuration)],
-    { timing: true, env: { CUDA_VISIBLE_DEVICES: '0', UV_THREADPOOL_SIZE: '16' } },
+    [process.execPath, program, JSON.stringify(configuration), mode],
+    { ...machine, timing: true, xlaDefaults: true, env: { CUDA_VISIBLE_DEVICES: '0', UV_THREADPOOL_SIZE: '16' } },
   );
   if (exitCode !== 0) throw new Error(`The step of ${configuration.name} failed on the null GPU:\n${stderr}`);
-  const events = logs.flatMap((log) => log.events);
+  return { stdout, events: logs.flatMap((log) => log.events) };
+}
+
+/** Runs steps of rank 0 on the null GPU, with an all-reduce that only waits, and counts the last one. */
+export async function countStep(installation: Installation, configuration: CountedConfiguration): Promise<StepCounts> {
+  const { stdout, events } = await runCountedRank(installation, configuration, 'counts');
   return stepCounts(configuration.name, events, JSON.parse(stdout) as HostTime[]);
 }
 
 function stepCounts(name: string, events: readonly LogEvent[], times: readonly HostTime[]): StepCounts {
   const step = ['check', 'gradients', 'apply'].flatMap((label) => section(events, label));
-  const { launches, memsets, deviceToDevice, deviceToHost, hostToDevice, syncs } = countEvents(step);
+  const counts = countEvents(step);
+  const { memsets, deviceToDevice, deviceToHost, hostToDevice, syncs } = counts;
   const kernels: Record<string, number> = {};
   for (const event of step) if (event.kind === 'launch') kernels[event.kernel] = (kernels[event.kernel] ?? 0) + 1;
   return {
     name,
-    launches,
-    applyLaunches: countEvents(section(events, 'apply')).launches,
+    launches: counts.kernels,
+    submissions: counts.launches,
+    graphUpdates: counts.graphUpdates,
+    applyLaunches: countEvents(section(events, 'apply')).kernels,
     deviceCopies: memsets.count + deviceToDevice.count,
     hostCopies: deviceToHost.count + hostToDevice.count,
     megabytesToHost: deviceToHost.bytes / 1e6,
@@ -101,6 +132,8 @@ const NAME_WIDTH = 22;
 const HEADINGS = [
   'launches',
   'in apply',
+  'submitted',
+  'updates',
   'on device',
   'transfers',
   'MB out',
@@ -114,11 +147,12 @@ export const COUNTS_HEADER: string =
   'rank 0, null GPU'.padEnd(NAME_WIDTH) + HEADINGS.map((heading) => heading.padStart(10)).join('');
 
 export function countsRow(counts: StepCounts): string {
-  const { launches, applyLaunches, deviceCopies, hostCopies, megabytesToHost, synchronisations } = counts;
-  const values = [launches, applyLaunches, deviceCopies, hostCopies, megabytesToHost, synchronisations];
+  const { launches, applyLaunches, submissions, graphUpdates } = counts;
+  const { deviceCopies, hostCopies, megabytesToHost, synchronisations } = counts;
   return (
     counts.name.padEnd(NAME_WIDTH) +
-    columns(values, 0) +
+    columns([launches, applyLaunches, submissions, graphUpdates], 0) +
+    columns([deviceCopies, hostCopies, megabytesToHost, synchronisations], 0) +
     columns([counts.cpuMs, counts.applyCpuMs, counts.fullCollections], 1)
   );
 }

@@ -9,6 +9,7 @@ import { timeCopies } from './copies.ts';
 import { COUNTED_CONFIGURATIONS, COUNTS_HEADER, countsRow, countStep, type StepCounts } from './counts.ts';
 import { type GpuOptions, parseOptions, USAGE } from './options.ts';
 import { timeScaling } from './scaling.ts';
+import { printTimeline } from './timeline.ts';
 
 async function printCounts({ json }: GpuOptions): Promise<void> {
   const installation = installNullGpu();
@@ -40,7 +41,8 @@ async function printBytes({ classes, peerPython, json }: GpuOptions): Promise<vo
 async function bench(options: GpuOptions): Promise<void> {
   if (options.counts) await printCounts(options);
   if (options.bytes) await printBytes(options);
-  if (options.counts || options.bytes) return;
+  if (options.timeline) await printTimeline(installNullGpu(), options);
+  if (options.counts || options.bytes || options.timeline) return;
   const scaling = await timeScaling(options);
   if (options.cpuWorkers !== null) {
     if (options.json) console.log(JSON.stringify({ scaling }));

@@ -7,6 +7,9 @@ describe('the command line of bench:gpu', () => {
     expect(parseOptions([])).toEqual({
       counts: false,
       bytes: false,
+      timeline: false,
+      deviceTimes: { productUs: 75, kernelUs: 8, copiedMegabyteUs: 40 },
+      reducedMegabyteUs: 120,
       cpuWorkers: null,
       full: false,
       pairs: 20,
@@ -21,6 +24,8 @@ describe('the command line of bench:gpu', () => {
     const args = [
       '--counts',
       '--bytes',
+      '--timeline',
+      '--speeds=4,3,2,0',
       '--cpu-workers=2',
       '--full',
       '--pairs=3',
@@ -32,6 +37,9 @@ describe('the command line of bench:gpu', () => {
     expect(parseOptions(args)).toEqual({
       counts: true,
       bytes: true,
+      timeline: true,
+      deviceTimes: { productUs: 4, kernelUs: 3, copiedMegabyteUs: 2 },
+      reducedMegabyteUs: 0,
       cpuWorkers: 2,
       full: true,
       pairs: 3,
@@ -45,6 +53,7 @@ describe('the command line of bench:gpu', () => {
 
   it('says what is wrong', () => {
     expect(() => parseOptions(['--pairs=0'])).toThrow(BenchUsageError);
+    expect(() => parseOptions(['--speeds=75,8'])).toThrow(/four numbers/);
     expect(() => parseOptions(['--device=gpu'])).toThrow(/--device/);
   });
 });
