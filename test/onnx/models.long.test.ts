@@ -3,13 +3,13 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { cacheFolder } from '@circlet/common';
 import { initialBuffers, initialParameters } from '@circlet/backbone';
 import { onnxNetwork } from '@circlet/backbone/onnx';
 import { type NamedTensor, readSafetensors } from '@circlet/checkpoint';
 import { readOnnxModel } from '@circlet/weights';
 import * as tf from '@tensorflow/tfjs-core';
 import { expect, it } from 'vitest';
-import { cacheDirectory } from '../../packages/runtime/tensorflow/src/install/location.ts';
 import { type HostTensor, mapValues, runCompiled } from './support.ts';
 
 // CIRCLET_EXPORT_PYTHON names a Python with the packages that export_models.py lists.
@@ -17,7 +17,7 @@ import { type HostTensor, mapValues, runCompiled } from './support.ts';
 const python = process.env['CIRCLET_EXPORT_PYTHON'] ?? '';
 const script = join(import.meta.dirname, 'export_models.py');
 const scriptHash = createHash('sha256').update(readFileSync(script)).digest('hex').slice(0, 16);
-const folder = join(cacheDirectory(), 'onnx-test-models', scriptHash);
+const folder = join(cacheFolder(), 'onnx-test-models', scriptHash);
 const EXPORT_DEADLINE_MS = 3_600_000;
 
 /** Exporting takes minutes, so the models stay in the cache until the script changes. It adds those that are missing. */

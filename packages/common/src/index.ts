@@ -7,6 +7,7 @@ export {
   writePartial,
   writeWhole,
 } from './atomic-write.ts';
+export { cacheFolder } from './cache-folder.ts';
 export { decodeText, decodeUtf8OrWindows, utf16ByteOrder } from './decode-text.ts';
 export {
   CircletError,

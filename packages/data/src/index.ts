@@ -52,7 +52,7 @@ export { subset } from './core/subset.ts';
 export { isUnknownLabel } from './core/unknown-labels.ts';
 export { openZip } from './core/zip.ts';
 export { type EmojiOptions, openEmoji } from './formats/emoji/open-emoji.ts';
-export { defaultCacheDir } from './formats/emoji/pixel-cache.ts';
+export { defaultCacheDir } from './core/cache-dir.ts';
 export * from './errors.ts';
 export {
   type IjbImages,

@@ -71,7 +71,7 @@ export async function twoNodes(place: Place, names: readonly [string, string] = 
         `mount --bind ${disk}.hosts /etc/hosts`,
         `mount --bind ${disk} runs`,
       ],
-      ...['/run', '/mnt', '/dev/shm'].map((folder) => `mount -t tmpfs none ${folder}`),
+      ...['/run', '/mnt', '/var/cache', '/dev/shm'].map((folder) => `mount -t tmpfs none ${folder}`),
       ...['echo ready', 'exec sleep infinity'],
     ];
     const holder = start('unshare', ['--net', '--mount', '--uts', 'sh', '-c', setUp.join(' && ')], { cwd: place.path });

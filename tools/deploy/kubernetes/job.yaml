@@ -93,6 +93,8 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /mnt/data, readOnly: true }
             - { name: runs, mountPath: /mnt/runs }
+            # A restarted pod finds the index of a RecordIO set here. If NFS squashes root, create the folder first.
+            - { name: runs, mountPath: /var/cache/circlet/data, subPath: cache }
             - { name: secret, mountPath: /run/secrets/circlet, readOnly: true }
             - { name: shm, mountPath: /dev/shm }
       volumes:

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rm, stat, utimes } from 'node:fs/promises';
-import { homedir } from 'node:os';
-import { isAbsolute, join } from 'node:path';
+import { join } from 'node:path';
 import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
+import { cacheFolder } from '@circlet/common';
 import { StorageLocalDiskError } from './errors.ts';
 import { type RangePlan, rangeReader, type ReadRange } from './range-reader.ts';
 import { numberFromEnvironment } from './s3-client.ts';
@@ -32,8 +32,7 @@ const THREAD_TIMEOUT_MS = 600_000;
 
 /** Returns the folder for what is downloaded from S3: `$XDG_CACHE_HOME/circlet/s3`, by default `~/.cache/circlet/s3`. */
 export function s3CacheFolder(): string {
-  const xdg = process.env['XDG_CACHE_HOME'] ?? '';
-  return join(isAbsolute(xdg) ? xdg : join(homedir(), '.cache'), 'circlet', 's3');
+  return join(cacheFolder(), 's3');
 }
 
 /**

@@ -5,7 +5,7 @@ import type { Pixels } from '@circlet/pixels';
 import type { Item } from '../contract.ts';
 import type { ImageDataset, ImageLocation } from '../core/image-dataset.ts';
 import { DataStorageError, HeicDecoderMissingError, NoFaceError } from '../errors.ts';
-import { defaultCacheDir } from '../formats/emoji/pixel-cache.ts';
+import { defaultCacheDir } from '../core/cache-dir.ts';
 import { imageDigest } from '../image/digest.ts';
 import { type ImageReader, imageReader, photoOf } from '../image/read-image.ts';
 import type { RangeOptions } from '../image/value-range.ts';

@@ -14,7 +14,7 @@ import { openWindow } from '../core/window.ts';
 import { DataError, FormatError, FormatUnsupportedError, NoImagesError } from '../errors.ts';
 import { MAX_ENTRY_NAME_BYTES, MAX_FOLDER_DEPTH } from '../limits.ts';
 import { buildFileOnce } from './emoji/build-once.ts';
-import { defaultCacheDir } from './emoji/pixel-cache.ts';
+import { defaultCacheDir } from '../core/cache-dir.ts';
 import { asDataError } from './folder.ts';
 import { assertNotArchivedBenchmark } from './kinds.ts';
 import { isWebDatasetShard, openWebDataset } from './webdataset/open-webdataset.ts';

@@ -2,9 +2,9 @@ import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
+import { cacheFolder } from '@circlet/common';
 import { HAS_UTF8_ENVIRONMENT } from '@circlet/common/system';
 import protobuf from 'protobufjs/minimal.js';
-import { cacheDirectory } from './install/location.ts';
 import { processorFlags } from './hardware/cpu-flags.ts';
 import type { Gpu } from './hardware/nvidia-smi.ts';
 import { tryOr } from './try-or.ts';
@@ -29,7 +29,7 @@ interface GpuTarget extends Pick<Gpu, 'name' | 'capability'> {
  *
  * @param gpu - The GPU of this process. Without it, only code for the CPU is kept.
  */
-export function enableXlaCache(version: string, cache: string = cacheDirectory(), gpu?: GpuTarget): void {
+export function enableXlaCache(version: string, cache: string = cacheFolder(), gpu?: GpuTarget): void {
   const flags = process.env['TF_XLA_FLAGS'] ?? '';
   if (flags.includes('tf_xla_persistent_cache_directory')) return;
   // Hosts may share the cache, but machine code is specific to a CPU model.

@@ -1,7 +1,8 @@
 import { fingerprintOf, imageDataset, type ImageDataset } from '../../core/image-dataset.ts';
 import type { ProgressOptions } from '../../core/walk-progress.ts';
 import { readCatalogue } from './catalogue.ts';
-import { cachedPixels, defaultCacheDir } from './pixel-cache.ts';
+import { defaultCacheDir } from '../../core/cache-dir.ts';
+import { cachedPixels } from './pixel-cache.ts';
 import { emojiImageBytes, emojiSets, emojiSide } from './sets.ts';
 
 export interface EmojiOptions extends ProgressOptions {

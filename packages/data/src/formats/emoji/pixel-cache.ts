@@ -1,7 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { homedir } from 'node:os';
-import { isAbsolute, join } from 'node:path';
+import { join } from 'node:path';
 import { loadSharp } from '../../image/sharp.ts';
 import { buildOnce } from './build-once.ts';
 import type { EmojiDrawing } from './catalogue.ts';
@@ -9,15 +8,6 @@ import { emojiImageBytes, emojiSets, emojiSide } from './sets.ts';
 
 /** The pixels are followed by their SHA-256, so that a damaged file is detected and rebuilt. */
 const digestBytes = 32;
-
-/**
- * Returns the default cache folder: `$XDG_CACHE_HOME/circlet/data`, or `~/.cache/circlet/data`. The XDG specification
- * says to ignore the variable when it is not an absolute path.
- */
-export function defaultCacheDir(): string {
-  const fromEnvironment = process.env['XDG_CACHE_HOME'] ?? '';
-  return join(isAbsolute(fromEnvironment) ? fromEnvironment : join(homedir(), '.cache'), 'circlet', 'data');
-}
 
 /** Returns the cache file of the emoji data set's pixels, [N, 32, 32, 3], built if needed. @throws DataCacheError */
 export async function cachedPixels(

@@ -12,7 +12,7 @@ import { READER_VERSION, type ReaderOptions } from '../../core/reader-version.ts
 import { textLines } from '../../core/text-lines.ts';
 import { type ProgressOptions, walkProgress } from '../../core/walk-progress.ts';
 import { FormatError, NoImagesError } from '../../errors.ts';
-import { defaultCacheDir } from '../emoji/pixel-cache.ts';
+import { defaultCacheDir } from '../../core/cache-dir.ts';
 import { asDataError } from '../folder.ts';
 import { keysInFileOrder } from './keys.ts';
 import { type WalkedRecord, walkRecords } from './walk.ts';
@@ -58,6 +58,12 @@ export async function openRecordIO(
   if (numShared > 0) {
     caveats.push(
       `${name}: ${numShared} labels occur in several .rec files, and each counts as one class. If the files number their classes separately, pass each as its own --data`,
+    );
+  }
+  const numInexact = classes.filter((label) => Number(label) >= MAX_EXACT_FLOAT32).length;
+  if (numInexact > 0) {
+    caveats.push(
+      `${name}: ${numInexact} labels are 2^24 = 16,777,216 or more. RecordIO stores a label as float32, so neighbouring numbers that large may have merged into one class. Number the classes from 0, and pack the file again`,
     );
   }
   if (numWithoutImage > 0) caveats.push(`${name}: ${numWithoutImage} records without an image are skipped`);
@@ -221,7 +227,7 @@ interface ClassRange {
   readonly end: number;
 }
 
-/** The ranges are stored as float32 labels, which hold integers exactly up to this value. */
+/** Labels and ranges are stored as float32, which holds integers exactly up to this value. */
 const MAX_EXACT_FLOAT32 = 2 ** 24;
 
 /**

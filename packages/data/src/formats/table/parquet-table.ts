@@ -8,7 +8,7 @@ import type { FileMetaData, SchemaTree } from 'hyparquet';
 import { READER_VERSION } from '../../core/reader-version.ts';
 import { DataCacheError, DataError, DataTableError } from '../../errors.ts';
 import { buildFileOnce } from '../emoji/build-once.ts';
-import { defaultCacheDir } from '../emoji/pixel-cache.ts';
+import { defaultCacheDir } from '../../core/cache-dir.ts';
 import { asDataError } from '../folder.ts';
 import { cellsOf, type ReadOptions, type Table } from './table.ts';
 

@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { cacheFolder } from '@circlet/common';
 import { abandonedDrafts, acquireLock, keepAlive, ownerTag } from '@circlet/common/shared-cache';
 import { renameSync } from '@circlet/common/system';
 import { InstallError } from '../errors.ts';
@@ -7,7 +8,6 @@ import { checkSpace, diskFull, isFull, makeWritable, NEEDED_BYTES } from './disk
 import { downloadPinnedWheel, packageIndex } from './download.ts';
 import { pipSettings } from './pip-settings.ts';
 import {
-  cacheDirectory,
   COMPLETE_MARK,
   hasLibraries,
   installDirectory,
@@ -50,7 +50,7 @@ export interface InstallReporter {
  * @throws InstallError
  */
 export async function installTensorflow(options: InstallOptions): Promise<string> {
-  const { machine, report, cache = cacheDirectory(), signal } = options;
+  const { machine, report, cache = cacheFolder(), signal } = options;
   const choice = chooseWheel(machine);
   const installation = installDirectory(choice.flavour, cache);
   if (isInstalled(installation)) {

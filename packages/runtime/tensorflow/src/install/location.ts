@@ -1,7 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { commandLine, replaceFileSync } from '@circlet/common';
+import { cacheFolder, commandLine, replaceFileSync } from '@circlet/common';
 import { RuntimeMissingError } from '../errors.ts';
 
 /** The TensorFlow release whose libraries are installed. */
@@ -12,13 +11,8 @@ export type Flavour = 'cpu' | 'gpu';
 /** What the user chose with `circlet install`: a folder of libraries, or the build to download. */
 export type Choice = { readonly directory: string } | { readonly flavour: Flavour };
 
-/** Returns the cache that all checkouts of Circlet share: `$XDG_CACHE_HOME/circlet`, or else `~/.cache/circlet`. */
-export function cacheDirectory(): string {
-  return join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'circlet');
-}
-
 /** Returns the folder in which a build is installed. The wheels' layout is kept below it. */
-export function installDirectory(flavour: Flavour, cache: string = cacheDirectory()): string {
+export function installDirectory(flavour: Flavour, cache: string = cacheFolder()): string {
   return join(cache, 'tensorflow', `${TENSORFLOW_VERSION}-${flavour}-${process.platform}-${process.arch}`);
 }
 
@@ -58,7 +52,7 @@ export interface RuntimeLocation {
  * @throws RuntimeMissingError when there are none, or the named or chosen folder has no libraries
  */
 export function locateRuntime(
-  cache: string = cacheDirectory(),
+  cache: string = cacheFolder(),
   { forCpu = false }: { readonly forCpu?: boolean } = {},
 ): RuntimeLocation {
   const named = process.env['CIRCLET_TENSORFLOW_DIR'];
@@ -81,12 +75,12 @@ export function locateRuntime(
 }
 
 /** Whether a folder of libraries is the CPU build that `circlet install` downloads. */
-export function isCpuBuild(directory: string, cache: string = cacheDirectory()): boolean {
+export function isCpuBuild(directory: string, cache: string = cacheFolder()): boolean {
   return resolve(directory) === resolve(libraryDirectory(installDirectory('cpu', cache)));
 }
 
 /** Returns the stored choice, or null if the build that fits the machine is to be downloaded. */
-export function readChoice(cache: string = cacheDirectory()): Choice | null {
+export function readChoice(cache: string = cacheFolder()): Choice | null {
   const file = choiceFile(cache);
   if (!existsSync(file)) return null;
   const text = readFileSync(file, 'utf8').trim();
@@ -94,7 +88,7 @@ export function readChoice(cache: string = cacheDirectory()): Choice | null {
 }
 
 /** Stores a choice, or removes it for null. @throws RuntimeMissingError when the chosen folder has no libraries */
-export function writeChoice(choice: Choice | null, cache: string = cacheDirectory()): void {
+export function writeChoice(choice: Choice | null, cache: string = cacheFolder()): void {
   const file = choiceFile(cache);
   if (choice === null) {
     rmSync(file, { force: true });

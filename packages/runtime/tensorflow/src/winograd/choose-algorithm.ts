@@ -2,13 +2,13 @@ import { createHash, randomUUID } from 'node:crypto';
 import { accessSync, constants, existsSync, linkSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
+import { cacheFolder } from '@circlet/common';
 import { arithmeticOf } from '../arithmetic.ts';
 import type { TfjsBackend } from '../backend/backend-contract.ts';
 import { type TracedProgram, traceProgram } from '../compile/traced-program.ts';
 import { numElements } from '../dtypes.ts';
 import type { ProgramDefinition } from '../engine.ts';
 import { RuntimeOptionsError } from '../errors.ts';
-import { cacheDirectory } from '../install/location.ts';
 import type { Runtime } from '../runtime.ts';
 import { tryOr } from '../try-or.ts';
 import { isDirectFaster } from './time-algorithms.ts';
@@ -54,7 +54,7 @@ function modeOf({ options }: Runtime): string {
 function choicesFolder(runtime: Runtime): string {
   const properties = [...arithmeticOf(runtime), runtime.options.intraOpThreads || availableParallelism()];
   const hash = createHash('sha256').update(properties.join('\n')).digest('hex').slice(0, 12);
-  return join(cacheDirectory(), 'tensorflow', `convolutions-${hash}`);
+  return join(cacheFolder(), 'tensorflow', `convolutions-${hash}`);
 }
 
 /**

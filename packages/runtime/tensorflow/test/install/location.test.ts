@@ -1,11 +1,11 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
+import { cacheFolder } from '@circlet/common';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { failure } from '../../../../../vitest.matchers.ts';
 import {
   COMPLETE_MARK,
-  cacheDirectory,
   installDirectory,
   libraryDirectory,
   locateRuntime,
@@ -94,5 +94,5 @@ it.each([
   ['', expect.stringMatching(/\.cache\/circlet$/) as string],
 ])('puts the cache where XDG_CACHE_HOME=%j says', (xdg, expected) => {
   vi.stubEnv('XDG_CACHE_HOME', xdg);
-  expect(cacheDirectory()).toEqual(expected);
+  expect(cacheFolder()).toEqual(expected);
 });

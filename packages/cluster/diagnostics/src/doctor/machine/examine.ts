@@ -1,6 +1,4 @@
-import { homedir } from 'node:os';
-import { join } from 'node:path';
-import { CIRCLET_VERSION } from '@circlet/common';
+import { cacheFolder, CIRCLET_VERSION } from '@circlet/common';
 import { tcpAddress } from '@circlet/protocol';
 import { listGpus } from '@circlet/tensorflow/hardware';
 import { check, type Finding } from '../finding.ts';
@@ -80,10 +78,4 @@ export async function loopbackFinding(host = '127.0.0.1'): Promise<Finding> {
         'ZeroMQ cannot connect to this host over 127.0.0.1; ' +
           'bring the interface up (ip link set lo up) and allow it in the firewall',
       );
-}
-
-/** Returns Circlet's cache folder, as packages/runtime/tensorflow/src/install/location.ts does. */
-function cacheFolder(environment: NodeJS.ProcessEnv): string {
-  const xdg = environment['XDG_CACHE_HOME'] ?? '';
-  return join(xdg === '' ? join(homedir(), '.cache') : xdg, 'circlet');
 }
