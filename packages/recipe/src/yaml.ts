@@ -1,3 +1,4 @@
+import { isRecord } from '@circlet/common';
 import { type CST, type Document, parseDocument, Parser } from 'yaml';
 import { RecipeInvalidError } from './errors.ts';
 import { MAX_RECIPE_ALIASES, MAX_RECIPE_BYTES, MAX_RECIPE_DEPTH, MAX_RECIPE_YAML_BYTES } from './limits.ts';
@@ -20,7 +21,23 @@ export function readYaml(text: string): unknown {
   }
   const value = valueOf(document);
   if (isValueDeeperThan(value, MAX_RECIPE_DEPTH)) throw tooDeep();
-  return value;
+  return withMergedKeys(value);
+}
+
+/**
+ * Applies YAML's merge key, as in `<<: *anchor`. A mapping's own keys win, and then those of the earlier mapping in a
+ * list. The library can merge too, but it would not count those aliases towards the limit.
+ */
+function withMergedKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withMergedKeys);
+  if (!isRecord(value)) return value;
+  const entries = Object.entries(value).map(([key, inner]) => [key, withMergedKeys(inner)] as const);
+  const { '<<': merged = [], ...own } = Object.fromEntries(entries);
+  const sources: unknown[] = [merged].flat();
+  if (!sources.every(isRecord)) {
+    throw new RecipeInvalidError(['<<: the merge key takes a mapping or a list of mappings, as in <<: *anchor']);
+  }
+  return Object.fromEntries([...sources.toReversed(), own].flatMap((mapping) => Object.entries(mapping)));
 }
 
 function assertAtMost(maxBytes: number, text: string): void {
