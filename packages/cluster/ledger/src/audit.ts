@@ -45,17 +45,15 @@ interface ExpectedCoverage {
   readonly findings: readonly Finding[];
 }
 
-/** Checks a ledger against the plan that follows from the recipe and the first generation's data. It does no I/O. */
+/** Checks a ledger against the plan that follows from the recipe and the last generation's data. It does no I/O. */
 export function auditLedger(recipe: Recipe, { records, damage, tornBytes }: StoredLedger): Audit {
   const history = replay(records);
   // Each surviving span is a stretch of consecutive batches, whose `steps` and `positions` are ranges [begin, end).
   const { generations, surviving } = history;
   const damageFindings: Finding[] =
     damage === null ? [] : [{ kind: 'damaged', text: `record ${damage.record}: ${damage.problem}` }];
-  const [first] = generations;
-  const { offsets, stepsPerEpoch = 0 } = generations.at(-1)?.plan ?? {};
-  const plan =
-    first === undefined ? null : planOf(recipe, { ...first.plan, ...(offsets && { offsets, stepsPerEpoch }) });
+  const last = generations.at(-1);
+  const plan = last === undefined ? null : planOf(recipe, last.plan);
   const findings =
     plan === null
       ? [...damageFindings, { kind: 'unfinished' as const, text: 'no generation has begun to train' }]
@@ -81,25 +79,37 @@ export function auditLedger(recipe: Recipe, { records, damage, tornBytes }: Stor
   };
 }
 
-/** Checks that all generations used the same order of the same data. */
+/** A resume may change these without changing the order. It trains on the same images, whatever the split is called. */
+const FREE_ON_RESUME: readonly string[] = ['totalSteps', 'offsets', 'unseenEvery', 'unseenBy'];
+
+/** Checks that each generation kept the order and the data of the one before it, and that the last followed the recipe. */
 function planFindings(plan: PositionPlan, generations: readonly GenerationHistory[], isFileIntact: boolean): Finding[] {
-  const findings: Finding[] = [];
-  for (const [index, { run, generation, plan: usedPlan }] of generations.entries()) {
-    // A resume may change `totalSteps`, so only the final generation must match. A damaged file may lack that one.
-    const isFinal = isFileIntact && index === generations.length - 1;
-    const wasResized = plan.offsets !== undefined && !isFinal && usedPlan.globalBatch !== plan.globalBatch;
-    for (const [name, expected] of Object.entries(wasResized ? withBatchOf(usedPlan, plan) : plan)) {
-      if ((name === 'totalSteps' || name === 'offsets') && !isFinal) continue;
-      const got = usedPlan[name as keyof PositionPlan];
-      if (isDeepStrictEqual(got, expected)) continue;
-      const text = `generation ${generation} of run ${run} trained with ${name} ${JSON.stringify(got)}, the recipe and its first run say ${JSON.stringify(expected)}`;
-      findings.push({ kind: 'plan', text });
-    }
-  }
-  return findings;
+  const differences = (from: PositionPlan, to: PositionPlan): { name: string; old: string; next: string }[] =>
+    (Object.keys(to) as (keyof PositionPlan)[])
+      .filter((name) => !isDeepStrictEqual(from[name], to[name]))
+      .map((name) => ({ name, old: JSON.stringify(from[name]), next: JSON.stringify(to[name]) }));
+  const changes = generations.slice(1).flatMap(({ run, generation, step, plan: used }, index) => {
+    const { plan: before } = generations[index] as GenerationHistory;
+    const expected = before.globalBatch === used.globalBatch ? before : withBatchOf(used, before);
+    return differences(expected, used)
+      .filter(({ name }) => !FREE_ON_RESUME.includes(name))
+      .map(
+        ({ name, old, next }) =>
+          `${name} changed from ${old} to ${next} when generation ${generation} of run ${run} resumed at step ${step}`,
+      );
+  });
+  const { run, generation, plan: last } = generations.at(-1) as GenerationHistory;
+  // A damaged file may lack the final generation, whose length alone must match the recipe.
+  const edits = differences(last, plan)
+    .filter(({ name }) => isFileIntact || !FREE_ON_RESUME.includes(name))
+    .map(
+      ({ name, old, next }) =>
+        `generation ${generation} of run ${run} trained with ${name} ${old}, but the recipe says ${next}`,
+    );
+  return [...changes, ...edits].map((text) => ({ kind: 'plan', text }));
 }
 
-/** Returns `plan` with the batch size of an earlier run, whose position a resume has converted. */
+/** Returns `plan` with the batch size of a later run, which has converted its position. */
 function withBatchOf({ globalBatch, stepsPerEpoch }: PositionPlan, plan: PositionPlan): PositionPlan {
   const sampler =
     typeof plan.sampler === 'string' ? plan.sampler : { ...plan.sampler, P: globalBatch / plan.sampler.K };

@@ -300,6 +300,20 @@ describe('auditLedger', () => {
       expect(textsOf([trained(0, TOTAL)], 'plan', { ...began, plan })).toEqual([naming('3 steps', 13, 'got 5')]);
     });
 
+    it('the step at which a resume changed the seed, and no other name of the same split', () => {
+      const job = new Job(recipe);
+      const first = job.begin(0, 0);
+      for (let step = 0; step < 5; step++) first.trained({ step, batch: step });
+      first.end('stopped');
+      job.close();
+      const changed = { ...recipe, seed: 7, data: { ...recipe.data, unseenEvery: 9 } };
+      const second = job.begin(5, 5, { plan: planned(changed) });
+      for (let step = 5; step < TOTAL; step++) second.trained({ step, batch: step });
+      second.end('complete');
+      const { findings } = audit(job.close(), changed);
+      expect(findings.map(({ text }) => text)).toEqual([naming('seed', 'from 1 to 7', 'step 5')]);
+    });
+
     it('runs of one job on other data', () => {
       const job = new Job(recipe);
       const first = job.begin(0, 0);
