@@ -2,3 +2,4 @@
 export type { Gallery, GalleryRow, ImageMap, ModelSummary, PairScores, Places, Sheet } from './model-summary.ts';
 export { nearest } from './nearest.ts';
 export { PUBLISHED_THRESHOLD_KEY } from './published-threshold.ts';
+export { flattenRecipe } from './flatten-recipe.ts';

@@ -16,9 +16,9 @@ describe('recipeDifference', () => {
     expect(recipeDifference([base, base, other])).toEqual([
       { key: 'model.depth', values: ['18', '18', '50'] },
       { key: 'model.inputShape', values: ['[32,32,3]', '[32,32,3]', '[64,64,3]'] },
-      { key: 'losses[0].kind', values: ['"pair-circle"', '"pair-circle"', '"triplet"'] },
-      { key: 'losses[0].gamma', values: ['80', '80', null] },
-      { key: 'losses[0].margin', values: [null, null, '0.2'] },
+      { key: 'losses.0.kind', values: ['"pair-circle"', '"pair-circle"', '"triplet"'] },
+      { key: 'losses.0.gamma', values: ['80', '80', null] },
+      { key: 'losses.0.margin', values: [null, null, '0.2'] },
       { key: 'losses[1].kind', values: [null, null, '"softmax"'] },
     ]);
   });

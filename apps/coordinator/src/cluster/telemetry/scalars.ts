@@ -1,3 +1,4 @@
+import { flattenRecipe } from '@circlet/common/internal';
 import type { ControlMessage } from '@circlet/protocol';
 import { type Recipe, withoutGraph } from '@circlet/recipe';
 import type { Report } from '../output/report.ts';
@@ -45,12 +46,11 @@ export function finalScalars({ steps, scores, threshold }: FinalReport): StepSca
 
 /** Returns a recipe's values under the keys that `--set` takes, such as `losses.0.gamma`. */
 export function hyperparametersOf(recipe: Recipe): Hyperparameters {
-  const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
-  const leaves = (key: string, value: unknown): [string, Hyperparameters[string]][] => {
-    if (typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean') return [[key, value]];
-    if (!isObject(value)) return [];
-    if (Array.isArray(value) && !value.some(isObject)) return [[key, JSON.stringify(value)]];
-    return Object.entries(value).flatMap(([name, entry]) => leaves(key === '' ? name : `${key}.${name}`, entry));
-  };
-  return Object.fromEntries(leaves('', withoutGraph(recipe)));
+  const entries = [...flattenRecipe(withoutGraph(recipe))];
+  return Object.fromEntries(
+    entries.map(([key, value]) => [
+      key,
+      (Array.isArray(value) ? JSON.stringify(value) : value) as Hyperparameters[string],
+    ]),
+  );
 }
