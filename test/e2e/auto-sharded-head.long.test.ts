@@ -27,3 +27,20 @@ it.each([
   expect(trained.head.sharded).toBe(sharded);
   expect((await auditOf(place, 'run')).kinds).toEqual([]);
 });
+
+it('head.sharded: auto is decided again for the workers of a resumed run', async () => {
+  using place = temporaryPlace();
+  const recipe = place.recipe({ steps: 2, losses: LARGE });
+  const settings = ['--set=model.embeddingDimension=1024', '--skip-embeddings'];
+  await using first = launch(place, [`--recipe=${recipe}`, ...settings, '--run-dir=one', '--workers=1', '--steps=1']);
+  await succeeded(first);
+  await using second = launch(place, [
+    '--resume=one',
+    '--skip-embeddings',
+    '--run-dir=two',
+    '--workers=2',
+    '--steps=2',
+  ]);
+  expect(await succeeded(second)).toContain('now sharded');
+  expect(place.events('two').some(({ event }) => event === 'head sharded')).toBe(true);
+});

@@ -42,7 +42,8 @@ const START = ['--recipe=recipe.yaml', '--set=model.initialWeights=start/model.s
 const COMPARE = ['--set=validation.keepPretrained=true', '--set=validation.interpolate=true'];
 interface Report {
   readonly scores: { readonly mapAtR: number };
-  readonly candidates: readonly { readonly name: string }[];
+  readonly pretrained: { readonly mapAtR: number };
+  readonly modelStep: number;
 }
 const reportOf = (folder: string) =>
   JSON.parse(readFileSync(join(place.path, folder, 'report.json'), 'utf8')) as Report;
@@ -55,7 +56,16 @@ it('two workers that cache the frozen layers report the score that evaluate comp
 
 it('a resumed run that freezes trained layers does not call their output pretrained', async () => {
   await launch('whole', ...START, '--workers=1', '--steps=2');
-  const flags = ['--resume=whole', FREEZE, '--workers=1', '--steps=4', ...COMPARE];
-  expect(await launch('late', ...flags)).toContain('some layers were trained before they were frozen');
-  expect(reportOf('late').candidates.filter(({ name }) => name.includes('pretrained'))).toEqual([]);
+  await launch('late', '--resume=whole', FREEZE, '--workers=1', '--steps=4', ...COMPARE);
+  await launch('early', ...START, ...COMPARE, '--workers=1', '--steps=1');
+  expect(reportOf('late').pretrained.mapAtR).toBeCloseTo(reportOf('early').pretrained.mapAtR, 4);
+});
+
+it('a best model from before its layers were frozen is scored with its own layers', async () => {
+  const validating = ['--workers=1', '--validate-every=2', '--set=validation.metric=mapAtR'];
+  await launch('good', ...START, ...validating, '--steps=2');
+  await launch('spoiled', '--resume=good', '--lr=1', '--steps=4');
+  await launch('frozen', '--resume=spoiled', FREEZE, '--steps=6');
+  expect(reportOf('frozen').modelStep).toBe(2);
+  expect(reportOf('frozen').scores.mapAtR).toBeCloseTo(reportOf('good').scores.mapAtR, 4);
 });

@@ -37,15 +37,12 @@ describe('shardsFor', () => {
   it.each([
     ['as they were, for fewer workers', 1, {}, 2],
     ['anew, for more workers', 3, {}, 4],
-    [
-      'anew, where a batch of another size has no such shards',
-      1,
-      { 'batch.global': 129, 'data.sampler.P': 43, 'data.sampler.K': 3 },
-      1,
-    ],
+    ['into fewer, for half the batch', 1, { 'batch.global': 64, 'data.sampler': 'shuffled' }, 1],
+    ['into more, for twice the batch', 2, { 'batch.global': 256, 'data.sampler': 'shuffled' }, 4],
+    ['into those of the nearest size', 1, { 'batch.global': 129, 'data.sampler.P': 43, 'data.sampler.K': 3 }, 3],
     ['as the recipe says', 1, { 'batch.shardSize': 32 }, 4],
-  ])('splits the batch of a resumed run that had two micro-batches %s', (_how, workers, changes, expected) => {
-    expect(microBatchesFor(applyOverrides(quickstart, changes), workers, 2)).toBe(expected);
+  ])('splits the batch of a resumed run that had two micro-batches of 64 %s', (_how, workers, changes, expected) => {
+    expect(microBatchesFor(applyOverrides(quickstart, changes), workers, 64)).toBe(expected);
   });
 
   it('refuses more workers than the recipe has micro-batches', () => {

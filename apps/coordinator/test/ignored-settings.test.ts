@@ -147,3 +147,18 @@ it("says why the face model cannot be fetched, without the Hub's remedy", async 
   await expect(fetching).rejects.toEqual(usageError('HF_HUB_OFFLINE', '--faces'));
   await expect(fetching).rejects.not.toThrow('models--opencv');
 });
+
+it.each([
+  [
+    '{ mean: [0.485, 0.456, 0.406], std: [0.229, 0.224, 0.225] }',
+    [naming('mean', 123.675), naming('deviation', 58.395)],
+  ],
+  ['{ mean: [0], std: [0.5] }', [naming('deviation', 127.5)]],
+  ['{ mean: [0], std: [1] }', []],
+  ['{ mean: [123, 117, 104], std: [1] }', []],
+])('keeps the normalization %s, and warns if it looks like that of torchvision', async (normalization, expected) => {
+  const recipeText = `${RECIPE}data: { normalization: ${normalization} }`;
+  const { recipe, warnings } = await check('launch', [], { recipeText });
+  expect(warnings).toEqual(expected);
+  expect(Math.max(...recipe.data.normalization.deviation)).toBeLessThanOrEqual(1);
+});

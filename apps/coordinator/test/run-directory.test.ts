@@ -51,6 +51,23 @@ describe('createRunDirectory', () => {
     expect(readdirSync(base)).toEqual([]);
   });
 
+  it.each([
+    ['removes a folder whose only checkpoint the resumed run has too', 'same', false],
+    ['keeps a checkpoint that the resumed run lacks', 'other', true],
+  ])('%s', (_what, state, isKept) => {
+    const resumedRun = join(base, 'first');
+    const run = createRunDirectory({ root: base, recipeName: 'x', resumedRun, now });
+    for (const [folder, text] of [
+      [resumedRun, 'same'],
+      [run.path, state],
+    ] as const) {
+      mkdirSync(join(folder, 'checkpoints/step-000004'), { recursive: true });
+      writeFileSync(join(folder, 'checkpoints/step-000004/state.json'), text);
+    }
+    run.discardIfEmpty();
+    expect(existsSync(run.path)).toBe(isKept);
+  });
+
   it('reports a folder that cannot be created, and creates no parents', () => {
     writeFileSync(join(base, 'file'), '');
     expect(() => create(join(base, 'file/runs'))).toThrow(usageError(join(base, 'file/runs'), '--runs'));

@@ -5,15 +5,7 @@ import { DetectorError, type ImageDataset } from '@circlet/data';
 import { faceDetector, openVerificationSets, type VerificationSet } from '@circlet/inference';
 import { activePlugins, mustMatchPlugins } from '@circlet/plugins';
 import type { ControlBodies } from '@circlet/protocol';
-import {
-  isHeadLayoutOpen,
-  parseStoredRecipe,
-  parseWrittenRecipe,
-  type Recipe,
-  scheduledSteps,
-  shardedIfLarge,
-  withMemoryPlan,
-} from '@circlet/recipe';
+import { parseStoredRecipe, type Recipe, scheduledSteps, shardedIfLarge, withMemoryPlan } from '@circlet/recipe';
 import { type Page, type PageAccess, registryPage, SecurityError, servePage } from '@circlet/security';
 import {
   arithmeticOf,
@@ -163,7 +155,7 @@ export async function buildWorker(
     for (const text of warnings) link.send('note', { level: 'warn', text });
   }
   // Unless the recipe says whether the head is sharded, the number of classes decides.
-  const isShardingAutomatic = isHeadLayoutOpen(parseWrittenRecipe(welcome.recipe));
+  const isShardingAutomatic = welcome.isHeadOpen === true;
   if (isShardingAutomatic) recipe = shardedIfLarge(recipe, data.split.train.classes.length);
 
   reportPhase('starting TensorFlow');

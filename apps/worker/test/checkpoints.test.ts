@@ -106,14 +106,14 @@ describe('generationCheckpoints', () => {
     const { progress, checkpoints, saved, advance } = writer();
     for (let i = 1; i <= 4; i++) {
       await advance(1);
-      if (i === 1) progress.best = { step: 1, score: 0.5, path: '' };
+      if (i === 1) progress.best = { step: 1, score: 0.5 };
       await checkpoints.save(i === 1 ? 'best' : 'due');
       await checkpoints.finish();
     }
     expect(names().toSorted()).toEqual(['step-000001', 'step-000003', 'step-000004']);
     const state = await readCheckpointState(saved.at(-1) ?? '');
     expect(state).toMatchObject({ step: 4, epoch: 1, random: { seed: 3, position: 4 } });
-    const best = { step: 1, score: 0.5, path: join(folder, 'checkpoints/step-000001') };
+    const best = { step: 1, score: 0.5 };
     expect(decodeProgress(state.metadata['progress'], 4)).toEqual({
       ...{ position: 4, skippedInRow: 0, validationsSinceBest: 0, best },
       ...{ lastValidatedStep: 4, lastFollowedUpStep: 4 },
@@ -270,10 +270,9 @@ describe('generationCheckpoints', () => {
     const all = (occasion: 'due' | 'best') => Promise.all(ranks.map(({ checkpoints }) => checkpoints.save(occasion)));
     for (const { progress, advance } of ranks) {
       await advance(1);
-      progress.best = { step: 1, score: 0.5, path: '' };
+      progress.best = { step: 1, score: 0.5 };
     }
     await all('best');
-    expect(ranks[1]?.progress.best?.path).toBe(join(folder, '1/checkpoints/step-000001'));
     // Rank 1 is not writing, but skips the checkpoint that rank 0 skips.
     await all('due');
     expect(flushedRanks.toSorted()).toEqual([0, 1]);

@@ -4,7 +4,7 @@ import { decodeProgress, encodeProgress, initialProgress } from '../src/loop/pro
 
 describe('decodeProgress', () => {
   it('inverts encodeProgress', () => {
-    const best = { step: 3, score: 0.5, path: '/x' };
+    const best = { step: 3, score: 0.5, fingerprint: { 'validation.metric': '"map"' } };
     const progress = {
       position: 9,
       skippedInRow: 0,

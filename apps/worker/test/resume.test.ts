@@ -1,8 +1,15 @@
-import { applyOverrides, type OverrideValue, parseRecipe, type Recipe, totalSteps } from '@circlet/recipe';
+import {
+  applyOverrides,
+  formatRecipe,
+  type OverrideValue,
+  parseRecipe,
+  type Recipe,
+  totalSteps,
+} from '@circlet/recipe';
 import { describe, expect, it } from 'vitest';
 import { scheduleFactor } from '../../../packages/training/src/optimizer/schedule.ts';
 import { failure } from '../../../vitest.matchers.ts';
-import { remainingStepsNote, resumedProgress, type SavedRun } from '../src/checkpoint/resume.ts';
+import { headLayoutNote, remainingStepsNote, resumedProgress, type SavedRun } from '../src/checkpoint/resume.ts';
 import { initialProgress, type Progress } from '../src/loop/progress.ts';
 
 const FIRST = parseRecipe(`
@@ -17,7 +24,7 @@ epochs: 4
 `);
 const NUM_IMAGES = 1_000;
 const stepsPerEpoch = ({ batch }: Recipe) => Math.floor(NUM_IMAGES / batch.global);
-const best = { step: 125, score: 0.9, path: 'best' };
+const best = { step: 125, score: 0.9 };
 
 function savedAt(step: number, progress: Partial<Progress> = {}, recipe = FIRST): SavedRun {
   const all = { ...initialProgress(), position: step, ...progress };
@@ -75,11 +82,6 @@ it("restarts Adam's count for the moments that start with zeros", () => {
   });
 });
 
-it('forgets the best score of another metric', () => {
-  const { progress } = resume(savedAt(250, { best, validationsSinceBest: 1 }), { 'validation.metric': 'mapAtR' });
-  expect(progress).toMatchObject({ best: null, validationsSinceBest: 0 });
-});
-
 it('trains more epochs after an early stop, and otherwise keeps counting', () => {
   const stopped = savedAt(375, { best, validationsSinceBest: 2 });
   expect(resume(stopped, {}).note()).toMatch(/stopped early.*--epochs/);
@@ -93,4 +95,15 @@ it('names only the limit that ends the run', () => {
   expect(resume(savedAt(20), { maxSteps: 1000 }).note()).toMatch(/step 500.*--epochs/);
   expect(resume(savedAt(20), { maxSteps: 30 }).note()).toBe(null);
   expect(resume(savedAt(20), { maxSteps: 10 }).note).toThrow(failure('CIRCLET_WORKER_TRAINED_FURTHER', 20, 10));
+});
+
+it('says when head.sharded: auto comes out differently than before', () => {
+  const sharded = applyOverrides(FIRST, { 'head.sharded': true });
+  const auto = formatRecipe({ ...FIRST, head: { ...FIRST.head, sharded: 'auto' } });
+  expect(headLayoutNote(FIRST, sharded, auto)).toMatch(/head\.sharded.*now sharded/);
+  expect(headLayoutNote(sharded, FIRST, auto)).toMatch(/now replicated/);
+  expect([headLayoutNote(FIRST, FIRST, auto), headLayoutNote(FIRST, sharded, formatRecipe(sharded))]).toEqual([
+    null,
+    null,
+  ]);
 });

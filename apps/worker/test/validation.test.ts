@@ -7,6 +7,7 @@ import { periodicValidation } from '../src/loop/validation.ts';
 describe('validation', () => {
   type Settings = Parameters<typeof periodicValidation>[0]['settings'];
   const settings: Settings = { everySteps: 0, everyEpochs: 1, bestCheckpoint: true, earlyStop: { patience: 2 } };
+  const fingerprint = { 'validation.metric': '"map"' };
 
   /** Two ranks that validate these scores one after the other; only rank 0 knows them. */
   function validations(
@@ -24,6 +25,7 @@ describe('validation', () => {
         group,
         progress,
         step: () => index * 10,
+        fingerprint,
         startingScore: group.rank === 0 ? startingScore : undefined,
         promisingScore: group.rank === 0 ? promisingScore : undefined,
         evaluate: () => {
@@ -63,8 +65,8 @@ describe('validation', () => {
       [true, true],
     ]);
     expect(both.map(({ progress }) => progress.best)).toEqual([
-      { step: 40, score: 0.75, path: '' },
-      { step: 40, score: 0.75, path: '' },
+      { step: 40, score: 0.75, fingerprint },
+      { step: 40, score: 0.75, fingerprint },
     ]);
   });
 

@@ -2,3 +2,4 @@
 export { type ResumeChange, resumeChanges } from './resume-changes.ts';
 export { dryRunWarnings, runLengthWarnings } from './run-warnings.ts';
 export { howToTrainFurther } from './training-length.ts';
+export { recipeFingerprint, type ScoreFingerprint, whyIncomparable } from './score-fingerprint.ts';

@@ -1,4 +1,4 @@
-import { isRecord } from '@circlet/common';
+import { flattenRecipe } from '@circlet/common/internal';
 import type { Recipe } from './recipe.ts';
 import { RESUME_RULES, type ResumeRule } from './resume-rules.ts';
 
@@ -23,14 +23,20 @@ const IMPLICIT_VALUES: Readonly<Record<string, unknown>> = {
   'validation.metric': 'recallAt1',
 };
 
+/** Returns a recipe's values as JSON, by dotted key. Two recipes that mean the same have the same entries. */
+export function explicitValues(recipe: Recipe): Map<string, string> {
+  const entries = [...flattenRecipe(recipe)].map(([key, value]) => [key, JSON.stringify(value)] as const);
+  return new Map(entries.filter(([key, json]) => json !== '[]' && json !== JSON.stringify(IMPLICIT_VALUES[key])));
+}
+
 /** An ONNX graph is a value of a recipe too. */
 const MAX_SHOWN_CHARACTERS = 200;
 
 /** Lists the keys in which a resumed run's recipe differs from the saved one, each with the rule that applies. */
 export function resumeChanges(before: Recipe, after: Recipe): ResumeChange[] {
-  const [old, next] = [new Map(leavesOf(before, [])), new Map(leavesOf(after, []))];
+  const [old, next] = [explicitValues(before), explicitValues(after)];
   return [...new Set([...old.keys(), ...next.keys()])].flatMap((key) => {
-    const [from, to] = [old, next].map((values) => JSON.stringify(values.get(key) ?? IMPLICIT_VALUES[key]) ?? 'none');
+    const [from, to] = [old, next].map((values) => values.get(key) ?? JSON.stringify(IMPLICIT_VALUES[key]) ?? 'none');
     if (from === to) return [];
     // A test ensures that the last rule of every key has no condition.
     const rule = rulesOfKey(key).find(({ when }) => when?.holds(before, after) ?? true) as ResumeRule;
@@ -42,16 +48,13 @@ export function resumeChanges(before: Recipe, after: Recipe): ResumeChange[] {
 
 /** Returns the rules that name a dotted key, in the order in which they are tried. */
 export function rulesOfKey(key: string): ResumeRule[] {
-  const general = key.replace(/\.\d+(?=\.|$)/g, '.N');
-  const matches = (pattern: string): boolean =>
-    pattern.endsWith('.*') ? `${general}.`.startsWith(pattern.slice(0, -1)) : pattern === general;
-  return RESUME_RULES.filter(({ keys }) => keys.some(matches));
+  return RESUME_RULES.filter(({ keys }) => isNamedBy(keys, key));
 }
 
-/** A list of numbers or strings counts as one value. */
-function leavesOf(value: unknown, path: readonly string[]): (readonly [key: string, value: unknown])[] {
-  if (value == null) return [];
-  const isBranch = Array.isArray(value) ? value.every(isRecord) : isRecord(value);
-  if (!isBranch) return [[path.join('.'), value]];
-  return Object.entries(value).flatMap(([name, inner]) => leavesOf(inner, [...path, name]));
+/** Tells whether one of the patterns, which are written as in a rule's `keys`, names a dotted key. */
+export function isNamedBy(patterns: readonly string[], key: string): boolean {
+  const general = key.replace(/\.\d+(?=\.|$)/g, '.N');
+  return patterns.some((pattern) =>
+    pattern.endsWith('.*') ? `${general}.`.startsWith(pattern.slice(0, -1)) : pattern === general,
+  );
 }

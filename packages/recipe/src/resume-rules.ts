@@ -19,8 +19,10 @@ export interface ResumeRule {
   /** What follows from the change. `RUN` stands for the resumed run's folder. */
   readonly effect: string;
   readonly isWarning?: true;
-  /** `best` forgets the best validation, and `earlyStop` restarts the patience of a run that has stopped early. */
-  readonly resets?: 'best' | 'earlyStop';
+  /** Whether a run that has stopped early gets its full patience again. */
+  readonly restartsPatience?: true;
+  /** The code of the error with which the workers refuse a `checked` change, and the text that replaces theirs. */
+  readonly refusal?: { readonly code: string; readonly text?: string };
   /** A restart in the run's own folder may change only its `length`, and what follows from the `host`. */
   readonly inPlace?: 'length' | 'host';
 }
@@ -28,7 +30,10 @@ export interface ResumeRule {
 const FROM_WEIGHTS = 'replace --resume with --recipe=RUN/recipe.yaml --pretrained=RUN';
 const ANEW =
   'To train it anew, replace --resume with --recipe=RUN/recipe.yaml --set=model.initialWeights=null. With --teacher=RUN, it learns from the saved model.';
-const NEW_BEST = 'Earlier scores are not comparable, so the best checkpoint and early stopping start again.';
+const OTHER_SHAPES = {
+  code: 'CIRCLET_CHECKPOINT_ARCHITECTURE',
+  text: `The saved weights do not fit the changed network. ${ANEW}`,
+};
 
 function differs(what: string, valueOf: (recipe: Recipe) => unknown): Condition {
   return { text: `${what} changes.`, holds: (before, after) => valueOf(before) !== valueOf(after) };
@@ -87,12 +92,13 @@ const MODEL_RULES: readonly ResumeRule[] = [
       ...['model.inputShape', 'model.firstStageStride', 'model.lastStride', 'model.stemPool', 'model.pooling'],
     ],
     kind: 'checked',
-    resets: 'best',
-    effect: `The saved weights continue in the changed network, unless their shapes depend on the change. ${NEW_BEST}`,
+    refusal: OTHER_SHAPES,
+    effect: 'The saved weights continue in the changed network, unless their shapes depend on the change.',
   },
   {
     keys: ['model.diversityWeight'],
     kind: 'checked',
+    refusal: OTHER_SHAPES,
     effect: 'The new weight applies, unless it adds or removes the layers of the diversity loss.',
   },
   {
@@ -111,6 +117,7 @@ const MODEL_RULES: readonly ResumeRule[] = [
     keys: ['plugins', 'pluginsHash'],
     when: differs('Their source', ({ pluginsHash }) => pluginsHash),
     kind: 'checked',
+    refusal: { code: OTHER_SHAPES.code },
     isWarning: true,
     effect:
       "The plugins differ from those of the resumed run. Training continues with the new ones if the weights fit, and a loss's state that does not fit starts anew.",
@@ -151,26 +158,23 @@ const UPDATE_RULES: readonly ResumeRule[] = [
     keys: ['movingAverage.*'],
     when: { text: 'It is turned on.', holds: (before) => before.movingAverage === null },
     kind: 'resets',
-    resets: 'best',
-    effect: `A new EMA starts from the saved weights. ${NEW_BEST}`,
+    effect: 'A new EMA starts from the saved weights.',
   },
   {
     keys: ['movingAverage.*'],
     when: { text: 'It is turned off.', holds: (_, after) => after.movingAverage === null },
     kind: 'resets',
-    resets: 'best',
-    effect: `An EMA that is turned off is dropped, and the trained weights are evaluated. ${NEW_BEST}`,
+    effect: 'An EMA that is turned off is dropped, and the trained weights are evaluated.',
   },
   {
     keys: ['movingAverage.buffers'],
     kind: 'resets',
-    resets: 'best',
-    effect: `The average of the running statistics starts from the saved ones, or is dropped. ${NEW_BEST}`,
+    effect: 'The average of the running statistics starts from the saved ones, or is dropped.',
   },
   {
     keys: ['epochs'],
     kind: 'converted',
-    resets: 'earlyStop',
+    restartsPatience: true,
     inPlace: 'length',
     effect:
       'The schedule spans the new length, so the learning rate may jump. A run that has stopped early trains again.',
@@ -178,7 +182,7 @@ const UPDATE_RULES: readonly ResumeRule[] = [
   {
     keys: ['maxSteps'],
     kind: 'converted',
-    resets: 'earlyStop',
+    restartsPatience: true,
     inPlace: 'length',
     effect:
       'The count includes the saved steps, and the last epoch still ends the run. A run that has stopped early trains again.',
@@ -206,39 +210,35 @@ const DATA_RULES: readonly ResumeRule[] = [
       'The run keeps its position in the epoch, but the images come in another order. Some may be trained twice and others skipped, and circlet audit will report that.',
   },
   {
+    keys: ['data.source', 'data.more.*', 'data.imageRoot'],
+    kind: 'checked',
+    refusal: { code: 'CIRCLET_DATA_CHANGED' },
+    effect: `The run continues only if it finds the same images and classes there, as after a move. For others, ${FROM_WEIGHTS}.`,
+  },
+  {
     keys: [
-      ...['data.source', 'data.more.*', 'data.kind', 'data.options.*', 'data.readerVersion', 'data.layout'],
+      ...['data.kind', 'data.options.*', 'data.readerVersion', 'data.layout'],
       ...['data.classLevel', 'data.unknownLabels', 'data.namePattern', 'data.cameraPattern', 'data.columns.*'],
-      ...['data.imageRoot', 'data.unlabeled', 'data.outsideLinks', 'data.unseenEvery', 'data.unseenBy'],
+      ...['data.unlabeled', 'data.outsideLinks', 'data.unseenEvery', 'data.unseenBy'],
       ...['data.classSides.*', 'data.quarterTurns', 'validation.classEvery', 'validation.by'],
     ],
     kind: 'checked',
-    effect: `The run continues only if it still trains on the same images and classes, as after a move. For others, ${FROM_WEIGHTS}.`,
+    refusal: {
+      code: 'CIRCLET_DATA_CHANGED',
+      text: `That changes the split or the labels, so the run would train on other images or classes. To start a new run from the saved weights, ${FROM_WEIGHTS}.`,
+    },
+    effect: 'The run continues only if it still trains on the same images and classes.',
   },
   {
     keys: ['data.resize.*', 'data.normalization.*', 'data.faces', 'data.detectorSha256'],
     kind: 'resets',
-    resets: 'best',
     isWarning: true,
-    effect: `The saved weights were trained on images that were prepared differently, and must adapt. ${NEW_BEST}`,
-  },
-  {
-    keys: ['validation.metric', 'validation.bestCheckpoint', 'validation.maxImages.validation'],
-    kind: 'resets',
-    resets: 'best',
-    effect: NEW_BEST,
-  },
-  {
-    keys: ['validation.maxImages.test'],
-    when: { text: 'The held-out classes validate.', holds: (_, { validation }) => validation.classEvery === undefined },
-    kind: 'resets',
-    resets: 'best',
-    effect: NEW_BEST,
+    effect: 'The saved weights were trained on images that were prepared differently, and must adapt.',
   },
   {
     keys: ['validation.earlyStop.*'],
     kind: 'resets',
-    resets: 'earlyStop',
+    restartsPatience: true,
     effect: 'The validations since the best one still count, unless they would stop the run at once.',
   },
 ];
@@ -263,8 +263,9 @@ export const RESUME_RULES: readonly ResumeRule[] = [
       ...['optimizer.*', 'movingAverage.*', 'collective.*', 'checkpoints.*'],
       ...['validation.everySteps', 'validation.everyEpochs', 'validation.verification.*', 'validation.interpolate'],
       ...['validation.keepPretrained', 'validation.pretrainedInput.*', 'validation.maxImages.*'],
+      ...['validation.metric', 'validation.bestCheckpoint'],
     ],
     kind: 'free',
-    effect: 'The new value applies from the next step, and all saved state is kept.',
+    effect: 'The new value applies from the next step, and the training state is kept.',
   },
 ];

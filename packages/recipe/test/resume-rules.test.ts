@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { applyOverrides, parseRecipe, presetText } from '../src/index.ts';
-import { resumeChanges } from '../src/internal.ts';
+import { recipeFingerprint, resumeChanges, whyIncomparable } from '../src/internal.ts';
 import { allKeys } from '../src/json-schema.ts';
 import { rulesOfKey } from '../src/resume-changes.ts';
 import { RESUME_RULES } from '../src/resume-rules.ts';
@@ -30,16 +30,22 @@ it.each([
   [{ 'optimizer.kind': 'adam' }, 'resets', undefined],
   [{ 'optimizer.learningRate': 0.123 }, 'free', undefined],
   [{ 'ema.decay': 0.9 }, 'resets', 'best'],
-  [{ 'validation.metric': 'mapAtR' }, 'resets', 'best'],
+  [{ 'validation.metric': 'mapAtR' }, 'free', 'best'],
   [{ 'data.normalization.mean': [100] }, 'resets', 'best'],
   [{ 'losses.0.margin': 0.3 }, 'free', undefined],
   [{ losses: [{ kind: 'pair-circle', gamma: 32, margin: 0.25 }] }, 'refused', undefined],
-  [{ 'model.depth': 50 }, 'refused', undefined],
+  [{ 'model.depth': 50 }, 'refused', 'best'],
   [{ 'model.inputShape': [128, 128, 3] }, 'checked', 'best'],
   [{ 'data.unseenEvery': 10 }, 'checked', undefined],
 ])('%j is %s', (overrides, kind, resets) => {
-  const rules = new Set(resumeChanges(before, applyOverrides(before, overrides)).map(({ rule }) => rule));
-  expect([...rules].map((rule) => [rule.kind, rule.resets])).toEqual([[kind, resets]]);
+  const after = applyOverrides(before, overrides);
+  const rules = new Set(resumeChanges(before, after).map(({ rule }) => rule));
+  expect([...rules].map((rule) => rule.kind)).toEqual([kind]);
+  const incomparable = whyIncomparable(recipeFingerprint(before), recipeFingerprint(after));
+  expect([incomparable !== null, [...rules][0]?.restartsPatience === true]).toEqual([
+    resets === 'best',
+    resets === 'earlyStop',
+  ]);
 });
 
 it('sees no change in a default that is written out', () => {

@@ -1,2 +1,3 @@
 // Helpers for Circlet's other packages. Nothing here is promised to users.
 export { type StepClock, UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';
+export { restoreEvaluatedModel } from './state/restore-checkpoint.ts';

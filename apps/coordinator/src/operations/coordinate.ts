@@ -2,8 +2,8 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { tcpAddress } from '@circlet/protocol';
-import { isHeadLayoutOpen, memoryPlans, type Recipe, teacherLoss, withBf16Buckets } from '@circlet/recipe';
-import { dryRunWarnings, howToTrainFurther } from '@circlet/recipe/internal';
+import { isHeadLayoutOpen, isPairLevel, memoryPlans, type Recipe, teacherLoss, withBf16Buckets } from '@circlet/recipe';
+import { dryRunWarnings, howToTrainFurther, recipeFingerprint, whyIncomparable } from '@circlet/recipe/internal';
 import { pageAccess } from '@circlet/security';
 import { isS3Url, lockPrefix } from '@circlet/storage';
 import type { Gpu } from '@circlet/tensorflow/hardware';
@@ -13,12 +13,13 @@ import type { LocalWorkers } from '../cluster/processes/worker-processes.ts';
 import { autoBf16BucketMegabytes, threadsOf } from '../cluster/settings/defaults.ts';
 import { assertHasInitialWeights, microBatchesFor } from '../cluster/settings/effective-recipe.ts';
 import { flagValues, type KeyValues } from '../cluster/settings/recipe-overrides.ts';
-import { chosenChanges, describeChanges, savedRecipe } from '../cluster/settings/resume-changes.ts';
+import { batchNormNote, chosenChanges, describeChanges, explainRefusal } from '../cluster/settings/resume-changes.ts';
 import { ensureTensorflow } from '../cluster/processes/ensure-tensorflow.ts';
 import {
   conflictWarnings,
   emaWarnings,
   ignoredKeyWarnings,
+  normalizationWarnings,
   userValuesOf,
 } from '../cluster/settings/ignored-settings.ts';
 import { listenAddress, wholeNumber } from '../cluster/settings/parse-values.ts';
@@ -90,12 +91,16 @@ export async function coordinate(
   const advice = batchAdvice(launch);
   const log = launchLog(launch);
   const warn = (warning: string): void => log('warn', check ? `warning: ${warning}` : warning);
+  const changes = resume === null ? [] : chosenChanges(resume.trainedRecipe, recipe, recipeWithAutoValues);
   if (resume !== null) {
-    const changes = chosenChanges(await savedRecipe(resume), recipe, recipeWithAutoValues);
-    for (const { isWarning, text } of describeChanges(changes, resume.run)) {
+    for (const { isWarning, text } of describeChanges(changes, resume)) {
       if (isWarning) warn(text);
       else log('note', text);
     }
+    // In a run the workers compare the fingerprints, because only they know the images.
+    const newBest = check ? whyIncomparable(recipeFingerprint(resume.trainedRecipe), recipeFingerprint(recipe)) : null;
+    for (const text of [batchNormNote(resume, recipe, options.numShards), newBest])
+      if (text !== null) log('note', text);
   }
   settingWarnings(launch, options, userValues).forEach(warn);
   if (flags.check === true) {
@@ -104,7 +109,8 @@ export async function coordinate(
   }
   await ensureTensorflow(launch.device, caller);
   printStart(launch, options, advice);
-  return await runJob(options, reporter, null, caller);
+  const explain = resume === null ? undefined : explainRefusal.bind(null, changes, resume);
+  return await runJob({ ...options, explainRefusal: explain }, reporter, null, caller);
 }
 
 /** Returns the job's options, and the recipe keys that the user has set. @throws UsageError */
@@ -114,7 +120,9 @@ function buildJob(
 ): { options: JobOptions; userValues: KeyValues } {
   const { userFlags, flags, command, scheduled, group: taskGroup, earlier: earlierAttempt, resume } = launch;
   const { recipe, written: recipeWithAutoValues, device, gpus, numWorkers } = launch;
-  const numMicroBatches = microBatchesFor(recipe, numWorkers, resume?.shards);
+  const numMicroBatches = microBatchesFor(recipe, numWorkers, keptMicroBatchSize(launch));
+  const isHeadOpen =
+    isHeadLayoutOpen(recipeWithAutoValues) && suitsShardedHead(recipe, flags, numWorkers, numMicroBatches);
   const ownAddress = taskGroup?.address ?? LOOPBACK;
   const bind = listenAddress('--bind', flags.bind ?? tcpAddress(ownAddress, '*'));
   const isOneHost = command === 'launch' && ownAddress === LOOPBACK;
@@ -130,12 +138,12 @@ function buildJob(
     // The precision and the head's sharding may stay `auto` until the workers have joined.
     isPrecisionOpen: launch.isPrecisionOpen,
     bf16BucketMegabytes,
-    isHeadOpen: isHeadLayoutOpen(recipeWithAutoValues) && suitsShardedHead(recipe, flags, numWorkers, numMicroBatches),
+    isHeadAuto: recipeWithAutoValues.head.sharded === 'auto',
     device,
     numWorkers,
     numShards: numMicroBatches,
     memoryPlans: memoryPlans(recipe, numMicroBatches, 'model.recompute' in flagValues(flags)),
-    membership: membershipOptions(recipe, flags, numWorkers, numMicroBatches),
+    membership: { ...membershipOptions(recipe, flags, numWorkers, numMicroBatches), isHeadOpen },
     timeouts: parseTimeouts(flags, process.env),
     runs: { root: resolve(flags.runs), path: flags.runDir === undefined ? undefined : resolve(flags.runDir) },
     runUrl: flags.runUrl,
@@ -159,6 +167,18 @@ function buildJob(
   return { options, userValues };
 }
 
+/** Returns the size of a resumed run's micro-batches, unless a worker could not accumulate several of them. */
+function keptMicroBatchSize({ recipe, resume }: ResolvedLaunch): number | null | undefined {
+  const runsAllAtOnce = recipe.batch.keepActivations || recipe.model.batchNorm === 'synchronised';
+  return runsAllAtOnce || hasOneGatheredInput(recipe) ? resume?.microBatchSize : null;
+}
+
+/** Gradient caching needs all losses over the global batch to take the same input. */
+function hasOneGatheredInput(recipe: Recipe): boolean {
+  const inputs = recipe.losses.filter((loss) => recipe.head.sharded || isPairLevel(loss)).map(({ input }) => input);
+  return new Set(teacherLoss(recipe) === 'similarity' ? [...inputs, 'embeddings'] : inputs).size <= 1;
+}
+
 /** Returns warnings about settings that have no effect or conflict with each other. */
 function settingWarnings(
   launch: ResolvedLaunch,
@@ -171,6 +191,7 @@ function settingWarnings(
     ...ignoredKeyWarnings(userValues, withBuckets),
     ...ignoredFlagWarnings(flags, command, access),
     ...conflictWarnings(userFlags, recipe),
+    ...normalizationWarnings(userValues, recipe),
     ...(resume === null ? emaWarnings(recipe) : []),
     ...(flags.check === true ? dryRunWarnings(recipe) : []),
   ];
@@ -214,8 +235,7 @@ function localWorkers(
 
 /**
  * Tells whether `head.sharded: auto` may split the class weights among the ranks. A sharded head forbids adding
- * workers. With more micro-batches than workers it uses gradient caching, which needs all losses to take the same
- * input.
+ * workers. With more micro-batches than workers it uses gradient caching.
  */
 function suitsShardedHead(
   recipe: Recipe,
@@ -224,9 +244,8 @@ function suitsShardedHead(
   numMicroBatches: number,
 ): boolean {
   const isElastic = [minWorkers, maxWorkers].some((limit) => limit !== undefined && limit !== numWorkers);
-  const inputs = recipe.losses.map(({ input }) => input);
-  const hasOneInput = new Set(teacherLoss(recipe) === 'similarity' ? [...inputs, 'embeddings'] : inputs).size === 1;
-  return numWorkers > 1 && !isElastic && (numMicroBatches === numWorkers || hasOneInput);
+  const sharded = { ...recipe, head: { ...recipe.head, sharded: true } };
+  return numWorkers > 1 && !isElastic && (numMicroBatches === numWorkers || hasOneGatheredInput(sharded));
 }
 
 /** Returns the limits of elastic training. @throws UsageError when they exclude the initial number of workers */

@@ -10,7 +10,6 @@ import {
 } from '@circlet/recipe';
 import { pageWarning } from '@circlet/security';
 import { hasNativeBf16 } from '@circlet/tensorflow/hardware';
-import type { ResumePoint } from '../cluster/settings/resume-point.ts';
 import { formatJobRecipe, type JobOptions } from '../cluster/job/job-options.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
 import { accessWarning } from './access-flags.ts';
@@ -59,7 +58,6 @@ export function printStart(launch: ResolvedLaunch, options: JobOptions, { rateAd
   const { reporter, recipe, resume, gpus, gpuWarning, numWorkers } = launch;
   printIntroduction(options, reporter);
   if (rateAdvice !== null) reporter.note(rateAdvice);
-  if (resume !== null) printMicroBatchChange(resume, options, reporter);
   const weightsWarning = resume === null ? missingWeights(recipe) : null;
   for (const warning of [
     gpuWarning,
@@ -71,16 +69,6 @@ export function printStart(launch: ResolvedLaunch, options: JobOptions, { rateAd
   }
   if (options.local !== null && recipe.precision === 'bf16' && !hasNativeBf16(gpus.slice(0, numWorkers)))
     reporter.warn(EMULATED_BF16_WARNING);
-}
-
-function printMicroBatchChange(resume: ResumePoint, options: JobOptions, reporter: Reporter): void {
-  const { recipe, numShards: numMicroBatches } = options;
-  if (resume.shards != null && resume.shards !== numMicroBatches) {
-    reporter.note(
-      `The resumed run had ${resume.shards} micro-batches per step. ` +
-        `BatchNorm statistics are now computed over ${recipe.batch.global / numMicroBatches} images.`,
-    );
-  }
 }
 
 /** Prints the opening lines of a run, which describe its recipe, model and batches. */

@@ -4,7 +4,8 @@
 import { UsageError } from '@circlet/common';
 import type { Recipe, WrittenRecipe } from '@circlet/recipe';
 import { chooseGpus, type DeviceChoice, type Gpu } from '@circlet/tensorflow/hardware';
-import { type ResumePoint, resumePoint } from '../cluster/settings/resume-point.ts';
+import { type SavedRun, savedRun } from '../cluster/settings/resume-changes.ts';
+import { resumePoint } from '../cluster/settings/resume-point.ts';
 import { autoPrecision, numWorkersOf } from '../cluster/settings/defaults.ts';
 import { effectiveRecipe, readStoredRecipe, recipeText } from '../cluster/settings/effective-recipe.ts';
 import { flagValues, type RecipeFlags } from '../cluster/settings/recipe-overrides.ts';
@@ -86,7 +87,7 @@ interface Start extends LaunchRequest {
   /** The processes that a launcher such as Slurm has started, or null for a single one. */
   readonly group: TaskGroup | null;
   /** The checkpoint to continue from: the earlier attempt's, or else that of --resume. */
-  readonly resume: ResumePoint | null;
+  readonly resume: SavedRun | null;
   /** The --resume that the run began with. It is only recorded in run.json. */
   readonly resumeFlag: string | null;
   /** The recipe file of the resumed or finished run. */
@@ -157,7 +158,8 @@ async function findStart(request: LaunchRequest, planner: Planner | undefined): 
   const finishedAttempt = earlier?.finished == null ? null : earlier;
   const storedRecipeFile = resume?.recipe ?? finishedAttempt?.recipe;
   const flags = { ...downloaded, ...plan?.flags, ...preprocessingFlags(downloaded, storedRecipeFile) };
-  return { ...request, flags, earlier, plan, group, resume, resumeFlag, storedRecipeFile };
+  const saved = resume && (await savedRun(resume));
+  return { ...request, flags, earlier, plan, group, resume: saved, resumeFlag, storedRecipeFile };
 }
 
 /** Returns --faces and --bgr. A resumed run cannot turn them off. */

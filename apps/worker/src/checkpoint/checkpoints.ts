@@ -1,13 +1,6 @@
 // Rank 0 saves a checkpoint while training continues. Its files are first `written` on rank 0's host. They are `onDisk`
 // once they are in the run's folder, which may be on another host. A run that is kept in S3 then copies them there.
-import { join } from 'node:path';
-import {
-  checkpointFolder,
-  checkpointName,
-  type CheckpointReference,
-  type JsonValue,
-  type RunFolder,
-} from '@circlet/checkpoint';
+import { checkpointFolder, type CheckpointReference, type JsonValue, type RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { type ImageDataset, type PlannedSampler, samplerState } from '@circlet/data';
 import { type CheckpointsRecipe, formatRecipe, type Recipe } from '@circlet/recipe';
@@ -148,8 +141,6 @@ async function saveCheckpoint(
     mayBegin = await unlessAborted(decision, ended);
   }
   if (!(await broadcastFlag(group, 'checkpoint', mayBegin))) return;
-  // Every rank records the path, because all of them restore the best checkpoint together.
-  if (progress.best?.step === step) progress.best.path = join(folder, checkpointName(step));
 
   // The run folder's `beginCheckpoint` only prepares a directory. The imported one below snapshots the state into it.
   const upload = group.rank === 0 ? await unlessAborted(runFolder.beginCheckpoint(step), ended) : null;

@@ -1,6 +1,6 @@
 // Carries a checkpoint's progress over to the recipe that resumes it, as the recipe's resume rules say.
 import { isDeepStrictEqual } from 'node:util';
-import { type Recipe, totalSteps } from '@circlet/recipe';
+import { parseWrittenRecipe, type Recipe, totalSteps } from '@circlet/recipe';
 import { howToTrainFurther, resumeChanges } from '@circlet/recipe/internal';
 import { type StepClock, UNSHIFTED_CLOCK } from '@circlet/training/internal';
 import { TrainedFurtherError } from '../errors.ts';
@@ -18,14 +18,14 @@ export interface SavedRun {
 
 /** Returns the progress from which `recipe` continues a saved run. */
 export function resumedProgress(saved: SavedRun, recipe: Recipe, stepsPerEpoch: number): Progress {
-  const resets = new Set(resumeChanges(saved.recipe, recipe).map(({ rule }) => rule.resets));
   const { position, clock } = convertedPosition(saved, recipe, stepsPerEpoch);
   const progress = { ...saved.progress, position };
   const withStarts = { ...clock, ...adamStarts(saved, recipe) };
   if (saved.progress.clock !== undefined || !isDeepStrictEqual(withStarts, UNSHIFTED_CLOCK))
     progress.clock = withStarts;
-  if (resets.has('best')) return { ...progress, best: null, validationsSinceBest: 0 };
-  const trainsAgain = resets.has('earlyStop') && hasStalled(recipe.validation, progress);
+  const trainsAgain =
+    hasStalled(recipe.validation, progress) &&
+    resumeChanges(saved.recipe, recipe).some(({ rule }) => rule.restartsPatience);
   return trainsAgain ? { ...progress, validationsSinceBest: 0 } : progress;
 }
 
@@ -85,4 +85,14 @@ export function remainingStepsNote(
   return isCutShort
     ? `The last epoch ends the run at step ${lastStep}. To reach step ${recipe.maxSteps}, raise --epochs.`
     : null;
+}
+
+/**
+ * Returns a note if `head.sharded: auto` has come out differently than for the checkpoint.
+ * @param written - The run's recipe as YAML, before `auto` was resolved.
+ */
+export function headLayoutNote(before: Recipe, { head }: Recipe, written: string): string | null {
+  if (before.head.sharded === head.sharded || parseWrittenRecipe(written).head.sharded !== 'auto') return null;
+  const [old, next] = head.sharded ? ['replicated', 'sharded'] : ['sharded', 'replicated'];
+  return `Changed on resuming: head.sharded is auto, and the class weights that were ${old} are now ${next}.`;
 }

@@ -4,11 +4,12 @@ import type { JsonValue, RunFolder } from '@circlet/checkpoint';
 import { type BoundLanes, describePlan, type Group } from '@circlet/collective';
 import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
 import { parseStoredRecipe } from '@circlet/recipe';
-import type { AllReduceCheck, StepRequests, Trainer } from '@circlet/training';
+import { type AllReduceCheck, broadcastJson, type StepRequests, type Trainer } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
+import { adoptCheckpoints, type BestScore, resumedBest } from '../checkpoint/best-score.ts';
 import { assertSameArithmetic, restoreAll, type RestoredState, type RunLogger } from '../checkpoint/restore.ts';
-import { remainingStepsNote, resumedProgress } from '../checkpoint/resume.ts';
+import { headLayoutNote, remainingStepsNote, resumedProgress } from '../checkpoint/resume.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import type { EvaluationMemory } from '../loop/evaluation.ts';
@@ -162,14 +163,18 @@ async function restoreCheckpoint(self: Participant, generation: Generation): Pro
   checkImages(self, prepare, restored.sampler);
   assertSameArithmetic(restored, worker.arithmetic, recipe.precision === 'bf16');
   const [{ step }, { stepsPerEpoch }] = [trainer, data.sampler];
-  const saved = { ...restored, step, recipe: parseStoredRecipe(restored.recipe) };
-  const progress = resumedProgress(
-    { ...saved, progress: decodeProgress(restored.progress, step) },
-    recipe,
-    stepsPerEpoch,
-  );
+  const context = { recipe, data, runFolder, log, signal };
+  const stored = decodeProgress(restored.progress, step);
+  const keptBest = prepare.rank === 0 ? await resumedBest(context, { ...restored, step }, stored) : null;
+  const best = await broadcastJson<BestScore>(group, 0, keptBest, 'best score');
+  const saved = { ...restored, step, recipe: parseStoredRecipe(restored.recipe), progress: { ...stored, ...best } };
+  const progress = resumedProgress(saved, recipe, stepsPerEpoch);
   const note = remainingStepsNote({ ...saved, progress }, recipe, stepsPerEpoch);
-  if (note !== null && prepare.rank === 0) log('note', note);
+  if (prepare.rank === 0) {
+    const headNote = headLayoutNote(saved.recipe, recipe, self.welcome.recipe);
+    for (const text of [headNote, note]) if (text !== null) log('note', text);
+    await adoptCheckpoints(context, step, progress);
+  }
   return { ...restored, progress: encodeProgress(progress) };
 }
 

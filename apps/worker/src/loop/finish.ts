@@ -3,7 +3,7 @@ import type { LocalCheckpoint } from '@circlet/checkpoint';
 import { countTrainedClasses } from '@circlet/data';
 import { calibrateOnImages, keepForSummary } from '@circlet/inference';
 import { type ControlBodies, SELECTION } from '@circlet/protocol';
-import { restoreAll } from '../checkpoint/restore.ts';
+import { restoreEvaluatedModel } from '@circlet/training/internal';
 import { validationImages } from '../selection/candidates.ts';
 import { type Choice, chooseModel, NATIVE_SIZE_KEY } from '../selection/choose-model.ts';
 import { broadcastFlag } from './broadcast-scalar.ts';
@@ -15,6 +15,7 @@ import {
   scoreList,
   scoresMessage,
   skipEvaluation,
+  stepKey,
 } from './evaluation.ts';
 import type { Progress } from './progress.ts';
 import { METRIC_NAMES, metricOf } from './validation.ts';
@@ -66,18 +67,23 @@ async function writeUnlessFirstModelWins(context: FinishContext): Promise<string
   return join(runFolder.path, MODEL_FILE);
 }
 
-/** Restores the weights of the best validation if they beat the last ones, and returns whether it did. */
+/** Restores the model of the best validation if it beats the last one, and returns whether it did. */
 async function restoreBest(context: FinishContext): Promise<boolean> {
-  const { trainer, group, progress, recipe } = context;
+  const { trainer, group, progress, recipe, data, memory } = context;
   const best = recipe.validation.bestCheckpoint ? progress.best : null;
-  if (best === null || best.step === trainer.step) return false;
-  const last = await evaluateStep(context, validationImages(context));
+  if (best === null) return false;
+  // A validation from before a resume may have had other frozen layers, or an EMA of other layers, even at the same step.
+  const isOfThisGeneration = await broadcastFlag(group, 'best', memory.features.has(stepKey(best.step)));
+  const isLastStep = best.step === trainer.step;
+  if (isLastStep && isOfThisGeneration) return false;
+  const last = isLastStep ? null : await evaluateStep(context, validationImages(context));
   // The best score was broadcast in float32, so the last one is rounded likewise.
-  const bestBeatsLast = last !== null && best.score > Math.fround(last[metricOf(recipe.validation)]);
-  await using checkpoint = bestBeatsLast ? await openBest(context, best) : null;
+  const isBestKept = last === null || best.score > Math.fround(last[metricOf(recipe.validation)]);
+  await using checkpoint = group.rank === 0 && isBestKept ? await openBest(context, best) : null;
   if (!(await broadcastFlag(group, 'best', checkpoint !== null))) return false;
   context.onRestore();
-  await restoreAll(trainer, group, checkpoint);
+  await restoreEvaluatedModel(trainer, group, checkpoint?.path ?? '');
+  if (!isOfThisGeneration) data.dropCachedFeatures();
   return true;
 }
 
@@ -129,10 +135,7 @@ function selectionNote({ data, progress, recipe }: FinishContext, numCandidates:
   return `These images also picked the best ${numCandidates > 1 ? 'model' : 'checkpoint'}, by ${metric}, so the metrics are slightly optimistic`;
 }
 
-/**
- * Opens the checkpoint of the best validation, or warns and returns null. It may be corrupt, never written, or deleted
- * with the folder of the run that this one resumed.
- */
+/** Opens the checkpoint of the best validation, or warns and returns null if it is corrupt or was never written. */
 async function openBest(
   { runFolder, signal, log }: FinishContext,
   { step }: NonNullable<Progress['best']>,

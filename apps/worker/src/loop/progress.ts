@@ -1,4 +1,5 @@
 import { isCount } from '@circlet/common';
+import type { ScoreFingerprint } from '@circlet/recipe/internal';
 import type { JsonValue } from '@circlet/training';
 import { type StepClock, UNSHIFTED_CLOCK } from '@circlet/training/internal';
 
@@ -8,8 +9,8 @@ export interface Progress {
   position: number;
   /** The number of batches skipped since the last applied step, because their loss or gradient was not finite. */
   skippedInRow: number;
-  /** The best validation so far, with the path of its checkpoint. */
-  best: { readonly step: number; readonly score: number; path: string } | null;
+  /** The best validation so far. A checkpoint of an earlier release has it without a fingerprint. */
+  best: { readonly step: number; readonly score: number; readonly fingerprint?: ScoreFingerprint } | null;
   /** The number of validations since the best one, for early stopping. */
   validationsSinceBest: number;
   lastValidatedStep: number;
@@ -64,8 +65,9 @@ function decodeClock(value: JsonValue | undefined): Pick<Progress, 'clock'> {
 }
 
 function decodeBest(value: JsonValue | undefined): Progress['best'] {
-  const { step, score, path } = fieldsOf(value);
-  return isCount(step) && typeof score === 'number' && typeof path === 'string' ? { step, score, path } : null;
+  const { step, score, fingerprint } = fieldsOf(value);
+  if (!isCount(step) || typeof score !== 'number') return null;
+  return { step, score, ...(fingerprint !== undefined && { fingerprint: fieldsOf(fingerprint) as ScoreFingerprint }) };
 }
 
 function fieldsOf(value: JsonValue | undefined): Readonly<Record<string, JsonValue>> {

@@ -10,6 +10,7 @@ import { isPairLevel } from '@circlet/recipe';
 import { assignMicroBatches, createCommitFlags, type Trainer, type StepRequests } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
+import { scoreFingerprint } from '../checkpoint/best-score.ts';
 import { type Checkpoints, generationCheckpoints, isDueByTime } from '../checkpoint/checkpoints.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { announceCompiling } from '../control/heartbeat-status.ts';
@@ -234,6 +235,7 @@ function createValidation(
     group,
     progress: rankState.progress,
     step: () => trainer.step,
+    fingerprint: scoreFingerprint(recipe, data),
     // A validation must beat `startingScore`. Until one does, scores above `promisingScore` use up no patience.
     startingScore: evaluationCache.firstModelScore,
     promisingScore: evaluationCache.promisingScore,

@@ -1,6 +1,7 @@
 import type { Group } from '@circlet/collective';
 import type { RetrievalScores } from '@circlet/evaluation';
 import type { Recipe } from '@circlet/recipe';
+import type { ScoreFingerprint } from '@circlet/recipe/internal';
 import { broadcastScalar } from './broadcast-scalar.ts';
 import { type Progress, scheduleStep } from './progress.ts';
 
@@ -24,6 +25,8 @@ export interface ValidationDependencies {
   readonly group: Group;
   readonly progress: Progress;
   readonly step: () => number;
+  /** What this run scores. `progress.best` has the same, because a resume drops a score with another. */
+  readonly fingerprint: ScoreFingerprint;
   /** On rank 0, the score before the first step, if it is known. A validation must beat it to count as an improvement. */
   readonly startingScore?: number | undefined;
   /** On rank 0: until a validation beats `startingScore`, scores above this one do not count towards an early stop. */
@@ -35,7 +38,7 @@ export interface ValidationDependencies {
 /** Validates on held-out classes at the recipe's interval, and tracks the best score, as early stopping needs. */
 export function periodicValidation(dependencies: ValidationDependencies): Validation {
   const { settings, stepsPerEpoch, group, progress, step, evaluate, startingScore = -Infinity } = dependencies;
-  const { promisingScore = Infinity } = dependencies;
+  const { fingerprint, promisingScore = Infinity } = dependencies;
   const interval = validationInterval(settings, stepsPerEpoch);
   return {
     isDue: (at) => isMultiple(settings.everySteps > 0 ? at : scheduleStep(progress, at), interval),
@@ -45,8 +48,7 @@ export function periodicValidation(dependencies: ValidationDependencies): Valida
       if (Number.isNaN(score)) return;
       const scoreToBeat = progress.best?.score ?? (await broadcastScalar(group, 'starting score', startingScore));
       if (score > scoreToBeat) {
-        // The path is filled in when this step's checkpoint is saved.
-        progress.best = { step: step(), score, path: '' };
+        progress.best = { step: step(), score, fingerprint };
         progress.validationsSinceBest = 0;
         return;
       }

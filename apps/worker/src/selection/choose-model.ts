@@ -9,7 +9,10 @@
 //
 // They are loaded into the trainer in turn, which overwrites its weights. All ranks embed images, but only rank 0 gets
 // features, candidates and a winner.
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { PRETRAINED_FOLDER } from '@circlet/checkpoint';
 import { type Embedded, putInitialWeights } from '@circlet/inference';
 import { type Recipe, whitensAgain, withPretrainedInput } from '@circlet/recipe';
 import {
@@ -24,7 +27,7 @@ import {
 import type { HeldOut } from '@circlet/training/loader';
 import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import { type EvaluationContext, featuresOf, type HeldOutScores, scoreFeatures, stepKey } from '../loop/evaluation.ts';
-import { writeModel } from '../loop/write-model.ts';
+import { MODEL_FILE, writeModel } from '../loop/write-model.ts';
 import {
   type BackboneFeatures,
   backboneFeatures,
@@ -181,32 +184,29 @@ function loadAndEmbed(selection: Selection, key: string, images: HeldOut): Promi
 
 /** Gives all ranks the pretrained weights, and returns the backbone's. It warns and returns null if they cannot be scored. */
 async function loadPretrained(context: EvaluationContext, trained: Weights): Promise<Weights | null> {
-  const { trainer, group, recipe, log } = context;
+  const { trainer, group, data, recipe, runFolder, log } = context;
   if (recipe.validation.keepPretrained !== true) return null;
-  const warnSkipped = (reason: string): void => {
-    if (group.rank === 0)
-      log('warn', `the trained model is kept without a comparison with the pretrained one: ${reason}`);
-  };
   let isLoaded = false;
   if (group.rank === 0) {
     try {
-      await putInitialWeights(trainer, recipe, () => undefined);
+      const copy = join(runFolder.path, PRETRAINED_FOLDER, MODEL_FILE);
+      const model = existsSync(copy) ? { ...recipe.model, initialWeights: copy } : recipe.model;
+      await putInitialWeights(trainer, { ...recipe, model }, () => undefined);
       isLoaded = true;
     } catch (error) {
-      warnSkipped((error as Error).message);
+      const { message } = error as Error;
+      log('warn', `the trained model is kept without a comparison with the pretrained one: ${message}`);
     }
   }
   if (!(await broadcastFlag(group, 'initial weights', isLoaded))) return null;
   await copyState(trainer, group, 0);
   const pretrained = await readWeightsOf(trainer, 'backbone');
-  // All candidates share the cached output of the frozen layers, whose learning rate factor is 0. That output is wrong
-  // for the pretrained model if a resumed run trained those layers before it froze them.
+  // All candidates share the cached output of the frozen layers, unless a resumed run trained them before it froze them.
+  const isFrozen = (name: string): boolean =>
+    recipe.model.linearProbe === true || rateFactorOf(recipe.optimizer, name) === 0;
   const wasTrainedBeforeFreezing = ([name, { values }]: [string, StateTensor]): boolean =>
-    rateFactorOf(recipe.optimizer, name) === 0 && !isDeepStrictEqual(values, trained.get(name)?.values);
-  if (trainer.stem !== undefined && [...pretrained].some(wasTrainedBeforeFreezing)) {
-    warnSkipped('some layers were trained before they were frozen. To compare, set data.cacheFeatures=false');
-    return null;
-  }
+    isFrozen(name) && !isDeepStrictEqual(values, trained.get(name)?.values);
+  if ([...pretrained].some(wasTrainedBeforeFreezing)) data.dropCachedFeatures();
   return pretrained;
 }
 

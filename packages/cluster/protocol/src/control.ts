@@ -67,7 +67,7 @@ export interface ControlBodies {
   readonly retrievals: Fields<circlet.control.Retrievals>;
   readonly fileRequest: FieldsWithId<circlet.control.FileRequest> & { readonly operation: string };
   readonly fileAnswer: FieldsWithId<circlet.control.FileAnswer>;
-  readonly welcome: FieldsWithOptional<circlet.control.Welcome, 'memoryPlans'>;
+  readonly welcome: FieldsWithOptional<circlet.control.Welcome, 'memoryPlans' | 'isHeadOpen'>;
   readonly prepare: FieldsWithOptional<circlet.control.Prepare, 'data' | 'allowsChangedImages'>;
   readonly commit: Fields<circlet.control.Commit>;
   readonly abandon: Fields<circlet.control.Abandon>;

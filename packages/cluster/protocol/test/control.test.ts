@@ -226,6 +226,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     trace: fc.boolean(),
     memberToken: text,
     coordinatorWaitSeconds: double,
+    isHeadOpen: fc.boolean(),
     peerTimeoutMs: u32,
   }),
   prepare: fc.record({

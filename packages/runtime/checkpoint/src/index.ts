@@ -55,6 +55,7 @@ export {
   DETECTOR_FILE,
   DOUBTFUL_FACES_FILE,
   EMBEDDINGS_FILE,
+  PRETRAINED_FOLDER,
   type FileAnswer,
   type FileRequest,
   TRAINING_RECORD_FILE,

@@ -133,6 +133,18 @@ describe('without a shared disk', () => {
     expect(stored()).toEqual(['latest', 'step-000002', 'step-000004']);
   });
 
+  it('adopted checkpoints outlive the folder of the resumed run', async () => {
+    const resumed = join(root, 'coordinator/first/checkpoints');
+    for (const step of [2, 3, 5]) await writeCheckpoint(resumed, contentOf(step));
+    const folder = remoteWorker(server(resumed));
+    await folder.adoptCheckpoints([5, 2]);
+    rmSync(resumed, { recursive: true });
+    await folder.adoptCheckpoints([5, 2]);
+    expect(stored()).toEqual(['step-000002', 'step-000005']);
+    await using newest = await folder.checkpointToResume(() => undefined);
+    expect((await readCheckpoint(newest?.path ?? '')).step).toBe(5);
+  });
+
   it('the best checkpoint is found in the run before the resumed one', async () => {
     const best = await writeCheckpoint(join(root, 'coordinator/first/checkpoints'), contentOf(2));
     const metadata = { progress: { best: { step: 2, score: 1, path: best.path } } };

@@ -22,6 +22,7 @@ export interface FeatureCaches {
   get(images: ImageDataset): FeatureCache | undefined;
   /** Creates the missing caches and fills them. From now on, all caches compute their features with `extract`. */
   fill(requests: readonly FillRequest[], extract: FeatureExtractor, options: FillOptions): Promise<void>;
+  clear(): void;
 }
 
 export function featureCaches(): FeatureCaches {
@@ -30,6 +31,7 @@ export function featureCaches(): FeatureCaches {
   let latest: FeatureExtractor;
   return {
     get: (images) => caches.get(images),
+    clear: () => caches.clear(),
     async fill(requests, extract, { signal, onShare: onProgress, isStopped }) {
       latest = extract;
       const work = requests.map(({ images, loader, items }) => {

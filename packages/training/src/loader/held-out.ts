@@ -11,6 +11,8 @@ export interface HeldOut {
   readonly dataset: ImageDataset;
   /** The indices of the images to embed. They are a sample if `validation.maxImages` limits them. */
   readonly items: Int32Array;
+  /** Returns the `items` that a run with another recipe takes of the same images. */
+  itemsFor(recipe: Recipe): Int32Array;
   /** Returns what `Trainer.features` takes: the pixels, or the cached output of frozen layers. */
   load(items: Int32Array): Promise<TrainingBatch>;
   /** Finds duplicates, which must not be scored. The first call decodes these images and the training images once. */
@@ -62,23 +64,22 @@ export function evaluationImages(recipe: Recipe, decoders: number, caches: Featu
     },
     loaderOf,
     split(name, dataset, seenImages, itemsToSampleFirst) {
-      const maxImages = recipe.validation.maxImages?.[name] ?? (name === 'train' ? MAX_WHITENING_IMAGES : Infinity);
       // These two are computed at their first use, and shared by all versions of the split that `preparedFor` makes.
       let sample: Int32Array | undefined;
       let distinct: DistinctImages | undefined;
-      const takeSample = (): Int32Array => {
+      const itemsFor = ({ validation, seed }: Recipe): Int32Array => {
+        const maxImages = validation.maxImages?.[name] ?? (name === 'train' ? MAX_WHITENING_IMAGES : Infinity);
         const preferredItems = itemsToSampleFirst?.().slice(0, maxImages);
-        return preferredItems?.length === maxImages
-          ? preferredItems.sort()
-          : sampleClasses(dataset, maxImages, recipe.seed);
+        return preferredItems?.length === maxImages ? preferredItems.sort() : sampleClasses(dataset, maxImages, seed);
       };
-      const itemsOf = (): Int32Array => (sample ??= takeSample());
+      const itemsOf = (): Int32Array => (sample ??= itemsFor(recipe));
       const preparedFor = (inputRecipe: Recipe): HeldOut => ({
         name,
         dataset,
         get items() {
           return itemsOf();
         },
+        itemsFor,
         load(items) {
           // The cached features hold only for the run's own input size and crop.
           const cache = inputRecipe === recipe ? caches.get(dataset) : undefined;

@@ -66,6 +66,8 @@ export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingReco
    * remaining steps now, and those of other images at their first use.
    */
   cacheFeatures(extract: FeatureExtractor, options: CacheOptions): Promise<void>;
+  /** Drops the cached output of the frozen layers, which is wrong once they get other weights. */
+  dropCachedFeatures(): void;
   /** Makes all further batches hold this teacher's embeddings. It may be called once. */
   useTeacher(teacher: Teacher): void;
   /** Asserts that a checkpoint's sampler state belongs to this data. @throws DataChangedError */
@@ -177,6 +179,7 @@ export async function openTrainingData(
       const filledAhead = { images: split.train, loader, items: rankLoader.itemsFrom(position) };
       return caches.fill([filledAhead, ...filledOnUse], extract, options);
     },
+    dropCachedFeatures: () => caches.clear(),
     useTeacher: (model) => void (teacher = teacherCache(split.train, model, decoders)),
     mustBeThatOf(state) {
       // The sampler is not needed, but resuming it throws if the data has changed.

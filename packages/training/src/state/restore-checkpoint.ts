@@ -10,6 +10,8 @@ import { averageName, isAdamMoment } from './variables.ts';
 
 type Tensors = ReadonlyMap<string, StateTensor>;
 
+const EMA_PREFIX = averageName('');
+
 interface RestoredCheckpoint extends CheckpointState {
   /** Whether Adam's moments start with zeros, so that its bias correction must start again. */
   readonly hasNewMoments?: true;
@@ -33,11 +35,32 @@ type CopyPiece = (name: string, piece: Float32Array, begin: number) => void;
  * @throws CheckpointMissingError, CheckpointDamagedError, CheckpointArchitectureError or CheckpointVersionError on rank
  * 0. The other ranks then wait until the process group ends.
  */
-export async function restoreCheckpoint(
+export function restoreCheckpoint(
   trainer: Trainer,
   group: Group | null,
   path: string,
   onProgress: (fraction: number) => void = () => undefined,
+): Promise<RestoredCheckpoint> {
+  return restoreTensors(trainer, group, path, (name) => name, onProgress);
+}
+
+/**
+ * Works like {@link restoreCheckpoint}, but restores the model that the checkpoint's run evaluated: each tensor's EMA if
+ * one is stored, whichever layers this trainer averages. Training must not continue from it.
+ */
+export async function restoreEvaluatedModel(trainer: Trainer, group: Group | null, path: string): Promise<void> {
+  // An EMA is read after its weights and overwrites them. The trainer's own EMA then counts as missing, and copies it.
+  const weightsName = (name: string): string => (name.startsWith(EMA_PREFIX) ? name.slice(EMA_PREFIX.length) : name);
+  await restoreTensors(trainer, group, path, weightsName, () => undefined);
+}
+
+/** @param targetOf - Names the trainer's tensor that receives a stored one. */
+async function restoreTensors(
+  trainer: Trainer,
+  group: Group | null,
+  path: string,
+  targetOf: (storedName: string) => string,
+  onProgress: (fraction: number) => void,
 ): Promise<RestoredCheckpoint> {
   // The snapshot's arrays are overwritten with the checkpoint's values.
   const { tensors } = await trainer.snapshot();
@@ -53,15 +76,14 @@ export async function restoreCheckpoint(
   };
   const state =
     group === null || group.rank === 0
-      ? await readAndSend(tensors, group, path, copyPiece)
+      ? await readAndSend(tensors, group, path, targetOf, copyPiece)
       : await receive(group, sizeOf, copyPiece);
   // All layers share one bias correction, which is right only if all their moments start together.
   const hasNewMoments = [...missing].some(isAdamMoment);
   if (hasNewMoments) tensors.forEach(({ values }, name) => isAdamMoment(name) && values.fill(0));
-  const emaPrefix = averageName('');
   for (const name of missing) {
     const { values } = tensors.get(name) as StateTensor;
-    const weights = name.startsWith(emaPrefix) ? tensors.get(name.slice(emaPrefix.length)) : undefined;
+    const weights = name.startsWith(EMA_PREFIX) ? tensors.get(name.slice(EMA_PREFIX.length)) : undefined;
     if (weights !== undefined) values.set(weights.values);
     else if (!name.startsWith(LOSS_PREFIX)) values.fill(0);
     done += sizeOf(name);
@@ -79,11 +101,13 @@ async function readAndSend(
   tensors: Tensors,
   group: Group | null,
   path: string,
+  targetOf: (storedName: string) => string,
   copyPiece: CopyPiece,
 ): Promise<CheckpointState> {
   const shapeOf = (name: string): readonly number[] => fullShape(tensors.get(name) as StateTensor);
   const model = fileOrder(modelTensors({ tensors }).keys()).map((name) => ({ name, shape: shapeOf(name) }));
-  const state = await scanCheckpoint(path, { model }, async ({ name, shape, pieces }) => {
+  const state = await scanCheckpoint(path, { model }, async ({ name: storedName, shape, pieces }) => {
+    const name = targetOf(storedName);
     const fits = tensors.has(name) && shapeOf(name).join() === shape.join();
     if (name === LOSS_SCALING || !fits) {
       // The loss scale is copied here and broadcast later.

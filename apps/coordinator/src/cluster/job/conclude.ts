@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { writeModelMetadata } from '@circlet/checkpoint';
 import { commandLine, EXIT, UsageError } from '@circlet/common';
 import { parseThreshold, type Threshold, thresholdMetadata } from '@circlet/common/threshold';
-import { formatRecipe, parseStoredRecipe, withPretrainedInput } from '@circlet/recipe';
+import { formatRecipe, parseStoredRecipe, parseWrittenRecipe, withPretrainedInput } from '@circlet/recipe';
 import { StorageError } from '@circlet/storage';
 import { isNodeFault, NodeFaultError, RunFailedError } from '../../errors.ts';
 import type { Outcome } from '../membership/state.ts';
@@ -42,7 +42,8 @@ export async function conclude(job: Job, outcome: Outcome, { waitForWorkers, sto
         throw new NodeFaultError(outcome.message);
       }
       if (PLUGIN_FAULT.test(outcome.code)) throw Object.assign(new UsageError(outcome.message), { code: outcome.code });
-      throw outcome.userError ? new UsageError(outcome.message) : new RunFailedError(observer.withCrash(outcome));
+      if (!outcome.userError) throw new RunFailedError(observer.withCrash(outcome));
+      throw new UsageError(options.explainRefusal?.(outcome.code, outcome.message) ?? outcome.message);
     case 'cancelled':
       reporter.note(
         'The run was stopped before the first step, ' +
@@ -104,11 +105,12 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
  * images by recipe.yaml, so that file gets the pretrained input, and the training's recipe is saved beside it.
  */
 function adoptPretrainedInput({ membership, directory, reporter }: Job): void {
-  const trained = parseStoredRecipe(membership.state.settings.recipe);
-  directory.write(TRAINED_RECIPE_FILE, formatRecipe(trained));
+  const { recipe: trainedText } = membership.state.settings;
+  directory.write(TRAINED_RECIPE_FILE, trainedText);
+  const trained = parseStoredRecipe(trainedText);
   const recipe = withPretrainedInput(trained) ?? trained;
   const { model, data } = recipe;
-  directory.write('recipe.yaml', formatRecipe(recipe));
+  directory.write('recipe.yaml', formatRecipe({ ...recipe, head: parseWrittenRecipe(trainedText).head }));
   reporter.note(
     `The model takes ${model.inputShape.slice(0, 2).join('×')} pixels and sees ${describeFraming(data.resize, model.inputShape)}. ` +
       `${TRAINED_RECIPE_FILE} repeats this run.`,

@@ -26,8 +26,10 @@ export interface JobOptions {
   readonly bf16BucketMegabytes?: number | null | undefined;
   /** The value of `--device`. Default: auto. */
   readonly device?: DeviceChoice;
-  /** Whether sharding the class weights is left to the workers. `recipe` says replicated until they decide. */
-  readonly isHeadOpen?: boolean;
+  /** Whether `head.sharded` is `auto`, which is stored as such. `recipe` says replicated unless it needs sharding. */
+  readonly isHeadAuto?: boolean;
+  /** Rewords the workers' refusal of a resumed run, so that it names the keys that have changed. */
+  readonly explainRefusal?: ((code: string, message: string) => string) | undefined;
   /** The plugin files that the user of this process named. Local workers load these, and never those of a stored recipe. */
   readonly plugins?: readonly string[] | undefined;
   readonly numWorkers: number;
@@ -110,7 +112,7 @@ export interface GroupRun {
 /** Who may train in the run, and the limits and delays of elastic training. */
 export interface MembershipOptions extends Pick<
   MembershipSettings,
-  'codeHash' | 'allowsChangedImages' | 'resumeCommand'
+  'codeHash' | 'isHeadOpen' | 'allowsChangedImages' | 'resumeCommand'
 > {
   readonly minWorkers: number;
   readonly maxWorkers: number;
@@ -128,11 +130,11 @@ export interface MembershipOptions extends Pick<
 
 /** Returns the recipe as the workers get it and the run's folder keeps it. */
 export function formatJobRecipe(
-  { recipe, isHeadOpen = false, bf16BucketMegabytes }: JobOptions,
+  { recipe, isHeadAuto = false, bf16BucketMegabytes }: JobOptions,
   precision: WrittenRecipe['precision'] = recipe.precision,
 ): string {
   const canResolveBuckets = precision !== 'auto' && bf16BucketMegabytes !== undefined;
   const { collective } = canResolveBuckets ? withBf16Buckets({ ...recipe, precision }, bf16BucketMegabytes) : recipe;
-  const head: WrittenRecipe['head'] = isHeadOpen ? { ...recipe.head, sharded: 'auto' } : recipe.head;
+  const head: WrittenRecipe['head'] = isHeadAuto ? { ...recipe.head, sharded: 'auto' } : recipe.head;
   return formatRecipe({ ...recipe, precision, collective, head });
 }

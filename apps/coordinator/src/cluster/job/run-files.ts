@@ -20,12 +20,12 @@ import { createRunDirectory, type RunDirectory, runDirectoryAt } from '../run-fo
  * @throws UsageError
  */
 export function openRunDirectory(
-  { runs, recipe, circletVersion, resumesInPlace }: JobOptions,
+  { runs, recipe, circletVersion, resumesInPlace, resumedRun }: JobOptions,
   predecessor: Predecessor | null,
 ): RunDirectory {
   const now = (): Date => new Date();
   if (resumesInPlace === true && runs.path !== undefined) return reopen(runDirectoryAt(runs.path, null, now));
-  if (predecessor === null) return createRunDirectory({ ...runs, recipeName: recipe.name, now });
+  if (predecessor === null) return createRunDirectory({ ...runs, recipeName: recipe.name, resumedRun, now });
   const { incarnation, state } = predecessor;
   const { runDirectory } = state.membership.settings;
   claimIncarnation(runDirectory, incarnation + 1, state, circletVersion);

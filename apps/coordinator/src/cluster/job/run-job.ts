@@ -13,6 +13,7 @@ import { conclude, recordFailure } from './conclude.ts';
 import { openControl, openDashboard, openSecurity, sendHeartbeats } from './endpoints.ts';
 import { createJobContext, type Job } from './job.ts';
 import type { JobOptions } from './job-options.ts';
+import { keepPretrainedModel } from './keep-pretrained.ts';
 import { waitForExit, startLocalWorkers } from './local-workers.ts';
 import { writeRunSettings, removeFailoverFiles } from './run-files.ts';
 import { onStopRequests } from '../processes/stop-requests.ts';
@@ -59,7 +60,10 @@ export async function runJob(
   };
   let isSuperseded = false;
   try {
-    if (predecessor === null) writeRunSettings(options, job.directory);
+    if (predecessor === null) {
+      writeRunSettings(options, job.directory);
+      keepPretrainedModel(options, job.directory.path, job.warn);
+    }
     job.failover.save(job.membership.state);
     // An S3 bucket that cannot be written to is reported now, not at the first checkpoint.
     if (predecessor === null) await job.mirror?.saveAll();

@@ -94,6 +94,7 @@ export function welcome(state: MembershipState, id: string, join: ControlBodies[
     memberToken: '',
     coordinatorWaitSeconds: coordinatorWaitMs / 1000,
     peerTimeoutMs: peerTimeoutMs(state.settings),
+    ...(state.settings.isHeadOpen && { isHeadOpen: true }),
   });
 }
 

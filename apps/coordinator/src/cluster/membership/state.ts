@@ -152,6 +152,8 @@ export interface MembershipSettings {
    * replacement has come within `waitMs`.
    */
   readonly hasFixedSize: boolean;
+  /** Whether the workers shard the head if its classes make it large. */
+  readonly isHeadOpen?: boolean;
   /** The fewest workers that a sharded head is re-sharded over. Absent: it is never re-sharded. */
   readonly minReshardWorkers?: number;
   /** Whether the coordinator started the workers that have slots, and restarts them. */

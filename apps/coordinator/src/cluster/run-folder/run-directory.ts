@@ -3,13 +3,20 @@ import {
   existsSync,
   mkdirSync,
   readdirSync,
+  readFileSync,
   rmdirSync,
   rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { DETECTOR_FILE, DOUBTFUL_FACES_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
+import { basename, dirname, join } from 'node:path';
+import {
+  checkpointFolder,
+  DETECTOR_FILE,
+  DOUBTFUL_FACES_FILE,
+  PRETRAINED_FOLDER,
+  TRAINING_RECORD_FILE,
+} from '@circlet/checkpoint';
 import { replaceFileSync, UsageError } from '@circlet/common';
 import { linkFolder } from '@circlet/common/system';
 import { LEDGER_FILE } from '@circlet/ledger';
@@ -46,11 +53,19 @@ export interface RunDirectoryOptions {
   /** The exact folder to use instead, without a `latest` link. */
   readonly path?: string | undefined;
   readonly recipeName: string;
+  /** The folder of the run that this one resumes. */
+  readonly resumedRun?: string | null;
   readonly now: () => Date;
 }
 
 /** Creates a run folder such as `runs/20261123-190755-emoji-quickstart/`. @throws UsageError */
-export function createRunDirectory({ root, path, recipeName, now }: RunDirectoryOptions): RunDirectory {
+export function createRunDirectory({
+  root,
+  path,
+  recipeName,
+  resumedRun = null,
+  now,
+}: RunDirectoryOptions): RunDirectory {
   const madeRoot = path === undefined && !existsSync(root);
   let directory: string;
   try {
@@ -62,7 +77,7 @@ export function createRunDirectory({ root, path, recipeName, now }: RunDirectory
       { cause: error },
     );
   }
-  return runDirectoryAt(directory, path === undefined ? { root, isMade: madeRoot } : null, now);
+  return runDirectoryAt(directory, path === undefined ? { root, isMade: madeRoot } : null, now, resumedRun);
 }
 
 /** Opens a run folder. `runs` is its parent with the `latest` link, if any; `isMade` says that this run created that parent. */
@@ -70,6 +85,7 @@ export function runDirectoryAt(
   directory: string,
   runs: { readonly root: string; readonly isMade: boolean } | null,
   now: () => Date,
+  resumedRun: string | null = null,
 ): RunDirectory {
   return {
     path: directory,
@@ -96,7 +112,7 @@ export function runDirectoryAt(
       if (runs !== null) linkFolder(directory, join(runs.root, 'latest'));
     },
     discardIfEmpty(ending = 'ended') {
-      if (holdsResults(directory, ending)) return;
+      if (holdsResults(directory, ending, resumedRun)) return;
       try {
         rmSync(directory, { recursive: true, force: true });
       } catch {
@@ -125,8 +141,11 @@ function createStampedFolder(root: string, recipeName: string, now: Date): strin
 
 function createNamedFolder(path: string): string {
   if (existsSync(path) && readdirSync(path).some((name) => !JOB_FILES.includes(name))) {
+    const orContinue = existsSync(checkpointFolder(path))
+      ? ` To continue that run from its newest checkpoint, give its folder to both --resume and --run-dir.`
+      : '';
     throw new UsageError(
-      `--run-dir: expected a new or empty folder, but ${path} holds files. To resume a run, use --resume.`,
+      `--run-dir: expected a new or empty folder, but ${path} holds files. Choose another --run-dir, or leave that flag out.${orContinue}`,
     );
   }
   makeFolder(path);
@@ -146,7 +165,7 @@ export function makeFolder(path: string): void {
 }
 
 /** Returns whether the folder holds more than every run's bookkeeping files, such as a checkpoint, model or report. */
-function holdsResults(directory: string, ending: 'ended' | 'stopped'): boolean {
+function holdsResults(directory: string, ending: 'ended' | 'stopped', resumedRun: string | null): boolean {
   const bookkeeping = ['recipe.yaml', 'run.json', 'events.jsonl', LEDGER_FILE, HISTORY_FILE, PLOTS_FILE, KEYS_FILE];
   return readdirSync(directory, { recursive: true, withFileTypes: true }).some(
     (entry) =>
@@ -154,10 +173,22 @@ function holdsResults(directory: string, ending: 'ended' | 'stopped'): boolean {
       !bookkeeping.includes(entry.name) &&
       // These describe the run's input, and are written before the first step.
       ![TRAINING_RECORD_FILE, DETECTOR_FILE, DOUBTFUL_FACES_FILE, MLFLOW_FILE].includes(entry.name) &&
+      entry.parentPath !== join(directory, PRETRAINED_FOLDER) &&
       !JOB_FILES.includes(entry.name) &&
       !STATE_FILE_NAME.test(entry.name) &&
       !EVENT_FILE_NAME.test(entry.name) &&
       !entry.parentPath.includes('.partial') &&
+      !(resumedRun !== null && isCheckpointOf(resumedRun, entry.parentPath)) &&
       !(ending === 'stopped' && entry.name.startsWith('flight-record-')),
   );
+}
+
+/** Tells whether a folder is the copy of a checkpoint that `run` still has. Its state.json has all checksums. */
+function isCheckpointOf(run: string, folder: string): boolean {
+  const stateIn = (checkpoint: string): Buffer => readFileSync(join(checkpoint, 'state.json'));
+  try {
+    return stateIn(folder).equals(stateIn(join(checkpointFolder(run), basename(folder))));
+  } catch {
+    return false;
+  }
 }

@@ -98,13 +98,12 @@ export function overriddenRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto
 
 /**
  * Returns the number of micro-batches of a global batch for this many workers.
- * @param resumed - The resumed run's count. It is kept if every worker gets a micro-batch, because BatchNorm
- * statistics depend on it.
+ * @param resumedSize - The size of the resumed run's micro-batches. Batch norm's statistics depend on it, so it is kept
+ * as nearly as the batch and the workers allow.
  * @throws UsageError if a worker would have nothing to do; RecipeBatchError
  */
-export function microBatchesFor(recipe: Recipe, numWorkers: number, resumed: number | null = null): number {
+export function microBatchesFor(recipe: Recipe, numWorkers: number, resumedSize: number | null = null): number {
   const { global, shardSize } = recipe.batch;
-  if (shardSize === null && resumed !== null && resumed >= numWorkers && global % resumed === 0) return resumed;
   const numMicroBatches = microBatchCount(recipe, numWorkers);
   if (numMicroBatches < numWorkers) {
     throw new UsageError(
@@ -113,7 +112,13 @@ export function microBatchesFor(recipe: Recipe, numWorkers: number, resumed: num
         'a smaller batch.shardSize makes more micro-batches.',
     );
   }
-  return numMicroBatches;
+  if (shardSize !== null || resumedSize === null) return numMicroBatches;
+  const distance = (count: number): number => Math.abs(Math.log(global / count / resumedSize));
+  let nearest = numMicroBatches;
+  for (let count = numMicroBatches + 1; count <= global; count++) {
+    if (global % count === 0 && distance(count) < distance(nearest)) nearest = count;
+  }
+  return nearest;
 }
 
 /** Resolves the path of the initial weights, because workers may start in another folder and `runs/latest` moves. */

@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '@circlet/common';
 import { ignoredKeys, readYaml, type Recipe, valuesByKey } from '@circlet/recipe';
-import { flagValues, type KeyValues, type RecipeFlags } from './recipe-overrides.ts';
+import { flagValues, type KeyValues, type RecipeFlags, scalePixels } from './recipe-overrides.ts';
 import { readRecipe } from './effective-recipe.ts';
 import type { FaceFlags } from './face-detector.ts';
 
@@ -83,6 +83,18 @@ export function emaWarnings({ movingAverage }: Recipe): string[] {
     `Without ${keys}, the EMA can give a far worse model than the trained weights. ` +
       `Set ${keys} to true, or to false to keep this behaviour without a warning.`,
   ];
+}
+
+/** Warns of a mean or deviation that the user seems to have written for pixels from 0 to 1, as torchvision takes them. */
+export function normalizationWarnings(userValues: KeyValues, { data: { normalization } }: Recipe): string[] {
+  return (['mean', 'deviation'] as const).flatMap((name) => {
+    const [key, values] = [`data.normalization.${name}`, normalization[name]];
+    const isSet = Object.keys(userValues).some((userKey) => isWithin(userKey, key));
+    // A mean of 0 and a deviation of 1 leave the pixels as they are, which some networks expect.
+    const isFraction = values.every((value) => Math.abs(value) <= 1) && !values.every(Number.isInteger);
+    if (!isSet || !isFraction) return [];
+    return `${key} is [${values.join(', ')}], but a recipe's values are for pixels from 0 to 255. If you meant pixels from 0 to 1, as in torchvision, set it to [${scalePixels(values).join(', ')}].`;
+  });
 }
 
 /** Tells whether a dotted key is `outerKey` itself or lies inside it. */

@@ -1,5 +1,8 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { checkpointFolder, listCheckpoints, readCheckpointState } from '@circlet/checkpoint';
 import { quotedPath, UsageError } from '@circlet/common';
+import type { SamplerState } from '@circlet/data';
 import { parseStoredRecipe, type Recipe, type WrittenRecipe } from '@circlet/recipe';
 import { type ResumeChange, resumeChanges } from '@circlet/recipe/internal';
 import { readStoredRecipe } from './effective-recipe.ts';
@@ -18,20 +21,29 @@ export function chosenChanges(stored: Recipe, recipe: Recipe, written: WrittenRe
   return resumeChanges(stored, recipe).filter(({ key }) => isAutomatic[key] !== true);
 }
 
-/** Returns the recipe that a checkpoint was trained with, even if the run's recipe.yaml has been edited since. */
-export async function savedRecipe(resume: ResumePoint): Promise<Recipe> {
+/** What the resumed checkpoint was trained with. */
+export interface SavedRun extends ResumePoint {
+  /** The checkpoint's own recipe, even if the run's recipe.yaml has been edited since. */
+  readonly trainedRecipe: Recipe;
+  readonly microBatchSize: number | null;
+  /** The run's folder if it has a model, and else the checkpoint's, as after a kill. */
+  readonly weights: string;
+}
+
+export async function savedRun(resume: ResumePoint): Promise<SavedRun> {
   const stored = readStoredRecipe(resume.recipe);
   const isFolder = resume.checkpoint === checkpointFolder(resume.run);
   const path = isFolder ? (await listCheckpoints(resume.checkpoint)).at(-1)?.path : resume.checkpoint;
   // The workers report a damaged checkpoint, and fall back on an earlier one.
   const state = path === undefined ? null : await readCheckpointState(path).catch(() => null);
-  if (state === null) return stored;
-  const { model, head, ...saved } = parseStoredRecipe(state.recipe);
-  // A checkpoint also has what its workers chose for their hardware.
+  const recipe = state === null ? stored : parseStoredRecipe(state.recipe);
+  const plannedSize = (state?.sampler as Partial<SamplerState> | null | undefined)?.plan?.shardSize;
   return {
-    ...saved,
-    model: { ...model, recompute: stored.model.recompute },
-    head: { ...head, sharded: stored.head.sharded },
+    ...resume,
+    // A checkpoint also has the activation checkpointing that its workers chose for their hardware.
+    trainedRecipe: { ...recipe, model: { ...recipe.model, recompute: stored.model.recompute } },
+    microBatchSize: plannedSize ?? (resume.shards === null ? null : stored.batch.global / resume.shards),
+    weights: existsSync(join(resume.run, 'model.safetensors')) ? resume.run : (path ?? resume.run),
   };
 }
 
@@ -41,19 +53,61 @@ export async function savedRecipe(resume: ResumePoint): Promise<Recipe> {
  */
 export function describeChanges(
   changes: readonly ResumeChange[],
-  run: string,
+  saved: SavedRun,
 ): { readonly isWarning: boolean; readonly text: string }[] {
-  const lines = [...new Set(changes.map(({ rule }) => rule))].map((rule) => ({
+  const groups = byRule(changes);
+  const refusals = groups.filter(({ rule }) => rule.kind === 'refused');
+  if (refusals.length > 0) {
+    const lines = refusals.map(({ list, rule }) => `--resume cannot change ${list}. ${withPaths(rule.effect, saved)}`);
+    throw new UsageError(lines.join('\n'));
+  }
+  return groups.map(({ rule, list }) => ({
+    isWarning: rule.isWarning === true,
+    text: `Changed on resuming: ${list}. ${withPaths(rule.effect, saved)}`,
+  }));
+}
+
+/** Returns the message of a worker's error, or if a `checked` change has caused it, one that names the changed keys. */
+export function explainRefusal(
+  changes: readonly ResumeChange[],
+  saved: SavedRun,
+  code: string,
+  message: string,
+): string {
+  const causes = changes.filter(({ rule }) => rule.refusal?.code === code);
+  const reason = withPaths(causes.map(({ rule }) => rule.refusal?.text).find(Boolean) ?? message, saved);
+  return causes.length === 0
+    ? reason
+    : `--resume cannot change ${causes.map(({ text }) => text).join(', ')}. ${reason}`;
+}
+
+function byRule(changes: readonly ResumeChange[]): { rule: ResumeChange['rule']; list: string }[] {
+  return [...new Set(changes.map(({ rule }) => rule))].map((rule) => ({
     rule,
     list: changes.flatMap((change) => (change.rule === rule ? change.text : [])).join(', '),
-    effect: rule.effect.replace(/\bRUN(\/recipe\.yaml)?/g, (_, file = '') => quotedPath(`${run}${file}`)),
   }));
-  const refusals = lines.filter(({ rule }) => rule.kind === 'refused');
-  if (refusals.length > 0) {
-    throw new UsageError(refusals.map(({ list, effect }) => `--resume cannot change ${list}. ${effect}`).join('\n'));
-  }
-  return lines.map(({ rule, list, effect }) => ({
-    isWarning: rule.isWarning === true,
-    text: `Changed on resuming: ${list}. ${effect}`,
-  }));
+}
+
+/** Fills in the placeholder `RUN` in the flags that a text advises. */
+function withPaths(text: string, { recipe, weights }: SavedRun): string {
+  return text.replace(/=RUN(\/recipe\.yaml)?\b/g, (_, file?: string) => `=${quotedPath(file ? recipe : weights)}`);
+}
+
+/** Returns a note if batch norm computes its statistics over another number of images than before the resume. */
+export function batchNormNote(saved: SavedRun, recipe: Recipe, numMicroBatches: number): string | null {
+  const before = batchNormSize(saved.trainedRecipe, saved.microBatchSize);
+  const after = batchNormSize(recipe, recipe.batch.global / numMicroBatches);
+  if (before === null || after === null || before === after) return null;
+  const isChosen = recipe.batch.shardSize !== null || recipe.model.batchNorm !== saved.trainedRecipe.model.batchNorm;
+  const remedy =
+    isChosen || recipe.model.batchNorm === 'synchronised'
+      ? ''
+      : ` To keep their number, give each worker at least ${before} images of a batch that is a multiple of ${before}.`;
+  return `Batch norm now computes its statistics over ${after} images, and no longer over ${before}.${remedy}`;
+}
+
+/** Returns null if the network computes no batch statistics. */
+function batchNormSize({ model, batch }: Recipe, microBatchSize: number | null): number | null {
+  if (model.batchNorm === 'frozen' || model.backbone === 'vit' || model.linearProbe === true) return null;
+  return model.batchNorm === 'synchronised' ? batch.global : microBatchSize;
 }

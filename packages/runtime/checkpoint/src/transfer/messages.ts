@@ -10,6 +10,8 @@ export type FileOperation =
   | 'resume'
   /** Finds and verifies the checkpoint of `step`. */
   | 'find'
+  /** Copies the checkpoints of `steps` from the resumed run, in that order, unless the run folder has them. */
+  | 'adopt'
   /** Reads one chunk of the file `name` in the checkpoint of `step`. */
   | 'read'
   /** Reads one chunk of the run's face detector. */
@@ -72,6 +74,9 @@ export const TRAINING_RECORD_FILE = 'trained-on.json';
 
 /** A model, a run or a prepared set that aligns faces keeps its detector in this file of its folder. */
 export const DETECTOR_FILE = 'detector.onnx';
+
+/** A run that may keep another run's model as its own has a copy of that model in this folder. */
+export const PRETRAINED_FOLDER = 'pretrained';
 
 /** This file of a run's folder lists the photos that show no face, or several. */
 export const DOUBTFUL_FACES_FILE = 'doubtful-faces.json';

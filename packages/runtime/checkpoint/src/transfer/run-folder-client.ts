@@ -63,6 +63,12 @@ export interface RunFolder {
   ): Promise<LocalCheckpoint | null>;
   /** Opens the checkpoint of a step, from this run or one that it resumed. @throws CheckpointError */
   openCheckpoint(step: number, options?: DownloadOptions): Promise<LocalCheckpoint>;
+  /**
+   * Copies checkpoints of the resumed run into the run folder, unless it has them. The first step must be the newest, so
+   * that a failure never leaves a folder that would resume from an older one.
+   * @throws CheckpointError
+   */
+  adoptCheckpoints(steps: readonly number[], signal?: AbortSignal): Promise<void>;
 }
 
 export interface CheckpointUpload {
@@ -227,6 +233,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       found.notes?.forEach(({ level, text }) => log(level === 'warn' ? 'warn' : 'note', text));
       return (found.path ?? '') === '' ? null : await localCopy(found, request, options).catch(throwUnreadable);
     },
+    adoptCheckpoints: async (steps, signal) => void (await abortable(request, signal)('adopt', { steps })),
     openCheckpoint: (step, options = {}) =>
       abortable(request, options.signal)('find', { step })
         .then((found) => localCopy(found, request, options))

@@ -3,6 +3,7 @@ import { mkdir, open, rm, rmdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { readable } from '@circlet/common';
 import { flushPath, rename } from '@circlet/common/system';
+import { adoptCheckpoint } from '../adopt-checkpoint.ts';
 import {
   becomeWriter,
   checkpointFolder,
@@ -138,6 +139,13 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
       await verifyCheckpoint(path, step);
       return await offer(path, step);
     },
+    async adopt({ steps = [] }) {
+      const local = await listCheckpoints(checkpoints);
+      for (const step of new Set(steps)) {
+        if (local.some((own) => own.step === step)) continue;
+        await adoptCheckpoint(checkpoints, await locate(step), step);
+      }
+    },
     async read({ step = 0, name = '', offset = 0 }) {
       // A coordinator that replaces a failed one during a download has not located this checkpoint yet.
       if (offered?.step !== step) offered = { step, path: await locate(step) };
@@ -237,7 +245,10 @@ async function assertDigest(path: string, expected: string): Promise<void> {
   if (sha256 !== expected) throw new Error(`${basename(path)} arrived with SHA-256 ${sha256} instead of ${expected}`);
 }
 
-/** Lists the resumed run's checkpoints, and the best-scoring ones that they name, which may be in earlier runs. */
+/**
+ * Lists the resumed run's checkpoints. A run from before score fingerprints may have left its best one in the folder of
+ * a still earlier run, whose path its checkpoints name.
+ */
 async function checkpointsOfResumed(resumePath: string): Promise<{ readonly step: number; readonly path: string }[]> {
   // `resumePath` is either one checkpoint, which has a state, or a folder of checkpoints.
   const named = await readCheckpointState(resumePath).catch(() => null);

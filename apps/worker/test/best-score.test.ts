@@ -1,0 +1,98 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { checkpointFolder, checkpointName, readCheckpointState, writeCheckpoint } from '@circlet/checkpoint';
+import { applyOverrides, formatRecipe, type OverrideValue, parseRecipe, type Recipe } from '@circlet/recipe';
+import type { HeldOut } from '@circlet/training/loader';
+import { expect, it } from 'vitest';
+import { temporaryFolder } from '../../../vitest.folders.ts';
+import { naming } from '../../../vitest.matchers.ts';
+import { resumedBest, scoreFingerprint } from '../src/checkpoint/best-score.ts';
+import { decodeProgress } from '../src/loop/progress.ts';
+import { sharedRunFolder } from './support/run-folder.ts';
+
+type Changes = Record<string, OverrideValue>;
+
+const FIRST = parseRecipe(`
+name: tiny
+model: { backbone: iresnet, inputShape: [16, 16, 3] }
+losses: [{ kind: class-circle, gamma: 32, margin: 0.25 }]
+batch: { global: 8 }
+optimizer: { kind: adam, learningRate: 0.01 }
+validation: { everyEpochs: 1, maxImages: { test: 12 } }
+epochs: 4
+`);
+
+// The seed draws the sample, as long as it has fewer than all 20 images.
+const itemsFor = ({ seed, validation }: Recipe) => Int32Array.of((validation.maxImages?.test ?? 20) < 20 ? seed : 0);
+const test = { dataset: { fingerprint: 'held out' }, itemsFor } as unknown as HeldOut;
+const data = { validation: null, test, content: 'bytes' };
+
+interface Situation {
+  /** The changes of the run that saved step 4, and of the one that resumes it. Step 2 was the best. */
+  readonly second?: Changes;
+  readonly third?: Changes;
+  readonly content?: string;
+  readonly hasFingerprint: boolean;
+  readonly isDeleted?: boolean;
+}
+
+async function resume({ second = {}, third = {}, content = 'bytes', hasFingerprint, isDeleted }: Situation) {
+  await using folder = await temporaryFolder();
+  const checkpoints = checkpointFolder(folder.path);
+  // Without a fingerprint, this is the progress as earlier releases stored it.
+  const best = {
+    step: 2,
+    score: 0.5,
+    ...(hasFingerprint ? { fingerprint: scoreFingerprint(FIRST, data) } : { path: 'p' }),
+  };
+  const metadata = { progress: { position: 4, validationsSinceBest: 1, best } };
+  const save = (step: number, recipe: Recipe) =>
+    writeCheckpoint(checkpoints, {
+      step,
+      epoch: 1,
+      recipe: formatRecipe(recipe),
+      sampler: { content: 'bytes' },
+      random: null,
+      metadata,
+      model: new Map(),
+      optimizer: new Map(),
+    });
+  await save(2, FIRST);
+  const state = await readCheckpointState((await save(4, applyOverrides(FIRST, second))).path);
+  if (isDeleted === true) rmSync(join(checkpoints, checkpointName(2)), { recursive: true });
+  const logged: string[] = [];
+  const context = {
+    recipe: applyOverrides(FIRST, { ...second, ...third }),
+    data: { ...data, content },
+    runFolder: sharedRunFolder(folder.path),
+    log: (level: string, text: string) => void logged.push(`${level}: ${text}`),
+    signal: new AbortController().signal,
+  };
+  return { ...(await resumedBest(context, state, decodeProgress(state.metadata['progress'], 4))), logged };
+}
+
+const KEPT = {
+  best: { step: 2, score: 0.5, fingerprint: scoreFingerprint(FIRST, data) },
+  validationsSinceBest: 1,
+  logged: [],
+};
+const dropped = (...words: string[]) => ({ best: null, validationsSinceBest: 0, logged: [naming(...words)] });
+
+it.each<[Omit<Situation, 'hasFingerprint'>, object]>([
+  [{}, KEPT],
+  [{ third: { 'optimizer.kind': 'sgd', 'model.batchNorm': 'frozen', 'validation.metric': 'recallAt1' } }, KEPT],
+  [{ third: { seed: 3 } }, dropped('validation images')],
+  [{ content: 'other bytes' }, dropped('validation images')],
+  [{ third: { 'validation.metric': 'mapAtR' } }, dropped('validation.metric')],
+  [{ third: { 'data.normalization.mean': [100] } }, dropped('data.normalization.mean')],
+  [{ third: { 'model.inputShape': [24, 24, 3] } }, dropped('model.inputShape')],
+  [{ third: { 'ema.decay': 0.9 } }, dropped('movingAverage')],
+  // An earlier release kept the score across this change.
+  [{ second: { seed: 3 } }, dropped('validation images')],
+  [{ second: { seed: 3 }, third: { seed: 1 } }, KEPT],
+  [{ isDeleted: true }, dropped('warn', 'step 2')],
+  [{ isDeleted: true, third: { 'validation.bestCheckpoint': false } }, KEPT],
+])('treats a best score with or without a fingerprint alike after %j', async (situation, expected) => {
+  expect(await resume({ ...situation, hasFingerprint: true })).toEqual(expected);
+  expect(await resume({ ...situation, hasFingerprint: false })).toEqual(expected);
+});

@@ -1,0 +1,30 @@
+import { copyFile, link, mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { flushPath, rename } from '@circlet/common/system';
+import { checkpointName } from './checkpoint-folder.ts';
+import { CheckpointWriteError } from './errors.ts';
+import { CHECKPOINT_FILES } from './transfer/messages.ts';
+
+/**
+ * Gives a folder of checkpoints its own copy of another run's checkpoint. A checkpoint's files never change, so they
+ * are hard links where the file system allows that, and then take no space.
+ *
+ * @throws CheckpointWriteError
+ */
+export async function adoptCheckpoint(directory: string, source: string, step: number): Promise<void> {
+  const name = checkpointName(step);
+  const draft = join(directory, `.${name}.partial-${process.pid}`);
+  try {
+    await mkdir(draft, { recursive: true });
+    for (const file of CHECKPOINT_FILES) {
+      const [from, to] = [join(source, file), join(draft, file)];
+      await link(from, to).catch(() => copyFile(from, to).then(() => flushPath(to)));
+    }
+    await flushPath(draft);
+    await rename(draft, join(directory, name));
+    await flushPath(directory);
+  } catch (error) {
+    await rm(draft, { recursive: true, force: true }).catch(() => undefined);
+    throw new CheckpointWriteError(join(directory, name), error);
+  }
+}
