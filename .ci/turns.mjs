@@ -36,6 +36,16 @@ const GROUPS = {
       'tools/campaign',
     ],
   },
+  resumes: {
+    tests: ['test/e2e/lives/*.long.*'],
+    code: [
+      'apps/coordinator/src/cluster/settings',
+      'apps/worker/src/checkpoint',
+      'apps/worker/src/loop',
+      'packages/cluster/ledger/src',
+      'packages/recipe/src',
+    ],
+  },
   install: {
     tests: ['test/package/install.*', '*/real-hub.long.*', 'test/weights/pretrained-vit.*'],
     code: [

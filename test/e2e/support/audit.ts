@@ -15,6 +15,7 @@ interface AuditJson {
     readonly endStep: number;
     readonly abandoned: readonly [number, number] | null;
     readonly ended: string | null;
+    readonly plan: { readonly stepsPerEpoch: number };
   }[];
   readonly refused: readonly { readonly positions: readonly [number, number] }[];
   readonly replaced: readonly { readonly position: number; readonly image: string; readonly replacement: string }[];
