@@ -3,7 +3,6 @@
 // 2. Each row moves to the cluster that its neighbours vote for. This repairs the faults of step 1, which leaves
 //    fragments at the edge of a large class, and lets outsiders into small ones.
 // Two faces in one photo are different people, so they never share a cluster. `pause` yields to the event loop.
-import { type History, mergedHistory, NO_HISTORY } from './cluster-stability.ts';
 import { neighbourGraph, type Pause } from './neighbour-graph.ts';
 import { dot } from './score-labels.ts';
 
@@ -22,7 +21,6 @@ interface Cluster {
   readonly photos: Set<number>;
   /** The clusters that this one may still merge with. */
   readonly links: Set<Cluster>;
-  history: History;
 }
 
 const NEIGHBOURS = 16;
@@ -93,10 +91,10 @@ function mostVotedCluster(
  * The graph has only 16 neighbours for each row, so 20 near-identical photos link only to each other. Clusters with
  * such crowded rows stay active for another round, on a new graph of the clusters' means.
  */
-export async function averageLinkage(graph: Graph, threshold: number, pause: Pause): Promise<Cluster[]> {
+export async function averageLinkage(graph: Graph, threshold: number, pause: Pause): Promise<number[][]> {
   const all = graph.vectors.map((vector, row): Cluster => {
     const photos = new Set(graph.photos[row]);
-    return { sum: vector.slice(), rows: [row], photos, links: new Set(), history: NO_HISTORY };
+    return { sum: vector.slice(), rows: [row], photos, links: new Set() };
   });
   const isCrowded = (row: number): boolean => (graph.similarities[row]?.[NEIGHBOURS - 1] ?? -1) > threshold;
   let active = all;
@@ -114,7 +112,7 @@ export async function averageLinkage(graph: Graph, threshold: number, pause: Pau
     const means = active.map(({ sum, rows }) => sum.map((value) => value / rows.length));
     ({ neighbours, similarities } = await neighbourGraph(means, NEIGHBOURS, pause));
   }
-  return all.filter(({ rows }) => rows.length > 0);
+  return all.map(({ rows }) => rows).filter(({ length }) => length > 0);
 }
 
 /**
@@ -178,7 +176,6 @@ function bySize(a: Cluster, b: Cluster): [smaller: Cluster, larger: Cluster] {
 /** Empties the smaller cluster into the larger. */
 function join(a: Cluster, b: Cluster): void {
   const [from, into] = bySize(a, b);
-  into.history = mergedHistory(from, into, meanSimilarity(from, into));
   addTo(into.sum, from.sum);
   for (const row of from.rows.splice(0)) into.rows.push(row);
   for (const photo of from.photos) into.photos.add(photo);

@@ -1,11 +1,10 @@
 // Clusters embeddings, and chooses the similarity threshold from the data:
 // 1. A burst of near-copies becomes one point, so that it weighs as much as a single frame.
 // 2. A rough clustering shows how similar two different things get by chance, which is the threshold.
-// 3. The points are clustered down to that threshold, and a cluster that consists of distinct clusters is split.
+// 3. The points are clustered down to that threshold.
 import { setImmediate } from 'node:timers/promises';
 import { keyedRandom } from '@circlet/data';
 import { addTo, averageLinkage, type Graph, graphOf, voteOnClusters } from './cluster-rows.ts';
-import { mostStable } from './cluster-stability.ts';
 import type { Pause } from './neighbour-graph.ts';
 import { dot } from './score-labels.ts';
 
@@ -23,8 +22,6 @@ interface GroupVectorsOptions {
 const BURST_FRACTION = 0.9;
 /** A neighbour votes from this fraction of the way from the threshold to 1, since one neighbour is weak evidence. */
 const VOTE_FRACTION = 0.12;
-/** A cluster that reaches the threshold is taken to last this fraction of the way on to the lowest similarities. */
-const LASTING_FRACTION = 0.15;
 const NUM_PAIRS = 50_000;
 const YIELD_INTERVAL_MS = 100;
 
@@ -42,15 +39,13 @@ export async function groupVectors(
   const lowest = quantile(randomScores, 0.02);
 
   const burstThreshold = Math.max(lerp(lowest, 1, BURST_FRACTION), given ?? -1);
-  const bursts = (await averageLinkage(frames, burstThreshold, pause)).map(({ rows }) => rows);
+  const bursts = await averageLinkage(frames, burstThreshold, pause);
   const graph = await graphOfBursts(frames, bursts, pause);
 
   const threshold = given ?? (await chanceSimilarity(graph, lowest, pause));
   onThreshold?.(threshold);
   const merged = await averageLinkage(graph, threshold, pause);
-  const end = lerp(threshold, Math.min(threshold, lowest), LASTING_FRACTION);
-  const stable = merged.flatMap((cluster) => mostStable(cluster, end).clusters);
-  const clusters = await voteOnClusters(graph, stable, lerp(threshold, 1, VOTE_FRACTION), pause);
+  const clusters = await voteOnClusters(graph, merged, lerp(threshold, 1, VOTE_FRACTION), pause);
   return clusters
     .map((points) => points.flatMap((point) => bursts[point] as number[]).sort((a, b) => a - b))
     .filter(({ length }) => length > 1)
@@ -81,7 +76,7 @@ async function chanceSimilarity(graph: Graph, lowest: number, pause: Pause): Pro
   const nearestScores = graph.similarities.map(([nearest = 0]) => nearest);
   const neighbourDistance = 1 - quantile(nearestScores, 0.5);
   const rough = Math.max(lerp(lowest, 1, ROUGH_FRACTION), 1 - MAX_NEIGHBOUR_DISTANCES * neighbourDistance);
-  const classes = (await averageLinkage(graph, rough, pause)).map(({ rows }) => rows);
+  const classes = await averageLinkage(graph, rough, pause);
   const clusters = await voteOnClusters(graph, classes, rough, pause);
   const clusterOf = new Map(clusters.flatMap((rows, at) => rows.map((row) => [row, at])));
   const negatives = randomPairs(graph.vectors)

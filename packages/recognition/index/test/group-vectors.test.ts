@@ -84,9 +84,9 @@ describe('groupVectors', () => {
     expect(await groupVectors(near(near(things(8), 4, 0.8), 5, 0.2))).toEqual(runsOf(20, 8));
   });
 
-  it('keeps the looks of a thing together, and look-alikes with many photos apart', async () => {
+  it('keeps the looks of a thing together, and look-alikes apart at a higher threshold', async () => {
     expect(await groupVectors(near(near(things(12), 3, 0.8), 4, 0.5))).toEqual(runsOf(12, 12));
-    expect(await groupVectors(near(near(things(6), 2, 1.1), 15, 0.5))).toEqual(runsOf(15, 12));
+    expect(await groupVectors(near(near(things(6), 2, 1.1), 15, 0.5), { threshold: 0.6 })).toEqual(runsOf(15, 12));
   });
 
   it('makes coarser or finer groups at a given threshold, and the same at the chosen one', async () => {
