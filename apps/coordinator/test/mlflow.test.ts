@@ -1,18 +1,19 @@
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import type { ControlMessage } from '@circlet/protocol';
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { naming, usageError } from '../../../vitest.matchers.ts';
-import { mlflowTarget } from '../src/cluster/telemetry/mlflow/client.ts';
+import { mlflowClient, mlflowTarget, type MlflowTarget } from '../src/cluster/telemetry/mlflow/client.ts';
+import type { Transport } from '../src/cluster/telemetry/mlflow/transport.ts';
 import { mlflowLog } from '../src/cluster/telemetry/mlflow/mlflow-log.ts';
 import { emptyProgress } from './support/scenario.ts';
 
-afterEach(() => {
-  vi.useRealTimers();
-  vi.unstubAllGlobals();
-});
+afterEach(() => void vi.useRealTimers());
 
 it("reads the server's URL and MLflow's own variables", () => {
   const env = { MLFLOW_TRACKING_TOKEN: 'secret\n', MLFLOW_EXPERIMENT_NAME: 'sweep' };
-  expect(mlflowTarget('https://tracker.invalid/mlflow/#/experiments/1', env)).toEqual({
+  expect(mlflowTarget('https://tracker.invalid/mlflow/#/experiments/1', env)).toMatchObject({
     url: 'https://tracker.invalid/mlflow',
     experiment: 'sweep',
     authorization: 'Bearer secret',
@@ -25,18 +26,37 @@ it.each(['localhost:5000', './mlruns', 'sqlite:///mlflow.db', 'http://a:b@127.0.
   expect(() => mlflowTarget(url, {})).toThrow(usageError('--mlflow'));
 });
 
+it('goes through a proxy unless the server is on this host, and quotes a refusal in plain text', async () => {
+  const paths: string[] = [];
+  const server = createServer(({ url = '' }, response) => {
+    paths.push(url);
+    response
+      .writeHead(403, { connection: 'close' })
+      .end('Invalid Host header - possible DNS rebinding attack detected');
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void server.close());
+  const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  for (const url of ['http://tracker.invalid:5000', origin]) {
+    const call = mlflowClient(mlflowTarget(url, { HTTP_PROXY: origin }) as MlflowTarget, new AbortController().signal);
+    await expect(call('runs/get')).rejects.toThrow(/403: Invalid Host header.*--allowed-hosts/);
+  }
+  expect(paths).toEqual(['http://tracker.invalid:5000/api/2.0/mlflow/runs/get', '/api/2.0/mlflow/runs/get']);
+  expect(() => mlflowTarget(origin, { MLFLOW_TRACKING_SERVER_CERT_PATH: 'absent.pem' })).toThrow(usageError('absent'));
+});
+
 it('has one request at a time with a server that never answers, and gives up ten seconds after the end', async () => {
   vi.useFakeTimers();
   let numOpen = 0;
-  vi.stubGlobal('fetch', (_url: string, { signal }: { signal: AbortSignal }) => {
+  const transport: Transport = (_url, { signal }) => {
     numOpen++;
     return new Promise((_resolve, reject) =>
       signal.addEventListener('abort', () => (numOpen--, reject(signal.reason as Error))),
     );
-  });
+  };
   const warnings: string[] = [];
   const log = mlflowLog({
-    target: { url: 'http://tracker.invalid', experiment: undefined, authorization: undefined },
+    target: { url: 'http://tracker.invalid', experiment: undefined, authorization: undefined, transport },
     describe: () => ({ key: 'k', name: 'run', experiment: 'e', parameters: {}, tags: {}, startedAtMs: 0 }),
     note: (text) => expect.fail(text),
     warn: (text) => warnings.push(text),

@@ -1,4 +1,6 @@
+import { STATUS_CODES } from 'node:http';
 import { UsageError } from '@circlet/common';
+import { mlflowTransport, type Transport } from './transport.ts';
 
 /** An MLflow tracking server, and the experiment in which new runs are created. */
 export interface MlflowTarget {
@@ -6,6 +8,7 @@ export interface MlflowTarget {
   /** Without it, the recipe's name is used. */
   readonly experiment: string | undefined;
   readonly authorization: string | undefined;
+  readonly transport: Transport;
 }
 
 /** Reads `--mlflow`, and the variables that MLflow's own client reads. @throws UsageError */
@@ -30,6 +33,7 @@ export function mlflowTarget(url: string | undefined, env: NodeJS.ProcessEnv): M
     url: `${parsed.origin}${parsed.pathname.replace(/\/+$/, '')}`,
     experiment: env['MLFLOW_EXPERIMENT_NAME'] || undefined,
     authorization: basic ?? (token ? `Bearer ${token.trim()}` : undefined),
+    transport: mlflowTransport(parsed, env),
   };
 }
 
@@ -47,8 +51,9 @@ export class MlflowError extends Error {
 export type MlflowCall = <T = unknown>(endpoint: string, body?: object) => Promise<T>;
 
 const REQUEST_TIMEOUT_MS = 30_000;
+const MAX_REASON_LENGTH = 200;
 
-export function mlflowClient({ url, authorization }: MlflowTarget, signal: AbortSignal): MlflowCall {
+export function mlflowClient({ url, authorization, transport }: MlflowTarget, signal: AbortSignal): MlflowCall {
   const headers = { 'content-type': 'application/json', ...(authorization === undefined ? {} : { authorization }) };
   return async <T>(endpoint: string, body?: object): Promise<T> => {
     signal.throwIfAborted();
@@ -57,17 +62,35 @@ export function mlflowClient({ url, authorization }: MlflowTarget, signal: Abort
     const timer = setTimeout(abort, REQUEST_TIMEOUT_MS);
     signal.addEventListener('abort', abort);
     try {
-      const response = await fetch(`${url}/api/2.0/mlflow/${endpoint}`, {
-        ...(body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) }),
-        ...{ headers, redirect: 'manual', signal: request.signal },
+      const { status, text } = await transport(`${url}/api/2.0/mlflow/${endpoint}`, {
+        headers,
+        body: body === undefined ? null : JSON.stringify(body),
+        signal: request.signal,
       });
-      const answer = (await response.json().catch(() => null)) as { error_code?: string; message?: string } | null;
-      if (response.ok && answer !== null) return answer as T;
-      const reason = answer?.message ?? (response.ok ? 'this is no MLflow server' : response.statusText);
-      throw new MlflowError(`HTTP ${response.status}: ${reason}`, answer?.error_code);
+      const answer = parseAnswer(text);
+      if (status < 300 && answer !== null) return answer as T;
+      throw new MlflowError(`HTTP ${status}: ${answer?.message ?? reasonInText(status, text)}`, answer?.error_code);
     } finally {
       clearTimeout(timer);
       signal.removeEventListener('abort', abort);
     }
   };
+}
+
+function parseAnswer(text: string): { readonly error_code?: string; readonly message?: string } | null {
+  try {
+    return JSON.parse(text) as object | null;
+  } catch {
+    return null;
+  }
+}
+
+/** MLflow's checks of a request, and the proxies before it, answer in plain text or HTML. */
+function reasonInText(status: number, text: string): string {
+  if (status < 300) return 'this is no MLflow server';
+  const plain = text.replaceAll(/<[^>]*>/g, ' ').replaceAll(/[\s\p{Cc}]+/gu, ' ');
+  const reason = plain.trim().slice(0, MAX_REASON_LENGTH) || (STATUS_CODES[status] ?? 'no reason');
+  return reason.startsWith('Invalid Host header')
+    ? `${reason}. Add this host name to the server’s --allowed-hosts`
+    : reason;
 }
