@@ -45,6 +45,12 @@ describe('dashboard and rules', () => {
     }
   });
 
+  it('fit beside the data sources that Grafana has', () => {
+    expect(read('tools/deploy/grafana/provisioning/datasources/circlet.yml')).not.toContain('isDefault');
+    const sources = read('tools/deploy/grafana/dashboards/circlet.json').match(/(?<="prometheus", "uid": ")[^"]+/g);
+    expect(new Set(sources)).toEqual(new Set(['${datasource}']));
+  });
+
   it('name the run in every legend, and give every graph a unit', () => {
     for (const { title, type, targets = [], fieldConfig } of panels) {
       for (const { legendFormat } of targets) expect(legendFormat, title).toMatch(/^\{\{run\}\}/);

@@ -1,4 +1,5 @@
 # Generated from ../prometheus/rules/circlet.yml. Add the labels that your Prometheus's ruleSelector asks for.
+# The alerts link to their remedies if its externalLabels have circlet_docs, the URL of Circlet's docs folder.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -52,13 +53,16 @@ spec:
                   * on (run) group_left min by (run) (min_over_time(circlet_run_state_timestamp_seconds[1d]))
               ), "run", "$1", "resumed_from", "(.*)"))
         # The last known state of each run, for a day after its coordinator has gone. The value is the time of that news.
+        # A job without --run-dir is called "new run" until its folder gives it a name.
         - record: circlet:run_state
           expr: |
             topk by (run) (1, last_over_time(circlet_run_state_timestamp_seconds[1d])
               or label_replace(circlet:run_resumed_timestamp_seconds, "state", "resumed", "", ""))
+              unless (last_over_time(circlet_run_state_timestamp_seconds{run="new run"}[1d])
+                < on (instance) group_left max by (instance) (last_over_time(circlet_run_state_timestamp_seconds[1d])))
         - record: circlet:run_unreachable
           expr: |
-            circlet:run_state{state=~"waiting|starting|compiling|training|validating|stalled"}
+            circlet:run_state{state!~"complete|stopped|failed|resumed"}
               unless on (run) circlet_run_state_timestamp_seconds
 
         - alert: CircletRunDied
@@ -66,16 +70,16 @@ spec:
           for: 1m
           labels: { severity: critical }
           annotations:
-            summary: '{{ $labels.run }}: the coordinator stopped answering while the run was {{ $labels.state }}'
+            summary: '{{ $labels.run }}: the coordinator{{ with $labels.host }} on {{ . }}{{ end }} stopped answering in the state "{{ $labels.state }}"'
             action: Check its host, and then take the run over or resume it.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#a-run-has-died'
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#a-run-has-died'
         - alert: CircletRunFailed
           expr: circlet:run_state{state="failed"}
           labels: { severity: critical }
           annotations:
-            summary: '{{ $labels.run }}: the run has ended with an error'
+            summary: '{{ $labels.run }}: the run has ended with an error{{ with $labels.host }} on {{ . }}{{ end }}'
             action: Read the error at the end of its log, correct the cause, and resume it.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#a-run-has-died'
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#a-run-has-died'
         - alert: CircletWorkersMissing
           expr: |
             circlet_workers_wanted - circlet_workers_connected > 0
@@ -83,66 +87,66 @@ spec:
           for: 2m
           labels: { severity: critical }
           annotations:
-            summary: '{{ $labels.run }}: the run still lacks {{ $value }} of its workers'
-            action: Start the missing workers, and read their logs if they do not join.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#workers-are-missing'
+            summary: '{{ $labels.run }}: the run still lacks {{ $value }} of its workers{{ range $at, $one := printf `circlet_host_workers_missing{run=%q} > 0` $labels.run | query }}{{ if $at }},{{ else }} on{{ end }} {{ $one.Labels.host }}{{ end }}'
+            action: Check those hosts and their logs. The guide says how the workers return under each launcher.
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#workers-are-missing'
         - alert: CircletNodesMissing
           expr: circlet_run_state_timestamp_seconds{state="rendezvous"}
           for: 2m
           labels: { severity: critical }
           annotations:
-            summary: '{{ $labels.run }}: the job has not started, because it still waits for some of its nodes'
+            summary: '{{ $labels.run }}: the job has not started, because its task{{ with $labels.host }} on {{ . }}{{ end }} still waits for others'
             action: Check that the scheduler has started all tasks, and that they reach task 0.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#workers-are-missing'
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#workers-are-missing'
         - alert: CircletNothingMoves
           expr: circlet_hang_seconds > 60
           labels: { severity: critical }
           annotations:
             summary: '{{ $labels.run }}: the run has made no progress for {{ $value | humanizeDuration }}'
             action: The log and the flight record name the worker that the others wait for.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#training-hangs'
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#training-hangs'
         - alert: CircletWorkerLost
           expr: increase(circlet:workers_lost[5m]) > 0
           labels: { severity: warning }
           annotations:
-            summary: '{{ $labels.run }}: a worker was lost in the last 5 minutes'
+            summary: '{{ $labels.run }}: a worker was lost in the last 5 minutes{{ range $at, $one := printf `circlet_host_worker_lost_timestamp_seconds{run=%q} > time() - 300` $labels.run | query }}{{ if $at }},{{ else }} on{{ end }} {{ $one.Labels.host }}{{ end }}'
             action: The event "worker lost" in events.jsonl has the reason.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#a-worker-crashes'
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#a-worker-crashes'
         - alert: CircletWorkersLostAgainAndAgain
           expr: changes(circlet:workers_lost[1h]) - resets(circlet:workers_lost[1h]) > 5
           labels: { severity: critical }
           annotations:
-            summary: '{{ $labels.run }}: workers were lost on {{ $value }} occasions in the last hour'
+            summary: '{{ $labels.run }}: workers were lost on {{ $value }} occasions in the last hour{{ range $at, $one := printf `circlet_host_worker_lost_timestamp_seconds{run=%q} > time() - 3600` $labels.run | query }}{{ if $at }},{{ else }} on{{ end }} {{ $one.Labels.host }}{{ end }}'
             action: Look in events.jsonl for a host that recurs, and run doctor on it.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#a-worker-crashes'
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#a-worker-crashes'
         - alert: CircletNotFinite
           expr: increase(circlet_batches_refused_total[10m]) > 3
           labels: { severity: critical }
           annotations:
             summary: '{{ $labels.run }}: the loss or gradient was not finite in several batches of the last 10 minutes'
             action: Lower the learning rate or lengthen its warm-up. refused.jsonl lists the images of these batches.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#the-model-does-not-learn'
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#the-model-does-not-learn'
         - alert: CircletEmbeddingsCollapsed
           expr: circlet_embeddings_collapsed == 1
           labels: { severity: critical }
           annotations:
             summary: '{{ $labels.run }}: the embeddings have collapsed, and the model no longer tells classes apart'
             action: Lower the learning rate, add a warm-up, or start from pretrained weights.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#the-model-does-not-learn'
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#the-model-does-not-learn'
         - alert: CircletReplicasDiffer
           expr: increase(circlet_replica_differences_total[1h]) > 0
           labels: { severity: critical }
           annotations:
             summary: '{{ $labels.run }}: the weights of the workers differed in the last hour ({{ $labels.outcome }})'
             action: The log names the rank. Run doctor on its host, whose memory or processor may be faulty.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#the-weights-of-workers-differ'
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#the-weights-of-workers-differ'
         - alert: CircletCheckpointFailed
           expr: increase(circlet_checkpoints_total{outcome="failed"}[1h]) > 0
           labels: { severity: warning }
           annotations:
             summary: '{{ $labels.run }}: a checkpoint could not be written in the last hour'
             action: The log has the reason. Check the free space and the permissions of the run's folder.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#a-checkpoint-cannot-be-written'
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#a-checkpoint-cannot-be-written'
         - alert: CircletStraggler
           expr: |
             circlet_straggler > 1.2
@@ -150,9 +154,9 @@ spec:
           for: 2m
           labels: { severity: warning }
           annotations:
-            summary: '{{ $labels.run }}: the other workers wait for rank {{ $labels.straggler }} ({{ $labels.cause }})'
+            summary: '{{ $labels.run }}: the other workers wait for rank {{ $labels.straggler }}{{ with $labels.host }} on {{ . }}{{ end }} ({{ $labels.cause }})'
             action: The guide has a remedy for each cause.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#training-is-slow'
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#training-is-slow'
         - alert: CircletInputTooSlow
           expr: circlet:input_wait_share > 0.05
           for: 5m
@@ -160,11 +164,11 @@ spec:
           annotations:
             summary: '{{ $labels.run }}: the workers wait for data for {{ $value | humanizePercentage }} of the time'
             action: Raise --decoders, use faster storage, or prepare the data.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#training-is-slow'
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#training-is-slow'
         - alert: CircletStrangers
           expr: sum by (run, instance) (increase(circlet_strangers_total[10m])) > 100
           labels: { severity: warning }
           annotations:
             summary: '{{ $labels.run }}: the coordinator rejected about {{ $value | printf "%.0f" }} connections or requests in the last 10 minutes'
             action: The log says why. Correct the client, or close the ports to it.
-            runbook_url: '{{ or $externalLabels.circlet_docs "docs" }}/troubleshooting.md#connections-are-rejected'
+            runbook_url: '{{ or $externalLabels.circlet_docs (print $externalURL "/user") }}/troubleshooting.md#connections-are-rejected'

@@ -4,6 +4,8 @@
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
+  # Alerts link to the troubleshooting guide. Name the URL of Circlet's docs folder:
+  # external_labels: { circlet_docs: 'https://git.example.com/circlet/blob/main/docs' }
 
 rule_files: [rules/circlet.yml]
 

@@ -2,7 +2,7 @@
 global:
   scrape_interval: 5s
   evaluation_interval: 5s
-  # Alerts link to the troubleshooting guide. To make those links absolute, name the URL of Circlet's docs folder:
+  # Alerts link to the troubleshooting guide, which Prometheus serves with --web.user-assets=docs. Or name its folder's URL:
   # external_labels: { circlet_docs: 'https://git.example.com/circlet/blob/main/docs' }
 
 rule_files: [rules/circlet.yml]

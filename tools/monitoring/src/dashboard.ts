@@ -78,6 +78,7 @@ export function dashboard(): grafana.Dashboard {
     .refresh('15s')
     .time({ from: 'now-1h', to: 'now' })
     .tooltip(grafana.DashboardCursorSync.Crosshair)
+    .withVariable(new grafana.DatasourceVariableBuilder('datasource').label('Prometheus').type('prometheus'))
     // A run that died before the time range is still listed, for as long as its state is recorded.
     .withVariable(
       variable('run', 'Run', '{__name__=~"circlet_step|circlet:run_state"}').sort(

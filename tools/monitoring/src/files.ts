@@ -7,6 +7,7 @@ export function generatedFiles(): Record<string, string> {
   return {
     'grafana/dashboards/circlet.json': JSON.stringify(dashboard()),
     'kubernetes/prometheus-rule.yaml': `# Generated from ../prometheus/rules/circlet.yml. Add the labels that your Prometheus's ruleSelector asks for.
+# The alerts link to their remedies if its externalLabels have circlet_docs, the URL of Circlet's docs folder.
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:

@@ -5,7 +5,8 @@ import { PanelBuilder as StatBuilder } from '@grafana/grafana-foundation-sdk/sta
 import { PanelBuilder as TableBuilder } from '@grafana/grafana-foundation-sdk/table';
 import { PanelBuilder as TimeseriesBuilder } from '@grafana/grafana-foundation-sdk/timeseries';
 
-export const DATASOURCE: common.DataSourceRef = { type: 'prometheus', uid: 'circlet-prometheus' };
+/** A variable of the dashboard chooses among the Prometheus servers that Grafana knows. */
+export const DATASOURCE: common.DataSourceRef = { type: 'prometheus', uid: '${datasource}' };
 
 /** The label matchers of the chosen runs, and of their chosen workers. */
 export const RUN = 'run=~"$run"';

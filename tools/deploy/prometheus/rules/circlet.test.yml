@@ -3,7 +3,10 @@ rule_files: [circlet.yml]
 evaluation_interval: 5s
 tests:
   - interval: 5s
+    external_url: http://watcher:9090
     input_series:
+      - series: 'circlet_host_worker_lost_timestamp_seconds{run="r", instance="c", host="b"}'
+        values: '_x7 35x60'
       - series: 'circlet_workers_lost_total{run="r", instance="c", code="CIRCLET_COORDINATOR_WORKER_LOST"}'
         values: '0x6 1x60'
       - series: 'circlet_images_total{run="r", instance="c"}'
@@ -51,9 +54,9 @@ tests:
         exp_alerts:
           - exp_labels: { run: r, instance: c, severity: warning }
             exp_annotations:
-              summary: 'r: a worker was lost in the last 5 minutes'
+              summary: 'r: a worker was lost in the last 5 minutes on b'
               action: The event "worker lost" in events.jsonl has the reason.
-              runbook_url: docs/troubleshooting.md#a-worker-crashes
+              runbook_url: http://watcher:9090/user/troubleshooting.md#a-worker-crashes
       - alertname: CircletInputTooSlow
         eval_time: 1m
         exp_alerts: []
@@ -62,7 +65,7 @@ tests:
   - interval: 5s
     external_labels: { circlet_docs: 'https://example.com/docs' }
     input_series:
-      - series: 'circlet_run_state_timestamp_seconds{run="killed", instance="c", state="training"}'
+      - series: 'circlet_run_state_timestamp_seconds{run="killed", instance="c", host="a", state="training"}'
         values: '0+5x12 stale'
       # Another run began from a checkpoint of "killed" while that was still training.
       - series: 'circlet_run_state_timestamp_seconds{run="fork", instance="d", state="training"}'
@@ -86,6 +89,10 @@ tests:
         values: '_x20 1 stale'
       - series: 'circlet_run_state_timestamp_seconds{run="short", instance="i", state="waiting"}'
         values: '0+5x120'
+      - series: 'circlet_host_workers_missing{run="short", instance="i", host="b"}'
+        values: '3x60 0x60'
+      - series: 'circlet_host_workers_missing{run="short", instance="i", host="c"}'
+        values: '0x120'
       - series: 'circlet_workers_wanted{run="short", instance="i"}'
         values: '4x120'
       - series: 'circlet_workers_connected{run="short", instance="i"}'
@@ -101,9 +108,9 @@ tests:
       - alertname: CircletRunDied
         eval_time: 130s
         exp_alerts:
-          - exp_labels: { run: killed, instance: c, state: training, severity: critical }
+          - exp_labels: { run: killed, instance: c, host: a, state: training, severity: critical }
             exp_annotations:
-              summary: 'killed: the coordinator stopped answering while the run was training'
+              summary: 'killed: the coordinator on a stopped answering in the state "training"'
               action: Check its host, and then take the run over or resume it.
               runbook_url: https://example.com/docs/troubleshooting.md#a-run-has-died
       - alertname: CircletWorkersMissing
@@ -111,6 +118,27 @@ tests:
         exp_alerts:
           - exp_labels: { run: short, instance: i, severity: critical }
             exp_annotations:
-              summary: 'short: the run still lacks 3 of its workers'
-              action: Start the missing workers, and read their logs if they do not join.
+              summary: 'short: the run still lacks 3 of its workers on b'
+              action: Check those hosts and their logs. The guide says how the workers return under each launcher.
               runbook_url: https://example.com/docs/troubleshooting.md#workers-are-missing
+
+  # These jobs die before and after training. The job without --run-dir on "l" only gets its name.
+  - interval: 5s
+    input_series:
+      - series: 'circlet_run_state_timestamp_seconds{run="new run", instance="j", state="rendezvous"}'
+        values: '_x24 120+5x12 stale'
+      - series: 'circlet_run_state_timestamp_seconds{run="saving", instance="k", state="stopping"}'
+        values: '0+5x12 stale'
+      - series: 'circlet_run_state_timestamp_seconds{run="new run", instance="l", state="starting"}'
+        values: '0+5x3 stale'
+      - series: 'circlet_run_state_timestamp_seconds{run="named", instance="l", state="training"}'
+        values: '_x4 20+5x120'
+    promql_expr_test:
+      - expr: count by (alertname, run) (ALERTS)
+        eval_time: 110s
+        exp_samples: [{ labels: '{alertname="CircletRunDied", run="saving"}', value: 1 }]
+      - expr: count by (alertname, state) (ALERTS{alertstate="firing"})
+        eval_time: 5m
+        exp_samples:
+          - { labels: '{alertname="CircletRunDied", state="stopping"}', value: 1 }
+          - { labels: '{alertname="CircletRunDied", state="rendezvous"}', value: 1 }

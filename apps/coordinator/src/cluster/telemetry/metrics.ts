@@ -32,7 +32,9 @@ export interface CoordinatorMetrics {
   /** Sets the duration of the current hang, or 0 if there is none. */
   hangLasts(seconds: number): void;
   /** Sets the current straggler, or null if there is none. */
-  straggler(straggler: { readonly rank: number; readonly cause: string; readonly ratio: number } | null): void;
+  straggler(
+    straggler: { readonly rank: number; readonly host: string; readonly cause: string; readonly ratio: number } | null,
+  ): void;
 }
 
 /** When a rank's weights diverge, they are repaired (`healed`), or the rank is removed if it recurs (`set aside`). */
@@ -114,7 +116,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
   const stragglers = gauge(
     'circlet_straggler',
     'Slowdown of the straggling rank relative to the median rank. The series exists only while there is a straggler.',
-    ['straggler', 'cause'],
+    ['straggler', 'host', 'cause'],
   );
   const skippedBatches = counter(
     'circlet_batches_refused_total',
@@ -179,7 +181,10 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     straggler(straggler) {
       stragglers.reset();
       if (straggler === null) return;
-      stragglers.set({ straggler: String(straggler.rank), cause: straggler.cause }, straggler.ratio);
+      stragglers.set(
+        { straggler: String(straggler.rank), host: straggler.host, cause: straggler.cause },
+        straggler.ratio,
+      );
     },
     collapsed: (isCollapsed) => collapsed.set(Number(isCollapsed)),
     batchSkipped: () => skippedBatches.inc(),

@@ -1,6 +1,8 @@
 import type { Recipe } from '@circlet/recipe';
+import { hostname } from 'node:os';
 import { Gauge, type Registry } from 'prom-client';
 import type { MembershipState } from '../membership/state.ts';
+import { hostMetrics } from './host-metrics.ts';
 import { nextNumWanted, numConnected, numRequired, type RunState, runStateOf } from './run-state.ts';
 
 /** The Prometheus metrics that say which run this is, and whether it is well. */
@@ -26,14 +28,14 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
   // With a time as its value, `topk` finds a run's last state after its coordinators have gone.
   new Gauge({
     name: 'circlet_run_state_timestamp_seconds',
-    help: 'Unix time of this scrape. The label is the state of the run: "rendezvous" (waiting for nodes), "waiting" (for workers), "starting", "compiling", "training", "validating", "stalled", "stopping", "complete", "stopped" or "failed".',
-    labelNames: ['state'],
+    help: 'Unix time of this scrape. "host" is that of the coordinator, and "state" that of the run: "rendezvous" (waiting for nodes), "waiting" (for workers), "starting", "compiling", "training", "validating", "stalled", "stopping", "complete", "stopped" or "failed".',
+    labelNames: ['state', 'host'],
     registers,
     collect() {
       const state = overridden ?? (latest === null ? null : runStateOf(latest, isHung()));
       if (state === null) return;
       this.reset();
-      this.set({ state }, Date.now() / 1000);
+      this.set({ state, host: hostname() }, Date.now() / 1000);
     },
   });
   new Gauge({
@@ -52,6 +54,7 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
       this.set(latest === null ? 0 : numConnected(latest));
     },
   });
+  const updateHosts = hostMetrics(registry);
   return {
     began(state, { name, losses }, resumedFrom) {
       latest = state;
@@ -67,6 +70,7 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
     },
     changed(before, after) {
       latest = after;
+      updateHosts(before, after);
       numWanted = nextNumWanted(numWanted, before, after);
     },
     override: (state) => void (overridden = state),

@@ -4,5 +4,4 @@ datasources:
     uid: circlet-prometheus
     type: prometheus
     url: http://127.0.0.1:9090
-    isDefault: true
     jsonData: { timeInterval: 15s }

@@ -42,7 +42,9 @@ export function observeStragglers(
       } else {
         reporter.note(`The straggler, ${change.before.straggler.who}, keeps up with the others again.`);
       }
-      metrics.straggler(state.announced?.straggler ?? null);
+      const current = state.announced?.straggler;
+      const host = members.find(({ rank }) => rank === current?.rank)?.host ?? '';
+      metrics.straggler(current === undefined ? null : { ...current, host });
     },
   };
 }
