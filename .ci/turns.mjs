@@ -22,6 +22,10 @@ const GROUPS = {
       'tools/nx-plugin/*.js',
     ],
   },
+  night: {
+    tests: ['test/cluster/night.*'],
+    code: ['apps/coordinator/src/cluster/launchers/ssh', 'tools/deploy/prometheus', 'tools/nx-plugin/*.js'],
+  },
   endurance: {
     tests: [
       'test/cluster/preemption.*',

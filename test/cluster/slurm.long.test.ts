@@ -96,7 +96,7 @@ it('keeps training when Slurm has noticed a lost node, and requeues a job that h
 });
 
 describe.for(TRACKINGS)('with proctrack/%s', (tracking) => {
-  it("saves on scancel under the README's line and the script, and warns and ends under npx", async ({ skip }) => {
+  it("saves on scancel under the README's line, Nx and the script, and warns and ends under npx", async ({ skip }) => {
     skip(whyNoSlurm(tracking) !== '', whyNoSlurm(tracking));
     using place = temporaryPlace();
     await using nodes = await twoNodes(place);
@@ -114,15 +114,23 @@ describe.for(TRACKINGS)('with proctrack/%s', (tracking) => {
     };
 
     const [, secret, srun] =
-      /^(export CIRCLET_SECRET.*)\n(srun .* nx run coordinator:launch) /m.exec(
+      /^(export CIRCLET_SECRET.*)\n(srun .* circlet launch) /m.exec(
         readFileSync(join(workspace, 'README.md'), 'utf8'),
       ) ?? [];
     const line = `cd "$0"\n${secret}\n${srun} "$@"`;
-    const direct = slurm.start(['bash', '-c', line, workspace, ...args], withoutOuterNx());
+    const throughNx = line.replace('circlet launch', 'nx run coordinator:launch');
+    const first = slurm.start(['bash', '-c', throughNx, workspace, ...args], withoutOuterNx());
     await cancel(1);
     expectSavedOnStop(place, 'job', 1);
-    expect((await direct.ended).code).not.toBe(0);
-    expect(direct.output).not.toContain('without a checkpoint');
+    expect((await first.ended).code).not.toBe(0);
+    expect(first.output).not.toContain('without a checkpoint');
+
+    if (tracking === 'pgid') {
+      const direct = slurm.start(['bash', '-c', line, workspace, ...args], withoutOuterNx());
+      await cancel(2);
+      expectSavedOnStop(place, 'job', 2);
+      expect((await direct.ended).code).toBe(75);
+    }
 
     // The tests above cancel the script under the other trackings.
     if (tracking === 'cgroup') {
@@ -135,7 +143,7 @@ describe.for(TRACKINGS)('with proctrack/%s', (tracking) => {
     const wrapped = slurm.start(['srun', '--nodes=2', 'npx', '--no', 'circlet', 'launch', ...args], {
       npm_config_update_notifier: 'false',
     });
-    await cancel(tracking === 'cgroup' ? 3 : 2);
+    await cancel(tracking === 'linuxproc' ? 2 : 3);
     expect(wrapped.output).toMatch(/through np[mx].*without a checkpoint/);
     // Only this tracking loses sight of npm. The others kill the task as soon as npm's shell has died.
     if (tracking === 'linuxproc') expectSavedOnStop(place, 'job', 2);

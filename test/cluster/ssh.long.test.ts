@@ -1,7 +1,10 @@
 import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { naming } from '../../vitest.matchers.ts';
+import { until } from '../e2e/support/deadline.ts';
+import { parseEvents } from '../e2e/support/events.ts';
 import { NX, withoutOuterNx } from '../e2e/support/nx.ts';
 import { temporaryPlace } from '../e2e/support/place.ts';
 import { workspace } from '../e2e/support/program.ts';
@@ -9,7 +12,7 @@ import { beginsWith, endlessRun, expectProven, expectSavedOnStop, trainsAgain } 
 import { twoNodes, untilIdle, whyNot } from './support/nodes.ts';
 import { startSshd } from './support/sshd.ts';
 
-it('trains on --hosts over sshd, leaves nothing behind, and resumes with the hosts in another order', async ({
+it('trains on --hosts over sshd, outlives its launcher, and resumes with the hosts in another order', async ({
   skip,
 }) => {
   const reason = whyNot('sshd', 'ssh', 'ssh-keygen');
@@ -35,13 +38,25 @@ it('trains on --hosts over sshd, leaves nothing behind, and resumes with the hos
   const killed = b.start([...launch, '--hosts=hostb,first']);
   await killed.logged(beginsWith(2));
   killed.child.kill('SIGKILL');
+  const launcherGone = Date.now();
+  await until(
+    'the relays to exit',
+    () => [a, b].flatMap((node) => node.processes(/ssh-relay/)).length,
+    (n) => n === 0,
+  );
+  const notes = killed.log.map(({ text }) => String(text)).join('\n');
+  const [, file = ''] = /log is now (.*) on first/.exec(notes) ?? [];
+  const lastStepMs = async () => Date.parse(parseEvents(await a.run(['tail', file])).at(-1)?.['time'] as string);
+  await until('a step long after the launcher', lastStepMs, (atMs) => atMs > launcherGone + 3_000, 500);
+  await a.run(['sh', '-c', /ssh hostb touch .*/.exec(notes)?.[0] ?? 'false']);
   await untilIdle(nodes);
   const steps = expectSavedOnStop(place, folder, 2) + 2;
 
-  await b.run([...launch, '--hosts=first', `--steps=${steps}`, '--workers=1']);
+  writeFileSync(join(place.path, 'hosts'), '# The first node\r\nfirst slots=8\r\n');
+  await b.run([...launch, '--hostfile=hosts', `--steps=${steps}`, '--workers=1']);
   await untilIdle(nodes);
   expect(await expectProven(place, folder, steps)).toEqual([2, 2, 1]);
-  expect(readdirSync(b.disk)).toEqual([]);
+  expect(readdirSync(b.disk)).toEqual(['ssh-logs']);
 });
 
 it('stops on SIGTERM to Nx, and continues on both hosts by the command that it printed', async ({ skip }) => {

@@ -17,19 +17,15 @@ const CTRL_C = '\u0003';
 /** The step counter of the progress line. */
 const PROGRESS = new RegExp(`[1-9]\\d*/${ENDLESS}`);
 
-/** Where it is not Nx's own processes that matter: without one for each plugin it starts with half of the work. */
-const IN_ONE_PROCESS = { NX_ISOLATE_PLUGINS: 'false' };
-
 describe('the help', () => {
   it('is printed in full through Nx', async () => {
     const help = await wholeHelp();
-    expect(await printedBy(npxNx('coordinator:help', ['all'], { env: IN_ONE_PROCESS }))).toContain(help.trimEnd());
+    expect(await printedBy(npxNx('coordinator:help', ['all']))).toContain(help.trimEnd());
   });
 });
 
 describe('the targets', () => {
-  const nx = async (...args: string[]) =>
-    await start(NX, args, { cwd: workspace, env: { ...withoutOuterNx(), ...IN_ONE_PROCESS } }).ended;
+  const nx = async (...args: string[]) => await start(NX, args, { cwd: workspace, env: withoutOuterNx() }).ended;
 
   it('have their own --help and descriptions, in projects of the right type', async () => {
     const { stdout } = await nx('run', 'coordinator:join', '--help');
@@ -49,6 +45,12 @@ describe('the targets', () => {
     expect(tasks.filter((id) => id.startsWith('coordinator:')).sort()).toEqual(
       ['build', 'test', 'test-long'].map((target) => `coordinator:${target}`),
     );
+  });
+
+  it('say where relative paths start when a command fails in a subfolder', async () => {
+    const options = { cwd: join(workspace, 'docs'), env: withoutOuterNx() };
+    const { stdout, stderr } = await start('npx', ['nx', 'run', 'coordinator:launch', '--data=images'], options).ended;
+    expect(stdout + stderr).toContain(`paths at ${workspace}, not at ${options.cwd}`);
   });
 
   it('take a recipe as a configuration, refuse an unknown one, and leave the builds alone', async () => {
@@ -89,12 +91,9 @@ describe('every flag in the help', () => {
     const typed = [...flags, '--batch-size=32', '--set=seed=2', '--data=more', '--trace', 'runs/a run', 'runs/another'];
     const record = join(place.path, 'arguments.json');
     const recorder = join(import.meta.dirname, 'support/record-arguments.mjs');
-    const env = { ...IN_ONE_PROCESS, NODE_OPTIONS: `--import=${recorder}`, CIRCLET_E2E_ARGUMENTS: record };
+    const env = { NODE_OPTIONS: `--import=${recorder}`, CIRCLET_E2E_ARGUMENTS: record };
     await printedBy(npxNx('coordinator:launch', typed, { env }));
-    // Flags that Nx takes for its own are handed over first.
-    const isTaken = (flag: string) => flag.startsWith('--batch-');
-    const expected = ['launch', ...typed.filter(isTaken), ...typed.filter((flag) => !isTaken(flag))];
-    expect(JSON.parse(readFileSync(record, 'utf8'))).toEqual(expected);
+    expect(JSON.parse(readFileSync(record, 'utf8'))).toEqual(['launch', ...typed]);
   });
 });
 

@@ -6,7 +6,7 @@ import { type Place, temporaryPlace } from '../e2e/support/place.ts';
 import { start, workspace } from '../e2e/support/program.ts';
 
 const { sourceDigest } = (await import(join(workspace, 'tools/nx-plugin/source-digest.mjs'))) as {
-  sourceDigest: (root: string, projects: string[]) => string;
+  sourceDigest: (root: string, projects: string[], more?: string[], options?: object) => string;
 };
 
 function write({ path }: Place, files: Record<string, string>): void {
@@ -39,8 +39,8 @@ it('builds a clone once for tasks that start together, and never disturbs one th
   });
   for (const folder of ['packages/circlet/bin', 'packages/circlet/scripts', 'tools/nx-plugin'])
     cpSync(join(workspace, folder), join(place.path, folder), { recursive: true });
-  const task = async () => {
-    const program = start(process.execPath, ['packages/circlet/bin/circlet.js'], { cwd: place.path });
+  const task = async (args: string[] = [], env = {}) => {
+    const program = start(process.execPath, ['packages/circlet/bin/circlet.js', ...args], { cwd: place.path, env });
     await program.printed(/started/);
     return async () => {
       program.child.stdin?.end();
@@ -48,14 +48,24 @@ it('builds a clone once for tasks that start together, and never disturbs one th
     };
   };
 
-  const running = await Promise.all(Array.from({ length: 8 }, task));
+  const running = await Promise.all(Array.from({ length: 8 }, () => task()));
   expect(readFileSync(join(place.path, 'builds'), 'utf8')).toBe('built\n');
+
+  const [build] = readdirSync(join(place.path, 'node_modules/.cache/circlet'));
 
   // A killed build has left its lock. Linux allows no process ID above 2^22.
   write(place, {
     'node_modules/.cache/circlet/build.lock': `${2 ** 23} ${hostname()}`,
     'packages/circlet/src/late.js': 'export default "second"',
   });
+  // A restarted task and a failover keep their job's build.
+  write(place, {
+    [`node_modules/.cache/circlet/${build}/dist/node_modules/@circlet/worker/dist/code.json`]: '{ "sources": "abcd" }',
+    'runs/a/run.json': '{ "codeHash": "abc" }',
+  });
+  expect(await (await task([], { CIRCLET_BUILD: build }))()).toContain('first');
+  expect(await (await task(['take-over', '--quiet', 'runs/a']))()).toContain('first');
+  expect(readFileSync(join(place.path, 'builds'), 'utf8')).toBe('built\n');
   expect(await (await task())()).toContain('second');
   rmSync(join(place.path, 'packages/circlet/dist'), { recursive: true });
   for (const finish of running) expect(await finish()).toContain('first');
@@ -72,4 +82,14 @@ it('gives checkouts of the same sources one digest, whatever their line endings 
   expect(sourceDigest(windows.path, ['loss'])).toBe(digest);
   write(windows, { 'loss/src/a/loss.ts': 'const m = 5;\r\n' });
   expect(sourceDigest(windows.path, ['loss'])).not.toBe(digest);
+});
+
+it('keeps the code hash through a release, which raises the versions after it has packed the program', () => {
+  using place = temporaryPlace();
+  const hashOf = (manifest: object): string => {
+    write(place, { 'common/package.json': JSON.stringify(manifest) });
+    return sourceDigest(place.path, ['common'], [], { withoutVersions: true });
+  };
+  expect(hashOf({ version: '0.3.1', type: 'module' })).toBe(hashOf({ version: '0.3.0', type: 'module' }));
+  expect(hashOf({ version: '0.3.0', type: 'commonjs' })).not.toBe(hashOf({ version: '0.3.0', type: 'module' }));
 });

@@ -167,8 +167,10 @@ function commandTarget(name, workspaceRoot) {
  */
 function preTasksExecution(_options, { argv }) {
   const line = argv.slice(2, argv.includes('--') ? argv.indexOf('--') : undefined).join(' ');
-  // Nx takes `--batch-size` for a form of its own `--batch`, and does not forward it. cmd.exe does not expand an empty variable.
+  // Nx takes `--batch-size` for a form of its own `--batch`, and does not forward it to a benchmark.
+  // cmd.exe does not expand an empty variable.
   process.env['CIRCLET_NX_FLAGS'] = line.match(/(?<= )--batch-[\w-]+(?:=\S*| [^-\s]\S*)?/g)?.join(' ') ?? ' ';
+  process.env['CIRCLET_NX_WORDS'] = JSON.stringify(argv.slice(2));
   // The target is named as in `run coordinator:launch:face-r100`, `launch coordinator` or `run-many -t launch`.
   const named =
     /(?:^| )(?:coordinator|worker):([\w-]+)(?::(\S+))?/.exec(line) ?? / (?:-t|--targets?)[ =]([\w-]+)/.exec(line);
@@ -178,6 +180,21 @@ function preTasksExecution(_options, { argv }) {
   process.env['NX_PROCESS_KILL_GRACE_PERIOD'] ??= String(GRACE_PERIOD_MS);
   // The program gets the user's own terminal. Nx would close its pseudo-terminal at the first Ctrl-C.
   process.env['NX_NATIVE_COMMAND_RUNNER'] = 'false';
+  const isInNx = argv[1] === process.argv[1];
+  if (isInNx) leaveSignalsToProgram();
+  else process.env['CIRCLET_NX_PASSES_HANGUP'] = '1';
+}
+
+/** Nx would answer a hang-up with SIGTERM and later SIGKILL, open a debugger at SIGUSR1, and die of SIGUSR2. */
+function leaveSignalsToProgram() {
+  const ignore = () => undefined;
+  // The terminal sends its hang-up to the program too, which decides what it means.
+  process.removeAllListeners('SIGHUP').on('SIGHUP', ignore);
+  process.on('newListener', (event, listener) => {
+    if (event === 'SIGHUP') queueMicrotask(() => process.off(event, listener));
+  });
+  for (const stream of [process.stdout, process.stderr]) stream.on('error', ignore);
+  for (const signal of ['SIGUSR1', 'SIGUSR2']) process.on(signal, () => process.kill(process.pid, 'SIGTERM'));
 }
 
 /** @param {string} folder */

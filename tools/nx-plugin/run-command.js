@@ -2,7 +2,9 @@
 // This is the executor of every command's target, such as `coordinator:launch`. It runs `circlet COMMAND` and waits for it.
 const { spawn } = require('node:child_process');
 const { once } = require('node:events');
-const { join } = require('node:path');
+const { join, relative } = require('node:path');
+
+const USAGE_ERROR = 2;
 
 /**
  * @param {Record<string, unknown> & { __unparsed__: string[] }} options
@@ -23,8 +25,7 @@ async function runCommand(options, context) {
   const args = [
     // A flag on the command line replaces the configured one.
     ...Object.keys(configured).flatMap((key) => (options[key] === configured[key] ? flagsOf(key, options[key]) : [])),
-    ...words(process.env['CIRCLET_NX_FLAGS'] ?? ''),
-    ...withoutArgsOption(options.__unparsed__),
+    ...withoutArgsOption(asTyped(options.__unparsed__, JSON.parse(process.env['CIRCLET_NX_WORDS'] ?? '[]'), command)),
     ...words([options['args'] ?? []].flat().join(' ')),
   ];
   const child = spawn(process.execPath, [join(root, 'packages/circlet/bin/circlet.js'), command, ...args], {
@@ -32,12 +33,48 @@ async function runCommand(options, context) {
     stdio: 'inherit',
     env: { ...process.env, CIRCLET_CALLED_AS: 'nx' },
   });
-  // The terminal sends Ctrl-C to the program too. This process must outlive it, or Nx would stop waiting.
-  process.on('SIGINT', () => undefined);
+  // The terminal sends these to the program too. This process must outlive it, or Nx would stop waiting.
+  for (const signal of ['SIGINT', 'SIGHUP']) process.on(signal, () => undefined);
   // Windows has no SIGTERM, so there the program watches for the exit of Nx.
   if (process.platform !== 'win32') onTermination(() => child.kill('SIGTERM'));
   const [code] = await once(child, 'exit');
+  // npx records where it was called, and may then change the folder.
+  const typedIn = process.env['npm_command'] === 'exec' ? (process.env['INIT_CWD'] ?? context.cwd) : context.cwd;
+  if (code === USAGE_ERROR && relative(root, typedIn) !== '') {
+    console.error(
+      `Nx starts relative paths at ${root}, not at ${typedIn}. Write them from there, or as absolute paths.`,
+    );
+  }
   return { success: code === 0 };
+}
+
+/**
+ * Puts back, in their places, the program's flags that Nx has kept for itself. It keeps all that begin like its own
+ * `--batch`, and all that stand before a `--`.
+ *
+ * @param {string[]} forwarded The words that Nx has passed on.
+ * @param {string[]} typed All words of Nx's command line.
+ * @param {string} command
+ */
+function asTyped(forwarded, typed, command) {
+  const { properties } = require(`./executors/${command}.json`);
+  const isKept = (/** @type {string} */ word, /** @type {number} */ at) => {
+    const [, name = ''] = /^--([^=]+)/.exec(word) ?? [];
+    // Nx's own `--batch` has no number.
+    if (name === 'batch') return /^(?:--batch=)?\d/.test(word === '--batch' ? (typed[at + 1] ?? '') : word);
+    return name.startsWith('batch') || (at < typed.indexOf('--') && Object.hasOwn(properties, name));
+  };
+  const [args, left] = [/** @type {string[]} */ ([]), [...forwarded]];
+  for (let at = 0; at < typed.length; at++) {
+    const word = typed[at];
+    if (word === left[0]) args.push(...left.splice(0, 1));
+    else if (isKept(word, at)) {
+      args.push(word);
+      const hasValue = !word.includes('=') && !/^--/.test(typed[at + 1] ?? '--');
+      if (hasValue && typed[at + 1] !== left[0]) args.push(typed[++at]);
+    }
+  }
+  return [...args, ...left];
 }
 
 /**
@@ -49,7 +86,7 @@ async function runCommand(options, context) {
 function onTermination(callback) {
   // `cat` exits with this process, which holds its input. It has a process group of its own, so Ctrl-C misses it.
   spawn('cat', { stdio: ['pipe', 'ignore', 'ignore'], detached: true }).on('exit', callback);
-  for (const event of ['SIGTERM', 'SIGHUP', 'disconnect']) process.on(event, callback);
+  for (const event of ['SIGTERM', 'SIGUSR1', 'SIGUSR2', 'disconnect']) process.on(event, callback);
 }
 
 /**

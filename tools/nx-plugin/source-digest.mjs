@@ -14,16 +14,18 @@ const STRAY = /^(?:[.#].*|.*~|.*\.(?:orig|rej|bak)|Thumbs\.db|desktop\.ini)$/;
  * @param {string} root The workspace's folder.
  * @param {readonly string[]} projects Their folders, relative to `root` and with forward slashes.
  * @param {readonly string[]} more Further files and folders.
+ * @param {{ withoutVersions?: boolean }} options `withoutVersions` leaves out the version in each package.json.
  * @returns {string}
  */
-export function sourceDigest(root, projects, more = []) {
+export function sourceDigest(root, projects, more = [], { withoutVersions = false } = {}) {
   const paths = [...projects.flatMap((project) => SOURCES.map((name) => `${project}/${name}`)), ...more];
   const files = paths
     .filter((path) => existsSync(join(root, path)))
     .flatMap((path) => (statSync(join(root, path)).isDirectory() ? filesIn(root, path) : path));
   const hash = createHash('sha256');
   for (const file of files.sort()) {
-    const text = readFileSync(join(root, file), 'latin1').replaceAll('\r\n', '\n');
+    let text = readFileSync(join(root, file), 'latin1').replaceAll('\r\n', '\n');
+    if (withoutVersions && file.endsWith('/package.json')) text = JSON.stringify({ ...JSON.parse(text), version: '' });
     hash.update(`${file}\0${text.length}\0`).update(text, 'latin1');
   }
   return hash.digest('hex');

@@ -47,10 +47,8 @@ export class StateDamagedError extends CircletError {
 export class SupersededError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_SUPERSEDED';
 
-  constructor(incarnation: number, successor: number) {
-    super(
-      `coordinator ${successor} has taken over this run, so this one (number ${incarnation}) exits and changes nothing`,
-    );
+  constructor(successor: string) {
+    super(`${successor} has taken over this run, so this coordinator exits and changes nothing`);
   }
 }
 

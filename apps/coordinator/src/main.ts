@@ -1,17 +1,20 @@
 #!/usr/bin/env node
-import { CIRCLET_VERSION, errorText, EXIT } from '@circlet/common';
+import { CIRCLET_VERSION, errorText, EXIT, resetSignals } from '@circlet/common';
 import { parseOptions, parserOf } from './cli/command.ts';
 import { recordResumeCommand } from './cli/record-resume-command.ts';
 import { loadCommand } from './cli/commands.ts';
+import { OVER_SSH } from './cluster/launchers/ssh/messages.ts';
 import { exitCodeOf } from './errors.ts';
 
 const TRAINING_COMMANDS = ['train', 'launch', 'serve'];
 
+resetSignals();
 // The reader of the output may be gone (npx was killed, or a pipe closed). The run still reaches its orderly end.
 process.stdout.on('error', () => undefined);
 process.stderr.on('error', () => undefined);
 
 async function main([name = 'help', ...args]: readonly string[]): Promise<number> {
+  if (process.env[OVER_SSH] === 'relay') return (await import('./cluster/launchers/ssh/relay.ts')).runRelay();
   const has = (...flags: string[]): boolean => [name, ...args].some((arg) => flags.includes(arg));
   if (has('--version', '-V')) {
     process.stdout.write(`${CIRCLET_VERSION}\n`);

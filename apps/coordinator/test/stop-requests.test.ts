@@ -42,7 +42,7 @@ describe('onStopRequests', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  function listen(processes: Record<number, ProcessInfo> = {}, ppid = 10) {
+  function listen(processes: Record<number, ProcessInfo> = {}, ppid = 10, ignoresHangup = false) {
     const emitter = Object.assign(new EventEmitter(), { ppid });
     const heard: string[] = [];
     const stop = onStopRequests(
@@ -52,6 +52,7 @@ describe('onStopRequests', () => {
         tree: treeOf(processes),
         nowMs: () => Date.now(),
         intervalMs: 1_000,
+        ignoresHangup,
       },
     );
     return { emitter, heard, stop };
@@ -115,6 +116,27 @@ describe('onStopRequests', () => {
     delete processes[40];
     vi.advanceTimersByTime(5_000);
     expect(heard).toEqual(['first: interrupted']);
+  });
+
+  it.each(['SIGUSR1', 'SIGUSR2'])('takes %s and the SIGTERM after it for one request', (signal) => {
+    const { emitter, heard } = listen();
+    emitter.emit(signal, signal);
+    vi.advanceTimersByTime(30_000);
+    emitter.emit('SIGTERM', 'SIGTERM');
+    expect(heard).toEqual([naming(/^first: /, signal)]);
+  });
+
+  it.each([0, 1_500])('outlives an npx that died %i ms before an ignored hang-up, but not Nx later', (delayMs) => {
+    const processes: Record<number, ProcessInfo> = { ...throughNpx };
+    const { emitter, heard } = listen(processes, 50, true);
+    delete processes[20];
+    vi.advanceTimersByTime(delayMs);
+    emitter.emit('SIGHUP', 'SIGHUP');
+    vi.advanceTimersByTime(60_000);
+    expect(heard).toEqual([]);
+    delete processes[40];
+    vi.advanceTimersByTime(2_000);
+    expect(heard).toEqual([naming(/^first: /, 'nx')]);
   });
 
   it('stops listening when it is disposed of', () => {

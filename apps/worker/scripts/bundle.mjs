@@ -41,7 +41,8 @@ await bundleProgram(import.meta.url, [tfjsKernels]);
 const folder = join(import.meta.dirname, '..');
 const dist = join(folder, 'dist');
 const projects = [folder, ...workspaceDependencies(folder)].map((path) => relative(ROOT, path).replaceAll('\\', '/'));
-// The manifests among the sources pin the exact versions of the libraries.
 const { CODE_FILE, programDigest } = await import('../dist/code-hash.js');
-const code = { sources: sourceDigest(ROOT, projects), program: programDigest(dist) };
+// The manifests among the sources pin the exact versions of the libraries. Their own versions are left out, because
+// `nx release` raises them after it has packed the program.
+const code = { sources: sourceDigest(ROOT, projects, [], { withoutVersions: true }), program: programDigest(dist) };
 await writeFile(join(dist, CODE_FILE), JSON.stringify(code));

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 // This entry point runs one task, such as training or evaluating, which argv or the parent process names.
 import { once } from 'node:events';
-import { errorText, EXIT, startCrashRecord } from '@circlet/common';
+import { errorText, EXIT, resetSignals, startCrashRecord } from '@circlet/common';
 import { enlargeNativeStacks } from '@circlet/tensorflow/hardware';
 import { CommanderError } from 'commander';
 import { isUserError } from './errors.ts';
@@ -10,6 +10,7 @@ import { AWAIT_REQUEST, sentError, type TaskReply, type TaskRequest } from './ta
 import { endWithParent, runTask } from './tasks/run-task.ts';
 import { hasLargePool, runWithLargePool } from './thread-pool.ts';
 
+resetSignals();
 startCrashRecord();
 enlargeNativeStacks();
 process.on('disconnect', endWithParent);

@@ -1,4 +1,4 @@
-import { POOL_THREADS, spawnRecorded, STOP_SIGNALS } from '@circlet/common';
+import { onStopSignals, POOL_THREADS, spawnRecorded } from '@circlet/common';
 import { forwardSignal, OWN_GROUP } from '@circlet/common/system';
 import { superviseWorker } from './tasks/supervise-worker.ts';
 
@@ -8,12 +8,12 @@ export function hasLargePool(environment: NodeJS.ProcessEnv): boolean {
 }
 
 /** Runs this program again with a larger thread pool, forwards signals to it, and returns its exit code. */
-export function runWithLargePool({ argv, env, execPath, execArgv, on }: NodeJS.Process): Promise<number> {
+export function runWithLargePool({ argv, env, execPath, execArgv }: NodeJS.Process): Promise<number> {
   const child = spawnRecorded(execPath, [...execArgv, ...argv.slice(1)], {
     stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
     ...OWN_GROUP,
     env: { ...env, UV_THREADPOOL_SIZE: String(POOL_THREADS) },
   });
-  for (const signal of STOP_SIGNALS) on.call(process, signal, () => forwardSignal(child, signal));
+  onStopSignals((signal) => forwardSignal(child, signal));
   return superviseWorker(child);
 }

@@ -23,7 +23,7 @@ it('restarts the program with a large pool, and forwards its arguments and exit 
     const env = { ...process.env, UV_THREADPOOL_SIZE: '4' };
     const { execPath } = process;
     const argv = [execPath, script, '100'];
-    expect(await runWithLargePool({ argv, env, execPath, execArgv: [], on: () => process } as never)).toBe(116);
+    expect(await runWithLargePool({ argv, env, execPath, execArgv: [] } as never)).toBe(116);
   } finally {
     rmSync(folder, { recursive: true });
   }

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import { createRequire } from 'node:module';
 import { hostname } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
+import { basename, delimiter, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { sourceDigest } from '../../../tools/nx-plugin/source-digest.mjs';
@@ -23,6 +23,52 @@ const [TOUCH_MS, ABANDONED_MS] = [5_000, 120_000];
 const [HOUR_MS, UNUSED_MS] = [3_600_000, 7 * 24 * 3_600_000];
 
 /**
+ * Returns the snapshot that a command runs from. A job keeps its build when the sources change: `--hosts` names it in
+ * CIRCLET_BUILD when it restarts a task, and `take-over` finds it by the run's code hash.
+ *
+ * @param {string[]} args
+ * @returns {Promise<string>}
+ */
+export async function snapshotFor([command, ...args]) {
+  const kept = command === 'take-over' ? snapshotOfRun(args) : process.env['CIRCLET_BUILD'];
+  const isKept = kept !== undefined && snapshotNames().includes(kept);
+  const folder = isKept ? inUse(join(SNAPSHOTS, kept)) : await currentSnapshot();
+  if (command === 'take-over' && folder !== snapshotFolder())
+    process.stderr.write('The sources have changed, so this command uses the build that the run began with.\n');
+  process.env['CIRCLET_BUILD'] = basename(folder);
+  return folder;
+}
+
+/** @param {string[]} args The arguments of `take-over`, of which one may be the run's folder. */
+function snapshotOfRun(args) {
+  const hash = [...args, 'runs/latest'].map((run) => readJson(join(run, 'run.json'))?.codeHash).find(Boolean);
+  const codeOf = (name) => readJson(join(SNAPSHOTS, name, 'dist/node_modules/@circlet/worker/dist/code.json'));
+  return [basename(snapshotFolder()), ...snapshotNames()].find(
+    (name) => hash && codeOf(name)?.sources.startsWith(hash),
+  );
+}
+
+function snapshotNames() {
+  return fs.existsSync(SNAPSHOTS) ? fs.readdirSync(SNAPSHOTS).filter((name) => /^[\da-f]{16}$/.test(name)) : [];
+}
+
+/** @param {string} file */
+function readJson(file) {
+  try {
+    return JSON.parse(fs.readFileSync(file, 'utf8'));
+  } catch {
+    return null;
+  }
+}
+
+/** @param {string} folder */
+function inUse(folder) {
+  touch(folder);
+  setInterval(touch, HOUR_MS, folder).unref();
+  return folder;
+}
+
+/**
  * Returns the folder of the current sources' snapshot, and makes it if it is missing. The tasks of a cluster job start
  * together in a shared clone, so one builds while the others wait.
  *
@@ -32,11 +78,7 @@ const [HOUR_MS, UNUSED_MS] = [3_600_000, 7 * 24 * 3_600_000];
 export async function currentSnapshot(build = buildWithNx) {
   for (;;) {
     const folder = snapshotFolder();
-    if (fs.existsSync(folder)) {
-      touch(folder);
-      setInterval(touch, HOUR_MS, folder).unref();
-      return folder;
-    }
+    if (fs.existsSync(folder)) return inUse(folder);
     const unlock = await lock();
     try {
       if (fs.existsSync(folder)) continue;
@@ -66,7 +108,9 @@ async function buildWithNx() {
   const manifest = createRequire(import.meta.url).resolve('nx/package.json');
   const { bin } = JSON.parse(fs.readFileSync(manifest, 'utf8'));
   const args = [join(dirname(manifest), bin.nx), 'run', 'circlet:build'];
-  const child = spawn(process.execPath, args, { cwd: ROOT, env, stdio: ['ignore', 'pipe', 'pipe'] });
+  // If this process ignores a hang-up, so must the build.
+  const detached = process.listenerCount('SIGHUP') > 0 && process.platform !== 'win32';
+  const child = spawn(process.execPath, args, { cwd: ROOT, env, detached, stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', (text) => (output += text));
   const [code] = await once(child, 'close');

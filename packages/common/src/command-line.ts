@@ -1,3 +1,5 @@
+import { sep } from 'node:path';
+
 /** In a clone, commands are targets of the Nx build tool. Those not listed here belong to the project `coordinator`. */
 const NX_PROJECTS: Readonly<Record<string, string>> = { join: 'worker', install: 'tensorflow' };
 
@@ -12,6 +14,6 @@ export function commandLine(name: string): string {
 
 /** Quotes a path that a shell would split or expand. Double quotes are preferred, as sh, cmd and PowerShell all understand them. */
 export function quotedPath(path: string): string {
-  if (/["$`!]/.test(path)) return `'${path.replaceAll("'", `'\\''`)}'`;
+  if (/["$`!]/.test(path) || (sep === '/' && path.includes('\\'))) return `'${path.replaceAll("'", `'\\''`)}'`;
   return /[\s'&|;<>()*?[\]{}#]/.test(path) ? `"${path}"` : path;
 }

@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { STOP_SIGNALS } from './programs.ts';
+import { STOP_SIGNALS } from './signals.ts';
 import { faultOfExitCode } from './system/index.ts';
 
 /** What a process was doing. A call is a C function with its subject, such as `TFE_Execute(MatMul)`. */

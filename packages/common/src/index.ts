@@ -36,7 +36,8 @@ export {
   startCrashRecord,
   stopCrashRecord,
 } from './crash-record.ts';
-export { isAlive, NOTE_PREFIX, POOL_THREADS, programPath, STOP_SIGNALS, WORKER_PIPES } from './programs.ts';
+export { isAlive, NOTE_PREFIX, POOL_THREADS, programPath, WORKER_PIPES } from './programs.ts';
+export { IGNORES_HANGUP, onStopSignals, resetSignals, STOP_SIGNALS } from './signals.ts';
 export { progressBar, type ProgressDisplay, progressDisplay, type ProgressStream } from './progress.ts';
 export { listSome, readable } from './readable.ts';
 export { syncFolder } from './system/index.ts';

@@ -4,9 +4,6 @@ import { join } from 'node:path';
 /** A worker needs this many libuv threads. TensorFlow calls block them, so with Node's four, file I/O would stall. */
 export const POOL_THREADS = 16;
 
-/** These signals ask a Circlet process to stop cleanly. */
-export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-
 /**
  * Returns the script of the coordinator, which leads a run, or of a worker, which trains like one DDP rank. It is
  * resolved by package name, so that this works in a clone and in an installation.

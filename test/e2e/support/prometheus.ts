@@ -25,8 +25,8 @@ export interface Prometheus extends AsyncDisposable {
   brokenRules(): Promise<unknown[]>;
 }
 
-/** Starts Prometheus with the shipped configuration, except that it scrapes every second and has these rules. */
-export async function startPrometheus(place: Place, metricsPort: number, rules = RULES): Promise<Prometheus> {
+/** Returns the arguments of a Prometheus with the shipped configuration, except that it scrapes every second and has these rules. */
+export function prometheusArguments(place: Place, metricsPort: number, address: string, rules: string): string[] {
   const folder = join(place.path, 'prometheus');
   cpSync(DEPLOY, folder, { recursive: true });
   const config = readFileSync(join(DEPLOY, 'prometheus.yml'), 'utf8')
@@ -34,9 +34,16 @@ export async function startPrometheus(place: Place, metricsPort: number, rules =
     .replaceAll(/interval: \d+s/g, 'interval: 1s');
   writeFileSync(join(folder, 'prometheus.yml'), config);
   writeFileSync(join(folder, 'rules/circlet.yml'), rules);
+  return [
+    `--config.file=${folder}/prometheus.yml`,
+    `--storage.tsdb.path=${folder}/data`,
+    `--web.listen-address=${address}`,
+  ];
+}
+
+export async function startPrometheus(place: Place, metricsPort: number, rules = RULES): Promise<Prometheus> {
   const address = `127.0.0.1:${await freePort()}`;
-  const args = ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=${address}`];
-  const program = start('prometheus', args, { cwd: folder });
+  const program = start('prometheus', prometheusArguments(place, metricsPort, address, rules), { cwd: place.path });
   await program.printed(/ready to receive web requests/);
   const ask = async <T>(path: string): Promise<T> => {
     const { data, error } = (await (await get(`http://${address}/api/v1/${path}`)).json()) as {

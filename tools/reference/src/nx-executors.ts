@@ -35,7 +35,8 @@ function schemaOf(name: string, { description, flags, examples }: Described): ob
     // The program writes to the terminal itself. Through Nx's pipe, it would lose its empty lines and all after Ctrl-C.
     outputCapture: 'direct-nodejs',
     description,
-    examples: examples.flatMap((line) => (line.startsWith('#') ? [] : { command: `npx nx run coordinator:${line}` })),
+    // An example that saves the output does not work through Nx, which adds its own lines.
+    examples: examples.flatMap((line) => (/^#| > /.test(line) ? [] : { command: `npx nx run coordinator:${line}` })),
     title: name,
     type: 'object',
     // Nx turns `--seed=7` into a number and a repeated flag into a list, so only the command can check what was typed.

@@ -3,6 +3,7 @@
  * A variable that only Circlet's processes and tests set has no description.
  */
 export const ENVIRONMENT_VARIABLES: Readonly<Record<string, string | null>> = {
+  CIRCLET_BUILD: null,
   CIRCLET_CALLED_AS: null,
   CIRCLET_CHAOS_DISK: null,
   CIRCLET_CHAOS_FOLDER: null,
@@ -13,11 +14,12 @@ export const ENVIRONMENT_VARIABLES: Readonly<Record<string, string | null>> = {
   CIRCLET_DOCTOR_RUN: null,
   CIRCLET_HANG_TIMEOUT: 'The default of `--hang-timeout`, in seconds.',
   CIRCLET_HEARTBEAT_TIMEOUT: 'The default of `--heartbeat-timeout`, in seconds.',
+  CIRCLET_NX_PASSES_HANGUP: null,
   CIRCLET_OVER_SSH: null,
-  CIRCLET_RESUME_COMMAND: null,
   CIRCLET_S3_CACHE_GB: 'The size limit of the local cache of `s3://` datasets, in GB. The default is 10.',
   CIRCLET_S3_RETRY_SECONDS: 'How long a failing S3 request is retried. The default is 60.',
   CIRCLET_SECRET: 'The shared secret with which the tasks of a multi-node job authenticate each other.',
+  CIRCLET_SSH_TASK: null,
   CIRCLET_TENSORFLOW_DIR: "A folder with TensorFlow's libraries, to use instead of those that `circlet install` chose.",
   CIRCLET_TOKEN: 'The join token for `circlet join`, as an alternative to `--token-file`.',
 };

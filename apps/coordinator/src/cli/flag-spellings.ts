@@ -13,6 +13,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   pretrained: ['weights', 'initial-weights', 'initial-checkpoint'],
   unlabeled: ['unlabelled'],
   recipe: ['config'],
+  hostfile: ['host-file', 'machinefile'],
   decoders: ['num-workers'],
   data: ['data-dir', 'data-path', 'data-root', 'dataset', 'images'],
   images: ['data', 'data-dir', 'input'],

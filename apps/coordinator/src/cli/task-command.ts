@@ -1,5 +1,5 @@
 import { getEventListeners } from 'node:events';
-import { errorText, EXIT, STOP_SIGNALS } from '@circlet/common';
+import { errorText, EXIT, onStopSignals, STOP_SIGNALS } from '@circlet/common';
 import { TensorFlowError } from '@circlet/tensorflow/hardware';
 import { exitWithRunner } from '../cluster/processes/stop-requests.ts';
 import { type TaskContext, TaskError } from '../cluster/processes/worker-program.ts';
@@ -13,7 +13,7 @@ export async function taskCommand(operation: (context: TaskContext) => Promise<o
     stop.abort();
   };
   exitWithRunner();
-  STOP_SIGNALS.forEach((name) => process.on(name, onSignal));
+  const stopListening = onStopSignals(onSignal);
   try {
     await operation({ signal: stop.signal, onLine: (text) => process.stdout.write(`${text}\n`), sharesStderr: true });
     return EXIT.OK;
@@ -25,6 +25,6 @@ export async function taskCommand(operation: (context: TaskContext) => Promise<o
     // A failed installation of TensorFlow is the user's to correct.
     return error instanceof TaskError ? error.exitCode : EXIT.USAGE;
   } finally {
-    STOP_SIGNALS.forEach((name) => process.off(name, onSignal));
+    stopListening();
   }
 }

@@ -26,8 +26,8 @@ import { listenAddress, wholeNumber } from '../cluster/settings/parse-values.ts'
 import { parseTimeouts } from './timeout-flags.ts';
 import type { JobOptions, ScheduledJob, TaskGroup } from '../cluster/job/job-options.ts';
 import { runJob } from '../cluster/job/run-job.ts';
-import { isAlreadyDone } from '../cluster/launchers/restart.ts';
-import { lockRun } from '../cluster/launchers/run-lock.ts';
+import { isAlreadyDone, otherCodeWarning } from '../cluster/launchers/restart.ts';
+import { lockRun } from '../cluster/run-folder/run-lock.ts';
 import { LOOPBACK } from '../cluster/launchers/task.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
 import { currentResumeCommand } from '../cluster/output/resume-command.ts';
@@ -69,7 +69,7 @@ export async function coordinate(
   const continuesInPlace =
     scheduled !== undefined ||
     (runDir !== '' && userFlags.resume !== undefined && resolve(userFlags.resume) === resolve(runDir));
-  using _folderLock = continuesInPlace && !check ? await lockRun(userFlags) : null;
+  using folderLock = runDir === '' || isS3Url(runDir) || check ? null : await lockRun(runDir);
   await using s3Lock = isS3Url(runDir) && !check ? lockPrefix(runDir, (line) => reporter.note(line)) : undefined;
   await s3Lock?.confirm();
 
@@ -102,6 +102,8 @@ export async function coordinate(
     for (const text of [batchNormNote(resume, recipe, options.numShards), newBest])
       if (text !== null) log('note', text);
   }
+  const otherCode = check ? null : otherCodeWarning(resume?.run ?? earlierAttempt?.folder);
+  if (otherCode !== null) warn(otherCode);
   settingWarnings(launch, options, userValues).forEach(warn);
   if (flags.check === true) {
     printCheck(launch, options, advice);
@@ -110,7 +112,7 @@ export async function coordinate(
   await ensureTensorflow(launch.device, caller);
   printStart(launch, options, advice);
   const explain = resume === null ? undefined : explainRefusal.bind(null, changes, resume);
-  return await runJob({ ...options, explainRefusal: explain }, reporter, null, caller);
+  return await runJob({ ...options, folderLock, explainRefusal: explain }, reporter, null, caller);
 }
 
 /** Returns the job's options, and the recipe keys that the user has set. @throws UsageError */

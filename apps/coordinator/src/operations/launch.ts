@@ -1,10 +1,12 @@
-import { commandLine, styleFor, UsageError } from '@circlet/common';
+import { commandLine, IGNORES_HANGUP, styleFor, UsageError } from '@circlet/common';
 import type { Caller } from '../caller.ts';
 import type { ScheduledJob } from '../cluster/job/job-options.ts';
 import { runTask, type RunTaskFlags } from '../cluster/launchers/run-task.ts';
-import { launchOverSsh } from '../cluster/launchers/ssh.ts';
-import { idleNodesWarning, resolveTask, type TaskFlags } from '../cluster/launchers/task.ts';
-import { wrapperWarning } from '../cluster/launchers/wrappers.ts';
+import { takeDetachedTask } from '../cluster/launchers/ssh/detached-task.ts';
+import { launchOverSsh, type SshFlags } from '../cluster/launchers/ssh/launch.ts';
+import { idleNodesWarning, isScheduled, resolveTask, type Task } from '../cluster/launchers/task.ts';
+import { hangupWarning, wrapperWarning } from '../cluster/launchers/wrappers.ts';
+import type { ResumeCommand } from '../cluster/membership/state.ts';
 import { eventReporter, jsonReporter } from '../cluster/output/json-reporter.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
 import { currentResumeCommand, setResumeCommand } from '../cluster/output/resume-command.ts';
@@ -28,25 +30,37 @@ export async function launch(given: LaunchFlags, command: 'launch' | 'serve', ca
 /** Calls `run` on this host, or in the one task of a multi-node job that coordinates it. Returns the exit code. */
 export async function runOnNodes(
   command: 'launch' | 'train',
-  flags: RunTaskFlags & TaskFlags & Pick<LaunchFlags, 'hosts'>,
+  flags: RunTaskFlags & SshFlags,
   reporter: Reporter,
   run: (scheduled?: ScheduledJob) => Promise<number>,
   caller?: Caller,
 ): Promise<number> {
-  if (flags.hosts !== undefined && caller !== undefined) {
+  // The tasks that --hosts starts have the same flags, and get their place in the job beside them.
+  const detached = takeDetachedTask(process.env);
+  const isOverSsh = detached === null && (flags.hosts ?? flags.hostfile) !== undefined;
+  if (isOverSsh && caller !== undefined) {
     throw new UsageError(
-      `The library cannot start a run over ssh, because no events or report would come back. Run ${commandLine(command)} --hosts=${flags.hosts} instead, or start this script on every node with a launcher.`,
+      `The library cannot start a run over ssh, because no events or report would come back. Run ${commandLine(command)} with --hosts or --hostfile instead, or start this script on every node with a launcher.`,
     );
   }
-  if (flags.hosts !== undefined) return await launchOverSsh(command, { ...flags, hosts: flags.hosts });
-  const task = resolveTask(process.env, flags);
-  if (task !== null && task.size > 1) {
-    const how = task.launcher === '--node-rank' ? 'with its own --node-rank' : `under ${task.launcher}`;
-    setResumeCommand({ ...currentResumeCommand(), how: `on every node, ${how}` });
-  }
-  const idleNodes = flags.standalone === true ? null : idleNodesWarning(process.env, task);
-  for (const warning of [idleNodes, wrapperWarning(task, process.env)]) if (warning !== null) reporter.warn(warning);
-  return await (task === null ? run() : runTask(task, flags, reporter, run, caller));
+  const task = isOverSsh ? null : resolveTask(process.env, { ...flags, ...detached?.place });
+  if (task !== null && detached === null) setResumeCommand(resumeCommandOf(task));
+  const warnings = [
+    isOverSsh || flags.standalone === true ? null : idleNodesWarning(process.env, task),
+    isOverSsh ? null : wrapperWarning(task, process.env),
+    isOverSsh || (IGNORES_HANGUP && !isScheduled(task)) ? hangupWarning(command, process.env) : null,
+  ];
+  for (const warning of warnings) if (warning !== null) reporter.warn(warning);
+  if (isOverSsh) return await launchOverSsh(command, flags, reporter);
+  return await (task === null ? run() : runTask(task, flags, reporter, run, caller, detached));
+}
+
+/** Under a scheduler, npx would lose the next checkpoint and Nx would hide the exit code, so the command has neither. */
+function resumeCommandOf(task: Task): ResumeCommand {
+  const command = currentResumeCommand();
+  const line = isScheduled(task) ? command.line.replace(commandLine('launch'), 'circlet launch') : command.line;
+  const how = isScheduled(task) ? `under ${task.launcher}` : 'with its own --node-rank';
+  return { ...command, line, ...(task.size > 1 && { how: `on every node, ${how}` }) };
 }
 
 /** Returns the reporter that prints a run's events, or passes them to the calling program. */

@@ -16,6 +16,7 @@ import { withTeacher } from './teacher.ts';
 import type { TimeoutFlags } from './timeout-flags.ts';
 import type { ScheduledJob, TaskGroup } from '../cluster/job/job-options.ts';
 import { type EarlierAttempt, earlierAttempt, originalResume } from '../cluster/launchers/restart.ts';
+import type { HostFlags } from '../cluster/launchers/ssh/host-list.ts';
 import type { TaskFlags } from '../cluster/launchers/task.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
 import type { AccessFlags } from './access-flags.ts';
@@ -23,8 +24,7 @@ import { recipeWithPretrained } from './pretrained/fill-recipe.ts';
 import { withLocalRuns } from '../cluster/storage/download-run.ts';
 
 /** The options of `launch` and `serve`, which commands/launch.ts describes. Times are in seconds. */
-export interface LaunchFlags extends RecipeFlags, FaceFlags, AccessFlags, TimeoutFlags, TaskFlags {
-  readonly hosts?: string;
+export interface LaunchFlags extends RecipeFlags, FaceFlags, AccessFlags, TimeoutFlags, TaskFlags, HostFlags {
   readonly rendezvousTimeout: number;
   readonly recipe?: string;
   /** Further data sets to train on, each as `PATH` or `PATH,weight=N`. */

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { programPath, STOP_SIGNALS, UsageError } from '@circlet/common';
+import { onStopSignals, programPath, UsageError } from '@circlet/common';
 import {
   compareVariants,
   type Comparison,
@@ -37,12 +37,11 @@ export async function tryVariants(
   print: (text: string) => void,
 ): Promise<Comparison | null> {
   const interruption = new AbortController();
-  const interrupt = (): void => interruption.abort();
   const onWarning = (text: string): void => print(`  warning: ${text}`);
   const settings = { launchFlags, runs, timeoutSeconds, gpu: gpus[0] ?? null, signal: interruption.signal, onWarning };
   const variants = variantFlags(gpus.length, hasNativeBf16(gpus));
   const results: VariantRun[] = [];
-  for (const signal of STOP_SIGNALS) process.on(signal, interrupt);
+  const stopListening = onStopSignals(() => interruption.abort());
   try {
     for (const [index, flags] of variants.entries()) {
       print(`Training variant ${index + 1} of ${variants.length} of the recipe, with ${variantName(flags)}.`);
@@ -50,7 +49,7 @@ export async function tryVariants(
       if (interruption.signal.aborted) return null;
     }
   } finally {
-    for (const signal of STOP_SIGNALS) process.off(signal, interrupt);
+    stopListening();
   }
   return compareVariants(results);
 }

@@ -12,8 +12,8 @@ import { exitCodeOf } from '../../src/errors.ts';
 import { createRunDirectory } from '../../src/cluster/run-folder/run-directory.ts';
 import { electLeader } from '../../src/cluster/launchers/placement.ts';
 import { earlierAttempt, isAlreadyDone, originalResume, stepsOnThisNode } from '../../src/cluster/launchers/restart.ts';
-import { lockRun } from '../../src/cluster/launchers/run-lock.ts';
-import { forwardedVariables } from '../../src/cluster/launchers/ssh.ts';
+import { lockRun } from '../../src/cluster/run-folder/run-lock.ts';
+import { forwardedVariables } from '../../src/cluster/launchers/ssh/launch.ts';
 import { idleNodesWarning, resolveTask } from '../../src/cluster/launchers/task.ts';
 import { LOCK_FILE, TRAINED_RECIPE_FILE } from '../../src/cluster/run-folder/file-names.ts';
 import { offerOf } from '../support/offer.ts';
@@ -89,8 +89,8 @@ describe('a restart', () => {
 describe('the lock of a run', () => {
   it('refuses a second job while the first one lives, and leaves nothing behind', async () => {
     {
-      using _lock = await lockRun({ runs, runDir }, 20);
-      await expect(lockRun({ runs, runDir }, 200)).rejects.toEqual(usageError(String(process.pid)));
+      using _lock = await lockRun(runDir, 20);
+      await expect(lockRun(runDir, 200)).rejects.toEqual(usageError(String(process.pid)));
       expect(createRunDirectory({ root: runs, path: runDir, recipeName: 'x', now: () => new Date() }).path).toBe(
         runDir,
       );
@@ -98,10 +98,24 @@ describe('the lock of a run', () => {
     expect(existsSync(runDir)).toBe(false);
   });
 
+  it('stays with a suspended job of this host, which has no heartbeat', async () => {
+    using _lock = await lockRun(runDir, 3_600_000);
+    await expect(lockRun(runDir, 1)).rejects.toEqual(usageError(String(process.pid)));
+  });
+
+  it('tells a holder that a job of another host has replaced it, and leaves that job’s lock', async () => {
+    {
+      using lock = await lockRun(runDir, 5);
+      writeFileSync(join(runDir, LOCK_FILE), 'process 7 on elsewhere\n');
+      await expect(lock?.whenLost).rejects.toMatchObject({ code: 'CIRCLET_COORDINATOR_SUPERSEDED' });
+    }
+    expect(existsSync(join(runDir, LOCK_FILE))).toBe(true);
+  });
+
   it('passes from a killed job to one of two that start together', async () => {
     mkdirSync(runDir);
     writeFileSync(join(runDir, LOCK_FILE), 'a killed process');
-    const results = await Promise.allSettled([lockRun({ runs, runDir }, 20), lockRun({ runs, runDir }, 20)]);
+    const results = await Promise.allSettled([lockRun(runDir, 20), lockRun(runDir, 20)]);
     results.forEach((result) => result.status === 'fulfilled' && result.value?.[Symbol.dispose]());
     expect(results.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
   });
@@ -126,6 +140,12 @@ describe('--hosts', () => {
       CIRCLET_A: '1',
       AWS_REGION: 'r',
     });
+  });
+
+  it('passes MLflow’s variables on only with --mlflow, and never those of the launcher’s own build', () => {
+    const environment = { MLFLOW_TRACKING_TOKEN: 't', CIRCLET_BUILD: 'b', CIRCLET_NX_WORDS: '[]' };
+    expect(forwardedVariables(environment, {})).toEqual({});
+    expect(forwardedVariables(environment, { mlflow: 'http://m' })).toEqual({ MLFLOW_TRACKING_TOKEN: 't' });
   });
 
   it('is refused in the library', async () => {

@@ -8,7 +8,7 @@ import { usageError } from '../../../../vitest.matchers.ts';
 import { effectiveRecipe } from '../../src/cluster/settings/effective-recipe.ts';
 import type { RecipeFlags } from '../../src/cluster/settings/recipe-overrides.ts';
 import { namedPlugins } from '../../src/cluster/settings/recipe-plugins.ts';
-import { forwardedVariables } from '../../src/cluster/launchers/ssh.ts';
+import { forwardedVariables } from '../../src/cluster/launchers/ssh/launch.ts';
 import { recipeWithPretrained } from '../../src/operations/pretrained/fill-recipe.ts';
 import { pretrainedSections } from '../../src/operations/pretrained/pretrained-model.ts';
 

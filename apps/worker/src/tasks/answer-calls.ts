@@ -1,4 +1,4 @@
-import { recordPhase, STOP_SIGNALS } from '@circlet/common';
+import { onStopSignals, recordPhase } from '@circlet/common';
 import { compareWith, decisionRule, faceDetector, openResidentModel } from '@circlet/inference/serving';
 import { locateTensorflow, startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
 import {
@@ -13,7 +13,7 @@ import {
 /** Keeps a model loaded for the library's `loadModel`, and answers its parent's calls until the parent closes it. */
 export async function answerCalls(options: TaskOptions<'model'>): Promise<void> {
   // A service manager signals every process of a program, which still needs the model for its last requests.
-  for (const name of STOP_SIGNALS) process.on(name, () => undefined);
+  onStopSignals(() => undefined);
   recordPhase('loading the model');
   await using model = await openResidentModel(options);
   for (const caveat of model.found.caveats) process.stderr.write(`${caveat}\n`);

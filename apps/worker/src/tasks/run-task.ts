@@ -1,4 +1,4 @@
-import { CIRCLET_VERSION, recordPhase, STOP_SIGNALS } from '@circlet/common';
+import { CIRCLET_VERSION, onStopSignals, recordPhase } from '@circlet/common';
 import { pageAccess, pageWarning } from '@circlet/security';
 import { codeHash } from '../code-hash.ts';
 import { readJoinToken, waitForFile } from '../control/join-keys.ts';
@@ -96,9 +96,9 @@ async function join(options: TaskOptions<'join'>): Promise<number> {
 /**
  * Who started a worker, which decides what a signal means to it.
  *
- * - `user`: SIGTERM, SIGHUP and Ctrl-C ask it to leave the run in order. A second Ctrl-C ends it at once.
- * - `coordinator`: only SIGTERM asks it to leave. The coordinator handles the terminal's signals.
- * - `job-node` (a node's process in a multi-node job): it ignores all three. A scheduler such as Slurm signals every
+ * - `user`: Every stop signal asks it to leave the run in order. A second Ctrl-C ends it at once.
+ * - `coordinator`: The same holds, but the coordinator handles Ctrl-C and SIGHUP.
+ * - `job-node` (a node's process in a multi-node job): It ignores them all. A scheduler such as Slurm signals every
  *   process, and the worker's parent stops the run.
  */
 type Starter = 'user' | 'coordinator' | 'job-node';
@@ -107,14 +107,13 @@ type Starter = 'user' | 'coordinator' | 'job-node';
 function leaveOnSignals(starter: Starter): AbortSignal {
   const leave = new AbortController();
   let firstSignalMs = Infinity;
-  for (const signal of STOP_SIGNALS) {
-    process.on(signal, () => {
-      if (starter === 'job-node' || (starter === 'coordinator' && signal !== 'SIGTERM')) return;
-      const isSecondPress = signal === 'SIGINT' && performance.now() - firstSignalMs > SAME_PRESS_MS;
-      if (isSecondPress) killSelf(signal);
-      firstSignalMs = Math.min(firstSignalMs, performance.now());
-      leave.abort(`received ${signal}`);
-    });
-  }
+  onStopSignals((signal) => {
+    const isFromTerminal = signal === 'SIGINT' || signal === 'SIGHUP';
+    if (starter === 'job-node' || (starter === 'coordinator' && isFromTerminal)) return;
+    const isSecondPress = signal === 'SIGINT' && performance.now() - firstSignalMs > SAME_PRESS_MS;
+    if (isSecondPress) killSelf(signal);
+    firstSignalMs = Math.min(firstSignalMs, performance.now());
+    leave.abort(`received ${signal}`);
+  });
   return leave.signal;
 }

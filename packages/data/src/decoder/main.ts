@@ -1,5 +1,5 @@
 import { writeSync } from 'node:fs';
-import { messageOf } from '@circlet/common';
+import { messageOf, onStopSignals, resetSignals } from '@circlet/common';
 import { isPluginError, mustMatchPlugins, usePlugins } from '@circlet/plugins';
 import { applyTransforms } from '../custom/plugin-transforms.ts';
 import { HeicDecoderMissingError } from '../errors.ts';
@@ -16,6 +16,7 @@ import { CHILD_DESCRIPTOR, pixelSender } from './shared-memory.ts';
  * compete with blocking TensorFlow calls in the training worker.
  */
 function main(): void {
+  resetSignals();
   setSharpLoader((load) => {
     try {
       const sharp = load();
@@ -32,8 +33,7 @@ function main(): void {
   // The IPC channel closes whenever the parent dies, even after kill -9.
   process.on('disconnect', () => process.exit(0));
   // Ctrl-C reaches the whole process group; the parent still wants the batches of its last step.
-  process.on('SIGINT', () => {});
-  process.on('SIGTERM', () => {});
+  onStopSignals(() => undefined);
 
   let settings: DecoderSettings | null = null;
   let reader: ImageReader | null = null;

@@ -1,7 +1,7 @@
 import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { counted, EXIT, readTextFile, styleFor, UsageError } from '@circlet/common';
+import { counted, EXIT, readTextFile, styleFor, UsageError, onStopSignals } from '@circlet/common';
 import { HAS_PROC } from '@circlet/common/system';
 import {
   againWithOwnDisk,
@@ -144,8 +144,7 @@ async function runTrial(
     `Injecting ${counted(plan.length, 'fault')} into ${workers} workers over ${steps} steps, with seed ${seed}.`,
   );
   const stop = new AbortController();
-  const onSignal = (signal: NodeJS.Signals): void => stop.abort(signal);
-  process.on('SIGINT', onSignal).on('SIGTERM', onSignal);
+  const stopListening = onStopSignals((signal) => stop.abort(signal));
   // This trains the runs and injects the faults. The result is null after an interruption.
   const result = await holdTrial({
     folder,
@@ -160,7 +159,7 @@ async function runTrial(
     progress,
     stop: stop.signal,
   });
-  process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
+  stopListening();
   if (result === null) return EXIT.INTERRUPTED;
   const brokenGuarantees = brokenPromises(result);
   process.stdout.write(

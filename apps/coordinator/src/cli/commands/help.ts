@@ -54,7 +54,10 @@ async function printOverview(): Promise<void> {
 
 function print(parser: Parser, { description, examples }: Pick<Command, 'description' | 'examples'>): void {
   // An example's first word becomes the full command: `train photos` is shown as `circlet train photos`.
-  const lines = examples.map((example) => `  ${example.replace(/^[\w-]+/, commandLine)}\n`);
+  const spelled = (example: string): string => example.replace(/^[\w-]+/, commandLine);
+  // Nx would add its own lines to a file that the output is saved in.
+  const withoutNx = (line: string): string => line.replace(/^npx nx run \w+:(?=.* > )/, 'npx circlet ');
+  const lines = examples.map((example) => `  ${withoutNx(spelled(example))}\n`);
   parser
     .addHelpOption(new Option('-h, --help').hideHelp())
     .description(description)

@@ -1,4 +1,4 @@
-import { STOP_SIGNALS } from '@circlet/common';
+import { onStopSignals } from '@circlet/common';
 import { forwardSignal, OWN_GROUP } from '@circlet/common/system';
 import { chooseGpus } from '@circlet/tensorflow/hardware';
 import { JOIN_FLAGS, superviseWorker, type TaskOptions } from '@circlet/worker/tasks';
@@ -45,6 +45,6 @@ async function join({ workers, ...flags }: JoinOptions): Promise<number> {
     return startWorker('join', { ...flags, ...own }, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], ...OWN_GROUP });
   });
   exitWithRunner();
-  STOP_SIGNALS.forEach((signal) => process.on(signal, () => children.forEach((child) => forwardSignal(child, signal))));
+  onStopSignals((signal) => children.forEach((child) => forwardSignal(child, signal)));
   return Math.max(...(await Promise.all(children.map(superviseWorker))));
 }

@@ -137,7 +137,12 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       },
     ]),
     ...section(MULTI_NODE, [
-      { name: 'hosts', value: 'A,B,…', help: 'Start the run on these hosts over ssh' },
+      {
+        name: 'hosts',
+        value: 'A,B,…',
+        help: 'Start the run on these hosts over ssh; it continues when the terminal closes',
+      },
+      { name: 'hostfile', value: 'FILE', help: 'The same for the hosts in a file, one on each line as for mpirun' },
       {
         name: 'standalone',
         help: 'Train on this machine alone, ignoring the variables of Slurm, MPI, torchrun and Kubernetes',

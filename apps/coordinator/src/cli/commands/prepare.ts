@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { DETECTOR_FILE, DOUBTFUL_FACES_FILE } from '@circlet/checkpoint';
-import { counted, EXIT, formatCount, UsageError, writeWhole } from '@circlet/common';
+import { counted, EXIT, formatCount, onStopSignals, UsageError, writeWhole } from '@circlet/common';
 import type { ImageDataset, ImageShape, LabelFlags, PreparedManifest, PrepareOptions } from '@circlet/data';
 import { type Plugins, usePlugins } from '@circlet/plugins';
 import { DATA_KINDS, RESIZE_KERNELS, type ResizeKernel } from '@circlet/recipe';
@@ -93,7 +93,10 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
   faces?.warnings.forEach(print);
   const stop = new AbortController();
   exitWithRunner();
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.once(signal, () => stop.abort());
+  const stopListening = onStopSignals(() => {
+    stopListening();
+    stop.abort();
+  });
   const manifest = await prepareWithProgress(faces?.dataset ?? dataset, {
     ...options,
     detectorSha256: detector?.sha256,

@@ -1,9 +1,10 @@
 import { resolve } from 'node:path';
-import { CIRCLET_VERSION, PortInUseError, UsageError } from '@circlet/common';
+import { CIRCLET_VERSION, commandLine, PortInUseError, quotedPath, UsageError } from '@circlet/common';
 import { followLatest } from '@circlet/common/system';
 import { mustMatchPlugins, usePlugins } from '@circlet/plugins';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { pageAccess, type PageFlags, pageWarning } from '@circlet/security';
+import { codeHash } from '@circlet/worker/tasks';
 import type { Command } from '../command.ts';
 import { deviceChoice } from '../../cluster/settings/parse-values.ts';
 import { DEVICE, OUTPUT_FLAGS, PLUGIN, TIMEOUT_FLAGS } from '../shared-flags.ts';
@@ -11,6 +12,7 @@ import { parseTimeouts, type TimeoutFlags } from '../../operations/timeout-flags
 import { type Predecessor, readPredecessor } from '../../cluster/failover/predecessor.ts';
 import type { JobOptions } from '../../cluster/job/job-options.ts';
 import { runJob } from '../../cluster/job/run-job.ts';
+import { assertNotRunningElsewhere } from '../../cluster/run-folder/run-lock.ts';
 import { setResumeCommand } from '../../cluster/output/resume-command.ts';
 import { DEFAULT_MAX_FAILURES } from '../../cluster/membership/quarantine.ts';
 import { mlflowTarget } from '../../cluster/telemetry/mlflow/client.ts';
@@ -54,6 +56,7 @@ export async function takeOver(flags: TakeOverFlags, run: string = followLatest(
       `The workers of ${run} have ended with their coordinator, because a launcher started them. Repeat its command with the same --run-dir, or use --resume.`,
     );
   }
+  assertSameCode(predecessor, run);
   assertSameDevice(predecessor, flags);
   const plugins = await usePlugins(flags.plugin);
   const options = { ...optionsOf(predecessor, flags), plugins: plugins.files };
@@ -68,6 +71,7 @@ export async function takeOver(flags: TakeOverFlags, run: string = followLatest(
   if (resumeCommand !== undefined) setResumeCommand(resumeCommand);
   const warning = pageWarning(options.metrics);
   if (warning !== null) reporter.warn(warning);
+  await assertNotRunningElsewhere(resolve(run));
   try {
     return await runJob(options, reporter, predecessor);
   } catch (error) {
@@ -78,6 +82,15 @@ export async function takeOver(flags: TakeOverFlags, run: string = followLatest(
       { cause: error },
     );
   }
+}
+
+/** A coordinator with other code would refuse every worker that it restarts. @throws UsageError */
+function assertSameCode({ state }: Predecessor, run: string): void {
+  const { codeHash: runHash = codeHash() } = state.membership.settings;
+  if (runHash === codeHash()) return;
+  throw new UsageError(
+    `cannot take over ${run}: it runs other code (${runHash}) than this installation (${codeHash()}). Take it over with the installation that started it, or continue from its last checkpoint with: ${commandLine('launch')} --resume=${quotedPath(run)}`,
+  );
 }
 
 /** The workers keep running through a failover, so `--device` can only confirm what they use. @throws UsageError */

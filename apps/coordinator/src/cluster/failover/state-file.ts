@@ -37,7 +37,7 @@ export function stateFile(
       if (isRemoved) return false;
       // Any higher number counts, because the next coordinator's file may have been removed by its own successor.
       const newest = Math.max(0, ...incarnationsIn(folder));
-      if (newest > incarnation) throw new SupersededError(incarnation, newest);
+      if (newest > incarnation) throw new SupersededError(`coordinator ${newest}`);
       try {
         writeDurably(path, encodeState(state, circletVersion));
         isFailing = false;

@@ -50,8 +50,9 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3Fold
     send: (to, kind, body) =>
       failover.send(to, kind, kind === 'welcome' ? { ...body, memberToken: endpoints.security.memberToken() } : body),
     log(event, fields) {
-      observer.event(event, fields);
-      health.event(event, fields);
+      const logged = event === 'worker started again' ? restartEvent(context, fields) : ([event, fields] as const);
+      observer.event(...logged);
+      health.event(...logged);
     },
     // `record` flushes the ledger to disk, and `account` adds steps that a worker trained but never reported.
     record: () => ledger.record(),
@@ -88,6 +89,14 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3Fold
   return context.job;
 }
 
+type EventFields = Readonly<Record<string, unknown>>;
+
+/** Only its own task can restart a worker, so nothing has started while that task is lost. */
+function restartEvent({ job }: JobContext, fields: EventFields): readonly [string, EventFields] {
+  const { host, isLost } = job?.workers?.placeOf(fields['slot'] as number) ?? {};
+  return [isLost === true ? 'worker awaits its task' : 'worker started again', { ...fields, host }];
+}
+
 /** Opens the run folder. `observer` reports progress, `ledger` logs the trained samples, and `history` keeps curves. */
 function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders {
   const { options, reporter, predecessor, resumed, metrics, warn } = context;
@@ -100,6 +109,10 @@ function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders
     log(event, fields = {}) {
       plainDirectory.log(event, fields);
       context.job?.live.event(event, fields);
+    },
+    publish() {
+      plainDirectory.publish();
+      options.scheduled?.onSaved(plainDirectory.path);
     },
   };
   const folder = directory.path;

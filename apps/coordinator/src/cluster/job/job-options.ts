@@ -4,6 +4,7 @@ import type { PrefixLock } from '@circlet/storage';
 import type { DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { MembershipSettings } from '../membership/state.ts';
 import type { Timeouts } from '../membership/timeouts.ts';
+import type { RunLock } from '../run-folder/run-lock.ts';
 import type { AccessOptions } from '../security/job-security.ts';
 import type { MlflowTarget } from '../telemetry/mlflow/client.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
@@ -45,6 +46,8 @@ export interface JobOptions {
   readonly runUrl?: string | undefined;
   /** The lock of `runUrl`, which the caller releases. */
   readonly prefixLock?: PrefixLock | undefined;
+  /** The lock of a local `--run-dir`, which the caller releases. Any other folder is locked once it is opened. */
+  readonly folderLock?: RunLock | null;
   /** The folder of the checkpoint to resume from, or empty. */
   readonly resumePath: string;
   /** The folder of the run that is resumed, or null for a new run. */
@@ -80,6 +83,10 @@ export interface ScheduledJob {
   readonly stop: { readonly signal: AbortSignal; subscribe(handlers: StopHandlers): () => void };
   /** Null when the job has a single task. */
   readonly group: TaskGroup | null;
+  /** Closes the page that has served the metrics until the coordinator opens its own. */
+  releaseMetricsPort?(): Promise<void>;
+  /** Receives the run's folder once it holds a checkpoint. */
+  readonly onSaved: (folder: string) => void;
   /** Receives the closing report. */
   onReport(report: { readonly complete: boolean }): void;
 }

@@ -52,7 +52,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
   const { incarnation, superseded, onStranger, membership, ledger, observer, history, live } = receivers;
   const { metrics, targets, stragglers, timeline, health, send, timeMs } = receivers;
   return (from, message, header) => {
-    if (header.incarnation > incarnation) return superseded(new SupersededError(incarnation, header.incarnation));
+    if (header.incarnation > incarnation) return superseded(new SupersededError(`coordinator ${header.incarnation}`));
     // The sender is no member, but the parent process of one. Like any peer, it has passed the socket's authentication.
     if (message.kind === 'crashed') {
       observer.crashed(message.body);

@@ -7,6 +7,7 @@ import { pageToken } from '../dashboard/page-token.ts';
 import { SupersededError } from '../../errors.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import type { Reporter } from '../output/reporter.ts';
+import { seizeLock } from '../run-folder/run-lock.ts';
 import { keepTokenFile, type TokenFile } from '../security/token-file.ts';
 import { assembleJob } from './assemble-job.ts';
 import { conclude, recordFailure } from './conclude.ts';
@@ -38,6 +39,7 @@ export async function runJob(
   const context = createJobContext(options, reporter, predecessor);
   using security = await openSecurity(context);
   using dashboardToken = pageToken(options.metrics, context.warn);
+  await options.scheduled?.releaseMetricsPort?.();
   await using page = await openDashboard(context, dashboardToken);
   await using control = await openControl(context, security);
   // A run in S3 locks its prefix against other jobs. After a failover only the uploads wait for that lock, because the
@@ -51,6 +53,8 @@ export async function runJob(
     { security, control, origin: page.origin, pageTokenFile: dashboardToken.file },
     prefixLock,
   );
+  using ownLock = options.folderLock == null ? seizeLock(job.directory.path) : null;
+  const locks = [prefixLock, options.folderLock, ownLock].filter((lock) => lock != null);
   const ticking = startTicking(job);
   const reporting = new AbortController();
   const stopListening = listenForStop(job, reporting, caller);
@@ -71,11 +75,11 @@ export async function runJob(
     // If this process starts no workers itself, the user starts them on other hosts.
     using _tokenFile = options.local === null ? inviteWorkers(job) : null;
     startOrAdoptWorkers(job);
-    // The other promises only reject: when another coordinator takes over, or when the S3 lock is lost.
+    // The other promises only reject: when another coordinator takes over, or when a lock is lost.
     const outcome = await Promise.race([
       job.membership.outcome,
       job.whenSuperseded,
-      ...(prefixLock === undefined ? [] : [prefixLock.whenLost]),
+      ...locks.map(({ whenLost }) => whenLost),
     ]);
     job.metrics.lastScrape.ended();
     return await conclude(job, outcome, { waitForWorkers, stop: reporting.signal });

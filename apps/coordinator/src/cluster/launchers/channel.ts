@@ -28,6 +28,7 @@ export type TaskMessage =
   // The leader starts and restarts workers, and ends the job. `redirect` tells a task where the leader is.
   | { readonly kind: 'redirect'; readonly rank: number; readonly host: string }
   | { readonly kind: 'start'; readonly workers: RemoteWorkers; readonly token: string | null }
+  | { readonly kind: 'warning'; readonly text: string }
   | { readonly kind: 'restart'; readonly slot: number }
   | { readonly kind: 'end'; readonly code: number; readonly error: string | null; readonly report: object | null };
 

@@ -106,6 +106,7 @@ async function serveLeader(
   try {
     for await (const message of channel) {
       if (message.kind === 'redirect') return { rank: message.rank, host: message.host };
+      if (message.kind === 'warning') reporter.warn(message.text);
       if (message.kind === 'restart') workers?.restart(message.slot);
       if (message.kind === 'start') {
         workers = startTaskWorkers(message, channel, plugins);
@@ -123,7 +124,9 @@ async function serveLeader(
       }
     }
     if (workers === null) return null;
-    reporter.warn(`${self} has lost the coordinator. Start the job again with the same --run-dir to resume it.`);
+    reporter.warn(
+      `${self} has lost the coordinator. The job resumes when it is started again with the same --run-dir.`,
+    );
     return EXIT.PREEMPTED;
   } finally {
     stop.removeEventListener('abort', forwardStop);

@@ -1,4 +1,5 @@
 import { UsageError } from '@circlet/common';
+import type { TaskOptions } from './overruled-flags.ts';
 
 /**
  * The resources of one task, which is a process that a launcher such as Slurm started. At the rendezvous, each task
@@ -7,6 +8,7 @@ import { UsageError } from '@circlet/common';
 export interface Offer {
   readonly version: string;
   readonly codeHash?: string;
+  readonly options?: TaskOptions;
   readonly rank: number;
   readonly size: number;
   readonly host: string;

@@ -7,6 +7,7 @@ import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { hostAndPort } from '@circlet/protocol';
 import { type Recipe, totalSteps, type WrittenRecipe } from '@circlet/recipe';
 import { howToTrainFurther, type ResumeChange } from '@circlet/recipe/internal';
+import { codeHash } from '@circlet/worker/tasks';
 import { readStoredRecipe } from '../settings/effective-recipe.ts';
 import { readState } from '../failover/state-file.ts';
 import { chosenChanges } from '../settings/resume-changes.ts';
@@ -85,6 +86,14 @@ export function isAlreadyDone(earlier: EarlierAttempt, recipe: Recipe, written: 
   assertChangesAllowed(earlier, changes);
   assertReachesCheckpoint(earlier, recipe);
   return false;
+}
+
+/** Returns a warning if the run in `folder`, which this job continues, was trained by other code. */
+export function otherCodeWarning(folder: string | undefined): string | null {
+  if (folder === undefined || !existsSync(join(folder, 'run.json'))) return null;
+  const before = runJsonField(folder, 'codeHash') ?? 'an earlier release';
+  if (before === codeHash()) return null;
+  return `This run continues on other code (${codeHash()}) than it has trained with (${before}), because Circlet’s sources or its release have changed.`;
 }
 
 function hasSavedNothing(earlier: EarlierAttempt): boolean {
@@ -167,7 +176,7 @@ function finishedReport(folder: string): EarlierAttempt['finished'] {
   }
 }
 
-/** Refuses a run whose coordinator still listens, since not every run has a lock file. @throws UsageError */
+/** Refuses a run whose coordinator still listens, since runs of earlier releases may have no lock file. @throws UsageError */
 async function assertNotRunning(folder: string): Promise<void> {
   let address: string;
   try {

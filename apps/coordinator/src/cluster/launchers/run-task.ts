@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
-import { CIRCLET_VERSION, commandLine, EXIT, expandHome, messageOf, UsageError } from '@circlet/common';
+import { CIRCLET_VERSION, commandLine, EXIT, expandHome, IGNORES_HANGUP, messageOf, UsageError } from '@circlet/common';
 import { chooseGpus } from '@circlet/tensorflow/hardware';
 import { installForDevice } from '@circlet/tensorflow/install';
 import { codeHash } from '@circlet/worker/tasks';
@@ -10,17 +10,18 @@ import { allocatedCores } from '../settings/defaults.ts';
 import { deviceChoice } from '../settings/parse-values.ts';
 import { namedPlugins } from '../settings/recipe-plugins.ts';
 import { exitCodeOf, isNodeFault, NodeFaultError } from '../../errors.ts';
-import type { ScheduledJob, TaskGroup } from '../job/job-options.ts';
-import { type RendezvousMetricsFlags, withRendezvousMetrics } from '../job/rendezvous-metrics.ts';
+import type { ScheduledJob } from '../job/job-options.ts';
+import { type RendezvousMetricsFlags, serveRendezvousMetrics } from '../job/rendezvous-metrics.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { SECRET_FILE } from '../run-folder/file-names.ts';
 import { follow, type Leader } from './follower.ts';
 import { acceptFollowers, redirectLatecomers } from './leader.ts';
+import { overruledFlagsWarning } from './overruled-flags.ts';
 import { electLeader, type Offer } from './placement.ts';
 import { stepsOnThisNode } from './restart.ts';
 import { fixedSecret, type JobSecret, sharedSecret, takeSecret } from './secret.ts';
-import { obeySshClient } from './ssh.ts';
-import type { Task } from './task.ts';
+import type { DetachedTask } from './ssh/detached-task.ts';
+import { isScheduled, type Task } from './task.ts';
 import { type TaskStop, watchForStop } from './task-stop.ts';
 import { watchSlurmJob } from './wrappers.ts';
 
@@ -46,6 +47,7 @@ type Coordinate = (job: ScheduledJob) => Promise<number>;
  * task 0 and send their resources. The one whose node holds the run's newest checkpoint leads: it runs the coordinator,
  * and the others run workers for it. All exit with the same code, after the leader has written everything.
  *
+ * @param detached - It is set if `--hosts` has started this task.
  * @throws RendezvousError, NodeFaultError, UsageError, and what `coordinate` throws.
  */
 export async function runTask(
@@ -53,17 +55,19 @@ export async function runTask(
   flags: RunTaskFlags,
   reporter: Reporter,
   coordinate: Coordinate,
-  caller?: Caller,
+  caller: Caller | undefined,
+  detached: DetachedTask | null,
 ): Promise<number> {
-  using stop = watchForStop(caller);
-  // A task that --hosts started over ssh reads its environment variables and stop requests from standard input.
-  using _client = await obeySshClient(stop);
+  // A launcher such as torchrun passes a hang-up on, and kills its tasks soon after.
+  using stop = watchForStop(caller, IGNORES_HANGUP && !isScheduled(task));
+  using _stopFile = detached?.obey(stop);
+  const onSaved = (runDir: string): void => detached?.record({ runDir });
   using _slurmJob = watchSlurmJob(task, process.env, stop);
   const environmentSecret = takeSecret(process.env);
   const offer = await offerOf(task, flags, stop.signal);
   if (task.size === 1) {
     if (offer.isNodeFault === true && !stop.signal.aborted) throw new NodeFaultError(`${offer.host}: ${offer.problem}`);
-    const { code } = await runCoordinator(coordinate, task, stop, null);
+    const { code } = await runCoordinator(coordinate, task, { stop, group: null, onSaved });
     // A single task without --run-dir would not resume after a restart, so it exits as finished, not as preempted.
     return code === EXIT.PREEMPTED && flags.runDir === undefined ? EXIT.OK : code;
   }
@@ -72,9 +76,10 @@ export async function runTask(
   const plugins = namedPlugins(flags);
   const onReport = (report: object): void => caller?.emit('report', report);
   const { host, port } = task;
-  let leader: Leader = { rank: 0, host };
+  let leader: Leader = detached?.place.leader ?? { rank: 0, host };
   // Task 0 leads first. Each round ends with the job's exit code, or names the task that leads the next round.
   for (;;) {
+    detached?.record({ leader });
     // A restarted task always connects to task 0 first, so task 0 redirects it to a leader on another node. A leader on
     // task 0's own node has taken over the port, and needs no redirect.
     using _redirect =
@@ -83,7 +88,7 @@ export async function runTask(
         : null;
     const result =
       leader.rank === task.rank
-        ? await lead({ task, flags, offer, secret, stop, timeoutMs, reporter }, coordinate)
+        ? await lead({ task, flags, offer, secret, stop, timeoutMs, reporter, onSaved }, coordinate)
         : await follow(leader, { port, offer, secret, plugins, timeoutMs, stop: stop.signal, reporter, onReport });
     if (typeof result === 'number') return result;
     leader = result;
@@ -98,11 +103,13 @@ interface LeadOptions {
   readonly stop: TaskStop;
   readonly timeoutMs: number;
   readonly reporter: Reporter;
+  readonly onSaved: ScheduledJob['onSaved'];
 }
 
 /** Returns the job's exit code, or another task that is to lead it. */
 async function lead(options: LeadOptions, coordinate: Coordinate): Promise<number | Leader> {
-  const { task, flags, offer, secret, stop, timeoutMs, reporter } = options;
+  const { task, flags, offer, secret, stop, timeoutMs, reporter, onSaved } = options;
+  await using metrics = await serveRendezvousMetrics(flags);
   const followers = await acceptFollowers(task, offer, secret.read() as string, stop).catch((error: unknown) => {
     throw asTaskError(error, task);
   });
@@ -111,7 +118,8 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
       `task ${task.rank} of ${task.size} (${task.launcher}) waits for the others at port ${task.port}; --standalone trains without them`,
     );
     // `offers` is null if the job is stopped meanwhile. This task then stays the leader, and trains nothing.
-    const offers = await withRendezvousMetrics(flags, () => followers.gather(timeoutMs));
+    const offers = await followers.gather(timeoutMs);
+    metrics?.gathered();
     const { rank, host } = electLeader(offers ?? [offer]);
     if (rank !== task.rank) {
       reporter.note(`task ${rank} coordinates, because ${host} holds the newest checkpoint`);
@@ -121,11 +129,16 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
       return { ...leader, isOnOtherNode };
     }
     const group = offers === null ? null : followers.group(flags.workers);
-    const { code, report } = await runCoordinator(coordinate, task, stop, group);
+    const [warning] = offers?.flatMap((other) => overruledFlagsWarning(other, offer) ?? []) ?? [];
+    if (warning !== undefined) reporter.warn(warning);
+    const releaseMetricsPort = async (): Promise<void> => await metrics?.[Symbol.asyncDispose]();
+    const { code, report } = await runCoordinator(coordinate, task, { stop, group, onSaved, releaseMetricsPort });
     await followers.close({ kind: 'end', code, error: null, report });
+    await metrics?.end(code === EXIT.OK ? 'complete' : 'stopped');
     return code;
   } catch (error) {
     await followers.close({ kind: 'end', code: exitCodeOf(error), error: (error as Error).message, report: null });
+    await metrics?.end('failed');
     throw error;
   }
 }
@@ -133,14 +146,14 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
 async function runCoordinator(
   coordinate: Coordinate,
   task: Task,
-  stop: TaskStop,
-  group: TaskGroup | null,
+  job: Omit<ScheduledJob, 'onReport'>,
 ): Promise<{ code: number; report: object | null }> {
+  const { stop } = job;
   const ending: { report: { readonly complete: boolean } | null } = { report: null };
   let code: number = EXIT.OK;
   try {
     stop.signal.throwIfAborted();
-    code = await coordinate({ stop, group, onReport: (report) => (ending.report = report) });
+    code = await coordinate({ ...job, onReport: (report) => (ending.report = report) });
   } catch (error) {
     if (!stop.signal.aborted || error !== stop.signal.reason) throw asTaskError(error, task);
   }
@@ -164,6 +177,7 @@ async function offerOf({ rank, size }: Task, flags: RunTaskFlags, signal: AbortS
   const status = existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '';
   const offer: Offer = {
     ...{ version: CIRCLET_VERSION, codeHash: codeHash(), rank, size, host: hostname(), gpus: [], problem: null },
+    options: { ...flags },
     cpuSet: /^Cpus_allowed_list:\s*(.*)$/m.exec(status)?.[1] ?? '',
     ...allocatedCores(process.env),
     // The steps of this node's newest checkpoints decide which task leads.

@@ -10,6 +10,7 @@ import {
   type WorkerProcessesOptions,
 } from '../processes/worker-processes.ts';
 import type { Channel, RemoteWorkers, TaskMessage } from './channel.ts';
+import { overruledFlagsWarning } from './overruled-flags.ts';
 import { type Offer, type Placement, placeWorkers } from './placement.ts';
 
 export interface Follower {
@@ -62,6 +63,8 @@ function startOnAllTasks(
     handlers.exited(slot, `was lost with task ${taskOfSlot(slot)}`, /* bySignal */ true, /* lastLines */ []);
   const startOnFollower = ({ offer, channel }: Follower): void => {
     const workers = optionsForTask(options, placementOf(offer, offers, placements), run);
+    const warning = overruledFlagsWarning(offer, leaderOffer);
+    if (warning !== null) channel.send({ kind: 'warning', text: warning });
     channel.send({ kind: 'start', workers, token: run.token });
   };
   tasks.listeners = {
@@ -83,6 +86,11 @@ function startOnAllTasks(
     ...local,
     // `started` lists the processes that a later coordinator could adopt. These workers exit with their task instead.
     started: [],
+    placeOf(slot) {
+      const rank = taskOfSlot(slot);
+      const offer = present.get(rank)?.offer ?? (offers.find((other) => other.rank === rank) as Offer);
+      return { host: offer.host, isLost: rank !== leaderOffer.rank && !present.has(rank) };
+    },
     restart(slot) {
       const follower = present.get(taskOfSlot(slot));
       if (taskOfSlot(slot) === leaderOffer.rank) local.restart(slot);

@@ -1,5 +1,5 @@
 import { addAbortListener } from 'node:events';
-import { EXIT } from '@circlet/common';
+import { EXIT, IGNORES_HANGUP } from '@circlet/common';
 import type { Caller } from '../../caller.ts';
 import { onStopRequests, type StopHandlers } from '../processes/stop-requests.ts';
 
@@ -15,7 +15,7 @@ export interface TaskStop extends Disposable {
 }
 
 /** Listens for stop signals, and for the abort signal of `caller`, a program that uses Circlet as a library. */
-export function watchForStop(caller?: Caller): TaskStop {
+export function watchForStop(caller?: Caller, ignoresHangup: boolean = IGNORES_HANGUP): TaskStop {
   const controller = new AbortController();
   let subscriber: StopHandlers | null = null;
   const request = (reason: string): void => {
@@ -25,7 +25,9 @@ export function watchForStop(caller?: Caller): TaskStop {
   };
   const force = (): void => (subscriber === null ? process.exit(EXIT.INTERRUPTED) : subscriber.second());
   const stopListening =
-    caller?.handlesSignals === false ? null : onStopRequests({ first: request, second: force }, { isScheduled: true });
+    caller?.handlesSignals === false
+      ? null
+      : onStopRequests({ first: request, second: force }, { isScheduled: true, ignoresHangup });
   const aborting = caller === undefined ? null : addAbortListener(caller.signal, () => request('aborted'));
   return {
     signal: controller.signal,

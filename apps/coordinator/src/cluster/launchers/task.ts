@@ -32,6 +32,11 @@ export const LOOPBACK = '127.0.0.1';
 const BASE_PORT = 24_000;
 const NUM_PORTS = 5_000;
 
+/** Returns whether a launcher such as Slurm or torchrun has started a task. Others were started by hand or by `--hosts`. */
+export function isScheduled(task: Task | null): boolean {
+  return task !== null && task.launcher !== '--node-rank';
+}
+
 const OR_ALONE = 'or pass --standalone to train in this process alone';
 
 /**

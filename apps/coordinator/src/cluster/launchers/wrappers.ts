@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { ancestorsOf, hostProcessTree, isNx } from '../processes/process-tree.ts';
-import type { Task } from './task.ts';
+import { isScheduled, type Task } from './task.ts';
 import type { TaskStop } from './task-stop.ts';
 
 // A scheduler preempts a job with SIGTERM, and kills what is left of a task when the process that it started has exited.
@@ -17,16 +17,21 @@ export function wrapperWarning(task: Task | null, environment: NodeJS.ProcessEnv
   // `ancestorsOf` lists only the runners (npx, npm or Nx) above this process and their shells, the outermost last.
   const runner = ancestorsOf(hostProcessTree(), process.ppid).at(-1);
   // A container ends with its first process. Other runs that were started by hand outlive their wrappers.
-  const isScheduled = (task !== null && task.launcher !== '--node-rank') || runner?.pid === 1;
-  if (!isScheduled) return null;
+  if (!isScheduled(task) && runner?.pid !== 1) return null;
   const risk = 'so a preempted or cancelled job may end without a checkpoint';
   if (runner !== undefined && !isNx(runner)) {
-    return `This task was started through ${runner.name}, ${risk}. Leave ${runner.name} out, after: export PATH="$PWD/node_modules/.bin:$PATH"`;
+    return `This task was started through ${runner.name}, ${risk}. Start circlet launch or circlet train directly, after: export PATH="$PWD/node_modules/.bin:$PATH"`;
   }
   // Nx waits for the checkpoint, so only what has started it matters.
   const name = ancestorKilledBySigterm(runner?.pid ?? process.pid, environment['SLURM_TASK_PID']);
   if (name === null) return null;
   return `This task was started through ${name}, which exits on SIGTERM, ${risk}. Let the launcher start it directly, or use exec in a script.`;
+}
+
+/** Returns a warning if Nx will stop a run at a hang-up that the run itself ignores, and otherwise null. */
+export function hangupWarning(command: string, environment: NodeJS.ProcessEnv): string | null {
+  if (environment['CIRCLET_NX_PASSES_HANGUP'] === undefined) return null;
+  return `Nx will stop this run when the terminal closes, even under nohup, because NX_ISOLATE_PLUGINS or NX_DAEMON is true. Unset them, or start: nohup npx circlet ${command} …`;
 }
 
 /**

@@ -78,9 +78,15 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
     text: `${rankName(rank)} on ${asText(host)} is about to leave.`,
     reason: asText(reason),
   }),
-  'worker started again': ({ slot, reason }) => ({
-    text: `Worker ${asText(slot)} of this host was restarted.`,
+  'worker started again': ({ slot, host, reason }) => ({
+    text: `Worker ${asText(slot)} was restarted${host === undefined ? '' : ` on ${asText(host)}`}.`,
     reason: asText(reason),
+  }),
+  'worker awaits its task': ({ slot, host, reason }) => ({
+    kind: 'warning',
+    text: `Worker ${asText(slot)} cannot be restarted, because its task on ${asText(host)} is lost.`,
+    reason: asText(reason),
+    advice: 'The worker returns if the launcher starts that task again. Otherwise stop the run and resume it.',
   }),
   'worker kept as spare': ({ host, reason }) => ({
     text: `A worker on ${asText(host)} is waiting as a spare, to replace one that is lost.`,

@@ -1,13 +1,15 @@
 import { pino } from 'pino';
 import { rateMeter, type Reporter } from './reporter.ts';
 
+const MAX_UNWRITTEN_BYTES = 1 << 26;
+
 /** Prints one JSON object on each line of standard output, for machines. */
 export function jsonReporter(nowMs: () => number): Reporter {
   // The log is synchronous, so that no line is lost when the process ends right after it.
-  const log = pino(
-    { base: null, messageKey: 'event', timestamp: pino.stdTimeFunctions.isoTime },
-    pino.destination({ dest: 1, sync: true }),
-  );
+  const destination = pino.destination({ dest: 1, sync: true, maxLength: MAX_UNWRITTEN_BYTES });
+  // A closed terminal or a full disk must not end the run.
+  destination.on('error', () => undefined);
+  const log = pino({ base: null, messageKey: 'event', timestamp: pino.stdTimeFunctions.isoTime }, destination);
   return eventReporter((event, fields, level = 'info') => log[level](fields, event), nowMs);
 }
 

@@ -1,4 +1,4 @@
-import { EXIT, STOP_SIGNALS } from '@circlet/common';
+import { EXIT, IGNORES_HANGUP, STOP_SIGNALS } from '@circlet/common';
 import { HAS_SIGNALS } from '@circlet/common/system';
 import { type Ancestor, ancestorsOf, hostProcessTree, isNx, type ProcessTree } from './process-tree.ts';
 
@@ -17,6 +17,8 @@ export interface StopSources {
   readonly intervalMs?: number;
   /** Schedulers and launchers repeat SIGTERM on their own, so under one only a Ctrl-C counts as a second request. */
   readonly isScheduled?: boolean;
+  /** Whether a closed terminal is no request. By default it is none under `nohup`. */
+  readonly ignoresHangup?: boolean;
 }
 
 /**
@@ -31,22 +33,29 @@ const SAME_PRESS_MS = 500;
 const SAME_HANGUP_MS = 10_000;
 
 /**
- * Listens for requests to stop a run: Ctrl-C, SIGTERM, SIGHUP, and the exit of npx or Nx, which leave their children
- * running when they are killed.
+ * Listens for requests to stop a run: the stop signals, and the exit of npx or Nx, which leave their children running when
+ * they are killed.
  *
  * @returns A function that stops listening.
  */
 export function onStopRequests(handlers: StopHandlers, sources: StopSources = {}): () => void {
-  const { process: emitter = process, tree = hostProcessTree() } = sources;
+  const { process: emitter = process, tree = hostProcessTree(), ignoresHangup = IGNORES_HANGUP } = sources;
   const { nowMs = () => performance.now(), intervalMs = 1_000, isScheduled = false } = sources;
   let requests = 0;
   let lastMs = -Infinity;
   let isParentGone = false;
-  const ancestors = ancestorsOf(tree, emitter.ppid);
+  let ignoredHangupMs = -Infinity;
+  let ancestors = ancestorsOf(tree, emitter.ppid);
   // Nx signals this process again once its workers have exited, which is while it writes the report.
-  const repeatsSigterm = isScheduled || ancestors.some(isNx);
+  let repeatsSigterm = isScheduled || ancestors.some(isNx);
   const exitedAncestor = (): Ancestor | undefined => ancestors.find((ancestor) => !tree.isAlive(ancestor));
   const onSignal = (signal: NodeJS.Signals): void => {
+    if (signal === 'SIGHUP' && ignoresHangup) {
+      ignoredHangupMs = nowMs();
+      return;
+    }
+    // SIGTERM follows a scheduler's notice of preemption.
+    repeatsSigterm ||= signal === 'SIGUSR1' || signal === 'SIGUSR2';
     const sinceMs = nowMs() - lastMs;
     isParentGone ||= signal === 'SIGHUP' || exitedAncestor() !== undefined;
     const isCtrlC = signal === 'SIGINT';
@@ -59,9 +68,16 @@ export function onStopRequests(handlers: StopHandlers, sources: StopSources = {}
     else handlers.second();
   };
   STOP_SIGNALS.forEach((signal) => emitter.on(signal, onSignal));
+  let endedBefore: Ancestor | undefined;
   const watch = setInterval(() => {
+    // npx dies of a hang-up even under `nohup`. It may do so just before the signal reaches this process.
+    if (nowMs() - ignoredHangupMs < SAME_HANGUP_MS) ancestors = ancestors.filter((ancestor) => tree.isAlive(ancestor));
     const ended = exitedAncestor();
     if (ended === undefined) return;
+    if (ignoresHangup && ended !== endedBefore) {
+      endedBefore = ended;
+      return;
+    }
     clearInterval(watch);
     isParentGone = true;
     // An ancestor that exits because of the same Ctrl-C is not a second request.

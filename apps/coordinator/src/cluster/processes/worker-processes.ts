@@ -35,6 +35,8 @@ export interface WorkerProcesses {
   ended(): Promise<void>;
   /** Kills a slot's worker if it still runs, and starts another one. */
   restart(slot: number): void;
+  /** Returns the host of a slot, and whether the task that starts its worker is lost. */
+  placeOf(slot: number): { readonly host: string; readonly isLost: boolean };
   /** Kills all workers and their children. */
   kill(): void;
 }
@@ -162,6 +164,7 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
       workers.set(slot, start(slot));
       former?.kill();
     },
+    placeOf: () => ({ host: hostname(), isLost: false }),
     kill: () => running.forEach((worker) => worker.kill()),
   };
 }

@@ -31,7 +31,7 @@ import {
   STATE_FILE_NAME,
 } from './file-names.ts';
 
-/** A launcher's job (Slurm, torchrun) writes these files before the run begins, so they do not count as content. */
+/** A job writes these files before the run begins, so they do not count as content. */
 const JOB_FILES = [LOCK_FILE, SECRET_FILE];
 
 /** The folder in which a training run keeps its checkpoints, logs and results. */
@@ -123,8 +123,13 @@ export function runDirectoryAt(
   };
 }
 
+/** Spells a time for a folder's name, as in `20261123-190755`. */
+export function timeStamp(time: Date): string {
+  return time.toISOString().replaceAll(/[-:]/g, '').replace('T', '-').slice(0, 'YYYYMMDD-HHMMSS'.length);
+}
+
 function createStampedFolder(root: string, recipeName: string, now: Date): string {
-  const stamp = now.toISOString().replaceAll(/[-:]/g, '').replace('T', '-').slice(0, 'YYYYMMDD-HHMMSS'.length);
+  const stamp = timeStamp(now);
   const slug = recipeName.replaceAll(/[^A-Za-z0-9._-]+/g, '-');
   makeFolder(root);
   for (let attempt = 0; ; attempt++) {

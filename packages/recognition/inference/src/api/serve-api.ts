@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
-import { STOP_SIGNALS } from '@circlet/common';
+import { onStopSignals } from '@circlet/common';
 import { colourFile } from '@circlet/dashboard';
 import { DecoderStartError } from '@circlet/data';
 import { recognitionPage } from '@circlet/api-page';
@@ -44,7 +44,7 @@ export interface ApiOptions extends PrecisionFlag {
   readonly threads?: number;
 }
 
-/** Serves a model until SIGTERM, SIGINT or SIGHUP. @throws PortInUseError, DecoderStartError, and the errors of the model and the index */
+/** Serves a model until a stop signal. @throws PortInUseError, DecoderStartError, and the errors of the model and the index */
 export async function serveApi(options: ApiOptions, { print, stream }: EmbedDependencies): Promise<void> {
   const warn = (line: string): void => void stream.write(`${line}\n`);
   const { maxBatch, maxQueue } = options;
@@ -103,7 +103,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
     else warn((error as Error).stack ?? String(error));
   };
   // The listeners stay, because a terminal's Ctrl-C arrives twice: directly, and through the parent process.
-  for (const signal of STOP_SIGNALS) process.on(signal, () => stopping.abort());
+  onStopSignals(() => stopping.abort());
   await using server = await startApiServer(endpoints, {
     ...limits,
     access,
