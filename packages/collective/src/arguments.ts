@@ -1,5 +1,48 @@
+import { types } from 'node:util';
 import { CollectiveArgumentError } from './errors.ts';
+import type { AllReduceOptions } from './group.ts';
 import { type Leaves, subtreesOf } from './tree/subtree.ts';
+
+/** Returns the buffers of an op that adds, as a list. JavaScript callers can pass anything. */
+export function floatBuffers(operation: string, buffers: unknown): readonly Float32Array[] {
+  const isList = Array.isArray(buffers) && buffers.every((each) => typeof each === 'object');
+  const list: readonly unknown[] = isList ? buffers : [buffers];
+  for (const buffer of list) assertFloats(operation, buffer);
+  return list as readonly Float32Array[];
+}
+
+export function assertFloats(operation: string, buffer: unknown): void {
+  if (!types.isFloat32Array(buffer)) throw wrongArray(operation, 'a Float32Array', buffer);
+}
+
+/** Checks the buffer of an op that only copies. */
+export function assertTypedArray(operation: string, buffer: unknown): void {
+  if (!types.isTypedArray(buffer)) throw wrongArray(operation, 'a typed array', buffer);
+}
+
+function wrongArray(operation: string, expected: string, buffer: unknown): CollectiveArgumentError {
+  const type = typeof buffer === 'object' && buffer !== null ? buffer.constructor?.name : String(buffer);
+  const conversion = type === 'Tensor' ? 'pass await tensor.data()' : 'convert it with Float32Array.from(values)';
+  return new CollectiveArgumentError(`${operation}: expected ${expected}, got ${type}; ${conversion}`);
+}
+
+const CHOICES = { operation: ['sum', 'mean', 'max'], wire: ['fp32', 'bf16'], lane: ['bulk', 'urgent'] } as const;
+
+export function assertOptions(operation: string, options: AllReduceOptions | undefined): void {
+  if (typeof options !== 'object' || options === null) {
+    throw new CollectiveArgumentError(
+      `${operation}: expected options such as { name: 'gradients' } as the last argument`,
+    );
+  }
+  for (const key of ['operation', 'wire', 'lane'] as const) {
+    const value = options[key];
+    if (value !== undefined && !(CHOICES[key] as readonly string[]).includes(value)) {
+      throw new CollectiveArgumentError(
+        `${operation}: expected ${key} to be one of ${CHOICES[key].join(', ')}, got ${value}`,
+      );
+    }
+  }
+}
 
 /** Checks that `counts` has a non-negative integer for each rank, and that `counts[local.rank]` is `local.length`. */
 export function assertCounts(

@@ -13,7 +13,7 @@ export interface Group extends AsyncDisposable {
   readonly rank: number;
   readonly size: number;
   readonly generation: number;
-  /** Whether this host's ranks reduce large buffers through shared memory. It is the same on all of them. */
+  /** Whether this host's ranks exchange their buffers through shared memory. It is the same on all of them. */
   readonly sharesMemory: boolean;
   /** The algorithm and chunk size for all-reduces of each size. It is the same on all ranks. */
   readonly plan: CollectivePlan;

@@ -1,7 +1,16 @@
 import type { CollectiveActivity, Wait } from './activity.ts';
 import { allReduceBy } from './all-reduce/dispatch.ts';
 import { localPhasesInFrames, localPhasesInMemory } from './all-reduce/two-level.ts';
-import { assertCounts, assertLeaves, assertRank, assertCountsSumTo } from './arguments.ts';
+import {
+  assertCounts,
+  assertCountsSumTo,
+  assertFloats,
+  assertLeaves,
+  assertOptions,
+  assertRank,
+  assertTypedArray,
+  floatBuffers,
+} from './arguments.ts';
 import { bfloat16Codec, bytesCodec, float32Codec, type GatherCodec } from './codec.ts';
 import type { Transport } from './edge.ts';
 import { CollectiveArgumentError, GroupAbortedError } from './errors.ts';
@@ -15,9 +24,10 @@ import { OPERATION, ringAllGather, ringBarrier, ringBroadcast, ringReduceScatter
 import { segmentsOf } from './segments.ts';
 import { sendToRoot } from './send-to-root.ts';
 import type { SharedMemory } from './shared-memory/shared-memory.ts';
-import { gathersInTwoLevels, type Hosts, oneHost } from './topology.ts';
+import { gathersInTwoLevels, type Hosts, oneHost, ringsOf } from './topology.ts';
 import { treeAllReduce } from './tree/all-reduce.ts';
 import { twoLevelAllGather, twoLevelReduceScatter, type TwoLevelSetting } from './two-level-gather.ts';
+import type { SumKernel } from './wasm-module.ts';
 import { defaultReducer } from './wasm-reducer.ts';
 
 export interface RingGroupOptions extends PlanOverrides {
@@ -43,12 +53,13 @@ export interface RingGroupOptions extends PlanOverrides {
   readonly onBegin?: (activity: Readonly<CollectiveActivity>) => void;
   /** Returns this host's shared memory for each op, or null (the default). All its ranks must agree. */
   readonly sharedMemory?: () => SharedMemory | null;
-  /** Smaller ops use sockets even if there is shared memory. The default is 64 KiB. */
+  /** Smaller ops use sockets even if there is shared memory. The default is 0, or 64 KiB on a host of two ranks. */
   readonly sharedMemoryFromBytes?: number;
 }
 
 const FLOAT_BYTES = 4;
-const SHARED_MEMORY_FROM_BYTES = 65_536;
+/** An op in shared memory takes one hop and a thread. Two ranks need no more hops over sockets, so only large ops gain. */
+const TWO_RANKS_SHARE_FROM_BYTES = 65_536;
 
 const ALL_REDUCE = { sum: OPERATION.ALL_REDUCE_SUM, mean: OPERATION.ALL_REDUCE_MEAN, max: OPERATION.ALL_REDUCE_MAX };
 
@@ -59,12 +70,13 @@ const ALL_REDUCE = { sum: OPERATION.ALL_REDUCE_SUM, mean: OPERATION.ALL_REDUCE_M
 export function ringGroup(transport: Transport, groupOptions: RingGroupOptions): Group {
   const { rank, size } = transport;
   const { generation, reducer = defaultReducer(), silenceMs, onCollective, onWait, onBegin } = groupOptions;
-  const { sharedMemory = () => null, sharedMemoryFromBytes = SHARED_MEMORY_FROM_BYTES } = groupOptions;
-  const { hosts = oneHost(size) } = groupOptions;
+  const { hosts = oneHost(size), sharedMemory = () => null } = groupOptions;
+  const { sharedMemoryFromBytes = ringsOf(hosts, rank).local.length > 2 ? 0 : TWO_RANKS_SHARE_FROM_BYTES } =
+    groupOptions;
   const defaultPlan = fixedPlan(hosts, groupOptions);
   const { plan = () => defaultPlan } = groupOptions;
   const codecs = { fp32: float32Codec(reducer), bf16: bfloat16Codec(reducer) };
-  const pairReducer = bfloat16PairReducer(reducer);
+  const combiners = { sumFloats: reducer, sumPairs: bfloat16PairReducer(reducer), maxFloats: maxReducer(reducer) };
   // An op's `busFraction` is the multiple of its buffer that each rank sends, as in NCCL's bus bandwidth.
   const peerFraction = (size - 1) / size;
   const scheduler = new Scheduler(transport, { generation, silenceMs, onCollective, onWait, onBegin });
@@ -89,9 +101,7 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
     const usesFlatRing = hosts.length === 1 ? memory === null : isRingOnly || !gathersInTwoLevels(hosts);
     if (usesFlatRing) return null;
     const phases =
-      memory === null
-        ? localPhasesInFrames(codecs.fp32, codec)
-        : localPhasesInMemory(memory, /* bf16Pairs */ false, lane);
+      memory === null ? localPhasesInFrames(codecs.fp32, codec) : localPhasesInMemory(memory, 'sumFloats', lane);
     return { hosts, phases, codec };
   };
 
@@ -106,25 +116,25 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
       return sharedMemory() !== null;
     },
 
-    allReduce(buffer: Float32Array | readonly Float32Array[], options: AllReduceOptions) {
+    async allReduce(buffer: Float32Array | readonly Float32Array[], options: AllReduceOptions) {
+      const parts = new TensorList(floatBuffers('allReduce', buffer));
+      assertOptions('allReduce', options);
       // `wire` is the type in which values are sent. With `bf16Pairs`, each float32 word already holds two bfloat16s.
       const { operation = 'sum', wire = 'fp32', bf16Pairs = false, lane = 'bulk' } = options;
       if (bf16Pairs && operation !== 'sum') {
-        return Promise.reject(new CollectiveArgumentError(`allReduce: expected sum with bf16Pairs, got ${operation}`));
+        throw new CollectiveArgumentError(`allReduce: expected sum with bf16Pairs, got ${operation}`);
       }
-      let combiner = reducer;
-      if (bf16Pairs) combiner = pairReducer;
-      else if (operation === 'max') combiner = maxReducer(reducer);
+      let kernel: SumKernel = bf16Pairs ? 'sumPairs' : 'sumFloats';
+      if (operation === 'max') kernel = 'maxFloats';
+      const combiner = combiners[kernel];
       // Only a float32 sum or mean keeps the plain `reducer` and may be rounded. Pairs and maxima travel unchanged.
       const codec = combiner === reducer ? codecs[wire] : float32Codec(combiner);
-      const parts = new TensorList(buffer instanceof Float32Array ? [buffer] : buffer);
       const bytes = FLOAT_BYTES * parts.length;
       const { algorithm: chosen, chunkBytes } = choiceFor(plan(), parts.length * codec.bytesPerElement);
-      // Shared memory can only add.
-      const memory = operation === 'max' ? null : memoryFor(bytes, lane);
-      const { algorithm, stages } = allReduceBy(chosen, { hosts, lane, bf16Pairs, reducer: combiner, memory });
+      const memory = memoryFor(bytes, lane);
+      const { algorithm, stages } = allReduceBy(chosen, { hosts, lane, kernel, reducer: combiner, memory });
       const stageOptions = { codec, factor: operation === 'mean' ? 1 / size : 1 };
-      return scheduler.run({
+      await scheduler.run({
         options,
         operation: ALL_REDUCE[operation],
         total: parts.length,
@@ -138,9 +148,11 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
     },
 
     // This adds along one fixed binary tree, whose `leaves` are the micro-batches, so any world size gives equal bits.
-    async allReduceTree(sums: readonly (readonly Float32Array[])[], { leaves, ...options }: TreeOptions) {
+    async allReduceTree(sums: readonly (readonly Float32Array[])[], options: TreeOptions) {
+      assertOptions('allReduceTree', options);
+      const { leaves } = options;
       assertLeaves('allReduceTree', leaves, size, { rank, numSums: sums.length });
-      const localSums = sums.map((buffers) => new TensorList(buffers));
+      const localSums = sums.map((buffers) => new TensorList(floatBuffers('allReduceTree', buffers)));
       const total = localSums.at(-1)?.length ?? 0;
       await scheduler.run({
         options,
@@ -156,6 +168,8 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
     },
 
     async allGather(local, counts, options) {
+      assertTypedArray('allGather', local);
+      assertOptions('allGather', options);
       assertCounts('allGather', counts, size, { rank, length: local.length });
       const segments = segmentsOf(counts);
       const total = segments.at(-1)?.end ?? 0;
@@ -185,6 +199,8 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
     },
 
     async reduceScatter(buffer: Float32Array, counts: readonly number[], options: CollectiveOptions) {
+      assertFloats('reduceScatter', buffer);
+      assertOptions('reduceScatter', options);
       assertCounts('reduceScatter', counts, size);
       assertCountsSumTo('reduceScatter', counts, buffer.length);
       const segments = segmentsOf(counts);
@@ -213,6 +229,8 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
     },
 
     async broadcast(buffer: Uint8Array | Float32Array, root: number, options: CollectiveOptions) {
+      assertTypedArray('broadcast', buffer);
+      assertOptions('broadcast', options);
       assertRank('broadcast', 'root', root, size);
       const bytes = new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
       await scheduler.run({
@@ -229,6 +247,8 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
     },
 
     async sendToRoot(buffer: Uint8Array | Float32Array, source: number, options: CollectiveOptions) {
+      assertTypedArray('sendToRoot', buffer);
+      assertOptions('sendToRoot', options);
       assertRank('sendToRoot', 'source', source, size);
       const bytes = new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
       await scheduler.run({
@@ -244,8 +264,9 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
       });
     },
 
-    barrier(options: CollectiveOptions) {
-      return scheduler.run({
+    async barrier(options: CollectiveOptions) {
+      assertOptions('barrier', options);
+      await scheduler.run({
         options,
         defaultLane: 'urgent',
         operation: OPERATION.BARRIER,

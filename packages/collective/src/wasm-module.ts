@@ -50,8 +50,13 @@ export interface SumExports {
   sumFloats(end: number, begin: number): void;
   /** Treats each word as two bfloat16 values, accumulates in float32 and rounds once, like `bfloat16PairReducer`. */
   sumPairs(end: number, begin: number): void;
+  /** Keeps the largest term instead of the sum. NaN wins, as in `Math.max`. */
+  maxFloats(end: number, begin: number): void;
   readonly mem: { readonly buffer: ArrayBuffer };
 }
+
+/** The name of a kernel that combines the ranks' values in shared memory. */
+export type SumKernel = Exclude<keyof SumExports, 'mem'>;
 
 export const SUM_BLOCK_BYTES = 64;
 
@@ -69,6 +74,7 @@ const i16x8NarrowI32x4U = simd(0x86);
 const i32x4Shl = simd(0xab);
 const i32x4ShrU = simd(0xad);
 const i32x4Add = simd(0xae);
+const f32x4Max = simd(0xe9);
 
 /** `assemble` reserves the locals 0 to 3 for integers such as `AT`, the loop's byte offset. These hold vectors. */
 const [WORDS, IS_NAN, ONE, BIAS, QUIET, HIGH_MASK, LOW_SUM, HIGH_SUM] = [4, 5, 6, 7, 8, 9, 10, 11];
@@ -133,8 +139,8 @@ export const REDUCER_MODULE: Uint8Array = assemble(/* numPages */ 3, {
  * @param terms - The byte offset of each term in the module's memory.
  */
 export function sumModule(terms: readonly number[], numPages: number): Uint8Array {
-  const floatSum = (offset: number): Code =>
-    terms.flatMap((term, index) => [...load(term + offset), ...(index === 0 ? [] : f32x4Add)]);
+  const combined = (instruction: Code, offset: number): Code =>
+    terms.flatMap((term, index) => [...load(term + offset), ...(index === 0 ? [] : instruction)]);
   const accumulate = (sum: number, value: Code, isFirst: boolean): Code => [
     ...(isFirst ? value : [...localGet(sum), ...value, ...f32x4Add]),
     ...localSet(sum),
@@ -151,7 +157,8 @@ export function sumModule(terms: readonly number[], numPages: number): Uint8Arra
   ];
   const target = terms.at(-1) ?? 0;
   return assemble(numPages, {
-    sumFloats: storeLoop(target, SUM_BLOCK_BYTES, floatSum),
+    sumFloats: storeLoop(target, SUM_BLOCK_BYTES, (offset) => combined(f32x4Add, offset)),
+    maxFloats: storeLoop(target, SUM_BLOCK_BYTES, (offset) => combined(f32x4Max, offset)),
     sumPairs: [...setConstants, ...storeLoop(target, SUM_BLOCK_BYTES, pairSum)],
   });
 }

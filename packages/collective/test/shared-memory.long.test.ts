@@ -82,6 +82,63 @@ describe.runIf(process.platform === 'linux')('shared memory', () => {
     expect(shared.map((bits) => bits.equals(ring as Buffer))).toEqual([true, true, true]);
   });
 
+  it("runs the small ops of a sharded head's step on eight ranks in one hop each", async () => {
+    const bound = await Promise.all(Array.from({ length: 8 }, () => bindLanes()));
+    const common = { job: 'hops', generation: 1, endpoints: bound.map((lanes) => lanes.endpoints) };
+    const hops = bound.map(() => 0);
+    const groups = await Promise.all(
+      bound.map((lanes, rank) =>
+        connectGroup(lanes, { ...common, rank, onWait: ({ kind }) => (hops[rank]! += Number(kind === 'receive')) }),
+      ),
+    );
+    await onAllRanks(groups, async (group) => {
+      const each = (count: number): number[] => bound.map(() => count);
+      const options = { name: 'head', lane: 'urgent' } as const;
+      await group.allGather(new Int32Array(64), each(64), options);
+      const embeddings = await group.allGather(new Float32Array(64 * 512), each(64 * 512), options);
+      await group.allReduce(new Float32Array(1024), { ...options, operation: 'max' });
+      await group.allReduce(new Float32Array(1536), options);
+      await group.reduceScatter(embeddings, each(64 * 512), options);
+      await group.allReduce(new Float32Array(4), options);
+    });
+    expect(hops).toEqual(bound.map(() => 6));
+  });
+
+  it('gives the results of the ring for any sequence of ops, which follow each other without a barrier', async () => {
+    const kinds = ['sum', 'max', 'allGather', 'reduceScatter'] as const;
+    const ops = fc.array(fc.record({ kind: fc.constantFrom(...kinds), count: fc.nat(40) }), { minLength: 30 });
+    const special = [NaN, -0, 0, Infinity, -Infinity];
+    await fc.assert(
+      fc.asyncProperty(
+        fc.integer({ min: 3, max: 5 }),
+        ops,
+        fc.constantFrom('bulk', 'urgent'),
+        async (size, list, lane) => {
+          const run = (groups: readonly Group[]) =>
+            onAllRanks(groups, (group) => {
+              const results = list.map(async ({ kind, count }, turn) => {
+                const counts = groups.map((_, rank) => Math.max(0, count - rank));
+                const length = kind === 'allGather' ? counts[group.rank]! : counts.reduce((sum, each) => sum + each);
+                const values = Float32Array.from({ length }, (_, index) => {
+                  const key = turn + 7 * index + 31 * group.rank;
+                  return special[key % 53] ?? Math.sin(key);
+                });
+                const options = { name: kind, lane };
+                if (kind === 'allGather' || kind === 'reduceScatter')
+                  return [...(await group[kind](values, counts, options))];
+                await group.allReduce(values, { ...options, operation: kind });
+                return [...values];
+              });
+              return Promise.all(results);
+            });
+          const shared = await run(await transports['shared memory'](size, { chunkBytes: 32, sharedMemoryThreads: 2 }));
+          expect(shared).toEqual(await run(await transports.memory(size)));
+        },
+      ),
+      { numRuns: 8 },
+    );
+  });
+
   it('adds bf16 pairs in the order of the ring, in float32, and rounds once', async () => {
     const [size, length] = [5, 4_001];
     // These are arbitrary bit patterns of similar magnitude, with every special value among them.

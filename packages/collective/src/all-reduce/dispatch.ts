@@ -3,6 +3,7 @@ import type { Reducer } from '../reducer.ts';
 import { evenSegments } from '../segments.ts';
 import type { SharedMemory } from '../shared-memory/shared-memory.ts';
 import { hasTwoLevels, type Hosts } from '../topology.ts';
+import type { SumKernel } from '../wasm-module.ts';
 import type { Algorithm, AllReduce } from './algorithm.ts';
 import { halvingDoublingAllReduce } from './halving-doubling.ts';
 import { ringAllReduce } from './ring.ts';
@@ -17,8 +18,8 @@ interface AllReduceSetting {
   readonly lane: 'bulk' | 'urgent';
   /** Adds two buffers elementwise. */
   readonly reducer: Reducer;
-  /** Whether each 32-bit word of the buffers holds two bfloat16 values instead of one float32. */
-  readonly bf16Pairs: boolean;
+  /** Does the same as `reducer`, in shared memory. */
+  readonly kernel: SumKernel;
 }
 
 /**
@@ -29,16 +30,16 @@ interface AllReduceSetting {
  */
 export function allReduceBy(
   algorithm: Algorithm,
-  { hosts, memory, lane, reducer, bf16Pairs }: AllReduceSetting,
+  { hosts, memory, lane, reducer, kernel }: AllReduceSetting,
 ): { readonly algorithm: Algorithm | 'shared-memory'; readonly stages: readonly AllReduce[] } {
   if (algorithm === 'halving-doubling') return { algorithm, stages: [halvingDoublingAllReduce] };
   if (algorithm === 'two-level' && hasTwoLevels(hosts)) {
     if (memory !== null && lane === 'bulk') {
-      return { algorithm, stages: twoLevelAllReduce(hosts, localPhasesInMemory(memory, bf16Pairs, lane, 'gather')) };
+      return { algorithm, stages: twoLevelAllReduce(hosts, localPhasesInMemory(memory, kernel, lane, 'gather')) };
     }
     // Both local phases use the same sockets or the same queue here, so they cannot overlap.
     const phases =
-      memory === null ? localPhasesInFrames(float32Codec(reducer)) : localPhasesInMemory(memory, bf16Pairs, lane);
+      memory === null ? localPhasesInFrames(float32Codec(reducer)) : localPhasesInMemory(memory, kernel, lane);
     const inTurn: AllReduce = async (...args) => {
       for (const stage of twoLevelAllReduce(hosts, phases)) await stage(...args);
     };
@@ -47,7 +48,7 @@ export function allReduceBy(
   if (memory === null || hosts.length > 1) return { algorithm: 'ring', stages: [ringAllReduce] };
   const inMemory: AllReduce = (context, parts, { factor }) => {
     context.setPhase('shared-memory');
-    const op = { reduceScatter: true, allGather: true, bf16Pairs, factor, queue: lane };
+    const op = { reduceScatter: true, allGather: true, kernel, factor, queue: lane };
     return memory.run(context, parts, evenSegments(parts.length, context.size), op);
   };
   return { algorithm: 'shared-memory', stages: [inMemory] };

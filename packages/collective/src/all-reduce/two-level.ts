@@ -7,6 +7,7 @@ import { ringAllGather, ringReduceScatter } from '../ring.ts';
 import { evenSegments, type Segment } from '../segments.ts';
 import type { Queue, SharedMemory } from '../shared-memory/shared-memory.ts';
 import { type Hosts, MAX_RING_HOSTS, ringsOf } from '../topology.ts';
+import type { SumKernel } from '../wasm-module.ts';
 import type { AllReduce } from './algorithm.ts';
 import { ringAllReduce } from './ring.ts';
 
@@ -22,14 +23,14 @@ export interface LocalPhases {
   allGather(context: RingContext, parts: TensorList, segments: readonly Segment[]): Promise<void>;
 }
 
-/** Runs the phases in shared memory, where a queue is a set of threads. `bf16Pairs` packs two bfloat16s in a word. */
+/** Runs the phases in shared memory, where a queue is a set of threads. */
 export function localPhasesInMemory(
   memory: SharedMemory,
-  bf16Pairs: boolean,
+  kernel: SumKernel,
   queue: Queue,
   gatherQueue: Queue = queue,
 ): LocalPhases {
-  const defaults = { reduceScatter: false, allGather: false, bf16Pairs, factor: 1 };
+  const defaults = { reduceScatter: false, allGather: false, kernel, factor: 1 };
   return {
     isInMemory: true,
     reduceScatter(context, parts, segments) {

@@ -9,12 +9,11 @@
 // of its own. A region has this layout:
 //
 //     random ID | the barrier state of each channel | slots, as an array of shape [channels, DEPTH, owners]
-import { availableParallelism } from 'node:os';
 import koffi from 'koffi';
 import { wasm, WASM_PAGE_BYTES } from '@circlet/common/wasm';
 import { scale } from '../reducer.ts';
 import { type Segment, wrap } from '../segments.ts';
-import { SUM_BLOCK_BYTES, type SumExports, sumModule } from '../wasm-module.ts';
+import { SUM_BLOCK_BYTES, type SumExports, type SumKernel, sumModule } from '../wasm-module.ts';
 import { type LibC, loadLibC } from './libc.ts';
 import { MAX_THREADS, openRegion, REGION_BYTES } from './region.ts';
 
@@ -28,6 +27,8 @@ export interface ChannelOptions {
   readonly barrier: number;
   /** A flag in a SharedArrayBuffer, which the main thread sets to 1 when the group fails. */
   readonly cancelled: Int32Array;
+  /** Whether a barrier spins before it sleeps. With more ranks than CPUs, that only delays the rank that is waited for. */
+  readonly spins: boolean;
 }
 
 /** One collective op, which threads (channels) share. An all-reduce is a reduce-scatter and an all-gather at once. */
@@ -38,8 +39,8 @@ export interface ChannelJob {
   readonly tensors: readonly (Segment & { readonly address: bigint })[];
   /** The ranges into which the concatenated tensors are divided. Rank r sums segment r. */
   readonly segments: readonly Segment[];
-  /** Whether each 32-bit word of the tensors holds two bfloat16 values instead of one float32. */
-  readonly bf16Pairs: boolean;
+  /** How a reduce-scatter combines the ranks' values. */
+  readonly kernel: SumKernel;
   /** The sums are multiplied by this, which is 1 / world size for a mean. */
   readonly factor: number;
   /** Segments are cut into pieces of this many elements. Channel c takes the pieces c, c + numChannels, and so on. */
@@ -90,9 +91,10 @@ export class Channel implements Disposable {
   readonly #words: Int32Array;
   /** The other ranks, in the order in which a ring all-reduce would add their values. */
   readonly #peers: readonly number[];
-  readonly #spinMs: number;
   /** Each rank counts its arrivals at barriers in its region, and waits for the other counters to catch up. */
   #numArrivals = 0;
+  /** A job takes the slots that follow the last one of the job before, which a slower peer may still be reading. */
+  #firstSlot = 0;
 
   /** @throws if a region is out of reach, or if the runtime has no WebAssembly SIMD */
   constructor(options: ChannelOptions) {
@@ -100,8 +102,6 @@ export class Channel implements Disposable {
     const size = endpoints.length;
     if (wasm === undefined) throw new Error('this runtime has no WebAssembly');
     this.#options = options;
-    // With more ranks than CPUs, spinning only delays the rank that is waited for.
-    this.#spinMs = size <= availableParallelism() ? SPIN_MS : 0;
     this.#peers = Array.from({ length: size - 1 }, (_, index) => wrap(rank + 1 + index, size));
     // The kernel writes the sums to the last of these regions, which is this rank's.
     const regionOffsets = [...this.#peers, rank].map((writer) => writer * REGION_BYTES);
@@ -132,30 +132,31 @@ export class Channel implements Disposable {
    *     piece summed        0  1  2
    *     piece gathered         0  1  2
    *
+   * A reduce-scatter ends with the sums, and an all-gather has none, so each takes one round less.
+   *
    * @throws if the job is cancelled while it waits
    */
   run(job: ChannelJob): number {
     const { reduceScatter, allGather, segments, pieceLength, numChannels } = job;
     const { rank, index } = this.#options;
-    const numPieces = Math.ceil(Math.max(...segments.map(({ begin, end }) => end - begin)) / pieceLength);
-    const lastPiece = Math.ceil((numPieces - index) / numChannels) - 1;
-    const lastRound = lastPiece + (allGather ? 2 : 1);
-    // No slot may be overwritten until all ranks have finished the previous job.
-    this.#arrive();
-    let waitedMs = this.#waitForPeers();
+    const longestSegment = Math.max(1, ...segments.map(({ begin, end }) => end - begin));
+    const numPieces = Math.ceil((Math.ceil(longestSegment / pieceLength) - index) / numChannels);
+    const gatherDelay = reduceScatter && allGather ? 2 : 1;
+    const lastRound = numPieces - 1 + gatherDelay;
+    let waitedMs = 0;
     for (let round = 0; round <= lastRound; round++) {
-      // 1. This rank publishes its values of the segments that its peers own.
-      if (reduceScatter) for (const owner of this.#peers) this.#copyPiece(job, 'in', owner, round);
-      // 2. It adds up the previous piece of its own segment. A plain all-gather only publishes that piece.
-      if (round >= 1) {
-        waitedMs += this.#waitForPeers();
-        this.#copyPiece(job, 'in', rank, round - 1);
-        if (reduceScatter) this.#sumPiece(job, round - 1);
-      }
+      // 1. This rank publishes what its peers need: its values of their segments, or for an all-gather its own segment.
+      for (const owner of reduceScatter ? this.#peers : [rank]) this.#copyPiece(job, 'in', owner, round);
+      if (round >= 1) waitedMs += this.#waitForPeers();
+      // 2. It adds up the previous piece of its own segment.
+      if (round >= 1 && reduceScatter) this.#sumPiece(job, round - 1);
       // 3. It gathers the pieces that its peers finished in the previous round.
-      if (round >= 2 && allGather) for (const owner of this.#peers) this.#copyPiece(job, 'out', owner, round - 2);
+      if (round >= gatherDelay && allGather) {
+        for (const owner of this.#peers) this.#copyPiece(job, 'out', owner, round - gatherDelay);
+      }
       if (round < lastRound) this.#arrive();
     }
+    this.#firstSlot = (this.#firstSlot + numPieces) % DEPTH;
     return waitedMs;
   }
 
@@ -176,13 +177,14 @@ export class Channel implements Disposable {
 
   /** Sums a piece of this rank's segment over all regions, and leaves the result in its slot and in its tensors. */
   #sumPiece(job: ChannelJob, piece: number): void {
-    const { bf16Pairs, factor } = job;
+    const { kernel, factor } = job;
     const { rank } = this.#options;
     const { begin, end } = this.#rangeOf(job, rank, piece);
     if (begin === end) return;
+    this.#copyPiece(job, 'in', rank, piece);
     const slot = this.#slotOf(job, rank, piece);
     const slotEnd = slot + WORD_BYTES * (end - begin);
-    this.#kernels[bf16Pairs ? 'sumPairs' : 'sumFloats'](/* end */ slotEnd, /* begin */ slot);
+    this.#kernels[kernel](/* end */ slotEnd, /* begin */ slot);
     if (factor !== 1) scale(new Float32Array(this.#words.buffer, rank * REGION_BYTES + slot, end - begin), factor);
     this.#copyPiece(job, 'out', rank, piece);
   }
@@ -197,7 +199,7 @@ export class Channel implements Disposable {
   /** Returns the byte offset of that piece's slot, which is the same in every region. */
   #slotOf({ segments, channelsBefore, slotLength }: ChannelJob, owner: number, piece: number): number {
     const channel = channelsBefore + this.#options.index;
-    const slotIndex = (channel * DEPTH + (piece % DEPTH)) * segments.length + owner;
+    const slotIndex = (channel * DEPTH + ((this.#firstSlot + piece) % DEPTH)) * segments.length + owner;
     return SLOTS_FROM + slotIndex * WORD_BYTES * slotLength;
   }
 
@@ -213,11 +215,11 @@ export class Channel implements Disposable {
 
   /** Blocks until all ranks have arrived at this rank's latest barrier, and returns how many milliseconds that took. */
   #waitForPeers(): number {
-    const { rank, cancelled } = this.#options;
+    const { rank, cancelled, spins } = this.#options;
     const asleepFlagIndex = this.#offsetOf(rank, 'isAsleep') / WORD_BYTES;
     const beginMs = performance.now();
     while (!this.#haveAllArrived()) {
-      if (performance.now() < beginMs + this.#spinMs) continue;
+      if (spins && performance.now() < beginMs + SPIN_MS) continue;
       // A peer that has finished may leave, which cancels the group. Reading the flag first lets this rank finish too.
       const isCancelled = Atomics.load(cancelled, 0) === 1;
       // From here on, the last rank to arrive posts the semaphore.

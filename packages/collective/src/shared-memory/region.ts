@@ -17,6 +17,7 @@ export interface Region extends Disposable {
 /** Pages are allocated only when they are first written. */
 export const REGION_BYTES: number = 32 * 1_048_576;
 const TOKEN_BYTES = 16;
+const ENDPOINT = /^memfd:(\d+):(\d+):([0-9a-f]{32})$/;
 
 /** At most this many threads of a rank can work on an all-reduce in shared memory, as each needs room in the region. */
 export const MAX_THREADS = 4;
@@ -38,7 +39,7 @@ export function createRegion(): Region | null {
 
 /** Opens a rank's region. Returns null if it is out of reach, as on another host, in another container or of another user. */
 export function openRegion(endpoint: string): Region | null {
-  const [, pid, number, token] = /^memfd:(\d+):(\d+):([0-9a-f]{32})$/.exec(endpoint) ?? [];
+  const [, pid, number, token] = ENDPOINT.exec(endpoint) ?? [];
   if (token === undefined) return null;
   let descriptor: number | undefined;
   try {
@@ -54,6 +55,11 @@ export function openRegion(endpoint: string): Region | null {
   }
   if (descriptor !== undefined) closeSync(descriptor);
   return null;
+}
+
+/** Returns the ID of the process that has created a region, or NaN for a malformed endpoint. */
+export function ownerOf(endpoint: string): number {
+  return Number(ENDPOINT.exec(endpoint)?.[1]);
 }
 
 function regionOf(descriptor: number, endpoint: string): Region {

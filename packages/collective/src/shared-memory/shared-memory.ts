@@ -1,4 +1,3 @@
-import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import koffi from 'koffi';
 import type { RingContext } from '../frames.ts';
@@ -7,7 +6,8 @@ import { ringBarrier } from '../ring.ts';
 import type { Segment } from '../segments.ts';
 import type { ChannelReply, ChannelRequest } from './channel-thread.ts';
 import { type ChannelJob, maxSlotLength } from './channel.ts';
-import { MAX_THREADS } from './region.ts';
+import { cpuShare } from './cpu-share.ts';
+import { MAX_THREADS, ownerOf } from './region.ts';
 
 // The ranks of one host run collective ops through shared memory. The tensors are cut into one segment for each rank,
 // and the segments into pieces. Every rank copies a piece into a fixed-size buffer in shared memory (a slot). After a
@@ -58,15 +58,17 @@ export class SharedMemory implements AsyncDisposable {
     rank: number,
     endpoints: readonly string[],
     queues: readonly Queue[],
-    numThreads: number = Math.floor(availableParallelism() / endpoints.length / 2),
+    numThreads?: number,
   ): Promise<SharedMemory | null> {
     if (endpoints.length < 2 || endpoints.includes('')) return null;
-    const memory = new SharedMemory(Math.min(MAX_THREADS, Math.max(1, numThreads)), queues);
-    const cancelled = memory.#cancelled;
+    const numCpus = cpuShare(endpoints.map(ownerOf));
+    numThreads ??= Math.min(MAX_THREADS, Math.max(1, Math.floor(numCpus / 2)));
+    const memory = new SharedMemory(numThreads, queues);
+    const common = { endpoints, rank, cancelled: memory.#cancelled, spins: numCpus >= 1 };
     try {
       const opening = [...memory.#threads].flatMap(([queue, threads]) =>
         threads.map((thread, index) =>
-          thread.request({ open: { endpoints, rank, index, barrier: FIRST_BARRIER[queue] + index, cancelled } }),
+          thread.request({ open: { ...common, index, barrier: FIRST_BARRIER[queue] + index } }),
         ),
       );
       await memory.#awaitThreads(opening);
@@ -86,17 +88,14 @@ export class SharedMemory implements AsyncDisposable {
   }
 
   /**
-   * Runs one op in place on the concatenation of `parts`. `context` describes the ring of this host's ranks. With
-   * `bf16Pairs`, each 32-bit word holds two bfloat16 values. The sums are multiplied by `factor`, as for a mean.
+   * Runs one op in place on the concatenation of `parts`. `context` describes the ring of this host's ranks. The
+   * `kernel` combines their values, and its results are multiplied by `factor`, as for a mean.
    */
   async run(
     context: RingContext,
     parts: TensorList,
     segments: readonly Segment[],
-    {
-      queue,
-      ...op
-    }: Pick<ChannelJob, 'reduceScatter' | 'allGather' | 'bf16Pairs' | 'factor'> & { readonly queue: Queue },
+    { queue, ...op }: Pick<ChannelJob, 'reduceScatter' | 'allGather' | 'kernel' | 'factor'> & { readonly queue: Queue },
   ): Promise<void> {
     const { signal } = context;
     // Each rank checks that its predecessor is in the same op. On a mismatch it throws before it adds anything.

@@ -15,13 +15,13 @@ export type ConnectGroupOptions = Omit<ZeromqTransportOptions, 'peers'> &
   Omit<RingGroupOptions, 'sharedMemory' | 'hosts' | 'plan'> & {
     /**
      * The number of threads, from 1 to 4, that share this rank's part of an all-reduce in shared memory. The ranks of a host use the
-     * smallest of their numbers. The default is half of the CPUs, divided by the number of ranks on the host.
+     * smallest of their numbers. The default is half of this rank's CPUs, divided by the number of ranks that share them.
      */
     readonly sharedMemoryThreads?: number;
   };
 
 /**
- * Forms a process group over ZeroMQ, like `init_process_group`. Large ops between the ranks of one host use
+ * Forms a process group over ZeroMQ, like `init_process_group`. Ops between the ranks of one host use
  * shared memory where it is available. Unless the options name an algorithm, the ranks measure their network and agree
  * on a plan: an algorithm for each buffer size, and the number of parallel TCP connections (`streams`).
  *
