@@ -14,6 +14,8 @@ export const SIZES: readonly number[] = [1, 4, 16, 64, 261];
 export interface AllReduceBenchOptions {
   /** The world sizes. Each gets a table. */
   readonly worlds: readonly number[];
+  /** The number of nodes among which the processes are divided. Each node has a loopback address of its own. */
+  readonly nodes: number;
   readonly sizes: readonly number[];
   readonly transports: readonly TransportName[];
   /** The type on the wire for ipc and tcp. Gloo always sends float32. */
@@ -37,13 +39,15 @@ export interface AllReduceBenchOptions {
 export const USAGE: string = `Times all-reduce between processes of this host, and PyTorch's Gloo in turn. Ratios are Gloo's time over ours: above 1 is faster.
 
   npx nx run bench:allreduce --peer-python=python3     2 processes, ${SIZES.join(', ')} MB
+  npx nx run bench:allreduce --peer-python=python3 --nodes=2     two nodes of 1, 4 and 8 processes, 64 MB
 
   --full             4 processes too
   --processes=LIST   how many processes, for example 2,3 (default 2; with --full 2,4)
+  --nodes=N          divide the processes among N loopback addresses (Linux), with the algorithm that a job would choose
   --sizes=LIST       megabytes of float32, some of ${SIZES.join(',')} (default: all)
   --transports=LIST  some of ${TRANSPORTS.join(',')} (default: all)
   --wire=TYPE        ${WIRES.join(' or ')}: how our ranks' values travel over ipc and tcp (default fp32)
-  --security=LIST    some of ${SECURITY_MODES.join(',')}: a column for each (default plain)
+  --security=LIST    some of ${SECURITY_MODES.join(',')}: a column for each (default plain; with --nodes encrypted too)
   --pairs=N          turns of each side, for each size (default 5)
 --kernels          instead: GB/s of sums and of packing as bfloat16, in one process
 --cpu              instead: each rank's CPU time for IResNet100's gradients in shared memory, beside a plain copy (8 processes)
@@ -58,13 +62,14 @@ export const USAGE: string = `Times all-reduce between processes of this host, a
  */
 export function parseOptions(args: readonly string[]): AllReduceBenchOptions | null {
   const flags = readFlags(args, {
-    texts: ['processes', 'sizes', 'transports', 'wire', 'security', 'pairs', 'peer-python', 'threads'],
+    texts: ['processes', 'nodes', 'sizes', 'transports', 'wire', 'security', 'pairs', 'peer-python', 'threads'],
     switches: ['full', 'kernels', 'cpu', 'json'],
     usage: USAGE,
   });
   if (flags === null) return null;
   const list = (name: string): readonly string[] | undefined => flags.text(name)?.split(',');
-  const sizes = list('sizes')?.map(Number) ?? SIZES;
+  const nodes = flags.count('nodes', 1);
+  const sizes = list('sizes')?.map(Number) ?? (nodes > 1 ? [64] : SIZES);
   if (!sizes.every((size) => SIZES.includes(size))) {
     flags.problems.push(`--sizes must be some of ${SIZES.join(',')}, got ${flags.text('sizes')}`);
   }
@@ -76,11 +81,12 @@ export function parseOptions(args: readonly string[]): AllReduceBenchOptions | n
   const wire = WIRES.find((name) => name === (flags.text('wire') ?? 'fp32'));
   if (wire === undefined) flags.problems.push(`--wire must be ${WIRES.join(' or ')}, got ${flags.text('wire')}`);
   const options: AllReduceBenchOptions = {
-    worlds: flags.counts('processes', flags.isSet('cpu') ? [8] : flags.isSet('full') ? [2, 4] : [2], 2),
+    worlds: worldsOf(flags, nodes),
+    nodes,
     sizes,
     transports,
     wire: wire ?? 'fp32',
-    security: securityModes(flags),
+    security: securityModes(flags, nodes > 1 ? ['plain', 'encrypted'] : ['plain']),
     pairs: flags.count('pairs', 5),
     peerPython: flags.text('peer-python') ?? null,
     kernels: flags.isSet('kernels'),
@@ -92,9 +98,23 @@ export function parseOptions(args: readonly string[]): AllReduceBenchOptions | n
   return options;
 }
 
+function worldsOf(flags: Flags, nodes: number): readonly number[] {
+  if (nodes > 1) {
+    const worlds = flags.counts('processes', [nodes, 4 * nodes, 8 * nodes], 2);
+    if (worlds.some((processes) => processes % nodes !== 0)) {
+      flags.problems.push(`--processes must be multiples of --nodes=${nodes}, got ${worlds.join(',')}`);
+    }
+    const ofOneHost = ['transports', 'cpu'].find((name) => flags.isSet(name));
+    if (ofOneHost !== undefined) flags.problems.push(`--${ofOneHost} is for one node; leave it or --nodes out`);
+    return worlds;
+  }
+  if (flags.isSet('cpu')) return flags.counts('processes', [8], 2);
+  return flags.counts('processes', flags.isSet('full') ? [2, 4] : [2], 2);
+}
+
 /** Parses `--security`, and adds any problem to `flags.problems`. */
-export function securityModes(flags: Flags): readonly SecurityMode[] {
-  const names: readonly string[] = flags.text('security')?.split(',') ?? ['plain'];
+export function securityModes(flags: Flags, fallback: readonly SecurityMode[] = ['plain']): readonly SecurityMode[] {
+  const names: readonly string[] = flags.text('security')?.split(',') ?? fallback;
   const modes = SECURITY_MODES.filter((mode) => names.includes(mode));
   if (modes.length !== names.length) {
     flags.problems.push(`--security must be some of ${SECURITY_MODES.join(',')}, got ${flags.text('security')}`);

@@ -21,17 +21,22 @@ export interface AllReduceReport {
   readonly versions: { readonly node: string; readonly peer: string | null };
 }
 
+/** Many processes on few cores answer heartbeats late. */
+const BUSY_PEER_TIMEOUT_MS = 60_000;
+
 /** Times all cells and prints them as they come. */
 export async function timeAllReduce(options: AllReduceBenchOptions): Promise<AllReduceReport> {
   const cells: Cell[] = [];
   let peerVersion: string | null = null;
   for (const processes of options.worlds) {
-    await using ours = await startOurs(processes, () => wiringsOf(options));
+    const perNode = processes / options.nodes;
+    await using ours = await startOurs(processes, (rank) => wiringsOf(options, Math.floor(rank / perNode)));
     await using gloo = options.peerPython === null ? null : await startGloo(options.peerPython, processes);
     peerVersion = gloo?.version ?? null;
     const beside = gloo === null ? '' : ` beside Gloo (${gloo.version})`;
-    console.log(`${processes} processes, ${options.wire} on the wire${beside}, milliseconds`);
-    const names = Object.keys(wiringsOf(options));
+    const layout = options.nodes === 1 ? processes : `${options.nodes} nodes of ${perNode}`;
+    console.log(`${layout} processes, ${options.wire} on the wire${beside}, milliseconds`);
+    const names = Object.keys(ours.plans);
     console.log(tableHead(names));
     for (const megabytes of options.sizes) {
       const task = taskOf(megabytes);
@@ -59,8 +64,15 @@ export async function timeAllReduce(options: AllReduceBenchOptions): Promise<All
   };
 }
 
-/** Returns the wiring of each column. All use the ring, so that a column shows the same algorithm at all sizes. */
-function wiringsOf({ transports, wire, security }: AllReduceBenchOptions): Record<string, Wiring> {
+/**
+ * Returns the wiring of each column. On one node all use the ring, so that a column shows the same algorithm at all
+ * sizes. Several nodes get a job's defaults: shared memory within each, TCP between them, and a measured plan.
+ */
+function wiringsOf({ transports, wire, security, nodes }: AllReduceBenchOptions, node: number): Record<string, Wiring> {
+  if (nodes > 1) {
+    const bind = { host: `127.0.0.${1 + node}`, peerTimeoutMs: BUSY_PEER_TIMEOUT_MS };
+    return Object.fromEntries(security.map((mode) => [`job${MODE_SUFFIX[mode]}`, { bind, wire, security: mode }]));
+  }
   const bindOf = (transport: TransportName): BindOptions => ({
     sharedMemory: transport === 'shm',
     ...(transport === 'tcp' ? { host: '127.0.0.1' } : {}),

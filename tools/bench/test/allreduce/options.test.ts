@@ -6,6 +6,7 @@ describe('the options of bench:allreduce', () => {
   it('by default ask for two processes, all sizes and transports, five pairs', () => {
     expect(parseOptions([])).toEqual({
       worlds: [2],
+      nodes: 1,
       sizes: SIZES,
       transports: TRANSPORTS,
       wire: 'fp32',
@@ -25,6 +26,12 @@ describe('the options of bench:allreduce', () => {
 
   it('ask for four processes too with --full', () => {
     expect(parseOptions(['--full'])?.worlds).toEqual([2, 4]);
+  });
+
+  it('ask for nodes of 1, 4 and 8 processes with --nodes, which must all be full', () => {
+    expect(parseOptions(['--nodes=2'])).toMatchObject({ worlds: [2, 8, 16], security: ['plain', 'encrypted'] });
+    expect(() => parseOptions(['--nodes=2', '--processes=5'])).toThrow('multiples of --nodes');
+    expect(() => parseOptions(['--nodes=2', '--transports=tcp'])).toThrow('--transports is for one node');
   });
 
   it('choose by lists', () => {
