@@ -12,6 +12,7 @@ import { replicaHashes } from './replica/replica-hashes.ts';
 import { withViews } from './state/flat-variables.ts';
 import { holdVariables, isOfHead, readHeld, stateHash, writeVariables } from './state/trainer-state.ts';
 import { averageName, createVariables } from './state/variables.ts';
+import { Prefetcher } from './step/batch-feed.ts';
 import { type GradientStep, gradientStep, type StepGradients } from './step/gradient-step.ts';
 import { disposeAll } from './step/host-arrays.ts';
 import { INITIAL_SCALING, LOSS_SCALING, lossScaling } from './step/loss-scaling.ts';
@@ -66,6 +67,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
   const replica = replicaHashes(engine, replicated, options.numReplicaSlices);
   const scaling = lossScaling(variables.scaling[LOSS_SCALING]);
   const compression = compressionState(engine, recipe.seed);
+  const prefetcher = new Prefetcher(engine);
   let step = 0;
 
   // The gradient graphs are compiled lazily, because the process group may not exist yet. `store` caches those of every
@@ -124,6 +126,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
       plan = planTraining(options, next);
       currentGroup = next;
       stepsByPhase = {};
+      prefetcher[Symbol.dispose]();
     },
     // This compiles one missing graph for another world size, to speed up a later resize, and returns whether it did.
     compileAhead(size) {
@@ -139,7 +142,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
         throw error;
       }
     },
-    async gradients(microBatches, signal, commitFlags): Promise<Pending> {
+    async gradients(microBatches, signal, commitFlags, upcoming): Promise<Pending> {
       const batches = plan.model.stem === null ? microBatches : await withFeatures(microBatches);
       const phase = phaseAt(plan, step, totalSteps);
       const phasePlan = planOfPhase(plan, phase);
@@ -147,7 +150,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
         phasePlan.compression === null ? {} : compression.inputs(phasePlan.compression, phasePlan.ranks.length);
       // If fp16 gradients overflow, the step is repeated with half the loss scale.
       for (let { scale } = scaling; ; scale /= 2) {
-        const stepOptions = { step, lossScale: scale, compressionInputs, signal, commitFlags };
+        const stepOptions = { step, lossScale: scale, compressionInputs, signal, commitFlags, prefetcher, upcoming };
         const pending = pendingOf(await gradientStepFor(phasePlan, phase).run(batches, stepOptions), scale);
         // A smaller scale cannot help if the loss itself is not finite, or if the scale is already 1.
         if (pending.finite || !Number.isFinite(pending.loss) || !(scale > 1)) return pending;
@@ -200,7 +203,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
     replica,
     weightsHash: async () => stateHash(await readHeld(hold((name) => !isSharded(name)))),
     [Symbol.asyncDispose]() {
-      for (const part of [store, optimizer, embed, trainingMode, replica, compression, variables])
+      for (const part of [prefetcher, store, optimizer, embed, trainingMode, replica, compression, variables])
         part[Symbol.dispose]();
       return Promise.resolve();
     },

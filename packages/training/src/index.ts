@@ -26,7 +26,13 @@ export { restoreCheckpoint } from './state/restore-checkpoint.ts';
 export { beginCheckpoint, type CheckpointWriting, saveCheckpoint, saveModel } from './state/trainer-checkpoint.ts';
 export type * from './trainer.ts';
 export type { TrainerOptions } from './plan/training-plan.ts';
-export { type StepCommitFlags, createCommitFlags, type StepDecisions, type StepRequests } from './step/commit-flags.ts';
+export {
+  type StepCommitFlags,
+  createCommitFlags,
+  deferredCommitFlags,
+  type StepDecisions,
+  type StepRequests,
+} from './step/commit-flags.ts';
 export { projectionWeights, readWeightsOf, type Weights } from './state/model-weights.ts';
 
 // These are other names for the exports above.

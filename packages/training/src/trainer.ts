@@ -32,11 +32,14 @@ export interface Trainer extends AsyncDisposable {
    *
    * @param microBatches - This rank's micro-batches, in their order in the global batch.
    * @param commitFlags - Flags that are all-reduced with the last gradient bucket. Either all ranks pass them or none does.
+   * @param upcoming - The micro-batches of the next call. If they load in time, their images are copied to the device and
+   * their labels are all-gathered ahead. That call must then get the same arrays, unchanged, on all ranks or on none.
    */
   gradients(
     microBatches: readonly TrainingBatch[],
     signal?: AbortSignal,
     commitFlags?: CommitFlags,
+    upcoming?: Promise<readonly TrainingBatch[]>,
   ): Promise<PendingStep>;
   /** Updates the weights, running statistics and EMA. After an error the state is undefined; the worker must exit. */
   apply(pending: PendingStep): Promise<void>;
@@ -103,6 +106,11 @@ export interface CommitFlags {
    * micro-batch.
    */
   readonly marks: Float32Array;
+  /**
+   * Computes what `mark` needs from the device. It is called whenever a gradient bucket leaves, must return the same
+   * promise each time, and is awaited before `mark`.
+   */
+  prepare?(): Promise<void>;
   /** Writes this rank's flags into `marks`. It is called just before the last all-reduce, possibly more than once. */
   mark(): void;
 }

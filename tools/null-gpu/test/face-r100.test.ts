@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { copies, type CopyEvent, type LogEvent } from '../src/index.ts';
 import { circlet, NUM_CLASSES, ONE_STEP, trainingFolder } from './support/circlet.ts';
 import { without } from './support/follow-sums.ts';
-import { kernelsOf } from './support/this-process.ts';
+import { isConvolution, kernelsOf } from './support/this-process.ts';
 
 /** Gradients of this size or more leave the graph one by one. */
 const LARGE_BYTES = 65_536;
@@ -40,11 +40,17 @@ it.each([false, true])(
       // IResNet100 has more than a hundred convolutions, each with a forward pass and two gradients.
       expect(kernelsOf(events).filter((kernel) => kernel === 'cudnnBackendExecute').length).toBeGreaterThan(300);
       // The step starts with the forward pass. The initial weights, which have the same sizes, were uploaded before it.
-      const training = events.slice(
-        events.findIndex((event) => event.kind === 'launch' && event.kernel === 'cudnnBackendExecute'),
-      );
+      const training = events.slice(events.findIndex(isConvolution));
       const left = pinnedSizes(training, 'deviceToHost');
       const returned = pinnedSizes(training, 'hostToDevice');
+      // No computation hides what leaves after the last convolution of the backward pass.
+      const untilLastBucket = training.slice(
+        0,
+        training.findLastIndex((event) => pinnedSizes([event], 'deviceToHost').some((bytes) => bytes >= LARGE_BYTES)) +
+          1,
+      );
+      const tail = untilLastBucket.slice(untilLastBucket.findLastIndex(isConvolution));
+      expect(pinnedSizes(tail, 'deviceToHost').reduce((sum, bytes) => sum + bytes)).toBeLessThan(2e6);
       expect(kernelsOf(events).some((kernel) => kernel.includes('_fusion'))).toBe(sharded);
       if (sharded) {
         // The gradients travel as a few bfloat16 buckets, and the head's gradient stays on its GPU.

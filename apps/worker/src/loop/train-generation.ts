@@ -7,7 +7,7 @@ import { replaceFile } from '@circlet/common';
 import { engineSimilarity } from '@circlet/inference';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { isPairLevel } from '@circlet/recipe';
-import { assignMicroBatches, createCommitFlags, type Trainer, type StepRequests } from '@circlet/training';
+import { assignMicroBatches, deferredCommitFlags, type Trainer, type StepRequests } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { scoreFingerprint } from '../checkpoint/best-score.ts';
@@ -143,7 +143,7 @@ function runLoop(options: GenerationOptions, reporting: StepReporting, tasks: Pe
     phases: stepPhases((step, phase) => reportPhase(options, step, phase), observers.timeline?.phase),
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
     // Each step all-reduces these flags, so that all ranks act on any rank's requests after the same step.
-    nextCommitFlags: () => createCommitFlags(group.size, trainer, readRequests),
+    nextCommitFlags: () => Promise.resolve(deferredCommitFlags(group.size, trainer, readRequests)),
   });
 }
 

@@ -81,7 +81,7 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
     // `pending` holds the gradients until they are applied or discarded, and `agreed` the combined flags of all ranks.
     const { pending, agreed } = await phases.run('gradients', step, async () => {
       const commitFlags = await nextCommitFlags();
-      const computing = trainer.gradients(microBatches, signal, commitFlags);
+      const computing = trainer.gradients(microBatches, signal, commitFlags, data.peek?.(batchIndex + 1));
       loop.precompileForResize();
       return { pending: await computing, agreed: commitFlags.outcome() };
     });

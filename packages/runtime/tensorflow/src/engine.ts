@@ -177,6 +177,11 @@ export interface RunOptions {
    * changes unless this program updates variables.
    */
   readonly signal?: AbortSignal;
+  /**
+   * Whether a collective op of another run waits for this one, which must be short. It then does not queue for the pool
+   * threads that the other run may hold. Default: false.
+   */
+  readonly isNested?: boolean;
 }
 
 /** A compiled graph. A call of `run` must end before the next one starts, except as `frozenInputs` allows. */
@@ -190,8 +195,11 @@ export interface Program extends Disposable {
   readonly flops: number | null;
   /** The estimated peak memory of one execution's intermediate tensors. It is absent where no graph is known. */
   readonly peakBytes?: number;
-  /** Optimizes the graph and picks its kernels in the background, instead of in the first run. Runs wait for it. */
-  prepare(): void;
+  /**
+   * Optimizes the graph and picks its kernels in the background, instead of in the first run. Runs wait for it.
+   * @param deviceInputs - The inputs that runs will pass as device tensors, for which TensorFlow optimizes anew.
+   */
+  prepare(deviceInputs?: readonly string[]): void;
   /** Executes the graph once. Typed arrays are uploaded; device tensors are used in place and stay the caller's. */
   run(
     inputs: Readonly<Record<string, HostArray | DeviceTensor>>,
@@ -208,6 +216,8 @@ export interface Engine extends AsyncDisposable {
   readonly hasUnwantedTf32?: boolean;
   createVariable(name: string, spec: TensorSpec, initial: HostArray): Variable;
   upload(spec: TensorSpec, value: HostArray): DeviceTensor;
+  /** Works like `upload`, but waits for the device on a pool thread. An engine without a device may lack it. */
+  uploadAsync?(spec: TensorSpec, value: HostArray): Promise<DeviceTensor>;
   compile(definition: ProgramDefinition): Program;
   /**
    * Sets the function that is called when a program starts its first run, in which TensorFlow optimizes the graph and

@@ -21,6 +21,25 @@ export function checked<T>(api: CApi, operation: string, call: (status: Pointer)
   }
 }
 
+/** Works like {@link checked} for the `async` form of a call, which runs on a libuv pool thread and ends with `done`. */
+export async function checkedAsync<T>(
+  api: CApi,
+  operation: string,
+  call: (status: Pointer, done: (error: Error | null, result: T) => void) => void,
+): Promise<T> {
+  nameOperation(operation);
+  const status = api.TF_NewStatus();
+  try {
+    const result = await new Promise<T>((resolve, reject) =>
+      call(status, (error, value) => (error === null ? resolve(value) : reject(error))),
+    );
+    throwIfFailed(api, operation, status);
+    return result;
+  } finally {
+    api.TF_DeleteStatus(status);
+  }
+}
+
 export function throwIfFailed(api: CApi, operation: string, status: Pointer): void {
   const code = api.TF_GetCode(status);
   if (code !== 0) {

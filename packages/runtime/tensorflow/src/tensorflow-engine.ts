@@ -1,6 +1,6 @@
 import { registerTfjsBackend } from './backend/tfjs-backend.ts';
 import { compileProgram } from './compile/compiled-program.ts';
-import { NativeVariable, placeTensor } from './compile/device-values.ts';
+import { NativeVariable, placeTensor, placeTensorAsync } from './compile/device-values.ts';
 import type { Engine, Program } from './engine.ts';
 import { gpusOf, type Runtime } from './runtime.ts';
 
@@ -21,6 +21,7 @@ export function tensorflowEngine(runtime: Runtime): Engine {
     createVariable: (name, spec, initial) =>
       new NativeVariable(runtime, name, `${prefix}/variable${numNames++}`, spec, initial),
     upload: (spec, value) => placeTensor(runtime, spec, value),
+    uploadAsync: (spec, value) => placeTensorAsync(runtime, spec, value),
     compile(definition) {
       const functionName = `${prefix}_${definition.name.replaceAll(/\W/g, '_')}_${numNames++}`;
       const program = compileProgram(runtime, tfjs, definition, functionName);

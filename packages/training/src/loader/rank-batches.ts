@@ -14,6 +14,11 @@ export interface RankBatches {
   deal(assignedRange: MicroBatchRange): void;
   /** Returns this rank's micro-batches for a step of the global batch order, and prefetches the following steps. */
   batches(position: number): Promise<TrainingBatch[]>;
+  /**
+   * Returns the images and labels that `batches` will return for the next position, without recording them as drawn.
+   * It returns nothing after the run's last batch, and where the frozen layers would have to run.
+   */
+  peek?(position: number): Promise<TrainingBatch[]> | undefined;
   /** Returns the corrupt images that were found since the last call, each with its replacement. */
   takeReplaced(): readonly ReplacedImage[];
   /** Returns the data set indices of the images of these micro-batches, by default this rank's, from a position to the run's end. */
@@ -48,12 +53,18 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
   let prefetchedUpTo = -1;
   /** The last batch is kept, so that a retried step need not load it again. */
   let latestLoaded: { readonly position: number; readonly batches: TrainingBatch[] } | null = null;
+  let peeked: { readonly position: number; readonly loading: Promise<TrainingBatch[]> } | null = null;
+  const load = (position: number): Promise<TrainingBatch[]> =>
+    peeked?.position === position
+      ? peeked.loading
+      : Promise.all(requests(position).map((request) => loader.load(request)));
   let replaced: ReplacedImage[] = [];
   return {
     deal(range) {
       assignedRange = range;
       prefetchedUpTo = -1;
       latestLoaded = null;
+      peeked = null;
       // These replacements belong to abandoned steps.
       replaced = [];
     },
@@ -74,7 +85,7 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       const requested = requests(position);
       let loaded: TrainingBatch[] = [];
       // The loader works in parallel. The cache does not, because a miss runs the frozen layers, one batch at a time.
-      if (cache === undefined) loaded.push(...(await Promise.all(requested.map((request) => loader.load(request)))));
+      if (cache === undefined) loaded.push(...(await load(position)));
       else for (const { items } of requested) loaded.push(await cache.load(items));
       loaded = await withTeacher(loaded);
       // The rank got a new range during the load, so this step was abandoned and nothing is recorded.
@@ -86,6 +97,12 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       });
       latestLoaded = { position, batches: loaded };
       return loaded;
+    },
+    peek(position) {
+      if (position >= endPosition() || currentCache() !== undefined) return undefined;
+      peeked = { position, loading: load(position) };
+      peeked.loading.catch(() => undefined); // `batches` reports the failure.
+      return peeked.loading;
     },
     takeReplaced() {
       const taken = replaced;

@@ -11,16 +11,26 @@ export interface Sized {
  * Groups gradients into buckets for the all-reduce, in backward order: the last layer's gradient is ready first. The first
  * bucket is small so that communication starts early; the others are large enough that the cost per message is small.
  *
+ * @param tailBytes - A new bucket also begins where no more than one of these sizes, or only one parameter, remains.
  * @returns indices into `parameters`, bucket by bucket
  */
-export function planBuckets(parameters: readonly Sized[], firstBytes: number, bytes: number): number[][] {
+export function planBuckets(
+  parameters: readonly Sized[],
+  firstBytes: number,
+  bytes: number,
+  tailBytes: readonly number[] = [],
+): number[][] {
+  const sizes = parameters.map(({ shape }) => 4 * numElements(shape));
   const buckets: number[][] = [];
   let current: number[] = [];
   let filled = 0;
-  for (let index = parameters.length - 1; index >= 0; index--) {
+  let remaining = sizes.reduce((sum, size) => sum + size, 0);
+  for (const [index, size] of [...sizes.entries()].reverse()) {
     current.push(index);
-    filled += 4 * numElements(parameters[index]?.shape ?? []);
-    if (filled >= (buckets.length === 0 ? firstBytes : bytes)) {
+    filled += size;
+    const reachesTail = tailBytes.some((tail) => remaining > tail && (remaining - size <= tail || index === 1));
+    remaining -= size;
+    if (reachesTail || filled >= (buckets.length === 0 ? firstBytes : bytes)) {
       buckets.push(current);
       current = [];
       filled = 0;
@@ -41,6 +51,12 @@ export interface GradientBuckets {
 /** Gradients of up to this many values, such as those of norm layers, stay in float32. Together they are a few hundred kilobytes. */
 const MAX_FLOAT32_VALUES = 4096;
 
+/**
+ * No computation hides the last bucket's all-reduce, and only little hides the one before. So the buckets shrink towards
+ * the end: the first layers' gradients are cut off at these MiB, unless the buckets are as small anyway.
+ */
+const TAIL_MEGABYTES = [8, 1];
+
 export function gradientBuckets(parameters: readonly Sized[], collective: Recipe['collective']): GradientBuckets {
   const { firstBucketMegabytes, bucketMegabytes, bf16Buckets = null } = collective;
   const bf16 = bf16Buckets !== null;
@@ -48,7 +64,9 @@ export function gradientBuckets(parameters: readonly Sized[], collective: Recipe
   const large = parameters.filter((each) => !isSmall(each));
   // `planBuckets` counts four bytes for each value, so a MiB of bfloat16 values counts as two.
   const unit = (bf16 ? 2 : 1) * 2 ** 20;
-  const planned = planBuckets(large, firstBucketMegabytes * unit, (bf16Buckets?.megabytes ?? bucketMegabytes) * unit);
+  const megabytes = bf16Buckets?.megabytes ?? bucketMegabytes;
+  const tailBytes = TAIL_MEGABYTES.filter((tail) => tail < megabytes).map((tail) => tail * unit);
+  const planned = planBuckets(large, firstBucketMegabytes * unit, megabytes * unit, tailBytes);
   return {
     buckets: planned.map((indices) => indices.map((index) => (large[index] as Sized).name)),
     bf16,

@@ -39,15 +39,23 @@ export function replicaHashes(
     programs.set(index, program);
     return program;
   };
+  const hashOf = async (index: number): Promise<Int32Array> => {
+    if (slices[index]?.length === 0) return new Int32Array(2);
+    // A step's last all-reduce waits for the hash.
+    const { hash } = await programOf(index).run({}, { isNested: true });
+    if (hash === undefined) throw new Error('the program of a slice gave no hash');
+    using value = hash;
+    return (await value.read()) as Int32Array;
+  };
+  // The hash of an abandoned step may still be running, and a graph allows one run at a time.
+  let previous: Promise<unknown> = Promise.resolve();
   return {
     numSlices,
     tensorsOf: (index) => slices[index] ?? [],
-    async hash(index) {
-      if (slices[index]?.length === 0) return new Int32Array(2);
-      const { hash } = await programOf(index).run({});
-      if (hash === undefined) throw new Error('the program of a slice gave no hash');
-      using value = hash;
-      return (await value.read()) as Int32Array;
+    hash(index) {
+      const hashing = previous.then(() => hashOf(index));
+      previous = hashing.catch(() => undefined);
+      return hashing;
     },
     [Symbol.dispose]: () => programs.forEach((program) => program[Symbol.dispose]()),
   };

@@ -27,6 +27,8 @@ export interface StepCommitFlags extends CommitFlags {
 }
 
 const NUM_REQUESTS = 3;
+/** The step number has 32 bits, and the hash 64. */
+const NUM_BITS = 96;
 
 /**
  * Creates the next step's commit flags: a few numbers that are all-reduced with the gradients, so that all ranks stop,
@@ -35,26 +37,46 @@ const NUM_REQUESTS = 3;
  * The flags also check that all ranks' weights are equal. They hold the bits of the step number and of the hash of one
  * slice of the weights; each step hashes the next slice. Each bit has two flags, one set by the ranks where the bit is
  * 1 and one by the others. The ranks agree if no bit comes back with both set. That takes 780 bytes for any world size.
+ *
+ * `Trainer.gradients` computes the hash during the backward pass, so that the forward pass waits for no read from the device.
  */
-export async function createCommitFlags(
+export function deferredCommitFlags(
   worldSize: number,
   { step, replica }: Pick<Trainer, 'step' | 'replica'>,
   readRequests: () => StepRequests,
-): Promise<StepCommitFlags> {
-  const bits = worldSize === 1 ? [] : bitsOf(step, ...(await replica.hash(step % replica.numSlices)));
-  const marks = new Float32Array(NUM_REQUESTS + 2 * bits.length); // These are the flags, as numbers to sum.
+): Required<StepCommitFlags> {
+  const numBits = worldSize === 1 ? 0 : NUM_BITS;
+  const marks = new Float32Array(NUM_REQUESTS + 2 * numBits); // These are the flags, as numbers to sum.
+  let bits: readonly boolean[] = [];
+  let hashing: Promise<void> | undefined;
+  const hash = async (): Promise<void> => {
+    if (numBits > 0) bits = bitsOf(step, ...(await replica.hash(step % replica.numSlices)));
+  };
   return {
     marks,
+    prepare: () => (hashing ??= hash()),
     mark() {
+      if (bits.length < numBits) throw new Error('the commit flags have no hash yet; await prepare() before mark()');
       const { stop, regroup, save } = readRequests();
       marks.set([stop, regroup, save, ...bits.flatMap((bit) => [bit, !bit])].map(Number));
     },
     outcome() {
       const [stop = false, regroup = false, save = false, ...bitFlags] = Array.from(marks, (sum) => sum > 0);
       // If the ranks agree, exactly one flag of each bit is set. Any more means that some bit has both.
-      return { stop, regroup, save, differ: bitFlags.filter(Boolean).length > bits.length };
+      return { stop, regroup, save, differ: bitFlags.filter(Boolean).length > numBits };
     },
   };
+}
+
+/** Works like {@link deferredCommitFlags}, but computes the hash now, so that `mark()` may be called at once. */
+export async function createCommitFlags(
+  worldSize: number,
+  trainer: Pick<Trainer, 'step' | 'replica'>,
+  readRequests: () => StepRequests,
+): Promise<StepCommitFlags> {
+  const flags = deferredCommitFlags(worldSize, trainer, readRequests);
+  await flags.prepare();
+  return flags;
 }
 
 /** Returns collectives that append the commit flags, if there are any, to a graph's last bucket. So they cost no extra round trip. */
@@ -67,8 +89,13 @@ export function withCommitFlags(
   const last = ports.findLast(({ kind, lane }) => kind === 'allReduce' && lane === 'bulk');
   return {
     ...collectives,
-    allReduce(port, buffers, signal) {
-      if (port.name !== last?.name) return collectives.allReduce(port, buffers, signal);
+    async allReduce(port, buffers, signal) {
+      if (port.name !== last?.name) {
+        // The first bucket starts the preparation, and the last one reports its failure.
+        if (port.lane === 'bulk') flags.prepare?.().catch(() => undefined);
+        return collectives.allReduce(port, buffers, signal);
+      }
+      await flags.prepare?.();
       flags.mark();
       return collectives.allReduce(port, [...buffers, flags.marks], signal);
     },

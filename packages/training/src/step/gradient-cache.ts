@@ -12,7 +12,7 @@ import { PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
 import { compilesPasses } from '../plan/fusion.ts';
 import { HEAD } from '../plan/model.ts';
 import { batchLossInputs, type TrainingPlan } from '../plan/training-plan.ts';
-import type { TrainingBatch } from '../trainer.ts';
+import type { BatchFeed } from './batch-feed.ts';
 import { forwardPasses, imagesSpec } from './forward.ts';
 import { gradientName, headRowsInput, parameterInStep, SIMILARITIES } from './gradient-programs.ts';
 import { groupCollectives } from './group-collectives.ts';
@@ -58,11 +58,7 @@ export interface CacheInputs {
  * Both passes have equal dropout masks and batch statistics, because those depend only on the micro-batch.
  */
 export interface GradientCache {
-  compute(
-    microBatches: readonly TrainingBatch[],
-    inputs: CacheInputs,
-    signal: AbortSignal | undefined,
-  ): Promise<CachedGradients>;
+  compute(feed: BatchFeed, inputs: CacheInputs, signal: AbortSignal | undefined): Promise<CachedGradients>;
 }
 
 /** Awaits a collective op, and adds the wait to the step's timings. */
@@ -79,10 +75,11 @@ export function gradientCache(
   const counts = plan.rowCounts.map((rows) => rows * dimension);
   const localOffset = counts.slice(0, plan.rank).reduce((sum, count) => sum + count, 0);
   return {
-    async compute(microBatches, { labels, headRows, teacher, dropoutSeeds }, signal) {
+    async compute(feed, { labels, headRows, teacher, dropoutSeeds }, signal) {
       const options = signal === undefined ? {} : { signal };
       const parts: Float32Array[] = [];
-      for (const [index, { images }] of microBatches.entries()) {
+      for (let index = 0; index < plan.accumulationSteps; index++) {
+        using images = await feed.takeImages(index);
         const outputs = await embedding.run({ images, dropoutSeeds: dropoutSeeds(index) }, options);
         parts.push(await readAndDispose(outputs['embeddings']));
       }

@@ -30,8 +30,11 @@ export interface MicroBatchPosition {
 /** This vector is summed like the gradients: [loss, loss statistics, batch norm statistics, loss buffer changes]. */
 export const TOTALS = 'totals';
 
-/** The last graph outputs the squared L2 norms of the backbone's and the head's gradient under this name. */
-export const SQUARED_NORMS = 'squaredNorms';
+/**
+ * The last graph outputs all that the host must read in this vector, because each read waits for the device:
+ * [squared L2 norm of the backbone's gradient, that of the head's, loss, loss statistics].
+ */
+export const SUMMARY = 'summary';
 
 /** The squared norm of a sharded head's gradient is summed over the ranks under this name. */
 const SHARDED_HEAD_NORM = 'shardedHeadNorm';
@@ -39,7 +42,7 @@ const SHARDED_HEAD_NORM = 'shardedHeadNorm';
 /** The last graph outputs a sample of the loss's similarities under this name, except under gradient caching. */
 export const SIMILARITIES = 'similarities';
 
-/** This scalar output is the time in seconds from the graph's start until its loss was computed. */
+/** This scalar output is the time in seconds from the graph's start until its loss was computed. A GPU has none. */
 export const FORWARD_SECONDS = 'forwardSeconds';
 
 type Tensors = Readonly<Record<string, tf.Tensor>>;
@@ -75,11 +78,13 @@ export function compileGradients(
       // XLA never compiles the all-reduce or the norm, so that they keep TensorFlow's order of additions.
       const { local, loss, lastOnly } = compilesPasses(plan.recipe, engine) ? fusible(passes) : passes();
       const sums = position.first ? local : accumulate(local, plan, scope);
-      if (!position.last) return { ...sums, [FORWARD_SECONDS]: secondsUntil(loss) };
+      const timing = (): Tensors => (engine.usesGpu === true ? {} : { [FORWARD_SECONDS]: secondsUntil(loss) });
+      if (!position.last) return { ...sums, ...timing() };
       const reduced = allReduceGradients(sums, plan, scope.inputs);
       const { [SHARDED_HEAD_NORM]: _onlyForNorms, ...flattened } = flattenGradients(reduced, parameters);
-      const norms = fp32(() => squaredNorms(engine, plan, reduced, flattened));
-      return { ...flattened, [SQUARED_NORMS]: norms, ...lastOnly, [FORWARD_SECONDS]: secondsUntil(loss) };
+      const lossAndStatistics = tf.slice(reduced[TOTALS] as tf.Tensor, 0, 1 + NUM_STATISTICS);
+      const summary = fp32(() => pack([...squaredNorms(engine, plan, reduced, flattened), lossAndStatistics]));
+      return { ...flattened, [SUMMARY]: summary, ...lastOnly, ...timing() };
     },
   });
 }
@@ -190,8 +195,8 @@ function flattenGradients(sums: Tensors, variables: Readonly<Record<string, Vari
   return outputs;
 }
 
-/** Computes {@link SQUARED_NORMS}. `separate` and `flattened` are the same gradients before and after flattening. */
-function squaredNorms(engine: Engine, plan: TrainingPlan, separate: Tensors, flattened: Tensors): tf.Tensor {
+/** Computes the norms of {@link SUMMARY}. `separate` and `flattened` are the same gradients before and after flattening. */
+function squaredNorms(engine: Engine, plan: TrainingPlan, separate: Tensors, flattened: Tensors): tf.Tensor[] {
   const isOfBackbone = (name: string): boolean => name.startsWith(gradientName('')) && name !== gradientName(HEAD);
   let backbone: tf.Tensor[];
   if (engine.usesGpu === true) {
@@ -204,10 +209,7 @@ function squaredNorms(engine: Engine, plan: TrainingPlan, separate: Tensors, fla
   }
   const head = flattened[gradientName(HEAD)];
   const squaredNorm = (gradients: tf.Tensor[]): tf.Tensor => tf.addN([tf.scalar(0), ...gradients.map(sumOfSquares)]);
-  return tf.stack([
-    squaredNorm(backbone),
-    separate[SHARDED_HEAD_NORM] ?? squaredNorm(head === undefined ? [] : [head]),
-  ]);
+  return [squaredNorm(backbone), separate[SHARDED_HEAD_NORM] ?? squaredNorm(head === undefined ? [] : [head])];
 }
 
 /** Returns the same values in fewer tensors: one vector of all small tensors, followed by the large ones. */

@@ -7,20 +7,20 @@
 import { defaultReducer, type Group, type Reducer } from '@circlet/collective';
 import type { Collectives, DeviceTensor, HostArray, PortTimes, Program } from '@circlet/tensorflow';
 import { BATCH_EMBEDDINGS, BATCH_LABELS } from '../objective/cross-batch-memory.ts';
-import { NUM_STATISTICS } from '../objective/objective.ts';
 import { HEAD } from '../plan/model.ts';
 import type { GraphTimes } from '../plan/passes.ts';
 import { planHash, type TrainingPlan } from '../plan/training-plan.ts';
 import type { CommitFlags, PendingStep, TrainingBatch } from '../trainer.ts';
+import type { BatchFeed, Prefetcher } from './batch-feed.ts';
 import { withCommitFlags } from './commit-flags.ts';
 import { type CachedGradients, gradientCache, type GradientCache, type Waited } from './gradient-cache.ts';
-import { FORWARD_SECONDS, gradientName, SIMILARITIES, SQUARED_NORMS, TOTALS } from './gradient-programs.ts';
+import { FORWARD_SECONDS, gradientName, SIMILARITIES, SUMMARY } from './gradient-programs.ts';
 import { groupCollectives } from './group-collectives.ts';
 import { disposeAll, readAndDispose } from './host-arrays.ts';
 import { microBatchTree } from './micro-batch-tree.ts';
 import type { ProgramStore } from './program-store.ts';
 import { type SimilaritySampling, similaritySampling } from './similarity-sample.ts';
-import { assertFitsPlan, gatherStepInputs, inputsOfGraph, type StepInputs } from './step-inputs.ts';
+import { gatherStepInputs, inputsOfGraph, type StepInputs } from './step-inputs.ts';
 import type { NeededProgram, StepPrograms } from './step-programs.ts';
 import { type StepTimings, timingsOf } from './step-timings.ts';
 
@@ -55,6 +55,9 @@ interface GradientOptions {
   readonly signal?: AbortSignal | undefined;
   /** This rank's requests, such as to stop or save, which are all-reduced with the last gradient bucket. */
   readonly commitFlags?: CommitFlags | undefined;
+  /** Holds what the step before has prepared for this one, and prepares the `upcoming` micro-batches for the next. */
+  readonly prefetcher: Prefetcher;
+  readonly upcoming?: Promise<readonly TrainingBatch[]> | undefined;
 }
 
 /** What all steps of a plan share. */
@@ -115,20 +118,20 @@ async function computeGradients(
   options: GradientOptions,
 ): Promise<StepGradients> {
   const { plan, group, cache, sampling, gatherWait } = context;
-  const { step, signal } = options;
-  assertFitsPlan(microBatches, plan);
+  const { step, signal, prefetcher, upcoming } = options;
   const beginMs = performance.now();
+  using feed = prefetcher.beginStep(plan, microBatches, upcoming);
   gatherWait.ms = 0;
-  const inputs = await gatherStepInputs(context, microBatches, step, signal);
-  const cached = (await cache?.compute(inputs.batches, inputs, signal)) ?? null;
+  const inputs = await gatherStepInputs(context, microBatches, feed, step, signal);
+  const cached = (await cache?.compute(feed, inputs, signal)) ?? null;
   const embeddedMs = cached === null ? null : performance.now();
 
   const results: GraphResults = { outputs: {}, times: [], collectiveTimes: [] };
   let cachedSimilarities = cached?.similarities;
   try {
-    await executeGraphs(context, inputs, cached, options, results);
+    await executeGraphs(context, feed, inputs, cached, options, results);
     const { outputs } = results;
-    const { normSyncMs, ...lossAndNorms } = await readLossAndNorms(outputs, cached, group, signal);
+    const { normSyncMs, ...lossAndNorms } = await readLossAndNorms(outputs, cached, group, options);
     const similaritiesOnDevice = cachedSimilarities ?? removeOutput(outputs, SIMILARITIES);
     cachedSimilarities = undefined; // `sampling.take` disposes of the tensor, so the `catch` below must not.
     const similarities = await sampling.take(similaritiesOnDevice);
@@ -161,6 +164,7 @@ interface GraphResults {
 /** Executes the graphs in turn. It writes their results into `results`, so that the caller can free them after an error. */
 async function executeGraphs(
   { plan, group, programs, reducer, collectives }: StepContext,
+  feed: BatchFeed,
   inputs: StepInputs,
   cached: CachedGradients | null,
   { lossScale, compressionInputs, signal, commitFlags }: GradientOptions,
@@ -174,7 +178,8 @@ async function executeGraphs(
   const tree = reducer === null ? null : microBatchTree(plan, group, reducer);
   for (const index of inputs.batches.keys()) {
     const isLast = index === plan.accumulationSteps - 1;
-    const values = inputsOfGraph(plan, inputs, cached, index, lossScale);
+    using images = await feed.takeImages(index);
+    const values = { images, ...inputsOfGraph(plan, inputs, cached, index, lossScale) };
     if (tree === null) Object.assign(values, results.outputs);
     if (isLast) Object.assign(values, compressionInputs);
 
@@ -191,40 +196,52 @@ async function executeGraphs(
     disposeAll(results.outputs);
     results.outputs = outputs;
     const endMs = performance.now();
-    const [forwardSeconds = NaN] = await readAndDispose(removeOutput(outputs, FORWARD_SECONDS));
+    const timing = removeOutput(outputs, FORWARD_SECONDS);
+    const [forwardSeconds = NaN] = timing === undefined ? [] : await readAndDispose(timing);
     results.times.push({ beginMs, endMs, forwardSeconds });
   }
   // `mark()` writes this rank's stop and save requests into the flags. Without an all-reduce, nothing has called it.
-  if (!plan.hasCollectives) commitFlags?.mark();
+  if (!plan.hasCollectives) {
+    await commitFlags?.prepare?.();
+    commitFlags?.mark();
+  }
 }
 
 /**
  * Reads the loss and the gradients' squared norms, which decide whether a step is clipped or skipped. Their last bits
  * depend on the thread count and the GPU model, so all ranks adopt rank 0's norms and cached loss. That takes
- * `normSyncMs` milliseconds.
+ * `normSyncMs` milliseconds. The same op counts the ranks that have their next batch, whose labels then set out.
  */
 async function readLossAndNorms(
   outputs: Record<string, DeviceTensor>,
   cached: CachedGradients | null,
   group: Group | null,
-  signal: AbortSignal | undefined,
+  { signal, prefetcher }: GradientOptions,
 ): Promise<Pick<StepGradients, 'loss' | 'statistics' | 'squaredNorms'> & { normSyncMs: number }> {
-  // `totals` begins with the graphs' loss and its statistics, which exclude the losses of the caching pass.
-  const totals = (await outputs[TOTALS]?.read()) as Float32Array;
-  const [localBackbone = NaN, localHead = NaN] = await readAndDispose(removeOutput(outputs, SQUARED_NORMS));
-  const values = Float32Array.of(localBackbone, cached?.head?.squaredNorm ?? localHead, cached?.loss ?? 0);
+  // The graphs' loss and its statistics exclude the losses of the caching pass.
+  const [localBackbone = NaN, localHead = NaN, loss = NaN, ...statistics] = await readAndDispose(
+    removeOutput(outputs, SUMMARY),
+  );
+  const { next } = prefetcher;
+  const values = Float32Array.of(
+    localBackbone,
+    cached?.head?.squaredNorm ?? localHead,
+    cached?.loss ?? 0,
+    next === undefined ? 0 : 1,
+  );
   const beginMs = performance.now();
   if (group !== null && group.size !== 1) {
     // The other ranks add zeros. Unlike an all-reduce, a broadcast would let rank 0 apply a step that no peer finished.
-    if (group.rank !== 0) values.fill(0);
+    if (group.rank !== 0) values.fill(0, 0, -1);
     await group.allReduce([values], { name: 'gradient norm', lane: 'urgent', wire: 'fp32', ...(signal && { signal }) });
+    if (values.at(-1) === group.size) void next?.labels(group, signal);
   }
   const [backbone = NaN, head = NaN, cachedLoss = NaN] = values;
   return {
     normSyncMs: performance.now() - beginMs,
-    loss: (totals[0] as number) + cachedLoss,
+    loss: loss + cachedLoss,
     // Losses add up, but the statistics describe only one loss: the one over the global batch, if there is one.
-    statistics: [...(cached?.statistics ?? totals.subarray(1, 1 + NUM_STATISTICS))],
+    statistics: [...(cached?.statistics ?? statistics)],
     squaredNorms: { backbone, head },
   };
 }

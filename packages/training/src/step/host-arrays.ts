@@ -1,4 +1,5 @@
 import type { DeviceTensor } from '@circlet/tensorflow';
+import type { TrainingPlan } from '../plan/training-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
 
 /** Copies a graph's float32 output to the host, and frees it on the device. */
@@ -33,15 +34,19 @@ export function teacherEmbeddings(batches: readonly TrainingBatch[]): Float32Arr
   return concatenatedFloats(batches.flatMap(({ teacher }) => (teacher === undefined ? [] : [teacher])));
 }
 
-/** Concatenates micro-batches into one batch. Their `images` are uint8 pixels, or a linear probe's float features. */
-export function joinedBatch(microBatches: readonly TrainingBatch[]): TrainingBatch {
-  const parts = microBatches.map(({ images }) => images);
-  return {
-    images: parts.every((part) => part instanceof Float32Array)
-      ? concatenatedFloats(parts)
-      : Uint8Array.from(Buffer.concat(parts as Uint8Array[])),
-    labels: concatenatedLabels(microBatches),
-    items: Int32Array.from(microBatches.flatMap(({ items }) => [...items])),
-    teacher: teacherEmbeddings(microBatches),
-  };
+/** Concatenates the micro-batches' `images`, which are uint8 pixels, or a linear probe's float features. */
+export function concatenatedImages(batches: readonly TrainingBatch[]): TrainingBatch['images'] {
+  const parts = batches.map(({ images }) => images);
+  if (parts.length === 1) return parts[0] as TrainingBatch['images'];
+  return parts.every((part) => part instanceof Float32Array)
+    ? concatenatedFloats(parts)
+    : Buffer.concat(parts as Uint8Array[]);
+}
+
+/** Each graph takes one micro-batch, or all of this rank's if SyncBatchNorm or `batch.keepActivations` needs them at once. */
+export function batchesByGraph(
+  plan: TrainingPlan,
+  microBatches: readonly TrainingBatch[],
+): (readonly TrainingBatch[])[] {
+  return plan.samplesInGraph === plan.microBatchSize ? microBatches.map((batch) => [batch]) : [microBatches];
 }

@@ -1,5 +1,4 @@
-// Builds the inputs of a step's gradient graphs. Each takes one
-// micro-batch, or all of this rank's if SyncBatchNorm or `batch.keepActivations` needs them at once.
+// Builds the inputs of a step's gradient graphs, besides the images.
 import type { Group } from '@circlet/collective';
 import type { DeviceTensor, HostArray } from '@circlet/tensorflow';
 import { BatchShapeError } from '../errors.ts';
@@ -8,29 +7,28 @@ import { sampleHead } from '../objective/head-sample.ts';
 import { PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
 import type { TrainingPlan } from '../plan/training-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
+import type { BatchFeed } from './batch-feed.ts';
 import type { CachedGradients, CacheInputs, Waited } from './gradient-cache.ts';
 import { HEAD_ROWS, LOSS_SCALE } from './gradient-programs.ts';
-import { concatenatedLabels, joinedBatch, teacherEmbeddings } from './host-arrays.ts';
+import { batchesByGraph, concatenatedLabels, teacherEmbeddings } from './host-arrays.ts';
 
 export interface StepInputs extends CacheInputs {
-  /** There is one batch for each graph. */
-  readonly batches: readonly TrainingBatch[];
+  /** The micro-batches of each graph. */
+  readonly batches: readonly (readonly TrainingBatch[])[];
 }
 
 /** All-gathers the labels and the teacher's embeddings, if a loss over the global batch needs them. */
 export async function gatherStepInputs(
   { plan, group, waited: awaitAndTime }: { plan: TrainingPlan; group: Group | null; waited: Waited },
   microBatches: readonly TrainingBatch[],
+  feed: BatchFeed,
   step: number,
   signal: AbortSignal | undefined,
 ): Promise<StepInputs> {
+  assertHasTeacher(microBatches, plan);
   // The step blocks on these all-gathers, so they take the urgent stream. `rowCounts` has each rank's sample count.
   const options = { lane: 'urgent' as const, ...(signal && { signal }) };
-  const batches = plan.samplesInGraph === plan.microBatchSize ? microBatches : [joinedBatch(microBatches)];
-  let labels = concatenatedLabels(batches);
-  if (plan.gathering !== 'none' && group !== null) {
-    labels = await awaitAndTime(group.allGather(labels, plan.rowCounts, { name: 'labels', ...options }));
-  }
+  let labels = await awaitAndTime(feed.labels(group, signal));
 
   // Partial FC draws the rows of the class weights that this step uses, and maps the labels to them.
   const headRows: Record<string, Int32Array> = {};
@@ -43,11 +41,12 @@ export async function gatherStepInputs(
   const teacher: Record<string, Float32Array> = {};
   if (plan.teacher?.loss === 'similarity') {
     const { dimension } = plan.teacher;
-    const local = teacherEmbeddings(batches);
+    const local = teacherEmbeddings(microBatches);
     const counts = plan.rowCounts.map((rows) => rows * dimension);
     teacher[TEACHER] =
       group === null ? local : await awaitAndTime(group.allGather(local, counts, { name: TEACHER, ...options }));
   }
+  const batches = batchesByGraph(plan, microBatches);
   return { batches, labels, headRows, teacher, dropoutSeeds: (graphIndex) => dropoutSeedsOf(plan, step, graphIndex) };
 }
 
@@ -69,13 +68,12 @@ export function inputsOfGraph(
   graphIndex: number,
   lossScale: number,
 ): Record<string, HostArray | DeviceTensor> {
-  const batch = batches[graphIndex] as TrainingBatch;
-  const { images, labels } = batch;
-  const values: Record<string, HostArray> = { images, labels, dropoutSeeds: dropoutSeeds(graphIndex) };
+  const own = batches[graphIndex] ?? [];
+  const values: Record<string, HostArray> = { labels: concatenatedLabels(own), dropoutSeeds: dropoutSeeds(graphIndex) };
   if (plan.recipe.precision === 'fp16') values[LOSS_SCALE] = Float32Array.of(lossScale);
   // With `direct`, this graph all-gathers the embeddings and computes the losses over the global batch itself.
   if (plan.gathering === 'direct') Object.assign(values, { allLabels }, headRows, teacher);
-  if (plan.teacher?.loss === 'cosine') values[TEACHER] = teacherEmbeddings([batch]);
+  if (plan.teacher?.loss === 'cosine') values[TEACHER] = teacherEmbeddings(own);
   if (cached !== null) Object.assign(values, cachedInputs(cached, graphIndex, plan));
   return values;
 }
@@ -92,18 +90,10 @@ function cachedInputs(cached: CachedGradients, graphIndex: number, plan: Trainin
   return { embeddingGradients, [PAIR_LOSS_UPDATES]: isFirst ? lossUpdates : new Float32Array(lossUpdates.length) };
 }
 
-export function assertFitsPlan(microBatches: readonly TrainingBatch[], plan: TrainingPlan): void {
-  const { localMicroBatches, microBatchSize, rank, teacher } = plan;
+function assertHasTeacher(microBatches: readonly TrainingBatch[], { teacher }: TrainingPlan): void {
   if (teacher && microBatches.some((batch) => batch.teacher?.length !== batch.labels.length * teacher.dimension)) {
     throw new BatchShapeError(
       `the recipe has a teacher, so each micro-batch needs its embeddings of ${teacher.dimension} dimensions in \`teacher\``,
-    );
-  }
-  const wrong = microBatches.find(({ labels }) => labels.length !== microBatchSize);
-  if (microBatches.length !== localMicroBatches.count || wrong !== undefined) {
-    const sizes = microBatches.map(({ labels }) => labels.length).join(', ');
-    throw new BatchShapeError(
-      `rank ${rank} expected ${localMicroBatches.count} micro-batches of ${microBatchSize} images, got ${microBatches.length} (${sizes}); ask the sampler for this rank's micro-batches`,
     );
   }
 }

@@ -84,6 +84,6 @@ export function compileNext(store: ProgramStore, needed: readonly StepPrograms[]
   );
   const missing = all.find(({ key }) => !store.has(key));
   if (missing === undefined) return false;
-  store.take(missing.key, missing.compile).prepare();
+  store.take(missing.key, missing.compile).prepare(/* deviceInputs */ ['images']);
   return true;
 }

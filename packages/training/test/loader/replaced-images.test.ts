@@ -73,8 +73,12 @@ epochs: 3`);
     ]) {
       await using data = await openTrainingData(recipe, folder, 2);
       data.deal(own);
+      let peeked: Awaited<ReturnType<typeof data.batches>> | undefined;
       for (let batch = 0; batch < 6; batch++) {
-        await data.batches(batch);
+        const loaded = await data.batches(batch);
+        if (peeked !== undefined) expect(loaded[0]?.images).toBe(peeked[0]?.images);
+        // A batch that is only peeked at may never be trained, so its replacements must not be told yet.
+        peeked = await data.peek?.(batch + 1);
         told.push(...data.takeReplaced());
         expect(data.takeReplaced()).toEqual([]);
       }

@@ -4,6 +4,7 @@ import type { OverrideValue } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { planTraining, type TrainingPlan } from '../../src/plan/training-plan.ts';
+import { Prefetcher } from '../../src/step/batch-feed.ts';
 import { gradientName } from '../../src/step/gradient-programs.ts';
 import { gradientStep } from '../../src/step/gradient-step.ts';
 import { programStore } from '../../src/step/program-store.ts';
@@ -80,7 +81,8 @@ export async function lossAndGradient(batch: FourPoints, numShards: number, numR
       const shards = Array.from({ length: plan.localMicroBatches.count }, (_, i) =>
         shardOf(plan.localMicroBatches.first + i, 4 / numShards, batch),
       );
-      const { tensors, loss, statistics } = await step.run(shards, { step: 0, lossScale: 1, compressionInputs: {} });
+      const options = { step: 0, lossScale: 1, compressionInputs: {}, prefetcher: new Prefetcher(engine) };
+      const { tensors, loss, statistics } = await step.run(shards, options);
       const gradient = await tensors[gradientName('points')]?.read();
       Object.values(tensors).forEach((tensor) => tensor[Symbol.dispose]());
       variable[Symbol.dispose]();

@@ -7,7 +7,7 @@ import type { Group } from '@circlet/collective';
 import { mark, note, pauseLog } from '@circlet/null-gpu';
 import { applyOverrides, parseRecipe, presetText, withBf16Buckets } from '@circlet/recipe';
 import { startRuntime, tensorflowEngine } from '@circlet/tensorflow';
-import { createTrainer, createCommitFlags } from '@circlet/training';
+import { createTrainer, deferredCommitFlags } from '@circlet/training';
 import type { CountedConfiguration, HostTime } from './counts.ts';
 
 /** V8 optimizes the step's JavaScript during these. */
@@ -31,7 +31,12 @@ function groupWithoutPeers(size: number, megabyteUs: number): Group {
   const collectives: Partial<Group> = {
     rank: 0,
     size,
-    allReduce: (buffers, options) => transfer([buffers].flat(), options?.name),
+    async allReduce(buffers, options) {
+      const list = [buffers].flat();
+      await transfer(list, options?.name);
+      // This op also counts the ranks that have loaded their next batch.
+      if (options?.name === 'gradient norm') list[0]?.fill(size, -1);
+    },
     reduceScatter: (all, counts, options) => transfer([all], options?.name).then(() => all.slice(0, counts[0])),
     async allGather(local, counts, options) {
       await transfer([local], options?.name);
@@ -68,9 +73,9 @@ async function runStep(beginPhase: (label: string) => void): Promise<void> {
   // Each slice of the replica consistency check is compiled at its first use, so every step here checks the same one.
   const checked = { step: 0, replica: trainer.replica };
   beginPhase('check');
-  const commitFlags = await createCommitFlags(worldSize, checked, () => ({ stop: false, regroup: false, save: false }));
+  const commitFlags = deferredCommitFlags(worldSize, checked, () => ({ stop: false, regroup: false, save: false }));
   beginPhase('gradients');
-  const pending = await trainer.gradients([microBatch], undefined, commitFlags);
+  const pending = await trainer.gradients([microBatch], undefined, commitFlags, Promise.resolve([microBatch]));
   beginPhase('apply');
   await trainer.apply(pending);
   beginPhase('end');

@@ -2,7 +2,7 @@ import type { Group } from '@circlet/collective';
 import { applyOverrides, parseRecipe, presetText, type Recipe, withBf16Buckets } from '@circlet/recipe';
 import type { MeasuredStep } from '@circlet/prediction';
 import type { Engine } from '@circlet/tensorflow';
-import { createTrainer, type PendingStep, assignMicroBatches, createCommitFlags } from '@circlet/training';
+import { createTrainer, type PendingStep, assignMicroBatches, deferredCommitFlags } from '@circlet/training';
 import { isPairLevel, type StepConfiguration } from './configuration.ts';
 
 /**
@@ -75,8 +75,8 @@ export function trainingStep(
   return {
     async run() {
       const beginMs = performance.now();
-      const commitFlags = await createCommitFlags(size, trainer, () => ({ stop: false, regroup: false, save: false }));
-      const pending = await trainer.gradients(shards, undefined, commitFlags);
+      const commitFlags = deferredCommitFlags(size, trainer, () => ({ stop: false, regroup: false, save: false }));
+      const pending = await trainer.gradients(shards, undefined, commitFlags, Promise.resolve(shards));
       const appliesMs = performance.now();
       await trainer.apply(pending);
       const { loss, gradientNorm, seconds, exchanges } = pending;

@@ -36,3 +36,7 @@ export function firstDifference(actual: ArrayLike<number>, expected: ArrayLike<n
   }
   return -1;
 }
+
+export function isConvolution(event: LogEvent): boolean {
+  return event.kind === 'launch' && event.kernel === 'cudnnBackendExecute';
+}

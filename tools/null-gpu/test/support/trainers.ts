@@ -1,6 +1,6 @@
 import { type Group, memoryGroups } from '@circlet/collective';
 import { applyOverrides, type OverrideValue, parseRecipe, type Recipe } from '@circlet/recipe';
-import { createTrainer, type PendingStep, createCommitFlags, type Trainer } from '@circlet/training';
+import { createTrainer, type PendingStep, deferredCommitFlags, type Trainer } from '@circlet/training';
 import { gpuEngine } from './this-process.ts';
 
 export type Overrides = Readonly<Record<string, OverrideValue>>;
@@ -57,8 +57,8 @@ function createRank(recipe: Recipe, group: Group, options: RankOptions = {}): Ra
   return {
     trainer,
     group,
-    async gradients(signal) {
-      const commitFlags = await createCommitFlags(group.size, trainer, () => ({
+    gradients(signal) {
+      const commitFlags = deferredCommitFlags(group.size, trainer, () => ({
         stop: false,
         regroup: false,
         save: false,

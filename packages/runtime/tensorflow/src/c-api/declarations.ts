@@ -72,6 +72,7 @@ export interface CApi {
   TF_AddInput: Call<[description: Pointer, input: GraphOutput], void>;
   TF_AddInputList: Call<[description: Pointer, inputs: readonly GraphOutput[], count: number], void>;
   TF_AddControlInput: Call<[description: Pointer, operation: Pointer], void>;
+  TF_AddOperationControlInput: Call<[graph: Pointer, operation: Pointer, input: Pointer], void>;
   TF_SetDevice: Call<[description: Pointer, device: string], void>;
   TF_SetAttrString: Call<[description: Pointer, name: string, value: Bytes, bytes: number], void>;
   TF_SetAttrStringList: Call<
@@ -256,6 +257,7 @@ export function declareCApi(declare: Declare): CApi {
     TF_AddInput: ['void', [ptr, output]],
     TF_AddInputList: ['void', [ptr, outputs, int]],
     TF_AddControlInput: ['void', [ptr, ptr]],
+    TF_AddOperationControlInput: ['void', [ptr, ptr, ptr]],
     TF_SetDevice: ['void', [ptr, str]],
     TF_SetAttrString: ['void', [ptr, str, bytes, sizeT]],
     TF_SetAttrStringList: ['void', [ptr, str, strings, koffi.pointer('size_t'), int]],

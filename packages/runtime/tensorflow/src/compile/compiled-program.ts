@@ -70,9 +70,9 @@ export function compileProgram(
       }
     },
 
-    prepare() {
-      const inputSpecs = changingInputs.map(([, spec]) => spec);
-      runner.warmUp(inputSpecs, weightHandles);
+    prepare(deviceInputs = []) {
+      const inputs = changingInputs.map(([name, spec]) => ({ spec, isOnDevice: deviceInputs.includes(name) }));
+      runner.warmUp(inputs, weightHandles);
     },
 
     [Symbol.dispose]: () => runner.removeWhenIdle(frozen),

@@ -6,7 +6,7 @@ import { gpusOf, type Runtime } from '../runtime.ts';
 import { call } from './call.ts';
 import { stringAttribute, typeAttribute } from './graph.ts';
 import { ATTRIBUTE } from '../native-binding.ts';
-import { checked } from '../status.ts';
+import { checked, checkedAsync } from '../status.ts';
 
 /** A device tensor that owns a tensor handle of TensorFlow's eager context. */
 export class NativeTensor implements DeviceTensor {
@@ -46,16 +46,31 @@ export function uploadTensor(runtime: Runtime, spec: TensorSpec, value: HostArra
   return new NativeTensor(runtime, spec, newHandle(runtime, spec.shape, dtypeOf(spec.dtype), value));
 }
 
-/** Copies values to the first GPU, if any. int32 and bool tensors stay on the host, where GPU kernels expect them. */
+/** Returns the first GPU, if any. int32 and bool tensors stay on the host, where GPU kernels expect them. */
+function gpuFor(runtime: Runtime, { dtype }: TensorSpec): string | undefined {
+  return dtype === 'int32' || dtype === 'bool' ? undefined : gpusOf(runtime)[0]?.name;
+}
+
+/** Copies values to the device on which graphs use them. */
 export function placeTensor(runtime: Runtime, spec: TensorSpec, value: HostArray): NativeTensor {
   const { api, context } = runtime;
-  const [gpu] = gpusOf(runtime);
-  const host = uploadTensor(runtime, spec, value);
-  if (gpu === undefined || spec.dtype === 'int32' || spec.dtype === 'bool') return host;
-  // The host tensor is freed once the GPU has its copy.
-  using source = host;
+  const gpu = gpuFor(runtime, spec);
+  if (gpu === undefined) return uploadTensor(runtime, spec, value);
+  using host = uploadTensor(runtime, spec, value);
   const handle = checked(api, 'upload', (status) =>
-    api.TFE_TensorHandleCopyToDevice(source.handle, context, gpu.name, status),
+    api.TFE_TensorHandleCopyToDevice(host.handle, context, gpu, status),
+  );
+  return new NativeTensor(runtime, spec, handle);
+}
+
+/** Works like {@link placeTensor}. The copy waits for the kernels that are queued, and does so on a pool thread. */
+export async function placeTensorAsync(runtime: Runtime, spec: TensorSpec, value: HostArray): Promise<NativeTensor> {
+  const { api, context } = runtime;
+  const gpu = gpuFor(runtime, spec);
+  if (gpu === undefined) return uploadTensor(runtime, spec, value);
+  using host = uploadTensor(runtime, spec, value);
+  const handle = await checkedAsync<Pointer>(api, 'upload', (status, done) =>
+    api.TFE_TensorHandleCopyToDevice.async(host.handle, context, gpu, status, done),
   );
   return new NativeTensor(runtime, spec, handle);
 }

@@ -6,7 +6,7 @@ import { RunAbandonedError } from '../errors.ts';
 import { gpusOf, type Runtime, usesOneDnn } from '../runtime.ts';
 import { checked } from '../status.ts';
 import { callAsync, type CallOptions } from './call.ts';
-import { uploadTensor } from './device-values.ts';
+import { type NativeTensor, placeTensorAsync, uploadTensor } from './device-values.ts';
 import { stringAttribute } from './graph.ts';
 import { type HostQueue, hostQueue } from './host-queue.ts';
 import { createCollectiveServer, type CollectiveServer, unlessAborted } from './collective-server.ts';
@@ -21,6 +21,12 @@ const SINGLE_RANK: Collectives = {
   allGather: (_op, local) => Promise.resolve(local.slice()),
   reduceScatter: (_op, all) => Promise.resolve(all.slice()),
 };
+
+/** Describes an input, for a call with zeros in its place. */
+interface DummyInput {
+  readonly spec: TensorSpec;
+  readonly isOnDevice: boolean;
+}
 
 interface RunControls {
   /** This is aborted with the error that ends the run. */
@@ -86,7 +92,7 @@ export class FunctionRunner {
       let releaseThreads = noop;
       try {
         if (!mayOverlap) await previous;
-        releaseThreads = await threadBudget.take(this.#numThreads, stop.signal);
+        if (options.isNested !== true) releaseThreads = await threadBudget.take(this.#numThreads, stop.signal);
         return await this.#execute(inputs, options, { stop: stop.signal, cancellation, fail });
       } finally {
         releaseThreads();
@@ -100,8 +106,8 @@ export class FunctionRunner {
   }
 
   /** Lets TensorFlow optimize the graph in the background, unless a pending call already does. */
-  warmUp(inputSpecs: readonly TensorSpec[], variables: readonly Pointer[]): void {
-    if (this.#pendingCalls === null) this.#setPending(this.#dryRun(inputSpecs, variables));
+  warmUp(inputs: readonly DummyInput[], variables: readonly Pointer[]): void {
+    if (this.#pendingCalls === null) this.#setPending(this.#dryRun(inputs, variables));
   }
 
   /** Frees the function, its queues and its frozen weights as soon as TensorFlow has returned from all calls. */
@@ -150,13 +156,16 @@ export class FunctionRunner {
   }
 
   /** Makes a call that is already cancelled, so TensorFlow optimizes the graph and creates kernels, but runs none. */
-  async #dryRun(inputSpecs: readonly TensorSpec[], variables: readonly Pointer[]): Promise<void> {
+  async #dryRun(inputs: readonly DummyInput[], variables: readonly Pointer[]): Promise<void> {
     const { api, threadBudget } = this.#runtime;
-    const dummyInputs = inputSpecs.map((spec) => uploadTensor(this.#runtime, spec, zerosOf(spec)));
+    const dummyInputs: NativeTensor[] = [];
     const releaseThread = await threadBudget.take(1, new AbortController().signal);
     const cancellation = api.TFE_NewCancellationManager();
     api.TFE_CancellationManagerStartCancel(cancellation);
     try {
+      for (const { spec, isOnDevice } of inputs) {
+        dummyInputs.push(await (isOnDevice ? placeTensorAsync : uploadTensor)(this.#runtime, spec, zerosOf(spec)));
+      }
       await this.#call([...dummyInputs.map(({ handle }) => handle), ...variables], cancellation);
     } finally {
       dummyInputs.forEach((tensor) => tensor[Symbol.dispose]());

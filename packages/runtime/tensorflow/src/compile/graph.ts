@@ -39,7 +39,7 @@ export interface RecordedOp {
   readonly type: string;
   readonly inputs: readonly InputGroup[];
   readonly attributes: readonly OpAttribute[];
-  readonly predecessors: readonly Pointer[];
+  predecessors: readonly Pointer[];
   /** Adds a copy of a source op (a constant or a placeholder) to another graph. Ops with inputs lack this. */
   readonly addSource?: (graph: Graph) => GraphNode;
   /** The type, shape and values of a small constant. */
@@ -126,6 +126,12 @@ export class Graph {
       });
     }
     return operation;
+  }
+
+  /** Makes a recorded op wait for another op, which may have been added later. */
+  addControlEdge(from: Pointer, to: RecordedOp): void {
+    this.api.TF_AddOperationControlInput(this.pointer, to.operation, from);
+    to.predecessors = [...to.predecessors, from];
   }
 
   /** Adds a constant. Small equal ones share a node, because tfjs creates the same ones thousands of times. */

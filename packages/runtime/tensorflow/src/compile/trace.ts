@@ -51,6 +51,8 @@ export interface TraceOptions extends Pick<ProgramDefinition, 'precision' | 'can
   readonly directConvolutions?: ReadonlySet<string>;
   /** Whether `freeze` will fold constant weights into the graph, as `torch.jit.freeze` does. Default: false. */
   readonly isFrozen?: boolean;
+  /** Whether `orderBuckets` will add control edges, for which it needs the list of ops. */
+  readonly ordersBuckets?: boolean;
 }
 
 /** A 3×3 convolution that Winograd's algorithm can compute, tile by tile and with fewer multiplications. */
@@ -108,7 +110,7 @@ export class Trace implements TensorBinding {
 
   constructor(api: CApi, options: TraceOptions, callbacks: TraceCallbacks) {
     const { cancellable = true, xla = false, directConvolutions = new Set<string>(), isFrozen = false } = options;
-    this.graph = new Graph(api, /* isRecorded */ xla || isFrozen);
+    this.graph = new Graph(api, /* isRecorded */ xla || isFrozen || options.ordersBuckets === true);
     this.isFrozen = isFrozen;
     this.cancellation = new CancellationPoints(this.graph, cancellable);
     this.recomputation = new Recomputation((op, predecessors, original) => this.#addOp(op, predecessors, original));

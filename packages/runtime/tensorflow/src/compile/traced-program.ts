@@ -6,6 +6,7 @@ import { DT, dtypeOf } from '../dtypes.ts';
 import type { ElementType, ProgramDefinition, ProgramScope, TensorSpec } from '../engine.ts';
 import { DeviceError, ProgramDefinitionError } from '../errors.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
+import { orderBuckets } from './bucket-order.ts';
 import type { Graph, GraphNode } from './graph.ts';
 import { guarded, type TracePosition, tracePosition } from './guards.ts';
 import { CollectiveGraph, type CollectiveNode, startOrder } from './collective-graph.ts';
@@ -83,6 +84,7 @@ export function traceProgram(
     const updates = variableAccess.finish();
     const collectiveOrder = firstTrace?.collectiveOrder ?? collectiveStartOrder(trace, collectiveGraph);
     const collectives = collectiveOrder.map((index) => collectiveGraph.ops[index] as CollectiveNode);
+    if (gpusOf(runtime).length > 0 && definition.ports) orderBuckets(trace.graph, collectives);
     const hash = firstTrace?.hash ?? trace.hash();
     const collectiveQueues = collectives.flatMap((op) => [op.outbound, op.inbound]);
     const { queue, last: lastCancellationOps } = trace.cancellation;
@@ -122,6 +124,7 @@ function newTrace(
       emulatesBf16: runtime.emulatesBf16,
       xla: definition.xla ?? false,
       directConvolutions,
+      ordersBuckets: definition.ports && !isOnCpu,
       isFrozen: definition.frozenInputs !== undefined && definition.precision === 'fp32' && isOnCpu,
     },
     { where: () => codeLocation.where(), readEager: (id) => readEager(runtime, tfjs, id) },

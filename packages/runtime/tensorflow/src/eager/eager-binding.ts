@@ -1,9 +1,8 @@
 import type { Pointer } from '../c-api/declarations.ts';
-import { nameOperation } from '../c-api/recorded-calls.ts';
 import { DT } from '../dtypes.ts';
 import { listLength, type TensorBinding, type TensorMetadata, type TensorValues } from '../native-binding.ts';
 import type { Runtime } from '../runtime.ts';
-import { checked, throwIfFailed } from '../status.ts';
+import { checked, checkedAsync, throwIfFailed } from '../status.ts';
 import { HandleTable } from './handle-table.ts';
 import { newHostTensor, readHostTensor } from './host-tensor.ts';
 import { setEagerAttribute } from './op-attributes.ts';
@@ -103,22 +102,13 @@ export function readHandleSync({ api }: Runtime, handle: Pointer): ReturnType<ty
 
 /** Copies a handle's values to the host, and waits for the device on a libuv pool thread. */
 export async function readHandle({ api }: Runtime, handle: Pointer): Promise<ReturnType<typeof readHostTensor>> {
-  const status = api.TF_NewStatus();
+  const tensor = await checkedAsync<Pointer>(api, 'read', (status, done) =>
+    api.TFE_TensorHandleResolve.async(handle, status, done),
+  );
   try {
-    nameOperation('read'); // This labels the call in the report of a native crash.
-    const tensor = await new Promise<Pointer>((resolve, reject) => {
-      api.TFE_TensorHandleResolve.async(handle, status, (error, result) =>
-        error === null ? resolve(result) : reject(error),
-      );
-    });
-    throwIfFailed(api, 'read', status);
-    try {
-      return readHostTensor(api, tensor);
-    } finally {
-      api.TF_DeleteTensor(tensor);
-    }
+    return readHostTensor(api, tensor);
   } finally {
-    api.TF_DeleteStatus(status);
+    api.TF_DeleteTensor(tensor);
   }
 }
 

@@ -50,6 +50,12 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend, functions: 
     const strides = attrs['strides'] ?? (attrs['begin'] as number[]).map(() => 1);
     return original({ ...call, attrs: { ...attrs, strides } });
   });
+  // PadV2 takes its fill value in host memory, so a GPU would first copy that constant back and wait for it.
+  overrideKernel(tf.PadV2, (original) => (call) => {
+    const trace = tfjs.activeProgram()?.trace;
+    const isGpuOp = trace !== undefined && trace.xla.openCluster === undefined && gpusOf(runtime).length > 0;
+    return isGpuOp && Object.is(call.attrs?.['constantValue'], 0) ? kernelFunction(padWithZeros)(call) : original(call);
+  });
   // Each of these calls registers wrappers around the kernels so far, so the last one's wrappers run first.
   overrideDepthwiseKernel();
   stridedPointwiseKernels();
@@ -117,6 +123,13 @@ const round: Kernel = ({ x }, _attributes, backend) => {
   return input.dtype === 'int32'
     ? tf.clone(input)
     : backend.executeSingleOutput('Round', [typeAttribute('T', backendType(input.dtype))], [input]);
+};
+
+const padWithZeros: Kernel = ({ x }, attributes, backend) => {
+  const input = x as tf.TensorInfo;
+  const paddings = tf.tensor2d(attributes['paddings'] as number[][], [input.shape.length, 2], 'int32');
+  const types = [typeAttribute('T', backendType(input.dtype)), typeAttribute('Tpaddings', DT.INT32)];
+  return backend.executeSingleOutput('Pad', types, [input, paddings]);
 };
 
 /** tfjs-node's kernel reads the indices to check them, which a trace cannot. TensorFlow checks them at run time. */
