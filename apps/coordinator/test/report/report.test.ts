@@ -51,7 +51,7 @@ describe('coordinator:report', () => {
     const page = readFileSync(join(out, 'index.html'), 'utf8');
     expect(page).toContain('<th scope="row">another</th><td>256</td>');
     expect(page).toContain('<th scope="col">γ=256</th>');
-    expect(page).toMatch(/<code>losses\[0\]\.gamma<\/code><\/th><td><code>80<\/code><\/td><td><code>256<\/code>/);
+    expect(page).toMatch(/<code>losses\.0\.gamma<\/code><\/th><td><code>80<\/code><\/td><td><code>256<\/code>/);
     expect(page).not.toContain('<code>seed</code>');
   });
 

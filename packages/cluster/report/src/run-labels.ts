@@ -32,7 +32,8 @@ export function sweptKeys(runs: readonly RunFacts[]): SweptKey[] {
 }
 
 function shortNameOf(key: string): string {
-  const [last = '', parent = ''] = key.split('.').reverse();
+  // The position in a list, as in `losses.0.gamma`, counts as part of the list's name.
+  const [last = '', parent = ''] = key.split(/\.(?!\d+\b)/).reverse();
   if (last === 'kind') return parent.startsWith('losses') ? 'loss' : parent;
   const isSymbol = parent.startsWith('losses') && Object.hasOwn(SYMBOLS, last);
   return isSymbol ? (SYMBOLS[last] ?? last) : last;
