@@ -120,11 +120,11 @@ describe('the failover state file', () => {
     const old = stateFile(folder, 1, RELEASE, silent);
     old.write(state(1));
     claimIncarnation(folder, 2, state(1), RELEASE);
-    expect(() => old.write(state(2))).toThrow(failure('CIRCLET_COORDINATOR_SUPERSEDED', 2, 1));
+    expect(() => old.write(state(2))).toThrow(failure('CIRCLET_COORDINATOR_SUPERSEDED', 'coordinator 2'));
     expect(readState(folder, RELEASE).state.membership.step).toBe(1);
     // The second one was killed as well, while the first was still stopped.
     claimIncarnation(folder, 3, state(1), RELEASE);
-    expect(() => old.write(state(2))).toThrow(failure('CIRCLET_COORDINATOR_SUPERSEDED', 3, 1));
+    expect(() => old.write(state(2))).toThrow(failure('CIRCLET_COORDINATOR_SUPERSEDED', 'coordinator 3'));
     expect(names()).toEqual(['coordinator-3.state']);
   });
 

@@ -138,7 +138,7 @@ describe('observeStragglers', () => {
     };
     rounds(0, 5, 0.9);
     expect(warnings).toEqual([naming('rank 1', 'h1', 1.5)]);
-    expect(await metric()).toEqual([{ labels: { straggler: '1', cause: 'compute' }, value: 1.5 }]);
+    expect(await metric()).toEqual([{ labels: { straggler: '1', host: 'h1', cause: 'compute' }, value: 1.5 }]);
     expect(observer.seen).toEqual([
       expect.objectContaining({ rank: 1, cause: 'compute', firstStep: 0, lastStep: null }),
     ]);
