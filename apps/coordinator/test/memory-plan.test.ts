@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import {
   type Decision,
   initialState,
@@ -60,4 +60,56 @@ it('keeps the plan once a step has been applied', () => {
 it('fails the run when no smaller plan is left', () => {
   const last = join(runOut(joined, 'small', 2).state, 'small').state;
   expect(runOut(last, 'small', 0).state.ended?.outcome).toMatchObject({ kind: 'failed', code: OUT_OF_MEMORY });
+});
+
+describe('a failure of XLA', () => {
+  const xlaRetry = { memoryPlans: PLANS, hasStepped: false };
+  const byDefault = { ...joined, settings: { ...joined.settings, xlaRetry } };
+  const stepped = (state: MembershipState, step: number): MembershipState =>
+    receive(state, 'large', { kind: 'progress', body: { step } } as WorkerMessage).state;
+  function failXla(state: MembershipState, id: string): Decision {
+    const body = { code: 'CIRCLET_TENSORFLOW_OPERATION', message: 'remedy', step: 0, userError: false };
+    return receive(state, id, { kind: 'failed', body: { ...body, xlaPlatform: 'A100', summary: 'no engine' } });
+  }
+
+  it('restarts all workers without XLA and from the first memory plan, and does so once', () => {
+    const lean = join(join(runOut(byDefault, 'small', 2).state, 'large').state, 'small').state;
+    const retry = failXla(lean, 'small');
+    expect(sent(retry)).toEqual(['large leftBehind', 'small leftBehind']);
+    expect(retry.state.settings).toMatchObject({ recipe: start.settings.recipe, xlaFailure: { error: 'no engine' } });
+    const rejoined = join(failXla(retry.state, 'large').state, 'large');
+    expect(rejoined.effects[0]).toMatchObject({ body: { withoutXla: true, numShards: 2, memoryPlans: PLANS } });
+    expect(failXla(rejoined.state, 'large').state.ended?.outcome).toMatchObject({ kind: 'failed' });
+  });
+
+  it("is retried until rank 0's second step, and never if the user has asked for XLA", () => {
+    const states = [stepped(byDefault, 40), stepped(stepped(byDefault, 40), 41), joined];
+    expect(states.map((state) => failXla(state, 'small').state.settings.withoutXla)).toEqual([
+      true,
+      undefined,
+      undefined,
+    ]);
+  });
+
+  it.each([
+    { activity: 'compiling', line: 'F0000 00:00:1.0 7 priority_fusion.cc:90] Check failed: fused', isRetried: true },
+    {
+      activity: 'compiling',
+      line: 'F0000 00:00:1.0 7 device_event_mgr.cc:226] Unexpected Event status: 1',
+      isRetried: false,
+    },
+    { activity: 'compiling', line: 'Killed', isRetried: false },
+    { activity: 'opening the data', line: 'F0000 00:00:1.0 7 env.cc:90] Check failed', isRetried: false },
+  ])('is assumed for an abort in $activity with "$line": $isRetried', ({ activity, line, isRetried }) => {
+    const hardware = { device: 'gpu', nativeBf16: true };
+    const members = joined.members.map((member, slot) => ({
+      ...member,
+      activity,
+      join: { ...member.join, slot, hardware },
+    }));
+    const local = { ...byDefault, members, settings: { ...byDefault.settings, restartsWorkers: true } };
+    const { state } = step(local, { kind: 'exited', slot: 1, how: 'crashed', lastLines: [line], nowMs: 0 });
+    expect(state.settings.withoutXla === true).toBe(isRetried);
+    expect(state.restarts).toMatchObject([{ slot: 1, isStarted: false }]);
+  });
 });

@@ -32,6 +32,7 @@ import { attachTeacher } from './teacher.ts';
 import { watchGpus } from './telemetry/gpu-metrics.ts';
 import { measurePeakFlops } from './telemetry/peak-flops.ts';
 import { type WorkerMetrics, workerMetrics } from './telemetry/metrics.ts';
+import { xlaFallback, type XlaFallback } from './xla-fallback.ts';
 
 /** The settings of this host. All others, such as the recipe, come from the coordinator process. */
 export interface BuildOptions {
@@ -70,6 +71,7 @@ export interface BuiltWorker extends AsyncDisposable {
   readonly notes: readonly string[];
   readonly metrics: WorkerMetrics;
   readonly metricsServer: Page;
+  readonly xla: XlaFallback;
   /** @throws PlanTooLargeError if the run should use more gradient accumulation or activation checkpointing */
   assertFitsGpu(): void;
   /** Makes the trainer and the data follow the run's clock, which comes with its checkpoint or from a peer. */
@@ -108,12 +110,15 @@ export async function buildWorker(
   const metrics = workerMetrics();
   metrics.setRun(basename(welcome.runDirectory));
   const { directory } = locateTensorflow();
-  const { deterministic, tf32 } = recipe;
+  const { deterministic, tf32, timestampedAllocator } = recipe;
   const device = selectedDevice();
-  const runtimeOptions = { directory, threads: recipe.threads ?? options.threads, deterministic, tf32 };
+  const threads = recipe.threads ?? options.threads;
+  const runtimeOptions = { directory, threads, deterministic, tf32, timestampedAllocator };
   // Opening a large data set takes minutes. On a GPU, TensorFlow starts first, so that an unusable one fails early.
   // On a CPU it starts when first needed. A process has one runtime, which later `startTensorflow` calls reuse.
   const gpuRuntime = device?.gpu == null ? null : startTensorflow(runtimeOptions);
+  const xla = xlaFallback(gpuRuntime, recipe, welcome);
+  await xla.assertNoKnownFailure();
   const decoders = options.decoders ?? recipe.data.decoders ?? defaultDecoders(device);
   const metricsServer = await serveMetrics(metrics, options.metrics);
   const stopServerAndThrow = async (error: unknown): Promise<never> => {
@@ -174,7 +179,8 @@ export async function buildWorker(
   let clock = UNSHIFTED_CLOCK;
   const trainerOptions = {
     engine,
-    recipe,
+    // Only the trainer sees the fallback, so checkpoints and models keep the recipe as the user wrote it.
+    recipe: welcome.withoutXla === true ? { ...recipe, xla: false } : recipe,
     numClasses: data.split.train.classes.length,
     // The schedule ignores `maxSteps`, so a run that ends early can be continued as if it had not.
     totalSteps: scheduledSteps(recipe, data.sampler.stepsPerEpoch),
@@ -197,6 +203,7 @@ export async function buildWorker(
     arithmetic: deterministic ? arithmeticOf(runtime) : [],
     metrics,
     metricsServer,
+    xla,
     setClock(next = UNSHIFTED_CLOCK) {
       clock = next;
       data.setStepOffset(next.stepOffset);

@@ -36,7 +36,7 @@ type PeerSecurity = Pick<ParticipateOptions, 'rejections' | 'mode'>;
 /** Keeps the opened data and the compiled graphs from one connection to the next. */
 interface WorkerCache {
   worker: BuiltWorker | null;
-  /** The cache key, which is the recipe and the memory settings as JSON. */
+  /** The cache key, which is the recipe, the memory plan and the use of XLA as JSON. */
   builtFor: string;
 }
 
@@ -90,8 +90,8 @@ async function buildAndTrain(
   { rejections, mode }: PeerSecurity,
 ): Promise<void> {
   const { link, welcome } = session;
-  // Before the first step, `precision: auto` and the gradient accumulation may change with the workers that join.
-  const configuration = JSON.stringify([welcome.recipe, welcome.memoryPlans?.[0]]);
+  // Before the first step, `precision: auto`, the gradient accumulation and XLA may change with the workers that join.
+  const configuration = JSON.stringify([welcome.recipe, welcome.memoryPlans?.[0], welcome.withoutXla]);
   if (configuration !== cache.builtFor) {
     await cache.worker?.[Symbol.asyncDispose]();
     cache.worker = null;
@@ -114,7 +114,7 @@ async function buildAndTrain(
   if (gpuName !== '') options.print(`computing on GPU ${gpuId} (${gpuName})`);
   const host = options.host ?? (await hostForPeers(options.coordinator));
   const timeline = welcome.trace ? session.startTimeline() : null;
-  await participate(worker, link, welcome, timeline, { ...options, host, mode, rejections });
+  await participate(worker, link, welcome, timeline, { ...options, host, mode, rejections }).catch(worker.xla.rethrow);
 }
 
 /** Lets the parent process report a crash of this worker to the coordinator. */

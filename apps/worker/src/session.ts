@@ -2,7 +2,7 @@ import { errorText, EXIT } from '@circlet/common';
 import type { ControlBodies } from '@circlet/protocol';
 import { selectedDevice } from '@circlet/tensorflow/hardware';
 import type { ControlLink } from './control/control-link.ts';
-import { failureOf, gpuFailureOf } from './control/failure.ts';
+import { failureOf, gpuFailureOf, proposesRetry } from './control/failure.ts';
 import { LeftBehindError } from './errors.ts';
 import { killSelf } from './kill-self.ts';
 import { type ClockReadings, readClocks } from './telemetry/clock-readings.ts';
@@ -49,15 +49,14 @@ export class Session {
       failure = selectedDevice()?.gpu == null ? failureOf(error) : gpuFailureOf(error, this.welcome);
       this.#timeline?.flush();
       link.send('failed', { ...failure, step: 0 });
-      if (failure.nextMemoryPlan === undefined) this.#warn(errorText(failure));
+      if (!proposesRetry(failure)) this.#warn(errorText(failure));
     } finally {
       // Closing waits for the coordinator's answer to `failed`.
       await link[Symbol.asyncDispose]();
     }
     const code = failure.userError ? EXIT.USAGE : EXIT.FAILURE;
-    if (failure.nextMemoryPlan === undefined) return { kind: 'exit', code };
-    // This worker ran out of GPU memory and proposed settings that need less. If the coordinator has adopted them, it
-    // has dropped all workers, so that they join again.
+    if (!proposesRetry(failure)) return { kind: 'exit', code };
+    // If the coordinator has adopted the proposed settings, it has dropped all workers, so that they join again.
     return this.#rejoinOrExit(failure, code);
   }
 

@@ -40,6 +40,8 @@ export interface Recipe {
   readonly tf32: boolean;
   /** Whether XLA compiles the step. If absent, a non-deterministic GPU run compiles at least some layers and the update. */
   readonly xla?: boolean | undefined;
+  /** Whether GPUs use TensorFlow's experimental timestamped allocator. If absent, they do not. */
+  readonly timestampedAllocator?: boolean | undefined;
   readonly seed: number;
   readonly movingAverage: {
     readonly decay: number;

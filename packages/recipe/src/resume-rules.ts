@@ -249,7 +249,7 @@ export const RESUME_RULES: readonly ResumeRule[] = [
   ...UPDATE_RULES,
   ...DATA_RULES,
   {
-    keys: ['threads', 'data.decoders', 'xla', 'data.detector', 'teacher.model'],
+    keys: ['threads', 'data.decoders', 'xla', 'timestampedAllocator', 'data.detector', 'teacher.model'],
     kind: 'free',
     inPlace: 'host',
     effect: 'This may differ from host to host.',

@@ -249,7 +249,13 @@ const recipe = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'true compiles the forward and backward passes with XLA, between the collective ops. A GPU does so by default for an IResNet in 16 bits without SyncBatchNorm. Otherwise it compiles only PReLU, GELU, LayerNorm, softmax and the optimiser’s update, and false turns that off too.',
+      'true compiles the forward and backward passes with XLA, between the collective ops. A GPU does so by default for an IResNet in 16 bits without SyncBatchNorm. Otherwise it compiles only PReLU, GELU, LayerNorm, softmax and the optimiser’s update, and false turns that off too. If this key is absent and XLA fails in the first step, the run continues as with false.',
+    ),
+  timestampedAllocator: z
+    .boolean()
+    .optional()
+    .describe(
+      "true lets summed gradients return to a GPU while its backward pass still runs, through TensorFlow's experimental timestamped allocator. It loosens the order between CUDA streams, so use it only if doctor --gpus recommends it. CPUs ignore it.",
     ),
   seed: nonNegativeInt
     .max(2 ** 31 - 1)

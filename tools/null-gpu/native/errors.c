@@ -1,4 +1,4 @@
-// Gives names to the errors that the null GPU returns, and to those that NULL_GPU_INIT_ERROR is usually set to.
+// Gives names to the errors that the null GPU returns, and to those that tests usually inject.
 #include "null-gpu.h"
 
 typedef struct {
@@ -14,6 +14,8 @@ static const Error ERRORS[] = {
     {3, "CUDA_ERROR_NOT_INITIALIZED", "initialization error"},
     {ERROR_NO_DEVICE, "CUDA_ERROR_NO_DEVICE", "no CUDA-capable device is detected"},
     {ERROR_INVALID_DEVICE, "CUDA_ERROR_INVALID_DEVICE", "invalid device ordinal"},
+    {700, "CUDA_ERROR_ILLEGAL_ADDRESS", "an illegal memory access was encountered"},
+    {801, "CUDA_ERROR_NOT_SUPPORTED", "operation not supported"},
     {802, "CUDA_ERROR_SYSTEM_NOT_READY", "system not yet initialized"},
     {803, "CUDA_ERROR_SYSTEM_DRIVER_MISMATCH", "system has unsupported display driver / cuda driver combination"},
 };

@@ -15,6 +15,10 @@ describe("TensorFlow's GPU build", () => {
     expect(logs.map(({ gpus }) => gpus)).toEqual([[0]]);
   });
 
+  it('opens the installed NVRTC, so that cuDNN finds it by name', async () => {
+    expect((await ask('finds-nvrtc.mjs', { driverOnly: true })).answer).toEqual([12, 9]);
+  });
+
   it('finds all GPUs', async () => {
     const { answer, logs } = await ask('devices.mjs', { gpus: 3 });
     expect(answer).toEqual(['CPU', 'GPU', 'GPU', 'GPU']);

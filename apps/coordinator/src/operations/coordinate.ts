@@ -146,6 +146,7 @@ function buildJob(
     numShards: numMicroBatches,
     memoryPlans: memoryPlans(recipe, numMicroBatches, 'model.recompute' in flagValues(flags)),
     membership: { ...membershipOptions(recipe, flags, numWorkers, numMicroBatches), isHeadOpen },
+    xlaFailure: resume?.xlaFailure,
     timeouts: parseTimeouts(flags, process.env),
     runs: { root: resolve(flags.runs), path: flags.runDir === undefined ? undefined : resolve(flags.runDir) },
     runUrl: flags.runUrl,

@@ -109,16 +109,26 @@ describe('hangWatch', () => {
     expect(second({}, {})).toEqual([]);
   });
 
-  it('reports a first run that leaves the CPU idle after two minutes, and ends it after twenty', () => {
+  it('reports a first run that leaves the CPU idle within two minutes, and ends it after ten times as long', () => {
     const { second } = watched();
     const told = Array.from({ length: 1_600 }, (_, idleSeconds) =>
       second({}, { phase: 'compiling', idleSeconds }, idleSeconds <= 300 ? 0.2 : 0.01),
     );
     expect(told.flatMap((lines, at) => lines.filter((line) => / /.test(line)).map((line) => [at, line]))).toEqual([
       [5, '1 compiles'],
-      [420, 'busy 1 idle first run, 120 s'],
-      [1_500, 'in vain: busy 1 idle first run, 1200 s'],
+      [402, 'busy 1 idle first run, 102 s'],
+      [1_302, 'in vain: busy 1 idle first run, 1002 s'],
     ]);
+  });
+
+  it('reports an idle second step within two minutes, however long the first one has compiled', () => {
+    const firstReport = (cores: number): number => {
+      const { second, watch } = watched();
+      watch.applied({ ...emptyProgress, seconds: [{ phase: 'apply', seconds: 200 }] });
+      const told = Array.from({ length: 700 }, (_, idleSeconds) => second({}, { phase: 'apply', idleSeconds }, cores));
+      return told.findIndex((lines) => lines.length > 0);
+    };
+    expect([firstReport(0.01), firstReport(1)]).toEqual([102, 600]);
   });
 
   it('takes a validation for a hang when it leaves the CPU idle, or has computed for 20 minutes without progress', () => {

@@ -3,6 +3,7 @@ import { recordPhase } from '@circlet/common';
 import type { ControlBodies, ControlKind } from '@circlet/protocol';
 import type { JoinToken } from '@circlet/security';
 import type { ControlInbox } from './control-inbox.ts';
+import { cpuMeter } from './cpu-meter.ts';
 import { ReliableChannel } from './reliable-channel.ts';
 
 /**
@@ -69,6 +70,7 @@ function startLink(channel: ReliableChannel): { link: ControlLink; heartbeatTime
   const { inbox } = channel;
   let hasSentFinalMessage = false;
   let status = { step: 0, phase: 'joining', shareDone: 0 };
+  const cpuSeconds = cpuMeter();
   let phaseOverride = (): string | null => null;
   const link: ControlLink = {
     send(kind, body) {
@@ -101,8 +103,7 @@ function startLink(channel: ReliableChannel): { link: ControlLink; heartbeatTime
     onPhaseWanted: (override) => (phaseOverride = override),
     sendHeartbeat() {
       const phase = phaseOverride() ?? status.phase;
-      const { user, system } = process.cpuUsage();
-      const usage = { residentBytes: process.memoryUsage.rss(), cpuSeconds: (user + system) / 1e6 };
+      const usage = { residentBytes: process.memoryUsage.rss(), cpuSeconds: cpuSeconds(status.step, phase) };
       link.send('heartbeat', { ...status, phase, ...usage });
     },
     setProgress: (shareDone) => (status = { ...status, shareDone }),

@@ -2,6 +2,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import { gpuMemoryAdvice, LESS_MEMORY, parseStoredRecipe } from '@circlet/recipe';
 import { describeOutOfMemory, isUserError, OutOfMemoryError } from '../errors.ts';
 import { PlanTooLargeError } from '../fit-memory.ts';
+import { DefaultXlaError } from '../xla-fallback.ts';
 
 type Failure = Omit<ControlBodies['failed'], 'step'>;
 
@@ -19,11 +20,18 @@ export function gpuFailureOf(
   { recipe, numShards, memoryPlans = [] }: ControlBodies['welcome'],
 ): Failure {
   if (thrown instanceof PlanTooLargeError) return { ...failureOf(thrown), nextMemoryPlan: thrown.nextMemoryPlan };
+  if (thrown instanceof DefaultXlaError)
+    return { ...failureOf(thrown), xlaPlatform: thrown.platform, summary: thrown.reason };
   if (!isOutOfMemory(thrown)) return failureOf(thrown);
   // A memory plan sets the number of micro-batches and activation checkpointing. The first is in use.
   const [plan = { numShards, checkpointing: false }] = memoryPlans;
   const failure = failureOf(thrown, gpuMemoryAdvice(parseStoredRecipe(recipe), plan));
   return memoryPlans.length > 1 ? { ...failure, nextMemoryPlan: 1, summary: describeOutOfMemory(thrown) } : failure;
+}
+
+/** Returns whether the run may go on with other settings: with less memory, or without XLA. */
+export function proposesRetry({ nextMemoryPlan, xlaPlatform }: Failure): boolean {
+  return nextMemoryPlan !== undefined || xlaPlatform !== undefined;
 }
 
 /**

@@ -3,7 +3,7 @@ import { numElements } from '@circlet/common';
 import { EvaluationError, evaluateRetrieval, scoreDifference } from '@circlet/evaluation';
 import { engineSimilarity, putInitialWeights } from '@circlet/inference';
 import { applyOverrides, parseWrittenRecipe, type Recipe } from '@circlet/recipe';
-import { locateTensorflow, startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
+import { locateTensorflow, startTensorflow, tensorflowEngine, XlaError } from '@circlet/tensorflow';
 import { createTrainer, type Trainer } from '@circlet/training';
 
 /**
@@ -48,8 +48,18 @@ const MIN_TIMINGS = 3;
 
 /** Runs the pretrained backbone on a few images, so that `circlet train` can plan with its measured speed. */
 export async function runTrial(options: TrialOptions): Promise<TrialResult> {
-  const { labels, maxSeconds, threads } = options;
   const recipe = applyOverrides(parseWrittenRecipe(options.recipe, options.plugin), {}, options.precision);
+  try {
+    return await measure(recipe, options);
+  } catch (error) {
+    // The run will meet the same failure, warn of it and turn XLA off, so that is the speed to plan with.
+    if (error instanceof XlaError) return await measure({ ...recipe, xla: false }, options);
+    throw error;
+  }
+}
+
+async function measure(recipe: Recipe, options: TrialOptions): Promise<TrialResult> {
+  const { labels, maxSeconds, threads } = options;
   const engine = tensorflowEngine(startTensorflow({ directory: locateTensorflow().directory, threads }));
   const placeholders = { group: null, numClasses: 1, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 };
   await using trainer = createTrainer({ engine, recipe, ...placeholders });

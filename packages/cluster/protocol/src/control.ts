@@ -47,7 +47,7 @@ export interface ControlBodies {
   readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice'>;
   readonly checkpointSaved: Fields<circlet.control.CheckpointSaved>;
   readonly heartbeat: FieldsWithOptional<circlet.control.Heartbeat, 'cpuSeconds'>;
-  readonly failed: FieldsWithOptional<circlet.control.Failed, 'nextMemoryPlan' | 'summary'>;
+  readonly failed: FieldsWithOptional<circlet.control.Failed, 'nextMemoryPlan' | 'summary' | 'xlaPlatform'>;
   readonly crashed: Fields<circlet.control.Crashed>;
   readonly finished: Fields<circlet.control.Finished>;
   readonly note: Fields<circlet.control.Note>;
@@ -67,7 +67,10 @@ export interface ControlBodies {
   readonly retrievals: Fields<circlet.control.Retrievals>;
   readonly fileRequest: FieldsWithId<circlet.control.FileRequest> & { readonly operation: string };
   readonly fileAnswer: FieldsWithId<circlet.control.FileAnswer>;
-  readonly welcome: FieldsWithOptional<circlet.control.Welcome, 'memoryPlans' | 'isHeadOpen'>;
+  readonly welcome: FieldsWithOptional<
+    circlet.control.Welcome,
+    'memoryPlans' | 'isHeadOpen' | 'withoutXla' | 'xlaFailedOn'
+  >;
   readonly prepare: FieldsWithOptional<circlet.control.Prepare, 'data' | 'allowsChangedImages'>;
   readonly commit: Fields<circlet.control.Commit>;
   readonly abandon: Fields<circlet.control.Abandon>;

@@ -110,6 +110,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     userError: fc.boolean(),
     nextMemoryPlan: u32,
     summary: text,
+    xlaPlatform: text,
   }),
   finished: fc.record({
     step: u32,
@@ -222,6 +223,8 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     dataPath: text,
     runDirectory: text,
     numShards: u32,
+    withoutXla: fc.boolean(),
+    xlaFailedOn: text,
     memoryPlans: fc.array(fc.record({ numShards: u32, checkpointing: fc.boolean() })),
     trace: fc.boolean(),
     memberToken: text,

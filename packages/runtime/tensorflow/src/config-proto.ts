@@ -12,6 +12,11 @@ export interface SessionOptions {
   /** Whether GPU memory is allocated on demand instead of at once, so that processes can share a GPU. Default: true. */
   readonly gpuMemoryGrowth?: boolean;
   /**
+   * Lets a copy to a GPU start while earlier kernels still run, if none of them can use its memory. TensorFlow calls this
+   * allocator experimental. Default: false.
+   */
+  readonly timestampedAllocator?: boolean;
+  /**
    * Turns on XLA's automatic clustering, on CPUs too. Graphs with collective ops may then deadlock
    * (docs/contribute/design-notes.md#gpus-and-xla). Default: false.
    */
@@ -35,6 +40,9 @@ export function checkSessionOptions(options: SessionOptions): void {
 /** This is `Toggle.OFF` of rewriter_config.proto. */
 const OFF = 2;
 
+/** The timestamped allocator records an event after this many ops, to learn which memory they have finished with. */
+const KERNELS_PER_TIMESTAMP = 8;
+
 /**
  * Encodes the few fields of TensorFlow's ConfigProto that Circlet sets. The field numbers are those of config.proto and
  * rewriter_config.proto in tensorflow/core/protobuf.
@@ -47,7 +55,7 @@ export function encodeConfigProto(
   channelsFirst: boolean = false,
   skipsGraphOptimizer: boolean = false,
 ): Uint8Array {
-  const { intraOpThreads, interOpThreads, gpuMemoryFraction, gpuMemoryGrowth = true, xla } = options;
+  const { intraOpThreads, interOpThreads, gpuMemoryFraction, gpuMemoryGrowth = true, timestampedAllocator, xla } = options;
   const writer = protobuf.Writer.create();
   // A field's tag is (number << 3) | wire type. The type is 0 for an integer, 1 for a double and 2 for a message.
   const integer = (field: number, value: number): void => void writer.uint32(field << 3).uint32(value);
@@ -60,11 +68,16 @@ export function encodeConfigProto(
     message(/* graph_options */ 10, () => message(field, writeFields));
   if (intraOpThreads !== undefined) integer(2, intraOpThreads);
   if (interOpThreads !== undefined) integer(5, interOpThreads);
-  if (gpuMemoryFraction !== undefined || gpuMemoryGrowth) {
+  if (gpuMemoryFraction !== undefined || gpuMemoryGrowth || timestampedAllocator === true) {
     // gpu_options
     message(6, () => {
       if (gpuMemoryFraction !== undefined) writer.uint32((1 << 3) | 1).double(gpuMemoryFraction);
       if (gpuMemoryGrowth) integer(4, 1);
+      if (timestampedAllocator !== true) return;
+      message(/* experimental */ 9, () => {
+        integer(5, 1); // timestamped_allocator
+        integer(7, KERNELS_PER_TIMESTAMP); // kernel_tracker_max_interval
+      });
     });
   }
   // Traced graphs have no loops, branches or functions to inline, and already share equal constants. The passes that

@@ -19,13 +19,31 @@ export function preferBundledCompiler(directory: string, env: NodeJS.ProcessEnv 
   env['XLA_FLAGS'] = `${flags} ${DATA_DIR_FLAG}=${JSON.stringify(root)}`.trim();
 }
 
+const NAME_TOOLKIT = `name a CUDA 12 toolkit with XLA_FLAGS=${DATA_DIR_FLAG}=FOLDER`;
+
+/** TensorFlow compiles some of its own GPU kernels with libdevice too, so turning XLA off does not help here. */
+const LACKS_LIBDEVICE = /libdevice not found|JIT compilation failed/;
+
+/** After these errors CUDA's context is unusable. TensorFlow aborts with the last words when an event reports one. */
+const DEVICE_FAULT =
+  /CUDA_ERROR_(ILLEGAL|MISALIGNED|LAUNCH_FAILED|LAUNCH_TIMEOUT|HARDWARE|INVALID_PC|INVALID_ADDRESS|ASSERT|CONTAINED|UNKNOWN|\w*UNCORRECTABLE)|illegal (memory access|instruction)|misaligned address|unspecified launch failure|uncorrectable|Unexpected Event status/;
+
+/** Returns whether a step might work without XLA, given TensorFlow's message about a failure in XLA's part of it. */
+export function mayWorkWithoutXla(message: string): boolean {
+  return !DEVICE_FAULT.test(message) && !LACKS_LIBDEVICE.test(message) && !/out.of.memory/i.test(message);
+}
+
+/** Returns whether a message names an op that compiles or runs a cluster. A shared cluster is a `PartitionedCall`. */
+export function namesXlaOp(message: string): boolean {
+  return /\/xla_(compile|run)\b|\[\[(\{\{node )?PartitionedCall/.test(message);
+}
+
+export const WITHOUT_XLA: string = `XLA could not compile or run the step. Train without it by adding --set=xla=false, or on a GPU ${NAME_TOOLKIT}.`;
+
 /** Returns a remedy if TensorFlow's message says that code could not be compiled at run time, or else null. */
 export function compilerRemedy(message: string): string | null {
-  const nameToolkit = `name a CUDA 12 toolkit with XLA_FLAGS=${DATA_DIR_FLAG}=FOLDER`;
-  // TensorFlow compiles some of its own GPU kernels with libdevice too, so turning XLA off does not help here.
-  if (/libdevice not found|JIT compilation failed/.test(message)) {
-    return `TensorFlow needs CUDA's libdevice to compile GPU kernels. Use the GPU build that Circlet downloads, or ${nameToolkit}.`;
+  if (LACKS_LIBDEVICE.test(message)) {
+    return `TensorFlow needs CUDA's libdevice to compile GPU kernels. Use the GPU build that Circlet downloads, or ${NAME_TOOLKIT}.`;
   }
-  if (!/\/xla_compile\b|\bptxas\b/.test(message)) return null;
-  return `XLA could not compile the step. Train without it by adding --set=xla=false, or on a GPU ${nameToolkit}.`;
+  return /\/xla_compile\b|\bptxas\b/.test(message) ? WITHOUT_XLA : null;
 }

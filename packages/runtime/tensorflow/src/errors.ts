@@ -1,5 +1,5 @@
 import { CircletError, commandLine, readable } from '@circlet/common';
-import { compilerRemedy } from './cuda-compiler.ts';
+import { compilerRemedy, WITHOUT_XLA } from './cuda-compiler.ts';
 
 /**
  * The base class of this package's errors. docs/reference/errors.md has the remedy for each code.
@@ -34,13 +34,22 @@ export class OperationError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_OPERATION';
   readonly operation: string;
   readonly status: number;
+  /** TensorFlow's own message. */
+  readonly reason: string;
 
-  constructor(operation: string, status: number, message: string) {
+  constructor(operation: string, status: number, message: string, remedy: string | null = compilerRemedy(message)) {
     // Only a failed kernel compilation has a remedy. It comes first, because long messages are cut in transit.
-    const remedy = compilerRemedy(message);
     super(`${remedy === null ? '' : `${remedy} `}${operation}: ${message}`);
     this.operation = operation;
     this.status = status;
+    this.reason = message;
+  }
+}
+
+/** XLA could not compile or run its part of a program, for a reason other than a lack of memory or a device fault. */
+export class XlaError extends OperationError {
+  constructor({ operation, status, reason }: OperationError) {
+    super(operation, status, reason, WITHOUT_XLA);
   }
 }
 

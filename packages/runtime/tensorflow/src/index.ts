@@ -21,6 +21,7 @@ export {
   TraceRandomError,
   TraceUnusedError,
   TraceValueError,
+  XlaError,
 } from './errors.ts';
 export { processorHasBf16 } from './hardware/bf16.ts';
 export { type ProductChain, productRate } from './product-rate.ts';

@@ -15,6 +15,7 @@ export interface StartOptions {
   readonly threads: number | undefined;
   readonly deterministic?: boolean;
   readonly tf32?: boolean;
+  readonly timestampedAllocator?: boolean | undefined;
 }
 
 /**
@@ -37,7 +38,8 @@ export function locateTensorflow(): RuntimeLocation {
  *
  * @throws GpuUnusableError with TensorFlow's own reason, and as `startRuntime` does.
  */
-export function startTensorflow({ directory, threads, deterministic, tf32 }: StartOptions): Runtime {
+export function startTensorflow(options: StartOptions): Runtime {
+  const { directory, threads, deterministic, tf32, timestampedAllocator } = options;
   const device = selectedDevice();
   const gpu = device?.gpu ?? null;
   // By default TensorFlow starts a thread for every core that it may run on, whatever the cgroup's quota.
@@ -51,6 +53,7 @@ export function startTensorflow({ directory, threads, deterministic, tf32 }: Sta
       ...(gpu === null ? {} : { interOpThreads: GPU_INTER_OP_THREADS }),
       ...(deterministic === true ? { deterministic } : {}),
       ...(tf32 === true && mayUseTf32() ? { tf32 } : {}),
+      ...(gpu !== null && timestampedAllocator === true ? { timestampedAllocator } : {}),
       ...(gpu === null || gpuHasBf16(gpu.capability) ? {} : { emulateBf16: true }),
     });
   } catch (cause) {

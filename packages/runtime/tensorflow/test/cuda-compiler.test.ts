@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { preferBundledCompiler } from '../src/cuda-compiler.ts';
+import { mayWorkWithoutXla, namesXlaOp, preferBundledCompiler } from '../src/cuda-compiler.ts';
 import { OperationError } from '../src/errors.ts';
 
 const installation = mkdtempSync(join(tmpdir(), 'circlet cuda-'));
@@ -36,4 +36,15 @@ it.each([
   const { message } = new OperationError('apply', 13, reported);
   expect(message).toContain(reported);
   expect([message.includes('xla=false'), message.includes('XLA_FLAGS')]).toEqual([offersNoXla, offersToolkit]);
+});
+
+it.each([
+  ['Failed to determine best cudnn convolution algorithm\n\t [[{{node PartitionedCall_12}}]]', true],
+  ['CUDA_ERROR_INVALID_PTX\n\t [[{{node cluster_3_1/xla_run}}]]', true],
+  ['CUDA_ERROR_ECC_UNCORRECTABLE\n\t [[{{node cluster_3_1/xla_run}}]]', false],
+  ['Out of memory while trying to allocate 9 bytes\n\t [[{{node PartitionedCall_12}}]]', false],
+  ['libdevice not found at ./libdevice.10.bc\n\t [[{{node cluster_0_1/xla_compile}}]]', false],
+  ['No algorithm worked!\n\t [[{{node Conv2D_3}}]]', false],
+])('blames XLA for %j: %s', (message, isBlamed) => {
+  expect(namesXlaOp(message) && mayWorkWithoutXla(message)).toBe(isBlamed);
 });

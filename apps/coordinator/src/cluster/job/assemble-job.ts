@@ -217,7 +217,8 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     return { ...inherited, settings: { ...inherited.settings, ...timeouts } };
   }
   const { numWorkers, local, membership, circletVersion, resumePath, numShards, trace } = options;
-  const { device = 'auto', isPrecisionOpen = false } = options;
+  const { device = 'auto', isPrecisionOpen = false, memoryPlans = [] } = options;
+  const { xla, deterministic } = options.recipe;
   const recipeIn = (precision: 'bf16' | 'fp32'): string => formatJobRecipe(options, precision);
   const settings: MembershipSettings = {
     numWorkers,
@@ -233,7 +234,10 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     ...(options.runUrl === undefined ? {} : { runUrl: options.runUrl }),
     resumePath,
     numShards,
-    memoryPlans: options.memoryPlans ?? [],
+    memoryPlans,
+    // A user who has asked for XLA gets its error instead.
+    ...(xla === undefined && !deterministic ? { xlaRetry: { memoryPlans, hasStepped: false } } : {}),
+    ...(options.xlaFailure === undefined ? {} : { xlaFailure: options.xlaFailure }),
     trace: trace !== null,
     ...timeouts,
   };

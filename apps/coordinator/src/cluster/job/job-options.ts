@@ -2,7 +2,7 @@ import { formatRecipe, type MemoryPlan, type Recipe, type WrittenRecipe, withBf1
 import type { PageAccess } from '@circlet/security';
 import type { PrefixLock } from '@circlet/storage';
 import type { DeviceChoice } from '@circlet/tensorflow/hardware';
-import type { MembershipSettings } from '../membership/state.ts';
+import type { MembershipSettings, XlaFailure } from '../membership/state.ts';
 import type { Timeouts } from '../membership/timeouts.ts';
 import type { RunLock } from '../run-folder/run-lock.ts';
 import type { AccessOptions } from '../security/job-security.ts';
@@ -38,6 +38,8 @@ export interface JobOptions {
   readonly numShards: number;
   /** Micro-batch and activation checkpointing settings, tried until one fits the GPUs. Default: the recipe's own. */
   readonly memoryPlans?: readonly MemoryPlan[];
+  /** The failure of XLA that the resumed run has recorded. */
+  readonly xlaFailure?: XlaFailure | undefined;
   readonly membership: MembershipOptions;
   readonly timeouts: Timeouts;
   /** The folder in which runs are created (`--runs`), and this run's own if `--run-dir` names it. */

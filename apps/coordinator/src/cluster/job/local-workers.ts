@@ -73,7 +73,7 @@ export function startLocalWorkers(
         const reportExit = (): void => {
           if (membership.state.phase === 'ended') return;
           lastLines.forEach((text) => reporter.warn(`worker ${slot}: ${text}`));
-          membership.dispatch({ kind: 'exited', slot, how, nowMs: timeMs() });
+          membership.dispatch({ kind: 'exited', slot, how, lastLines, nowMs: timeMs() });
         };
         // A worker that a signal killed sends no error message, so there is nothing to wait for.
         setTimeout(reportExit, bySignal ? 0 : EXIT_REPORT_DELAY_MS).unref();

@@ -4,7 +4,7 @@ import { parameterCount } from '@circlet/common/internal/rounded';
 import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, type ControlMessage, REFUSED_FILE } from '@circlet/protocol';
 import { type StrangerReason, strangerSentence } from '@circlet/security';
-import { COLLAPSE_ADVICE } from '../output/event-text.ts';
+import { COLLAPSE_ADVICE, XLA_TURNED_OFF } from '../output/event-text.ts';
 import type { ObservedRun } from '../failover/durable-state.ts';
 import { collapseDetector, describeCollapse } from '../health/collapse.ts';
 import { describeProcess } from '../membership/describe.ts';
@@ -263,6 +263,7 @@ export function observeRun(
         metrics.cluster.lost(typeof code === 'string' ? code : 'CIRCLET_COORDINATOR_WORKER_LOST');
       directory.log(event, fields);
       reporter.event(event, fields);
+      if (event === 'xla turned off') reporter.warn(`${XLA_TURNED_OFF} The cause is that ${String(fields['reason'])}`);
     },
     crashed(crash) {
       crashes.push(crash);
@@ -295,6 +296,10 @@ export function observeRun(
       if (plan !== undefined && plan !== before.settings.memoryPlans?.[0]) {
         const chosen = { shards: plan.numShards, activationCheckpointing: plan.checkpointing };
         tryWriting('run.json', () => updateRunJson(directory, chosen));
+      }
+      const { withoutXla, xlaFailure } = after.settings;
+      if (withoutXla !== before.settings.withoutXla) {
+        tryWriting('run.json', () => updateRunJson(directory, { withoutXla, xlaFailure }));
       }
       if (hasCommitted(before, after)) onGenerationStart(after);
       // A run can be resumed from its first checkpoint on, so `runs/latest` now points to it.

@@ -73,6 +73,7 @@ export function writeRunSettings(options: JobOptions, directory: RunDirectory): 
     resumedFrom: checkpointPath === '' ? null : checkpointPath,
     // A restart must match these: --resume as it was typed, and the flags from which `circlet train` chose the recipe.
     ...(options.resumeFlag == null ? {} : { resumeFlag: options.resumeFlag }),
+    xlaFailure: options.xlaFailure,
     chosenWith: options.chosenWith,
     startedAt: new Date().toISOString(),
   };

@@ -89,6 +89,8 @@ export function welcome(state: MembershipState, id: string, join: ControlBodies[
   return send(id, 'welcome', {
     ...predictRank(state, join),
     ...{ job, recipe, runDirectory, numShards, memoryPlans, trace },
+    withoutXla: state.settings.withoutXla === true,
+    xlaFailedOn: state.settings.xlaFailure?.platform ?? '',
     // An empty path means the recipe's data. The token is a secret, so it is filled in only when the message is sent.
     dataPath: '',
     memberToken: '',

@@ -1,5 +1,13 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { type Decision, log, type MembershipState, type MemberState, send } from './state.ts';
+import {
+  type Decision,
+  type Effect,
+  log,
+  type MembershipSettings,
+  type MembershipState,
+  type MemberState,
+  send,
+} from './state.ts';
 
 /**
  * Moves the run to a memory plan that needs less GPU memory, if a worker runs short before the first optimizer step. A
@@ -14,24 +22,28 @@ export function retryWithLessMemory(
   { join: { host } }: MemberState,
   { message, summary, nextMemoryPlan: nextPlanIndex = 0 }: ControlBodies['failed'],
 ): Decision | null {
-  const { settings, members, stopping } = state;
+  const { settings, stopping } = state;
   // The list runs from the plan in use to the smallest, so index 0 means that the worker proposes no change.
   const memoryPlans = settings.memoryPlans?.slice(nextPlanIndex) ?? [];
   const [plan] = memoryPlans;
   if (nextPlanIndex === 0 || plan === undefined || stopping) return null;
   const { numShards, checkpointing } = plan;
   const reason = `a worker on ${host} ${summary || message}`;
+  const chosen = log('memory plan chosen', { microBatches: numShards, activationCheckpointing: checkpointing, reason });
+  return startOver(state, { ...settings, numShards, memoryPlans }, reason, chosen);
+}
+
+/** Tells all workers to join again, so that they get these settings. They lose their weights. */
+export function startOver(
+  state: MembershipState,
+  settings: MembershipSettings,
+  reason: string,
+  event: Effect,
+): Decision {
   return {
-    // No step has been applied. Clearing `hasTrained` makes the run wait for all workers, not just for `minWorkers`.
-    state: {
-      ...state,
-      ...{ phase: 'forming', members: [], hasTrained: false, cause: '' },
-      settings: { ...settings, numShards, memoryPlans },
-    },
-    effects: [
-      ...members.map(({ id }) => send(id, 'leftBehind', { reason })),
-      log('memory plan chosen', { microBatches: numShards, activationCheckpointing: checkpointing, reason }),
-    ],
+    // Clearing `hasTrained` makes the run wait for all workers, not just for `minWorkers`.
+    state: { ...state, phase: 'forming', members: [], hasTrained: false, cause: '', settings },
+    effects: [...state.members.map(({ id }) => send(id, 'leftBehind', { reason })), event],
   };
 }
 

@@ -183,6 +183,12 @@ export interface MembershipSettings {
   readonly numShards: number;
   /** The micro-batch count and activation checkpointing in use, then leaner ones to try until the first step. */
   readonly memoryPlans?: ControlBodies['welcome']['memoryPlans'];
+  /** This is present while the run may still turn XLA off. */
+  readonly xlaRetry?: XlaRetry | undefined;
+  /** Whether the run has turned XLA off, because it failed. */
+  readonly withoutXla?: boolean;
+  /** The last failure of XLA, in this run or in the one that it resumes. */
+  readonly xlaFailure?: XlaFailure | undefined;
   /** Whether workers send a trace of every step. */
   readonly trace: boolean;
   /** The values of --heartbeat-timeout and --hang-timeout. When they are absent, the defaults apply. */
@@ -196,6 +202,20 @@ export interface MembershipSettings {
   readonly buildingSilenceMs: number;
 }
 
+interface XlaRetry {
+  /** All of the run's memory plans, from which it chooses again. */
+  readonly memoryPlans: NonNullable<MembershipSettings['memoryPlans']>;
+  /** Whether rank 0 has reported a step. */
+  readonly hasStepped: boolean;
+}
+
+/** run.json stores this under `xlaFailure`. */
+export interface XlaFailure {
+  /** The GPU model, driver and libraries. It is empty if the worker crashed before it could name them. */
+  readonly platform: string;
+  readonly error: string;
+}
+
 export type MembershipEvent =
   | {
       readonly kind: 'message';
@@ -207,8 +227,14 @@ export type MembershipEvent =
     }
   /** This coordinator has taken over a dead one's state. `alive` lists the slots whose processes still run. */
   | { readonly kind: 'takenOver'; readonly alive: readonly number[]; readonly nowMs: number }
-  /** The process of a worker of this host ended; `how` completes the sentence "rank 1 …". */
-  | { readonly kind: 'exited'; readonly slot: number; readonly how: string; readonly nowMs: number }
+  /** The process of a worker of this host ended; `how` completes the sentence "rank 1 …", and `lastLines` is its last output. */
+  | {
+      readonly kind: 'exited';
+      readonly slot: number;
+      readonly how: string;
+      readonly lastLines?: readonly string[];
+      readonly nowMs: number;
+    }
   /** The connection of a worker ended. */
   | { readonly kind: 'disconnected'; readonly id: string; readonly nowMs: number }
   /** The generation hangs for good. */

@@ -19,6 +19,7 @@ import {
   type WorkerMessage,
 } from './state.ts';
 import { onTick } from './ticking.ts';
+import { afterStep, retryAfterXlaAbort, retryWithoutXla } from './xla-fallback.ts';
 
 /**
  * The state machine of elastic training: returns the next state and the effects of an event. Like torchelastic's
@@ -34,7 +35,7 @@ export function step(state: MembershipState, event: MembershipEvent): Decision {
     case 'takenOver':
       return onTakenOver(state, event.alive, event.nowMs);
     case 'exited':
-      return onExited(state, event.slot, event.how, event.nowMs);
+      return retryAfterXlaAbort(state, event) ?? onExited(state, event.slot, event.how, event.nowMs);
     case 'disconnected':
       return onDisconnected(state, event.id, event.nowMs);
     case 'standstill':
@@ -82,7 +83,7 @@ function onMessage(
     case 'progress':
       return {
         // The message has the optimizer step's zero-based index, and the state counts the applied steps.
-        state: { ...withFinalMemoryPlan(updated), step: Math.max(updated.step, message.body.step + 1) },
+        state: { ...afterStep(withFinalMemoryPlan(updated)), step: Math.max(updated.step, message.body.step + 1) },
         effects: [],
       };
     case 'settled':
@@ -96,10 +97,11 @@ function onMessage(
       const { step, hasFailed, reason } = message.body;
       return { state: updated, effects: [log(`checkpoint ${hasFailed ? 'failed' : 'left out'}`, { step, reason })] };
     }
-    // A lack of GPU memory before the first step is retried. For any other failure the retry returns null.
+    // A lack of GPU memory or a failure of XLA in the first step is retried. Otherwise the retries return null.
     case 'failed':
       return (
         retryWithLessMemory(updated, member, message.body) ??
+        retryWithoutXla(updated, member, message.body) ??
         withGoodbye(id, onFailed(updated, member, nowMs, message.body))
       );
     case 'finished': {

@@ -5,6 +5,8 @@ import { workers as formatWorkers } from '../membership/describe.ts';
 export const COLLAPSE_ADVICE =
   'Lower the learning rate (--lr), lengthen the warm-up, or start from pretrained weights (--pretrained).';
 
+export const XLA_TURNED_OFF = 'XLA failed, so all workers continue with xla=false, which may be slower.';
+
 export type EventDescription = Omit<RunEvent, 'id' | 'timeMs'>;
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -35,6 +37,7 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
       `${asText(microBatches)} micro-batch${microBatches === 1 ? '' : 'es'} in each step. The global batch stays the same.`,
     reason: asText(reason),
   }),
+  'xla turned off': ({ reason }) => ({ kind: 'warning', text: XLA_TURNED_OFF, reason: asText(reason) }),
   'head sharded': ({ workers }) => ({
     text: `The head is large, so it is sharded over ${asText(workers)} workers.`,
   }),

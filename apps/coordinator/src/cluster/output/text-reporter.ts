@@ -30,6 +30,7 @@ const UNPRINTED_EVENTS = new Set([
   'stopping after this step',
   'checkpoint failed',
   'checkpoint left out',
+  'xla turned off',
 ]);
 
 /** Prints a live progress line and one line for each worker in a terminal, and plain lines at intervals elsewhere. */

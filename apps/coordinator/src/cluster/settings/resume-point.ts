@@ -2,6 +2,7 @@ import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { readTextFile, UsageError } from '@circlet/common';
 import { followLatest } from '@circlet/common/system';
+import type { XlaFailure } from '../membership/state.ts';
 import { MAX_WORKERS } from './parse-values.ts';
 import { TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
@@ -18,6 +19,7 @@ export interface ResumePoint {
   readonly workers: number | null;
   /** The run's number of micro-batches in a step, or null if it is unknown. */
   readonly shards: number | null;
+  readonly xlaFailure?: XlaFailure;
 }
 
 /**
@@ -32,7 +34,7 @@ export function resumePoint(text: string, runs: string): ResumePoint {
     if (existsSync(join(folder, 'recipe.yaml')) && (isCheckpoint || holdsCheckpoints(join(folder, 'checkpoints')))) {
       const run = realpathSync(folder);
       const checkpoint = isCheckpoint ? realpathSync(path) : join(run, 'checkpoints');
-      return { checkpoint, run, recipe: trainedRecipeFile(run), ...readRunSize(run) };
+      return { checkpoint, run, recipe: trainedRecipeFile(run), ...readRunJson(run) };
     }
   }
   const other = runWithCheckpoint(runs);
@@ -59,14 +61,19 @@ function holdsCheckpoints(folder: string): boolean {
 }
 
 /** Reads the run's run.json. It gives only defaults, so a damaged file is ignored. */
-function readRunSize(run: string): Pick<ResumePoint, 'workers' | 'shards'> {
+function readRunJson(run: string): Pick<ResumePoint, 'workers' | 'shards' | 'xlaFailure'> {
   const count = (value: unknown): number | null =>
     Number.isInteger(value) && Number(value) > 0 ? Number(value) : null;
   try {
     const text = readTextFile("a run's run.json", join(run, 'run.json'), MAX_REPORT_BYTES);
     const start = JSON.parse(text) as Record<string, unknown>;
     const workers = count(start['workers']);
-    return { workers: (workers ?? 0) <= MAX_WORKERS ? workers : null, shards: count(start['shards']) };
+    const { platform, error } = (start['xlaFailure'] ?? {}) as Record<string, unknown>;
+    return {
+      workers: (workers ?? 0) <= MAX_WORKERS ? workers : null,
+      shards: count(start['shards']),
+      ...(typeof platform === 'string' && typeof error === 'string' ? { xlaFailure: { platform, error } } : {}),
+    };
   } catch {
     return { workers: null, shards: null };
   }

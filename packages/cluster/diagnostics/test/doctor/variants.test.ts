@@ -53,7 +53,7 @@ it('is an error if the recipe fails as it is, and says what works instead', () =
 
 it('tries buckets only on several GPUs, and fp16 only without bf16', () => {
   expect([variantFlags(8, true), variantFlags(1, true), variantFlags(8, false)].map(({ length }) => length)).toEqual([
-    6, 4, 4,
+    7, 5, 5,
   ]);
   expect(variantFlags(8, true).flat()).not.toContain('--precision=fp16');
   expect(variantFlags(8, false).flat()).toContain('--precision=fp16');

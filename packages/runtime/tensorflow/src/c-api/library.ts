@@ -23,6 +23,14 @@ export interface LoadedLibrary {
   readonly allowTf32: (isAllowed: boolean) => boolean;
 }
 
+/** These libraries are opened by name but are on no run path, so on a host with only a driver they must be open already. */
+const UNFINDABLE_LIBRARIES = [
+  // TensorFlow ignores all GPUs without it.
+  'cusolver/lib/libcusolver.so.11',
+  // cuDNN looks in `nvrtc/lib`, and otherwise offers none of the engines that it compiles at run time.
+  'cuda_nvrtc/lib/libnvrtc.so.12',
+];
+
 /**
  * Opens TensorFlow's C API. The libraries are pinned before koffi loads them, because unloading TensorFlow at exit,
  * while its threads still run, crashes the process.
@@ -48,7 +56,7 @@ export function openLibrary(directory: string, logLevel: LogLevel): LoadedLibrar
 function openSharedLibraries(directory: string, logLevel: LogLevel): LibraryHandle[] {
   const framework = findLibrary(directory, 'libtensorflow_framework');
   const main = findLibrary(directory, 'libtensorflow_cc');
-  preloadCusolver(directory);
+  for (const library of UNFINDABLE_LIBRARIES) preload(join(directory, '../nvidia', library));
   withFilteredStderr(logLevel, () => loadAndPin(framework));
   const frameworkLib = koffi.load(framework, { global: true, lazy: true });
   limitLog(frameworkLib, framework, logLevel);
@@ -88,16 +96,11 @@ export function setTf32Switch(libraries: readonly LibraryHandle[], isAllowed: bo
   }
 }
 
-/**
- * TensorFlow ignores all GPUs unless it can open each CUDA library by name. The run path of libtensorflow_framework names every
- * NVIDIA wheel except cuSOLVER's, so on a host with only a driver that library must already be open when TensorFlow asks for it.
- */
-function preloadCusolver(directory: string): void {
-  const path = join(directory, '../nvidia/cusolver/lib/libcusolver.so.11');
+function preload(path: string): void {
   try {
     if (existsSync(path)) loadAndPin(path);
   } catch {
-    // TensorFlow searches the system's libraries next, and logs the reason if it finds none that loads.
+    // The system's libraries are searched next, and TensorFlow logs the reason if it needs one that does not load.
   }
 }
 

@@ -1,8 +1,9 @@
 import type { Pointer } from '../c-api/declarations.ts';
 import { encodeConfigProto } from '../config-proto.ts';
+import { mayWorkWithoutXla, namesXlaOp } from '../cuda-compiler.ts';
 import { DT, numElements } from '../dtypes.ts';
 import type { Collectives, HostArray, Program, ProgramDefinition, RunOptions, TensorSpec } from '../engine.ts';
-import { RunAbandonedError } from '../errors.ts';
+import { OperationError, RunAbandonedError, XlaError } from '../errors.ts';
 import { gpusOf, type Runtime, usesOneDnn } from '../runtime.ts';
 import { checked } from '../status.ts';
 import { callAsync, type CallOptions } from './call.ts';
@@ -14,6 +15,7 @@ import type { TracedProgram } from './traced-program.ts';
 
 const UNLIMITED_CAPACITY = -1;
 const TF_CANCELLED = 1;
+const TF_RESOURCE_EXHAUSTED = 8;
 
 /** The collective ops of a process group with one rank, which return their inputs. */
 const SINGLE_RANK: Collectives = {
@@ -48,6 +50,7 @@ export class FunctionRunner {
   readonly #traced: TracedProgram;
   readonly #programName: string;
   readonly #functionName: string;
+  readonly #usesXla: boolean;
   readonly #callOptions: CallOptions;
   readonly #server: CollectiveServer;
   /** A run blocks one pool thread for the graph, and one for each stream of collective ops. */
@@ -62,6 +65,7 @@ export class FunctionRunner {
     this.#traced = traced;
     this.#programName = definition.name;
     this.#functionName = functionName;
+    this.#usesXla = definition.xla === true;
     this.#callOptions = callOptionsOf(runtime, definition, traced);
     this.#server = createCollectiveServer(runtime, functionName, traced.collectives);
     this.collectives = this.#server.ops;
@@ -178,7 +182,11 @@ export class FunctionRunner {
     const args = [...inputs, ...this.#server.queues];
     if (this.#cancellationQueue !== null) args.push(this.#cancellationQueue.resource);
     const options = { ...this.#callOptions, cancellation };
-    return callAsync(this.#runtime, this.#functionName, args, this.#traced.outputs.length, options);
+    return callAsync(this.#runtime, this.#functionName, args, this.#traced.outputs.length, options).catch(
+      (error: unknown) => {
+        throw this.#usesXla && isXlaFailure(error) ? new XlaError(error) : error;
+      },
+    );
   }
 
   #setPending(calls: Promise<unknown>): void {
@@ -196,6 +204,11 @@ function callOptionsOf(runtime: Runtime, definition: ProgramDefinition, traced: 
   const isSequential = definition.sequential === true && gpusOf(runtime).length === 0;
   const attributes = isSequential ? [stringAttribute('executor_type', 'SINGLE_THREADED_EXECUTOR')] : [];
   return { configProto, attributes };
+}
+
+function isXlaFailure(error: unknown): error is OperationError {
+  if (!(error instanceof OperationError) || [TF_CANCELLED, TF_RESOURCE_EXHAUSTED].includes(error.status)) return false;
+  return namesXlaOp(error.reason) && mayWorkWithoutXla(error.reason);
 }
 
 function noop(): void {}

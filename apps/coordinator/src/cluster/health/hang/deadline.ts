@@ -19,9 +19,14 @@ export interface PhaseDeadlines {
 /** The default of `--hang-timeout`. */
 export const FLOOR_SECONDS: number = DEFAULT_TIMEOUTS.hangTimeoutMs / 1000;
 /** The deadline of a phase that has never run, such as the first validation. */
-export const UNKNOWN_SECONDS = 120;
+const UNKNOWN_SECONDS = 120;
 /** A graph's first run on a GPU may compile for minutes, however fast the steps are. Scoring may compute as long. */
 export const COMPUTING_SECONDS = 1_200;
+/** A graph that runs without using the CPU is not compiling, but waits for its GPU. It is then in one of these phases. */
+export const IDLE_FIRST_RUN = 'idle first run';
+export const IDLE_STEP = 'idle step';
+/** The deadline of those phases and of an idle start. It leaves time to report a hung GPU within two minutes. */
+export const IDLE_SECONDS = 100;
 /** A phase counts as hung after this multiple of its median duration in the last `WINDOW` steps. */
 const DEADLINE_FACTOR = 3;
 const WINDOW = 9;
@@ -70,6 +75,7 @@ export function phaseDeadlines(initialMicroBatches: number = 1, floorSeconds: nu
   };
   const deadlineOf = (phase: string): number => {
     if (phase === 'compiling') return Math.max(floorSeconds, COMPUTING_SECONDS);
+    if (phase === IDLE_FIRST_RUN || phase === IDLE_STEP) return Math.max(floorSeconds, IDLE_SECONDS);
     const typical = typicalSeconds(phase);
     return Math.max(floorSeconds, typical === null ? UNKNOWN_SECONDS : DEADLINE_FACTOR * typical);
   };

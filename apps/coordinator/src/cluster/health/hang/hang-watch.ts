@@ -1,7 +1,14 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { isEvaluating } from '../../membership/timeouts.ts';
 import type { CpuWatch } from './cpu-watch.ts';
-import { COMPUTING_SECONDS, FLOOR_SECONDS, phaseDeadlines } from './deadline.ts';
+import {
+  COMPUTING_SECONDS,
+  FLOOR_SECONDS,
+  IDLE_FIRST_RUN,
+  IDLE_STEP,
+  type PhaseDeadlines,
+  phaseDeadlines,
+} from './deadline.ts';
 import { findHang, type Hang, isMessageLost, type RankStatus, sameCause, SILENT_SECONDS } from './find-hang.ts';
 
 /**
@@ -114,7 +121,7 @@ export function hangWatch(
         const latest = statuses.get(id);
         if (latest === undefined) return [];
         const status = { rank, ageSeconds: (nowMs - latest.atMs) / 1000, whereabouts: latest.whereabouts };
-        return [withCpuUse(status, cpu?.idleSeconds(id) ?? null)];
+        return [withCpuUse(status, cpu?.idleSeconds(id) ?? null, deadlines)];
       });
       reportSlowCompilation(ranks);
       update(findHang(ranks, (phase) => deadlines.seconds(phase), floorSeconds));
@@ -128,11 +135,8 @@ export function hangWatch(
   };
 }
 
-/** A graph's first run that does not use the CPU is not compiling. It gets the deadline of a phase that has never run. */
-const IDLE_FIRST_RUN = 'idle first run';
-
 /** Compiling and evaluating report little progress, so the rank's use of the CPU tells whether they go on. */
-function withCpuUse(status: RankStatus, cpuIdleSeconds: number | null): RankStatus {
+function withCpuUse(status: RankStatus, cpuIdleSeconds: number | null, deadlines: PhaseDeadlines): RankStatus {
   if (cpuIdleSeconds === null) return status;
   const { rank, ageSeconds, whereabouts } = status;
   const { phase } = whereabouts;
@@ -141,6 +145,15 @@ function withCpuUse(status: RankStatus, cpuIdleSeconds: number | null): RankStat
   const isComputing = cpuIdleSeconds === 0 || ageSeconds >= SILENT_SECONDS;
   if (phase === 'compiling' && !isComputing) {
     return { ...status, whereabouts: { ...whereabouts, phase: IDLE_FIRST_RUN, idleSeconds } };
+  }
+  // The second step's deadline comes from the first, which may have compiled for minutes.
+  const isStep = phase === 'gradients' || phase === 'apply';
+  if (
+    isStep &&
+    idleSeconds >= deadlines.seconds(IDLE_STEP) &&
+    deadlines.seconds(phase) > deadlines.seconds(IDLE_STEP)
+  ) {
+    return { ...status, whereabouts: { ...whereabouts, phase: IDLE_STEP } };
   }
   // A process that spins uses the CPU too, so that counts as progress only for a while.
   if (!isEvaluating(phase) || whereabouts.idleSeconds + ageSeconds >= COMPUTING_SECONDS) return status;

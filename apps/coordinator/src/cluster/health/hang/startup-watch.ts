@@ -2,7 +2,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import { describe } from '../../membership/describe.ts';
 import { isTraining, type MembershipState } from '../../membership/state.ts';
 import type { CpuWatch } from './cpu-watch.ts';
-import { longLimitSeconds, UNKNOWN_SECONDS } from './deadline.ts';
+import { IDLE_SECONDS, longLimitSeconds } from './deadline.ts';
 
 /**
  * Watches the time in which nobody trains, because workers open their data, build their graphs or restore a checkpoint.
@@ -42,7 +42,7 @@ export function startupWatch(listeners: StartupListeners, floorSeconds: number, 
       const seconds = (nowMs - lastProgressMs) / 1000;
       const isPermanent = seconds >= longLimitSeconds(floorSeconds);
       const idleSeconds = Math.min(seconds, ...busy.map(({ id }) => cpu.idleSeconds(id) ?? 0));
-      const isHung = isPermanent || idleSeconds >= Math.max(floorSeconds, UNKNOWN_SECONDS);
+      const isHung = isPermanent || idleSeconds >= Math.max(floorSeconds, IDLE_SECONDS);
       if (isHung || wasHung) listeners.lasts(isHung ? seconds : 0);
       if (isHung && first !== undefined) {
         const text = `no worker has made progress for ${seconds.toFixed(0)} s, and ${describe(first)} is in the phase '${first.activity}'`;

@@ -36,7 +36,8 @@ const TOLERANCE = { loss: 0.03, gradientNorm: 0.25 };
 const MIN_SPEEDUP = 1.03;
 
 /**
- * Lists the flags of each variant. The first is the recipe as it is, and each later one relies on less.
+ * Lists the flags of each variant. The first is the recipe as it is. Those that only a GPU can prove follow, and each
+ * later one relies on less.
  *
  * @param hasBf16 - Whether the GPUs compute in bf16, which is then the default.
  */
@@ -44,6 +45,7 @@ export function variantFlags(numGpus: number, hasBf16: boolean): string[][] {
   const [withoutXla, float32Buckets] = ['--set=xla=false', '--set=collective.bf16Buckets=null'];
   return [
     [],
+    ['--set=timestampedAllocator=true'],
     ['--set=xla=true'],
     ...(hasBf16 ? [] : [['--precision=fp16']]),
     [withoutXla],

@@ -96,6 +96,7 @@ export async function runVariant(flags: readonly string[], settings: RunSettings
       else if (event?.event === 'failed') end(event.text ?? 'the run failed');
       // The run would go on with fewer GPUs, or restart the worker.
       else if (event?.event === 'worker lost') end(`a worker was lost: ${event.reason}`);
+      else if (event?.event === 'xla turned off') end(`a run would continue with xla=false, because ${event.reason}`);
       else if (event?.event === 'warning' && warnings.length < MAX_WARNINGS) {
         warnings.push(event.text ?? '');
         onWarning(event.text ?? '');

@@ -1,0 +1,55 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import type { RunOptions } from '../src/index.ts';
+import { circlet, ONE_STEP, trainingFolder } from './support/circlet.ts';
+import { kernelsOf } from './support/this-process.ts';
+
+const TINY = ['--recipe=tiny.yaml', ...ONE_STEP];
+
+/** Only XLA instantiates CUDA graphs. Its autotuning is off, which saves time. */
+function failingXla(status: number): RunOptions {
+  return { failingCall: { name: 'cuGraphInstantiate', status }, env: { XLA_FLAGS: '--xla_gpu_autotune_level=0' } };
+}
+const NOT_SUPPORTED = failingXla(801);
+const ILLEGAL_ADDRESS = failingXla(700);
+
+it('continues on all ranks without XLA, and a resumed run does so at once only on the same platform', async () => {
+  const cwd = trainingFolder();
+  const read = (file: string): string => readFileSync(join(cwd, file), 'utf8');
+  const first = await circlet('coordinator', ['launch', ...TINY], { ...NOT_SUPPORTED, gpus: 2, cwd });
+  expect(first.exitCode, first.stderr).toBe(0);
+  expect((first.stdout + first.stderr).match(/warning: .*xla=false.*CUDA_ERROR_NOT_SUPPORTED/g)).toHaveLength(1);
+  expect(first.logs).toHaveLength(2);
+  expect(JSON.parse(read('run/run.json'))).toMatchObject({
+    withoutXla: true,
+    xlaFailure: { platform: expect.stringMatching(/Null GPU, driver 580\.65\.06.*cuDNN 9\.10/) as string },
+  });
+  for (const file of ['run/recipe.yaml', 'run/model.safetensors']) expect(read(file)).not.toMatch(/\bxla\b/);
+
+  const resume = async (folder: string, machine: RunOptions) => {
+    const flags = [...ONE_STEP, '--resume=run', '--steps=2', `--run-dir=${folder}`];
+    const { exitCode, stdout, stderr, logs } = await circlet('coordinator', ['launch', ...flags], {
+      ...machine,
+      env: NOT_SUPPORTED.env ?? {},
+      gpus: 2,
+      cwd,
+    });
+    expect(exitCode, stderr).toBe(0);
+    const usesXla = logs.some(({ events }) => kernelsOf(events).some((kernel) => kernel.includes('_fusion')));
+    return { usesXla, quotesError: (stdout + stderr).includes('CUDA_ERROR_NOT_SUPPORTED') };
+  };
+  expect(await resume('same', {})).toEqual({ usesXla: false, quotesError: true });
+  expect(await resume('updated', { driverVersion: '580.95.05' })).toEqual({ usesXla: true, quotesError: false });
+});
+
+it.each([
+  { cause: 'the user has asked for XLA', flags: ['--set=xla=true'], machine: NOT_SUPPORTED, text: '--set=xla=false' },
+  { cause: 'the device has a fault', flags: [], machine: ILLEGAL_ADDRESS, text: 'CUDA_ERROR_ILLEGAL_ADDRESS' },
+])('fails if $cause', async ({ flags, machine, text }) => {
+  const cwd = trainingFolder();
+  const { exitCode, stderr } = await circlet('coordinator', ['launch', ...TINY, ...flags], { ...machine, cwd });
+  expect(exitCode).toBe(1);
+  expect(stderr).toContain(text);
+  expect(readFileSync(join(cwd, 'run/run.json'), 'utf8')).not.toContain('withoutXla');
+});
