@@ -2,8 +2,9 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
-import { until } from './support/deadline.ts';
+import { get, until } from './support/deadline.ts';
 import { type EventPattern, matches, parseEvents } from './support/events.ts';
+import { freePort } from './support/free-port.ts';
 import { NX, withoutOuterNx } from './support/nx.ts';
 import { type Place, temporaryPlace } from './support/place.ts';
 import { entries, inTerminal, kill, type RunningProgram, start, untilAllGone, workspace } from './support/program.ts';
@@ -27,11 +28,12 @@ describe('when the terminal closes', () => {
   const [GRACE_MS, OBSERVED_MS] = [1_000, 5_000];
 
   /** Types a line into an interactive shell, and closes its terminal once the run trains. */
-  async function hangUpOn(place: Place, line: string): Promise<RunningProgram> {
+  async function hangUpOn(place: Place, line: string, before?: () => Promise<unknown>): Promise<RunningProgram> {
     const env = { ...withoutOuterNx(), NX_PROCESS_KILL_GRACE_PERIOD: String(GRACE_MS), HISTFILE: '/dev/null' };
     const shell = inTerminal(['bash', '--norc', '--noprofile', '-i'], 200, { cwd: workspace, env });
     shell.type(`${line}\n`);
     await recorded(place, { event: 'training started' });
+    await before?.();
     shell.child.kill('SIGKILL');
     await shell.ended;
     return shell;
@@ -48,20 +50,25 @@ describe('when the terminal closes', () => {
 
   it.each([
     ['circlet', `${process.execPath} ${entries.circlet} launch`, /main\.js launch/],
-    ['npx and Nx', 'npx nx run coordinator:launch', /bin\/nx run/],
-  ])('a run under nohup continues through %s', async (_name, command, outermost) => {
+    ['npx and Nx', 'npx nx run coordinator:launch', /circlet\.js launch/],
+  ])('a run under nohup continues through %s', async (_name, command, program) => {
     using place = temporaryPlace();
     const log = join(place.path, 'log');
     await using shell = await hangUpOn(place, `nohup ${command} ${endless(place).join(' ')} >${log} 2>&1 &`);
-    const survivor = () => shell.processes().findLast(({ command }) => outermost.test(command));
+    const survivor = () => shell.processes().findLast(({ command }) => program.test(command));
     await expectStillTraining(place, shell, () => kill(survivor()?.pid as number, 'SIGTERM'));
     expect(readFileSync(log, 'utf8')).toContain('report/index.html');
     expect(readFileSync(log, 'utf8')).not.toMatch(/warning: .*nohup/);
   });
 
-  it('a run that prints there saves and stops', async () => {
+  it('a run that prints there saves, and tells Prometheus that nobody asked it to stop', async () => {
     using place = temporaryPlace();
-    await using shell = await hangUpOn(place, `npx nx run coordinator:launch ${endless(place).join(' ')} ${JSON_LOG}`);
+    const port = await freePort();
+    const headers = { 'x-prometheus-scrape-timeout-seconds': '10' };
+    const scrape = async () => (await get(`http://127.0.0.1:${port}/metrics`, headers)).text();
+    const flags = [...endless(place), JSON_LOG, `--metrics-port=${port}`].join(' ');
+    await using shell = await hangUpOn(place, `npx nx run coordinator:launch ${flags}`, scrape);
+    await until('the last state', scrape, (page) => /^circlet_run_state.*state="failed"/m.test(page));
     await untilAllGone(shell);
     expect(checkpointsOf(place, 'run')).toHaveLength(1);
   });

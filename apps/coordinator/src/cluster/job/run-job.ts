@@ -126,6 +126,7 @@ function listenForStop(job: Job, reporting: AbortController, caller?: Caller): (
   const { membership, reporter, directory } = job;
   const onStop = (reason: string): void => {
     if (membership.state.phase === 'ended') return reporting.abort(reason);
+    if (reason.endsWith('SIGHUP')) job.metrics.run.failOnStop();
     const what = membership.state.hasTrained
       ? 'The run finishes this step and saves a checkpoint.'
       : 'Nothing is trained yet.';

@@ -12,12 +12,15 @@ export interface RunMetrics {
   changed(before: MembershipState, after: MembershipState): void;
   /** Reports a state that the membership does not know of, such as an error of the coordinator itself. */
   override(state: RunState): void;
+  /** Makes the coming stop count as a failure, because nobody has asked for it. */
+  failOnStop(): void;
 }
 
 export function runMetrics(registry: Registry, isHung: () => boolean): RunMetrics {
   const registers = [registry];
   let latest: MembershipState | null = null;
   let overridden: RunState | null = null;
+  let isStopUnwanted = false;
   let numWanted = 0;
   const info = new Gauge({
     name: 'circlet_run_info',
@@ -35,7 +38,10 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
       const state = overridden ?? (latest === null ? null : runStateOf(latest, isHung()));
       if (state === null) return;
       this.reset();
-      this.set({ state, host: hostname() }, Date.now() / 1000);
+      this.set(
+        { state: isStopUnwanted && state === 'stopped' ? 'failed' : state, host: hostname() },
+        Date.now() / 1000,
+      );
     },
   });
   new Gauge({
@@ -73,6 +79,7 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
       updateHosts(before, after);
       numWanted = nextNumWanted(numWanted, before, after);
     },
+    failOnStop: () => void (isStopUnwanted = true),
     override: (state) => void (overridden = state),
   };
 }

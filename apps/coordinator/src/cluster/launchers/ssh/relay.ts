@@ -34,7 +34,9 @@ type StoredState = TaskState & { readonly process?: Process };
 /** Serves the launcher at the other end of the standard streams, until the task has ended or the launcher is gone. */
 export async function runRelay(): Promise<number> {
   delete process.env[OVER_SSH];
-  const lines = createInterface({ input: process.stdin }).on('close', () => process.exit(EXIT.OK));
+  const lines = createInterface({ input: process.stdin.on('end', () => process.exit(EXIT.OK)) });
+  // An open input would keep this process alive, also after an error.
+  using _input = { [Symbol.dispose]: () => void process.stdin.destroy() };
   let order: Order | undefined;
   const request = await new Promise<RelayRequest>((resolve) => {
     lines.once('line', (first) => {
@@ -51,7 +53,6 @@ export async function runRelay(): Promise<number> {
   } else {
     await relayTask(start, request, () => order);
   }
-  lines.close();
   return EXIT.OK;
 }
 
@@ -137,7 +138,7 @@ function startTask(
     stdio: ['ignore', log, log],
     env: { ...process.env, ...variables, [TASK_VARIABLE]: JSON.stringify({ place, stateFile }) },
   });
-  child.on('exit', (code, signal) => onExit({ code, signal }));
+  child.on('exit', (code, signal) => onExit({ code, signal })).unref();
   return identify(child.pid as number);
 }
 
