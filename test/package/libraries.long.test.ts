@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -89,6 +89,14 @@ describe('a library alone', () => {
       writeFileSync(join(project, `example-${index}.ts`), program);
       return `example-${index}.ts`;
     });
+    if (name === 'loss') {
+      // The lines of the main README leave out what any tfjs program has.
+      const [, lines] = /```ts\n(import \{ circleLoss.*?)```/s.exec(read('README.md')) ?? expect.unreachable();
+      const given = `import * as tf from '@tensorflow/tfjs';
+        declare const model: tf.LayersModel, optimizer: tf.Optimizer, images: tf.Tensor, labels: tf.Tensor;`;
+      writeFileSync(join(project, 'lines.ts'), `${given}\n${lines}`);
+      sources.push('lines.ts');
+    }
     // The declarations of tfjs do not pass a check of libraries.
     const types = others[0]?.startsWith('@types') ? ['--types', 'node'] : ['--skipLibCheck'];
     const options = ['--strict', '--module', 'nodenext', '--target', 'es2022', '--skipDefaultLibCheck', ...types];
@@ -101,6 +109,14 @@ describe('a library alone', () => {
     const entries = Object.keys(exports).filter((path) => !path.endsWith('.json'));
     const imports = entries.map((path) => `import '@circlet/${name}${path.slice(1)}';`);
     await run(project, 'node', ['--input-type=module', '--eval', imports.join('')]);
+    await run(project, 'node', ['--input-type=commonjs', '--eval', `require('@circlet/${name}')`]);
+  });
+
+  it.each(RELEASED)('%s is packed with a README whose links lead to packed files', (name) => {
+    const folder = join('.release', name);
+    const links = [...read(join(folder, 'README.md')).matchAll(/(?:\]\(|src=")(?!https?:|#)([^)"#]+)/g)];
+    const dead = links.filter(([, link = '']) => link.startsWith('..') || !existsSync(join(root, folder, link)));
+    expect(dead.map(([, link]) => link)).toEqual([]);
   });
 });
 

@@ -1,8 +1,8 @@
 // The workspace's private packages are on no registry, so they travel in the dist/node_modules of a package that needs them.
 // npm's own bundleDependencies would also pack their native dependencies, for one platform only, and tfjs-node-gpu, whose kernels
 // the worker's bundle already contains.
-import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, relative, sep } from 'node:path';
 import { manifestOf, ROOT, workspaceDependencies } from '../../../tools/nx-plugin/workspace.mjs';
 
 /** Copies files and folders without the build's own records. Source maps are of use only beside the sources. */
@@ -18,6 +18,21 @@ export function writeManifest(folder, manifest) {
   mkdirSync(folder, { recursive: true });
   const text = JSON.stringify(manifest, (key, value) => (key === '@circlet/source' ? undefined : value), 2);
   writeFileSync(join(folder, 'package.json'), `${text}\n`);
+}
+
+/** Copies a README into a package. A link to a file that the package lacks becomes its path, and such an image is left out. */
+export function writeReadme(from, out) {
+  const isPacked = (link) =>
+    /^(?:https?:|#)/.test(link) || (!link.startsWith('..') && existsSync(join(out, link.split('#')[0])));
+  const pathOf = (link) => relative(ROOT, join(from, link.split('#')[0])).replaceAll(sep, '/');
+  const text = readFileSync(join(from, 'README.md'), 'utf8')
+    .replaceAll(/ *<img src="([^"]+)"[^>]*>\n?/g, (image, link) => (isPacked(link) ? image : ''))
+    .replaceAll('<p>\n</p>\n\n', '')
+    .replaceAll(/\[([^\][]+)\]\(([^)\s]+)\)/g, (whole, words, link) =>
+      isPacked(link) ? whole : `${words} (\`${pathOf(link)}\`)`,
+    );
+  const note = "Paths such as `docs/README.md` name files of Circlet's repository.";
+  writeFileSync(join(out, 'README.md'), `${text}\n${note}\n`);
 }
 
 /** Copies the built workspace packages that the package in `folder` needs into `out`/dist/node_modules. */

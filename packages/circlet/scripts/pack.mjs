@@ -5,7 +5,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { isInWorkspace, manifestOf, ROOT, workspaceDependencies } from '../../../tools/nx-plugin/workspace.mjs';
-import { copyFiles, embedDependencies, stageProgram, writeManifest } from './layout.mjs';
+import { copyFiles, embedDependencies, stageProgram, writeManifest, writeReadme } from './layout.mjs';
 
 const WORKSPACE_KEYS = ['private', 'workspaces', 'scripts', 'devDependencies', 'overrides', 'nx'];
 
@@ -25,15 +25,17 @@ console.log(`Install it with: npm install ${join(destination, tarball)}`);
 /** The root's package.json is the manifest of `circlet`. */
 function layOutProgram() {
   const root = manifestOf(ROOT);
-  copyFiles(ROOT, ['README.md', ...Object.values(root.bin), ...root.files.filter((file) => file !== 'dist')], out);
+  copyFiles(ROOT, [...Object.values(root.bin), ...root.files.filter((file) => file !== 'dist')], out);
   stageProgram(out);
+  writeReadme(ROOT, out);
   return root;
 }
 
 /** A library takes over the outside dependencies of the packages that it embeds. */
 function layOutLibrary(folder) {
   const own = manifestOf(folder);
-  copyFiles(folder, ['README.md', ...own.files], out);
+  copyFiles(folder, own.files, out);
+  writeReadme(folder, out);
   embedDependencies(folder, out);
   const manifests = [...workspaceDependencies(folder).map(manifestOf), own];
   const merged = (kind, excluded = {}) => {

@@ -2,6 +2,9 @@ import { getBackend, type Tensor, type Tensor1D, type Tensor2D, tensor1d } from 
 import type { Labels } from './contract.ts';
 import { LossInputError } from './errors.ts';
 
+/** `model.fit` calls a loss with the targets first and the outputs second, so the errors that this causes end with the hint. */
+const COMPILE_HINT = '. If you gave the loss to model.compile, wrap it in layersLoss(loss)';
+
 /**
  * Checks the ranks, dtypes and sizes of a loss's inputs. It reads no values, so it also works while a graph is traced.
  * The rank must be exact, because labels [B, 1] would broadcast to a loss of 0.
@@ -17,7 +20,8 @@ export function checkedLabels(loss: string, matrixName: string, matrix: Tensor2D
     const remedy = isOneHot
       ? 'if they are one-hot, pass labels.argMax(1)'
       : `squeeze or reshape them to [${matrix.shape[0]}]`;
-    throw new LossInputError(loss, 'labels', `must have rank 1, got ${shapeOf(labels_B)}; ${remedy}`);
+    const hint = labels_B.dtype === 'float32' ? COMPILE_HINT : '';
+    throw new LossInputError(loss, 'labels', `must have rank 1, got ${shapeOf(labels_B)}; ${remedy}${hint}`);
   }
   if (labels_B.dtype !== 'int32') {
     throw new LossInputError(
@@ -85,11 +89,13 @@ export function checkMatrix(loss: string, name: string, matrix: Tensor2D): void 
   if (!isTensor(matrix)) {
     throw new LossInputError(loss, name, 'must be a tensor; make one with tf.tensor2d');
   }
+  const hint = name === 'embeddings' || name === 'logits' ? COMPILE_HINT : '';
   if (matrix.rank !== 2 || matrix.size === 0) {
-    throw new LossInputError(loss, name, `must be a matrix with at least one row and column, got ${shapeOf(matrix)}`);
+    const problem = `must be a matrix with at least one row and column, got ${shapeOf(matrix)}`;
+    throw new LossInputError(loss, name, matrix.rank === 1 ? problem + hint : problem);
   }
   if (matrix.dtype !== 'float32') {
-    throw new LossInputError(loss, name, `must be float32, got ${matrix.dtype}; cast it first`);
+    throw new LossInputError(loss, name, `must be float32, got ${matrix.dtype}; cast it first${hint}`);
   }
 }
 

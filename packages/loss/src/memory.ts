@@ -26,7 +26,9 @@ export function emptyMemory(capacity: number, dimension: number): EmbeddingMemor
  *
  * @throws LossInputError
  * @example
- * const memory = remember(emptyMemory(1024, 2), embeddings, labels);
+ * const old = emptyMemory(1024, 2);
+ * const memory = remember(old, embeddings, labels);
+ * tf.dispose(old);
  * const { loss } = circleLoss()(embeddings, labels, memory);
  */
 export function remember(memory: EmbeddingMemory, embeddings: AnyTensor, labels: Labels): EmbeddingMemory {

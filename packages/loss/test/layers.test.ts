@@ -84,3 +84,24 @@ describe('a layers model', () => {
     expect(() => layersTargets({ outputShape: [null, 4, 4, 8] }, LABELS)).toThrow(REFUSED);
   });
 });
+
+describe.each([
+  ['a pair-level loss', circleLoss()],
+  ['a class-level loss', classCircleLoss()],
+  ['a loss of parts', losses.pairLossOfParts(circleLoss(), { of: 2 })],
+])('%s that is given straight to compile', (_name, loss) => {
+  const model = tf.sequential({ layers: [tf.layers.dense({ inputShape: [16], units: 4 })] });
+  model.compile({ optimizer: 'sgd', loss: loss as never });
+  const batches = (ys: tf.Tensor) => tf.data.generator(() => [{ xs: inputs.clone(), ys: ys.clone() }].values());
+  const fits = {
+    'repeated labels': () => model.fit(inputs, layersTargets(model, LABELS), { verbose: 0 }),
+    'one-hot rows': () => model.fit(inputs, tf.cast(tf.oneHot(labels, 4), 'float32'), { verbose: 0 }),
+    'a data set of labels': () => model.fitDataset(batches(labels), { epochs: 1, verbose: 0 }),
+    'a data set of float labels': () =>
+      model.fitDataset(batches(tf.cast(labels, 'float32')), { epochs: 1, verbose: 0 }),
+  };
+
+  it.each(Object.entries(fits))('names layersLoss when it is trained on %s', async (_targets, fit) => {
+    await expect(fit()).rejects.toThrow('layersLoss');
+  });
+});

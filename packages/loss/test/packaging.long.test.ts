@@ -85,7 +85,7 @@ describe.each([
 
   it("runs the README's programs, with the output it states", async ({ skip }) => {
     const examples = await readmeExamples();
-    expect(examples).toHaveLength(3);
+    expect(examples).toHaveLength(4);
     for (const { program, output } of examples) {
       await ready(skip).write('example.mjs', program);
       expect(await ready(skip).node('example.mjs')).toBe(output);
