@@ -25,7 +25,7 @@ def head(rank):
     dist.all_gather_into_tensor(labels, torch.full((args.images,), rank, dtype=torch.int32))
     maxima = torch.full((2 * size * args.images,), float(rank))
     dist.all_reduce(maxima, dist.ReduceOp.MAX)
-    sums = [torch.ones(length) for length in [3 * size * args.images, 1, 3]]
+    sums = [torch.ones(length) for length in [3 * size * args.images, 4]]
     for values in sums:
         dist.all_reduce(values)
     own = torch.full((args.images * args.dimension,), float(rank))

@@ -30,9 +30,12 @@ export function taskOf(megabytes: number): ReduceTask {
   };
 }
 
+/** The values repeat after this many elements. */
+const PERIOD = 97;
+
 /** Fills in small integers that vary with the index and the rank, so that their sums are exact in float32. */
 export function fillInput(buffer: Float32Array, rank: number): void {
-  for (let index = 0; index < buffer.length; index++) buffer[index] = (rank + 1) * (1 + (index % 97));
+  for (let index = 0; index < buffer.length; index++) buffer[index] = (rank + 1) * (1 + (index % PERIOD));
 }
 
 /**
@@ -42,8 +45,12 @@ export function fillInput(buffer: Float32Array, rank: number): void {
 export function firstWrongSum(buffer: Float32Array, size: number, wire: WireType = 'fp32'): number {
   const ranks = (size * (size + 1)) / 2;
   const tolerance = wire === 'fp32' ? 0 : size * 2 ** -9;
-  for (let index = 0; index < buffer.length; index++) {
-    const sum = ranks * (1 + (index % 97));
+  // Comparing bytes is many times faster than the loop, which then needs to check only the first period.
+  const bytes = Buffer.from(buffer.buffer, buffer.byteOffset, buffer.byteLength);
+  const repeats = bytes.subarray(4 * PERIOD).equals(bytes.subarray(0, -4 * PERIOD));
+  const length = repeats ? Math.min(PERIOD, buffer.length) : buffer.length;
+  for (let index = 0; index < length; index++) {
+    const sum = ranks * (1 + (index % PERIOD));
     // The comparison is negated so that NaN counts as wrong.
     if (!(Math.abs((buffer[index] as number) - sum) <= tolerance * sum)) return index;
   }

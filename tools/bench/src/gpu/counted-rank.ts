@@ -72,7 +72,6 @@ const microBatch = {
 async function runStep(beginPhase: (label: string) => void): Promise<void> {
   // Each slice of the replica consistency check is compiled at its first use, so every step here checks the same one.
   const checked = { step: 0, replica: trainer.replica };
-  beginPhase('check');
   const commitFlags = deferredCommitFlags(worldSize, checked, () => ({ stop: false, regroup: false, save: false }));
   beginPhase('gradients');
   const pending = await trainer.gradients([microBatch], undefined, commitFlags, Promise.resolve([microBatch]));

@@ -106,7 +106,7 @@ export async function countStep(installation: Installation, configuration: Count
 }
 
 function stepCounts(name: string, events: readonly LogEvent[], times: readonly HostTime[]): StepCounts {
-  const step = ['check', 'gradients', 'apply'].flatMap((label) => section(events, label));
+  const step = ['gradients', 'apply'].flatMap((label) => section(events, label));
   const counts = countEvents(step);
   const { memsets, deviceToDevice, deviceToHost, hostToDevice, syncs } = counts;
   const kernels: Record<string, number> = {};

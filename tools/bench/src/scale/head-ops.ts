@@ -7,18 +7,24 @@ export interface HeadShape {
   readonly dimension: number;
 }
 
-/** Runs the ops that carry a few numbers for each image, or for the whole step, and returns whether the sums are right. */
+/** All-gathers the labels, which a run does ahead of the step, and returns whether the result is right. */
+export async function exchangeLabels(group: Group, { images }: HeadShape): Promise<boolean> {
+  const own = new Int32Array(images).fill(group.rank);
+  const labels = await group.allGather(own, each(group.size, images), { name: 'labels', lane: 'urgent' });
+  return labels.at(-1) === group.size - 1;
+}
+
+/** All-reduces a few numbers for each image, and then for the whole step, and returns whether the results are right. */
 export async function exchangeStatistics(group: Group, { images }: HeadShape): Promise<boolean> {
   const { rank, size } = group;
   const lane = 'urgent';
-  const labels = await group.allGather(new Int32Array(images).fill(rank), each(size, images), { name: 'labels', lane });
   const maxima = new Float32Array(2 * size * images).fill(rank);
   await group.allReduce(maxima, { name: 'head/parts', lane, operation: 'max' });
-  const sums = [3 * size * images, 1, 3].map((length) => new Float32Array(length).fill(1));
-  for (const [index, name] of ['head/parts', 'head/squaredNorm', 'gradient norm'].entries()) {
-    await group.allReduce(sums[index] as Float32Array, { name, lane });
-  }
-  return labels.at(-1) === size - 1 && hasOnly(maxima, size - 1) && sums.every((values) => hasOnly(values, size));
+  const sums = new Float32Array(3 * size * images).fill(1);
+  await group.allReduce(sums, { name: 'head/parts', lane });
+  const norms = new Float32Array(4).fill(1);
+  await group.allReduce(norms, { name: 'gradient norm', lane });
+  return hasOnly(maxima, size - 1) && hasOnly(sums, size) && hasOnly(norms, size);
 }
 
 /** All-gathers the embeddings and reduce-scatters their gradient, and returns whether the result is right. */

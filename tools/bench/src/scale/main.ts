@@ -13,6 +13,7 @@ forms make nodes from network namespaces, which needs Linux, root and iproute2.
   --compute-ms=N     the device's time for a step, as doctor --gpus --recipe prints it (default 74)
   --network-rate=N   MB that one worker sends in a second with one core, encrypted (default 415)
   --memory-rate=N    the same through shared memory (default 1830); bench:allreduce measures both
+  --round-trip-us=N  the host's time for a small op that leaves the graph and returns (default 1000)
   --collectives      time a step's collective ops on nodes of eight ranks instead
   --nodes=N          how many of those nodes (default 8)
   --pairs=N          turns of each side (default 5)
@@ -22,7 +23,16 @@ forms make nodes from network namespaces, which needs Linux, root and iproute2.
   --help             this text`;
 
 function parseOptions(args: readonly string[]) {
-  const texts = ['compute-ms', 'network-rate', 'memory-rate', 'nodes', 'pairs', 'peer-python', 'classes'];
+  const texts = [
+    'compute-ms',
+    'network-rate',
+    'memory-rate',
+    'round-trip-us',
+    'nodes',
+    'pairs',
+    'peer-python',
+    'classes',
+  ];
   const flags = readFlags(args, { texts, switches: ['collectives', 'train'], usage: USAGE });
   if (flags === null) return null;
   const options = {
@@ -30,6 +40,7 @@ function parseOptions(args: readonly string[]) {
       deviceSeconds: flags.count('compute-ms', 74) / 1000,
       networkBytesPerSecond: flags.count('network-rate', 415) * 1e6,
       memoryBytesPerSecond: flags.count('memory-rate', 1830) * 1e6,
+      roundTripSeconds: flags.count('round-trip-us', 1000) / 1e6,
     },
     collectives: flags.isSet('collectives'),
     nodes: flags.count('nodes', 8),
@@ -63,17 +74,20 @@ await runBench(parseOptions, USAGE, async ({ speeds, collectives, nodes, pairs, 
     );
   } else {
     console.log(
-      "Counted: the head's hops, and the MB that a node sends. Predicted: the step, and a node's cores for its ops.",
+      "Counted: the head's hops, and the MB that a node sends. Predicted: the device's waits, the step, and a node's cores for its ops.",
     );
-    console.log('GPUs      hops     stats    embed. gradients   step ms     cores');
+    console.log('GPUs      hops     stats    embed. gradients   head ms   tail ms   step ms     cores');
     for (const workers of [8, 16, 32, 64, 128, 256, 512]) {
       const traffic = await countStep(workers, speeds);
       const megabytes = [traffic.statisticsBytes, traffic.embeddingBytes, traffic.gradientBytes].map(
         (bytes) => bytes / 1e6,
       );
-      const stepSeconds = predictStep(workers, speeds);
+      const { stepSeconds, headWaitSeconds, tailWaitSeconds } = predictStep(workers, speeds);
       const predicted =
-        columns([1000 * stepSeconds], 0) + columns([cpuSecondsOfNode(traffic, speeds) / stepSeconds], 1);
+        columns(
+          [headWaitSeconds, tailWaitSeconds, stepSeconds].map((seconds) => 1000 * seconds),
+          0,
+        ) + columns([cpuSecondsOfNode(traffic, speeds) / stepSeconds], 1);
       console.log(`${String(workers).padEnd(4)}${columns([traffic.hops], 0)}${columns(megabytes, 2)}${predicted}`);
     }
   }

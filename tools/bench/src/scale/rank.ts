@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import { bindLanes, connectGroup } from '@circlet/collective';
 import type { RankPlace } from '../rank-processes.ts';
 import type { CollectivesTask } from './collectives.ts';
-import { exchangeEmbeddings, exchangeStatistics, hasOnly } from './head-ops.ts';
+import { exchangeEmbeddings, exchangeLabels, exchangeStatistics, hasOnly } from './head-ops.ts';
 
 const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
 const reply = (answer: object): void => void process.stdout.write(`${JSON.stringify(answer)}\n`);
@@ -28,7 +28,10 @@ async function secondsOf(run: () => Promise<boolean>): Promise<number> {
 
 const buckets = Array.from({ length: task.numBuckets }, () => new Float32Array(task.bucketLength));
 while ((await lines.next()).done !== true) {
-  const head = await secondsOf(async () => (await exchangeStatistics(group, task)) && exchangeEmbeddings(group, task));
+  const head = await secondsOf(
+    async () =>
+      (await exchangeLabels(group, task)) && (await exchangeStatistics(group, task)) && exchangeEmbeddings(group, task),
+  );
   const gradients = await secondsOf(async () => {
     await Promise.all(buckets.map((bucket, index) => group.allReduce(bucket.fill(1), { name: `bucket${index}` })));
     return buckets.every((bucket) => hasOnly(bucket, group.size));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { countStep, cpuSecondsOfNode, predictStep } from '../../src/scale/table.ts';
 
-const SPEEDS = { deviceSeconds: 0.07, networkBytesPerSecond: 4e8, memoryBytesPerSecond: 2e9 };
+const SPEEDS = { deviceSeconds: 0.07, networkBytesPerSecond: 4e8, memoryBytesPerSecond: 2e9, roundTripSeconds: 1e-3 };
 
 it('a sharded head on 64 nodes of 8 takes under 100 hops, and sends what Partial FC must', async () => {
   const { hops, statisticsBytes, embeddingBytes, gradientBytes } = await countStep(512, SPEEDS);
@@ -14,15 +14,21 @@ it('a sharded head on 64 nodes of 8 takes under 100 hops, and sends what Partial
 });
 
 it('a predicted step lasts longer than its passes, and longer on more nodes', () => {
-  expect(predictStep(8, SPEEDS)).toBeGreaterThan(0.07);
-  expect(predictStep(64, SPEEDS)).toBeGreaterThan(predictStep(8, SPEEDS));
+  expect(predictStep(8, SPEEDS).stepSeconds).toBeGreaterThan(0.07);
+  expect(predictStep(64, SPEEDS).stepSeconds).toBeGreaterThan(predictStep(8, SPEEDS).stepSeconds);
 });
 
 it("a predicted step lasts as long as its workers need to send their share of a node's bytes", async () => {
   const slow = { ...SPEEDS, networkBytesPerSecond: 5e7 };
   const traffic = await countStep(32, slow);
   const sendSeconds = traffic.gradientBytes / 8 / slow.networkBytesPerSecond;
-  expect(predictStep(32, slow)).toBeGreaterThan(sendSeconds);
-  expect(predictStep(32, SPEEDS)).toBeLessThan(sendSeconds);
+  expect(predictStep(32, slow).stepSeconds).toBeGreaterThan(sendSeconds);
+  expect(predictStep(32, SPEEDS).stepSeconds).toBeLessThan(sendSeconds);
   expect(cpuSecondsOfNode(traffic, slow)).toBeGreaterThan(8 * sendSeconds);
+});
+
+it('the device waits for the host and the bus however fast the all-reduce is', () => {
+  const { headWaitSeconds, tailWaitSeconds } = predictStep(8, { ...SPEEDS, memoryBytesPerSecond: 1e15 });
+  expect(headWaitSeconds).toBeCloseTo(4 * SPEEDS.roundTripSeconds, 3);
+  expect(tailWaitSeconds).toBeCloseTo(130e6 / 25e9 + SPEEDS.roundTripSeconds, 3);
 });
