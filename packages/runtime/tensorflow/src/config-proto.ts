@@ -7,6 +7,8 @@ export interface SessionOptions {
   readonly intraOpThreads?: number;
   /** The number of ops that may run at the same time. With 0 or by default, TensorFlow chooses. */
   readonly interOpThreads?: number;
+  /** Whether an idle thread looks for work for a while before it sleeps. Default: true, except on a GPU. */
+  readonly threadsSpin?: boolean;
   /** The fraction of each visible GPU's memory to use, from 0 to 1. Default: nearly all. */
   readonly gpuMemoryFraction?: number;
   /** Whether GPU memory is allocated on demand instead of at once, so that processes can share a GPU. Default: true. */
@@ -55,7 +57,15 @@ export function encodeConfigProto(
   channelsFirst: boolean = false,
   skipsGraphOptimizer: boolean = false,
 ): Uint8Array {
-  const { intraOpThreads, interOpThreads, gpuMemoryFraction, gpuMemoryGrowth = true, timestampedAllocator, xla } = options;
+  const {
+    intraOpThreads,
+    interOpThreads,
+    gpuMemoryFraction,
+    gpuMemoryGrowth = true,
+    timestampedAllocator,
+    xla,
+  } = options;
+  const { threadsSpin } = options;
   const writer = protobuf.Writer.create();
   // A field's tag is (number << 3) | wire type. The type is 0 for an integer, 1 for a double and 2 for a message.
   const integer = (field: number, value: number): void => void writer.uint32(field << 3).uint32(value);
@@ -68,6 +78,7 @@ export function encodeConfigProto(
     message(/* graph_options */ 10, () => message(field, writeFields));
   if (intraOpThreads !== undefined) integer(2, intraOpThreads);
   if (interOpThreads !== undefined) integer(5, interOpThreads);
+  if (threadsSpin === false) message(/* experimental */ 16, () => integer(9, 1)); // disable_thread_spinning
   if (gpuMemoryFraction !== undefined || gpuMemoryGrowth || timestampedAllocator === true) {
     // gpu_options
     message(6, () => {

@@ -14,9 +14,14 @@ export function preferBundledCompiler(directory: string, env: NodeJS.ProcessEnv 
   const flags = (env['XLA_FLAGS'] ?? '').trim();
   // A value that does not begin with a dash names a file of flags.
   if (flags.includes(DATA_DIR_FLAG) || /^[^-]/.test(flags)) return;
+  const root = bundledCompiler(directory);
+  if (root !== null) env['XLA_FLAGS'] = `${flags} ${DATA_DIR_FLAG}=${JSON.stringify(root)}`.trim();
+}
+
+/** Returns the folder of the CUDA compiler beside TensorFlow's libraries, or null if they are no GPU build that has one. */
+export function bundledCompiler(directory: string): string | null {
   const root = resolve(directory, '../nvidia/cuda_nvcc');
-  if (!['bin/ptxas', 'nvvm/libdevice/libdevice.10.bc'].every((file) => existsSync(join(root, file)))) return;
-  env['XLA_FLAGS'] = `${flags} ${DATA_DIR_FLAG}=${JSON.stringify(root)}`.trim();
+  return ['bin/ptxas', 'nvvm/libdevice/libdevice.10.bc'].every((file) => existsSync(join(root, file))) ? root : null;
 }
 
 const NAME_TOOLKIT = `name a CUDA 12 toolkit with XLA_FLAGS=${DATA_DIR_FLAG}=FOLDER`;

@@ -4,7 +4,7 @@ import type { CApi, Pointer } from './c-api/declarations.ts';
 import { maxBlockedThreads, threadBudget, type ThreadBudget } from './compile/thread-budget.ts';
 import { encodeConfigProto, checkSessionOptions, type SessionOptions } from './config-proto.ts';
 import { cudaFacts, driverProblem } from './cuda.ts';
-import { preferBundledCompiler } from './cuda-compiler.ts';
+import { bundledCompiler, preferBundledCompiler } from './cuda-compiler.ts';
 import { DeviceError, RuntimeStartedError } from './errors.ts';
 import { processorHasBf16 } from './hardware/bf16.ts';
 import { locateRuntime } from './install/location.ts';
@@ -113,7 +113,9 @@ export function startRuntime(options: RuntimeOptions): Runtime {
     gpu == null ? undefined : { ...gpu, tf32: wantsTf32, directory },
   );
   const blockingThreads = threadBudget(maxBlockedThreads(process.env['UV_THREADPOOL_SIZE']));
-  const configProto = encodeConfigProto(options);
+  // A GPU's ops form a chain, so a spinning thread only takes the next one from the thread that has its data in the cache.
+  const expectsGpu = gpu === undefined ? bundledCompiler(directory) !== null : gpu !== null;
+  const configProto = encodeConfigProto({ threadsSpin: !expectsGpu, ...options });
   const contextOptions = api.TFE_NewContextOptions();
   const context = checked(api, 'TFE_NewContext', (status) => {
     api.TFE_ContextOptionsSetConfig(contextOptions, configProto, configProto.length, status);

@@ -75,6 +75,30 @@ it('writes a value once, however many clones of it are read', async () => {
   expect(calls.map((types) => (types as unknown[]).length)).toEqual([2, 2]);
 });
 
+it('returns a vector in place of its slices, in whatever order and number they are concatenated', async () => {
+  const calls = await callsOf(
+    (x) => {
+      const [matrix, a, b, c, other] = ops.fusible(() => {
+        const squares = tf.square(x);
+        const vector = tf.reshape(squares, [48]);
+        const slices = [0, 16, 32].map((begin) => tf.slice(vector, begin, 16));
+        return [squares, ...slices, tf.slice(tf.neg(vector), 16, 16)];
+      }) as [tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor];
+      const orders = [[a, b, c], [c, a, b, c, a], [a, c, b], [a, b], [a, other, c], [a, a, b, c, a, b, c]]; // prettier-ignore
+      return [matrix, b, ...orders.map((order) => tf.concat(order))];
+    },
+    'fp32',
+    'Tout',
+  );
+  expect(calls.map((types) => (types as unknown[]).length)).toEqual([2]);
+});
+
+it('tells apart the parts of a split', async () => {
+  expect(await callsOf((x) => ops.fusible(() => tf.split(tf.square(x), 2).map((part) => tf.neg(part))))).toHaveLength(
+    1,
+  );
+});
+
 it('leaves clusters with other ops to TensorFlow', async () => {
   const layer = (x: tf.Tensor): tf.Tensor => ops.fusible(() => tf.mul(tf.sin(x), 2));
   expect(await callsOf((x) => [layer(layer(x))])).toEqual([]);

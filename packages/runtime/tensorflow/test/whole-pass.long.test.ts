@@ -8,7 +8,8 @@ import { numbers, testEngine } from './support/engine.ts';
 const engine = testEngine();
 const DEPTH = 5;
 const BLOCK = [[4], [4], [3, 3, 4, 4], [4], [4], [4], [3, 3, 4, 4], [4], [4]];
-const SHAPES = [[3, 5, 5, 4], [3, 3, 4, 4], ...Array.from({ length: DEPTH }, () => BLOCK).flat()];
+// Each channel has enough values for batch norm to sum them in two stages.
+const SHAPES = [[8, 12, 12, 4], [3, 3, 4, 4], ...Array.from({ length: DEPTH }, () => BLOCK).flat()];
 const VALUES = SHAPES.map((shape, seed) => numbers(tf.util.sizeFromShape(shape), seed));
 // The batch norm before the first PReLU has a scale of zero, and others are negative.
 VALUES[5]!.fill(0, 0, 1);

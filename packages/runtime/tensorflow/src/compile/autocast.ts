@@ -5,6 +5,9 @@ import { inputTypes } from './precision.ts';
 import type { Recomputation } from './recomputation.ts';
 import type { XlaClusters } from './xla-clusters.ts';
 
+/** The second operand of these ops is a filter. */
+const FILTER_READERS: ReadonlySet<string> = new Set(['Conv2D', 'Conv2DBackpropInput']);
+
 /** The trace that receives the casts. */
 interface CastTarget {
   readonly graph: Graph;
@@ -52,11 +55,29 @@ export class Autocast {
     const types = inputTypes(op, nodes, this.halfType, this.#fp32ScopeDepth > 0);
     return nodes.map((node, index) => {
       const type = types[index] ?? node.dtype;
+      const isFusedFilter = index === 1 && FILTER_READERS.has(op) && this.#trace.xla.openCluster !== undefined;
+      const isRounded = type === this.halfType && node.dtype !== type;
+      const cast = isFusedFilter && isRounded ? this.#castFilter(node, type) : this.cast(node, type);
       // Emulation rounds to bf16 and widens again at once, so the elementwise ops that follow stay in fp32.
-      return this.#emulatesBf16 && type === DT.BFLOAT16
-        ? this.cast(this.cast(node, DT.BFLOAT16), DT.FLOAT)
-        : this.cast(node, type);
+      return this.#emulatesBf16 && type === DT.BFLOAT16 ? this.cast(cast, DT.FLOAT) : cast;
     });
+  }
+
+  /**
+   * cuDNN reads 16-bit filters as OHWI, so XLA would cast and transpose each one in both passes. This spells out that copy,
+   * so that the backward pass reuses it. The transpose back to HWIO costs nothing, because it only states a layout.
+   */
+  #castFilter(filter_HWIO: GraphNode, dtype: number): GraphNode {
+    const { graph } = this.#trace;
+    const transpose = (node: GraphNode, axes: readonly number[]): GraphNode => {
+      const operands = [node, graph.constant([axes.length], DT.INT32, Int32Array.from(axes))];
+      const attributes = [typeAttribute('T', dtype), typeAttribute('Tperm', DT.INT32)];
+      return this.#trace.runUncast('Transpose', attributes, operands, 1)[0] as GraphNode;
+    };
+    const key = `${castKey(graph.uncloned(filter_HWIO), dtype)} OHWI`;
+    const filter_OHWI = this.#castCache.get(key) ?? transpose(this.cast(filter_HWIO, dtype), [3, 0, 1, 2]);
+    this.#castCache.set(key, filter_OHWI);
+    return transpose(filter_OHWI, [1, 2, 3, 0]);
   }
 
   /** tfjs sets an op's type attribute `T` to float32. This corrects it if the operands were cast to 16 bits. */
@@ -76,7 +97,7 @@ export class Autocast {
   cast(node: GraphNode, dtype: number): GraphNode {
     if (node.dtype === dtype) return node;
     // Each cluster of XLA gets its own cast to float32, and in a whole pass also its own casts of the weights. If it
-    // shared a cast with its backward pass, the copy would be written to memory and kept.
+    // shared a cast with its backward pass, the copy would be written to memory and kept. Only a filter's is written anyway.
     const { openCluster = '', isInWholePass } = this.#trace.xla;
     const key = castKey(node, dtype) + (dtype === DT.FLOAT || isInWholePass ? openCluster : '');
     const cached = this.#castCache.get(key);

@@ -8,6 +8,7 @@
 import type { Pointer } from '../c-api/declarations.ts';
 import type { CollectiveNode } from './collective-graph.ts';
 import type { Graph, RecordedOp } from './graph.ts';
+import { tracedScopeOf } from './op-scopes.ts';
 import { PRODUCT_OPS } from './precision.ts';
 
 /** The positions in the graph's list of the first and the last op of those that are launched together. */
@@ -53,7 +54,7 @@ export function orderBuckets(graph: Graph, collectives: readonly CollectiveNode[
 function spansOf(ops: readonly RecordedOp[]): Span[] {
   const byCluster = new Map<unknown, Span>();
   return ops.map((op, position) => {
-    const key = clusterOf(op) ?? op;
+    const key = tracedScopeOf(op) ?? op;
     const span = byCluster.get(key) ?? { first: position, last: position };
     span.last = position;
     byCluster.set(key, span);
@@ -65,14 +66,10 @@ function spansOf(ops: readonly RecordedOp[]): Span[] {
 function lastNeededPositions(ops: readonly RecordedOp[], spans: readonly Span[]): Map<Pointer, number> {
   const positions = new Map<Pointer, number>();
   for (const [position, op] of ops.entries()) {
-    const counts = PRODUCT_OPS.has(op.type) || op.type === 'QueueDequeueV2' || clusterOf(op) !== undefined;
+    const counts = PRODUCT_OPS.has(op.type) || op.type === 'QueueDequeueV2' || tracedScopeOf(op) !== undefined;
     const dependencies = [...op.inputs.flat().map(({ output }) => output.oper), ...op.predecessors];
     const own = counts ? (spans[position] as Span).last : -1;
     positions.set(op.operation, Math.max(own, ...dependencies.map((operation) => positions.get(operation) ?? -1)));
   }
   return positions;
-}
-
-function clusterOf({ attributes }: RecordedOp): unknown {
-  return attributes.find(({ name }) => name === '_XlaScope')?.value;
 }

@@ -201,6 +201,12 @@ export class Graph {
     return this.add1('ConcatV2', [parts, axis], [intAttribute('N', parts.length), ...types, ...attributes]);
   }
 
+  /** Returns a range of a vector. TensorFlow copies nothing if it starts at an aligned address. */
+  slice(vector: GraphNode, begin: number, length: number): GraphNode {
+    const range = [begin, length].map((value) => this.constant([1], DT.INT32, Int32Array.of(value)));
+    return this.add1('Slice', [vector, ...range], [typeAttribute('T', vector.dtype), typeAttribute('Index', DT.INT32)]);
+  }
+
   /** Cuts a vector into parts. TensorFlow copies nothing if every part starts at an aligned address. */
   split(vector: GraphNode, lengths: readonly number[]): GraphNode[] {
     if (lengths.length === 1) return [vector];
@@ -214,6 +220,12 @@ export class Graph {
   /** Reinterprets the bytes as another type. For example, bfloat16 [N, 2] becomes float32 [N], and the reverse. */
   bitcast(node: GraphNode, dtype: number): GraphNode {
     return this.add1('Bitcast', [node], [typeAttribute('T', node.dtype), typeAttribute('type', dtype)]);
+  }
+
+  /** Returns the tensor of which this one is a clone, or else itself. tfjs clones what it saves for the backward pass. */
+  uncloned(node: GraphNode): GraphNode {
+    const op = this.recorded.findLast(({ operation }) => operation === node.output.oper);
+    return op?.type === 'Identity' ? this.uncloned(op.inputs[0] as GraphNode) : node;
   }
 
   delete(): void {

@@ -7,12 +7,14 @@ import type { Pointer } from '../c-api/declarations.ts';
 import { DT } from '../dtypes.ts';
 import type { FunctionBody } from './add-function.ts';
 import type { GraphNode, RecordedOp } from './graph.ts';
+import { opScopes } from './op-scopes.ts';
 
 /** XLA is known to compile these ops. Only they may go into a shared function, which must be compiled whole. */
 const COMPILABLE_OPS: ReadonlySet<string> = new Set(
-  `Abs Add AddN AddV2 Cast Div Erf Exp Greater GreaterEqual Identity Less LessEqual LogicalAnd Max Maximum Mean Minimum
-   Mul Neg RealDiv Relu Relu6 Reshape Rsqrt Select SelectV2 Sigmoid Softmax Sqrt Square Sub Sum Tanh
-   Conv2D Conv2DBackpropFilter Conv2DBackpropInput MatMul PadV2 Slice`.split(/\s+/),
+  `Abs Add AddN AddV2 Atanh Cast Div Equal Erf Exp Greater GreaterEqual Less LessEqual Log LogicalAnd Max Maximum Mean
+   Minimum Mul Neg RealDiv Relu Relu6 Rsqrt Select SelectV2 Sigmoid Softmax Sqrt Square Sub Sum Tanh ZerosLike
+   ConcatV2 ExpandDims Identity Pack PadV2 Reshape Slice SplitV Transpose
+   BatchMatMulV2 Conv2D Conv2DBackpropFilter Conv2DBackpropInput MatMul`.split(/\s+/),
 );
 
 /** A cluster, described as a function that can replace it. */
@@ -23,11 +25,25 @@ export interface Cluster {
   readonly inputs: readonly GraphNode[];
   readonly outputs: readonly GraphNode[];
   /** The tensors that are read outside the cluster. Those with equal values share one of the `outputs`. */
-  readonly exported: readonly { readonly node: GraphNode; readonly outputIndex: number }[];
+  readonly exported: readonly Exported[];
+}
+
+interface Exported {
+  readonly node: GraphNode;
+  readonly outputIndex: number;
+  /** If this is set, the output is the vector from which the tensor was sliced. */
+  readonly part: Part | null;
+}
+
+/** Says from where in a vector a tensor was sliced. */
+export interface Part {
+  readonly vector: GraphNode;
+  readonly begin: number;
 }
 
 /** Groups the ops by scope, finds the values that are read outside each scope, and keeps those that can be functions. */
 export function findClusters(ops: ReadonlyMap<Pointer, RecordedOp>, body: FunctionBody): Cluster[] {
+  const scopeOf = opScopes(ops, body);
   const scopes = new Map<unknown, { readonly members: RecordedOp[]; readonly readOutside: Map<string, GraphNode> }>();
   const markIfReadOutside = (node: GraphNode, readerScope?: unknown): void => {
     const scope = scopeOf(ops.get(node.output.oper) as RecordedOp);
@@ -78,11 +94,33 @@ function maybeCluster(
   const listing = members.map((op) => [op.type, nonXlaAttributes(op), op.inputs.flat().map(nameInListing)]);
   // Sorting gives equal clusters the same order of outputs.
   readOutside.sort((a, b) => nameInListing(a).localeCompare(nameInListing(b), 'en'));
-  const { outputs, exported } = deduplicateOutputs(members, readOutside);
+  // XLA would launch a kernel to copy each part of a vector, so the cluster returns the whole.
+  const parts = readOutside.map((node) => partOfVector(node, ops, positions));
+  const wholes = readOutside.map((node, index) => parts[index]?.vector ?? node);
+  const { outputs, outputIndices } = deduplicateOutputs(members, wholes);
+  const exported = readOutside.map((node, index) => ({
+    node,
+    outputIndex: outputIndices[index] as number,
+    part: parts[index] ?? null,
+  }));
   // TensorFlow keeps int32 tensors on the host, and XLA compiles again whenever one that is a shape changes.
   if ([...inputs, ...outputs].some(({ dtype, isStatic }) => dtype === DT.INT32 || !isStatic)) return null;
   const hash = createHash('sha256').update(JSON.stringify([listing, outputs.map(nameInListing)]));
   return { name: `circlet_cluster_${hash.digest('hex').slice(0, 32)}`, ops: members, inputs, outputs, exported };
+}
+
+/** Returns the vector and the position from which a tensor was sliced, if the cluster computes that vector. */
+function partOfVector(
+  node: GraphNode,
+  ops: ReadonlyMap<Pointer, RecordedOp>,
+  members: ReadonlyMap<Pointer, unknown>,
+): Part | null {
+  const { type, inputs } = ops.get(node.output.oper) as RecordedOp;
+  const [source, start] = inputs.flat();
+  if (source?.shape.length !== 1 || node.shape.length !== 1 || !members.has(source.output.oper)) return null;
+  if (type === 'Identity' || type === 'Reshape') return partOfVector(source, ops, members);
+  const begin = type === 'Slice' ? ops.get((start as GraphNode).output.oper)?.values?.[0] : undefined;
+  return begin === undefined ? null : { vector: source, begin: Number(begin) };
 }
 
 /**
@@ -92,14 +130,15 @@ function maybeCluster(
 function deduplicateOutputs(
   members: readonly RecordedOp[],
   readOutside: readonly GraphNode[],
-): Pick<Cluster, 'outputs' | 'exported'> {
+): { outputs: GraphNode[]; outputIndices: number[] } {
   // This is value numbering, as in a compiler: equal ops with equal operands get the same ID.
   const idByOp = new Map<Pointer, string>();
   const idByExpression = new Map<string, string>();
-  // Every compilable op has one output. A tensor from outside the cluster has its key as its ID.
+  // A tensor from outside the cluster has its key as its ID, and so has each part of a split.
   const idOf = (node: GraphNode): string => idByOp.get(node.output.oper) ?? keyOf(node);
   for (const op of members) {
     const operands = op.inputs.flat();
+    if (op.type === 'SplitV') continue;
     const isView = op.type === 'Identity' || op.type === 'Reshape';
     if (isView) {
       idByOp.set(op.operation, idOf(operands[0] as GraphNode));
@@ -113,17 +152,13 @@ function deduplicateOutputs(
   }
   const outputs = uniqueBy(readOutside, idOf);
   const outputIds = outputs.map(idOf);
-  return { outputs, exported: readOutside.map((node) => ({ node, outputIndex: outputIds.indexOf(idOf(node)) })) };
+  return { outputs, outputIndices: readOutside.map((node) => outputIds.indexOf(idOf(node))) };
 }
 
 /** Keeps the first tensor with each key. */
 function uniqueBy(nodes: readonly GraphNode[], key: (node: GraphNode) => string): GraphNode[] {
   const keys = nodes.map(key);
   return nodes.filter((node, index) => keys.indexOf(key(node)) === index);
-}
-
-function scopeOf({ attributes }: RecordedOp): unknown {
-  return attributes.find(({ name }) => name === '_XlaScope')?.value;
 }
 
 export function nonXlaAttributes({ attributes }: RecordedOp): RecordedOp['attributes'] {

@@ -2,10 +2,18 @@
 // separately, but a function only once. So this file replaces the 12 equal GELUs of a 12-block network with 12 calls
 // of one function. A TensorFlow graph cannot be edited, so that happens while the graph is copied.
 import type { Pointer } from '../c-api/declarations.ts';
+import { numElements } from '../dtypes.ts';
 import type { Runtime } from '../runtime.ts';
 import { addFunction, type FunctionBody } from './add-function.ts';
-import { Graph, type GraphNode, type Predecessor, type RecordedOp, xlaCallAttributes } from './graph.ts';
-import { type Cluster, findClusters, keyOf, nonXlaAttributes, repeatedClusters } from './repeated-clusters.ts';
+import { Graph, type GraphNode, intAttribute, type Predecessor, type RecordedOp, xlaCallAttributes } from './graph.ts';
+import {
+  type Cluster,
+  findClusters,
+  keyOf,
+  nonXlaAttributes,
+  type Part,
+  repeatedClusters,
+} from './repeated-clusters.ts';
 
 /** The graph is copied in units: a whole cluster, or any other op. */
 type Unit = RecordedOp | Cluster;
@@ -40,16 +48,21 @@ function copyBody(graph: Graph, body: FunctionBody, units: Unit[], register: (cl
   // TensorFlow does not infer the shapes of a call's results, so it cannot drop the Reshapes that change nothing. There
   // are hundreds, and each costs the host time. This maps each Reshape to its input.
   const reshaped = new Map<Pointer, GraphNode>();
-  const copyOf = (node: GraphNode): GraphNode => {
+  const unreshaped = (node: GraphNode): GraphNode => {
     const input = reshaped.get(node.output.oper);
-    if (input !== undefined && hasShapeOf(input, node)) return copyOf(input);
+    return input !== undefined && hasShapeOf(input, node) ? unreshaped(input) : node;
+  };
+  const copyOf = (original: GraphNode): GraphNode => {
+    const node = unreshaped(original);
     return callResults.get(keyOf(node)) ?? withOperation(node, copiedOps.get(node.output.oper) as Pointer);
   };
+  const parts = new Map<string, Part>();
   for (const unit of units) {
     const waitsFor = controlInputs(unit, copiedOps);
     if (!isCluster(unit)) {
       if (unit.type === 'Reshape' && waitsFor.length === 0) reshaped.set(unit.operation, unit.inputs[0] as GraphNode);
-      copiedOps.set(unit.operation, copyOp(graph, unit, copyOf, unit.attributes, waitsFor));
+      const op = withWholeVectors(unit, (node) => parts.get(keyOf(unreshaped(node))));
+      copiedOps.set(unit.operation, copyOp(graph, op, copyOf, op.attributes, waitsFor));
       continue;
     }
     register(unit);
@@ -57,14 +70,44 @@ function copyBody(graph: Graph, body: FunctionBody, units: Unit[], register: (cl
     const attributes = xlaCallAttributes(unit.name, unit.inputs, unit.outputs);
     const call = graph.addOperation('PartitionedCall', [unit.inputs.map(copyOf)], attributes, waitsFor);
     for (const { operation } of unit.ops) copiedOps.set(operation, call);
-    for (const { node, outputIndex } of unit.exported) {
-      const result = { ...(unit.outputs[outputIndex] as GraphNode), output: { oper: call, index: outputIndex } };
-      callResults.set(keyOf(node), hasShapeOf(result, node) ? result : graph.reshape(result, node.shape));
+    for (const { node, outputIndex, part } of unit.exported) {
+      const output = { ...(unit.outputs[outputIndex] as GraphNode), output: { oper: call, index: outputIndex } };
+      const whole = part?.vector ?? node;
+      const result = hasShapeOf(output, whole) ? output : graph.reshape(output, whole.shape);
+      callResults.set(keyOf(whole), result);
+      if (part === null) continue;
+      callResults.set(keyOf(node), graph.slice(result, part.begin, numElements(node.shape)));
+      parts.set(keyOf(node), part);
     }
   }
   // Effects are ops that must run although no output depends on them, such as variable updates.
   const effects = body.effects.map((effect) => copiedOps.get(effect) as Pointer);
   return { graph, inputs: body.inputs.map(copyOf), outputs: body.outputs.map(copyOf), effects };
+}
+
+/**
+ * Makes a concatenation read a whole vector where it would read all of its parts in order, as it does with the two gradients
+ * of a batch norm. TensorFlow then prunes the slices.
+ */
+function withWholeVectors(op: RecordedOp, partOf: (node: GraphNode) => Part | undefined): RecordedOp {
+  if (op.type !== 'ConcatV2') return op;
+  const [nodes, axis] = op.inputs as [readonly GraphNode[], GraphNode];
+  const joined: GraphNode[] = [];
+  // These are the vector whose first values the last nodes have supplied, and the position of the first of those nodes.
+  let run: { vector: GraphNode; from: number; length: number } | undefined;
+  for (const node of nodes) {
+    const part = partOf(node);
+    if (part?.begin === 0) run = { vector: part.vector, from: joined.length, length: 0 };
+    if (part === undefined || part.begin !== run?.length || keyOf(part.vector) !== keyOf(run.vector)) run = undefined;
+    joined.push(node);
+    if (run === undefined) continue;
+    run.length += numElements(node.shape);
+    if (run.length === numElements(run.vector.shape)) joined.splice(run.from, Infinity, run.vector);
+  }
+  // TensorFlow refuses to concatenate a single tensor.
+  if (joined.length < 2) return op;
+  const attributes = op.attributes.map((one) => (one.name === 'N' ? intAttribute('N', joined.length) : one));
+  return { ...op, inputs: [joined, axis], attributes };
 }
 
 /** Returns the copies of the ops that a unit waits for. Its own ops have no copy yet, so they are left out. */

@@ -9,6 +9,11 @@ import type { Trace } from '../compile/trace.ts';
 
 const NON_CHANNEL_AXES = [0, 1, 2];
 
+/** With fewer sums in its first stage, XLA expects that kernel to be slow, and writes its inputs to memory instead of fusing them. */
+const PARALLEL_SUMS = 2 ** 15;
+/** XLA adds fewer values than this one after the other, so neither stage is made shorter. */
+const MIN_STAGE_LENGTH = 32;
+
 type Inputs<Name extends string> = Readonly<Record<Name, tf.Tensor>>;
 
 /** Batch norm's result is (x − mean) · factor + offset. */
@@ -34,8 +39,9 @@ export class FusibleBatchNorm {
     return this.#trace.fp32Scope(() => {
       const count = x.size / scale.size;
       // Both sums take one pass over x, as in XLA's own batch norm. Rounding can make their difference negative.
-      const mean_C = tf.mul(tf.sum(x, NON_CHANNEL_AXES), 1 / count);
-      const meanSquare_C = tf.mul(tf.sum(tf.square(x), NON_CHANNEL_AXES), 1 / count);
+      const [sum_C, sumOfSquares_C] = twoChannelSums(x, tf.square(x));
+      const mean_C = tf.mul(sum_C, 1 / count);
+      const meanSquare_C = tf.mul(sumOfSquares_C, 1 / count);
       const variance_C = tf.relu(tf.sub(meanSquare_C, tf.square(mean_C)));
       const inverseStd_C = tf.rsqrt(tf.add(variance_C, epsilon));
       const operands: Operands = [x, mean_C, tf.mul(inverseStd_C, scale), offset];
@@ -59,8 +65,7 @@ export class FusibleBatchNorm {
       const [dy1, dy2, dy3] = ofPrelu === undefined ? [dy, dy, dy] : preluGradients(...ofPrelu);
       const count = x.size / scale.size;
       const standardized = tf.mul(tf.sub(x, mean_C), inverseStd_C);
-      const dOffset_C = tf.sum(dy1, NON_CHANNEL_AXES);
-      const dScale_C = tf.sum(tf.mul(dy2, standardized), NON_CHANNEL_AXES);
+      const [dScale_C, dOffset_C] = twoChannelSums(tf.mul(dy2, standardized), dy1);
       const [meanDy_C, slope_C] = [tf.mul(dOffset_C, 1 / count), tf.mul(dScale_C, 1 / count)];
       const projectedDy = tf.sub(tf.sub(dy3, meanDy_C), tf.mul(standardized, slope_C));
       return [this.#roundedLike(x, tf.mul(projectedDy, tf.mul(inverseStd_C, scale))), dScale_C, dOffset_C];
@@ -101,6 +106,22 @@ export class FusibleBatchNorm {
   #tensorsOf<Tensors extends tf.Tensor[]>(nodes: readonly GraphNode[] | undefined): Tensors | undefined {
     return nodes?.map((node) => this.#tensorOf(node)) as Tensors | undefined;
   }
+}
+
+/**
+ * Sums two tensors for each channel. A long sum takes two stages on a GPU: over the rows of each of G groups, and then over
+ * the groups. XLA would launch the second stage of each sum separately, so both stages are spelled out, and the two sums
+ * share the second.
+ */
+function twoChannelSums(a: tf.Tensor, b: tf.Tensor): [tf.Tensor, tf.Tensor] {
+  const numChannels = a.shape[3] as number;
+  const numRows = a.size / numChannels;
+  let numGroups = Math.floor(Math.min(PARALLEL_SUMS / numChannels, numRows / MIN_STAGE_LENGTH));
+  while (numGroups >= MIN_STAGE_LENGTH && numRows % numGroups !== 0) numGroups--;
+  if (numGroups < MIN_STAGE_LENGTH) return [tf.sum(a, NON_CHANNEL_AXES), tf.sum(b, NON_CHANNEL_AXES)];
+  const groupSums_GC = [a, b].map((term) => tf.sum(tf.reshape(term, [numGroups, -1, numChannels]), 1));
+  const sums = tf.sum(tf.concat(groupSums_GC, 1), 0);
+  return [tf.slice(sums, 0, numChannels), tf.slice(sums, numChannels, numChannels)];
 }
 
 function normalize(...[x, mean_C, factor_C, offset_C]: Operands): tf.Tensor {
