@@ -105,7 +105,7 @@ async function runAttempt(
     if (decisive !== undefined) return decisive;
     if (leader.isConnected || !isStopped(job)) lastContactMs = nowMs;
     if (isStopped(job)) {
-      const reason = stop.aborted ? String(stop.reason) : 'another host was asked to stop';
+      const reason = stop.aborted ? String(stop.reason) : 'the job was asked to stop';
       if (!isStopSent) hosts.forEach((host) => host.order({ stop: reason }));
       isStopSent = true;
       if (nowMs - lastContactMs > UNREACHABLE_STOP_MS) return null;
