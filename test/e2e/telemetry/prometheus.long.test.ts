@@ -165,7 +165,8 @@ describe.skipIf(!hasPrometheus).concurrent('Prometheus (skipped without promethe
     const port = await freePort();
     await using prometheus = await startPrometheus(place, port);
     const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: ENDLESS });
-    const flags = [`--metrics-port=${port}`, '--skip-embeddings'];
+    // At the recipe's own rate, this tiny model collapses for some steps, which a scrape may see.
+    const flags = [`--metrics-port=${port}`, '--skip-embeddings', '--lr=0.0000001'];
     await using first = launch(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=first', ...flags]);
     await prometheus.untilTrue('count(circlet_worker_steps_total > 0) == 2');
     await prometheus.untilTrue(
