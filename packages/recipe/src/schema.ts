@@ -309,7 +309,9 @@ const recipe = z.strictObject({
     .strictObject({
       bucketMegabytes: positive
         .default(4)
-        .describe('Size of a gradient bucket, like bucket_cap_mb in DistributedDataParallel.'),
+        .describe(
+          'Size of a gradient bucket, like bucket_cap_mb in DistributedDataParallel. The last buckets are smaller, because little computation hides them.',
+        ),
       firstBucketMegabytes: positive
         .default(1)
         .describe('Size of the first bucket. It is small so that communication starts early in the backward pass.'),

@@ -1,7 +1,6 @@
 import type { OverrideValue } from '@circlet/recipe';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { firstInTest } from '../../../vitest.cases.ts';
 import { failure } from '../../../vitest.matchers.ts';
 import { deferredCommitFlags, type Trainer, type TrainingBatch } from '../src/index.ts';
 import { cluster } from './support/cluster.ts';
@@ -21,13 +20,11 @@ function microBatchesOf(numShards: number): TrainingBatch[][][] {
 }
 
 describe('a step that is told of the next batch', () => {
-  it.each<[string, number, Record<string, OverrideValue>]>(
-    firstInTest(1, [
-      ['a sharded head', 2, { 'head.sharded': true }],
-      ['gradient caching', 4, { 'head.sharded': true }],
-      ['micro-batches in one graph', 4, { 'head.sharded': true, 'batch.keepActivations': true }],
-    ]),
-  )('trains the same weights whenever that batch loads, with %s', async (_name, numShards, settings) => {
+  it.each<[string, number, Record<string, OverrideValue>]>([
+    ['a sharded head', 2, { 'head.sharded': true }],
+    ['gradient caching', 4, { 'head.sharded': true }],
+    ['micro-batches in one graph', 4, { 'head.sharded': true, 'batch.keepActivations': true }],
+  ])('trains the same weights whenever that batch loads, with %s', async (_name, numShards, settings) => {
     await using workers = cluster({ recipe: tinyRecipe(settings), numWorkers: 2, numShards });
     const data = microBatchesOf(numShards);
     const loaders = {
