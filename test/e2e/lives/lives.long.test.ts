@@ -1,5 +1,5 @@
 // CIRCLET_TEST_CHAINS sets the number of generated chains, and CIRCLET_TEST_SEED draws other ones.
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { applyOverrides, parseWrittenRecipe } from '@circlet/recipe';
 import fc from 'fast-check';
@@ -20,8 +20,10 @@ afterAll(() => shared[Symbol.dispose]());
 
 async function firstRun(start: Chain['start']): Promise<Life> {
   if (!firstRuns.has(start)) {
-    const life = { ...newLife(), numCommands: firstRuns.size };
+    const life = newLife();
     await begin(shared, life, ['--recipe=tiny.yaml', '--data=photos', '--workers=1', ...STARTS[start]]);
+    // No path that the run has stored may lead back here.
+    renameSync(join(shared.path, life.run), join(shared.path, start));
     firstRuns.set(start, life);
   }
   return structuredClone(firstRuns.get(start) as Life);
@@ -30,7 +32,8 @@ async function firstRun(start: Chain['start']): Promise<Life> {
 beforeAll(async () => {
   writeImageFolder(join(shared.path, 'photos'), { classes: 16, imagesPerClass: 6 });
   writeFileSync(join(shared.path, 'tiny.yaml'), RECIPE);
-  cpSync(join(shared.path, (await firstRun('ema')).run), join(shared.path, 'weights'), { recursive: true });
+  await firstRun('ema');
+  cpSync(join(shared.path, 'ema'), join(shared.path, 'weights'), { recursive: true });
 });
 
 interface Report {
@@ -89,7 +92,7 @@ async function expectRightCounts(place: Place, life: Life, report: Report): Prom
 async function live({ start, legs }: Chain): Promise<void> {
   using place = temporaryPlace();
   const life = await firstRun(start);
-  cpSync(join(shared.path, life.run), join(place.path, life.run), { recursive: true });
+  cpSync(join(shared.path, start), join(place.path, life.run), { recursive: true });
   try {
     for (const leg of legs) await resume(place, life, leg === legs.at(-1) ? { ...leg, signal: null } : leg);
     const report = JSON.parse(readFileSync(join(place.path, life.run, 'report.json'), 'utf8')) as Report;

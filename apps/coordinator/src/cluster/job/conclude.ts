@@ -43,6 +43,7 @@ export async function conclude(job: Job, outcome: Outcome, { waitForWorkers, sto
       }
       if (PLUGIN_FAULT.test(outcome.code)) throw Object.assign(new UsageError(outcome.message), { code: outcome.code });
       if (!outcome.userError) throw new RunFailedError(observer.withCrash(outcome));
+      if (observer.first !== null) throw new UsageError(outcome.message);
       throw new UsageError(options.explainRefusal?.(outcome.code, outcome.message) ?? outcome.message);
     case 'cancelled':
       reporter.note(

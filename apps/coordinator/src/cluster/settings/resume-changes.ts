@@ -58,16 +58,16 @@ export function describeChanges(
   const groups = byRule(changes);
   const refusals = groups.filter(({ rule }) => rule.kind === 'refused');
   if (refusals.length > 0) {
-    const lines = refusals.map(({ list, rule }) => `--resume cannot change ${list}. ${withPaths(rule.effect, saved)}`);
+    const lines = refusals.map(({ list, rule }) => `--resume cannot change ${list}. ${fillAdvice(rule.effect, saved)}`);
     throw new UsageError(lines.join('\n'));
   }
   return groups.map(({ rule, list }) => ({
     isWarning: rule.isWarning === true,
-    text: `Changed on resuming: ${list}. ${withPaths(rule.effect, saved)}`,
+    text: `Changed on resuming: ${list}. ${fillAdvice(rule.effect, saved)}`,
   }));
 }
 
-/** Returns the message of a worker's error, or if a `checked` change has caused it, one that names the changed keys. */
+/** Rewords an error with which the workers refuse to resume, so that it names the keys that have changed. */
 export function explainRefusal(
   changes: readonly ResumeChange[],
   saved: SavedRun,
@@ -75,22 +75,29 @@ export function explainRefusal(
   message: string,
 ): string {
   const causes = changes.filter(({ rule }) => rule.refusal?.code === code);
-  const reason = withPaths(causes.map(({ rule }) => rule.refusal?.text).find(Boolean) ?? message, saved);
-  return causes.length === 0
-    ? reason
-    : `--resume cannot change ${causes.map(({ text }) => text).join(', ')}. ${reason}`;
+  const reason = fillAdvice(causes.map(({ rule }) => rule.refusal?.text).find(Boolean) ?? message, saved);
+  if (causes.length > 0) return `--resume cannot change ${listOf(causes)}. ${reason}`;
+  const suspects = changes.filter(({ rule }) => rule.inPlace === undefined);
+  return suspects.length === 0 ? reason : `${reason}\nThis resume changes ${listOf(suspects)}.`;
+}
+
+function listOf(changes: readonly ResumeChange[]): string {
+  return changes.map(({ text }) => text).join(', ');
 }
 
 function byRule(changes: readonly ResumeChange[]): { rule: ResumeChange['rule']; list: string }[] {
   return [...new Set(changes.map(({ rule }) => rule))].map((rule) => ({
     rule,
-    list: changes.flatMap((change) => (change.rule === rule ? change.text : [])).join(', '),
+    list: listOf(changes.filter((change) => change.rule === rule)),
   }));
 }
 
-/** Fills in the placeholder `RUN` in the flags that a text advises. */
-function withPaths(text: string, { recipe, weights }: SavedRun): string {
-  return text.replace(/=RUN(\/recipe\.yaml)?\b/g, (_, file?: string) => `=${quotedPath(file ? recipe : weights)}`);
+/** Makes the flags that a text advises work for this run. `RUN` is their placeholder for its files. */
+function fillAdvice(text: string, { recipe, weights, trainedRecipe }: SavedRun): string {
+  const keepsNothing = trainedRecipe.validation.keepPretrained === true ? ' --set=validation.keepPretrained=false' : '';
+  return text
+    .replace(/=RUN(\/recipe\.yaml)?\b/g, (_, file?: string) => `=${quotedPath(file ? recipe : weights)}`)
+    .replace('--set=model.initialWeights=null', `$&${keepsNothing}`);
 }
 
 /** Returns a note if batch norm computes its statistics over another number of images than before the resume. */
