@@ -174,6 +174,7 @@ export async function resume(place: Place, life: Life, leg: Leg): Promise<void> 
       names.filter((name) => error.includes(name)),
       'a refusal names the change',
     ).not.toEqual([]);
+    expect(error, 'no chain changes the files').not.toContain('files were added');
     const advice = /replace --resume with ((?:--\S+?[^.\s] )*--\S+?)\.?(?:\s|$)/.exec(error)?.[1];
     if (advice !== undefined) return await begin(place, life, [...advice.split(' '), ...flags]);
     const kept = /--set=(\S+?)=(\w+)/.exec(error);
