@@ -2,6 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
+import { naming } from '../../vitest.matchers.ts';
 import { get, until } from './support/deadline.ts';
 import { type EventPattern, matches, parseEvents } from './support/events.ts';
 import { freePort } from './support/free-port.ts';
@@ -120,7 +121,7 @@ it('lets one of two jobs into a folder, keeps a suspended one there, and resumes
   const resume = ['--resume=run', '--run-dir=run', '--skip-embeddings'];
   winner.child.kill('SIGSTOP');
   await using early = launch(place, resume);
-  expect(await early.ended).toMatchObject({ code: 2, stderr: expect.stringContaining(`process ${winner.pid}`) });
+  expect(await early.ended).toMatchObject({ code: 2, stderr: naming(`process ${winner.pid}`) });
 
   winner.processes().forEach(({ pid }) => kill(pid));
   await untilAllGone(winner);
@@ -131,6 +132,6 @@ it('lets one of two jobs into a folder, keeps a suspended one there, and resumes
   resumed.child.kill('SIGTERM');
   const { code, stdout } = await resumed.ended;
   expect(code).toBe(0);
-  expect(parseEvents(stdout)).toContainEqual(expect.objectContaining({ text: expect.stringContaining('other code') }));
+  expect(parseEvents(stdout)).toContainEqual(expect.objectContaining({ text: naming('other code') }));
   expect(existsSync(join(place.path, 'run/.coordinator-lock'))).toBe(false);
 });

@@ -61,9 +61,11 @@ it('builds a clone once for tasks that start together, and never disturbs one th
   // A restarted task and a failover keep their job's build.
   write(place, {
     [`node_modules/.cache/circlet/${build}/dist/node_modules/@circlet/worker/dist/code.json`]: '{ "sources": "abcd" }',
+    'runs/latest/run.json': JSON.stringify({ build }),
     'runs/a/run.json': '{ "codeHash": "abc" }',
   });
   expect(await (await task([], { CIRCLET_BUILD: build }))()).toContain('first');
+  expect(await (await task(['take-over']))()).toContain('first');
   expect(await (await task(['take-over', '--quiet', 'runs/a']))()).toContain('first');
   expect(readFileSync(join(place.path, 'builds'), 'utf8')).toBe('built\n');
   expect(await (await task())()).toContain('second');

@@ -24,7 +24,7 @@ const [HOUR_MS, UNUSED_MS] = [3_600_000, 7 * 24 * 3_600_000];
 
 /**
  * Returns the snapshot that a command runs from. A job keeps its build when the sources change: `--hosts` names it in
- * CIRCLET_BUILD when it restarts a task, and `take-over` finds it by the run's code hash.
+ * CIRCLET_BUILD when it restarts a task, and `take-over` finds it in the run's folder.
  *
  * @param {string[]} args
  * @returns {Promise<string>}
@@ -41,11 +41,12 @@ export async function snapshotFor([command, ...args]) {
 
 /** @param {string[]} args The arguments of `take-over`, of which one may be the run's folder. */
 function snapshotOfRun(args) {
-  const hash = [...args, 'runs/latest'].map((run) => readJson(join(run, 'run.json'))?.codeHash).find(Boolean);
+  const { build, codeHash } =
+    [...args, 'runs/latest'].map((run) => readJson(join(run, 'run.json'))).find(Boolean) ?? {};
+  if (snapshotNames().includes(build)) return build;
+  // A run that a program or an earlier release has started names only its workers' code.
   const codeOf = (name) => readJson(join(SNAPSHOTS, name, 'dist/node_modules/@circlet/worker/dist/code.json'));
-  return [basename(snapshotFolder()), ...snapshotNames()].find(
-    (name) => hash && codeOf(name)?.sources.startsWith(hash),
-  );
+  return snapshotNames().find((name) => codeHash && codeOf(name)?.sources.startsWith(codeHash));
 }
 
 function snapshotNames() {

@@ -117,6 +117,7 @@ describe('the launcher', () => {
 
   it.each([
     [exited(2), exited(2), 2],
+    [exited(1), exited(2), 2],
     [exited(75, { isStopped: true }), exited(75), 0],
     [KILLED, exited(75, { isStopped: true }), 1],
     [exited(130), exited(75), 130],

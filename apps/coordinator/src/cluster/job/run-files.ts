@@ -62,6 +62,8 @@ export function writeRunSettings(options: JobOptions, directory: RunDirectory): 
   const settings = {
     circlet: circletVersion,
     codeHash: options.membership.codeHash,
+    // In a clone this names the build, which also covers the coordinator's sources.
+    build: process.env['CIRCLET_BUILD'],
     node: process.version,
     workers: numWorkers,
     shards: numShards,

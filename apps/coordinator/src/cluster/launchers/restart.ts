@@ -92,8 +92,12 @@ export function isAlreadyDone(earlier: EarlierAttempt, recipe: Recipe, written: 
 export function otherCodeWarning(folder: string | undefined): string | null {
   if (folder === undefined || !existsSync(join(folder, 'run.json'))) return null;
   const before = runJsonField(folder, 'codeHash') ?? 'an earlier release';
-  if (before === codeHash()) return null;
-  return `This run continues on other code (${codeHash()}) than it has trained with (${before}), because Circlet’s sources or its release have changed.`;
+  const [build, buildBefore] = [process.env['CIRCLET_BUILD'], runJsonField(folder, 'build')];
+  const isOtherBuild = build !== undefined && buildBefore !== null && build !== buildBefore;
+  if (before === codeHash() && !isOtherBuild) return null;
+  const change =
+    before === codeHash() ? 'The workers’ code is the same' : `Its code hash goes from ${before} to ${codeHash()}`;
+  return `This run continues on other code, because Circlet’s sources or its release have changed. ${change}.`;
 }
 
 function hasSavedNothing(earlier: EarlierAttempt): boolean {

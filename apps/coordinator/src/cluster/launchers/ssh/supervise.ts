@@ -45,17 +45,20 @@ export async function supervise(job: SupervisedJob): Promise<number> {
     if (decisive === null) return giveUpStop(job);
     const { code } = decisive.state.end ?? {};
     const isFinal = (): boolean =>
+      code === EXIT.OK ||
+      code === EXIT.INTERRUPTED ||
       isStopped(job) ||
-      numRestarts === MAX_JOB_RESTARTS ||
-      [EXIT.OK, EXIT.USAGE, EXIT.INTERRUPTED].some((final) => final === code);
+      isRefused(job) ||
+      numRestarts === MAX_JOB_RESTARTS;
     const died = `The coordinator on ${decisive.target} ${howItEnded(decisive.state)}`;
     if (!isFinal()) log.warn(`${died}. The job restarts once all hosts have reported that their tasks have ended.`);
     await untilTasksEnd(job, isFinal);
     if (isFinal()) {
       for (const { target } of hosts.filter(({ state }) => state.end === undefined))
         log.warn(`${target} does not answer. Its task exits by itself, because it has no coordinator.`);
-      if (code === EXIT.OK || code === EXIT.USAGE || code === EXIT.INTERRUPTED) return code;
+      if (code === EXIT.OK || code === EXIT.INTERRUPTED) return code;
       if (code === EXIT.PREEMPTED && isStopped(job)) return EXIT.OK;
+      if (isRefused(job)) return EXIT.USAGE;
       log.warn(
         `${died}. The job is not restarted ${isStopped(job) ? 'after a stop' : `more than ${numRestarts} times`}.`,
       );
@@ -72,6 +75,11 @@ function nextPoll(): Promise<void> {
 
 function isStopped({ stop, hosts }: SupervisedJob): boolean {
   return stop.aborted || hosts.some(({ state }) => state.isStopped === true);
+}
+
+/** A command that any host has refused would be refused again. */
+function isRefused({ hosts }: SupervisedJob): boolean {
+  return hosts.some(({ state }) => state.end?.code === EXIT.USAGE);
 }
 
 /** Task 0 leads until it hands over to the task whose host has the newest checkpoint. */
