@@ -12,7 +12,7 @@ const commands = handWritten.flatMap((page) =>
 );
 
 /** The guides mention these flags of other programs. */
-const FOREIGN_FLAGS = ['help', 'no-kill', 'mca', 'peer-python'];
+const FOREIGN_FLAGS = ['help', 'no-kill', 'mca', 'peer-python', 'web.user-assets'];
 
 describe('the commands in the documentation', () => {
   it('are found behind launchers, and read as a shell reads them', () => {
@@ -39,7 +39,7 @@ describe('the commands in the documentation', () => {
     const guides = handWritten.filter((page) => /^(docs\/|README|CHANGELOG)/.test(page));
     const unknown = guides.flatMap((page) =>
       (read(page).match(/`--[^`]+`/g) ?? [])
-        .flatMap((span) => span.match(/(?<=[` ]--)[\w-]+/g) ?? [])
+        .flatMap((span) => span.match(/(?<=[` ]--)[\w.-]*\w/g) ?? [])
         .filter((flag) => !known.includes(flag))
         .map((flag) => `${page}: --${flag}`),
     );
