@@ -78,7 +78,12 @@ const GROUPS = {
     code: ['docs/train', 'docs/scale', 'docs/troubleshooting.md', 'examples', 'packages/runtime/plugins/src'],
   },
   'gpu-memory': {
-    tests: ['tools/null-gpu/test/memory.*', 'tools/null-gpu/test/doctor.*', '*/gpu-trial.long.*'],
+    tests: [
+      'tools/null-gpu/test/memory.*',
+      'tools/null-gpu/test/doctor.*',
+      'tools/null-gpu/test/xla-fallback.*',
+      '*/gpu-trial.long.*',
+    ],
     code: ['packages/runtime/tensorflow/src', 'packages/cluster/diagnostics/src/doctor', 'tools/null-gpu/src'],
   },
   'gpu-fusion': {

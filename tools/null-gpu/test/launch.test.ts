@@ -76,6 +76,18 @@ it('train sizes one recipe for the GPUs of all tasks of a job', async () => {
   expect([/^name: (.*)/m.exec(recipe)?.[1], /\bglobal: (\d+)/.exec(recipe)?.[1]]).toEqual(['fine-tune', '128']);
 });
 
+it('uses the timestamped allocator only on request', async () => {
+  const isTimestamped = async (flags: readonly string[]): Promise<boolean> => {
+    // TensorFlow's kernel tracker, which only this allocator needs, logs each of its events.
+    const env = { TF_GPU_ALLOCATOR: '', TF_CPP_MIN_LOG_LEVEL: '0', TF_CPP_VMODULE: 'gpu_device=2' };
+    const args = ['launch', ...TINY, '--set=xla=false', '--tensorflow-log', ...flags];
+    const { exitCode, stdout, stderr } = await circlet('coordinator', args, { env, cwd: trainingFolder() });
+    expect(exitCode, stderr).toBe(0);
+    return /RecordQueued|RecordTerminated/.test(stdout + stderr);
+  };
+  expect([await isTimestamped([]), await isTimestamped(['--set=timestampedAllocator=true'])]).toEqual([false, true]);
+});
+
 it('--device=cpu leaves the GPUs alone', async () => {
   const cwd = trainingFolder();
   const args = ['launch', '--device=cpu', '--workers=1', ...TINY];

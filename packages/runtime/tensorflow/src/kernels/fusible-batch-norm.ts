@@ -116,7 +116,9 @@ export class FusibleBatchNorm {
 function twoChannelSums(a: tf.Tensor, b: tf.Tensor): [tf.Tensor, tf.Tensor] {
   const numChannels = a.shape[3] as number;
   const numRows = a.size / numChannels;
-  let numGroups = Math.floor(Math.min(PARALLEL_SUMS / numChannels, numRows / MIN_STAGE_LENGTH));
+  // XLA itself would take the largest power of two up to the square root, which is more for very large images.
+  const wantedGroups = Math.max(PARALLEL_SUMS / numChannels, 2 ** Math.floor(Math.log2(numRows) / 2));
+  let numGroups = Math.floor(Math.min(wantedGroups, numRows / MIN_STAGE_LENGTH));
   while (numGroups >= MIN_STAGE_LENGTH && numRows % numGroups !== 0) numGroups--;
   if (numGroups < MIN_STAGE_LENGTH) return [tf.sum(a, NON_CHANNEL_AXES), tf.sum(b, NON_CHANNEL_AXES)];
   const groupSums_GC = [a, b].map((term) => tf.sum(tf.reshape(term, [numGroups, -1, numChannels]), 1));
