@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Flag, optionKey } from '@circlet/common';
 import fc from 'fast-check';
@@ -12,6 +12,7 @@ import { currentResumeCommand } from '../../apps/coordinator/src/cluster/output/
 import { withDataSets } from '../../apps/coordinator/src/cluster/settings/data-flags.ts';
 import { overridesOf } from '../../apps/coordinator/src/cluster/settings/recipe-overrides.ts';
 import { printedBy } from './support/help.ts';
+import { withLocalSsh } from './support/local-ssh.ts';
 import { NX, withoutOuterNx } from './support/nx.ts';
 import { temporaryPlace } from './support/place.ts';
 import { circlet, type RunningProgram, start, workspace } from './support/program.ts';
@@ -87,14 +88,11 @@ describe.each([
 
   it('arrives on --hosts', async () => {
     using place = temporaryPlace();
-    writeFileSync(join(place.path, 'ssh'), '#!/bin/sh\nfor command; do :; done\nexec sh -c "$command"\n', {
-      mode: 0o755,
-    });
     const excluded = ['hosts', 'hostfile', 'standalone', 'nodes', 'node-rank', 'check', 'runs'];
     for (const drawn of linesOf(without(command, name === 'train' ? [...excluded, 'resume'] : excluded), 3)) {
       const line = [...drawn, '--hosts', 'a'];
       const [started, ...words] = await arrived(place.path, (env) =>
-        circlet([name, ...line], { cwd: place.path, env: { ...env, PATH: `${place.path}:${process.env['PATH']}` } }),
+        circlet([name, ...line], { cwd: place.path, env: { ...env, PATH: withLocalSsh(place) } }),
       );
       expect([started, optionsOf(command, words)]).toEqual([name, optionsOf(command, line)]);
     }

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
@@ -6,6 +6,7 @@ import { naming } from '../../vitest.matchers.ts';
 import { get, until } from './support/deadline.ts';
 import { type EventPattern, matches, parseEvents } from './support/events.ts';
 import { freePort } from './support/free-port.ts';
+import { withLocalSsh } from './support/local-ssh.ts';
 import { NX, withoutOuterNx } from './support/nx.ts';
 import { type Place, temporaryPlace } from './support/place.ts';
 import { entries, inTerminal, kill, type RunningProgram, start, untilAllGone, workspace } from './support/program.ts';
@@ -30,7 +31,12 @@ describe('when the terminal closes', () => {
 
   /** Types a line into an interactive shell, and closes its terminal once the run trains. */
   async function hangUpOn(place: Place, line: string, before?: () => Promise<unknown>): Promise<RunningProgram> {
-    const env = { ...withoutOuterNx(), NX_PROCESS_KILL_GRACE_PERIOD: String(GRACE_MS), HISTFILE: '/dev/null' };
+    const env = {
+      ...withoutOuterNx(),
+      NX_PROCESS_KILL_GRACE_PERIOD: String(GRACE_MS),
+      HISTFILE: '/dev/null',
+      PATH: withLocalSsh(place),
+    };
     const shell = inTerminal(['bash', '--norc', '--noprofile', '-i'], 200, { cwd: workspace, env });
     shell.type(`${line}\n`);
     await recorded(place, { event: 'training started' });
@@ -76,11 +82,8 @@ describe('when the terminal closes', () => {
 
   it('a run on --hosts continues with its launcher', async () => {
     using place = temporaryPlace();
-    writeFileSync(join(place.path, 'ssh'), '#!/bin/sh\nfor command; do :; done\nexec sh -c "$command"\n', {
-      mode: 0o755,
-    });
     const hosts = `--hosts=a --rendezvous=127.0.0.1 --runs=${place.path}/runs ${endless(place).join(' ')}`;
-    await using shell = await hangUpOn(place, `PATH=${place.path}:$PATH npx nx run coordinator:launch ${hosts}`);
+    await using shell = await hangUpOn(place, `npx nx run coordinator:launch ${hosts}`);
     await expectStillTraining(place, shell, () => {
       expect(shell.processes().filter(({ command }) => command.includes('ssh-relay'))).toHaveLength(1);
       writeFileSync(/touch (\S+\/stop)/.exec(shell.output)?.[1] as string, '');
@@ -105,6 +108,29 @@ it.each(['SIGUSR1', 'SIGUSR2'] as const)('%s to all processes of a task is a pre
   expect(checkpointsOf(place, 'run'), program.output).toHaveLength(1);
   expect(program.output).not.toMatch(/debugger|was lost/i);
   expect(program.output).toMatch(/Resume it: +circlet launch /);
+});
+
+it('restarts a job on --hosts in its unnamed folder, and no task beside one whose log is deleted', async () => {
+  using place = temporaryPlace();
+  const flags = endless(place).filter((flag) => !flag.startsWith('--run-dir'));
+  await using launcher = launch(place, [...flags, '--hosts=a', '--rendezvous=127.0.0.1'], {
+    PATH: withLocalSsh(place),
+  });
+  const others = (pattern: RegExp) =>
+    launcher.processes().filter(({ pid, command }) => pid !== launcher.pid && pattern.test(command));
+  await launcher.logged({ event: 'training started' });
+  const tasks = others(/main\.js launch/);
+  rmSync(join(place.path, 'runs/ssh-logs'), { recursive: true });
+  others(/ssh-relay/).forEach(({ pid }) => kill(pid));
+  await launcher.logged(({ text }) => String(text).includes('is back'));
+  expect(others(/main\.js launch/)).toEqual(tasks);
+
+  tasks.forEach(({ pid }) => kill(pid));
+  await launcher.logged({ event: 'training started' });
+  launcher.child.kill('SIGTERM');
+  expect((await launcher.ended).code, launcher.output).toBe(0);
+  expect(readdirSync(join(place.path, 'runs'))).toEqual([naming('tiny'), 'latest', 'ssh-logs']);
+  expect(checkpointsOf(place, 'runs/latest')).toHaveLength(1);
 });
 
 it('lets one of two jobs into a folder, keeps a suspended one there, and resumes a killed one', async () => {

@@ -76,7 +76,7 @@ function inUse(folder) {
  * @param {() => Promise<void>} build
  * @returns {Promise<string>}
  */
-export async function currentSnapshot(build = buildWithNx) {
+async function currentSnapshot(build = buildWithNx) {
   for (;;) {
     const folder = snapshotFolder();
     if (fs.existsSync(folder)) return inUse(folder);

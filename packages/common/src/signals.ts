@@ -1,13 +1,15 @@
 import { isatty } from 'node:tty';
+import { HAS_SIGNALS } from './system/features.ts';
 
 /** These signals ask a Circlet process to stop cleanly. Schedulers announce a preemption with any of the last three. */
 export const STOP_SIGNALS = ['SIGINT', 'SIGHUP', 'SIGTERM', 'SIGUSR1', 'SIGUSR2'] as const;
 
 /**
  * Whether this process keeps running when its terminal closes. Node forgets that `nohup` has ignored SIGHUP. But `nohup`
- * also redirects all output away from the terminal, so a process that writes to none ignores the signal.
+ * also redirects all output away from the terminal, so a process that writes to none ignores the signal. Windows kills a
+ * process soon after the signal in any case.
  */
-export const IGNORES_HANGUP: boolean = !isatty(1) && !isatty(2);
+export const IGNORES_HANGUP: boolean = HAS_SIGNALS && !isatty(1) && !isatty(2);
 
 const ignore = (): void => undefined;
 

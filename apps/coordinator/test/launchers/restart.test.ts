@@ -112,6 +112,13 @@ describe('the lock of a run', () => {
     expect(existsSync(join(runDir, LOCK_FILE))).toBe(true);
   });
 
+  it('tells a holder that was suspended that its successor has come and gone', async () => {
+    using lock = await lockRun(runDir, 1);
+    rmSync(join(runDir, LOCK_FILE));
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30);
+    await expect(lock?.whenLost).rejects.toMatchObject({ code: 'CIRCLET_COORDINATOR_SUPERSEDED' });
+  });
+
   it('passes from a killed job to one of two that start together', async () => {
     mkdirSync(runDir);
     writeFileSync(join(runDir, LOCK_FILE), 'a killed process');

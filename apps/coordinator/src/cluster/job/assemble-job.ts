@@ -110,12 +110,9 @@ function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders
       plainDirectory.log(event, fields);
       context.job?.live.event(event, fields);
     },
-    publish() {
-      plainDirectory.publish();
-      options.scheduled?.onSaved(plainDirectory.path);
-    },
   };
   const folder = directory.path;
+  options.scheduled?.folder.onOpened(folder);
   metrics.setRunLabel(basename(folder));
   const observer = observeRun(reporter, metrics, directory, `${origin}/metrics`, predecessor?.state ?? null);
   const stragglers = observeStragglers(reporter, metrics, directory.log);

@@ -87,8 +87,8 @@ export interface ScheduledJob {
   readonly group: TaskGroup | null;
   /** Closes the page that has served the metrics until the coordinator opens its own. */
   releaseMetricsPort?(): Promise<void>;
-  /** Receives the run's folder once it holds a checkpoint. */
-  readonly onSaved: (folder: string) => void;
+  /** `--hosts` restarts a job in its folder. One that began without `--run-dir` must still become `runs/latest`. */
+  readonly folder: { onOpened(path: string): void; readonly isLatest: boolean };
   /** Receives the closing report. */
   onReport(report: { readonly complete: boolean }): void;
 }

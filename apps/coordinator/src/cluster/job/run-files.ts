@@ -20,12 +20,18 @@ import { createRunDirectory, type RunDirectory, runDirectoryAt } from '../run-fo
  * @throws UsageError
  */
 export function openRunDirectory(
-  { runs, recipe, circletVersion, resumesInPlace, resumedRun }: JobOptions,
+  { runs, recipe, circletVersion, resumesInPlace, resumedRun, scheduled }: JobOptions,
   predecessor: Predecessor | null,
 ): RunDirectory {
   const now = (): Date => new Date();
-  if (resumesInPlace === true && runs.path !== undefined) return reopen(runDirectoryAt(runs.path, null, now));
-  if (predecessor === null) return createRunDirectory({ ...runs, recipeName: recipe.name, resumedRun, now });
+  if (predecessor === null) {
+    const directory =
+      resumesInPlace === true && runs.path !== undefined
+        ? reopen(runDirectoryAt(runs.path, null, now))
+        : createRunDirectory({ ...runs, recipeName: recipe.name, resumedRun, now });
+    if (scheduled?.folder.isLatest !== true) return directory;
+    return runDirectoryAt(directory.path, { root: runs.root, isMade: false }, now);
+  }
   const { incarnation, state } = predecessor;
   const { runDirectory } = state.membership.settings;
   claimIncarnation(runDirectory, incarnation + 1, state, circletVersion);

@@ -17,7 +17,7 @@ import type { JobOptions } from './job-options.ts';
 import { keepPretrainedModel } from './keep-pretrained.ts';
 import { waitForExit, startLocalWorkers } from './local-workers.ts';
 import { writeRunSettings, removeFailoverFiles } from './run-files.ts';
-import { onStopRequests } from '../processes/stop-requests.ts';
+import { isHangup, onStopRequests } from '../processes/stop-requests.ts';
 
 const TICK_MS = 500;
 const TICKS_PER_SECOND = 2;
@@ -54,7 +54,10 @@ export async function runJob(
     prefixLock,
   );
   using ownLock = options.folderLock == null ? seizeLock(job.directory.path) : null;
-  const locks = [prefixLock, options.folderLock, ownLock].filter((lock) => lock != null);
+  const folderLock = options.folderLock ?? ownLock;
+  // A job that takes the folder has workers of its own.
+  folderLock?.whenLost.catch(() => job.workers?.kill());
+  const locks = [prefixLock, folderLock].filter((lock) => lock != null);
   const ticking = startTicking(job);
   const reporting = new AbortController();
   const stopListening = listenForStop(job, reporting, caller);
@@ -126,7 +129,7 @@ function listenForStop(job: Job, reporting: AbortController, caller?: Caller): (
   const { membership, reporter, directory } = job;
   const onStop = (reason: string): void => {
     if (membership.state.phase === 'ended') return reporting.abort(reason);
-    if (reason.endsWith('SIGHUP')) job.metrics.run.failOnStop();
+    if (isHangup(reason)) job.metrics.run.failOnStop();
     const what = membership.state.hasTrained
       ? 'The run finishes this step and saves a checkpoint.'
       : 'Nothing is trained yet.';

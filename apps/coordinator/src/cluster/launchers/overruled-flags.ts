@@ -1,5 +1,5 @@
 /** Each task uses its own values of these options. The leader's decide everything else. */
-const OWN_OPTIONS = ['nodes', 'nodeRank', 'rendezvous', 'rendezvousTimeout', 'plugin', 'logFormat', 'quiet'];
+const OWN_OPTIONS = ['nodes', 'nodeRank', 'rendezvous', 'rendezvousTimeout', 'device', 'plugin', 'logFormat', 'quiet'];
 
 /** A task's parsed flags, by their names in camel case. */
 export type TaskOptions = Readonly<Record<string, unknown>>;

@@ -13,6 +13,7 @@ import { exitCodeOf, isNodeFault, NodeFaultError } from '../../errors.ts';
 import type { ScheduledJob } from '../job/job-options.ts';
 import { type RendezvousMetricsFlags, serveRendezvousMetrics } from '../job/rendezvous-metrics.ts';
 import type { Reporter } from '../output/reporter.ts';
+import { isHangup } from '../processes/stop-requests.ts';
 import { SECRET_FILE } from '../run-folder/file-names.ts';
 import { follow, type Leader } from './follower.ts';
 import { acceptFollowers, redirectLatecomers } from './leader.ts';
@@ -61,13 +62,16 @@ export async function runTask(
   // A launcher such as torchrun passes a hang-up on, and kills its tasks soon after.
   using stop = watchForStop(caller, IGNORES_HANGUP && !isScheduled(task));
   using _stopFile = detached?.obey(stop);
-  const onSaved = (runDir: string): void => detached?.record({ runDir });
+  const folder: ScheduledJob['folder'] = {
+    onOpened: (runDir) => detached?.record({ runDir }),
+    isLatest: detached?.place.isLatest === true,
+  };
   using _slurmJob = watchSlurmJob(task, process.env, stop);
   const environmentSecret = takeSecret(process.env);
   const offer = await offerOf(task, flags, stop.signal);
   if (task.size === 1) {
     if (offer.isNodeFault === true && !stop.signal.aborted) throw new NodeFaultError(`${offer.host}: ${offer.problem}`);
-    const { code } = await runCoordinator(coordinate, task, { stop, group: null, onSaved });
+    const { code } = await runCoordinator(coordinate, task, { stop, group: null, folder });
     // A single task without --run-dir would not resume after a restart, so it exits as finished, not as preempted.
     return code === EXIT.PREEMPTED && flags.runDir === undefined ? EXIT.OK : code;
   }
@@ -88,7 +92,7 @@ export async function runTask(
         : null;
     const result =
       leader.rank === task.rank
-        ? await lead({ task, flags, offer, secret, stop, timeoutMs, reporter, onSaved }, coordinate)
+        ? await lead({ task, flags, offer, secret, stop, timeoutMs, reporter, folder }, coordinate)
         : await follow(leader, { port, offer, secret, plugins, timeoutMs, stop: stop.signal, reporter, onReport });
     if (typeof result === 'number') return result;
     leader = result;
@@ -103,12 +107,12 @@ interface LeadOptions {
   readonly stop: TaskStop;
   readonly timeoutMs: number;
   readonly reporter: Reporter;
-  readonly onSaved: ScheduledJob['onSaved'];
+  readonly folder: ScheduledJob['folder'];
 }
 
 /** Returns the job's exit code, or another task that is to lead it. */
 async function lead(options: LeadOptions, coordinate: Coordinate): Promise<number | Leader> {
-  const { task, flags, offer, secret, stop, timeoutMs, reporter, onSaved } = options;
+  const { task, flags, offer, secret, stop, timeoutMs, reporter, folder } = options;
   await using metrics = await serveRendezvousMetrics(flags);
   const followers = await acceptFollowers(task, offer, secret.read() as string, stop).catch((error: unknown) => {
     throw asTaskError(error, task);
@@ -126,15 +130,17 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
       const leader = { rank, host: followers.addressOf(rank) };
       const isOnOtherNode = leader.host !== followers.addressOf(task.rank);
       await followers.close({ kind: 'redirect', ...leader });
+      await metrics?.end('resumed');
       return { ...leader, isOnOtherNode };
     }
     const group = offers === null ? null : followers.group(flags.workers);
     const [warning] = offers?.flatMap((other) => overruledFlagsWarning(other, offer) ?? []) ?? [];
     if (warning !== undefined) reporter.warn(warning);
     const releaseMetricsPort = async (): Promise<void> => await metrics?.[Symbol.asyncDispose]();
-    const { code, report } = await runCoordinator(coordinate, task, { stop, group, onSaved, releaseMetricsPort });
+    const { code, report } = await runCoordinator(coordinate, task, { stop, group, folder, releaseMetricsPort });
     await followers.close({ kind: 'end', code, error: null, report });
-    await metrics?.end(code === EXIT.OK ? 'complete' : 'stopped');
+    const stopped = isHangup(stop.signal.reason) ? 'failed' : 'stopped';
+    await metrics?.end(code === EXIT.OK ? 'complete' : stopped);
     return code;
   } catch (error) {
     await followers.close({ kind: 'end', code: exitCodeOf(error), error: (error as Error).message, report: null });

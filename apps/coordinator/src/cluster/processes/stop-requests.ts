@@ -93,6 +93,11 @@ export function onStopRequests(handlers: StopHandlers, sources: StopSources = {}
   };
 }
 
+/** Returns whether a stop's reason is a closed terminal, which nobody means as a request to stop. */
+export function isHangup(reason: unknown): boolean {
+  return String(reason).endsWith('received SIGHUP');
+}
+
 /** Exits when the npx or Nx that started this process has been killed. Only Windows needs that, where no signal is passed on. */
 export function exitWithRunner(): void {
   if (HAS_SIGNALS) return;

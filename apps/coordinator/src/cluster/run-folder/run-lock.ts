@@ -96,7 +96,12 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
   const whenLost = new Promise<never>((_resolve, reject) => (onLost = reject));
   // This prevents an unhandled rejection before anything awaits the promise.
   whenLost.catch(() => undefined);
+  let lastBeatMs = Date.now();
   const beat = async (): Promise<void> => {
+    const wasSuspended = Date.now() - lastBeatMs > STALE_HEARTBEATS * beatMs;
+    lastBeatMs = Date.now();
+    // The job that has replaced this one may have ended already, and removed the lock.
+    if (wasSuspended && !existsSync(file)) return onLost(new SupersededError('another job'));
     const current = await readFile(file, 'utf8');
     if (current === text) await utimes(file, new Date(), new Date());
     else if (current !== '') onLost(new SupersededError(holderOf(current)));

@@ -1,7 +1,7 @@
 import { isInGeneration, isTraining, type MembershipState, removedMembers } from '../membership/state.ts';
 import { isEvaluating } from '../membership/timeouts.ts';
 
-/** What a run is doing, as Prometheus is told. The last three states are final. */
+/** What a run is doing, as Prometheus is told. The last four states are final, and a `resumed` job continues on another node. */
 export type RunState =
   | 'rendezvous'
   | 'waiting'
@@ -13,7 +13,8 @@ export type RunState =
   | 'stopping'
   | 'complete'
   | 'stopped'
-  | 'failed';
+  | 'failed'
+  | 'resumed';
 
 export function runStateOf(state: MembershipState, isHung: boolean): RunState {
   const { ended, stopping, givenUp, members } = state;

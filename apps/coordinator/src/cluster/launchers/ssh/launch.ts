@@ -91,16 +91,17 @@ async function attemptStarter(
   // `train` defaults to a Hugging Face model. The placeholder 'hf://' makes `forwardedVariables` include HF_TOKEN.
   const forwarded = forwardedVariables(process.env, command === 'train' ? { pretrained: 'hf://', ...flags } : flags);
   return (runDir) => {
-    const args = [
-      name,
-      ...(flags.runDir === undefined && runDir !== undefined ? [`--run-dir=${runDir}`] : []),
-      ...typed,
-    ];
+    const isLatest = flags.runDir === undefined && runDir !== undefined;
+    const args = [name, ...(isLatest ? [`--run-dir=${runDir}`] : []), ...typed];
     // With a secret of its own, an attempt admits no task of an earlier one.
     const variables = { ...forwarded, [SECRET_VARIABLE]: newSecret() };
     const rendezvous = `${host.includes(':') ? `[${host}]` : host}:${port ?? randomInt(...PORTS)}`;
     return (nodeRank, leader) =>
-      hosts[nodeRank]?.start({ args, variables, place: { nodes: hosts.length, nodeRank, rendezvous, leader } });
+      hosts[nodeRank]?.start({
+        args,
+        variables,
+        place: { nodes: hosts.length, nodeRank, rendezvous, isLatest, leader },
+      });
   };
 }
 

@@ -16,13 +16,22 @@ export interface TaskPlace {
   readonly nodes: number;
   readonly nodeRank: number;
   readonly rendezvous: string;
+  /** Whether the launcher, and not the user, has added `--run-dir`. */
+  readonly isLatest: boolean;
   /** The task that runs the coordinator, as far as this one knows. */
   readonly leader?: Leader | undefined;
 }
 
+/** Process ids are reused, so the start time identifies a process too. */
+export interface Process {
+  readonly pid: number;
+  readonly began: string | undefined;
+}
+
 export interface TaskState {
+  readonly process?: Process | undefined;
   readonly leader?: Leader | undefined;
-  /** The run's folder, once it holds a checkpoint. Only the coordinator's task knows it. */
+  /** The run's folder, which only the coordinator's task knows. */
   readonly runDir?: string;
   /** Whether somebody has asked the job to stop. */
   readonly isStopped?: boolean;
@@ -51,6 +60,8 @@ export interface RelayRequest {
   readonly start?: TaskStart;
   /** The bytes of the task's log that the launcher has seen. */
   readonly logOffset?: number;
+  /** The state that the launcher has last heard. It keeps the task from starting twice if its files are deleted. */
+  readonly known?: TaskState;
   readonly order?: Order | undefined;
 }
 

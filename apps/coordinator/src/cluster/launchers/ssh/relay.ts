@@ -1,5 +1,15 @@
 import { spawn } from 'node:child_process';
-import { accessSync, closeSync, constants, mkdirSync, openSync, readFileSync, readSync, writeFileSync } from 'node:fs';
+import {
+  accessSync,
+  closeSync,
+  constants,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  readSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -13,6 +23,7 @@ import {
   MESSAGE_PREFIX,
   type Order,
   OVER_SSH,
+  type Process,
   type RelayMessage,
   type RelayRequest,
   STOP_FILE,
@@ -22,14 +33,6 @@ import {
 
 const POLL_MS = 100;
 const CHUNK_BYTES = 1 << 20;
-
-/** Process ids are reused, so the start time identifies a process too. */
-interface Process {
-  readonly pid: number;
-  readonly began: string | undefined;
-}
-
-type StoredState = TaskState & { readonly process?: Process };
 
 /** Serves the launcher at the other end of the standard streams, until the task has ended or the launcher is gone. */
 export async function runRelay(): Promise<number> {
@@ -74,7 +77,7 @@ function writableFolder(folder: string): string {
 }
 
 async function relayTask(start: TaskStart, request: RelayRequest, orderNow: () => Order | undefined): Promise<void> {
-  const { folder } = request;
+  const { folder, known = {} } = request;
   const rank = start.place.nodeRank;
   const stateFile = join(folder, `.task-${rank}-start-${start.number}`);
   // A reboot may have emptied a temporary folder.
@@ -82,7 +85,7 @@ async function relayTask(start: TaskStart, request: RelayRequest, orderNow: () =
   const log = openSync(join(folder, logName(rank)), 'a+');
   let childEnd: TaskState['end'];
   let child: Process | undefined;
-  if (claim(stateFile)) {
+  if (known.process === undefined && claim(stateFile)) {
     // An order that has overtaken the start cancels it.
     if (orderNow() !== undefined || readStopFile(folder) !== null) {
       appendState(stateFile, { end: { code: EXIT.PREEMPTED } });
@@ -93,20 +96,22 @@ async function relayTask(start: TaskStart, request: RelayRequest, orderNow: () =
   }
   let { logOffset = 0 } = request;
   let obeyed: Order | undefined;
+  let state = known;
   let lastSent = '';
   for (;;) {
     await sleep(POLL_MS);
-    const task = child ?? readState(stateFile).process;
+    const task = child ?? readState(stateFile).process ?? state.process;
     const isAlive = child === undefined ? isRunning(task) : childEnd === undefined;
     const order = orderNow();
     if (order !== undefined && order !== obeyed) obey(order, folder, isAlive ? task : undefined);
     obeyed = order;
     // The files are read after the check, so that they are complete if the task has ended.
-    const { process: _task, end: recordedEnd, isStopped, ...recorded } = readState(stateFile);
+    const { end: recordedEnd, isStopped, ...recorded } = readState(stateFile);
     logOffset = await sendLog(log, logOffset, isAlive);
-    const state: TaskState = {
-      leader: start.place.leader,
+    state = {
+      ...state,
       ...recorded,
+      process: task,
       isStopped: isStopped ?? readStopFile(folder) !== null,
       ...(isAlive ? {} : { end: childEnd ?? recordedEnd ?? { code: null } }),
     };
@@ -150,10 +155,10 @@ function isRunning(task: Process | undefined): boolean {
   return task?.began !== undefined && processInfo(task.pid)?.began === task.began;
 }
 
-function readState(file: string): StoredState {
+function readState(file: string): TaskState {
   // A line without its end is still being written.
-  const lines = readFileSync(file, 'utf8').match(/^\{.*\}\n/gm) ?? [];
-  return lines.reduce<StoredState>((state, line) => ({ ...state, ...(JSON.parse(line) as StoredState) }), {});
+  const lines = (existsSync(file) ? readFileSync(file, 'utf8') : '').match(/^\{.*\}\n/gm) ?? [];
+  return lines.reduce<TaskState>((state, line) => ({ ...state, ...(JSON.parse(line) as TaskState) }), {});
 }
 
 function obey(order: Order, folder: string, task: Process | undefined): void {

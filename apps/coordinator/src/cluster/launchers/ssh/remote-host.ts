@@ -69,7 +69,7 @@ export function remoteHost(
   };
   const follow = async (start: TaskStart): Promise<void> => {
     while (!isClosed) {
-      connection = connect(target, { folder, start, logOffset, order }, { build, onMessage });
+      connection = connect(target, { folder, start, logOffset, order, known: state }, { build, onMessage });
       const { errors } = await connection.closed;
       if (isClosed || state.end !== undefined || start.number !== numStarts) return;
       isConnected = false;

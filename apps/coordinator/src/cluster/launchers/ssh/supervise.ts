@@ -22,7 +22,7 @@ export interface SupervisedJob {
   /**
    * Begins an attempt, and returns the function that starts one of its tasks.
    *
-   * @param runDir - The folder of the checkpoints, if an earlier attempt has saved any.
+   * @param runDir - The run's folder, if an earlier attempt has opened it.
    */
   beginAttempt(runDir: string | undefined): (rank: number, leader?: Leader) => void;
   /** Says how to stop the task of a host by hand. */
@@ -58,7 +58,10 @@ export async function supervise(job: SupervisedJob): Promise<number> {
         log.warn(`${target} does not answer. Its task exits by itself, because it has no coordinator.`);
       if (code === EXIT.OK || code === EXIT.INTERRUPTED) return code;
       if (code === EXIT.PREEMPTED && isStopped(job)) return EXIT.OK;
-      if (isRefused(job)) return EXIT.USAGE;
+      if (isRefused(job)) {
+        if (code !== EXIT.USAGE) log.warn(`${died}. The job is not restarted, because a task has exited with code 2.`);
+        return EXIT.USAGE;
+      }
       log.warn(
         `${died}. The job is not restarted ${isStopped(job) ? 'after a stop' : `more than ${numRestarts} times`}.`,
       );
