@@ -118,9 +118,9 @@ async function exchangeSettings(group: Group, overrides: PlanOverrides, numThrea
   const { algorithm = 'auto', chunkBytes, streams } = overrides;
   // An automatic choice travels as the algorithm −1, or as 0 bytes or streams.
   const algorithmIndex = algorithm === 'auto' ? -1 : ALGORITHMS.indexOf(algorithm);
-  // The thread count is shifted, because version 0.1.0 sends 1 here and lays out its shared memory differently. Each
+  // The thread count is negated, because earlier versions send a positive number and use shared memory differently. Each
   // version then concludes that the other has no shared memory.
-  const settings = Int32Array.of(numThreads << 1, algorithmIndex, chunkBytes ?? 0, streams ?? 0);
+  const settings = Int32Array.of(-numThreads, algorithmIndex, chunkBytes ?? 0, streams ?? 0);
   const lengthsByRank = new Array<number>(size).fill(settings.length);
   const all = await group.allGather(settings, lengthsByRank, { name: 'agreement', lane: 'urgent' });
   const settingsOf = (member: number): Int32Array =>
@@ -134,7 +134,7 @@ async function exchangeSettings(group: Group, overrides: PlanOverrides, numThrea
       `rank ${rank} was given algorithm, chunkBytes and streams ${describe(settings)}, rank ${differingRank} ${describe(settingsOf(differingRank))}; give all ranks the same`,
     );
   }
-  return lengthsByRank.map((_, member) => (settingsOf(member)[0] ?? 0) >> 1);
+  return lengthsByRank.map((_, member) => Math.max(0, -(settingsOf(member)[0] ?? 0)));
 }
 
 function describe([, algorithm = -1, chunkBytes, streams]: Int32Array): string {
