@@ -1,4 +1,4 @@
-import { copyFileSync, existsSync, linkSync, mkdirSync } from 'node:fs';
+import { copyFileSync, existsSync, linkSync, mkdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { PRETRAINED_FOLDER } from '@circlet/checkpoint';
 import { isFile, messageOf, replaceFileSync } from '@circlet/common';
@@ -12,6 +12,8 @@ import type { JobOptions } from './job-options.ts';
  */
 export function keepPretrainedModel(options: JobOptions, folder: string, warn: (text: string) => void): void {
   const [source, copy] = [pretrainedModelOf(options), join(folder, PRETRAINED_FOLDER, MODEL)];
+  // An attempt that saved no checkpoint may have begun from another model.
+  if (options.resumedRun === null) rmSync(copy, { force: true });
   if (source === null || existsSync(copy)) return;
   try {
     mkdirSync(dirname(copy), { recursive: true });
