@@ -9,7 +9,7 @@ export interface Difference {
 
 /** Lists the dotted keys in which recipes differ. A list of scalars counts as one value. */
 export function recipeDifference(recipes: readonly unknown[]): readonly Difference[] {
-  const flat = recipes.map(flattenRecipe);
+  const flat = recipes.map((recipe) => flattenRecipe(recipe, { keepsNull: true }));
   const keys = [...new Set(flat.flatMap((values) => [...values.keys()]))];
   return keys
     .map((key) => ({ key, values: flat.map((values) => JSON.stringify(values.get(key)) ?? null) }))

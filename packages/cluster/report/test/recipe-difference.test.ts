@@ -19,7 +19,7 @@ describe('recipeDifference', () => {
       { key: 'losses.0.kind', values: ['"pair-circle"', '"pair-circle"', '"triplet"'] },
       { key: 'losses.0.gamma', values: ['80', '80', null] },
       { key: 'losses.0.margin', values: [null, null, '0.2'] },
-      { key: 'losses[1].kind', values: [null, null, '"softmax"'] },
+      { key: 'losses.1.kind', values: [null, null, '"softmax"'] },
     ]);
   });
 
