@@ -63,6 +63,18 @@ Status cuMemAlloc_v2(void **address, size_t bytes) {
   return SUCCESS;
 }
 
+// XLA finds its constants as a module's global variables. Their sizes are unknown here, so each gets more than it needs.
+Status cuModuleGetGlobal_v2(void **address, size_t *bytes, Handle module, const char *name) {
+  enum { GLOBAL_BYTES = 1 << 24 };
+  int gpu = current_gpu();
+  if (gpu < 0) return ERROR_NO_DEVICE;
+  void *memory = allocate_zeros(GLOBAL_BYTES);
+  if (memory == NULL) return ERROR_OUT_OF_MEMORY;
+  *address = (void *)((uintptr_t)memory | (uintptr_t)(gpu + 1) << TAG_SHIFT);
+  if (bytes != NULL) *bytes = GLOBAL_BYTES;
+  return SUCCESS;
+}
+
 Status cuMemFree_v2(void *address) {
   if (address == NULL) return SUCCESS;
   int gpu = gpu_of_address(address);
