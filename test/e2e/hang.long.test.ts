@@ -55,7 +55,8 @@ describe('a run whose worker hangs in its input', () => {
     expect(last[1]).toMatchObject({ kind: 'phase', name: 'waiting for data', endedAgo: -1 });
     for (const rank of [0, 2]) {
       expect(last[rank]).toMatchObject({ kind: 'collective', endedAgo: -1 });
-      expect(last[rank]?.waits.join()).toMatch(/receive from \d/);
+      // In shared memory a rank waits at a barrier for everybody.
+      expect(last[rank]?.waits.join()).toMatch(/^everybody$|receive from \d/);
     }
 
     stopped.forEach(({ pid }) => kill(pid, 'SIGCONT'));
