@@ -116,7 +116,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
   const stragglers = gauge(
     'circlet_straggler',
     'Slowdown of the straggling rank relative to the median rank. The series exists only while there is a straggler.',
-    ['straggler', 'host', 'cause'],
+    ['straggler', 'cause', 'host'],
   );
   const skippedBatches = counter(
     'circlet_batches_refused_total',
@@ -182,7 +182,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
       stragglers.reset();
       if (straggler === null) return;
       stragglers.set(
-        { straggler: String(straggler.rank), host: straggler.host, cause: straggler.cause },
+        { straggler: String(straggler.rank), cause: straggler.cause, host: straggler.host },
         straggler.ratio,
       );
     },

@@ -4,6 +4,7 @@ import {
   closeSync,
   constants,
   existsSync,
+  fstatSync,
   mkdirSync,
   openSync,
   readFileSync,
@@ -94,7 +95,9 @@ async function relayTask(start: TaskStart, request: RelayRequest, orderNow: () =
       appendState(stateFile, { process: child });
     }
   }
-  let { logOffset = 0 } = request;
+  let logOffset = request.logOffset ?? 0;
+  // A log that was deleted begins again.
+  if (logOffset > fstatSync(log).size) logOffset = 0;
   let obeyed: Order | undefined;
   let state = known;
   let lastSent = '';
