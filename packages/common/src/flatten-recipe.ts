@@ -11,7 +11,7 @@ export function flattenRecipe(
   const leavesOf = (value: unknown, path: readonly string[]): [key: string, value: unknown][] => {
     if (value === undefined || (value === null && !keepsNull)) return [];
     const isBranch = Array.isArray(value) ? value.some(isRecord) : isRecord(value);
-    if (!isBranch) return [[path.join('.'), value]];
+    if (value === null || !isBranch) return [[path.join('.'), value]];
     return Object.entries(value).flatMap(([name, inner]) => leavesOf(inner, [...path, name]));
   };
   return new Map(leavesOf(recipe, []));
