@@ -45,6 +45,13 @@ describe('dashboard and rules', () => {
     }
   });
 
+  it('have no window that a scrape each minute could leave with one sample', () => {
+    const withFallback = /rate\(([^()]+)\[1m\]\) or (?=rate\(\1\[3m\])/g;
+    const windows = asked.flatMap((text) => [...text.replaceAll(withFallback, '').matchAll(/\[(\d+)([sm])\]/g)]);
+    expect(windows.length).toBeGreaterThan(20);
+    expect(windows.filter(([, length, unit]) => unit === 's' || Number(length) < 3).map(String)).toEqual([]);
+  });
+
   it('fit beside the data sources that Grafana has', () => {
     expect(read('tools/deploy/grafana/provisioning/datasources/circlet.yml')).not.toContain('isDefault');
     const sources = read('tools/deploy/grafana/dashboards/circlet.json').match(/(?<="prometheus", "uid": ")[^"]+/g);

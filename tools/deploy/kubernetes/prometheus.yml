@@ -4,7 +4,7 @@
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
-  # Alerts link to the troubleshooting guide. Name the URL of Circlet's docs folder:
+  # To link each alert to the troubleshooting guide, name the URL at which your Git host shows Circlet's docs folder:
   # external_labels: { circlet_docs: 'https://git.example.com/circlet/blob/main/docs' }
 
 rule_files: [rules/circlet.yml]

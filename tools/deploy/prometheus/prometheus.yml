@@ -2,7 +2,7 @@
 global:
   scrape_interval: 5s
   evaluation_interval: 5s
-  # Alerts link to the troubleshooting guide, which Prometheus serves with --web.user-assets=docs. Or name its folder's URL:
+  # To link each alert to the troubleshooting guide, name the URL at which your Git host shows Circlet's docs folder:
   # external_labels: { circlet_docs: 'https://git.example.com/circlet/blob/main/docs' }
 
 rule_files: [rules/circlet.yml]

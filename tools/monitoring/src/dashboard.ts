@@ -1,6 +1,6 @@
 import * as grafana from '@grafana/grafana-foundation-sdk/dashboard';
 import { DETAIL_ROWS } from './detail.ts';
-import { DATASOURCE, RUN, stat, status, WORKER, workerTable } from './panels.ts';
+import { DATASOURCE, rate, RUN, stat, status, WINDOW, WORKER, workerTable } from './panels.ts';
 
 /** A run that has ended keeps its last value for as long as it is in the dashboard's time range. */
 const last = (selector: string): string => `last_over_time(${selector}[$__range])`;
@@ -28,7 +28,7 @@ const OVERVIEW = [
   stat('Time left', 'dtdurations', 'The remaining steps, at the speed of the last ten minutes.', [
     `(circlet_steps_planned{${RUN}} - circlet_step{${RUN}}) / (avg_over_time(circlet:steps_per_second{${RUN}}[10m]) > 0)`,
   ]),
-  stat('Images per second', 'short', 'The speed of all workers in the last minute.', [
+  stat('Images per second', 'short', 'The speed of all workers in the last one to three minutes.', [
     `circlet:images_per_second{${RUN}}`,
   ]),
   stat('Score', 'percentunit', 'Recall@1 of the last validation, and the accuracy on each set of --validate-on.', [
@@ -48,10 +48,10 @@ const OVERVIEW = [
   ]),
   workerTable('Workers', 'A straggler is the worker that waits least for the others.', [
     ['Rank', 'none', `circlet_worker_rank{${WORKER}}`],
-    ['Images per second', 'short', `rate(circlet_worker_images_total{${WORKER}}[1m])`],
-    ['Waits for data', 'percentunit', `rate(circlet_worker_waiting_seconds_total{${WORKER}, for="data"}[1m])`],
-    ['Waits for others', 'percentunit', `rate(circlet_worker_waiting_seconds_total{${WORKER}, for="workers"}[1m])`],
-    ['CPU cores', 'short', `rate(process_cpu_seconds_total{${WORKER}, worker!=""}[1m])`],
+    ['Images per second', 'short', rate(`circlet_worker_images_total{${WORKER}}`)],
+    ['Waits for data', 'percentunit', rate(`circlet_worker_waiting_seconds_total{${WORKER}, for="data"}`)],
+    ['Waits for others', 'percentunit', rate(`circlet_worker_waiting_seconds_total{${WORKER}, for="workers"}`)],
+    ['CPU cores', 'short', rate(`process_cpu_seconds_total{${WORKER}, worker!=""}`)],
     ['Memory', 'bytes', `process_resident_memory_bytes{${WORKER}, worker!=""}`],
     ['GPU utilization', 'percentunit', `circlet_gpu_utilization_ratio{${WORKER}}`],
     ['GPU memory', 'bytes', `circlet_gpu_memory_bytes{${WORKER}, state="used"}`],
@@ -95,7 +95,7 @@ export function dashboard(): grafana.Dashboard {
         .name('A generation was abandoned')
         .datasource(DATASOURCE)
         .iconColor('red')
-        .expr(`changes(circlet_generations_abandoned_total{${RUN}}[1m]) > 0`),
+        .expr(`changes(circlet_generations_abandoned_total{${RUN}}[${WINDOW}]) > 0`),
     );
   let id = 0;
   for (const panel of OVERVIEW) builder.withPanel(panel.id(++id));

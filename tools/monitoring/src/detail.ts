@@ -1,4 +1,4 @@
-import { graph, RUN, WORKER } from './panels.ts';
+import { graph, rate, RUN, WORKER } from './panels.ts';
 
 interface Row {
   readonly title: string;
@@ -9,7 +9,6 @@ interface Row {
 
 const ofRun = (metric: string): string => `${metric}{${RUN}}`;
 const ofWorker = (metric: string): string => `${metric}{${WORKER}}`;
-const rate = (selector: string): string => `rate(${selector}[1m])`;
 /** Sums a worker's rate over all other labels, which only the detailed metrics have. */
 const rateBy = (label: string, metric: string): string => `sum by (run, worker, ${label}) (${rate(ofWorker(metric))})`;
 const meanBy = (label: string, histogram: string): string =>

@@ -12,6 +12,15 @@ export const DATASOURCE: common.DataSourceRef = { type: 'prometheus', uid: '${da
 export const RUN = 'run=~"$run"';
 export const WORKER: string = `${RUN}, worker=~"$worker"`;
 
+/**
+ * This window holds two scrapes, even at Prometheus's default of one a minute. Grafana's `$__rate_interval`
+ * would assume a scrape every 15 seconds, unless the data source's settings say otherwise.
+ */
+export const WINDOW = '3m';
+
+/** Returns the rate over the last minute, or over `WINDOW` if that minute has fewer than two scrapes. */
+export const rate = (selector: string): string => `(rate(${selector}[1m]) or rate(${selector}[${WINDOW}]))`;
+
 /** A query and its legend, in front of which the run's name is put. */
 type Series = readonly [expr: string, legend?: string];
 

@@ -3,7 +3,6 @@ rule_files: [circlet.yml]
 evaluation_interval: 5s
 tests:
   - interval: 5s
-    external_url: http://watcher:9090
     input_series:
       - series: 'circlet_host_worker_lost_timestamp_seconds{run="r", instance="c", host="b"}'
         values: '_x7 35x60'
@@ -42,9 +41,9 @@ tests:
       - expr: circlet:hardware_limit_share
         eval_time: 2m
         exp_samples: [{ labels: 'circlet:hardware_limit_share{run="r", instance="c"}', value: 0.25 }]
-      - expr: circlet:bus_bytes_per_second
+      - expr: round(circlet:bus_bytes_per_second, 0.5)
         eval_time: 2m
-        exp_samples: [{ labels: 'circlet:bus_bytes_per_second{run="r", instance="c", algorithm="ring"}', value: 500 }]
+        exp_samples: [{ labels: '{run="r", instance="c", algorithm="ring"}', value: 500 }]
     alert_rule_test:
       - alertname: CircletWorkerLost
         eval_time: 20s
@@ -56,7 +55,7 @@ tests:
             exp_annotations:
               summary: 'r: a worker was lost in the last 5 minutes on b'
               action: The event "worker lost" in events.jsonl has the reason.
-              runbook_url: http://watcher:9090/user/troubleshooting.md#a-worker-crashes
+              runbook_url: ''
       - alertname: CircletInputTooSlow
         eval_time: 1m
         exp_alerts: []
@@ -119,7 +118,7 @@ tests:
           - exp_labels: { run: short, instance: i, severity: critical }
             exp_annotations:
               summary: 'short: the run still lacks 3 of its workers on b'
-              action: Check those hosts and their logs. The guide says how the workers return under each launcher.
+              action: Check those hosts and their logs. docs/troubleshooting.md says how the workers return under each launcher.
               runbook_url: https://example.com/docs/troubleshooting.md#workers-are-missing
 
   # These jobs die before and after training. The job without --run-dir on "l" only gets its name.
@@ -142,3 +141,27 @@ tests:
         exp_samples:
           - { labels: '{alertname="CircletRunDied", state="stopping"}', value: 1 }
           - { labels: '{alertname="CircletRunDied", state="rendezvous"}', value: 1 }
+
+  # This Prometheus scrapes once a minute, and misses the scrape of the tenth minute.
+  - interval: 1m
+    input_series:
+      - series: 'circlet_images_total{run="r", instance="c"}'
+        values: '0+6000x9 _ 66000+6000x10'
+      - series: 'circlet_workers_waiting_seconds_total{run="r", instance="c", for="data"}'
+        values: '0+30x9 _ 330+30x10'
+      - series: 'circlet_workers_phase_seconds_total{run="r", instance="c", phase="gradients"}'
+        values: '0+60x9 _ 660+60x10'
+      - series: 'circlet_workers_lost_total{run="r", instance="c", code="CIRCLET_COORDINATOR_WORKER_LOST"}'
+        values: '0x9 _ 1x10'
+      - series: 'circlet_batches_refused_total{run="r", instance="c"}'
+        values: '0x9 _ 5x10'
+    promql_expr_test:
+      - expr: round(circlet:images_per_second)
+        eval_time: 690s
+        exp_samples: [{ labels: '{run="r", instance="c"}', value: 100 }]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 690s
+        exp_samples:
+          - { labels: '{alertname="CircletInputTooSlow"}', value: 1 }
+          - { labels: '{alertname="CircletNotFinite"}', value: 1 }
+          - { labels: '{alertname="CircletWorkerLost"}', value: 1 }
