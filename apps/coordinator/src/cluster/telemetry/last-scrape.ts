@@ -17,7 +17,7 @@ export interface LastScrape {
 /** Prometheus sends this with every scrape, as do the agents that replace it. A browser or curl does not. */
 export const SCRAPE_TIMEOUT_HEADER = 'x-prometheus-scrape-timeout-seconds';
 
-/** This is Prometheus's default scrape interval. It is assumed until a second scrape shows the true one. */
+/** This is Prometheus's default scrape interval. It is assumed while the scrapes show no other. */
 const DEFAULT_INTERVAL_MS = 60_000;
 const MAX_WAIT_MS = 130_000;
 /** A scrape may come this much late. A fast scraper also gets this long to repeat a scrape that timed out. */
@@ -25,28 +25,55 @@ const SLACK_MS = 3_000;
 const POLL_MS = 100;
 
 export function lastScrape(): LastScrape {
-  const scrapers = new Map<string, { readonly atMs: number; readonly intervalMs: number | null }>();
+  /** The times of the recent scrapes, for each address and timeout. Several servers may share both. */
+  const scrapes = new Map<string, number[]>();
   let endedAtMs: number | null = null;
   return {
     scraped({ headers }, response) {
-      if (headers[SCRAPE_TIMEOUT_HEADER] === undefined) return;
-      const [address, atMs] = [response.socket?.remoteAddress ?? '', performance.now()];
-      const last = scrapers.get(address);
-      // Two servers behind one address alternate, and the longer gap between them is at least half of their interval.
-      const intervalMs = last === undefined ? null : Math.max(atMs - last.atMs, last.intervalMs ?? 0);
-      response.once('finish', () => scrapers.set(address, { atMs, intervalMs }));
+      const timeout = headers[SCRAPE_TIMEOUT_HEADER];
+      if (timeout === undefined) return;
+      const [source, atMs] = [`${response.socket?.remoteAddress} ${Number(timeout)}`, performance.now()];
+      response.once('finish', () => {
+        const isRecent = (timeMs: number): boolean => timeMs > atMs - 2 * MAX_WAIT_MS;
+        scrapes.set(source, [...(scrapes.get(source) ?? []).filter(isRecent), atMs]);
+        for (const [other, timesMs] of scrapes) if (!timesMs.some(isRecent)) scrapes.delete(other);
+      });
     },
     ended: () => void (endedAtMs = performance.now()),
     async wait(onWait) {
-      if (scrapers.size === 0 || endedAtMs === null) return;
+      if (scrapes.size === 0 || endedAtMs === null) return;
       const sinceMs = endedAtMs;
       const isAwaited = (): boolean =>
-        [...scrapers.values()].some(({ atMs, intervalMs }) => {
-          const patienceMs = intervalMs === null ? DEFAULT_INTERVAL_MS : Math.min(2 * intervalMs, MAX_WAIT_MS);
-          return atMs < sinceMs && performance.now() < atMs + patienceMs + SLACK_MS;
-        });
+        [...scrapes.values()].some((timesMs) => performance.now() < allScrapedByMs(timesMs, sinceMs));
       if (isAwaited()) onWait();
       while (isAwaited() || performance.now() < sinceMs + SLACK_MS) await sleep(POLL_MS);
     },
   };
+}
+
+/** Returns the time by which every server among these scrapes will have scraped again after the run's end. */
+export function allScrapedByMs(timesMs: readonly number[], endedAtMs: number): number {
+  const before = timesMs.filter((timeMs) => timeMs < endedAtMs);
+  const lastMs = before.at(-1);
+  if (lastMs === undefined) return -Infinity;
+  // The scrapes of a short run may show their period only after its end.
+  const periodMs = periodOfMs(before) ?? periodOfMs(timesMs) ?? DEFAULT_INTERVAL_MS;
+  // A scrape that failed gets a second chance.
+  const numPeriods = before.length === timesMs.length ? 2 : 1;
+  return lastMs + Math.min(numPeriods * periodMs, MAX_WAIT_MS) + SLACK_MS;
+}
+
+/**
+ * Returns the time after which the pattern of these scrapes repeats, or null if they have not shown it twice. Each
+ * server scrapes at a fixed interval, so all of them scrape within that time.
+ */
+function periodOfMs(timesMs: readonly number[]): number | null {
+  for (let count = 1; 2 * count < timesMs.length; count++) {
+    const spansMs = timesMs.slice(count).map((timeMs, index) => timeMs - (timesMs[index] as number));
+    const longestMs = Math.max(...spansMs);
+    if (longestMs - Math.min(...spansMs) > SLACK_MS) continue;
+    // Evenly spaced scrapes may also come from two servers that take turns, each at twice that interval.
+    return count === 1 ? Math.max(longestMs, Math.min(2 * longestMs, DEFAULT_INTERVAL_MS)) : longestMs;
+  }
+  return null;
 }
