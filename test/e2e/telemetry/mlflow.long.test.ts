@@ -4,6 +4,8 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { expect, it } from 'vitest';
+import { mlflowTarget } from '../../../apps/coordinator/src/cluster/telemetry/mlflow/client.ts';
+import { trackRun } from '../../../apps/coordinator/src/cluster/telemetry/mlflow/track-run.ts';
 import { naming } from '../../../vitest.matchers.ts';
 import { get } from '../support/deadline.ts';
 import { freePort } from '../support/free-port.ts';
@@ -84,4 +86,26 @@ it.skipIf(python === '')('trains while MLflow is down, catches up, and continues
   expect(metrics.map(({ step = 0 }) => step).sort((a, b) => a - b)).toEqual(
     Array.from({ length: steps + 3 }, (_, index) => index + 1),
   );
+
+  const logTo = async (env: NodeJS.ProcessEnv): Promise<string> => {
+    const said: string[] = [];
+    const say = (text: string) => void said.push(text);
+    const log = trackRun({
+      target: mlflowTarget(`http://127.0.0.1:${serverPort}`, env),
+      directory: { path: place.path, write: () => undefined },
+      resumedRun: null,
+      recipeName: 'other',
+      hyperparameters: () => ({}),
+      reporter: { note: say, warn: say },
+    });
+    log?.finish(report as never);
+    await log?.close('FINISHED');
+    return said.join('\n');
+  };
+  expect(await logTo({ MLFLOW_EXPERIMENT_ID: '0' })).toContain('/experiments/0/runs/');
+  expect(await logTo({ MLFLOW_EXPERIMENT_ID: experimentId, MLFLOW_EXPERIMENT_NAME: 'tiny' })).toContain(
+    `/experiments/${experimentId}/runs/`,
+  );
+  expect(await logTo({ MLFLOW_EXPERIMENT_ID: '0', MLFLOW_EXPERIMENT_NAME: 'tiny' })).toContain('Unset one of them');
+  for (const id of ['999', 'tiny']) expect(await logTo({ MLFLOW_EXPERIMENT_ID: id })).toContain('MLFLOW_EXPERIMENT_ID');
 });

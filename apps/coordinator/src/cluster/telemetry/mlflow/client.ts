@@ -5,13 +5,14 @@ import { mlflowTransport, type Transport } from './transport.ts';
 /** An MLflow tracking server, and the experiment in which new runs are created. */
 export interface MlflowTarget {
   readonly url: string;
-  /** Without it, the recipe's name is used. */
+  /** Without a name or an id, the experiment has the recipe's name. */
   readonly experiment: string | undefined;
+  readonly experimentId: string | undefined;
   readonly authorization: string | undefined;
   readonly transport: Transport;
 }
 
-/** Reads `--mlflow`, and the variables that MLflow's own client reads. @throws UsageError */
+/** Reads `--mlflow`, and MLflow's variables for the experiment, the login and TLS. @throws UsageError */
 export function mlflowTarget(url: string | undefined, env: NodeJS.ProcessEnv): MlflowTarget | undefined {
   if (url === undefined) return undefined;
   const parsed = URL.canParse(url) ? new URL(url) : null;
@@ -32,6 +33,7 @@ export function mlflowTarget(url: string | undefined, env: NodeJS.ProcessEnv): M
     // An address that was copied from MLflow's pages ends in a fragment, which this drops.
     url: `${parsed.origin}${parsed.pathname.replace(/\/+$/, '')}`,
     experiment: env['MLFLOW_EXPERIMENT_NAME'] || undefined,
+    experimentId: env['MLFLOW_EXPERIMENT_ID'] || undefined,
     authorization: basic ?? (token ? `Bearer ${token.trim()}` : undefined),
     transport: mlflowTransport(parsed, env),
   };

@@ -5,7 +5,11 @@ export interface RunDescription {
   /** Identifies the training across resumes. Unlike MLflow's own id, it is known while the server is down. */
   readonly key: string;
   readonly name: string;
+  /** The name of the experiment, which is created if it is missing. An `experimentId` takes precedence. */
   readonly experiment: string;
+  readonly experimentId?: string | undefined;
+  /** The name that the experiment with `experimentId` must have, if the user gave both. */
+  readonly requiredName?: string | undefined;
   readonly parameters: Hyperparameters;
   readonly tags: Readonly<Record<string, string>>;
   readonly startedAtMs: number;
@@ -34,8 +38,10 @@ export function mlflowKey(name: string): string {
 
 /** Finds or creates the MLflow run of a training, and logs its parameters. It can be repeated after any failure. */
 export async function openRun(call: MlflowCall, description: RunDescription): Promise<Run['info']> {
-  const { key, name, experiment, parameters, tags, startedAtMs } = description;
-  const experimentId = await openExperiment(call, experiment);
+  const { key, name, experiment, experimentId: givenId, requiredName, parameters, tags, startedAtMs } = description;
+  const experimentId = await (givenId === undefined
+    ? openExperiment(call, experiment)
+    : checkExperiment(call, givenId, requiredName));
   const search = { experiment_ids: [experimentId], filter: `tags."${KEY_TAG}" = '${key}'`, max_results: 1 };
   const [found] = (await call<{ runs?: Run[] }>('runs/search', search)).runs ?? [];
   const creation = {
@@ -69,6 +75,19 @@ export async function openRun(call: MlflowCall, description: RunDescription): Pr
     }
   }
   return info;
+}
+
+/** Returns the id of an experiment that exists. Like MLflow's own client, it refuses an id and a name that disagree. */
+async function checkExperiment(call: MlflowCall, id: string, requiredName: string | undefined): Promise<string> {
+  const endpoint = `experiments/get?experiment_id=${encodeURIComponent(id)}`;
+  const { experiment } = await call<{ experiment: { name: string } }>(endpoint).catch((error: unknown) => {
+    if (!(error instanceof MlflowError) || error.code === undefined) throw error;
+    throw new Error(`${error.message}. Correct MLFLOW_EXPERIMENT_ID, which is ${id}, and resume the run`);
+  });
+  if (requiredName === undefined || requiredName === experiment.name) return id;
+  throw new Error(
+    `MLFLOW_EXPERIMENT_ID is ${id}, the experiment '${experiment.name}', but MLFLOW_EXPERIMENT_NAME is '${requiredName}'. Unset one of them, and resume the run`,
+  );
 }
 
 async function openExperiment(call: MlflowCall, name: string): Promise<string> {

@@ -24,7 +24,7 @@ export interface TrackingOptions {
 
 const TRACKING = {
   what: 'the key of an MLflow run',
-  schema: z.object({ key: z.uuid(), experiment: z.string().min(1) }),
+  schema: z.object({ key: z.uuid(), experiment: z.string().min(1), experimentId: z.string().min(1).optional() }),
   maxBytes: 65_536,
 };
 
@@ -33,7 +33,11 @@ export function trackRun(options: TrackingOptions): MlflowLog | null {
   const { target, directory, recipeName, hyperparameters, reporter } = options;
   const earlier = readTracking(options);
   if (earlier === null && target === undefined) return null;
-  const tracking = earlier ?? { key: randomUUID(), experiment: target?.experiment ?? recipeName };
+  const tracking = {
+    ...(earlier ?? { key: randomUUID(), experiment: target?.experiment ?? recipeName }),
+    // A resume keeps the earlier id unless it is given another, with which the user corrects an id that did not exist.
+    ...(target?.experimentId !== undefined && { experimentId: target.experimentId }),
+  };
   directory.write(MLFLOW_FILE, `${JSON.stringify(tracking, null, 2)}\n`);
   if (target === undefined) {
     reporter.warn(
@@ -42,7 +46,13 @@ export function trackRun(options: TrackingOptions): MlflowLog | null {
     return null;
   }
   const tags = { 'circlet.folder': directory.path, 'circlet.version': CIRCLET_VERSION };
-  const run = { ...tracking, name: basename(directory.path), tags, startedAtMs: Date.now() };
+  const run = {
+    ...tracking,
+    name: basename(directory.path),
+    requiredName: target.experimentId && target.experiment,
+    tags,
+    startedAtMs: Date.now(),
+  };
   return mlflowLog({
     target,
     describe: () => ({ ...run, parameters: hyperparameters() }),
