@@ -97,6 +97,7 @@ const coordinatorFolders = [
   'operations/pretrained', // Fills a recipe from a pretrained model's configuration.
   'cluster/launchers', // Slurm, torchrun, MPI, Kubernetes and ssh.
   'cluster/job', // Runs one training job, and connects everything below.
+  'cluster/status', // Tells from a run's files how its job is doing.
   'cluster/dashboard', // Serves the live dashboard.
   'cluster/report', // Builds the HTML report from a run folder.
   'cluster/failover', // The state from which another coordinator takes over.

@@ -23,8 +23,13 @@ const GROUPS = {
     ],
   },
   night: {
-    tests: ['test/cluster/night.*'],
-    code: ['apps/coordinator/src/cluster/launchers/ssh', 'tools/deploy/prometheus', 'tools/nx-plugin/*.js'],
+    tests: ['test/cluster/night.*', 'test/e2e/status.*'],
+    code: [
+      'apps/coordinator/src/cluster/launchers/ssh',
+      'apps/coordinator/src/cluster/status',
+      'tools/deploy/prometheus',
+      'tools/nx-plugin/*.js',
+    ],
   },
   endurance: {
     tests: [

@@ -58,13 +58,15 @@ it('builds a clone once for tasks that start together, and never disturbs one th
     'node_modules/.cache/circlet/build.lock': `${2 ** 23} ${hostname()}`,
     'packages/circlet/src/late.js': 'export default "second"',
   });
-  // A restarted task and a failover keep their job's build.
+  // A restarted task and a failover keep their job's build, and a stop waits for no new one.
   write(place, {
     [`node_modules/.cache/circlet/${build}/dist/node_modules/@circlet/worker/dist/code.json`]: '{ "sources": "abcd" }',
+    [`node_modules/.cache/circlet/${build}/dist/node_modules/@circlet/coordinator/dist/cli/commands/stop.js`]: '',
     'runs/latest/run.json': JSON.stringify({ build }),
     'runs/a/run.json': '{ "codeHash": "abc" }',
   });
   expect(await (await task([], { CIRCLET_BUILD: build }))()).toContain('first');
+  expect(await (await task(['stop']))()).toContain('first');
   expect(await (await task(['take-over']))()).toContain('first');
   expect(await (await task(['take-over', '--quiet', 'runs/a']))()).toContain('first');
   expect(readFileSync(join(place.path, 'builds'), 'utf8')).toBe('built\n');

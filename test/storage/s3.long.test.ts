@@ -17,6 +17,7 @@ import { type Place, temporaryPlace } from '../e2e/support/place.ts';
 import { circlet, kill } from '../e2e/support/program.ts';
 import { ENDLESS } from '../e2e/support/recipe.ts';
 import { lastJson, launch, reportOf, run, savedFrom, succeeded } from '../e2e/support/runs.ts';
+import { shellIn, statusOf, untilStatus } from '../e2e/support/status.ts';
 import { BUCKET, hasWeed, type S3Server, startS3Server, WITHOUT_WEED } from './support/s3-server.ts';
 
 describe.skipIf(!hasWeed)(`S3${WITHOUT_WEED}`, () => {
@@ -313,7 +314,15 @@ describe.skipIf(!hasWeed)(`S3${WITHOUT_WEED}`, () => {
     const latest = async (): Promise<string> => String(await s3Folder(url('runs/locked')).read('checkpoints/latest'));
     const before = await latest();
     await until('a checkpoint of the successor', latest, (name) => name !== before, 250);
-    successor.child.kill('SIGTERM');
+    // A machine that has nothing but the URL sees the successor, and stops it.
+    const elsewhere = shellIn(fresh);
+    await untilStatus(
+      elsewhere,
+      url('runs/locked'),
+      'training',
+      ({ coordinator }) => coordinator?.pid === successor.pid,
+    );
+    expect(await elsewhere(['stop', url('runs/locked'), '--timeout=300'])).toMatchObject({ code: 0 });
     const [, resume = ''] = await successor.printed(/Resume it: .* launch (.*)\n/);
     await succeeded(successor);
     expect(await namesAt('runs/locked')).not.toContain(PREFIX_LOCK);
@@ -321,6 +330,7 @@ describe.skipIf(!hasWeed)(`S3${WITHOUT_WEED}`, () => {
     const steps = Number(/\d+/.exec(await latest())?.[0]) + 2;
     await run(fresh, ['launch', ...resume.split(' '), `--steps=${steps}`, '--skip-embeddings']);
     expect(await latest()).toContain(checkpointName(steps));
+    expect(await statusOf(shellIn(place), url('runs/locked'))).toMatchObject({ state: 'finished', step: steps });
     useOwnCache();
     expect(await auditOf(place, url('runs/locked'))).toMatchObject({ isProven: true, steps });
   });

@@ -30,7 +30,8 @@ const [HOUR_MS, UNUSED_MS] = [3_600_000, 7 * 24 * 3_600_000];
  * @returns {Promise<string>}
  */
 export async function snapshotFor([command, ...args]) {
-  const kept = command === 'take-over' ? snapshotOfRun(args) : process.env['CIRCLET_BUILD'];
+  let kept = command === 'take-over' ? snapshotOfRun(args) : process.env['CIRCLET_BUILD'];
+  if (command === 'status' || command === 'stop') kept ??= snapshotWithCommand(command);
   const isKept = kept !== undefined && snapshotNames().includes(kept);
   const folder = isKept ? inUse(join(SNAPSHOTS, kept)) : await currentSnapshot();
   if (command === 'take-over' && folder !== snapshotFolder())
@@ -47,6 +48,20 @@ function snapshotOfRun(args) {
   // A run that a program or an earlier release has started names only its workers' code.
   const codeOf = (name) => readJson(join(SNAPSHOTS, name, 'dist/node_modules/@circlet/worker/dist/code.json'));
   return snapshotNames().find((name) => codeHash && codeOf(name)?.sources.startsWith(codeHash));
+}
+
+/**
+ * Returns the current snapshot, or else the last used one that has a command. A user who wants to see or stop a job must
+ * not wait for a build, which may even fail.
+ *
+ * @param {string} command
+ */
+function snapshotWithCommand(command) {
+  const file = `dist/node_modules/@circlet/coordinator/dist/cli/commands/${command}.js`;
+  const usedMs = (name) => fs.statSync(join(SNAPSHOTS, name)).mtimeMs;
+  const names = snapshotNames().filter((name) => fs.existsSync(join(SNAPSHOTS, name, file)));
+  const current = names.length > 1 ? basename(snapshotFolder()) : undefined;
+  return names.find((name) => name === current) ?? names.sort((a, b) => usedMs(b) - usedMs(a))[0];
 }
 
 function snapshotNames() {

@@ -10,6 +10,7 @@ import type { ResumeCommand } from '../cluster/membership/state.ts';
 import { eventReporter, jsonReporter } from '../cluster/output/json-reporter.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
 import { currentResumeCommand, setResumeCommand } from '../cluster/output/resume-command.ts';
+import { withRunLog } from '../cluster/output/run-log.ts';
 import { textReporter } from '../cluster/output/text-reporter.ts';
 import { withDataSets } from '../cluster/settings/data-flags.ts';
 import { coordinate } from './coordinate.ts';
@@ -63,8 +64,12 @@ function resumeCommandOf(task: Task): ResumeCommand {
   return { ...command, line, ...(task.size > 1 && { how: `on every node, ${how}` }) };
 }
 
-/** Returns the reporter that prints a run's events, or passes them to the calling program. */
-export function reporterOf(
+/** Returns the reporter that prints a run's events or passes them to the calling program, and keeps the run's log. */
+export function reporterOf(flags: Pick<LaunchFlags, 'logFormat' | 'quiet'>, caller?: Caller): Reporter {
+  return withRunLog(shownReporter(flags, caller));
+}
+
+function shownReporter(
   { logFormat, quiet = false }: Pick<LaunchFlags, 'logFormat' | 'quiet'>,
   caller?: Caller,
 ): Reporter {

@@ -173,7 +173,8 @@ function expectedCoverage(
 }
 
 function describeEarlyEnd(ended: GenerationHistory['ended']): string {
-  if (ended === null) return 'the last run has not ended, or it crashed before recording its end';
+  if (ended === null)
+    return 'the last run has not ended, or it crashed before recording its end (`circlet status` tells which)';
   if (ended === 'complete') return 'the last run says that it is complete, but the recipe has no early stop';
   return `the last run ${ended === 'stopped' ? 'was stopped' : 'failed'}`;
 }

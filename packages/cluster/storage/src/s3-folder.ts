@@ -6,7 +6,7 @@ import type { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { rename } from '@circlet/common/system';
-import { s3Client } from './s3-client.ts';
+import { s3Client, type S3Request } from './s3-client.ts';
 import { isPlainName, parseS3Url } from './s3-url.ts';
 
 export interface S3Object {
@@ -35,6 +35,8 @@ export interface S3Folder {
   download(name: string, path: string): Promise<void>;
   /** Streams a file into an object, in parts if it is large. Bytes that are appended meanwhile are left out. */
   upload(path: string, name: string): Promise<void>;
+  /** Writes a small object from memory. */
+  write(name: string, text: string): Promise<void>;
   remove(name: string): Promise<void>;
 }
 
@@ -43,11 +45,16 @@ const PART_BYTES = 8 * 2 ** 20;
 const PARTS_IN_FLIGHT = 4;
 const MAX_PARTS = 10_000;
 
-/** @throws StorageUsageError */
-export function s3Folder(text: string): S3Folder {
+/**
+ * @param signal - Ends all retries, and cancels the requests of `list`, `read` and `write`.
+ * @throws StorageUsageError
+ */
+export function s3Folder(text: string, signal?: AbortSignal): S3Folder {
   const { bucket: Bucket, key, url } = parseS3Url(text);
   const root = key === '' ? '' : `${key}/`;
-  const request = s3Client();
+  const withRetries = s3Client();
+  const request: S3Request = (action, operation) => withRetries(action, operation, signal);
+  const cancel = signal === undefined ? {} : { abortSignal: signal };
   return {
     url,
     async list(prefix = '') {
@@ -55,7 +62,10 @@ export function s3Folder(text: string): S3Folder {
       let token: string | undefined;
       do {
         const page = await request(`list ${url}`, ({ client, commands }) =>
-          client.send(new commands.ListObjectsV2Command({ Bucket, Prefix: root + prefix, ContinuationToken: token })),
+          client.send(
+            new commands.ListObjectsV2Command({ Bucket, Prefix: root + prefix, ContinuationToken: token }),
+            cancel,
+          ),
         );
         for (const { Key = '', Size = 0, ETag = '' } of page.Contents ?? []) {
           const name = Key.slice(root.length);
@@ -68,7 +78,10 @@ export function s3Folder(text: string): S3Folder {
     read: (name, range) =>
       request(`read ${url}/${name}`, async ({ client, commands }) => {
         const part = range && { Range: `bytes=${range.offset}-${range.offset + range.bytes - 1}`, IfMatch: range.etag };
-        const { Body } = await client.send(new commands.GetObjectCommand({ Bucket, Key: root + name, ...part }));
+        const { Body } = await client.send(
+          new commands.GetObjectCommand({ Bucket, Key: root + name, ...part }),
+          cancel,
+        );
         const bytes = await buffer(Body as Readable);
         if (range === undefined || bytes.length === range.bytes) return bytes;
         throw new Error(`the server sent ${bytes.length} bytes for a range of ${range.bytes}`);
@@ -99,6 +112,10 @@ export function s3Folder(text: string): S3Folder {
           stream?.destroy();
           await file.close();
         }
+      }),
+    write: (name, Body) =>
+      request(`write ${url}/${name}`, async ({ client, commands }) => {
+        await client.send(new commands.PutObjectCommand({ Bucket, Key: root + name, Body }), cancel);
       }),
     remove: (name) =>
       request(`delete ${url}/${name}`, async ({ client, commands }) => {

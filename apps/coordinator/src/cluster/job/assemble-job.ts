@@ -1,4 +1,4 @@
-import { basename } from 'node:path';
+import { basename, join } from 'node:path';
 import { type RunFolderServer, runFolderServer } from '@circlet/checkpoint';
 import { parseStoredRecipe } from '@circlet/recipe';
 import type { PrefixLock } from '@circlet/storage';
@@ -22,6 +22,7 @@ import type { Job, JobContext, JobEndpoints } from './job.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
 import { driveMembership } from './membership-driver.ts';
 import { observeRun } from './observe-run.ts';
+import { LOG_FILE } from '../run-folder/file-names.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { recipeFileOf } from '../settings/stored-model.ts';
 import { openRunDirectory } from './run-files.ts';
@@ -113,6 +114,7 @@ function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders
   };
   const folder = directory.path;
   options.scheduled?.folder.onOpened(folder);
+  reporter.logTo?.(join(folder, LOG_FILE));
   metrics.setRunLabel(basename(folder));
   const observer = observeRun(reporter, metrics, directory, `${origin}/metrics`, predecessor?.state ?? null);
   const stragglers = observeStragglers(reporter, metrics, directory.log);

@@ -12,7 +12,7 @@ import { pingIntervalMs } from '../membership/timeouts.ts';
 import { type JobSecurity, jobSecurity } from '../security/job-security.ts';
 import { metricsRoutes } from '../telemetry/metrics-routes.ts';
 import { type ControlHandlers, type ControlServer, controlServer } from './control-server.ts';
-import type { Job, JobContext } from './job.ts';
+import { type Job, type JobContext, markStopAsked } from './job.ts';
 
 /** Creates the job's keys, or takes those of a failed coordinator. Minting a token saves them. */
 export function openSecurity(context: JobContext): Promise<JobSecurity> {
@@ -38,7 +38,10 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
   const actions = actionRoutes({
     token,
     state: () => jobOf(context).membership.state,
-    dispatch: (event) => jobOf(context).membership.dispatch(event),
+    dispatch(event) {
+      if (event.kind === 'stop') markStopAsked(context);
+      jobOf(context).membership.dispatch(event);
+    },
     send: (...message) => jobOf(context).control.send(...message),
     log: (...event) => jobOf(context).directory.log(...event),
     nowMs: timeMs,

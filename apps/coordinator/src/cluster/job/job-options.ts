@@ -82,7 +82,12 @@ export interface JobOptions {
 /** A job that a launcher has started, as its coordinator sees it. */
 export interface ScheduledJob {
   /** The source of stop requests, in place of this process's signals. `subscribe` returns a function that ends the subscription. */
-  readonly stop: { readonly signal: AbortSignal; subscribe(handlers: StopHandlers): () => void };
+  readonly stop: {
+    readonly signal: AbortSignal;
+    subscribe(handlers: StopHandlers): () => void;
+    /** Whether a person has asked for the stop. The job then exits with 0, so that nothing restarts it. */
+    isAsked: boolean;
+  };
   /** Null when the job has a single task. */
   readonly group: TaskGroup | null;
   /** Closes the page that has served the metrics until the coordinator opens its own. */

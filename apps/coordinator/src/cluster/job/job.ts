@@ -124,6 +124,12 @@ export function createJobContext(options: JobOptions, reporter: Reporter, predec
   return context;
 }
 
+/** Records that a person has asked the job to stop, which outweighs a preemption or a closed terminal. */
+export function markStopAsked({ options, metrics }: Pick<JobContext, 'options' | 'metrics'>): void {
+  if (options.scheduled !== undefined) options.scheduled.stop.isAsked = true;
+  metrics.run.countStopAs('stopped');
+}
+
 /** The clock is read at least twice a second, so a longer gap means that this process was suspended. */
 const MAX_GAP_MS = 2_000;
 

@@ -1,5 +1,5 @@
 import { addAbortListener } from 'node:events';
-import { commandLine, counted, EXIT, hostForOthers } from '@circlet/common';
+import { commandLine, counted, EXIT, hostForOthers, messageOf } from '@circlet/common';
 import { hostAndPort, tcpAddress } from '@circlet/protocol';
 import { lockPrefix } from '@circlet/storage';
 import type { Caller } from '../../caller.ts';
@@ -12,9 +12,10 @@ import { keepTokenFile, type TokenFile } from '../security/token-file.ts';
 import { assembleJob } from './assemble-job.ts';
 import { conclude, recordFailure } from './conclude.ts';
 import { openControl, openDashboard, openSecurity, sendHeartbeats } from './endpoints.ts';
-import { createJobContext, type Job } from './job.ts';
+import { createJobContext, type Job, markStopAsked } from './job.ts';
 import type { JobOptions } from './job-options.ts';
 import { keepPretrainedModel } from './keep-pretrained.ts';
+import { type StatusKeeper, statusKeeper } from './keep-status.ts';
 import { waitForExit, startLocalWorkers } from './local-workers.ts';
 import { writeRunSettings, removeFailoverFiles } from './run-files.ts';
 import { isHangup, onStopRequests } from '../processes/stop-requests.ts';
@@ -60,12 +61,17 @@ export async function runJob(
   const locks = [prefixLock, folderLock].filter((lock) => lock != null);
   const ticking = startTicking(job);
   const reporting = new AbortController();
-  const stopListening = listenForStop(job, reporting, caller);
+  using status = statusKeeper(job, prefixLock, (reason) => {
+    markStopAsked(job);
+    beginStop(job, reporting, reason);
+  });
+  const stopListening = listenForStop(job, reporting, status, caller);
   const waitForWorkers = async (): Promise<void> => {
     clearInterval(ticking);
     await waitForExit(job.workers);
   };
   let isSuperseded = false;
+  let failure: string | undefined;
   try {
     if (predecessor === null) {
       writeRunSettings(options, job.directory);
@@ -74,6 +80,7 @@ export async function runJob(
     job.failover.save(job.membership.state);
     // An S3 bucket that cannot be written to is reported now, not at the first checkpoint.
     if (predecessor === null) await job.mirror?.saveAll();
+    await status.open();
     reporter.note(`The dashboard is at ${page.origin}/, with Prometheus metrics at ${page.origin}/metrics`);
     // If this process starts no workers itself, the user starts them on other hosts.
     using _tokenFile = options.local === null ? inviteWorkers(job) : null;
@@ -89,6 +96,7 @@ export async function runJob(
   } catch (error) {
     isSuperseded = error instanceof SupersededError;
     if (isSuperseded) throw error;
+    failure = messageOf(error);
     job.metrics.run.override('failed');
     job.metrics.lastScrape.ended();
     await recordFailure(job, error as Error);
@@ -100,6 +108,7 @@ export async function runJob(
     // After a failover the workers and the run folder belong to the new coordinator.
     if (!isSuperseded) {
       await waitForExit(job.workers);
+      await status.close(failure);
       removeFailoverFiles(job.stateFile, job.directory);
       job.directory.discardIfEmpty();
       await job.metrics.lastScrape.wait(() => reporter.note('Waiting for Prometheus to read how the run has ended.'));
@@ -124,22 +133,26 @@ function startTicking(job: Job): NodeJS.Timeout {
   }, TICK_MS);
 }
 
-/** The first request stops the run after a checkpoint, or aborts `reporting` if it has ended. The second exits at once. */
-function listenForStop(job: Job, reporting: AbortController, caller?: Caller): () => void {
-  const { membership, reporter, directory } = job;
-  const onStop = (reason: string): void => {
-    if (membership.state.phase === 'ended') return reporting.abort(reason);
-    if (isHangup(reason)) job.metrics.run.failOnStop();
-    const what = membership.state.hasTrained
-      ? 'The run finishes this step and saves a checkpoint.'
-      : 'Nothing is trained yet.';
-    reporter.note(
-      `Stopping (${reason}). ${what}${job.options.scheduled === undefined ? ' Press Ctrl-C again to stop at once.' : ''}`,
-    );
-    membership.dispatch({ kind: 'stop', reason, nowMs: job.timeMs() });
-  };
+/** Stops the run after a checkpoint, or aborts `reporting` if it has ended. */
+function beginStop(job: Job, reporting: AbortController, reason: string, hint = ''): void {
+  const { membership, reporter } = job;
+  if (membership.state.phase === 'ended') return reporting.abort(reason);
+  if (isHangup(reason) && !membership.state.stopping) job.metrics.run.countStopAs('failed');
+  const what = membership.state.hasTrained
+    ? 'The run finishes this step and saves a checkpoint.'
+    : 'Nothing is trained yet.';
+  reporter.note(`Stopping (${reason}). ${what}${hint}`);
+  membership.dispatch({ kind: 'stop', reason, nowMs: job.timeMs() });
+}
+
+/** Listens for signals. The first one begins a stop, and the second exits at once. */
+function listenForStop(job: Job, reporting: AbortController, status: StatusKeeper, caller?: Caller): () => void {
+  const { reporter, directory } = job;
+  const hint = job.options.scheduled === undefined ? ' Press Ctrl-C again to stop at once.' : '';
+  const onStop = (reason: string): void => beginStop(job, reporting, reason, hint);
   const onForce = (): void => {
     job.workers?.kill();
+    void status.close('a second request has ended the job at once, before it had written its last files');
     removeFailoverFiles(job.stateFile, directory);
     directory.discardIfEmpty('stopped');
     reporter[Symbol.dispose]();

@@ -164,7 +164,7 @@ async function runCoordinator(
     if (!stop.signal.aborted || error !== stop.signal.reason) throw asTaskError(error, task);
   }
   // A scheduler must not take a preempted job for a finished one.
-  const isPreempted = code === EXIT.OK && stop.signal.aborted && ending.report?.complete !== true;
+  const isPreempted = code === EXIT.OK && stop.signal.aborted && !stop.isAsked && ending.report?.complete !== true;
   return { code: isPreempted ? EXIT.PREEMPTED : code, ...ending };
 }
 

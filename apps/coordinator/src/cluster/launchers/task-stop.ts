@@ -7,6 +7,8 @@ import { onStopRequests, type StopHandlers } from '../processes/stop-requests.ts
 export interface TaskStop extends Disposable {
   /** Aborted, with the reason, by the first request. */
   readonly signal: AbortSignal;
+  /** Whether a person has asked for the stop. Any other stop is a preemption. */
+  isAsked: boolean;
   request(reason: string): void;
   /** Ends the task now, as a second Ctrl-C does. */
   force(): void;
@@ -31,6 +33,7 @@ export function watchForStop(caller?: Caller, ignoresHangup: boolean = IGNORES_H
   const aborting = caller === undefined ? null : addAbortListener(caller.signal, () => request('aborted'));
   return {
     signal: controller.signal,
+    isAsked: false,
     request,
     force,
     subscribe(handlers) {

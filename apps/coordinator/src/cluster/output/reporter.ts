@@ -17,6 +17,8 @@ export interface Reporter extends Disposable {
   report(report: Report, directory: string, page: string | null): void;
   /** Reports the error that ends the run. The program also prints it on standard error. */
   failed(error: Error): void;
+  /** Also writes the log to this file, from its first line on. */
+  logTo?(path: string): void;
 }
 
 export type Progress = ControlBodies['progress'];

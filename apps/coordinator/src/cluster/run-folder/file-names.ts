@@ -26,3 +26,12 @@ export const MLFLOW_FILE = 'mlflow.json';
 export const TENSORBOARD_FOLDER = 'tensorboard';
 
 export const EVENT_FILE_NAME: RegExp = /^events\.out\.tfevents\.(\d{6})\.circlet$/;
+
+/** The coordinator rewrites this file every few seconds, and `circlet status` reads it. */
+export const STATUS_FILE = 'status.json';
+
+/** `circlet stop` writes this file, and the job that it names saves a checkpoint and exits. */
+export const STOP_FILE = 'stop';
+
+/** Holds the coordinator's log as text, wherever its standard output goes. */
+export const LOG_FILE = 'coordinator.log';

@@ -26,9 +26,12 @@ import {
   KEYS_FILE,
   MLFLOW_FILE,
   LOCK_FILE,
+  LOG_FILE,
   PLOTS_FILE,
   SECRET_FILE,
   STATE_FILE_NAME,
+  STATUS_FILE,
+  STOP_FILE,
 } from './file-names.ts';
 
 /** A job writes these files before the run begins, so they do not count as content. */
@@ -176,6 +179,7 @@ function holdsResults(directory: string, ending: 'ended' | 'stopped', resumedRun
     (entry) =>
       entry.isFile() &&
       !bookkeeping.includes(entry.name) &&
+      ![LOG_FILE, STATUS_FILE, STOP_FILE].includes(entry.name) &&
       // These describe the run's input, and are written before the first step.
       ![TRAINING_RECORD_FILE, DETECTOR_FILE, DOUBTFUL_FACES_FILE, MLFLOW_FILE].includes(entry.name) &&
       entry.parentPath !== join(directory, PRETRAINED_FOLDER) &&

@@ -1,6 +1,6 @@
 import { DETECTOR_FILE } from '@circlet/checkpoint';
 import type { S3Object } from '@circlet/storage';
-import { TENSORBOARD_FOLDER } from '../run-folder/file-names.ts';
+import { LOG_FILE, STATUS_FILE, TENSORBOARD_FOLDER } from '../run-folder/file-names.ts';
 
 // A run in a bucket has the layout of a run folder, so any S3 tool can copy it either way.
 
@@ -15,12 +15,14 @@ export const MIRRORED_FOLDERS: readonly string[] = ['report', TENSORBOARD_FOLDER
 /**
  * Tells whether a file outside `checkpoints/` is kept in the bucket. It is an allow-list, so keys, tokens and
  * unfinished files never leave the host. Nor does the state for restarting the coordinator, which describes this host's
- * processes.
+ * processes. The status file has uploads of its own, which do not wait behind a checkpoint's.
  */
 export function isMirrored(name: string): boolean {
   if (name.split('/').some((part) => part.startsWith('.')) || name.endsWith('.partial')) return false;
+  if (name === STATUS_FILE) return false;
   return (
     name === DETECTOR_FILE ||
+    name === LOG_FILE ||
     MIRRORED_FOLDERS.some((folder) => name.startsWith(`${folder}/`)) ||
     /^[^/]+\.(?:jsonl?|yaml|safetensors)$/.test(name)
   );

@@ -8,12 +8,16 @@ import { abandonedDrafts, keepAlive, ownerTag } from '@circlet/common/shared-cac
 import { followLatest, rename } from '@circlet/common/system';
 import { LEDGER_FILE } from '@circlet/ledger';
 import { isS3Url, parseS3Url, PREFIX_LOCK, s3CacheFolder, s3Folder, type S3Folder } from '@circlet/storage';
+import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
 import { checkpointsIn, isMirrored, MODEL } from './bucket-layout.ts';
 import { downloadCheckpoints } from './download-checkpoints.ts';
 
 // Commands work on local folders. These functions turn an s3:// URL into one.
 
 type Warn = (text: string) => void;
+
+/** These objects belong to a job, and are no part of the run's contents. */
+const JOB_OBJECTS = [PREFIX_LOCK, STATUS_FILE, STOP_FILE];
 
 /** The flags of `launch` that may name a run in a bucket. */
 export interface RunFlags {
@@ -133,7 +137,7 @@ async function downloadToResume(path: string, root: string, warn: Warn): Promise
     throw new UsageError(`--resume: expected a run with a checkpoint, found none at ${path}`);
   }
   // Several jobs may resume from one run at once, so a copy is named after its contents and never replaced.
-  const contents = JSON.stringify([checkpoint, objects.filter(({ name }) => name !== PREFIX_LOCK)]);
+  const contents = JSON.stringify([checkpoint, objects.filter(({ name }) => !JOB_OBJECTS.includes(name))]);
   const folder = localFolder(join(root, createHash('sha256').update(contents).digest('hex').slice(0, 12)), url);
   if (!existsSync(folder)) {
     await fillFolder(folder, async (draft) => {
@@ -146,7 +150,7 @@ async function downloadToResume(path: string, root: string, warn: Warn): Promise
 
 /** Downloads the bucket's run into the local folder, unless that holds the same run with at least as many steps. */
 async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): Promise<void> {
-  const objects = (await bucket.list()).filter(({ name }) => name !== PREFIX_LOCK);
+  const objects = (await bucket.list()).filter(({ name }) => !JOB_OBJECTS.includes(name));
   const has = (wanted: string): boolean => objects.some(({ name }) => name === wanted);
   if (objects.length > 0 && !has('recipe.yaml') && !has('run.json') && !has(LEDGER_FILE) && !has('events.jsonl')) {
     throw new UsageError(

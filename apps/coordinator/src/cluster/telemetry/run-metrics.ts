@@ -12,16 +12,21 @@ export interface RunMetrics {
   changed(before: MembershipState, after: MembershipState): void;
   /** Reports a state that the membership does not know of, such as an error of the coordinator itself. */
   override(state: RunState): void;
-  /** Makes the coming stop count as a failure, because nobody has asked for it. */
-  failOnStop(): void;
+  /** Sets the state that a stop ends in. Only a stop that a person or a scheduler has asked for is `stopped`. */
+  countStopAs(state: 'stopped' | 'failed'): void;
+  state(): RunState;
 }
 
 export function runMetrics(registry: Registry, isHung: () => boolean): RunMetrics {
   const registers = [registry];
   let latest: MembershipState | null = null;
   let overridden: RunState | null = null;
-  let isStopUnwanted = false;
+  let stoppedState: RunState = 'stopped';
   let numWanted = 0;
+  const currentState = (): RunState | null => {
+    const state = overridden ?? (latest === null ? null : runStateOf(latest, isHung()));
+    return state === 'stopped' ? stoppedState : state;
+  };
   const info = new Gauge({
     name: 'circlet_run_info',
     help: 'Always 1. The labels describe the run, and the values of several losses are separated by commas. "resumed_from" names the run that this one continues.',
@@ -35,13 +40,10 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
     labelNames: ['state', 'host'],
     registers,
     collect() {
-      const state = overridden ?? (latest === null ? null : runStateOf(latest, isHung()));
+      const state = currentState();
       if (state === null) return;
       this.reset();
-      this.set(
-        { state: isStopUnwanted && state === 'stopped' ? 'failed' : state, host: hostname() },
-        Date.now() / 1000,
-      );
+      this.set({ state, host: hostname() }, Date.now() / 1000);
     },
   });
   new Gauge({
@@ -79,7 +81,8 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
       updateHosts(before, after);
       numWanted = nextNumWanted(numWanted, before, after);
     },
-    failOnStop: () => void (isStopUnwanted = true),
+    countStopAs: (state) => void (stoppedState = state),
+    state: () => currentState() ?? 'starting',
     override: (state) => void (overridden = state),
   };
 }

@@ -1,0 +1,156 @@
+import { randomUUID } from 'node:crypto';
+import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { processInfo } from '@circlet/common/system';
+import { type PrefixLock, s3Folder } from '@circlet/storage';
+import { rateMeter } from '../output/reporter.ts';
+import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
+import { type JobStatus, parseStopRequest, readStatus, readStopRequest } from '../run-folder/status-file.ts';
+import type { Job } from './job.ts';
+
+const DISK_INTERVAL_MS = 1_000;
+const BUCKET_INTERVAL_MS = 5_000;
+/** An outage of S3 delays the coordinator's exit by at most this time. */
+const LAST_UPLOAD_MS = 5_000;
+
+/** Maps the evaluations that a status shows to their names there. The others are baselines. */
+const SHOWN_SCORES: Readonly<Record<string, string>> = {
+  validation: 'validation',
+  verification: 'verification',
+  unseen: 'held-out',
+};
+
+/** Writes a job's status file and watches its stop file. Disposing ends both, and leaves the last status in place. */
+export interface StatusKeeper extends Disposable {
+  /** Writes the first status, also to the run's bucket. @throws UsageError, StorageError */
+  open(): Promise<void>;
+  /** Writes how the job has ended. The file is written before this returns, and only its upload is awaited. */
+  close(failure?: string): Promise<void>;
+}
+
+/**
+ * @param lock - The lock of the run's bucket, which is confirmed before each upload.
+ * @param onStop - It is called once, when a stop file names this job.
+ */
+export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (reason: string) => void): StatusKeeper {
+  const { directory, mirror } = job;
+  const id = randomUUID();
+  const currentStatus = statusReader(job, id);
+  const disposed = new AbortController();
+  const bucket = mirror === null ? null : s3Folder(mirror.url, disposed.signal);
+  let status = currentStatus();
+  let [isOpen, isClosed, isStopped] = [false, false, false];
+  let uploading: Promise<unknown> = Promise.resolve();
+
+  const text = (): string => `${JSON.stringify(status, null, 2)}\n`;
+  const obey = (request: { readonly reason: string } | null): void => {
+    if (request === null || isStopped || isClosed) return;
+    isStopped = true;
+    onStop(request.reason);
+  };
+  const tryWriting = (): void => {
+    // A coordinator that wakes from a suspension must not overwrite the status of its successor.
+    if ((readStatus(directory.path)?.startedAt ?? '') > status.startedAt) return;
+    try {
+      directory.write(STATUS_FILE, text());
+    } catch {
+      // A full disk must not end the training. `circlet status` then finds the run's lock, and says so.
+    }
+  };
+  const upload = async (): Promise<void> => {
+    await lock?.confirm();
+    await bucket?.write(STATUS_FILE, text());
+  };
+  const onDisk = (): void => {
+    obey(readStopRequest(directory.path, id));
+    status = currentStatus();
+    tryWriting();
+  };
+  const inBucket = async (): Promise<void> => {
+    if (bucket === null) return;
+    const hasStopFile = (await bucket.list(STOP_FILE)).some(({ name }) => name === STOP_FILE);
+    if (hasStopFile) obey(parseStopRequest((await bucket.read(STOP_FILE)).toString('utf8'), id));
+    await upload();
+  };
+  const repeat = async (intervalMs: number, action: () => void | Promise<unknown>): Promise<void> => {
+    for (;;) {
+      await sleep(intervalMs, undefined, { ref: false });
+      if (isClosed) return;
+      await action();
+    }
+  };
+  return {
+    async open() {
+      directory.write(STATUS_FILE, text());
+      isOpen = true;
+      void repeat(DISK_INTERVAL_MS, onDisk);
+      if (bucket === null) return;
+      // After a failover the workers must hear from their coordinator at once, and the lock may take a while.
+      if (job.predecessor === null) await upload();
+      void repeat(BUCKET_INTERVAL_MS, () => (uploading = inBucket().catch(() => undefined)));
+    },
+    async close(failure) {
+      if (!isOpen || isClosed) return;
+      isClosed = true;
+      status = currentStatus({ failure });
+      tryWriting();
+      if (bucket === null) return;
+      const uploaded = uploading.then(upload).catch(() => undefined);
+      await Promise.race([uploaded, sleep(LAST_UPLOAD_MS, undefined, { ref: false })]);
+    },
+    [Symbol.dispose]() {
+      isClosed = true;
+      disposed.abort();
+    },
+  };
+}
+
+/** Returns a function that describes the job as it is now. `end` is passed once the job has written all its files. */
+function statusReader(job: Job, id: string): (end?: { readonly failure: string | undefined }) => JobStatus {
+  const { options, observer, membership, metrics, directory } = job;
+  const coordinator = { host: hostname(), pid: process.pid, began: processInfo(process.pid)?.began };
+  const startedAt = new Date().toISOString();
+  // Until this job has figures of its own, those of the job that it continues are the latest.
+  const earlier = readStatus(job.predecessor === null ? (options.resumedRun ?? directory.path) : directory.path);
+  const scores = new Map(earlier?.scores.map((score) => [score.on, score]));
+  const hostNames = new Set<string>();
+  const rateOf = rateMeter();
+  return (end) => {
+    const { members, ended, stopping, cause, hasTrained, step, settings } = membership.state;
+    const { shape, last, lastMs, evaluations } = observer.observed;
+    for (const evaluation of Object.values(evaluations)) {
+      const on = SHOWN_SCORES[evaluation.what];
+      const values = Object.fromEntries(evaluation.scores.map(({ name, value }) => [name, value]));
+      if (on !== undefined) scores.set(on, { on, step: evaluation.step, values });
+    }
+    const numWorkers = new Map<string, number>();
+    for (const { join, isDisconnected, finished } of members) {
+      hostNames.add(join.host);
+      if (!isDisconnected || finished !== null) numWorkers.set(join.host, (numWorkers.get(join.host) ?? 0) + 1);
+    }
+    const rate = last === null || shape === null ? null : rateOf(last, shape, lastMs);
+    const phase = end?.failure === undefined ? metrics.run.state() : 'failed';
+    const stopReason = ended?.outcome.kind === 'cancelled' ? ended.reason : stopping ? cause : null;
+    return {
+      job: id,
+      phase: ended !== null && end === undefined ? 'finishing' : phase,
+      reason: end?.failure ?? stopReason,
+      mayBeRequeued: options.scheduled?.stop.signal.aborted === true && !options.scheduled.stop.isAsked,
+      coordinator,
+      launcher: null,
+      startedAt,
+      updatedAt: new Date().toISOString(),
+      step: hasTrained ? step : null,
+      totalSteps: shape?.totalSteps ?? earlier?.totalSteps ?? null,
+      loss: last?.loss ?? null,
+      imagesPerSecond: rate?.imagesPerSecond ?? null,
+      secondsLeft: rate?.remainingSeconds ?? null,
+      scores: [...scores.values()],
+      hosts: [...hostNames].sort().map((name) => ({ name, workers: numWorkers.get(name) ?? 0 })),
+      dashboard: `${job.origin}/`,
+      folder: directory.path,
+      url: settings.runUrl ?? null,
+      resumeCommand: settings.resumeCommand ?? null,
+    };
+  };
+}

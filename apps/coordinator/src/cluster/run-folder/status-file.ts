@@ -1,0 +1,136 @@
+// A job is one command that trains a run, with the restarts that its launcher makes. A resume is another job. The
+// status file and the stop file are all that connects a job with `circlet status` and `circlet stop`.
+import { readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import type { ResumeCommand } from '../membership/state.ts';
+import { STATUS_FILE, STOP_FILE } from './file-names.ts';
+import { tryParseJson } from './json-file.ts';
+
+/** A process on some host. Process ids are reused, so its start time identifies it too. */
+export interface HostProcess {
+  readonly host: string;
+  readonly pid: number;
+  readonly began?: string | undefined;
+}
+
+/** The launcher of a `--hosts` job. Both paths are on the coordinator's host. */
+export interface JobLauncher extends HostProcess {
+  /** The job's folder for logs. A file named `stop` in it ends the launcher too. */
+  readonly folder: string;
+  /** This file's modification time is the launcher's last contact. */
+  readonly contactFile: string;
+}
+
+/** The content of status.json. */
+export interface JobStatus {
+  readonly job: string;
+  /** The state that Prometheus is told, or `finishing` while the coordinator writes the last files. */
+  readonly phase: string;
+  /** Why the job stops or has failed. */
+  readonly reason: string | null;
+  /** Whether a scheduler has stopped the job, and so may start it again. */
+  readonly mayBeRequeued: boolean;
+  readonly coordinator: HostProcess;
+  readonly launcher: JobLauncher | null;
+  /** Both times are in ISO 8601. */
+  readonly startedAt: string;
+  readonly updatedAt: string;
+  /** The number of trained steps. It is null until the workers have agreed on where to begin. */
+  readonly step: number | null;
+  readonly totalSteps: number | null;
+  readonly loss: number | null;
+  readonly imagesPerSecond: number | null;
+  readonly secondsLeft: number | null;
+  /** The latest scores on the `validation` classes, the `verification` sets and the `held-out` classes. */
+  readonly scores: readonly { on: string; step: number; values: Readonly<Record<string, number | null>> }[];
+  /** The number of connected workers of each host that has had one. */
+  readonly hosts: readonly { name: string; workers: number }[];
+  readonly dashboard: string;
+  /** The run's folder on the coordinator's host, and its `s3://` URL if it has one. */
+  readonly folder: string;
+  readonly url: string | null;
+  readonly resumeCommand: ResumeCommand | null;
+}
+
+/** The content of the stop file. Only the job that it names obeys it. */
+export interface StopRequest {
+  readonly job: string;
+  readonly reason: string;
+  /** The folder of the run that continues this one, if that is why the job must not go on. */
+  readonly resumedIn?: string | undefined;
+}
+
+const PROCESS = { host: z.string(), pid: z.int().positive(), began: z.string().optional() };
+const FIGURE = z.number().nullable();
+
+const JOB_STATUS = z.object({
+  job: z.string(),
+  phase: z.string(),
+  reason: z.string().nullable(),
+  mayBeRequeued: z.boolean(),
+  coordinator: z.object(PROCESS),
+  launcher: z.object({ ...PROCESS, folder: z.string(), contactFile: z.string() }).nullable(),
+  startedAt: z.iso.datetime(),
+  updatedAt: z.iso.datetime(),
+  step: FIGURE,
+  totalSteps: FIGURE,
+  loss: FIGURE,
+  imagesPerSecond: FIGURE,
+  secondsLeft: FIGURE,
+  scores: z.array(z.object({ on: z.string(), step: z.number(), values: z.record(z.string(), FIGURE) })),
+  hosts: z.array(z.object({ name: z.string(), workers: z.number() })),
+  dashboard: z.string(),
+  folder: z.string(),
+  url: z.string().nullable(),
+  resumeCommand: z
+    .object({
+      line: z.string(),
+      isInPlace: z.boolean(),
+      plugins: z.array(z.string()).exactOptional(),
+      how: z.string().exactOptional(),
+    })
+    .nullable(),
+});
+
+const STOP_REQUEST = z.object({ job: z.string(), reason: z.string(), resumedIn: z.string().optional() });
+
+/** Returns null unless the text is a whole status. */
+export function parseStatus(text: string | null): JobStatus | null {
+  return JOB_STATUS.safeParse(tryParseJson(text ?? '')).data ?? null;
+}
+
+/** Returns null unless the text is a request that names this job. */
+export function parseStopRequest(text: string | null, job: string | undefined): StopRequest | null {
+  const request = STOP_REQUEST.safeParse(tryParseJson(text ?? '')).data;
+  return request !== undefined && request.job === job ? request : null;
+}
+
+export function readStatus(folder: string): JobStatus | null {
+  return parseStatus(readIfPresent(join(folder, STATUS_FILE)));
+}
+
+export function readStopRequest(folder: string, job: string | undefined): StopRequest | null {
+  return parseStopRequest(readIfPresent(join(folder, STOP_FILE)), job);
+}
+
+/** Returns null if the file is missing or cannot be read. */
+export function readIfPresent(file: string): string | null {
+  try {
+    return readFileSync(file, 'utf8');
+  } catch {
+    return null;
+  }
+}
+
+/** A coordinator or a launcher that has given no sign of life for this long counts as silent. */
+export const SILENCE_MS = 30_000;
+
+/** Returns the time since a file was last modified, or null if it cannot be found. */
+export function ageOfFileMs(file: string): number | null {
+  try {
+    return Date.now() - statSync(file).mtimeMs;
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,159 @@
+import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { isRecord, messageOf, replaceFileSync, UsageError } from '@circlet/common';
+import { processInfo } from '@circlet/common/system';
+import { LOCK_FILE, STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
+import { tryParseJson } from '../run-folder/json-file.ts';
+import {
+  ageOfFileMs,
+  type HostProcess,
+  type JobLauncher,
+  type JobStatus,
+  readIfPresent,
+  readStatus,
+  readStopRequest,
+  SILENCE_MS,
+  type StopRequest,
+} from '../run-folder/status-file.ts';
+
+/** What can be observed of a run from outside its job. It is plain data, so that another host can send it. */
+export interface RunFacts {
+  /** It is null for a run of an earlier release, and while the first job is starting. */
+  readonly status: JobStatus | null;
+  /** The time since the status was written. */
+  readonly ageMs: number;
+  /** Whether the coordinator's process exists. Only its own host can tell, and any other has null. */
+  readonly isProcessAlive: boolean | null;
+  /** The process that holds the run's lock, as in `process 512 on gpu-01`, and whether it has written `status`. */
+  readonly lock: { readonly holder: string; readonly isOfStatus: boolean } | null;
+  /** A request that names the job of `status`. */
+  readonly stopRequest: StopRequest | null;
+  /** Whether the launcher of a `--hosts` job is there to restart it. It is null if that cannot be told from here. */
+  readonly hasLauncher: boolean | null;
+  readonly checkpoint: { readonly step: number; readonly name: string; readonly ageMs: number | null } | null;
+  /** Without a status, the end that the run's other files record. */
+  readonly recordedEnd: RecordedEnd | null;
+}
+
+export interface RecordedEnd {
+  readonly phase: 'complete' | 'stopped' | 'failed';
+  readonly step: number | null;
+  readonly reason: string | null;
+}
+
+/** The way to a run's files, which are on a disk, in a bucket or on another host. */
+export interface RunAccess {
+  /** Returns null if there is no run. */
+  read(): Promise<RunFacts | null>;
+  requestStop(request: StopRequest): Promise<void>;
+}
+
+export function diskAccess(folder: string): RunAccess {
+  return {
+    read: () => Promise.resolve(readRunFacts(folder)),
+    requestStop: (request) => Promise.resolve(writeStopRequest(folder, request)),
+  };
+}
+
+export function holdsRun(folder: string): boolean {
+  return [STATUS_FILE, 'run.json', LOCK_FILE].some((name) => existsSync(join(folder, name)));
+}
+
+/** Returns null if the folder holds no run. */
+export function readRunFacts(folder: string): RunFacts | null {
+  if (!holdsRun(folder)) return null;
+  // The lock is read first, because a job that ends writes its last status before it releases the lock.
+  const holder = lockHolder(folder);
+  const status = readStatus(folder);
+  const { coordinator, launcher = null } = status ?? {};
+  const launcherStop = launcher === null ? null : readIfPresent(join(launcher.folder, STOP_FILE));
+  const stopRequest =
+    status === null || launcherStop === null ? null : { job: status.job, reason: launcherStop.trim() || 'on request' };
+  // A network disk stamps the file by its server's clock. The younger age is used, in case either clock is wrong.
+  const ageMs = Math.min(ageOfStatusMs(status), ageOfFileMs(join(folder, STATUS_FILE)) ?? Infinity);
+  return {
+    status,
+    ageMs: status === null ? 0 : Math.max(0, ageMs),
+    isProcessAlive: coordinator === undefined ? null : isAliveHere(coordinator),
+    lock: holder === null ? null : { holder, isOfStatus: holder === processName(coordinator) },
+    stopRequest: readStopRequest(folder, status?.job) ?? stopRequest,
+    hasLauncher: launcher === null ? null : isInContact(launcher),
+    checkpoint: newestCheckpoint(folder),
+    recordedEnd: status === null ? recordedEnd(readIfPresent(join(folder, 'events.jsonl'))) : null,
+  };
+}
+
+/** Asks a job to stop. If its launcher is waiting to restart it, the launcher exits too. @throws UsageError */
+export function writeStopRequest(folder: string, request: StopRequest): void {
+  const file = join(folder, STOP_FILE);
+  try {
+    replaceFileSync(file, (partial) => writeFileSync(partial, `${JSON.stringify(request)}\n`));
+  } catch (cause) {
+    throw new UsageError(
+      `The stop has not arrived, because ${file} cannot be written: ${messageOf(cause)}. Run this command as the user who started the run, and check that the disk has space.`,
+      { cause },
+    );
+  }
+  const { job, launcher = null } = readStatus(folder) ?? {};
+  if (launcher === null || job !== request.job || request.resumedIn !== undefined) return;
+  try {
+    writeFileSync(join(launcher.folder, STOP_FILE), request.reason);
+  } catch {
+    // That folder is on another host. The job finds the request in the run's folder when it is restarted.
+  }
+}
+
+/** Returns whether a process exists, or null if it belongs to another host. */
+export function isAliveHere({ host, pid, began }: HostProcess): boolean | null {
+  return host === hostname() && began !== undefined ? processInfo(pid)?.began === began : null;
+}
+
+export function processName(named: HostProcess | undefined): string {
+  return named === undefined ? '' : `process ${named.pid} on ${named.host}`;
+}
+
+export function ageOfStatusMs(status: JobStatus | null): number {
+  return status === null ? 0 : Date.now() - Date.parse(status.updatedAt);
+}
+
+/** Returns how a run has ended, if the end of its events.jsonl says so. */
+export function recordedEnd(events: string | null): RecordedEnd | null {
+  for (const line of (events ?? '').split('\n').reverse()) {
+    const fields = tryParseJson(line);
+    if (!isRecord(fields)) continue;
+    const { event, complete, steps, message } = fields;
+    if (event === 'training') break;
+    if (event === 'failed') return { phase: 'failed', step: null, reason: String(message) };
+    if (event === 'ended')
+      return { phase: complete === true ? 'complete' : 'stopped', step: Number(steps), reason: null };
+  }
+  return null;
+}
+
+function isInContact(launcher: JobLauncher): boolean | null {
+  if (isAliveHere(launcher) === false) return false;
+  const ageMs = ageOfFileMs(launcher.contactFile);
+  return ageMs === null ? null : ageMs < SILENCE_MS;
+}
+
+/** Returns the first line of a lock whose holder lives, and otherwise null. */
+function lockHolder(folder: string): string | null {
+  const file = join(folder, LOCK_FILE);
+  const [holder = '', , began] = readIfPresent(file)?.split('\n') ?? [];
+  const [, pid, host] = /^process (\d+) on (.*)/.exec(holder) ?? [];
+  if (host === undefined) return null;
+  const isAlive = isAliveHere({ host, pid: Number(pid), began }) ?? (ageOfFileMs(file) ?? Infinity) < SILENCE_MS;
+  return isAlive ? holder : null;
+}
+
+function newestCheckpoint(folder: string): RunFacts['checkpoint'] {
+  const checkpoints = join(folder, 'checkpoints');
+  const stepOf = (name: string): number => Number(name.slice('step-'.length));
+  const [newest] = (existsSync(checkpoints) ? readdirSync(checkpoints) : [])
+    .filter((name) => /^step-\d+$/.test(name))
+    .sort((a, b) => stepOf(b) - stepOf(a));
+  if (newest === undefined) return null;
+  const name = `checkpoints/${newest}`;
+  return { step: stepOf(newest), name, ageMs: ageOfFileMs(join(folder, name, 'state.json')) };
+}

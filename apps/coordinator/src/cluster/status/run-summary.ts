@@ -1,0 +1,199 @@
+// These pure functions decide what `circlet status` says about a run.
+import { commandLine, duration, quotedPath } from '@circlet/common';
+import { resumeLine } from '../membership/describe.ts';
+import { LOG_FILE } from '../run-folder/file-names.ts';
+import { type JobStatus, SILENCE_MS } from '../run-folder/status-file.ts';
+import { processName, type RunFacts } from './run-facts.ts';
+
+export type RunCondition = 'training' | 'waiting' | 'finished' | 'stopped' | 'failed' | 'silent';
+
+/** A run as this machine sees it. */
+export interface RunView {
+  /** The run's folder or `s3://` URL. */
+  readonly run: string;
+  /** It is null if only a launcher knows of the run. */
+  readonly facts: RunFacts | null;
+  /** The ssh target that has the run's folder, if this machine does not. */
+  readonly remoteHost?: string | undefined;
+  /** Why that host cannot be asked. `facts` are then the last that the launcher has heard. */
+  readonly unreachable?: string | undefined;
+  /** The launcher on this machine that has started the run's current job. */
+  readonly launcher?: LocalLauncher | undefined;
+}
+
+export interface LocalLauncher {
+  readonly job: string;
+  /** Whether its process runs, and is not suspended. */
+  readonly isActive: boolean;
+  /** What it waits for before the job can train, in a sentence. */
+  readonly waitsFor: string | null;
+  /** It is null until the launcher has exited by itself. */
+  readonly exit: { readonly code: number; readonly reason: string } | null;
+  readonly logFile: string;
+}
+
+/** What `circlet status --json` prints. A field is null where it is unknown or does not apply. */
+export interface RunSummary extends Pick<JobStatus, 'step' | 'totalSteps' | 'loss' | 'scores' | 'hosts'> {
+  readonly run: string;
+  readonly state: RunCondition;
+  /** The state in sentences, with what cannot be known. */
+  readonly detail: string;
+  readonly imagesPerSecond: number | null;
+  readonly secondsLeft: number | null;
+  readonly checkpoint: { readonly step: number; readonly path: string; readonly ageSeconds: number | null } | null;
+  readonly coordinator: { readonly host: string; readonly pid: number } | null;
+  readonly launcher: { readonly host: string; readonly pid: number; readonly isConnected: boolean | null } | null;
+  readonly updatedAt: string | null;
+  readonly dashboard: string | null;
+  /** The command that follows the run's log, and the one that resumes the run. */
+  readonly follow: string | null;
+  readonly resume: string | null;
+}
+
+type Verdict = readonly [state: RunCondition, detail: string];
+
+const LAST_PHASES = ['complete', 'stopped', 'failed', 'preempted'];
+
+const LIVE_PHASES: Readonly<Record<string, Verdict>> = {
+  waiting: ['waiting', 'The run has too few workers, and waits for more to join.'],
+  starting: ['waiting', 'The workers are loading the model and connecting to each other.'],
+  stalled: ['waiting', 'No step has ended for an unusually long time. The log names the worker that is late.'],
+  compiling: ['training', 'The workers are compiling the training step.'],
+  training: ['training', ''],
+  validating: ['training', 'The workers are evaluating the model.'],
+  stopping: ['training', 'The job is saving a checkpoint, and then exits.'],
+  finishing: ['training', 'The last step is over, and the job is writing its last files.'],
+};
+
+/** Returns whether the job that has written the status is still at work. */
+export function isLive(facts: RunFacts | null): boolean {
+  if (facts?.status == null || LAST_PHASES.includes(facts.status.phase)) return false;
+  return facts.isProcessAlive !== false && facts.ageMs < SILENCE_MS;
+}
+
+export function summarize(view: RunView): RunSummary {
+  const { run, facts } = view;
+  const { status = null, checkpoint = null } = facts ?? {};
+  const [state, detail] = verdictOf(view);
+  const isActive = state === 'training' || state === 'waiting';
+  const canResume = !isActive && state !== 'finished' && facts?.stopRequest?.resumedIn === undefined;
+  const ageSeconds = checkpoint?.ageMs == null ? null : Math.max(0, Math.round(checkpoint.ageMs / 1000));
+  const { coordinator, launcher } = status ?? {};
+  return {
+    run,
+    state,
+    detail: detail.trim(),
+    step: status?.step ?? facts?.recordedEnd?.step ?? checkpoint?.step ?? null,
+    totalSteps: status?.totalSteps ?? null,
+    loss: status?.loss ?? null,
+    imagesPerSecond: state === 'training' ? (status?.imagesPerSecond ?? null) : null,
+    secondsLeft: state === 'training' ? (status?.secondsLeft ?? null) : null,
+    scores: status?.scores ?? [],
+    hosts: status?.hosts ?? [],
+    checkpoint: checkpoint && { step: checkpoint.step, path: `${run}/${checkpoint.name}`, ageSeconds },
+    coordinator: coordinator === undefined ? null : { host: coordinator.host, pid: coordinator.pid },
+    launcher: launcher == null ? null : { host: launcher.host, pid: launcher.pid, isConnected: hasLauncher(view) },
+    updatedAt: status?.updatedAt ?? null,
+    dashboard: isLive(facts) ? (status?.dashboard ?? null) : null,
+    follow: isActive || state === 'silent' ? followCommand(view) : null,
+    resume: canResume && checkpoint !== null ? resumeLine(run, status?.resumeCommand ?? defaultResume()) : null,
+  };
+}
+
+function verdictOf(view: RunView): Verdict {
+  const { facts, launcher, unreachable, remoteHost } = view;
+  if (unreachable !== undefined) {
+    const cannotAsk = `${remoteHost} cannot be reached (${unreachable})`;
+    if (launcher?.isActive === true && launcher.waitsFor !== null) return ['waiting', launcher.waitsFor];
+    if (facts?.status != null && LAST_PHASES.includes(facts.status.phase)) {
+      const [state, detail] = verdictOfEndedJob(view, facts, facts.status);
+      return [state, `${detail} ${cannotAsk}, so it is unknown whether another job has resumed the run there.`];
+    }
+    return ['silent', `${cannotAsk}, so it is unknown whether the run still trains. ${restartOutlook(view)}`];
+  }
+  if (facts?.lock?.isOfStatus === false) {
+    return [
+      'waiting',
+      `The run is locked by ${facts.lock.holder}, which has written no status. That job is starting, or an earlier release of Circlet runs it.`,
+    ];
+  }
+  if (facts?.status != null && isLive(facts)) {
+    const [state, detail] = LIVE_PHASES[facts.status.phase] ?? ['training', ''];
+    return [state, hasLauncher(view) === false ? `${detail} ${restartOutlook(view)}` : detail];
+  }
+  if (launcher !== undefined && launcher.job !== facts?.status?.job) return verdictOfLauncher(launcher);
+  if (facts?.status != null) return verdictOfEndedJob(view, facts, facts.status);
+  const unknown = 'The run has no readable status.json, so its speed, scores and hosts are unknown.';
+  const end = facts?.recordedEnd ?? null;
+  if (end === null) return ['silent', `No job is running, and the last one has not recorded its end. ${unknown}`];
+  return [end.phase === 'complete' ? 'finished' : end.phase, `${sentence(end.reason)} ${unknown}`];
+}
+
+/** Describes a job of which the run's folder says nothing, because it has not opened that folder or has left none. */
+function verdictOfLauncher({ isActive, waitsFor, exit, logFile }: LocalLauncher): Verdict {
+  if (isActive) return ['waiting', waitsFor ?? 'The launcher is starting the job on its hosts.'];
+  if (exit === null) return ['silent', `The launcher is gone or suspended. ${logFile} has its last messages.`];
+  return [exit.code === 0 ? 'stopped' : 'failed', `${exit.reason} The launcher’s log is ${logFile}.`];
+}
+
+function verdictOfEndedJob(view: RunView, facts: RunFacts, status: JobStatus): Verdict {
+  const { phase, reason, coordinator } = status;
+  const { stopRequest, isProcessAlive, ageMs } = facts;
+  if (phase === 'complete') return ['finished', ''];
+  if (stopRequest?.resumedIn !== undefined)
+    return ['stopped', `Another job has resumed it in ${stopRequest.resumedIn}.`];
+  if (phase === 'stopped') {
+    const requeue = 'A scheduler may start it again, which only the scheduler knows.';
+    return ['stopped', `The job has stopped (${reason ?? 'on request'}). ${status.mayBeRequeued ? requeue : ''}`];
+  }
+  const name = `The coordinator (${processName(coordinator)})`;
+  const hasEnded = LAST_PHASES.includes(phase) || isProcessAlive === false;
+  if (!hasEnded) {
+    const why =
+      isProcessAlive === true
+        ? 'Its process exists, so it is suspended or cannot write to the disk.'
+        : 'It is unknown whether its process still exists.';
+    return ['silent', `${name} has written no status for ${duration(ageMs / 1000)}. ${why} ${restartOutlook(view)}`];
+  }
+  let what = `${name} is gone, and has not recorded why. It was killed, or its host went down.`;
+  if (phase === 'preempted') what = `The job was preempted (${reason}).`;
+  if (phase === 'failed') what = `The job has failed: ${reason}`.replace(/\.?$/, '.');
+  if (status.launcher !== null && stopRequest !== null) return ['stopped', `${what} A stop has cancelled its restart.`];
+  if (hasLauncher(view) === true) return ['waiting', `${what} ${view.launcher?.waitsFor ?? restartOutlook(view)}`];
+  return [LAST_PHASES.includes(phase) ? 'failed' : 'silent', `${what} ${restartOutlook(view)}`];
+}
+
+function hasLauncher({ facts, launcher }: RunView): boolean | null {
+  return launcher?.isActive ?? facts?.hasLauncher ?? null;
+}
+
+/** Says whether a job on `--hosts` is restarted after a failure. It is empty for any other job. */
+function restartOutlook(view: RunView): string {
+  const launcher = view.facts?.status?.launcher;
+  if (launcher == null && view.launcher === undefined) return '';
+  const name = launcher == null ? 'The launcher' : `The launcher (${processName(launcher)})`;
+  const isThere = hasLauncher(view);
+  if (isThere === true) return `${name} restarts the job once all hosts report that it has ended.`;
+  if (view.launcher?.exit != null) return `${name} has exited, so nothing restarts the job.`;
+  if (isThere === false) return `${name} is gone, asleep or disconnected, so nothing restarts the job or its tasks.`;
+  return `${name} restarts the job if it still runs, which cannot be told from this machine.`;
+}
+
+function followCommand({ run, facts, remoteHost, launcher }: RunView): string | null {
+  if (facts?.status == null) return launcher === undefined ? null : `tail -f ${quotedPath(launcher.logFile)}`;
+  const { folder, coordinator } = facts.status;
+  const isInBucket = run.startsWith('s3://');
+  const host = remoteHost ?? (isInBucket && facts.isProcessAlive === null ? coordinator.host : undefined);
+  const tail = `tail -f ${quotedPath(`${isInBucket ? folder : run}/${LOG_FILE}`)}`;
+  // The remote shell splits the words again, so quotes need quotes.
+  return host === undefined ? tail : `ssh ${host} ${/["']/.test(tail) ? quotedPath(tail) : tail}`;
+}
+
+/** A run of an earlier release has not recorded the flags that say where it ran. */
+function defaultResume(): NonNullable<JobStatus['resumeCommand']> {
+  return { line: commandLine('launch'), isInPlace: false };
+}
+
+function sentence(text: string | null): string {
+  return text === null ? '' : `${text.charAt(0).toUpperCase()}${text.slice(1)}${/[.!?]$/.test(text) ? '' : '.'}`;
+}

@@ -1,0 +1,76 @@
+import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isLive, type RunSummary, type RunView, summarize } from '../cluster/status/run-summary.ts';
+import type { FoundRun } from './find-runs.ts';
+
+/** How a request to stop has ended. `summary` is null if the job has left no folder. */
+export interface StopResult {
+  /**
+   * With `idle`, no job was running. With `resumed`, the job has ended and another one has begun. With `unanswered`,
+   * the job has not confirmed the request in time.
+   */
+  readonly outcome: 'idle' | 'ended' | 'resumed' | 'unanswered';
+  /** Whether a request was written, which a job that answers later still obeys. */
+  readonly isRequested: boolean;
+  readonly summary: RunSummary | null;
+}
+
+export interface StopOptions {
+  /** The time within which the job must confirm the request. Saving may then take any time. */
+  readonly timeoutMs: number;
+  readonly note: (text: string) => void;
+}
+
+const POLL_MS = 500;
+/** A coordinator that has ended keeps its lock until Prometheus has read that, for at most about two minutes. */
+const LOCK_WAIT_MS = 150_000;
+
+/** Asks the job of a run to save a checkpoint and exit, and waits for that. @throws UsageError, StorageError */
+export async function stopRun(found: FoundRun, first: RunView, { timeoutMs, note }: StopOptions): Promise<StopResult> {
+  if (!mayGoOn(first)) return { outcome: 'idle', isRequested: false, summary: summarize(first) };
+  const reason = `asked by circlet stop on ${hostname()}`;
+  // A job that is only starting has no id yet, so it is asked once it has written its status.
+  const awaitsJob = isStarting(first);
+  const askedJobs = new Set<string | undefined>();
+  let [view, answeredMs, isConfirmed]: [RunView | null, number, boolean] = [first, performance.now(), false];
+  note(`Asking the job of ${first.run} to save a checkpoint and exit.`);
+  while (view !== null && mayGoOn(view)) {
+    const job = view.facts?.status?.job;
+    const isLaterResume = !awaitsJob && job !== first.facts?.status?.job;
+    if (isLaterResume) return { outcome: 'resumed', isRequested: true, summary: summarize(view) };
+    if (!askedJobs.has(job)) await found.requestStop(job, reason);
+    askedJobs.add(job);
+    if (isLive(view.facts) && ['stopping', 'finishing'].includes(view.facts?.status?.phase ?? '')) {
+      if (!isConfirmed) note('The job has received the request.');
+      [answeredMs, isConfirmed] = [performance.now(), true];
+    }
+    if (performance.now() - answeredMs > timeoutMs) {
+      const isRequested = job !== undefined && view.unreachable === undefined && !isStarting(view);
+      return { outcome: 'unanswered', isRequested, summary: summarize(view) };
+    }
+    await sleep(POLL_MS);
+    view = await found.look();
+  }
+  // A resume in the same folder is refused until the lock is free.
+  const deadlineMs = performance.now() + LOCK_WAIT_MS;
+  while (view?.facts?.lock?.isOfStatus === true && view.unreachable === undefined && performance.now() < deadlineMs) {
+    await sleep(POLL_MS);
+    view = await found.look();
+  }
+  return { outcome: 'ended', isRequested: true, summary: view && summarize(view) };
+}
+
+function isStarting({ facts, launcher }: RunView): boolean {
+  return facts?.lock?.isOfStatus === false || (launcher !== undefined && launcher.job !== facts?.status?.job);
+}
+
+/** Returns whether the run trains, or may do so again without a new command. */
+function mayGoOn(view: RunView): boolean {
+  const { state, launcher } = summarize(view);
+  if (state === 'training' || state === 'waiting') return true;
+  if (state === 'finished' || state === 'stopped' || view.launcher?.exit?.code === 0) return false;
+  // A launcher that is only asleep would restart the job when it wakes.
+  if (launcher !== null && view.facts?.stopRequest === null && view.launcher?.exit == null) return true;
+  const mayBeRunning = view.facts?.status != null && view.facts.isProcessAlive !== false;
+  return state === 'silent' && (mayBeRunning || view.unreachable !== undefined);
+}

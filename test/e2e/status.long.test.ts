@@ -1,0 +1,74 @@
+import { readFileSync, renameSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { naming } from '../../vitest.matchers.ts';
+import { expectProven, expectSavedOnStop } from '../cluster/support/attempts.ts';
+import { exitCodes, slurmTask } from '../cluster/support/tasks.ts';
+import { temporaryPlace } from './support/place.ts';
+import { kill, untilAllGone } from './support/program.ts';
+import { ENDLESS } from './support/recipe.ts';
+import { JSON_LOG, launch } from './support/runs.ts';
+import { shellIn, statusOf, untilStatus } from './support/status.ts';
+
+it('finds and stops a scheduler’s job by its folder, and the request ends no later job', async () => {
+  using place = temporaryPlace();
+  const shell = shellIn(place);
+  const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: ENDLESS });
+  const flags = [`--recipe=${recipe}`, '--run-dir=runs/job', '--threads=1', '--skip-embeddings'];
+  const stop = (run: string, timeout = 300) => shell(['stop', run, `--timeout=${timeout}`]);
+  expect(await stop('runs/job')).toMatchObject({ code: 2, stderr: naming('runs/job') });
+
+  await using first = slurmTask(place, 0, 2, [...flags, JSON_LOG]);
+  await using second = slurmTask(place, 1, 2, [...flags, JSON_LOG]);
+  const training = await untilStatus(shell, 'job', 'training', ({ imagesPerSecond }) => imagesPerSecond !== null);
+  expect(training).toMatchObject({
+    totalSteps: ENDLESS,
+    hosts: [{ name: hostname(), workers: 2 }],
+    coordinator: { pid: first.pid },
+    checkpoint: null,
+    follow: naming('runs/job/coordinator.log'),
+    resume: null,
+  });
+  expect((await shell(['status'])).stdout).toMatch(/^runs\/job +training +\d+ of/m);
+
+  // A suspended job cannot confirm the request, and obeys it when it wakes.
+  first.child.kill('SIGSTOP');
+  expect(await stop('runs/job', 1)).toMatchObject({ code: 1, stdout: naming('not been confirmed') });
+  first.child.kill('SIGCONT');
+  expect(await exitCodes([first, second]), first.output).toEqual([0, 0]);
+  const steps = expectSavedOnStop(place, 'runs/job', 1);
+  expect(await statusOf(shell, 'runs/job')).toMatchObject({
+    state: 'stopped',
+    step: steps,
+    checkpoint: { step: steps },
+    resume: naming('--resume=', 'runs/job'),
+  });
+  const log = readFileSync(join(place.path, 'runs/job/coordinator.log'), 'utf8');
+  expect(log).toEqual(naming('waits for the others', 'circlet stop', 'Resume it'));
+
+  const resume = [...flags, '--resume=runs/job', '--workers=1'];
+  await using killed = launch(place, resume);
+  await untilStatus(shell, 'runs/job', 'training', ({ step }) => step !== null && step > steps + 1);
+  killed.processes().forEach(({ pid }) => kill(pid));
+  await untilAllGone(killed);
+  expect(await statusOf(shell, 'runs/job')).toMatchObject({ state: 'silent', checkpoint: { step: steps } });
+  expect(await stop('runs/job')).toMatchObject({ code: 0, stdout: naming('No job is running') });
+
+  await using stopped = launch(place, resume);
+  await stopped.logged({ event: 'step' });
+  expect(await stop('runs/job')).toMatchObject({ code: 0, stdout: naming('is saved', 'is stopped') });
+  // The folder is free as soon as the command returns.
+  const last = expectSavedOnStop(place, 'runs/job', 2) + 2;
+  await using finishing = launch(place, [...resume, `--steps=${last}`]);
+  expect(await exitCodes([stopped, finishing]), finishing.output).toEqual([0, 0]);
+  await expectProven(place, 'runs/job', last);
+
+  renameSync(join(place.path, 'runs/job'), join(place.path, 'moved'));
+  expect(await statusOf(shell, 'moved')).toMatchObject({
+    state: 'finished',
+    step: last,
+    scores: [{ on: 'held-out', values: { recallAt1: expect.any(Number) as number } }],
+    checkpoint: { path: naming('moved') },
+  });
+}, 900_000);
