@@ -59,6 +59,7 @@ describe.concurrent('recipes of the paper’s tables', () => {
     await using program = circlet(['launch', '--run-dir=run', ...args, ...sets], { cwd: place.path });
     const { code, stdout, stderr } = await program.ended;
     expect({ code, stderr }, stdout).toEqual({ code: 0, stderr: '' });
+    expect(stdout).not.toMatch(/swapped|learns nothing|collapsed/);
     const ofFaces = /table[123]-/.test(recipe);
     const page = readFileSync(join(place.path, 'run/report/index.html'), 'utf8');
     const numWarnings = [stdout, page].map((text) => text.split('--set=model.initialWeights=').length - 1);

@@ -11,6 +11,7 @@ import { enumProblems, numberProblems, positiveProblems, throwIfAny } from './op
 import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies, upperTriangle } from './pairs.ts';
 import { lossResult } from './result.ts';
+import { warnOfSwappedMargin } from './swapped-margin.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = batch size, D = embedding dimension, R = B plus the size of the cross-batch memory, if there is one. s_p
@@ -210,8 +211,6 @@ function allParameters(loss: string, given: ClassCircleOptions, defaults: Circle
     ...numberProblems(four),
     ...(isMarginUnused ? ['margin and the five-parameter form exclude each other, give one of them'] : []),
   ]);
-  if (margin > 1 && gamma < margin) {
-    console.warn(`${loss}: margin is ${margin}, although no cosine exceeds 1. Are gamma and margin swapped?`);
-  }
+  warnOfSwappedMargin(loss, gamma, margin);
   return { gamma, margin, ...four };
 }

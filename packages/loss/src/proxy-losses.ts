@@ -8,6 +8,7 @@ import { logSumExp, softplus } from './log-sum-exp.ts';
 import { marginSoftmax, oneHotTargets } from './margin-softmax.ts';
 import { lossResult } from './result.ts';
 import { shardableLoss, sumOverRanks } from './shardable-loss.ts';
+import { warnOfSwappedMargin } from './swapped-margin.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = batch size, C = classes in these logits. A sharded head splits the classes over ranks, as in Partial FC,
@@ -63,6 +64,7 @@ export function proxyAnchorLoss(options: ProxyAnchorOptions = {}): ShardableLoss
   warnOfUnknownOptions('proxyAnchorLoss', options, { alpha, margin });
   const name = 'proxy-anchor';
   throwIfAny(name, [...positiveProblems({ alpha }), ...numberProblems({ margin })]);
+  warnOfSwappedMargin(name, alpha, margin, 'alpha');
   return shardableLoss({ name, logits: 'cosine', weightsPerClass: 1 }, (...inputs) =>
     proxyAnchor({ alpha, margin }, ...inputs),
   );

@@ -2,6 +2,7 @@ import { countProblems, numberProblems, positiveProblems, throwIfAny } from './o
 import type { ShardableLoss } from './contract.ts';
 import { angularExponents, linearExponents } from './exponents.ts';
 import { marginSoftmax } from './margin-softmax.ts';
+import { warnOfSwappedMargin } from './swapped-margin.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
 export interface SoftmaxOptions {
@@ -108,4 +109,5 @@ function checkAngular(loss: string, gamma: number, margin: number): void {
 
 function checkScaleAndMargin(loss: string, gamma: number, margin: number): void {
   throwIfAny(loss, [...positiveProblems({ gamma }), ...numberProblems({ margin })]);
+  warnOfSwappedMargin(loss, gamma, margin);
 }

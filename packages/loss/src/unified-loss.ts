@@ -3,6 +3,7 @@ import type { MemoryLoss } from './contract.ts';
 import { linearExponents } from './exponents.ts';
 import { miningProblems, miningWithDefaults, type PairMining } from './mining.ts';
 import { PAIR_REDUCTIONS, pairLevel, type PairReduction } from './circle-loss.ts';
+import { warnOfSwappedMargin } from './swapped-margin.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
 export interface UnifiedOptions {
@@ -35,5 +36,6 @@ export function unifiedLoss(options: UnifiedOptions = {}): MemoryLoss {
     ...enumProblems('reduction', reduction, PAIR_REDUCTIONS),
     ...miningProblems(mining),
   ]);
+  warnOfSwappedMargin('unified', gamma, margin);
   return pairLevel('unified', linearExponents(gamma, margin), reduction, mining);
 }

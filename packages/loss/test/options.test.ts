@@ -58,6 +58,9 @@ describe('a warning about options', () => {
     [() => circleLoss({ mining: { kind: 'semi-hard', marign: 1 } as never }), /"marign".*"margin"/],
     [() => library.pairLossOfParts(circleLoss(), { of: 2, frist: 1 } as never), /"frist".*"first"/],
     [() => circleLoss({ gamma: 0.4, margin: 80 }), /swapped/],
+    [() => library.amSoftmaxLoss({ gamma: 0.35, margin: 64 }), /gamma and margin swapped/],
+    [() => library.unifiedLoss({ gamma: 0.35, margin: 80 }), /gamma and margin swapped/],
+    [() => library.proxyAnchorLoss({ alpha: 0.1, margin: 32 }), /alpha and margin swapped/],
     [() => circleLoss(64 as never), /64 is ignored.*gamma/],
   ])('says what was meant: %$', (create, warning) => {
     create();

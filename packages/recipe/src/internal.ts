@@ -1,5 +1,5 @@
 // Helpers for Circlet's other packages. Nothing here is promised to users.
 export { type ResumeChange, resumeChanges } from './resume-changes.ts';
-export { dryRunWarnings, runLengthWarnings } from './run-warnings.ts';
+export { dryRunWarnings, lossWarnings, runLengthWarnings } from './run-warnings.ts';
 export { howToTrainFurther } from './training-length.ts';
 export { recipeFingerprint, type ScoreFingerprint, whyIncomparable } from './score-fingerprint.ts';

@@ -1,4 +1,5 @@
 // Finds settings with which a run would spend its time without showing or reaching what it is for.
+import { swappedMarginWarning } from '@circlet/loss/internal';
 import { memoryOf } from './cross-checks.ts';
 import type { Recipe } from './recipe.ts';
 import { scheduledSteps, totalSteps } from './training-length.ts';
@@ -57,6 +58,18 @@ export function dryRunWarnings(recipe: Recipe): string[] {
       isLong &&
       `Unless the data has its own split, this run of ${epochs} epochs validates on nothing, ${HOW_TO_VALIDATE}.`,
   ].filter((warning) => warning !== false);
+}
+
+/** Returns what `@circlet/loss` would say of the options of the recipe's built-in losses. */
+export function lossWarnings({ losses }: Recipe): string[] {
+  return losses.flatMap((loss, index) => {
+    const options: Partial<Record<string, unknown>> = { ...loss };
+    const scaleName = ['gamma', 'scale', 'alpha'].find((name) => name in options) ?? '';
+    const [scale, margin] = [options[scaleName], options['margin']];
+    if (typeof scale !== 'number' || typeof margin !== 'number') return [];
+    const warning = swappedMarginWarning(scale, margin, scaleName);
+    return warning === null ? [] : [`losses.${index} (${loss.kind}): ${warning}`];
+  });
 }
 
 function hasVerificationSets({ validation }: Recipe): boolean {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { applyOverrides, parseRecipe, presetText } from '../src/index.ts';
-import { dryRunWarnings, runLengthWarnings } from '../src/internal.ts';
+import { applyOverrides, paperNames, parseRecipe, presetNames, presetText } from '../src/index.ts';
+import { dryRunWarnings, lossWarnings, runLengthWarnings } from '../src/internal.ts';
 
 const faces = parseRecipe(presetText('face-r100'));
 
@@ -23,4 +23,16 @@ it('warns of a long run that validates on nothing, also without its data', () =>
   expect(both({ maxSteps: 100 })).toEqual([]);
   expect(both({ 'validation.verification': [{ source: 'lfw.bin' }] })).toEqual([]);
   expect(both({ 'data.unseenEvery': 100 }, true)).toEqual([]);
+});
+
+it('warns of a swapped scale and margin in any loss, and of nothing in the built-in recipes', () => {
+  const builtIn = [...presetNames, ...paperNames()].map((name) => parseRecipe(presetText(name)));
+  expect(builtIn.flatMap(lossWarnings)).toEqual([]);
+  const losses = [
+    { kind: 'class-circle', gamma: 256, margin: 0.25 },
+    { kind: 'am-softmax', scale: 0.35, margin: 64 },
+  ];
+  expect(lossWarnings(applyOverrides(parseRecipe(presetText('face-r34')), { losses }))).toEqual([
+    naming('losses.1', 'scale and margin'),
+  ]);
 });

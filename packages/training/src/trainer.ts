@@ -124,6 +124,8 @@ export interface PendingStep {
   /** If the loss or a gradient is not finite, the step must be discarded. This value is the same on all ranks. */
   readonly finite: boolean;
   readonly learningRate: number;
+  /** The mean cosine between the embeddings of all different samples of the global batch. It is 1 after a collapse. */
+  readonly meanBatchCosine?: number;
   /** `pastBoundary` is the fraction of negatives that satisfy the margin. `validAnchors` count towards the loss. */
   readonly statistics: {
     readonly meanPositive: number;

@@ -91,7 +91,10 @@ describe.each(Object.entries(engines))(
             ),
           ]),
         );
-        tensors[TOTALS] = engine.upload({ shape: [totalsLength(model)], dtype: 'float32' }, new Float32Array(5));
+        tensors[TOTALS] = engine.upload(
+          { shape: [totalsLength(model)], dtype: 'float32' },
+          new Float32Array(totalsLength(model)),
+        );
         const learningRate = golden.rates[step] ?? NaN;
         await apply.run(tensors, { step, learningRate, gradientNorm: norms[step] ?? NaN });
         Object.values(tensors).forEach((tensor) => tensor[Symbol.dispose]());

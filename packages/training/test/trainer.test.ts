@@ -74,6 +74,8 @@ describe('training', () => {
     // The clock stands still, so a slow step cannot bring the next sample forward.
     vi.useFakeTimers({ toFake: ['performance'] });
     onTestFinished(() => void vi.useRealTimers());
+    // Each sample has 3 positives and 12 negatives. The class-level loss gets the same embeddings as the first case.
+    const batchCosines = new Map<number, number>();
     // With whole batches, cached over shards, and against class weights.
     for (const [losses, numShards, numPositive, numNegative] of [
       [[LOSSES['pair-circle']], 1, 3, 12],
@@ -93,6 +95,9 @@ describe('training', () => {
       // Of so small a batch the sample is all of it.
       expect(mean(anchors.flatMap(({ positive }) => positive))).toBeCloseTo(first.statistics.meanPositive, 5);
       expect(mean(anchors.flatMap(({ negative }) => negative))).toBeCloseTo(first.statistics.meanNegative, 5);
+      if (numPositive === 3)
+        batchCosines.set(numShards, mean(anchors.flatMap(({ positive, negative }) => [...positive, ...negative])));
+      expect(first.meanBatchCosine).toBeCloseTo(batchCosines.get(numShards) as number, 5);
       await trainer.apply(first);
       const soon = await trainer.gradients(shards);
       expect(soon.similarities).toBeNull();

@@ -3,7 +3,13 @@ import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { tcpAddress } from '@circlet/protocol';
 import { isHeadLayoutOpen, isPairLevel, memoryPlans, type Recipe, teacherLoss, withBf16Buckets } from '@circlet/recipe';
-import { dryRunWarnings, howToTrainFurther, recipeFingerprint, whyIncomparable } from '@circlet/recipe/internal';
+import {
+  dryRunWarnings,
+  howToTrainFurther,
+  lossWarnings,
+  recipeFingerprint,
+  whyIncomparable,
+} from '@circlet/recipe/internal';
 import { pageAccess } from '@circlet/security';
 import { isS3Url, lockPrefix } from '@circlet/storage';
 import type { Gpu } from '@circlet/tensorflow/hardware';
@@ -34,7 +40,8 @@ import { currentResumeCommand } from '../cluster/output/resume-command.ts';
 import { accessOptions } from './access-flags.ts';
 import { mlflowTarget } from '../cluster/telemetry/mlflow/client.ts';
 import type { TraceOptions } from '../cluster/telemetry/timeline/run-timeline.ts';
-import { batchAdvice, printCheck, printStart } from './launch-messages.ts';
+import { batchAdvice } from './batch-advice.ts';
+import { printCheck, printStart } from './launch-messages.ts';
 import { type LaunchFlags, launchLog, type Planner, type ResolvedLaunch, resolveLaunch } from './resolve-launch.ts';
 
 /** The default flags of `launch`, `serve` and `train`. Times without a unit are in seconds. */
@@ -195,6 +202,7 @@ function settingWarnings(
     ...ignoredFlagWarnings(flags, command, access),
     ...conflictWarnings(userFlags, recipe),
     ...normalizationWarnings(userValues, recipe),
+    ...lossWarnings(recipe),
     ...(resume === null ? emaWarnings(recipe) : []),
     ...(flags.check === true ? dryRunWarnings(recipe) : []),
   ];

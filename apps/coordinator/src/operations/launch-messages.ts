@@ -1,18 +1,12 @@
 // Prints what `launch` and `serve` say before training, or in its place under --check.
 import { CIRCLET_VERSION } from '@circlet/common';
-import {
-  missingWeights,
-  parseWrittenRecipe,
-  type Recipe,
-  teacherLoss,
-  withoutGraph,
-  type WrittenRecipe,
-} from '@circlet/recipe';
+import { missingWeights, type Recipe, teacherLoss, withoutGraph } from '@circlet/recipe';
 import { pageWarning } from '@circlet/security';
 import { hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import { formatJobRecipe, type JobOptions } from '../cluster/job/job-options.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
 import { accessWarning } from './access-flags.ts';
+import { type BatchAdvice, idleGpusWarning, unevenBatchWarning } from './batch-advice.ts';
 import { launchLog, type ResolvedLaunch } from './resolve-launch.ts';
 
 /** On a host without a GPU, `--check` assumes that a job of this many workers is meant for other nodes' GPUs. */
@@ -21,19 +15,6 @@ const MIN_GPU_JOB_WORKERS = 8;
 const EMULATED_BF16_WARNING =
   'This hardware has no native bf16, so operands are rounded to bf16 and computed in fp32. ' +
   '--precision=fp32 is faster here.';
-
-interface BatchAdvice {
-  /** The recipe with its own batch size, which --batch-size replaces. */
-  readonly beforeBatchFlag: WrittenRecipe;
-  /** A note that the learning rate was not scaled with --batch-size, or null. */
-  readonly rateAdvice: string | null;
-}
-
-export function batchAdvice({ flags, text, written: recipeWithFlags, recipe }: ResolvedLaunch): BatchAdvice {
-  if (flags.batchSize === undefined) return { beforeBatchFlag: recipeWithFlags, rateAdvice: null };
-  const beforeBatchFlag = parseWrittenRecipe(text, flags.plugin);
-  return { beforeBatchFlag, rateAdvice: unscaledRateAdvice(beforeBatchFlag, recipe) };
-}
 
 /** Prints the result of --check: the advice, and the recipe that would be trained. */
 export function printCheck(
@@ -44,10 +25,11 @@ export function printCheck(
   const { recipe, device, gpus, numWorkers, isPrecisionOpen: workersChoosePrecision } = launch;
   const log = launchLog(launch);
   const usesGpus = device === 'gpu' || gpus.length > 0 || (device === 'auto' && numWorkers >= MIN_GPU_JOB_WORKERS);
-  const idleGpus = usesGpus ? idleGpusWarning(beforeBatchFlag, recipe, numWorkers) : null;
+  const idleGpus = usesGpus ? idleGpusWarning(beforeBatchFlag, recipe, options) : null;
   if (rateAdvice !== null) log('note', rateAdvice);
   if (recipe.data.source === null) log('note', 'The recipe names no data, so it cannot train without --data=PATH.');
-  if (idleGpus !== null) log('warn', `warning: ${idleGpus}`);
+  for (const warning of [unevenBatchWarning(recipe, options), idleGpus])
+    if (warning !== null) log('warn', `warning: ${warning}`);
   process.stdout.write(
     formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, workersChoosePrecision ? 'auto' : recipe.precision),
   );
@@ -62,6 +44,7 @@ export function printStart(launch: ResolvedLaunch, options: JobOptions, { rateAd
   for (const warning of [
     gpuWarning,
     weightsWarning,
+    unevenBatchWarning(recipe, options),
     accessWarning(options.access, options.bind),
     pageWarning(options.metrics),
   ]) {
@@ -112,42 +95,4 @@ function headNote({ head: { sampleRate } }: Recipe, numWorkers: number): string 
   const share =
     sampleRate < 1 ? ` Each step samples ${Number((100 * sampleRate).toPrecision(3))} % of the classes.` : '';
   return `The class weights are sharded over ${numWorkers} workers.${share}`;
-}
-
-/** A GPU is assumed to wait for the host's kernel launches with fewer images than this, unless they are large. */
-const ENOUGH_IMAGES = 64;
-const ENOUGH_PIXELS = ENOUGH_IMAGES * 112 * 112;
-
-/** Suggests a learning rate if `--batch-size` has changed the batch a lot but not the rate, and otherwise returns null. */
-function unscaledRateAdvice(beforeBatchFlag: WrittenRecipe, recipe: Recipe): string | null {
-  const { batch, optimizer } = recipe;
-  const ratio = batch.global / beforeBatchFlag.batch.global;
-  if (optimizer.learningRate !== beforeBatchFlag.optimizer.learningRate || (ratio > 0.5 && ratio < 2)) return null;
-  return (
-    `--batch-size keeps the learning rate ${optimizer.learningRate}, which the recipe sets for ${beforeBatchFlag.batch.global} images. ` +
-    `For ${batch.global}, try --lr=${scaledRate(recipe, ratio)}.`
-  );
-}
-
-/** Returns a warning if the batch is so small that more GPUs only add communication, and otherwise null. */
-function idleGpusWarning(original: WrittenRecipe, recipe: Recipe, numGpus: number): string | null {
-  const { batch, model, optimizer } = recipe;
-  const [height, width] = model.inputShape;
-  const imagesForEnoughPixels = ENOUGH_PIXELS / (height * width);
-  const nextPowerOfTwo = 2 ** Math.max(1, Math.ceil(Math.log2(imagesForEnoughPixels)));
-  const enough = Math.min(ENOUGH_IMAGES, nextPowerOfTwo);
-  if (numGpus === 1 || batch.global >= enough * numGpus) return null;
-  // A rate that no flag has changed belongs to the batch that the recipe was written for.
-  const tunedFor = optimizer.learningRate === original.optimizer.learningRate ? original.batch.global : batch.global;
-  const larger = enough * numGpus;
-  return (
-    `With ${numGpus} GPUs, a batch of ${batch.global} leaves each only ${Math.floor(batch.global / numGpus)} images. ` +
-    `Below about ${enough}, a GPU mostly waits for the host and the network, so fewer GPUs may be as fast. ` +
-    `Use --workers=${Math.max(1, Math.floor(batch.global / enough))}, or try --batch-size=${larger} --lr=${scaledRate(recipe, larger / tunedFor)}.`
-  );
-}
-
-/** SGD's best rate grows with the batch size, and Adam's with its square root. */
-function scaledRate({ optimizer: { kind, learningRate } }: Recipe, ratio: number): number {
-  return Number((learningRate * (kind === 'sgd' ? ratio : Math.sqrt(ratio))).toPrecision(2));
 }

@@ -81,6 +81,7 @@ export function stepReporting(
         waitedSeconds: communication.waitedSeconds,
         meanPositive: statistics.meanPositive,
         meanNegative: statistics.meanNegative,
+        meanBatchCosine: pending.meanBatchCosine ?? 0,
         batch,
         positiveQuantiles: quantilesOf(similarities, 'positive'),
         negativeQuantiles: quantilesOf(similarities, 'negative'),

@@ -43,7 +43,7 @@ export interface ControlBodies {
   readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute' | 'offsets' | 'data'>;
   readonly suspect: Fields<circlet.control.Suspect>;
   readonly leaving: Fields<circlet.control.Leaving>;
-  readonly progress: FieldsWithOptional<circlet.control.Progress, 'waitedSeconds'>;
+  readonly progress: FieldsWithOptional<circlet.control.Progress, 'waitedSeconds' | 'meanBatchCosine'>;
   readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice'>;
   readonly checkpointSaved: Fields<circlet.control.CheckpointSaved>;
   readonly heartbeat: FieldsWithOptional<circlet.control.Heartbeat, 'cpuSeconds'>;

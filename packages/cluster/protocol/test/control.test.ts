@@ -83,6 +83,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     positiveQuantiles: fc.array(double, { maxLength: 5 }),
     negativeQuantiles: fc.array(double, { maxLength: 5 }),
     waitedSeconds: double,
+    meanBatchCosine: double,
   }),
   totals: fc.record({
     totals: fc.array(fc.record({ metric: text, labels: texts, value: double }), { maxLength: 3 }),

@@ -133,7 +133,6 @@ function compileUpdate(
     inputs: {
       // The classifier's scalars come first, and then the backbone's.
       scalars: float32([2 * SCALARS.length]),
-      // This all-reduced vector is [loss, its statistics, batch norm's statistics, changes to the losses' buffers].
       [TOTALS]: float32([totalsLength(model)]),
       ...Object.fromEntries(groups.map((group) => [gradientName(group.name), float32(gradientShape(plan, group))])),
       ...headRowsInput(plan),
@@ -199,8 +198,12 @@ function updateRunningStatistics({ buffers, network }: Model, { inputs, variable
 
 /** Adds the changes that the losses assigned, which were all-reduced together with the loss. */
 function updateLossBuffers(model: Model, { inputs, variables, assign }: ProgramScope): void {
-  const { lossBuffers } = model;
-  const packed = tf.slice(inputs[TOTALS] as tf.Tensor1D, totalsLength(model) - numValues(lossBuffers));
+  const { buffers, lossBuffers } = model;
+  const packed = tf.slice(
+    inputs[TOTALS] as tf.Tensor1D,
+    1 + NUM_STATISTICS + numValues(buffers),
+    numValues(lossBuffers),
+  );
   const changes = unpack(packed, lossBuffers);
   lossBuffers.forEach(({ name }, index) =>
     assign(name, tf.add(variables[name] as tf.Tensor, changes[index] as tf.Tensor)),

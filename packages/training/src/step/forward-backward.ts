@@ -5,6 +5,7 @@ import { LOSS_PREFIX } from '../objective/loss-state.ts';
 import { lossOfGraph } from '../objective/graph-loss.ts';
 import { HEAD } from '../plan/model.ts';
 import type { TrainingPlan } from '../plan/training-plan.ts';
+import { sumOfUnitVectors } from './batch-cosine.ts';
 import { forwardPasses } from './forward.ts';
 import { unscaled, withScaledGradient } from './loss-scaling.ts';
 import { pack } from './packing.ts';
@@ -21,6 +22,7 @@ interface SideOutputs {
   readonly lossBufferChanges: readonly tf.Tensor1D[];
   readonly lossStatistics: tf.Tensor1D;
   readonly batchNormStatistics: tf.Tensor1D;
+  readonly unitVectorSum: tf.Tensor1D;
   /** A sample of the loss's similarities, for plots. */
   readonly similarities: tf.Tensor | null;
   /** The embeddings that go into the cross-batch memory. */
@@ -57,6 +59,7 @@ export function forwardAndBackward(
       lossStatistics: tf.keep(loss.statistics),
       similarities: similarities === null ? null : tf.keep(similarities),
       batchNormStatistics: tf.keep(forward.batchStatistics),
+      unitVectorSum: tf.keep(sumOfUnitVectors(forward.outputs.embeddings)),
       // These rows are cloned, because without an all-gather they are the network's output, which tfjs must dispose.
       memoryRows: memoryRows === undefined ? null : tf.keep(fp32(() => tf.clone(memoryRows))),
     };
@@ -90,13 +93,19 @@ function copiesForLaterMicroBatches(plan: TrainingPlan, scope: ProgramScope, tra
 
 /** Concatenates the values that are summed over all micro-batches and ranks, and disposes of the kept ones. */
 function packTotals(plan: TrainingPlan, loss: tf.Tensor, sideOutputs: SideOutputs): tf.Tensor {
-  const { lossStatistics, batchNormStatistics, lossBufferChanges } = sideOutputs;
+  const { lossStatistics, batchNormStatistics, lossBufferChanges, unitVectorSum } = sideOutputs;
   // This factor turns the sum of batch norm's statistics into a mean. SyncBatchNorm has one term for each rank.
   const share = plan.recipe.model.batchNorm === 'synchronised' ? 1 / plan.ranks.length : 1 / plan.numMicroBatches;
   const totals = fp32(() =>
-    tf.concat([tf.reshape(loss, [1]), lossStatistics, tf.mul(batchNormStatistics, share), ...lossBufferChanges]),
+    tf.concat([
+      tf.reshape(loss, [1]),
+      lossStatistics,
+      tf.mul(batchNormStatistics, share),
+      ...lossBufferChanges,
+      unitVectorSum,
+    ]),
   );
-  tf.dispose([lossStatistics, batchNormStatistics, ...lossBufferChanges]);
+  tf.dispose([lossStatistics, batchNormStatistics, ...lossBufferChanges, unitVectorSum]);
   return totals;
 }
 

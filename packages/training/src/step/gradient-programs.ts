@@ -27,12 +27,15 @@ export interface MicroBatchPosition {
   readonly last: boolean;
 }
 
-/** This vector is summed like the gradients: [loss, loss statistics, batch norm statistics, loss buffer changes]. */
+/**
+ * This vector is summed like the gradients:
+ * [loss, loss statistics, batch norm statistics, loss buffer changes, sum of the normalized embeddings].
+ */
 export const TOTALS = 'totals';
 
 /**
  * The last graph outputs all that the host must read in this vector, because each read waits for the device:
- * [squared L2 norm of the backbone's gradient, that of the head's, loss, loss statistics].
+ * [squared L2 norm of the backbone's gradient, that of the head's, that of the normalized embeddings' sum, loss, loss statistics].
  */
 export const SUMMARY = 'summary';
 
@@ -83,7 +86,17 @@ export function compileGradients(
       const reduced = allReduceGradients(sums, plan, scope.inputs);
       const { [SHARDED_HEAD_NORM]: _onlyForNorms, ...flattened } = flattenGradients(reduced, parameters);
       const lossAndStatistics = tf.slice(reduced[TOTALS] as tf.Tensor, 0, 1 + NUM_STATISTICS);
-      const summary = fp32(() => pack([...squaredNorms(engine, plan, reduced, flattened), lossAndStatistics]));
+      const summary = fp32(() => {
+        const unitVectorSum_D = tf.slice(
+          reduced[TOTALS] as tf.Tensor,
+          totalsLength(plan.model) - plan.model.network.embeddingDimension,
+        );
+        return pack([
+          ...squaredNorms(engine, plan, reduced, flattened),
+          sumOfSquares(unitVectorSum_D),
+          lossAndStatistics,
+        ]);
+      });
       return { ...flattened, [SUMMARY]: summary, ...lastOnly, ...timing() };
     },
   });
@@ -223,7 +236,9 @@ export function gradientName(parameter: string): string {
 }
 
 export function totalsLength(model: Model): number {
-  return 1 + NUM_STATISTICS + numValues(model.buffers) + numValues(model.lossBuffers);
+  return (
+    1 + NUM_STATISTICS + numValues(model.buffers) + numValues(model.lossBuffers) + model.network.embeddingDimension
+  );
 }
 
 /** Returns a gradient's shape on this rank. With Partial FC, the class weights have only the sampled rows. */

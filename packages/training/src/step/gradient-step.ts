@@ -11,6 +11,7 @@ import { HEAD } from '../plan/model.ts';
 import type { GraphTimes } from '../plan/passes.ts';
 import { planHash, type TrainingPlan } from '../plan/training-plan.ts';
 import type { CommitFlags, PendingStep, TrainingBatch } from '../trainer.ts';
+import { meanBatchCosine } from './batch-cosine.ts';
 import type { BatchFeed, Prefetcher } from './batch-feed.ts';
 import { withCommitFlags } from './commit-flags.ts';
 import { type CachedGradients, gradientCache, type GradientCache, type Waited } from './gradient-cache.ts';
@@ -25,7 +26,7 @@ import type { NeededProgram, StepPrograms } from './step-programs.ts';
 import { type StepTimings, timingsOf } from './step-timings.ts';
 
 /** The all-reduced gradients of a global batch, which stay on the device, and the step's measurements. */
-export interface StepGradients extends StepTimings, Pick<PendingStep, 'loss' | 'similarities'> {
+export interface StepGradients extends StepTimings, Pick<PendingStep, 'loss' | 'similarities' | 'meanBatchCosine'> {
   /** The gradients, and the `TOTALS` vector of the loss and its statistics, by name. The caller must dispose them. */
   readonly tensors: Readonly<Record<string, DeviceTensor>>;
   /** With Partial FC (a sampled head), the rows of the class weights that the head's gradient belongs to. */
@@ -131,7 +132,7 @@ async function computeGradients(
   try {
     await executeGraphs(context, feed, inputs, cached, options, results);
     const { outputs } = results;
-    const { normSyncMs, ...lossAndNorms } = await readLossAndNorms(outputs, cached, group, options);
+    const { normSyncMs, squaredNormOfSum, ...lossAndNorms } = await readLossAndNorms(outputs, cached, group, options);
     const similaritiesOnDevice = cachedSimilarities ?? removeOutput(outputs, SIMILARITIES);
     cachedSimilarities = undefined; // `sampling.take` disposes of the tensor, so the `catch` below must not.
     const similarities = await sampling.take(similaritiesOnDevice);
@@ -142,6 +143,7 @@ async function computeGradients(
       headRows: inputs.headRows,
       batch: plan.memory === null ? {} : batchForMemory(inputs.labels, cached),
       ...lossAndNorms,
+      meanBatchCosine: meanBatchCosine(squaredNormOfSum, plan.recipe.batch.global),
       similarities,
       ...timingsOf(results, cached, { beginMs, embeddedMs, gatherWaitMs: gatherWait.ms, normSyncMs }),
     };
@@ -217,11 +219,12 @@ async function readLossAndNorms(
   cached: CachedGradients | null,
   group: Group | null,
   { signal, prefetcher }: GradientOptions,
-): Promise<Pick<StepGradients, 'loss' | 'statistics' | 'squaredNorms'> & { normSyncMs: number }> {
+): Promise<
+  Pick<StepGradients, 'loss' | 'statistics' | 'squaredNorms'> & Record<'normSyncMs' | 'squaredNormOfSum', number>
+> {
   // The graphs' loss and its statistics exclude the losses of the caching pass.
-  const [localBackbone = NaN, localHead = NaN, loss = NaN, ...statistics] = await readAndDispose(
-    removeOutput(outputs, SUMMARY),
-  );
+  const [localBackbone = NaN, localHead = NaN, squaredNormOfSum = NaN, loss = NaN, ...statistics] =
+    await readAndDispose(removeOutput(outputs, SUMMARY));
   const { next } = prefetcher;
   const values = Float32Array.of(
     localBackbone,
@@ -240,6 +243,7 @@ async function readLossAndNorms(
   return {
     normSyncMs: performance.now() - beginMs,
     loss: loss + cachedLoss,
+    squaredNormOfSum,
     // Losses add up, but the statistics describe only one loss: the one over the global batch, if there is one.
     statistics: [...(cached?.statistics ?? statistics)],
     squaredNorms: { backbone, head },

@@ -85,6 +85,7 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
     stragglers: stragglers.seen,
     checkpoints: observer.checkpoints,
     refusedBatches: observer.refusedBatches,
+    warnings: observer.warnings,
     versions: { circlet: circletVersion, node: process.version },
   });
   job.tensorboard.finish(report);

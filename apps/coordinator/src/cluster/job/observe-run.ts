@@ -4,9 +4,8 @@ import { parameterCount } from '@circlet/common/internal/rounded';
 import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, type ControlMessage, REFUSED_FILE } from '@circlet/protocol';
 import { type StrangerReason, strangerSentence } from '@circlet/security';
-import { COLLAPSE_ADVICE, XLA_TURNED_OFF } from '../output/event-text.ts';
+import { XLA_TURNED_OFF } from '../output/event-text.ts';
 import type { ObservedRun } from '../failover/durable-state.ts';
-import { collapseDetector, describeCollapse } from '../health/collapse.ts';
 import { describeProcess } from '../membership/describe.ts';
 import {
   agreedPlan,
@@ -22,6 +21,7 @@ import type { Progress, Reporter } from '../output/reporter.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import { skippedBatchLog } from './skipped-batch-log.ts';
+import { watchLearning } from './watch-learning.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { describeDevices, deviceWarnings, workerDevices } from '../run-folder/worker-devices.ts';
 
@@ -64,6 +64,8 @@ export interface RunObserver {
   readonly checkpoints: Report['checkpoints'];
   /** The number of non-finite batches that were skipped. */
   readonly refusedBatches: number;
+  /** The warnings that the run cannot learn, as far as they still hold. */
+  readonly warnings: readonly string[];
 }
 
 /** @param predecessor - After a failover, the previous coordinator's state. It is null for a new run. */
@@ -103,17 +105,7 @@ export function observeRun(
     );
   };
 
-  const detectCollapse = collapseDetector();
-  const watchCollapse = (progress: ControlBodies['progress']): void => {
-    const change = detectCollapse(progress);
-    if (change === null) return;
-    const { isCollapsed } = change;
-    const [step, reason] = [progress.step + 1, describeCollapse(change)];
-    metrics.collapsed(isCollapsed);
-    directory.log(isCollapsed ? 'embeddings collapsed' : 'embeddings recovered', { step, reason });
-    if (isCollapsed) reporter.warn(`the embeddings have collapsed at step ${step}: ${reason}. ${COLLAPSE_ADVICE}`);
-    else reporter.note(`The embeddings have recovered at step ${step}: ${reason}.`);
-  };
+  const learning = watchLearning(reporter, metrics, directory);
 
   /** A full disk must not end a training that is under way. */
   const tryWriting = (name: string, write: () => void): void => {
@@ -201,6 +193,9 @@ export function observeRun(
     get refusedBatches() {
       return skipped.count;
     },
+    get warnings() {
+      return learning.warnings;
+    },
     get pretrained() {
       return evaluations['pretrained'] ?? null;
     },
@@ -218,7 +213,7 @@ export function observeRun(
           metrics.progress(message.body);
           metrics.cluster.applied(performance.now());
           if (runOutline !== null) reporter.progress(message.body, runOutline);
-          watchCollapse(message.body);
+          learning.step(message.body);
           break;
         case 'evaluation':
           evaluations[message.body.what] = message.body;

@@ -5,6 +5,10 @@ import { workers as formatWorkers } from '../membership/describe.ts';
 export const COLLAPSE_ADVICE =
   'Lower the learning rate (--lr), lengthen the warm-up, or start from pretrained weights (--pretrained).';
 
+export const NO_GRADIENT_ADVICE: string =
+  "Check the loss's options, such as gamma and margin. A pair-level loss also needs a P×K sampler (data.sampler), " +
+  'so that each batch has several images of a class. If the model already satisfies the margin, it has nothing to learn from this data.';
+
 export const XLA_TURNED_OFF = 'XLA failed, so all workers continue with xla=false, which may be slower.';
 
 export type EventDescription = Omit<RunEvent, 'id' | 'timeMs'>;
@@ -146,6 +150,17 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
     text: `Step ${asText(step)} was skipped, because its loss or gradient was not finite.`,
     advice:
       "refused.jsonl lists the batch's images. If this keeps happening, lower the learning rate or clip the gradient.",
+  }),
+  'no gradient': ({ reason }) => ({
+    kind: 'failure',
+    text: 'The model learns nothing, because no step has had a gradient.',
+    reason: asText(reason),
+    advice: NO_GRADIENT_ADVICE,
+  }),
+  'gradient appeared': ({ step, reason }) => ({
+    kind: 'good',
+    text: `Step ${asText(step)} has a gradient.`,
+    reason: asText(reason),
   }),
   'embeddings collapsed': ({ step, reason }) => ({
     kind: 'failure',

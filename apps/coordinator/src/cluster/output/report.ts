@@ -70,6 +70,8 @@ export interface Report {
   };
   /** The number of this run's batches that were skipped because the loss or gradient was not finite. */
   readonly refusedBatches: number;
+  /** The run has this key if it ended without any gradient, or with collapsed embeddings. */
+  readonly warnings?: readonly string[];
   readonly parameters: number;
   /** A description of the backend that ran the model. */
   readonly engine: string;
@@ -110,6 +112,7 @@ export interface ReportInputs {
   readonly stragglers: Report['stragglers'];
   readonly checkpoints: Report['checkpoints'];
   readonly refusedBatches: number;
+  readonly warnings?: readonly string[];
   readonly versions: Report['versions'];
 }
 
@@ -154,6 +157,7 @@ export function buildReport(inputs: ReportInputs): Report {
     modelStep: testEvaluation?.step ?? finished.step,
     checkpoints: inputs.checkpoints,
     refusedBatches: inputs.refusedBatches,
+    ...(inputs.warnings?.length ? { warnings: inputs.warnings } : {}),
     parameters: plan.numParameters,
     engine: plan.engine,
     stragglers: inputs.stragglers,
@@ -255,8 +259,8 @@ function stragglerLine({ text, firstStep, lastStep }: ReportedStraggler): string
 }
 
 function warningLines(report: Report, style: Style): string[] {
-  const { checkpoints, refusedBatches } = report;
-  const lines: string[] = [];
+  const { checkpoints, refusedBatches, warnings = [] } = report;
+  const lines = warnings.flatMap((warning) => ['', style.warning(`warning: ${warning}`)]);
   const diverged = report.replicaDifferences.flatMap(({ ranks }) => ranks);
   if (diverged.length > 0) {
     lines.push(

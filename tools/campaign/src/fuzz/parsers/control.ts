@@ -121,6 +121,7 @@ const BODIES: ControlBodies = {
     positiveQuantiles: [0.1, 0.4, 0.5, 0.6, 0.9],
     negativeQuantiles: [-0.3, 0, 0.1, 0.2, 0.4],
     waitedSeconds: 0.01,
+    meanBatchCosine: 0.2,
   },
   totals: { totals: [{ metric: 'circlet_workers_waiting_seconds_total', labels: ['data'], value: 1.5 }] },
   evaluation: {

@@ -1,0 +1,72 @@
+// Recognises a run that cannot learn by what its steps report, whatever its loss.
+import type { ControlBodies } from '@circlet/protocol';
+
+/** The similarities are averaged over this many steps. */
+const WINDOW_STEPS = 20;
+/**
+ * Embeddings count as collapsed if their mean cosine with each other is above `batch`. They also do if the mean |s_n| is
+ * above `negative` and the mean s_p − s_n is below `gap`.
+ */
+const COLLAPSED = { batch: 0.99, negative: 0.95, gap: 0.01 };
+/** They count as collapsed until these wider limits are left, so that noise does not repeat the warning. */
+const STILL_COLLAPSED = { batch: 0.98, negative: 0.9, gap: 0.03 };
+
+/** A saturated softplus leaves a gradient of about this norm or less, where a hinge leaves exactly 0. */
+const NEGLIGIBLE_NORM = 1e-6;
+/** A resumed run gets more steps, because a trained model may satisfy the margin in many batches in a row. */
+const STEPS_WITHOUT_GRADIENT = { fresh: 5, resumed: 100 };
+
+type Step = Pick<
+  ControlBodies['progress'],
+  'step' | 'loss' | 'gradientNorm' | 'meanPositive' | 'meanNegative' | 'meanBatchCosine'
+>;
+
+/** A symptom has appeared or disappeared. `reason` gives the measurements. */
+export interface SymptomChange {
+  readonly isPresent: boolean;
+  readonly reason: string;
+}
+
+/** Takes each applied step, and returns null unless its verdict changes. */
+export type SymptomDetector = (step: Step) => SymptomChange | null;
+
+/**
+ * Detects embedding collapse: all images map to nearly one direction. With a class-level loss, s_p and s_n are cosines
+ * with the class weights, which may point anywhere, so only `meanBatchCosine` shows every collapse.
+ */
+export function collapseDetector(): SymptomDetector {
+  const window: Step[] = [];
+  let wasCollapsed = false;
+  const meanOf = (key: keyof Step): number => window.reduce((sum, step) => sum + (step[key] ?? 0), 0) / window.length;
+  return (step) => {
+    window.push(step);
+    if (window.length > WINDOW_STEPS) window.shift();
+    if (window.length < WINDOW_STEPS) return null;
+    const [positive, negative, batch] = [meanOf('meanPositive'), meanOf('meanNegative'), meanOf('meanBatchCosine')];
+    const limits = wasCollapsed ? STILL_COLLAPSED : COLLAPSED;
+    const isCollapsed =
+      batch > limits.batch || (Math.abs(negative) > limits.negative && positive - negative < limits.gap);
+    if (isCollapsed === wasCollapsed) return null;
+    wasCollapsed = isCollapsed;
+    const reason =
+      `over the last ${WINDOW_STEPS} steps the mean cosine was ${batch.toFixed(3)} between the images of a batch, ` +
+      `${positive.toFixed(3)} for positives and ${negative.toFixed(3)} for negatives`;
+    return { isPresent: isCollapsed, reason };
+  };
+}
+
+/** Detects a run in which no step has had a gradient yet. */
+export function noGradientDetector(): SymptomDetector {
+  let [numSteps, hasHadGradient] = [0, false];
+  return ({ step, loss, gradientNorm }) => {
+    if (hasHadGradient) return null;
+    const limit = STEPS_WITHOUT_GRADIENT[step === numSteps ? 'fresh' : 'resumed'];
+    hasHadGradient = gradientNorm > NEGLIGIBLE_NORM;
+    if (hasHadGradient) {
+      return numSteps < limit ? null : { isPresent: false, reason: `its norm is ${gradientNorm.toPrecision(3)}` };
+    }
+    if (++numSteps !== limit) return null;
+    const reason = `the gradient's norm was below ${NEGLIGIBLE_NORM} in all ${limit} steps so far, at a loss of ${loss.toFixed(3)}`;
+    return { isPresent: true, reason };
+  };
+}

@@ -1,0 +1,53 @@
+import type { ControlBodies } from '@circlet/protocol';
+import { collapseDetector, noGradientDetector } from '../health/symptoms.ts';
+import { COLLAPSE_ADVICE, NO_GRADIENT_ADVICE } from '../output/event-text.ts';
+import type { Reporter } from '../output/reporter.ts';
+import type { RunDirectory } from '../run-folder/run-directory.ts';
+import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
+
+/** Warns of a run that cannot learn, in the log, the events and the metrics. */
+export interface LearningWatch {
+  step(progress: ControlBodies['progress']): void;
+  /** The warnings that still hold, which the closing lines repeat. */
+  readonly warnings: readonly string[];
+}
+
+export function watchLearning(
+  reporter: Pick<Reporter, 'note' | 'warn'>,
+  metrics: Pick<CoordinatorMetrics, 'collapsed'>,
+  directory: Pick<RunDirectory, 'log'>,
+): LearningWatch {
+  const [detectCollapse, detectNoGradient] = [collapseDetector(), noGradientDetector()];
+  const warnings = new Map<'collapse' | 'no gradient', string>();
+  const warn = (symptom: 'collapse' | 'no gradient', text: string): void => {
+    warnings.set(symptom, text);
+    reporter.warn(text);
+  };
+  const retract = (symptom: 'collapse' | 'no gradient', text: string): void => {
+    warnings.delete(symptom);
+    reporter.note(text);
+  };
+  return {
+    step(progress) {
+      const step = progress.step + 1;
+      const collapse = detectCollapse(progress);
+      if (collapse !== null) {
+        const { isPresent, reason } = collapse;
+        metrics.collapsed(isPresent);
+        directory.log(isPresent ? 'embeddings collapsed' : 'embeddings recovered', { step, reason });
+        if (isPresent) warn('collapse', `the embeddings have collapsed at step ${step}: ${reason}. ${COLLAPSE_ADVICE}`);
+        else retract('collapse', `The embeddings have recovered at step ${step}: ${reason}.`);
+      }
+      const noGradient = detectNoGradient(progress);
+      if (noGradient !== null) {
+        const { isPresent, reason } = noGradient;
+        directory.log(isPresent ? 'no gradient' : 'gradient appeared', { step, reason });
+        if (isPresent) warn('no gradient', `the model learns nothing: ${reason}. ${NO_GRADIENT_ADVICE}`);
+        else retract('no gradient', `Step ${step} has a gradient: ${reason}.`);
+      }
+    },
+    get warnings() {
+      return [...warnings.values()];
+    },
+  };
+}

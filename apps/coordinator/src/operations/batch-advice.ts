@@ -1,0 +1,82 @@
+// Advises on a batch size that does not suit the learning rate or the number of workers. It never changes the batch.
+import { parseWrittenRecipe, type Recipe, type WrittenRecipe } from '@circlet/recipe';
+import type { ResolvedLaunch } from './resolve-launch.ts';
+
+export interface BatchAdvice {
+  /** The recipe with its own batch size, which --batch-size replaces. */
+  readonly beforeBatchFlag: WrittenRecipe;
+  /** A note that the learning rate was not scaled with --batch-size, or null. */
+  readonly rateAdvice: string | null;
+}
+
+export function batchAdvice({ flags, text, written: recipeWithFlags, recipe }: ResolvedLaunch): BatchAdvice {
+  if (flags.batchSize === undefined) return { beforeBatchFlag: recipeWithFlags, rateAdvice: null };
+  const beforeBatchFlag = parseWrittenRecipe(text, flags.plugin);
+  return { beforeBatchFlag, rateAdvice: unscaledRateAdvice(beforeBatchFlag, recipe) };
+}
+
+/** A GPU is assumed to wait for the host's kernel launches with fewer images than this, unless they are large. */
+const ENOUGH_IMAGES = 64;
+const ENOUGH_PIXELS = ENOUGH_IMAGES * 112 * 112;
+
+/** Suggests a learning rate if `--batch-size` has changed the batch a lot but not the rate, and otherwise returns null. */
+function unscaledRateAdvice(beforeBatchFlag: WrittenRecipe, recipe: Recipe): string | null {
+  const { batch, optimizer } = recipe;
+  const ratio = batch.global / beforeBatchFlag.batch.global;
+  if (optimizer.learningRate !== beforeBatchFlag.optimizer.learningRate || (ratio > 0.5 && ratio < 2)) return null;
+  return (
+    `--batch-size keeps the learning rate ${optimizer.learningRate}, which the recipe sets for ${beforeBatchFlag.batch.global} images. ` +
+    `For ${batch.global}, try --lr=${scaledRate(recipe, ratio)}.`
+  );
+}
+
+/** A global batch is cut into `numShards` micro-batches, which are dealt out to the workers. */
+type Division = Readonly<Record<'numWorkers' | 'numShards', number>>;
+
+/** Says what it costs if some workers get fewer micro-batches than others. It returns null if all get equally many. */
+export function unevenBatchWarning({ batch, data }: Recipe, { numWorkers, numShards }: Division): string | null {
+  if (numShards % numWorkers === 0) return null;
+  const [size, most] = [batch.global / numShards, Math.ceil(numShards / numWorkers)];
+  const lostPercent = Math.max(1, Math.round(100 * (1 - numShards / (most * numWorkers))));
+  // The micro-batch size stays if the user has set it, or if a resumed run keeps it although the batch divides evenly.
+  const keepsSize = batch.shardSize !== null || batch.global % numWorkers === 0;
+  const imagesPerClass = typeof data.sampler === 'string' ? 1 : data.sampler.K;
+  const oneForEach = numWorkers * (keepsSize ? size : 1);
+  let unit = oneForEach;
+  while (unit % imagesPerClass !== 0) unit += oneForEach;
+  const below = unit * Math.floor(batch.global / unit);
+  const fitting = [below, below + unit].filter((images) => images >= 2 * imagesPerClass);
+  return (
+    `The batch of ${batch.global} images has ${numShards} micro-batches of ${size}, which do not divide among ${numWorkers} workers. ` +
+    `The others wait for the workers that compute ${most}, which costs about ${lostPercent}% of the speed. ` +
+    `${fitting.map((images) => `--batch-size=${images}`).join(' or ')} would keep all workers busy.`
+  );
+}
+
+/** Returns a warning if the batch is so small that more GPUs only add communication, and otherwise null. */
+export function idleGpusWarning(
+  original: WrittenRecipe,
+  recipe: Recipe,
+  { numWorkers: numGpus, numShards }: Division,
+): string | null {
+  const { batch, model, optimizer } = recipe;
+  const [height, width] = model.inputShape;
+  const imagesForEnoughPixels = ENOUGH_PIXELS / (height * width);
+  const nextPowerOfTwo = 2 ** Math.max(1, Math.ceil(Math.log2(imagesForEnoughPixels)));
+  const enough = Math.min(ENOUGH_IMAGES, nextPowerOfTwo);
+  const busiest = (Math.ceil(numShards / numGpus) * batch.global) / numShards;
+  if (numGpus === 1 || busiest >= enough) return null;
+  // A rate that no flag has changed belongs to the batch that the recipe was written for.
+  const tunedFor = optimizer.learningRate === original.optimizer.learningRate ? original.batch.global : batch.global;
+  const larger = enough * numGpus;
+  return (
+    `With ${numGpus} GPUs, a batch of ${batch.global} gives none of them more than ${busiest} images. ` +
+    `Below about ${enough}, a GPU mostly waits for the host and the network, so fewer GPUs may be as fast. ` +
+    `Use --workers=${Math.max(1, Math.floor(batch.global / enough))}, or try --batch-size=${larger} --lr=${scaledRate(recipe, larger / tunedFor)}.`
+  );
+}
+
+/** SGD's best rate grows with the batch size, and Adam's with its square root. */
+function scaledRate({ optimizer: { kind, learningRate } }: Recipe, ratio: number): number {
+  return Number((learningRate * (kind === 'sgd' ? ratio : Math.sqrt(ratio))).toPrecision(2));
+}

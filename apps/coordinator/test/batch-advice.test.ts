@@ -1,0 +1,41 @@
+import { microBatchCount } from '@circlet/recipe';
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { overriddenRecipe, readRecipe } from '../src/cluster/settings/effective-recipe.ts';
+import { idleGpusWarning, unevenBatchWarning } from '../src/operations/batch-advice.ts';
+
+const recipeOf = (name: string, batchSize: number | undefined, set: string[] = []) =>
+  overriddenRecipe(readRecipe(name), { batchSize, set } as never, 'fp32');
+const faces = recipeOf('face-r100', undefined);
+
+it('says that six GPUs lose a third of their speed to a batch of 512', () => {
+  const warning = unevenBatchWarning(faces, { numWorkers: 6, numShards: microBatchCount(faces, 6) });
+  expect(warning).toMatch(/33%.*--batch-size=510 or --batch-size=516/);
+});
+
+it('counts the images of the busiest GPU', () => {
+  expect(idleGpusWarning(faces, faces, { numWorkers: 24, numShards: microBatchCount(faces, 24) })).toContain(
+    ' 32 images',
+  );
+});
+
+it('names only batch sizes that the recipe accepts and that divide among the workers', () => {
+  const names = fc.constantFrom('face-r100', 'emoji-quickstart');
+  fc.assert(
+    fc.property(names, fc.integer({ min: 1, max: 16 }), fc.constantFrom(null, 2, 8), (name, numWorkers, size) => {
+      const warningFor = (batchSize?: number): string | null => {
+        const recipe = recipeOf(name, batchSize, [`batch.shardSize=${size}`]);
+        const numShards = microBatchCount(recipe, numWorkers);
+        const warning = unevenBatchWarning(recipe, { numWorkers, numShards });
+        expect(warning === null).toBe(numShards % numWorkers === 0);
+        return warning;
+      };
+      const warning = warningFor();
+      if (warning === null) return;
+      const advised = warning.match(/(?<=--batch-size=)\d+/g) ?? [];
+      expect(advised.length).toBeGreaterThan(0);
+      for (const batchSize of advised) expect(warningFor(Number(batchSize))).toBeNull();
+    }),
+    { numRuns: 20 },
+  );
+});

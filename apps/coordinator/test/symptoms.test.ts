@@ -1,0 +1,42 @@
+import { describe, expect, it } from 'vitest';
+import { collapseDetector, noGradientDetector, type SymptomDetector } from '../src/cluster/health/symptoms.ts';
+import { emptyProgress } from './support/scenario.ts';
+
+function verdicts(detect: SymptomDetector, phases: readonly (readonly [number, object])[], firstStep = 0): boolean[] {
+  return phases
+    .flatMap(([length, fields]) => Array.from({ length }, () => fields))
+    .flatMap((fields, index) => detect({ ...emptyProgress, ...fields, step: firstStep + index })?.isPresent ?? []);
+}
+
+describe('collapse', () => {
+  type Phase = readonly [steps: number, meanPositive: number, meanNegative: number, meanBatchCosine?: number];
+
+  it.each<[string, Phase[], boolean[]]>([
+    ['a healthy run', [[50, 0, 0], [50, 0.8, 0.1]], []],
+    ['an untrained network that soon spreads out', [[10, 0.999, 0.999], [50, 0.8, 0.5]], []],
+    ['a narrow cone in which classes are apart', [[50, 0.995, 0.96]], []],
+    ['a collapse', [[30, 0.8, 0.1], [100, 1, 1]], [true]],
+    ['class weights opposite all embeddings', [[50, -0.99, -0.99, 0.98]], [true]],
+    ['class weights unrelated to the one embedding', [[50, 0.15, 0.1, 0.9998]], [true]],
+    ['noise around the limit', [[30, 0.96, 0.96], [30, 0.94, 0.94], [30, 0.96, 0.96]], [true]],
+    ['a recovery', [[30, 1, 1], [30, 0.8, 0.3]], [true, false]],
+  ])('%s', (_, phases, expected) => {
+    const steps = phases.map(([length, meanPositive, meanNegative, meanBatchCosine = meanNegative]) =>
+      [length, { meanPositive, meanNegative, meanBatchCosine }] as const);
+    expect(verdicts(collapseDetector(), steps)).toEqual(expected);
+  }); // prettier-ignore
+});
+
+describe('no gradient', () => {
+  it.each<[string, number, [steps: number, gradientNorm: number][], boolean[]]>([
+    ['from the start', 0, [[200, 0]], [true]],
+    ['but for a saturated softplus', 0, [[5, 1e-12]], [true]],
+    ['in a few batches without a positive pair', 0, [[4, 0], [1, 2], [200, 0]], []],
+    ['until a batch has a positive pair', 0, [[9, 0], [3, 2]], [true, false]],
+    ['in the easy batches of a resumed run', 500, [[99, 0], [1, 2]], []],
+    ['ever after a resume', 500, [[100, 0]], [true]],
+  ])('%s', (_, firstStep, phases, expected) => {
+    const steps = phases.map(([length, gradientNorm]) => [length, { gradientNorm }] as const);
+    expect(verdicts(noGradientDetector(), steps, firstStep)).toEqual(expected);
+  }); // prettier-ignore
+});
