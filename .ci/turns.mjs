@@ -1,6 +1,7 @@
 // The costliest test files are in groups that take turns. A CI run takes one group beside all other tests, and then as many more as fit.
 // usage: node turns.mjs COMMAND, in the workspace
 //
+//     names               prints all groups
 //     order [GROUP|all]   prints the groups that must run, and on a second line the others, the most recently changed first
 //     without GROUP...    prints the test files of all other groups
 //     alone GROUP         prints all test files that are not in this group
@@ -168,6 +169,7 @@ function byLastChange(names) {
 }
 
 const COMMANDS = {
+  names: () => NAMES,
   order(turn = nextInRotation()) {
     const required = turn === 'all' ? NAMES : [turn];
     return [required, byLastChange(NAMES.filter((name) => !required.includes(name)))].map((names) => names.join(' '));

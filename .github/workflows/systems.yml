@@ -1,4 +1,4 @@
-# Runs the README's two commands and the packed package on each system. `.ci/run` is the full check, and needs Linux.
+# Runs the README's two commands and the packed package on each system. The workflow `ci` is the full check, and needs Linux.
 name: systems
 
 on:

@@ -1,6 +1,8 @@
+import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
+import { parse } from 'yaml';
 import { anchors, documents, files, read, root } from './support/markdown.ts';
 
 /** The guides name these files, which runs or users write. */
@@ -102,4 +104,15 @@ it('finds the documents, and files in them', () => {
   expect(documents.length).toBeGreaterThan(20);
   const named = read('docs/contribute/architecture.md').match(FILE);
   expect(named).toEqual(expect.arrayContaining(['collective-graph.ts', 'packages/runtime/tensorflow/src/engine.ts']));
+});
+
+it('has every group of long tests in the matrix of the GitHub workflow', () => {
+  const groups = execFileSync(process.execPath, [join(root, '.ci/turns.mjs'), 'names'], { encoding: 'utf8' }).match(
+    /.+/g,
+  );
+  expect(parse(read('.github/workflows/ci.yml'))).toHaveProperty('jobs.run.strategy.matrix.part', [
+    'checks',
+    'tests',
+    ...(groups ?? []),
+  ]);
 });

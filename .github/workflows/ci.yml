@@ -1,0 +1,59 @@
+# Runs all of `.ci/run all`, with each part on a machine of its own.
+name: ci
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ci-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  run:
+    name: ${{ matrix.part }}
+    strategy:
+      fail-fast: false
+      matrix:
+        part:
+          - checks
+          - tests
+          # The other parts are the groups of .ci/turns.mjs.
+          - schedulers
+          - night
+          - endurance
+          - resumes
+          - install
+          - libraries
+          - windows
+          - applications
+          - exporters
+          - paper
+          - guides
+          - gpu-memory
+          - gpu-fusion
+          - storage
+          - recognition
+          - fine-tuning
+          - numerics
+    runs-on: ubuntu-24.04
+    # `.ci/tools` installs Debian's packages as root, on a system without systemd. The tests of several hosts need the
+    # privilege to create network namespaces.
+    container:
+      image: node:22-bookworm
+      options: --privileged --init --shm-size=4g
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: apt-get update && apt-get install -y --no-install-recommends python3-pip python3-venv
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: bash .ci/run only ${{ matrix.part }}
