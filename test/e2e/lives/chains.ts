@@ -18,7 +18,7 @@ checkpoints: { everySteps: 2, keep: 2 }
 
 const CLASS_LOSS = '--set=losses=[{ kind: class-circle, gamma: 16, margin: 0.25 }]';
 
-/** The flags of a chain's first run. `weights` is the folder of a model that stays. */
+/** The flags of a chain's first run. `weights.safetensors` is overwritten after it. */
 export const STARTS = {
   ema: ['--set=movingAverage={ decay: 0.9, warmup: true, buffers: true }'],
   sampled: ['--set=validation.maxImages.test=18', '--set=validation.earlyStop.patience=3'],
@@ -29,8 +29,10 @@ export const STARTS = {
     '--optimizer=sgd',
     '--workers=2',
   ],
-  whitened: ['--pretrained=weights', '--set=model.whitening=true', '--set=validation.keepPretrained=true'],
+  whitened: ['--pretrained=weights.safetensors', '--set=model.whitening=true', '--set=validation.keepPretrained=true'],
 } as const;
+
+const ENDINGS = ['complete', 'stop', 'kill', 'not finite', 'stop while not finite'] as const;
 
 /** One resume of a run. */
 export interface Leg {
@@ -43,8 +45,10 @@ export interface Leg {
   readonly spoils?: boolean;
   readonly from?: 'newest' | 'oldest';
   readonly isInPlace?: boolean;
-  /** The signal that ends it after its first step, unless it is the chain's last. */
-  readonly signal?: 'SIGTERM' | 'SIGKILL' | null;
+  /** A stop or a kill comes after `steps`, in a much longer run. Batches that are not finite begin at once. */
+  readonly ending?: (typeof ENDINGS)[number];
+  /** The checkpoint that is then opened as a model. Default: the oldest. */
+  readonly opens?: 'newest' | 'oldest';
   /** Whether the folders of all runs but the resumed one are deleted first. */
   readonly deletesEarlier?: boolean;
 }
@@ -114,7 +118,8 @@ export function chains(isValid: IsValid): fc.Arbitrary<Chain> {
     spoils: fc.boolean(),
     from: fc.constantFrom<NonNullable<Leg['from']>>('newest', 'newest', 'newest', 'oldest'),
     isInPlace: fc.constantFrom(false, false, false, false, true),
-    signal: fc.constantFrom<Exclude<Leg['signal'], undefined>>(null, null, 'SIGTERM', 'SIGKILL'),
+    ending: fc.constantFrom<(typeof ENDINGS)[number]>('complete', 'complete', 'stop', ...ENDINGS),
+    opens: fc.constantFrom<NonNullable<Leg['opens']>>('oldest', 'oldest', 'newest'),
     deletesEarlier: fc.boolean(),
   });
   const start = fc.constantFrom(...(Object.keys(STARTS) as Chain['start'][]));

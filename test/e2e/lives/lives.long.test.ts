@@ -1,5 +1,5 @@
 // CIRCLET_TEST_CHAINS sets the number of generated chains, and CIRCLET_TEST_SEED draws other ones.
-import { cpSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { cpSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { applyOverrides, parseWrittenRecipe } from '@circlet/recipe';
 import fc from 'fast-check';
@@ -7,14 +7,15 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { auditOf } from '../support/audit.ts';
 import { writeImageFolder } from '../support/images.ts';
 import { type Place, temporaryPlace } from '../support/place.ts';
-import { lastJson, run } from '../support/runs.ts';
 import { type Chain, chains, RECIPE, STARTS } from './chains.ts';
-import { begin, type Life, modelBits, newLife, recipeOf, resume } from './life.ts';
+import { begin, type Life, newLife, resume } from './life.ts';
+import { expectRightCheckpoints, expectRightModel, type Report, reportIn } from './models.ts';
 
 const NUM_CHAINS = Number(process.env['CIRCLET_TEST_CHAINS'] ?? 6);
 
 // Each first run is trained once here, and copied for its chains.
 const shared = temporaryPlace();
+const WEIGHTS = join(shared.path, 'weights.safetensors');
 const firstRuns = new Map<Chain['start'], Life>();
 afterAll(() => shared[Symbol.dispose]());
 
@@ -24,6 +25,7 @@ async function firstRun(start: Chain['start']): Promise<Life> {
     await begin(shared, life, ['--recipe=tiny.yaml', '--data=photos', '--workers=1', ...STARTS[start]]);
     // No path that the run has stored may lead back here.
     renameSync(join(shared.path, life.run), join(shared.path, start));
+    if (start === 'whitened') cpSync(join(shared.path, 'ema/checkpoints/step-000002/model.safetensors'), WEIGHTS);
     firstRuns.set(start, life);
   }
   return structuredClone(firstRuns.get(start) as Life);
@@ -33,42 +35,8 @@ beforeAll(async () => {
   writeImageFolder(join(shared.path, 'photos'), { classes: 16, imagesPerClass: 6 });
   writeFileSync(join(shared.path, 'tiny.yaml'), RECIPE);
   await firstRun('ema');
-  cpSync(join(shared.path, 'ema'), join(shared.path, 'weights'), { recursive: true });
+  cpSync(join(shared.path, 'ema/model.safetensors'), WEIGHTS);
 });
-
-interface Report {
-  readonly steps: number;
-  readonly epochs: number;
-  readonly modelStep: number;
-  readonly scores: Readonly<Record<string, number>> | null;
-  readonly candidates?: unknown;
-}
-
-/** The saved model has the stated score, and is the best one that was validated, to the bit. */
-async function expectRightModel(place: Place, life: Life, report: Report): Promise<void> {
-  const { validation } = recipeOf(place, life.run);
-  const { metric = 'recallAt1' } = validation;
-  const stated = report.scores?.[metric];
-  if (stated === undefined) return;
-  // `evaluate` scores all images, and no sample of them.
-  if (validation.maxImages?.test === undefined) {
-    const evaluated = lastJson<Record<string, number>>(await run(place, ['evaluate', `--model=${life.run}`, '--json']));
-    expect(evaluated[metric], 'evaluate gives the stated score').toBeCloseTo(stated, 4);
-  }
-  if (report.candidates !== undefined || !validation.bestCheckpoint) return;
-  const chosen = life.validations.get(report.modelStep);
-  const score = validation.classEvery === undefined ? stated : chosen?.scores[metric];
-  if (report.modelStep < report.steps || chosen?.competes === true) {
-    expect(score, 'the best model still has the score of its validation').toBeCloseTo(chosen?.scores[metric] ?? NaN, 4);
-  }
-  if (report.modelStep < report.steps) {
-    const bits = modelBits(join(place.path, life.run, 'model.safetensors'));
-    expect(bits, 'the best model has the bits that were validated').toBe(chosen?.bits);
-  }
-  const rivals = [...life.validations.values()].filter(({ competes }) => competes);
-  const best = Math.max(...rivals.map(({ scores }) => scores[metric] ?? NaN));
-  expect(score ?? Infinity, 'no comparable validation was better').toBeGreaterThan(best - 1e-4);
-}
 
 /** The ledger has the samples and epochs that the report states, and the audit fails only after a warning. */
 async function expectRightCounts(place: Place, life: Life, report: Report): Promise<void> {
@@ -86,7 +54,11 @@ async function expectRightCounts(place: Place, life: Life, report: Report): Prom
   const lengths = audit.generations.map(({ plan }) => plan.stepsPerEpoch);
   const slack = lengths.slice(1).reduce((sum, length, at) => sum + (length === lengths[at] ? 0 : 1.5 / length), 1e-9);
   expect(Math.abs(report.epochs - epochs), 'the epochs').toBeLessThan(slack);
-  if (!life.isAuditForetold) expect(audit.findings, 'audit fails only after a warning').toEqual([]);
+  if (!life.isAuditForetold)
+    expect(
+      audit.kinds.filter((kind) => life.ending === 'complete' || kind !== 'unfinished'),
+      'audit fails only after a warning',
+    ).toEqual([]);
 }
 
 async function live({ start, legs }: Chain): Promise<void> {
@@ -94,10 +66,13 @@ async function live({ start, legs }: Chain): Promise<void> {
   const life = await firstRun(start);
   cpSync(join(shared.path, start), join(place.path, life.run), { recursive: true });
   try {
-    for (const leg of legs) await resume(place, life, leg === legs.at(-1) ? { ...leg, signal: null } : leg);
-    const report = JSON.parse(readFileSync(join(place.path, life.run, 'report.json'), 'utf8')) as Report;
-    await expectRightModel(place, life, report);
-    await expectRightCounts(place, life, report);
+    for (const leg of legs) {
+      await resume(place, life, leg);
+      await expectRightCheckpoints(place, life, leg);
+      await expectRightModel(place, life);
+    }
+    const report = life.ending === 'complete' || life.ending === 'stopped' ? reportIn(place, life.run) : null;
+    if (report !== null) await expectRightCounts(place, life, report);
   } catch (error) {
     console.error([JSON.stringify({ start, legs }), ...life.story].join('\n'));
     throw error;
@@ -107,10 +82,24 @@ async function live({ start, legs }: Chain): Promise<void> {
 const FREEZE = ['optimizer.rateFactors', '[{ layer: layer1, factor: 0 }, { layer: layer2, factor: 0 }]'] as const;
 
 it.each<[string, Chain]>([
-  ['freezes layers that the best EMA covers', { start: 'ema', legs: [{ changes: [FREEZE], spoils: true }] }],
   [
-    'outlives the folder of its best step',
-    { start: 'ema', legs: [{ spoils: true }, { spoils: true, deletesEarlier: true }] },
+    'freezes layers that the best EMA covers, and is stopped before a step is applied',
+    { start: 'ema', legs: [{ changes: [FREEZE], ending: 'stop while not finite' }, { spoils: true }] },
+  ],
+  [
+    'is stopped before it beats its first model',
+    { start: 'whitened', legs: [{ spoils: true, ending: 'stop' }, { steps: 0 }] },
+  ],
+  ['is given another normalization', { start: 'ema', legs: [{ changes: [['data.normalization.mean', '[100]']] }] }],
+  [
+    'is stopped after its best step, and outlives the folder of that step',
+    {
+      start: 'ema',
+      legs: [
+        { spoils: true, ending: 'stop' },
+        { spoils: true, deletesEarlier: true },
+      ],
+    },
   ],
   [
     'draws another sample of the validation images',
