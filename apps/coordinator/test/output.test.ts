@@ -390,11 +390,22 @@ describe('buildReport', () => {
   });
 
   it("names the model's step when the best validation was kept", () => {
-    const report = buildReport({ ...facts, unseen: { ...evaluationOf('unseen', 0.75), step: 60 } });
+    const report = buildReport({ ...facts, finished: { ...facts.finished, model: { step: 60, bestStep: 60 } } });
     expect(report).toMatchObject({ steps: 100, modelStep: 60 });
     expect(formatReport(report, 'runs/1', styleFor({}, {}))).toContain(
       'safetensors (from step 60, the best validation)',
     );
+  });
+
+  it.each([
+    [{ step: 60, bestStep: 60 }, /from step 60, the best validation; .* step 100/],
+    [{ step: 100, bestStep: 60 }, /from step 100, the last one\)\n.*runs\/1\/checkpoints\/step-000060/],
+    [{ step: 100, bestStep: 0 }, /from step 100, the last one\)\nReport/],
+    [{ step: 0, bestStep: 0 }, /first model, from step 0, .* step 100/],
+  ])("names the model's step and the last one when a run is stopped with %o", (model, lines) => {
+    const report = buildReport({ ...facts, finished: { ...facts.finished, complete: false, model }, unseen: null });
+    expect(report).toMatchObject({ modelStep: model.step, bestStep: model.bestStep || null, scores: null });
+    expect(formatReport(report, 'runs/1', styleFor({}, {}))).toMatch(lines);
   });
 
   it('lists the stragglers with their steps', () => {

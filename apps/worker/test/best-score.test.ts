@@ -1,4 +1,4 @@
-import { rmSync } from 'node:fs';
+import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkpointFolder, checkpointName, readCheckpointState, writeCheckpoint } from '@circlet/checkpoint';
 import { applyOverrides, formatRecipe, type OverrideValue, parseRecipe, type Recipe } from '@circlet/recipe';
@@ -27,16 +27,27 @@ const itemsFor = ({ seed, validation }: Recipe) => Int32Array.of((validation.max
 const test = { dataset: { fingerprint: 'held out' }, itemsFor } as unknown as HeldOut;
 const data = { validation: null, test, content: 'bytes' };
 
+const FAULTS = {
+  deleted: (path: string) => rmSync(path, { recursive: true }),
+  damaged: (path: string) => writeFileSync(join(path, 'model.safetensors'), 'damaged'),
+  // Even root cannot open a link to itself.
+  unreadable(path: string) {
+    rmSync(join(path, 'state.json'));
+    symlinkSync('state.json', join(path, 'state.json'));
+  },
+};
+
 interface Situation {
   /** The changes of the run that saved step 4, and of the one that resumes it. Step 2 was the best. */
   readonly second?: Changes;
   readonly third?: Changes;
   readonly content?: string;
   readonly hasFingerprint: boolean;
-  readonly isDeleted?: boolean;
+  /** What has happened to the best checkpoint. */
+  readonly fault?: keyof typeof FAULTS;
 }
 
-async function resume({ second = {}, third = {}, content = 'bytes', hasFingerprint, isDeleted }: Situation) {
+async function resume({ second = {}, third = {}, content = 'bytes', hasFingerprint, fault }: Situation) {
   await using folder = await temporaryFolder();
   const checkpoints = checkpointFolder(folder.path);
   // Without a fingerprint, this is the progress as earlier releases stored it.
@@ -59,7 +70,7 @@ async function resume({ second = {}, third = {}, content = 'bytes', hasFingerpri
     });
   await save(2, FIRST);
   const state = await readCheckpointState((await save(4, applyOverrides(FIRST, second))).path);
-  if (isDeleted === true) rmSync(join(checkpoints, checkpointName(2)), { recursive: true });
+  if (fault !== undefined) FAULTS[fault](join(checkpoints, checkpointName(2)));
   const logged: string[] = [];
   const context = {
     recipe: applyOverrides(FIRST, { ...second, ...third }),
@@ -74,9 +85,11 @@ async function resume({ second = {}, third = {}, content = 'bytes', hasFingerpri
 const KEPT = {
   best: { step: 2, score: 0.5, fingerprint: scoreFingerprint(FIRST, data) },
   validationsSinceBest: 1,
+  sparedSteps: [],
+  firstModel: null,
   logged: [],
 };
-const dropped = (...words: string[]) => ({ best: null, validationsSinceBest: 0, logged: [naming(...words)] });
+const dropped = (...words: string[]) => ({ ...KEPT, best: null, validationsSinceBest: 0, logged: [naming(...words)] });
 
 it.each<[Omit<Situation, 'hasFingerprint'>, object]>([
   [{}, KEPT],
@@ -90,8 +103,10 @@ it.each<[Omit<Situation, 'hasFingerprint'>, object]>([
   // An earlier release kept the score across this change.
   [{ second: { seed: 3 } }, dropped('validation images')],
   [{ second: { seed: 3 }, third: { seed: 1 } }, KEPT],
-  [{ isDeleted: true }, dropped('warn', 'step 2')],
-  [{ isDeleted: true, third: { 'validation.bestCheckpoint': false } }, KEPT],
+  [{ fault: 'deleted' }, { ...dropped('warn', 'step 2'), sparedSteps: [2] }],
+  [{ fault: 'damaged' }, { ...dropped('warn', 'step 2'), sparedSteps: [2] }],
+  [{ fault: 'unreadable' }, { ...KEPT, logged: [naming('warn', 'step 2', 'ELOOP')] }],
+  [{ fault: 'deleted', third: { 'validation.bestCheckpoint': false } }, KEPT],
 ])('treats a best score with or without a fingerprint alike after %j', async (situation, expected) => {
   expect(await resume({ ...situation, hasFingerprint: true })).toEqual(expected);
   expect(await resume({ ...situation, hasFingerprint: false })).toEqual(expected);

@@ -115,9 +115,36 @@ describe('generationCheckpoints', () => {
     expect(state).toMatchObject({ step: 4, epoch: 1, random: { seed: 3, position: 4 } });
     const best = { step: 1, score: 0.5 };
     expect(decodeProgress(state.metadata['progress'], 4)).toEqual({
-      ...{ position: 4, skippedInRow: 0, validationsSinceBest: 0, best },
+      ...{ ...initialProgress(), position: 4, best },
       ...{ lastValidatedStep: 4, lastFollowedUpStep: 4 },
     });
+  });
+
+  it('keeps the best checkpoint until a better one is saved, and one that has failed its verification', async () => {
+    const run = writer({ recipe: { ...recipe, checkpoints: { ...keeping, keep: 1 } } as Recipe });
+    Object.assign(run.progress, { best: { step: 2, score: 0.5 }, sparedSteps: [1] });
+    for (let step = 1; step <= 3; step++) {
+      await run.advance(1);
+      await run.checkpoints.save('asked');
+    }
+    // A validation finds a better step while the checkpoint of step 3 is still being written.
+    run.progress.best = { step: 4, score: 0.6 };
+    await run.checkpoints.finish();
+    expect(names().toSorted()).toEqual(['step-000001', 'step-000002', 'step-000003']);
+    await run.advance(1);
+    await run.checkpoints.save('best');
+    await run.checkpoints.finish();
+    expect(names().toSorted()).toEqual(['step-000001', 'step-000004']);
+  });
+
+  it('leaves the checkpoint as it is if the run stops at the step that it was restored from', async () => {
+    const { progress, checkpoints, saved, advance } = writer();
+    await advance(2);
+    await checkpoints.save('stopped');
+    Object.assign(progress, { restoredStep: 2, position: 5 });
+    await checkpoints.save('stopped');
+    expect(saved).toHaveLength(1);
+    expect((await readCheckpointState(saved[0] ?? '')).random).toMatchObject({ position: 2 });
   });
 
   it('saves and never deletes the checkpoints of every n-th step or epoch', async () => {

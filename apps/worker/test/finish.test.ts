@@ -1,9 +1,11 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { readModelMetadata, runFolderClient, runFolderServer, writeCheckpoint } from '@circlet/checkpoint';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
 import { type FinishContext, finishTraining } from '../src/loop/finish.ts';
+import { initialProgress } from '../src/loop/progress.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 
 /** A run of one worker with 12 steps, whose folder is not there. */
@@ -25,6 +27,7 @@ function finishing(runDirectory: string, log: FinishContext['log'], wantsToStop:
     onProgress: () => undefined,
     complete: true,
     recipe: { model: {}, validation: { bestCheckpoint: false } },
+    progress: initialProgress(),
     memory: { features: new Map() },
     signal: new AbortController().signal,
   } as unknown as FinishContext;
@@ -43,7 +46,7 @@ describe('a model that cannot be written', () => {
       mkdirSync(folder);
     };
     const model = await finishTraining(finishing(folder, log, () => false));
-    expect(model).toBe(join(folder, 'model.safetensors'));
+    expect(model.path).toBe(join(folder, 'model.safetensors'));
     expect(readdirSync(folder)).toEqual(['model.safetensors']);
     expect(logged).toEqual([naming(join(folder, 'model.safetensors'), '1 s')]);
   });
@@ -57,23 +60,46 @@ describe('a model that cannot be written', () => {
   });
 });
 
-it.each([
-  ['keeps the first model until a validation beats it', null, []],
-  ['saves its weights once a validation has beaten the first model', { step: 8, score: 0.6 }, ['model.safetensors']],
-])('a run that is stopped %s', async (_, best, written) => {
-  const finish = {
-    ...finishing(
-      root,
-      () => undefined,
-      () => true,
-    ),
+describe('a run that is stopped', () => {
+  const stopped = (changes: object, log: FinishContext['log'] = () => undefined): FinishContext => ({
+    ...finishing(root, log, () => true),
     complete: false,
-    recipe: { model: { whitening: true }, validation: { keepPretrained: true } },
-    memory: { features: new Map(), firstModelScore: 0.5 },
-    progress: { best },
-  } as unknown as FinishContext;
-  await finishTraining(finish);
-  expect(readdirSync(root)).toEqual(written);
+    ...changes,
+  });
+
+  it('keeps the first model until a validation beats it, even if another model has replaced it since', async () => {
+    const model = join(root, 'model.safetensors');
+    writeFileSync(model, 'the first model');
+    const firstModel = { sha256: await sharedRunFolder(root).copyFirstModel(() => undefined), score: 0.5 };
+    const beaten = { ...initialProgress(), firstModel, best: { step: 8, score: 0.6 } };
+    expect(await finishTraining(stopped({ progress: beaten }))).toMatchObject({ step: 12 });
+    expect(readModelMetadata(model)).toMatchObject({ step: '12' });
+    expect(await finishTraining(stopped({ progress: { ...beaten, best: null } }))).toMatchObject({ step: 0 });
+    expect(readFileSync(model, 'utf8')).toBe('the first model');
+  });
+
+  it("saves the last weights without the best step's scores if its checkpoint needs a download", async () => {
+    const best = { step: 8, score: 0.5 };
+    const state = { step: 8, epoch: 1, recipe: '', sampler: null, random: null, metadata: { progress: { best } } };
+    await writeCheckpoint(join(root, 'checkpoints'), { ...state, model: new Map(), optimizer: new Map() });
+    const { answer } = runFolderServer({ runDirectory: root, resumePath: '' });
+    const operations: string[] = [];
+    const runFolder = runFolderClient(root, async (request) => {
+      operations.push(request.operation);
+      return { ...(await answer(request)), ...(request.operation === 'find' && { path: join(root, 'elsewhere') }) };
+    });
+    const logged: string[] = [];
+    const changes = {
+      runFolder,
+      recipe: { model: {}, validation: { bestCheckpoint: true } },
+      progress: { ...initialProgress(), best },
+      memory: { features: new Map(), testScores: new Map([[8, { recallAt1: 0.5 }]]) },
+    };
+    const model = await finishTraining(stopped(changes, (_level, text) => logged.push(text)));
+    expect(model).toEqual({ path: join(root, 'model.safetensors'), step: 12, bestStep: 8 });
+    expect(operations).not.toContain('read');
+    expect(logged).toEqual([naming('last step', 'download')]);
+  });
 });
 
 it('has written the model when the closing evaluation fails', async () => {

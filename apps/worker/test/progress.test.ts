@@ -6,8 +6,11 @@ describe('decodeProgress', () => {
   it('inverts encodeProgress', () => {
     const best = { step: 3, score: 0.5, fingerprint: { 'validation.metric': '"map"' } };
     const progress = {
+      ...initialProgress(),
       position: 9,
-      skippedInRow: 0,
+      sparedSteps: [2],
+      pretrained: { source: '/weights.pth', sha256: 'a1' },
+      firstModel: { sha256: 'b2', score: 0.25, promisingScore: 0.2, fingerprint: best.fingerprint },
       best,
       validationsSinceBest: 2,
       lastValidatedStep: 8,

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
 import { NotFiniteError } from '../src/errors.ts';
 import { stepPhases } from '../src/loop/phases.ts';
-import { initialProgress } from '../src/loop/progress.ts';
+import { decodeProgress, encodeProgress, initialProgress } from '../src/loop/progress.ts';
+import { ValidationStopped } from '../src/loop/validation.ts';
 import { train, type TrainingLoop } from '../src/loop/train.ts';
 import { type FakeTrainer, fakeTrainer } from './support/fake-trainer.ts';
 
@@ -222,10 +223,25 @@ describe('the training loop', () => {
     expect(saved).toEqual([3]);
   });
 
-  it('is complete when the request to stop comes with the last step', async () => {
-    const { loop, saved } = rehearse({ totalSteps: 3, stopsAfter: 3 });
-    expect(await train(loop)).toBe('complete');
-    expect(saved).toEqual([3]);
+  it.each([
+    ['comes with a step', { totalSteps: 5, stopsAfter: 3 }, null],
+    ['comes with the last step', { totalSteps: 3, stopsAfter: 3 }, null],
+    ['interrupts a validation', { totalSteps: 5 }, 3],
+  ])('leaves the validation to the resumed run if the request to stop %s', async (_when, script, interruptedStep) => {
+    const { trainer, loop, saved } = rehearse(script);
+    const validated: number[] = [];
+    const validation = (stoppedStep: number | null): TrainingLoop['validation'] => ({
+      ...loop.validation,
+      run: () =>
+        trainer.step === stoppedStep
+          ? Promise.reject(new ValidationStopped())
+          : Promise.resolve(void validated.push(trainer.step)),
+    });
+    expect(await train({ ...loop, validation: validation(interruptedStep) })).toBe('stopped');
+    expect({ validated, saved }).toEqual({ validated: [1, 2], saved: [3] });
+    const progress = decodeProgress(encodeProgress(loop.progress), 3);
+    expect(await train({ ...loop, progress, validation: validation(null) })).toBe('complete');
+    expect(validated).toEqual([1, 2, 3, 4, 5].slice(0, script.totalSteps));
   });
 
   it('saves the best validation at once', async () => {

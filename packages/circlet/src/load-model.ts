@@ -54,7 +54,8 @@ export interface Model extends AsyncDisposable {
  * Loads a model once, for many calls. It runs in a process of its own, which is started again if it crashes, ignores
  * this program's signals, and ends with it.
  *
- * @param source - A run's folder, a model's folder or file, `hf://OWNER/NAME` or `s3://BUCKET/RUN`. With
+ * @param source - A run's folder, a model's folder or file, `hf://OWNER/NAME` or `s3://BUCKET/RUN`. A checkpoint's
+ * folder gives the weights that were validated at its step, and the `model.safetensors` in it the raw ones. With
  * `{ faces: true }` it is the default face model, SFace, which is downloaded at its first use.
  * @example
  * const model = await loadModel('runs/latest');

@@ -1,4 +1,5 @@
 // Helpers for Circlet's other packages. Nothing here is promised to users.
+export { withPathsOfRun } from './checkpoint-recipe.ts';
 export { type ResumeChange, resumeChanges } from './resume-changes.ts';
 export { dryRunWarnings, lossWarnings, runLengthWarnings } from './run-warnings.ts';
 export { howToTrainFurther } from './training-length.ts';

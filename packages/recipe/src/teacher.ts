@@ -12,7 +12,10 @@ export const teacherSchema: z.ZodType<TeacherRecipe> = z.strictObject({
     ),
   weight: positive.default(100).describe("Factor on the teacher's loss, beside the other losses."),
   dimension: count.optional().describe("Dimension of the teacher's embeddings. Circlet sets it."),
-  sha256: z.string().optional().describe("Hash of the teacher's weights file. Circlet sets it."),
+  sha256: z
+    .string()
+    .optional()
+    .describe("Hash of the teacher's weights file, or of a checkpoint's state.json. Circlet sets it."),
 });
 
 /** Returns the loss by which a recipe learns from its teacher, or null if it has no teacher. */

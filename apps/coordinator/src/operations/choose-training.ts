@@ -64,7 +64,7 @@ export async function chooseTraining(
   await using dataset = await openDataset(source, datasetOptionsOf(readerKeys)).catch((error: unknown) =>
     suggestUnlabeled(error, couldBeUnlabeled),
   );
-  const teacher = typeof teacherName === 'string' ? (await findTeacher(teacherName, log)).file : undefined;
+  const teacher = typeof teacherName === 'string' ? (await findTeacher(teacherName, log)).source : undefined;
   const splitOf = await splitter(request, source, dataset, teacher);
   const split = splitOf(dataset);
   // The face detector is null unless the images are faces. The launch chooses it again, and logs it then.

@@ -65,7 +65,7 @@ async function describeImages(
   dataset: ImageDataset,
   positions: Iterable<number>,
 ): Promise<Described> {
-  const { resize } = model.readRecipe().data;
+  const { resize } = model;
   async function describe(position: number): Promise<SourceImage | null> {
     const location = dataset.locate(position);
     const file = await imageFile(location, resize).catch(() => null);

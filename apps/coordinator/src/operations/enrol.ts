@@ -102,7 +102,7 @@ const COPIES_PER_WRITE = 64;
 /** Adds the images that the index lacks and follows the files that have changed, so repeating an interrupted call completes it. */
 export async function enrol(sources: readonly string[], flags: EnrolFlags, context: TaskContext): Promise<Enrolment> {
   const { label } = flags;
-  const model = await modelSource(flags, /* mayBeNew */ true);
+  const { model } = await modelSource(flags, /* mayBeNew */ true);
   const downloaded = await withDownloads({ model, device: flags.device }, context);
   const { data } = storedModel(downloaded.model).recipe;
   if (flags.faces === true && data.faces !== true) {

@@ -119,9 +119,9 @@ async function groupFolder(
   } catch (cause) {
     throw new UsageError(`Cannot make the output: ${messageOf(cause)}. Name another with --output=FOLDER.`, { cause });
   }
-  const name = await modelSource(flags, /* mayBeNew */ true);
+  const { model: name, storedHash } = await modelSource(flags, /* mayBeNew */ true);
   await using model = await loadModel(
-    { model: name, plugin, threads, device, precision, minFaceSize, maxBatch: 16 },
+    { model: name, storedHash, plugin, threads, device, precision, minFaceSize, maxBatch: 16 },
     context,
   );
   if (faces === true && !model.faces) {

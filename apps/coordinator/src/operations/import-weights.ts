@@ -6,6 +6,7 @@ import { createReadStream, existsSync, readdirSync, readFileSync } from 'node:fs
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { DETECTOR_FILE } from '@circlet/checkpoint';
+import { locateModel } from '@circlet/checkpoint/internal';
 import { CIRCLET_VERSION, commandLine, messageOf, UsageError } from '@circlet/common';
 import { rename } from '@circlet/common/system';
 import { PUBLISHED_THRESHOLD_KEY } from '@circlet/common/internal';
@@ -23,6 +24,7 @@ import {
   writtenRecipe,
   writtenRecipeOf,
 } from '../cluster/settings/effective-recipe.ts';
+import { storedModel } from '../cluster/settings/stored-model.ts';
 import { overridesOf, type RecipeFlags } from '../cluster/settings/recipe-overrides.ts';
 import { type FaceFlags, withDetector } from '../cluster/settings/face-detector.ts';
 import { FACES, importedThreshold } from '../cluster/settings/model-metadata.ts';
@@ -219,7 +221,9 @@ async function filesOfWeights(source: string): Promise<string[]> {
 async function recipeOfWeights(flags: Omit<ImportFlags, 'out'>, log: HubOptions['log']): Promise<Recipe> {
   const options = { log, withWeights: false };
   let written: WrittenRecipe;
-  if (flags.recipe === undefined) {
+  if (flags.recipe === undefined && locateModel(flags.weights).checkpoint !== null) {
+    written = writtenRecipeOf(formatRecipe(storedModel(flags.weights, '--weights').recipe), flags);
+  } else if (flags.recipe === undefined) {
     // The weights describe the model, and the preset for retrieval supplies the training settings.
     const preset = readRecipe('retrieval');
     const { model, data } = await pretrainedSections(flags.weights, options, overridesOf(flags));

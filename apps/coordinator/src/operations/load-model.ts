@@ -1,13 +1,12 @@
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { types } from 'node:util';
+import { locateModel } from '@circlet/checkpoint/internal';
 import { pendingCalls, readable, UsageError } from '@circlet/common';
 import { type EmbeddedFace, type FaceSearch, markEmbedding } from '@circlet/index';
-import type { Recipe } from '@circlet/recipe';
 import type { ModelCall, ModelInfo, TaskOptions, TaskResult, ThresholdChoice } from '@circlet/worker/tasks';
 import { ModelChangedError, ModelClosedError, ModelCrashedError } from '../errors.ts';
 import { type ModelProcess, startModelProcess } from '../cluster/processes/model-process.ts';
-import { storedModel } from '../cluster/settings/stored-model.ts';
 import { withDownloads } from './use-model.ts';
 
 /** The contents of an image file, or its path. */
@@ -23,7 +22,7 @@ export interface LoadedModel extends ModelInfo, AsyncDisposable {
   compare(first: ImageInput, second: ImageInput, choice?: ThresholdChoice): Promise<TaskResult<'compare'>>;
   /** Returns those labels of an index's items that the model was trained on. */
   trainedLabels(items: readonly { readonly label: string; readonly digest: string | null }[]): Promise<string[]>;
-  readRecipe(): Recipe;
+  loadVariant(sha256: string): Promise<LoadedModel | null>;
   close(): Promise<void>;
 }
 
@@ -117,7 +116,13 @@ export async function loadModel(
         return result as TaskResult<'compare'>;
       }),
     trainedLabels: async (items) => (await import('@circlet/training/record')).trainedLabels(options.model, items),
-    readRecipe: () => storedModel(options.model).recipe,
+    async loadVariant(storedHash) {
+      if (options.storedHash === storedHash || locateModel(options.model).checkpoint === null) return null;
+      const variant = await loadModel({ ...options, storedHash });
+      if (variant.sha256 === storedHash) return variant;
+      await variant.close();
+      return null;
+    },
     close,
     [Symbol.asyncDispose]: close,
   };

@@ -204,7 +204,8 @@ async function loadRecipe(start: Start): Promise<LoadedRecipe> {
     withWeights: command === 'launch' && flags.check !== true,
     log,
   });
-  draft = await withTeacher(draft, 'teacher.model' in flagValues(flags), log);
+  const resumedTeacher = storedRecipeFile === undefined ? undefined : readStoredRecipe(storedRecipeFile).teacher;
+  draft = await withTeacher(draft, 'teacher.model' in flagValues(flags), resumedTeacher?.sha256, log);
   const { model, teacher, data } = draft;
   // A face detector may be stored with any of the runs, models and data sets that this run starts from.
   const origins = [resume?.run, earlier?.folder, flags.recipe, model.initialWeights, teacher?.model, data.source];

@@ -1,42 +1,50 @@
 import { realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileDigest } from '@circlet/checkpoint';
+import { rawWeightsNote } from '@circlet/checkpoint/internal';
 import { expandHome, UsageError } from '@circlet/common';
 import { type OverrideValue, overrideWritten, type WrittenRecipe } from '@circlet/recipe';
 import type { PretrainedOptions } from './pretrained/pretrained-model.ts';
-import { type StoredModel, storedModel } from '../cluster/settings/stored-model.ts';
+import { type StoredModel, storedModel, storedTeacher } from '../cluster/settings/stored-model.ts';
 import { localModel } from '../cluster/storage/download-run.ts';
 import { importedModel } from './import-weights.ts';
 
-/** Finds the model that `--teacher` names, and downloads or converts it as `--model` would. @throws UsageError */
-export async function findTeacher(name: string, log: PretrainedOptions['log']): Promise<StoredModel> {
-  const found = storedModel(await importedModel(await localModel(expandHome(name)), log), '--teacher');
+/** Finds the model that `--teacher` names, and downloads or converts it as `--model` would. `sha256` is its pinned hash. @throws UsageError */
+export async function findTeacher(name: string, log: PretrainedOptions['log'], sha256?: string): Promise<StoredModel> {
+  const { path, source } = storedModel(await importedModel(await localModel(expandHome(name)), log), '--teacher');
   // The folder is resolved, because `runs/latest` will point to the student's run. The file is not resolved, because
   // its recipe lies beside the link.
-  return storedModel(join(realpathSync(dirname(found.file)), basename(found.file)), '--teacher');
+  const folder = realpathSync(dirname(path));
+  return await storedTeacher(source === path ? join(folder, basename(path)) : folder, sha256);
 }
 
 /**
  * Pins a recipe's teacher, if it has one: it gets the path, the dimension and the hash of the teacher's weights.
  *
  * @param isNamedByFlag - Whether a flag names the teacher. Otherwise it must have the hash that the recipe has stored.
+ * @param resumedHash - The hash of the teacher in the run that this one resumes or restarts.
  * @throws UsageError
  */
 export async function withTeacher(
   recipe: WrittenRecipe,
   isNamedByFlag: boolean,
+  resumedHash: string | undefined,
   log: PretrainedOptions['log'],
 ): Promise<WrittenRecipe> {
   const { teacher } = recipe;
   if (teacher == null) return recipe;
-  const { file, recipe: own } = await findTeacher(teacher.model, log);
-  const { sha256 } = await fileDigest(file, false);
+  const found = await findTeacher(teacher.model, log, (isNamedByFlag ? undefined : teacher.sha256) ?? resumedHash);
+  const { source, checkpoint, recipe: own } = found;
+  // A checkpoint's state.json has its recipe, and the checksums of its weights and its EMA.
+  const { sha256 } = await fileDigest(checkpoint === null ? source : join(checkpoint, 'state.json'), false);
   if (!isNamedByFlag && teacher.sha256 !== undefined && sha256 !== teacher.sha256) {
     throw new UsageError(
-      `The teacher ${file} has changed since this recipe was stored. Restore it, or accept the new one with --teacher=${file}.`,
+      `The teacher ${source} has changed since this recipe was stored. Restore it, or accept the new one with --teacher=${source}.`,
     );
   }
+  const note = rawWeightsNote(found);
+  if (note !== null) log('note', note);
   return overrideWritten(recipe, {
-    teacher: { ...teacher, model: file, dimension: own.model.embeddingDimension, sha256 } as OverrideValue,
+    teacher: { ...teacher, model: source, dimension: own.model.embeddingDimension, sha256 } as OverrideValue,
   });
 }

@@ -1,6 +1,7 @@
 // `circlet train` reads its flags and the model that it starts from here, before it chooses a recipe.
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { locateModel } from '@circlet/checkpoint/internal';
 import { expandHome, messageOf } from '@circlet/common';
 import type { DataRecipe } from '@circlet/recipe';
 import { rememberedLabels } from '@circlet/training/loader';
@@ -134,8 +135,9 @@ export function fixedValues(request: TrainRequest, model: StartingModel, hasFace
   };
 }
 
-/** Tells whether a path is the folder of a run, or the model file in it. */
+/** Tells whether a path is the folder of a run or checkpoint, or the model file in it. */
 function isRun(path: string): boolean {
+  if (locateModel(path).checkpoint !== null) return true;
   return existsSync(join(basename(path) === 'model.safetensors' ? dirname(path) : path, 'recipe.yaml'));
 }
 

@@ -42,11 +42,11 @@ export interface ImageFlags extends LabelFlags {
 const IMAGES_PER_BATCH = 64;
 const ITEMS_PER_PAGE = 10_000;
 
-/** Returns the model that the flags mean. A wrong location shows here, before the model takes seconds to load. */
+/** Returns the model that the flags mean, and the hash of the index's own. A wrong location shows here, before the model takes seconds to load. */
 export async function modelSource(
   { index: location, model, faces }: Partial<IndexFlags>,
   mayBeNew: boolean,
-): Promise<string> {
+): Promise<{ readonly model: string; readonly storedHash: string | undefined }> {
   await using existing =
     location === undefined
       ? null
@@ -60,7 +60,7 @@ export async function modelSource(
       `The model of ${existing?.location} is no longer at ${stored}. Name its new place once with --model=FOLDER, and the index remembers it.`,
     );
   }
-  return model ?? stored ?? (faces === true ? SFACE.url : 'runs/latest');
+  return { model: model ?? stored ?? (faces === true ? SFACE.url : 'runs/latest'), storedHash: existing?.model.sha256 };
 }
 
 /** Opens an index with its model. Disposing of the result closes both. */
@@ -70,9 +70,10 @@ export async function openWithModel(
   options: Omit<OpenIndexOptions, 'model'> = { create: false },
 ): Promise<AsyncDisposable & { readonly index: ImageIndex; readonly model: LoadedModel }> {
   const { index: location, plugin, threads, device, precision, minFaceSize } = flags;
-  const source = await modelSource(flags, options.create === true);
+  const { model: source, storedHash } = await modelSource(flags, options.create === true);
+  const ofIndex = options.reembed === true ? {} : { storedHash };
   const model = await loadModel(
-    { model: source, plugin, threads, device, precision, minFaceSize, maxBatch: 16 },
+    { model: source, ...ofIndex, plugin, threads, device, precision, minFaceSize, maxBatch: 16 },
     context,
   );
   try {
@@ -191,7 +192,7 @@ export async function* embedBatches(
   { signal, onLine, onProgress }: TaskContext,
   { skipped, scope, faceAt }: EmbedOptions,
 ): AsyncGenerator<EmbeddedImage[]> {
-  const { resize } = model.readRecipe().data;
+  const { resize } = model;
   let numBroken = 0;
   const reportBroken = (name: string, error: unknown): [] => {
     onLine?.(`Skipped ${readable(name, 500)}: ${messageOf(error)}`);

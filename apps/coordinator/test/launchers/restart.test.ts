@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { writeCheckpoint } from '@circlet/checkpoint';
 import { formatRecipe } from '@circlet/recipe';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { usageError } from '../../../../vitest.matchers.ts';
+import { naming, usageError } from '../../../../vitest.matchers.ts';
 import type { LaunchFlags } from '../../src/operations/resolve-launch.ts';
 import { effectiveRecipe, writtenRecipe } from '../../src/cluster/settings/effective-recipe.ts';
 import { launch } from '../../src/operations/launch.ts';
@@ -107,7 +107,7 @@ describe('the lock of a run', () => {
     {
       using lock = await lockRun(runDir, 5);
       writeFileSync(join(runDir, LOCK_FILE), 'process 7 on elsewhere\n');
-      await expect(lock?.whenLost).rejects.toMatchObject({ code: 'CIRCLET_COORDINATOR_SUPERSEDED' });
+      await expect(lock.whenLost).rejects.toMatchObject({ code: 'CIRCLET_COORDINATOR_SUPERSEDED' });
     }
     expect(existsSync(join(runDir, LOCK_FILE))).toBe(true);
   });
@@ -116,14 +116,25 @@ describe('the lock of a run', () => {
     using lock = await lockRun(runDir, 1);
     rmSync(join(runDir, LOCK_FILE));
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30);
-    await expect(lock?.whenLost).rejects.toMatchObject({ code: 'CIRCLET_COORDINATOR_SUPERSEDED' });
+    await expect(lock.whenLost).rejects.toMatchObject({ code: 'CIRCLET_COORDINATOR_SUPERSEDED' });
+  });
+
+  it.each(['taken', 'renewed'])('has a warning if it cannot be %s', async (when) => {
+    const spoil = (): void => {
+      rmSync(join(runDir, LOCK_FILE), { force: true });
+      mkdirSync(join(runDir, LOCK_FILE), { recursive: true });
+    };
+    if (when === 'taken') spoil();
+    using lock = await lockRun(runDir, 20);
+    if (when === 'renewed') spoil();
+    expect(await lock.whenFailed).toEqual(naming('cannot lock', runDir));
   });
 
   it('passes from a killed job to one of two that start together', async () => {
     mkdirSync(runDir);
     writeFileSync(join(runDir, LOCK_FILE), 'a killed process');
     const results = await Promise.allSettled([lockRun(runDir, 20), lockRun(runDir, 20)]);
-    results.forEach((result) => result.status === 'fulfilled' && result.value?.[Symbol.dispose]());
+    results.forEach((result) => result.status === 'fulfilled' && result.value[Symbol.dispose]());
     expect(results.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
   });
 });

@@ -1,16 +1,24 @@
 // Decides whether a resumed run keeps its best validation. It does if the score has the run's own fingerprint, and the
-// checkpoint of that step is intact.
+// checkpoint of that step is neither missing nor damaged.
 import { createHash } from 'node:crypto';
-import { type CheckpointState, readCheckpointState, type RunFolder } from '@circlet/checkpoint';
+import {
+  CheckpointDamagedError,
+  type CheckpointState,
+  type LocalCheckpoint,
+  readCheckpointState,
+  type RunFolder,
+} from '@circlet/checkpoint';
+import type { DownloadOptions } from '@circlet/checkpoint/internal';
 import { isRecord, messageOf } from '@circlet/common';
 import { parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { recipeFingerprint, type ScoreFingerprint, whyIncomparable } from '@circlet/recipe/internal';
 import type { TrainingData } from '@circlet/training/loader';
-import type { Progress } from '../loop/progress.ts';
+import { decodeProgress, type Progress } from '../loop/progress.ts';
 import type { RunLogger } from './restore.ts';
 
 type ScoredData = Pick<TrainingData, 'validation' | 'test' | 'content'>;
-export type BestScore = Pick<Progress, 'best' | 'validationsSinceBest'>;
+export type BestScore = Pick<Progress, 'best' | 'validationsSinceBest' | 'sparedSteps' | 'firstModel'>;
+type Best = NonNullable<Progress['best']>;
 type SavedState = Pick<CheckpointState, 'step' | 'recipe' | 'sampler'>;
 
 export interface BestScoreContext {
@@ -21,7 +29,8 @@ export interface BestScoreContext {
   readonly signal: AbortSignal;
 }
 
-const NO_BEST: BestScore = { best: null, validationsSinceBest: 0 };
+/** These errors are about a checkpoint's contents. Any other is a failure to read it, which may pass. */
+const LOST_CHECKPOINT: readonly unknown[] = ['CIRCLET_CHECKPOINT_MISSING', 'CIRCLET_CHECKPOINT_DAMAGED'];
 
 /** Returns the fingerprint of the validation scores that a recipe gets on this data. */
 export function scoreFingerprint(recipe: Recipe, { validation, test, content }: ScoredData): ScoreFingerprint {
@@ -38,32 +47,57 @@ export async function resumedBest(
   saved: BestScore,
 ): Promise<BestScore> {
   const { recipe, data, log, signal } = context;
-  const { best, validationsSinceBest } = saved;
-  if (best === null && validationsSinceBest === 0) return NO_BEST;
+  const { best, validationsSinceBest, sparedSteps } = saved;
+  const firstModel = recipe.validation.keepPretrained === true ? saved.firstModel : null;
+  const restarted: BestScore = { best: null, validationsSinceBest: 0, sparedSteps, firstModel };
+  if (best === null && firstModel === null && validationsSinceBest === 0) return restarted;
   const isElsewhere = best !== null && best.step !== resumed.step;
-  const scored = isElsewhere ? await stateOfStep(context, best.step).catch(messageOf) : resumed;
+  const scored = isElsewhere ? await stateOfBest(context, best).catch((error: Error) => error) : resumed;
   signal.throwIfAborted();
-  const isMissing = typeof scored === 'string';
-  const fingerprint = best?.fingerprint ?? migratedFingerprint(isMissing ? resumed : scored, data);
+  const hasFailed = scored instanceof Error;
+  const fingerprint = (best ?? firstModel)?.fingerprint ?? migratedFingerprint(hasFailed ? resumed : scored, data);
   const reason = whyIncomparable(fingerprint, scoreFingerprint(recipe, data));
   if (reason !== null) {
     log('note', reason);
-    return NO_BEST;
+    return { ...restarted, firstModel: null };
   }
+  const kept = { ...restarted, best: best && { ...best, fingerprint }, validationsSinceBest };
   // Without `bestCheckpoint`, the score only serves early stopping.
-  if (isMissing && recipe.validation.bestCheckpoint) {
-    log(
-      'warn',
-      `The checkpoint of the best validation, at step ${best?.step}, is gone, so the best checkpoint and early stopping start again: ${scored}`,
-    );
-    return NO_BEST;
+  if (!hasFailed || best === null || !recipe.validation.bestCheckpoint) return kept;
+  const subject = `The checkpoint of the best validation, at step ${best.step},`;
+  if (!LOST_CHECKPOINT.includes((scored as NodeJS.ErrnoException).code)) {
+    log('warn', `${subject} stays the best, and must be readable when the run ends: ${scored.message}`);
+    return kept;
   }
-  return { best: best && { ...best, fingerprint }, validationsSinceBest };
+  log('warn', `${subject} is gone, so the best checkpoint and early stopping start again: ${scored.message}`);
+  return { ...restarted, sparedSteps: [...sparedSteps, best.step] };
 }
 
-async function stateOfStep({ runFolder, signal }: BestScoreContext, step: number): Promise<SavedState> {
-  await using checkpoint = await runFolder.openCheckpoint(step, { signal });
+async function stateOfBest({ runFolder, signal }: BestScoreContext, best: Best): Promise<SavedState> {
+  await using checkpoint = await openBestCheckpoint(runFolder, best, { signal });
   return await readCheckpointState(checkpoint.path);
+}
+
+/**
+ * Opens the checkpoint that earned the best score. A run that went back to an earlier checkpoint trains steps again, so
+ * the step's number alone does not identify it.
+ *
+ * @throws CheckpointError
+ */
+export async function openBestCheckpoint(
+  runFolder: RunFolder,
+  { step, score }: Best,
+  options: DownloadOptions,
+): Promise<LocalCheckpoint> {
+  const checkpoint = await runFolder.openCheckpoint(step, options);
+  try {
+    const { best: own } = decodeProgress((await readCheckpointState(checkpoint.path)).metadata['progress'], step);
+    if (own?.step === step && own.score === score) return checkpoint;
+    throw new CheckpointDamagedError(checkpoint.path, `it holds other weights than were validated at step ${step}`);
+  } catch (error) {
+    await checkpoint[Symbol.asyncDispose]();
+    throw error;
+  }
 }
 
 /** A score that was stored without a fingerprint gets it from the recipe and the images of the checkpoint that scored. */

@@ -93,9 +93,14 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
   const folder = checkpointFolder(runFolder.path);
   const { isKept } = checkpointSchedule(recipe.checkpoints, stepsPerEpoch, progress);
 
-  const removeOld = async (): Promise<void> => {
-    const isBest = (step: number): boolean => recipe.validation.bestCheckpoint && step === progress.best?.step;
-    const retention = { keepLast: recipe.checkpoints.keep, isKept: (step: number) => isKept(step) || isBest(step) };
+  const removeOld = async (savedStep: number): Promise<void> => {
+    const bestStep = recipe.validation.bestCheckpoint ? progress.best?.step : undefined;
+    // The saved checkpoint still names the previous best one, which a resume needs until the new best one is saved.
+    if (bestStep !== undefined && bestStep > savedStep) return;
+    const retention = {
+      keepLast: recipe.checkpoints.keep,
+      isKept: (step: number) => isKept(step) || step === bestStep || progress.sparedSteps.includes(step),
+    };
     await runFolder.prune(retention).catch((error: Error) => {
       events.warn(`cannot remove old checkpoints from ${folder}: ${error.message}; check its permissions`);
     });
@@ -105,7 +110,7 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
     patienceMs,
     async onSaved({ step, path }, seconds) {
       events.saved(step, path, seconds);
-      await removeOld();
+      await removeOld(step);
     },
     onMissed: events.missed,
   });
@@ -132,6 +137,12 @@ async function saveCheckpoint(
   const { step } = trainer;
   const isLast = saveReason === 'complete' || saveReason === 'stopped';
   const isRequired = saveReason !== 'due' || isKept(step);
+  // No step was applied since the restore, and a resume may have changed the recipe or the layers that the EMA covers.
+  // Writing the checkpoint again would give it other contents than were trained and validated.
+  if (step === progress.restoredStep) {
+    if (saveReason === 'stopped' && group.rank === 0) await runFolder.adoptCheckpoints([step], ended);
+    return;
+  }
 
   // Rank 0 decides for all whether to save, because only it knows whether the previous checkpoint is done. The run's
   // last checkpoint does not wait for the previous one's copy to S3, which could outlast a preemption's grace period.

@@ -7,7 +7,7 @@ import { parseStoredRecipe } from '@circlet/recipe';
 import { type AllReduceCheck, broadcastJson, type StepRequests, type Trainer } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
-import { adoptCheckpoints, type BestScore, resumedBest } from '../checkpoint/best-score.ts';
+import { adoptCheckpoints, resumedBest } from '../checkpoint/best-score.ts';
 import { assertSameArithmetic, restoreAll, type RestoredState, type RunLogger } from '../checkpoint/restore.ts';
 import { headLayoutNote, remainingStepsNote, resumedProgress } from '../checkpoint/resume.ts';
 import type { ControlLink } from '../control/control-link.ts';
@@ -16,6 +16,7 @@ import type { EvaluationMemory } from '../loop/evaluation.ts';
 import { decodeProgress, encodeProgress } from '../loop/progress.ts';
 import { trainGeneration } from '../loop/train-generation.ts';
 import { unlessAborted } from '../loop/unless-aborted.ts';
+import { resumedPretrained } from '../selection/pretrained-weights.ts';
 import type { FlightRecord } from '../telemetry/flight-record.ts';
 import type { StepTimeline } from '../telemetry/step-timeline.ts';
 import { hostLoad } from '../telemetry/step-timing/host-load.ts';
@@ -165,9 +166,13 @@ async function restoreCheckpoint(self: Participant, generation: Generation): Pro
   const [{ step }, { stepsPerEpoch }] = [trainer, data.sampler];
   const context = { recipe, data, runFolder, log, signal };
   const stored = decodeProgress(restored.progress, step);
-  const keptBest = prepare.rank === 0 ? await resumedBest(context, { ...restored, step }, stored) : null;
-  const best = await broadcastJson<BestScore>(group, 0, keptBest, 'best score');
-  const saved = { ...restored, step, recipe: parseStoredRecipe(restored.recipe), progress: { ...stored, ...best } };
+  const savedRecipe = parseStoredRecipe(restored.recipe);
+  const keptOnRankZero = prepare.rank === 0 && {
+    ...(await resumedBest(context, { ...restored, step }, stored)),
+    pretrained: await resumedPretrained(context, stored.pretrained, savedRecipe.model.initialWeights),
+  };
+  const kept = await broadcastJson(group, 0, keptOnRankZero, 'best score');
+  const saved = { ...restored, step, recipe: savedRecipe, progress: { ...stored, ...kept } };
   const progress = resumedProgress(saved, recipe, stepsPerEpoch);
   const note = remainingStepsNote({ ...saved, progress }, recipe, stepsPerEpoch);
   if (prepare.rank === 0) {
@@ -192,7 +197,7 @@ function checkImages({ worker: { data }, log }: Participant, prepare: Generation
   );
 }
 
-function startNewRun(self: Participant, { group, signal }: Generation): Promise<void> {
+function startNewRun(self: Participant, { group, signal }: Generation): ReturnType<typeof initializeWeights> {
   const { trainer, link, runFolder, memory, log } = self;
   const { createEmbedder, data, recipe } = self.worker;
   const shared = { createEmbedder, data, recipe, link, runFolder, memory, log, onProgress: link.setProgress, signal };

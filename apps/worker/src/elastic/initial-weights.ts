@@ -2,29 +2,37 @@
 //
 // - `model.initialWeights` names pretrained weights for the backbone.
 // - `head.init` derives the class weights from the backbone's embeddings.
+import type { TensorMap } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { imageLoader, type Item, sampleEachClass } from '@circlet/data';
 import { putInitialWeights } from '@circlet/inference';
 import type { Recipe } from '@circlet/recipe';
-import { copyState, initializeHeadFromEmbeddings, type Trainer } from '@circlet/training';
+import { broadcastJson, copyState, initializeHeadFromEmbeddings, type Trainer } from '@circlet/training';
 import type { RunLogger } from '../checkpoint/restore.ts';
 import type { EvaluationContext } from '../loop/evaluation.ts';
+import type { Progress } from '../loop/progress.ts';
 import { saveFirstModel } from '../selection/first-model.ts';
+import { recordPretrained } from '../selection/pretrained-weights.ts';
 
 const DEFAULT_IMAGES_PER_CLASS = 4;
 
-/** Sets the weights of a run that does not resume. Every rank must call it. */
-export async function initializeWeights(context: EvaluationContext): Promise<void> {
+/** Sets the weights of a run that does not resume, and returns what the run remembers of them. Every rank must call it. */
+export async function initializeWeights(
+  context: EvaluationContext,
+): Promise<Pick<Progress, 'pretrained' | 'firstModel'>> {
   const { trainer, group, recipe, log } = context;
-  await loadInitialWeights(trainer, group, recipe, log);
+  const tensors = await loadInitialWeights(trainer, group, recipe, log);
+  const pretrained = tensors && (await recordPretrained(context, recipe.model.initialWeights ?? '', tensors));
   // Some recipes save the pretrained model at once, so that a run which is stopped early leaves a usable one.
-  await saveFirstModel(context);
+  const firstModel = await saveFirstModel(context);
   await initializeHead(context);
+  return await broadcastJson(group, 0, { pretrained, firstModel }, 'first model');
 }
 
 /**
  * Loads the recipe's initial weights, if it names a file, on rank 0 and broadcasts them. Every rank must call it.
  *
+ * @returns The weights on rank 0, and otherwise null.
  * @throws WeightsError on rank 0 if the file does not match the network. The others wait until the group is aborted.
  */
 export async function loadInitialWeights(
@@ -32,10 +40,11 @@ export async function loadInitialWeights(
   group: Group,
   recipe: Pick<Recipe, 'model' | 'seed'>,
   log: RunLogger,
-): Promise<void> {
-  if (recipe.model.initialWeights === null) return;
-  if (group.rank === 0) await putInitialWeights(trainer, recipe, log, /* warn of collapsed embeddings */ true);
+): Promise<TensorMap | null> {
+  if (recipe.model.initialWeights === null) return null;
+  const tensors = group.rank === 0 ? await putInitialWeights(trainer, recipe, log, /* isTried */ true) : null;
   await copyState(trainer, group, 0);
+  return tensors;
 }
 
 /** Applies `head.init: mean-embeddings`, which sets each class weight to the mean embedding of a few of its images. */

@@ -53,7 +53,7 @@ export async function participate(
 ): Promise<void> {
   const { metrics, data, recipe } = worker;
   const rankState = initialRankState();
-  const memory: EvaluationMemory = { features: new Map() };
+  const memory: EvaluationMemory = { features: new Map(), testScores: new Map() };
   const nowMs = (): number => performance.now();
   const flight = startFlightRecorder(worker, link, nowMs);
   // The run's files are reached through the coordinator. Waiting for its disk or network does not count as a hang.

@@ -48,7 +48,7 @@ export interface SyncDependencies {
   /** Restores a checkpoint on all ranks and returns its progress, or null if the run has no checkpoint. */
   readonly restoreCheckpoint: () => Promise<{ readonly progress: JsonValue } | null>;
   /** Gives all ranks the initial weights that do not follow from the seed, such as pretrained ones. */
-  readonly initialize: () => Promise<void>;
+  readonly initialize: () => Promise<Partial<Progress> | void>;
   /** Receives the fraction of the state that has been copied, from 0 to 1. */
   readonly onProgress: (share: number) => void;
 }
@@ -79,12 +79,13 @@ export async function syncRankState(
   } else {
     const restored = await restoreCheckpoint();
     if (restored !== null) {
-      Object.assign(rankState.progress, decodeProgress(restored.progress, trainer.step));
+      Object.assign(rankState.progress, decodeProgress(restored.progress, trainer.step), {
+        restoredStep: trainer.step,
+      });
     } else {
       // No checkpoint exists, so the steps so far are lost.
       if (trainer.step > 0) trainer.startOver();
-      await initialize();
-      Object.assign(rankState.progress, initialProgress());
+      Object.assign(rankState.progress, initialProgress(), await initialize());
     }
   }
   rankState.hasState = true;

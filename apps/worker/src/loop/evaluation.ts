@@ -23,6 +23,7 @@ import type { HeldOut, TrainingData } from '@circlet/training/loader';
 import type { RunLogger } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { broadcastFlag } from './broadcast-scalar.ts';
+import { ValidationStopped } from './validation.ts';
 
 /** What a rank needs to evaluate and save models. */
 export interface EvaluationContext {
@@ -41,16 +42,16 @@ export interface EvaluationContext {
   readonly onProgress: (fraction: number) => void;
   /** This signal is aborted when the process group is dissolved, as after the loss of a worker. */
   readonly signal: AbortSignal;
+  /** If this returns true on any rank, all ranks give up embedding and throw `ValidationStopped`. */
+  readonly isStopped?: () => boolean;
 }
 
 /** What rank 0 keeps between evaluations, so that no backbone embeds an image twice. A new rank 0 computes it again. */
 export interface EvaluationMemory {
   /** The features of each split, by the key of the backbone that computed them. They are null if that failed. */
   readonly features: Map<string, Partial<Record<HeldOut['name'], Embedded | null>>>;
-  /** The validation score of the model that was saved before the first step, if there is one. */
-  firstModelScore?: number;
-  /** The mean of `firstModelScore` and the pretrained model's score. A lower score counts towards an early stop. */
-  promisingScore?: number;
+  /** The scores of the best and of the last validation, by step, if they were of the test images. */
+  readonly testScores: Map<number, HeldOutScores>;
 }
 
 export interface HeldOutScores extends RetrievalScores {
@@ -102,8 +103,9 @@ export function forgetSteps({ features }: EvaluationMemory, keptStep?: number): 
   }
 }
 
-/** A rank sends this as its number of embeddings when it could not embed its images. */
+/** A rank sends one of these as its number of embeddings when it could not embed its images, or was asked to stop. */
 const FAILED = -1;
+const STOPPED = -2;
 
 /** Divides images among the ranks, and gathers their embeddings. It returns null if a rank could not embed its share. */
 export async function embedOnAllRanks(
@@ -119,12 +121,22 @@ export async function embedOnAllRanks(
   const numBlocks = Math.ceil(items.length / blockSize);
   const firstItemOf = (rank: number): number => blockSize * Math.floor((rank * numBlocks) / group.size);
   const localItems = items.subarray(firstItemOf(group.rank), firstItemOf(group.rank + 1));
-  const embedding = embedLocally(localItems, { signal, onShare: onProgress });
-  const local = await embedding.catch(skipEvaluation((error) => warnOfSkip(context, error.message)));
+  let failure = FAILED;
+  const onShare = (fraction: number): void => {
+    onProgress(fraction);
+    if (context.isStopped?.() === true) throw new ValidationStopped();
+  };
+  const local = await embedLocally(localItems, { signal, onShare }).catch((error: unknown) => {
+    if (!(error instanceof ValidationStopped))
+      return skipEvaluation(({ message }) => warnOfSkip(context, message))(error);
+    failure = STOPPED;
+    return null;
+  });
   const options = { name: 'evaluation', signal };
   const oneValuePerRank = Array.from({ length: group.size }, () => 1);
-  const localCount = Int32Array.of(local?.items_N.length ?? FAILED);
+  const localCount = Int32Array.of(local?.items_N.length ?? failure);
   const counts = [...(await group.allGather(localCount, oneValuePerRank, options))];
+  if (counts.includes(STOPPED)) throw new ValidationStopped();
   if (local === null || counts.includes(FAILED)) return null;
   // A gather would make a copy even for one rank.
   if (group.size === 1) return local;

@@ -1,9 +1,11 @@
 import { join } from 'node:path';
 import type { LocalCheckpoint } from '@circlet/checkpoint';
+import { messageOf } from '@circlet/common';
 import { countTrainedClasses } from '@circlet/data';
 import { calibrateOnImages, keepForSummary } from '@circlet/inference';
 import { type ControlBodies, SELECTION } from '@circlet/protocol';
 import { restoreEvaluatedModel } from '@circlet/training/internal';
+import { openBestCheckpoint } from '../checkpoint/best-score.ts';
 import { validationImages } from '../selection/candidates.ts';
 import { type Choice, chooseModel, NATIVE_SIZE_KEY } from '../selection/choose-model.ts';
 import { broadcastFlag } from './broadcast-scalar.ts';
@@ -23,7 +25,7 @@ import { MODEL_FILE, writeModel } from './write-model.ts';
 
 export interface FinishContext extends EvaluationContext {
   readonly progress: Progress;
-  /** This is false if the run was stopped early. The model is then saved but not evaluated. */
+  /** This is false if the run was stopped. The model is then saved but not evaluated. */
   readonly complete: boolean;
   /** Is called before other weights are loaded, because training cannot continue from those. */
   readonly onRestore: () => void;
@@ -31,87 +33,141 @@ export interface FinishContext extends EvaluationContext {
   readonly onEvaluated: (scores: HeldOutScores) => Promise<void>;
 }
 
+/** The run's model file, and the weights that it holds. Only rank 0 knows the path and the scores. */
+type SavedModel = NonNullable<ControlBodies['finished']['model']> & { readonly path: string };
+type Best = NonNullable<Progress['best']>;
+
 /**
- * Saves and evaluates the run's final model. Every rank must call it, but scores are null on all ranks except rank 0.
- * 1. It saves the last weights at once, so that a failed evaluation cannot lose them.
- * 2. It replaces them with the best checkpoint, if that has a higher validation score.
- * 3. If the recipe has other candidates, such as the pretrained or whitened model, it keeps the best of them all.
- * 4. It reports that model's scores on the held-out (`unseen`) classes, beside a raw-pixel baseline.
- *
- * @returns The path of the model, which rank 0 has written.
+ * Saves the run's model, after its last checkpoint. Every rank must call it.
  * @throws CheckpointWriteError on rank 0, if the run is stopped before the model could be written.
  */
-export async function finishTraining(context: FinishContext): Promise<string> {
+export async function finishTraining(context: FinishContext): Promise<SavedModel> {
+  const best = context.recipe.validation.bestCheckpoint ? context.progress.best : null;
+  const model = await (context.complete ? finishComplete(context, best) : finishStopped(context, best));
+  return { bestStep: best?.step ?? 0, ...model };
+}
+
+/**
+ * 1. Saves the last weights at once, so that a failed evaluation cannot lose them.
+ * 2. Replaces them with the best checkpoint, if that has a higher validation score.
+ * 3. If the recipe has other candidates, such as the pretrained or whitened model, keeps the best of them all.
+ * 4. Reports that model's scores on the held-out (`unseen`) classes, beside a raw-pixel baseline.
+ */
+async function finishComplete(context: FinishContext, best: Best | null): Promise<Omit<SavedModel, 'bestStep'>> {
   const { trainer, data, recipe } = context;
   const hasCandidates = recipe.model.whitening === true || recipe.validation.keepPretrained === true;
-  const modelPath = hasCandidates ? await writeUnlessFirstModelWins(context) : await writeModel(context);
-  if (!context.complete || validationImages(context) === null) return modelPath;
-  if (await restoreBest(context)) await writeModel(context);
+  const path = (await keepFirstModel(context)) ?? (await writeModel(context));
+  if (validationImages(context) === null) return { path, step: trainer.step };
+  if (best !== null && !(await holdsBest(context, best))) {
+    const last = best.step === trainer.step ? null : await evaluateStep(context, validationImages(context));
+    const isBestKept = last === null || best.score > scoreOf(context, last);
+    if (await restoreBest(context, best, { isWanted: isBestKept, mayDownload: true })) await writeModel(context);
+  }
   // `chooseModel` overwrites the trainer's weights, so `onRestore` marks them as unfit for further training.
   if (hasCandidates) context.onRestore();
   const choice: Choice = hasCandidates
-    ? await chooseModel(context)
+    ? await chooseModel(context, context.progress)
     : { step: trainer.step, candidates: [], chosen: await evaluateStep(context, data.test) };
-  await reportChoice(context, choice);
-  return modelPath;
+  const evaluation = await reportChoice(context, choice);
+  return { path, step: choice.step, ...(evaluation && { evaluation }) };
 }
 
-/** The "first model" is the best pretrained candidate, saved before step 1. It stays until a validation beats it. */
-async function writeUnlessFirstModelWins(context: FinishContext): Promise<string> {
-  const { group, progress, memory: evaluationCache, runFolder, log } = context;
+/** Saves the best model that has been validated, or else the last weights. There is no time to evaluate or download. */
+async function finishStopped(context: FinishContext, best: Best | null): Promise<Omit<SavedModel, 'bestStep'>> {
+  const { trainer, data, memory } = context;
+  const firstModelPath = await keepFirstModel(context);
+  if (firstModelPath !== null) return { path: firstModelPath, step: 0 };
+  // Without the download, the trainer's weights would bear the best step's number, and may not be those that it scored.
+  const mayDownload = best?.step === trainer.step;
+  const isBest =
+    best !== null &&
+    ((await holdsBest(context, best)) || (await restoreBest(context, best, { isWanted: true, mayDownload })));
+  const model = { path: await writeModel(context), step: trainer.step };
+  const scores = isBest ? memory.testScores.get(best.step) : undefined;
+  // After a return to a checkpoint, the remembered scores may be those of an abandoned step with the same number.
+  if (scores === undefined || scoreOf(context, scores) !== best?.score) return model;
+  return {
+    ...model,
+    evaluation: scoresMessage('unseen', model.step, withSelectionNote(context, scores, 1), data.split),
+  };
+}
+
+/** The best score was broadcast in float32, so other scores are rounded likewise. */
+function scoreOf({ recipe }: FinishContext, scores: HeldOutScores): number {
+  return Math.fround(scores[metricOf(recipe.validation)]);
+}
+
+/** Makes the first model the run's model, and returns its path. Returns null if there is none, or training has beaten it. */
+async function keepFirstModel({ group, progress, runFolder, signal, log }: FinishContext): Promise<string | null> {
   // `progress.best` records only validations that beat the first model.
-  const isUnbeaten = evaluationCache.firstModelScore !== undefined && progress.best === null;
-  if (!(await broadcastFlag(group, 'first model', isUnbeaten))) return await writeModel(context);
-  if (!context.complete && group.rank === 0)
-    log('note', 'No validation has beaten the first model yet, so it is kept. The checkpoint has the steps so far.');
-  return join(runFolder.path, MODEL_FILE);
+  if (progress.firstModel === null || progress.best !== null) return null;
+  let path: string | null = join(runFolder.path, MODEL_FILE);
+  if (group.rank === 0) {
+    path = await runFolder.restoreFirstModel(progress.firstModel.sha256, signal).catch((error: unknown) => {
+      signal.throwIfAborted();
+      log('warn', `no validation has beaten the first model, but it cannot be kept: ${messageOf(error)}`);
+      return null;
+    });
+  }
+  return (await broadcastFlag(group, 'first model', path !== null)) ? path : null;
 }
 
-/** Restores the model of the best validation if it beats the last one, and returns whether it did. */
-async function restoreBest(context: FinishContext): Promise<boolean> {
-  const { trainer, group, progress, recipe, data, memory } = context;
-  const best = recipe.validation.bestCheckpoint ? progress.best : null;
-  if (best === null) return false;
-  // A validation from before a resume may have had other frozen layers, or an EMA of other layers, even at the same step.
-  const isOfThisGeneration = await broadcastFlag(group, 'best', memory.features.has(stepKey(best.step)));
-  const isLastStep = best.step === trainer.step;
-  if (isLastStep && isOfThisGeneration) return false;
-  const last = isLastStep ? null : await evaluateStep(context, validationImages(context));
-  // The best score was broadcast in float32, so the last one is rounded likewise.
-  const isBestKept = last === null || best.score > Math.fround(last[metricOf(recipe.validation)]);
-  await using checkpoint = group.rank === 0 && isBestKept ? await openBest(context, best) : null;
+/** Tells whether the trainer has the weights that the best validation scored. */
+async function holdsBest(context: FinishContext, best: Best): Promise<boolean> {
+  return best.step === context.trainer.step && (await isOfThisGeneration(context, best));
+}
+
+/** A validation from before a resume may have had other frozen layers, or an EMA of other layers, even at the same step. */
+function isOfThisGeneration({ group, memory }: FinishContext, { step }: Best): Promise<boolean> {
+  return broadcastFlag(group, 'best', memory.features.has(stepKey(step)));
+}
+
+/** Restores the model of the best validation, and returns whether it did. Rank 0's options hold for all ranks. */
+async function restoreBest(
+  context: FinishContext,
+  best: Best,
+  { isWanted, mayDownload }: { readonly isWanted: boolean; readonly mayDownload: boolean },
+): Promise<boolean> {
+  const { trainer, group, data, runFolder, signal, log } = context;
+  const open = (): Promise<LocalCheckpoint | null> =>
+    openBestCheckpoint(runFolder, best, { signal, mayDownload }).catch((error: unknown) => {
+      signal.throwIfAborted();
+      log('warn', `the saved model is from the last step, not from the best validation: ${messageOf(error)}`);
+      return null;
+    });
+  await using checkpoint = group.rank === 0 && isWanted ? await open() : null;
   if (!(await broadcastFlag(group, 'best', checkpoint !== null))) return false;
   context.onRestore();
   await restoreEvaluatedModel(trainer, group, checkpoint?.path ?? '');
-  if (!isOfThisGeneration) data.dropCachedFeatures();
+  if (!(await isOfThisGeneration(context, best))) data.dropCachedFeatures();
   return true;
 }
 
-/** Sends the metrics and the threshold to the coordinator. Only rank 0 has them. */
-async function reportChoice(context: FinishContext, choice: Choice): Promise<void> {
+/** Sends the metrics and the threshold to the coordinator, and returns those of the model. Only rank 0 has them. */
+async function reportChoice(context: FinishContext, choice: Choice): Promise<ControlBodies['evaluation'] | null> {
   const { data, link, recipe, runFolder, log } = context;
   // These are the test scores of the chosen model, and of the two that it is compared with.
   const { step, chosen, pretrained = null, trained = null } = choice;
   const { test, split } = data;
-  if (chosen === null || test === null) return;
+  if (chosen === null || test === null) return null;
   await context.onEvaluated(chosen);
   if (pretrained !== null) link.send('evaluation', scoresMessage('pretrained', 0, pretrained, split));
   if (trained !== null) link.send('evaluation', scoresMessage('trained', trained.step, trained, split));
-  const selection = selectionNote(context, choice.candidates.length);
-  const conventions = { ...chosen.conventions, ...(selection !== null && { [SELECTION]: selection }) };
   const hasTrainedClasses = countTrainedClasses(split) > 0;
   const { embeddingDimension } = recipe.model;
   const threshold = calibrateOnImages(test.dataset, chosen.embedded, embeddingDimension, hasTrainedClasses);
-  link.send('evaluation', {
-    ...scoresMessage('unseen', step, { ...chosen, conventions }, split),
+  const evaluation = {
+    ...scoresMessage('unseen', step, withSelectionNote(context, chosen, choice.candidates.length), split),
     ...(threshold !== null && { threshold: { json: JSON.stringify(threshold) } }),
     ...(choice.candidates.length > 0 && { choice: choiceMessage(choice) }),
-  });
+  };
+  link.send('evaluation', evaluation);
   await keepForSummary(runFolder.path, test.dataset, { final: chosen.embedded, pretrained: pretrained?.embedded });
   const raw = await evaluateRawPixels(data, test).catch(
     skipEvaluation((error) => log('warn', `the raw-pixel baseline was skipped: ${error.message}`)),
   );
   if (raw !== null) link.send('evaluation', scoresMessage('raw-pixels', step, raw, split));
+  return evaluation;
 }
 
 function choiceMessage({ candidates, winner }: Choice): NonNullable<ControlBodies['evaluation']['choice']> {
@@ -135,16 +191,7 @@ function selectionNote({ data, progress, recipe }: FinishContext, numCandidates:
   return `These images also picked the best ${numCandidates > 1 ? 'model' : 'checkpoint'}, by ${metric}, so the metrics are slightly optimistic`;
 }
 
-/** Opens the checkpoint of the best validation, or warns and returns null if it is corrupt or was never written. */
-async function openBest(
-  { runFolder, signal, log }: FinishContext,
-  { step }: NonNullable<Progress['best']>,
-): Promise<LocalCheckpoint | null> {
-  try {
-    return await runFolder.openCheckpoint(step, { signal });
-  } catch (error) {
-    signal.throwIfAborted();
-    log('warn', `the saved model is from the last step, not from the best validation: ${(error as Error).message}`);
-    return null;
-  }
+function withSelectionNote(context: FinishContext, scores: HeldOutScores, numCandidates: number): HeldOutScores {
+  const note = selectionNote(context, numCandidates);
+  return note === null ? scores : { ...scores, conventions: { ...scores.conventions, [SELECTION]: note } };
 }

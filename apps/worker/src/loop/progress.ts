@@ -13,11 +13,30 @@ export interface Progress {
   best: { readonly step: number; readonly score: number; readonly fingerprint?: ScoreFingerprint } | null;
   /** The number of validations since the best one, for early stopping. */
   validationsSinceBest: number;
+  /** The steps of former best checkpoints that failed their verification. They are never deleted. */
+  sparedSteps: readonly number[];
+  /** The recipe's `initialWeights` when they were read, and the hash of their tensors. */
+  pretrained: { readonly source: string; readonly sha256: string } | null;
+  firstModel: FirstModel | null;
+  /** Whether a stop has put off the validation of the present step. The resumed run begins with it. */
+  isValidationPostponed: boolean;
+  /** The step of the checkpoint that the state was restored from. It is not stored. */
+  restoredStep: number | null;
   lastValidatedStep: number;
   /** The last step whose follow-up (any due validation and checkpoint) is done. An interrupted one is repeated. */
   lastFollowedUpStep: number;
   /** Only a run that was resumed with another batch size or optimizer has this. */
   clock?: StepClock;
+}
+
+/** The best model without training, which was saved before step 1. It is the run's model until a validation beats it. */
+export interface FirstModel {
+  /** The SHA-256 of its file. */
+  readonly sha256: string;
+  readonly score: number;
+  /** The mean of `score` and the untouched pretrained model's score. A lower score counts towards an early stop. */
+  readonly promisingScore: number;
+  readonly fingerprint: ScoreFingerprint;
 }
 
 export function initialProgress(): Progress {
@@ -26,29 +45,50 @@ export function initialProgress(): Progress {
     skippedInRow: 0,
     best: null,
     validationsSinceBest: 0,
+    sparedSteps: [],
+    pretrained: null,
+    firstModel: null,
+    isValidationPostponed: false,
+    restoredStep: null,
     lastValidatedStep: 0,
     lastFollowedUpStep: 0,
   };
 }
 
-export function encodeProgress({ position, best, validationsSinceBest, clock }: Progress): JsonValue {
-  return { position, validationsSinceBest, best: best === null ? null : { ...best }, ...(clock && { clock }) };
+export function encodeProgress(progress: Progress): JsonValue {
+  const { position, best, validationsSinceBest, sparedSteps, pretrained, firstModel, clock } = progress;
+  return {
+    position,
+    validationsSinceBest,
+    best: best === null ? null : { ...best },
+    ...(sparedSteps.length > 0 && { sparedSteps }),
+    ...(pretrained && { pretrained }),
+    ...(firstModel && { firstModel: { ...firstModel } }),
+    ...(progress.isValidationPostponed && { isValidationPostponed: true }),
+    ...(clock && { clock }),
+  };
 }
 
 /**
  * Reads the progress from a checkpoint's metadata. A missing or malformed field gets its initial value.
  *
- * @param step - The checkpoint's step, whose validation and checkpoint count as done.
+ * @param step - The checkpoint's step, whose validation and checkpoint count as done unless a stop has put them off.
  */
 export function decodeProgress(value: JsonValue | undefined, step: number): Progress {
-  const { position, best, validationsSinceBest, clock } = fieldsOf(value);
+  const { position, best, validationsSinceBest, sparedSteps, pretrained, firstModel, clock } = fieldsOf(value);
+  const isValidationPostponed = fieldsOf(value)['isValidationPostponed'] === true;
+  const lastFollowedUpStep = isValidationPostponed ? step - 1 : step;
   return {
     ...initialProgress(),
     position: isCount(position) ? position : 0,
     best: decodeBest(best),
     validationsSinceBest: isCount(validationsSinceBest) ? validationsSinceBest : 0,
-    lastValidatedStep: step,
-    lastFollowedUpStep: step,
+    sparedSteps: Array.isArray(sparedSteps) ? sparedSteps.filter(isCount) : [],
+    pretrained: decodePretrained(pretrained),
+    firstModel: decodeFirstModel(firstModel),
+    isValidationPostponed,
+    lastValidatedStep: lastFollowedUpStep,
+    lastFollowedUpStep,
     ...decodeClock(clock),
   };
 }
@@ -68,6 +108,17 @@ function decodeBest(value: JsonValue | undefined): Progress['best'] {
   const { step, score, fingerprint } = fieldsOf(value);
   if (!isCount(step) || typeof score !== 'number') return null;
   return { step, score, ...(fingerprint !== undefined && { fingerprint: fieldsOf(fingerprint) as ScoreFingerprint }) };
+}
+
+function decodePretrained(value: JsonValue | undefined): Progress['pretrained'] {
+  const { source, sha256 } = fieldsOf(value);
+  return typeof source === 'string' && typeof sha256 === 'string' ? { source, sha256 } : null;
+}
+
+function decodeFirstModel(value: JsonValue | undefined): FirstModel | null {
+  const { sha256, score, promisingScore, fingerprint } = fieldsOf(value);
+  if (typeof sha256 !== 'string' || typeof score !== 'number' || typeof promisingScore !== 'number') return null;
+  return { sha256, score, promisingScore, fingerprint: fieldsOf(fingerprint) as ScoreFingerprint };
 }
 
 function fieldsOf(value: JsonValue | undefined): Readonly<Record<string, JsonValue>> {

@@ -92,7 +92,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   observers.flight.phase(step, 'evaluation');
   if (group.rank === 0) await profile.write((text) => evaluation.log('warn', text));
   const complete = ending === 'complete';
-  const modelPath = await finishTraining({
+  const { path: modelPath, ...model } = await finishTraining({
     ...evaluation,
     progress: rankState.progress,
     complete,
@@ -104,7 +104,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   await group.barrier({ name: 'end', signal });
   const skippedImages = worker.data.skipped.map(({ id, reason }) => `${id}: ${reason}`);
   observers.timeline?.flush();
-  return { step, modelPath, trainSeconds, complete, skippedImages };
+  return { step, modelPath, trainSeconds, complete, skippedImages, model };
 }
 
 type PeriodicTasks = Pick<TrainingLoop, 'validation' | 'checkpoints'>;
@@ -216,32 +216,37 @@ function createCheckpoints(options: GenerationOptions): Checkpoints {
 
 /** Periodically scores the validation split (or else the test split), and verification sets such as LFW. */
 function createValidation(
-  { worker, rankState }: GenerationOptions,
-  evaluation: EvaluationContext,
+  { worker, rankState: { progress }, link }: GenerationOptions,
+  context: EvaluationContext,
   reporting: StepReporting,
 ): Validation {
+  const evaluation = { ...context, isStopped: () => link.stopRequested };
   const { trainer, data, recipe, group, memory: evaluationCache } = evaluation;
+  const { testScores } = evaluationCache;
   const validate = async (): Promise<HeldOutScores | null> => {
     // Only the best step's features stay cached, for the final evaluation.
-    forgetSteps(evaluationCache, rankState.progress.best?.step);
+    forgetSteps(evaluationCache, progress.best?.step);
+    for (const step of testScores.keys()) if (step !== progress.best?.step) testScores.delete(step);
     const scores = await evaluateStep(evaluation, data.validation ?? data.test);
     const isTestSplit = data.validation === null;
-    if (scores !== null && isTestSplit) await showRetrievals(evaluation, scores);
+    if (scores === null || !isTestSplit) return scores;
+    testScores.set(trainer.step, scores);
+    await showRetrievals(evaluation, scores);
     return scores;
   };
   const heldOutValidation = periodicValidation({
     settings: recipe.validation,
     stepsPerEpoch: data.sampler.stepsPerEpoch,
     group,
-    progress: rankState.progress,
+    progress,
     step: () => trainer.step,
     fingerprint: scoreFingerprint(recipe, data),
     // A validation must beat `startingScore`. Until one does, scores above `promisingScore` use up no patience.
-    startingScore: evaluationCache.firstModelScore,
-    promisingScore: evaluationCache.promisingScore,
+    startingScore: progress.firstModel?.score,
+    promisingScore: progress.firstModel?.promisingScore,
     evaluate: async () => reporting.onValidated(trainer.step, await validate()),
   });
-  return withVerification(heldOutValidation, worker.verificationSets, evaluation, rankState.progress);
+  return withVerification(heldOutValidation, worker.verificationSets, evaluation, progress);
 }
 
 /** Shows nearest neighbors of test images on the dashboard. They are optional, so a failure only warns. */

@@ -7,7 +7,7 @@ import type { Phases } from './phases.ts';
 import type { Progress } from './progress.ts';
 import type { SkippedBatch, StepResult } from './step-result.ts';
 import { unlessAborted } from './unless-aborted.ts';
-import type { Validation } from './validation.ts';
+import { unlessStopped, type Validation } from './validation.ts';
 
 /** The collaborators of the training loop. Tests and the cluster simulation pass their own. */
 export interface TrainingLoop {
@@ -64,9 +64,8 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
   // This is apart from `lastFlags`, because a skipped batch can stop or regroup the run but has nothing new to save.
   let wantsSave = false;
   for (;;) {
-    const isDone = await validateAndSave(loop, { stop: lastFlags.stop, save: wantsSave });
-    if (isDone) return 'complete';
-    if (lastFlags.stop) return 'stopped';
+    const exit = await validateAndSave(loop, { stop: lastFlags.stop, save: wantsSave });
+    if (exit !== null) return exit;
     if (lastFlags.regroup) {
       // Leaving closes the process group. Without a barrier, a peer that still receives gradients would lose this step.
       await loop.barrier();
@@ -114,31 +113,41 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
   }
 }
 
-/** Runs the validation and saves the checkpoint if they are due at this step. Returns whether training is complete. */
+/** Runs the validation and saves the checkpoint if they are due at this step. Returns null if training goes on. */
 async function validateAndSave(
-  { trainer, data, progress, phases, validation, checkpoints, replicas }: TrainingLoop,
+  loop: TrainingLoop,
   { stop, save }: { readonly stop: boolean; readonly save: boolean },
-): Promise<boolean> {
+): Promise<'complete' | 'stopped' | null> {
+  const { trainer, data, progress, phases, validation, checkpoints, replicas } = loop;
   // `step` counts the applied steps, so the phases below belong to the step numbered `step - 1`.
   const { step } = trainer;
   const needsFollowUp = progress.lastFollowedUpStep < step;
-  if (needsFollowUp && validation.isDue(step) && progress.lastValidatedStep < step) {
-    await phases.run('validation', step - 1, () => validation.run());
-    progress.lastValidatedStep = step;
-  }
+  const needsValidation = needsFollowUp && validation.isDue(step) && progress.lastValidatedStep < step;
+  // A scheduler kills a job soon after its request to stop, which leaves time only for the checkpoint.
+  progress.isValidationPostponed = needsValidation && (stop || !(await validate(loop)));
   // A stalled validation score stops training early.
   const isDone = validation.hasStalled || step === data.totalSteps;
+  let exit: 'complete' | 'stopped' | null = isDone ? 'complete' : null;
+  if (stop || progress.isValidationPostponed) exit = 'stopped';
   const isBest = validation.isBestAt(step);
-  if (stop || (needsFollowUp && (isDone || isBest || save || checkpoints.isDue(step)))) {
+  if (exit === 'stopped' || (needsFollowUp && (isDone || isBest || save || checkpoints.isDue(step)))) {
     // The replicas are compared first, so that diverged weights are never saved.
     await phases.run('replica audit', step - 1, () => replicas.settle());
     let reason: SaveReason = 'due';
-    if (isDone) reason = 'complete';
-    else if (stop) reason = 'stopped';
+    if (exit !== null) reason = exit;
     else if (isBest) reason = 'best';
     else if (save) reason = 'asked';
     await phases.run('checkpoint', step - 1, () => checkpoints.save(reason));
   }
-  progress.lastFollowedUpStep = step;
-  return isDone;
+  if (!progress.isValidationPostponed) progress.lastFollowedUpStep = step;
+  return exit;
+}
+
+/** Validates the present step. Returns false if a request to stop has interrupted that. */
+async function validate({ trainer: { step }, progress, phases, validation }: TrainingLoop): Promise<boolean> {
+  if (!(await unlessStopped(phases.run('validation', step - 1, () => validation.run())))) return false;
+  progress.lastValidatedStep = step;
+  // A restored checkpoint lacks this score, and its EMA may cover other layers than the one that earned the score.
+  if (validation.isBestAt(step)) progress.restoredStep = null;
+  return true;
 }

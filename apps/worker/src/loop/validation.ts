@@ -9,9 +9,23 @@ const RECALL_TOLERANCE = 0.01;
 
 export const METRIC_NAMES = { recallAt1: 'Recall@1', map: 'mAP', mapAtR: 'mAP@R' } as const;
 
+/** All ranks throw this when one of them has left its share of a validation because the run is asked to stop. */
+export class ValidationStopped extends Error {}
+
+/** Waits for a validation, and returns false if it was stopped. */
+export async function unlessStopped(validating: Promise<void>): Promise<boolean> {
+  try {
+    await validating;
+    return true;
+  } catch (error) {
+    if (error instanceof ValidationStopped) return false;
+    throw error;
+  }
+}
+
 export interface Validation {
   isDue(step: number): boolean;
-  /** Evaluates the current weights and updates the best score. */
+  /** Evaluates the current weights and updates the best score. @throws ValidationStopped */
   run(): Promise<void>;
   /** Returns whether this step has the best score so far, and the recipe keeps the best checkpoint. */
   isBestAt(step: number): boolean;

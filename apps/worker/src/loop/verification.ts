@@ -3,7 +3,7 @@ import type { VerificationSet } from '@circlet/inference';
 import type { ControlBodies } from '@circlet/protocol';
 import { embedOnAllRanks, type EvaluationContext } from './evaluation.ts';
 import { type Progress, scheduleStep } from './progress.ts';
-import { isMultiple, type Validation, validationInterval } from './validation.ts';
+import { isMultiple, unlessStopped, type Validation, validationInterval } from './validation.ts';
 
 /** A 95% confidence interval spans about this many standard errors to each side. */
 const Z_95 = 1.96;
@@ -24,7 +24,8 @@ export function withVerification(
     isDue: (step) => (hasInterval ? validation.isDue(step) : isEpochEnd(step)) || step === data.totalSteps,
     async run() {
       if (validation.isDue(trainer.step)) await validation.run();
-      await verify(sets, context);
+      // These scores decide nothing, so a stop drops them. Postponing them would count the validation twice.
+      await unlessStopped(verify(sets, context));
     },
     isBestAt: (step) => validation.isBestAt(step),
     get hasStalled() {

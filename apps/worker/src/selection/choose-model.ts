@@ -9,11 +9,8 @@
 //
 // They are loaded into the trainer in turn, which overwrites its weights. All ranks embed images, but only rank 0 gets
 // features, candidates and a winner.
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { PRETRAINED_FOLDER } from '@circlet/checkpoint';
-import { type Embedded, putInitialWeights } from '@circlet/inference';
+import type { Embedded } from '@circlet/inference';
 import { type Recipe, whitensAgain, withPretrainedInput } from '@circlet/recipe';
 import {
   broadcastJson,
@@ -27,7 +24,8 @@ import {
 import type { HeldOut } from '@circlet/training/loader';
 import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import { type EvaluationContext, featuresOf, type HeldOutScores, scoreFeatures, stepKey } from '../loop/evaluation.ts';
-import { MODEL_FILE, writeModel } from '../loop/write-model.ts';
+import type { Progress } from '../loop/progress.ts';
+import { writeModel } from '../loop/write-model.ts';
 import {
   type BackboneFeatures,
   backboneFeatures,
@@ -39,6 +37,7 @@ import {
   pretrainedCandidates,
   validationImages,
 } from './candidates.ts';
+import { readPretrained } from './pretrained-weights.ts';
 
 /** The outcome of a run's choice. All but `step` are empty or null on other ranks than 0. */
 export interface Choice {
@@ -74,13 +73,13 @@ interface TrainedModel {
 }
 
 /** Chooses, writes and evaluates the final model. Every rank must call it. Training cannot continue afterwards. */
-export async function chooseModel(context: EvaluationContext): Promise<Choice> {
+export async function chooseModel(context: EvaluationContext, progress: Progress): Promise<Choice> {
   // The trained weights are copied out of the trainer, and scored.
   const trained = await readTrainedModel(context);
   const candidates = await candidatesOf(context, TRAINED_NAME, trained.key, trained.projection, trained.features);
 
   // The other three are scored, if the recipe asks for a comparison with the pretrained model.
-  const pretrained = await loadPretrained(context, trained.backbone);
+  const pretrained = await loadPretrained(context, progress, trained.backbone);
   const nativeRecipe = pretrained && withPretrainedInput(context.recipe);
   await using nativeEmbedder = nativeRecipe && context.createEmbedder(nativeRecipe);
   const backbones = new Map([[trained.key, trained.backbone]]);
@@ -183,15 +182,17 @@ function loadAndEmbed(selection: Selection, key: string, images: HeldOut): Promi
 }
 
 /** Gives all ranks the pretrained weights, and returns the backbone's. It warns and returns null if they cannot be scored. */
-async function loadPretrained(context: EvaluationContext, trained: Weights): Promise<Weights | null> {
-  const { trainer, group, data, recipe, runFolder, log } = context;
+async function loadPretrained(
+  context: EvaluationContext,
+  progress: Progress,
+  trained: Weights,
+): Promise<Weights | null> {
+  const { trainer, group, data, recipe, log } = context;
   if (recipe.validation.keepPretrained !== true) return null;
   let isLoaded = false;
   if (group.rank === 0) {
     try {
-      const copy = join(runFolder.path, PRETRAINED_FOLDER, MODEL_FILE);
-      const model = existsSync(copy) ? { ...recipe.model, initialWeights: copy } : recipe.model;
-      await putInitialWeights(trainer, { ...recipe, model }, () => undefined);
+      trainer.loadWeights(await readPretrained(context, progress.pretrained));
       isLoaded = true;
     } catch (error) {
       const { message } = error as Error;

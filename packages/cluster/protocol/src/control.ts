@@ -49,7 +49,11 @@ export interface ControlBodies {
   readonly heartbeat: FieldsWithOptional<circlet.control.Heartbeat, 'cpuSeconds'>;
   readonly failed: FieldsWithOptional<circlet.control.Failed, 'nextMemoryPlan' | 'summary' | 'xlaPlatform'>;
   readonly crashed: Fields<circlet.control.Crashed>;
-  readonly finished: Fields<circlet.control.Finished>;
+  readonly finished: Omit<Fields<circlet.control.Finished>, 'model'> & {
+    readonly model?: Omit<Fields<circlet.control.SavedModel>, 'evaluation'> & {
+      readonly evaluation?: ControlBodies['evaluation'];
+    };
+  };
   readonly note: Fields<circlet.control.Note>;
   readonly trace: Fields<circlet.control.Trace>;
   readonly clockQuestion: Fields<circlet.control.ClockQuestion>;
@@ -182,10 +186,17 @@ export function decodeEnvelope(bytes: Uint8Array): { readonly message: ControlMe
   if (plain.body === undefined)
     throw new ProtocolMessageError('expected a control message with a body, got an empty one');
   const body = plain[plain.body] as Record<string, unknown>;
-  // protobufjs fills in null for a nested message that was left out.
-  for (const name of Object.keys(body)) if (body[name] === null) delete body[name];
+  deleteNulls(body);
   const message = { kind: plain.body, body: body as unknown } as ControlMessage;
   return { message, head: { incarnation: plain.incarnation, sequence: plain.sequence } };
+}
+
+/** protobufjs fills in null for a nested message that was left out. */
+function deleteNulls(message: Record<string, unknown>): void {
+  for (const [name, value] of Object.entries(message)) {
+    if (value === null) delete message[name];
+    else if (Object.getPrototypeOf(value) === Object.prototype) deleteNulls(value as Record<string, unknown>);
+  }
 }
 
 function decodeOrThrow<T>(bytes: Uint8Array, decode: () => T): T {

@@ -53,6 +53,11 @@ export interface IndexModel {
   trainedLabels?(
     items: readonly { readonly label: string; readonly digest: string | null }[],
   ): Promise<readonly string[]>;
+  /**
+   * Loads the weights with this hash from the same files, or returns null if they have none. An index that was made from
+   * a checkpoint's raw weights gets them in this way, and closes them with itself.
+   */
+  loadVariant?(sha256: string): Promise<(IndexModel & AsyncDisposable) | null>;
 }
 
 /** What is stored with an item. */

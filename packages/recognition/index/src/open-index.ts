@@ -71,11 +71,15 @@ export async function openIndex(location: string, options: OpenIndexOptions = {}
   }
   // A missing store is created for the model in the second argument. With null, it is an error.
   const store = await openStore(location, create ? (model ?? null) : null);
+  let variant: (IndexModel & AsyncDisposable) | null = null;
   try {
     const stored = (await store.state()).model;
     if (model === undefined) return indexOn(store, { ...stored, embed: refuseImages }, onWarning);
     if (options.reembed === true && model.sha256 !== stored.sha256) await reembed(store, model, options.onProgress);
-    else assertSameModel(store.location, stored, model);
+    else {
+      if (model.sha256 !== stored.sha256) variant = (await model.loadVariant?.(stored.sha256)) ?? null;
+      assertSameModel(store.location, stored, variant ?? model);
+    }
     // The index records the model's path. A new path replaces it on request, or if the old one is gone.
     const isModelPathGone = stored.source !== undefined && isAbsolute(stored.source) && !existsSync(stored.source);
     if (model.sha256 === stored.sha256 && model.source !== undefined && model.source !== stored.source) {
@@ -83,8 +87,9 @@ export async function openIndex(location: string, options: OpenIndexOptions = {}
       // An index on a read-only disk still opens.
       else if (isModelPathGone) await store.writeSource(model).catch(() => undefined);
     }
-    return indexOn(store, model, onWarning);
+    return indexOn(store, variant ?? model, onWarning, variant);
   } catch (error) {
+    await variant?.[Symbol.asyncDispose]();
     await store.close();
     throw error;
   }
@@ -99,11 +104,17 @@ function emitWarning({ id, message }: EnrolmentWarning & { readonly id: number }
 }
 
 /** Returns the public methods of an open index, which validate their arguments and delegate the work. */
-function indexOn(store: Store, model: IndexModel, onWarning: NonNullable<OpenIndexOptions['onWarning']>): ImageIndex {
+function indexOn(
+  store: Store,
+  model: IndexModel,
+  onWarning: NonNullable<OpenIndexOptions['onWarning']>,
+  ownedModel: AsyncDisposable | null = null,
+): ImageIndex {
   const thresholds = calibrator(store, model);
   const gallery = { store, model, thresholds };
   const { run, close } = pendingCalls(
     async () => {
+      await using _model = ownedModel;
       await thresholds.stop();
       await store.close();
     },

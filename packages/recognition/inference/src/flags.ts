@@ -17,7 +17,7 @@ function numeric(flag: string, value: unknown): number {
 export const MODEL: Flag = {
   name: 'model',
   value: 'FILE',
-  help: 'Model file, the folder or s3:// URL of the run that trained it, an ONNX file, or hf://OWNER/NAME',
+  help: 'Model file, the folder or s3:// URL of a run or checkpoint, an ONNX file, or hf://OWNER/NAME',
   default: 'runs/latest',
 };
 

@@ -1,11 +1,20 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { DETECTOR_FILE } from '@circlet/checkpoint';
-import { readable, WorkerUsageError } from '@circlet/common';
+import { checkpointFolder, DETECTOR_FILE } from '@circlet/checkpoint';
+import {
+  asPlainFile,
+  checkpointRecipeText,
+  locateModel,
+  type ModelFiles,
+  rawWeightsNote,
+  readModelTensors,
+} from '@circlet/checkpoint/internal';
+import { CircletError, readable, WorkerUsageError } from '@circlet/common';
 import { type Detector, type DetectorFile, FACE_RULES_VERSION, readDetector } from '@circlet/data/faces';
 import { activePlugins } from '@circlet/plugins';
 import { applyOverrides, MAX_RECIPE_BYTES, mustBeDefined, parseStoredRecipe, type Recipe } from '@circlet/recipe';
+import { withPathsOfRun } from '@circlet/recipe/internal';
 import { startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
 import { hasNativeBf16, selectedDevice } from '@circlet/tensorflow/hardware';
 import {
@@ -16,15 +25,13 @@ import {
   HEAD,
   modelTensors,
   mustMatchTensors,
-  readSafetensors,
   type SafetensorsFile,
   type Trainer,
 } from '@circlet/training';
 import { faceDetector } from './faces.ts';
 
-/** A model file, with the recipe that a training run saves beside it. */
-export interface FoundModel {
-  readonly path: string;
+/** A model's files, with the recipe that its run or its checkpoint has stored. */
+export interface FoundModel extends ModelFiles {
   /** Its `precision` is the one that the model computes in here, whichever it was trained in. */
   readonly recipe: Recipe;
   /** Only a face model has one. */
@@ -41,11 +48,42 @@ export interface PrecisionFlag {
 /** The tensors of a model that its embeddings depend on, by name. */
 export type EmbeddingTensors = SafetensorsFile['tensors'];
 
-/** Finds a model file, or the one in a run's folder, and reads its recipe. @throws WorkerUsageError, PluginError */
-export function findModel(fileOrFolder: string, { precision = 'fp32' }: PrecisionFlag = {}): FoundModel {
-  const path = modelFile(fileOrFolder);
-  const recipeFile = recipeFileOf(path);
-  const recipe = recipeOf(recipeFile, precision === 'auto' ? fastestPrecision() : precision);
+/** Finds a model by its file, or by the folder of a run or checkpoint, and reads its recipe. @throws WorkerUsageError, PluginError */
+export function findModel(fileOrFolder: string, flags: PrecisionFlag = {}): FoundModel {
+  return openFiles(locateModel(fileOrFolder), flags);
+}
+
+/**
+ * Works like {@link findModel}, for use with stored embeddings. If those were made from a checkpoint's raw weights and
+ * its run's recipe, the model is read in that way again.
+ *
+ * @param storedHash - The {@link modelHash} that the embeddings record, if there are any.
+ */
+export async function findModelOfEmbeddings(
+  fileOrFolder: string,
+  flags: PrecisionFlag,
+  storedHash: string | undefined,
+): Promise<FoundModel> {
+  const files = locateModel(fileOrFolder);
+  if (files.checkpoint === null || storedHash === undefined) return openFiles(files, flags);
+  try {
+    const plain = openFiles(asPlainFile(files), flags);
+    if (hasHash(plain.recipe, await readEmbeddingTensors(plain), storedHash)) return plain;
+  } catch (error) {
+    // A checkpoint opens without its run's recipe, and any other fault shows again below.
+    if (!(error instanceof CircletError)) throw error;
+  }
+  return openFiles(files, flags);
+}
+
+function openFiles(modelFiles: ModelFiles, { precision = 'fp32' }: PrecisionFlag): FoundModel {
+  const { path, recipeFile } = modelFiles;
+  if (!existsSync(path)) {
+    throw new WorkerUsageError(
+      `--model: there is no model file at ${readable(path, MAX_PATH_CHARACTERS)}; a finished run has one, for example runs/latest/model.safetensors${checkpointHint(path)}`,
+    );
+  }
+  const recipe = forInference(recipeOf(modelFiles), precision === 'auto' ? fastestPrecision() : precision);
   mustBeDefined(recipe, activePlugins(), 'backbone', recipe.model.backbone);
   const { files, hash } = activePlugins();
   // `pluginsHash` covers all plugin files of the run, so it can be compared only if as many files are loaded.
@@ -54,12 +92,14 @@ export function findModel(fileOrFolder: string, { precision = 'fp32' }: Precisio
   const editedWarning =
     'The plugins have changed since the model was trained. If its backbone now computes anything else, its stored scores, threshold and embeddings do not hold; restore the plugins, or train again.';
   const { faces, detectorSha256 } = recipe.data;
-  const detectorPath = join(dirname(recipeFile), DETECTOR_FILE);
+  const besideModel = join(dirname(path), DETECTOR_FILE);
+  const detectorPath = existsSync(besideModel) ? besideModel : join(dirname(recipeFile ?? path), DETECTOR_FILE);
   const remedy = "Copy it there from the run's folder.";
   // No file's SHA-256 equals 'missing hash', so a recipe without the detector's hash fails the check.
   const detectorFile =
     faces === true ? readDetector(detectorPath, detectorSha256 ?? 'missing hash', remedy) : undefined;
-  return { path, recipe, detectorFile, caveats: isEdited ? [editedWarning] : [] };
+  const caveats = [isEdited ? editedWarning : null, rawWeightsNote(modelFiles)].filter((line) => line !== null);
+  return { ...modelFiles, recipe, detectorFile, caveats };
 }
 
 function fastestPrecision(): Recipe['precision'] {
@@ -68,8 +108,8 @@ function fastestPrecision(): Recipe['precision'] {
 }
 
 /** @throws CheckpointMissingError, CheckpointDamagedError */
-export async function readEmbeddingTensors(path: string): Promise<EmbeddingTensors> {
-  return (await readSafetensors(path, undefined, affectsEmbeddings)).tensors;
+export async function readEmbeddingTensors(model: string | ModelFiles): Promise<EmbeddingTensors> {
+  return (await readModelTensors(typeof model === 'string' ? locateModel(model) : model, affectsEmbeddings)).tensors;
 }
 
 interface EngineOptions {
@@ -165,6 +205,11 @@ export function hashWithoutPlugin(recipe: Recipe, tensors: EmbeddingTensors): st
   return hashWith(undefined, recipe, tensors);
 }
 
+/** Tells whether stored embeddings with this hash are the model's. Older ones have a hash without a plugin's source. */
+export function hasHash(recipe: Recipe, tensors: EmbeddingTensors, sha256: string): boolean {
+  return modelHash(recipe, tensors) === sha256 || hashWithoutPlugin(recipe, tensors) === sha256;
+}
+
 /** Returns the hash of the source that defines the recipe's backbone, or undefined if that is built in. */
 function backboneSourceHash({ model }: Recipe): string | undefined {
   const { definitions } = activePlugins();
@@ -208,40 +253,34 @@ function shapesOf(tensors: ReadonlyMap<string, { readonly shape: readonly number
 /** A path in a message is cut to this length, because it may come from the untrusted metadata of a search index. */
 const MAX_PATH_CHARACTERS = 500;
 
-/** Returns the model file that a path names, directly or as a run's folder. */
-function modelFile(path: string): string {
-  const file = existsSync(path) && statSync(path).isDirectory() ? join(path, 'model.safetensors') : path;
-  if (existsSync(file)) return file;
+/** A run that was killed or has failed has only checkpoints. */
+function checkpointHint(missingFile: string): string {
+  const folder = checkpointFolder(dirname(missingFile));
+  return existsSync(folder) ? `. --model also takes a folder in ${readable(folder, MAX_PATH_CHARACTERS)}` : '';
+}
+
+function recipeOf({ path, checkpoint, recipeFile }: ModelFiles): Recipe {
+  const ofRun = recipeFile === null ? null : readRecipeFile(recipeFile);
+  if (checkpoint !== null) return withPathsOfRun(parseStoredRecipe(checkpointRecipeText(checkpoint)), ofRun);
+  if (ofRun !== null) return ofRun;
   throw new WorkerUsageError(
-    `--model: there is no model file at ${readable(file, MAX_PATH_CHARACTERS)}; a finished run has one, for example runs/latest/model.safetensors`,
+    `--model: there is no recipe.yaml beside ${readable(path, MAX_PATH_CHARACTERS)}; copy it there from the run folder`,
   );
 }
 
-/** Finds the recipe beside a model, or two folders up for a checkpoint. */
-function recipeFileOf(model: string): string {
-  const path = [dirname(model), join(dirname(model), '../..')]
-    .map((folder) => join(folder, 'recipe.yaml'))
-    .find((candidate) => existsSync(candidate));
-  if (path === undefined) {
-    throw new WorkerUsageError(
-      `--model: there is no recipe.yaml beside ${readable(model, MAX_PATH_CHARACTERS)}; copy it there from the run folder`,
-    );
-  }
-  return path;
-}
-
-/**
- * Reads a model's recipe, and turns off training-only settings. The model file already holds the moving average of the
- * weights, so no further average is kept.
- */
-function recipeOf(path: string, precision: Recipe['precision']): Recipe {
+function readRecipeFile(path: string): Recipe {
   const { size } = statSync(path);
   if (size > MAX_RECIPE_BYTES) {
     throw new WorkerUsageError(
       `expected a recipe of at most ${MAX_RECIPE_BYTES} bytes at ${readable(path, MAX_PATH_CHARACTERS)}, got ${size}`,
     );
   }
-  return applyOverrides(parseStoredRecipe(readFileSync(path, 'utf8')), {
+  return parseStoredRecipe(readFileSync(path, 'utf8'));
+}
+
+/** Turns off training-only settings. The tensors that are read already are the EMA, so no further average is kept. */
+function forInference(recipe: Recipe, precision: Recipe['precision']): Recipe {
+  return applyOverrides(recipe, {
     movingAverage: null,
     'batch.shardSize': null,
     deterministic: false,

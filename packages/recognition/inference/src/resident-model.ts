@@ -8,6 +8,7 @@ import { PUBLISHED_THRESHOLD_KEY } from '@circlet/common/internal';
 import type { Threshold } from '@circlet/common/threshold';
 import { bytesDecoder, type ImageShape, MAX_IMAGE_BYTES } from '@circlet/data';
 import type { EmbeddedFace } from '@circlet/index';
+import type { Recipe } from '@circlet/recipe';
 import { isS3Url } from '@circlet/storage';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { decodersThatFit, usableCores, usableMemoryBytes } from '@circlet/tensorflow/hardware';
@@ -26,7 +27,7 @@ import {
   detectorOf,
   divideThreads,
   type EmbeddingTensors,
-  findModel,
+  findModelOfEmbeddings,
   type FoundModel,
   type LoadedNetwork,
   loadFrozen,
@@ -40,6 +41,8 @@ export interface ResidentModelOptions extends PrecisionFlag {
   readonly model: string;
   /** What the user named, if `model` is a copy of it in a cache. */
   readonly source?: string;
+  /** The model's hash in the index or embeddings file that it is loaded for. */
+  readonly storedHash?: string | undefined;
   readonly threads?: number | undefined;
   /** The most images in one forward pass. */
   readonly maxBatch: number;
@@ -70,6 +73,8 @@ export interface ModelInfo {
   readonly publishedThreshold?: number | undefined;
   /** The values that the model reads as black and white in an image of more than 8 bits. */
   readonly valueRange?: 'auto' | readonly [black: number, white: number] | undefined;
+  /** How the model resizes and crops an image. */
+  readonly resize: Recipe['data']['resize'];
 }
 
 /** A model that stays in memory and embeds images as they arrive, for `api`, `compare` and the library's `loadModel`. */
@@ -107,7 +112,7 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
   // Short-lived pixel buffers count towards V8's heap growth, and would trigger a full garbage collection every few
   // photos. 300% is the largest growth between collections that V8 chooses by itself.
   setFlagsFromString('--heap-growing-percent=300');
-  const found = findModel(options.model, options);
+  const found = await findModelOfEmbeddings(options.model, options, options.storedHash);
   const { recipe } = found;
   const [shape, dimension] = [shapeOf(recipe), recipe.model.embeddingDimension];
   if (options.minFaceSize !== undefined && recipe.data.faces !== true) {
@@ -115,7 +120,7 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
   }
   const threshold = readModelThreshold(found.path);
   const published = readModelMetadata(found.path)[PUBLISHED_THRESHOLD_KEY];
-  const tensors = await readEmbeddingTensors(found.path);
+  const tensors = await readEmbeddingTensors(found);
   // This makes oneDNN compute on the calling thread too, which would otherwise only wait for the thread pool.
   process.env['TF_ONEDNN_THREADPOOL_USE_CALLER_THREAD'] ??= '1';
   const runtime = { directory: locateTensorflow().directory, ...divideThreads(found, tensors, threads) };
@@ -143,6 +148,7 @@ export async function openResidentModel(options: ResidentModelOptions): Promise<
     thresholdHint: options.source === undefined ? missingThresholdHint(options.model) : importFirstHint(options.source),
     info: {
       ...{ name: recipe.name, source, sha256, inputShape, dimension, faces, threshold, valueRange },
+      resize: recipe.data.resize,
       ...(published !== undefined && { publishedThreshold: Number(published) }),
     },
     found,

@@ -46,7 +46,7 @@ export async function tryPictures(trainer: Pick<Trainer, 'embed'>, model: Recipe
 export async function tryModel({ model }: { readonly model: string }): Promise<string | null> {
   const found = findModel(model);
   const engine = { directory: locateTensorflow().directory, threads: 1 };
-  using network = await loadFrozen(found, await readEmbeddingTensors(found.path), engine);
+  using network = await loadFrozen(found, await readEmbeddingTensors(found), engine);
   // The graph for one image is the one that a loaded model starts with, which then finds its kernels in XLA's cache.
   return await tryPictures({ embed: (pixels, count) => network.embed(pixels, count, 1) }, found.recipe.model);
 }

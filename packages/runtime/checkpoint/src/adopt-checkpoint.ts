@@ -16,10 +16,7 @@ export async function adoptCheckpoint(directory: string, source: string, step: n
   const draft = join(directory, `.${name}.partial-${process.pid}`);
   try {
     await mkdir(draft, { recursive: true });
-    for (const file of CHECKPOINT_FILES) {
-      const [from, to] = [join(source, file), join(draft, file)];
-      await link(from, to).catch(() => copyFile(from, to).then(() => flushPath(to)));
-    }
+    for (const file of CHECKPOINT_FILES) await linkOrCopy(join(source, file), join(draft, file));
     await flushPath(draft);
     await rename(draft, join(directory, name));
     await flushPath(directory);
@@ -27,4 +24,9 @@ export async function adoptCheckpoint(directory: string, source: string, step: n
     await rm(draft, { recursive: true, force: true }).catch(() => undefined);
     throw new CheckpointWriteError(join(directory, name), error);
   }
+}
+
+/** Gives a file that is never changed in place a second name, or copies it where there are no hard links. */
+export async function linkOrCopy(from: string, to: string): Promise<void> {
+  await link(from, to).catch(() => copyFile(from, to).then(() => flushPath(to)));
 }

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -54,6 +54,20 @@ async function save(folder: RunFolder, content: CheckpointContent): Promise<Chec
   return await upload.finish(writeCheckpoint(upload.directory, content));
 }
 
+it('a resume moves a checkpoint that it cannot read out of reach of pruning', async () => {
+  const checkpoints = join(run, 'checkpoints');
+  await writeCheckpoint(checkpoints, contentOf(1));
+  const { path } = await writeCheckpoint(checkpoints, contentOf(2));
+  // Even root cannot open a link to itself.
+  rmSync(join(path, 'state.json'));
+  symlinkSync('state.json', join(path, 'state.json'));
+  const folder = runFolderClient(run, server());
+  expect((await folder.checkpointToResume(silent))?.path).toBe(join(checkpoints, 'step-000001'));
+  for (const step of [2, 3]) await save(folder, contentOf(step));
+  await folder.prune({ keepLast: 1 });
+  expect(stored()).toEqual(['latest', expect.stringMatching(/^step-000002\.unreadable/), 'step-000003']);
+});
+
 describe('without a shared disk', () => {
   it('a worker downloads the teacher, and rejects one that has changed', async () => {
     const files = { weights: join(run, 'teacher.safetensors'), recipe: join(run, 'teacher.yaml') };
@@ -68,6 +82,20 @@ describe('without a shared disk', () => {
     expect([existsSync(teacher.path), existsSync(files.weights)]).toEqual([false, true]);
     await writeFile(files.weights, 'other weights');
     await expect(worker.openTeacher(sha256)).rejects.toThrow(/teacher has changed/);
+  });
+
+  it.each(['', 'model.safetensors'])("a worker downloads a teacher that is a checkpoint's '%s'", async (name) => {
+    const { path: checkpoint } = await writeCheckpoint(join(root, 'coordinator/teacher'), large(3));
+    const sha256 = createHash('sha256')
+      .update(readFileSync(join(checkpoint, 'state.json')))
+      .digest('hex');
+    const teacher = () => ({ weights: join(checkpoint, name), recipe: '', checkpoint });
+    const worker = remoteWorker(runFolderServer({ runDirectory: run, resumePath: '', teacher }).answer);
+    await using local = await worker.openTeacher(sha256);
+    const folder = name === '' ? local.path : dirname(local.path);
+    expect([folder === checkpoint, local.recipe]).toEqual([false, large(3).recipe]);
+    expect(await readCheckpoint(folder)).toEqual(await readCheckpoint(checkpoint));
+    await expect(worker.openTeacher('0'.repeat(64))).rejects.toThrow(/teacher has changed/);
   });
 
   it('a checkpoint reaches the run folder in a bounded window, and another worker reads it back', async () => {

@@ -1,4 +1,5 @@
 import { type NamedTensor, scanSafetensors, type TensorMap } from '@circlet/checkpoint';
+import { locateModel, readModelTensors } from '@circlet/checkpoint/internal';
 import { numElements } from '@circlet/common';
 import type { OnnxGraph } from '@circlet/onnx';
 import { WeightsFormatError } from './errors.ts';
@@ -25,7 +26,8 @@ export interface WeightsFile {
 }
 
 /**
- * Reads a safetensors, PyTorch or ONNX file, and detects the format from its first bytes.
+ * Reads a safetensors, PyTorch or ONNX file, and detects the format from its first bytes. The folder of a Circlet
+ * checkpoint gives the weights that were validated, which are the EMA if it has one.
  *
  * @throws WeightsUnreadableError, WeightsFormatError, WeightsUnsupportedError; CheckpointDamagedError for a safetensors file
  * @example
@@ -39,7 +41,14 @@ export async function readWeights(source: WeightsSource): Promise<WeightsFile> {
     return { path, format, tensors, entry, metadata: {}, graph: null };
   }
   if (format === 'ONNX') return { path, format, ...(await readOnnx({ path, size, fetchBeside })) };
-  return { path, format, ...(await readSafetensors(path)), graph: null };
+  const model = typeof source === 'string' ? locateModel(source) : null;
+  const isCheckpointFolder = model !== null && model.source === model.checkpoint;
+  return {
+    path,
+    format,
+    ...(await (isCheckpointFolder ? readModelTensors(model) : readSafetensors(path))),
+    graph: null,
+  };
 }
 
 /** Merges the shards that `save_pretrained` writes for a large model. */

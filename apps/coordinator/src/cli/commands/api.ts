@@ -27,7 +27,8 @@ export const command: Command<Omit<TaskOptions<'api'>, 'model'> & { readonly mod
     taskCommand(async (context) => {
       const { index } = options;
       const model =
-        options.model ?? (index !== undefined && isIndex(index) ? await modelSource({ index }, true) : 'runs/latest');
+        options.model ??
+        (index !== undefined && isIndex(index) ? (await modelSource({ index }, true)).model : 'runs/latest');
       return runTask('api', { ...options, model }, context);
     }),
 };

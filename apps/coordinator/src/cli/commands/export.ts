@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
+import { rawWeightsNote } from '@circlet/checkpoint/internal';
 import { CIRCLET_VERSION, EXIT, UsageError } from '@circlet/common';
 import { type Threshold, thresholdMetadata, unfitWarning } from '@circlet/common/threshold';
 import { colourFile } from '@circlet/dashboard';
@@ -30,7 +31,7 @@ export const command: Command<ExportFlags> = {
   description:
     'Exports a model as ONNX, as a tfjs graph model for browsers, as a TensorFlow SavedModel, or as safetensors for PyTorch.',
   flags: [
-    { ...MODEL, help: 'Model file, or the folder or s3:// URL of the run that trained it' },
+    { ...MODEL, help: 'Model file, or the folder or s3:// URL of a run or checkpoint' },
     PLUGIN,
     { name: 'format', value: 'NAME', help: 'Output format: onnx, tfjs, savedmodel or safetensors', isRequired: true },
     { name: 'out', value: 'PATH', help: 'File to write, or folder for tfjs and savedmodel', isRequired: true },
@@ -59,7 +60,8 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
     throw new UsageError(`--format: expected onnx, tfjs, savedmodel or safetensors, got '${format}'`);
   }
   assertFlagsFitFormat(flags);
-  const { file, recipe } = storedModel(await localModel(model));
+  const found = storedModel(await localModel(model));
+  const { recipe } = found;
   mustBeDefined(recipe, await usePlugins(plugin), 'backbone', recipe.model.backbone);
   if (recipe.model.onnx !== undefined) assertKeepsGraph({ format, fold, names });
   // The weight readers are imported here, so that other commands start without them.
@@ -71,8 +73,8 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
   const onnxNetwork = weights.isOnnxBackbone(network) && names === undefined ? network : null;
   const defaultScheme = () => (isBuiltIn('backbone', recipe.model.backbone) ? usualNames(network.name) : 'circlet');
   const scheme = names === undefined ? defaultScheme() : oneOf('--names', names, WEIGHT_NAMES);
-  const { tensors } = await matchWeights(await readWeights(file), network, 'circlet');
-  const threshold = readModelThreshold(file);
+  const { tensors } = await matchWeights(await readWeights(found.source), network, 'circlet');
+  const threshold = readModelThreshold(found.path);
   const path = resolve(out);
   const { mustHavePage: assertPageIsBuilt, writePage } = await import('@circlet/embedder/page');
   if (page === true) assertPageIsBuilt();
@@ -102,6 +104,8 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
     }
   }
 
+  const rawNote = rawWeightsNote(found);
+  if (rawNote !== null) process.stdout.write(`${rawNote}\n`);
   printThreshold(threshold, model);
   const isForOtherLibrary = scheme !== 'circlet' || onnxNetwork !== null;
   const needsManualProjection = format === 'safetensors' && isForOtherLibrary && network.projection !== undefined;

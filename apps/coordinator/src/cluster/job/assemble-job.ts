@@ -24,8 +24,8 @@ import { driveMembership } from './membership-driver.ts';
 import { observeRun } from './observe-run.ts';
 import { LOG_FILE } from '../run-folder/file-names.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
-import { recipeFileOf } from '../settings/stored-model.ts';
-import { openRunDirectory } from './run-files.ts';
+import { type StoredModel, storedTeacher } from '../settings/stored-model.ts';
+import { openRunDirectory, withdrawScores } from './run-files.ts';
 import { runLedger } from './run-ledger.ts';
 
 /** The parts of a job that write to its run folder. */
@@ -77,7 +77,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3Fold
   // If the run is stored on S3, the mirror uploads the folder's files.
   const { runUrl } = membership.state.settings;
   const mirror = runUrl === undefined ? null : runMirror(folder, runUrl, s3FolderLock);
-  const files = serveRunFiles(options, folder, mirror);
+  const files = serveRunFiles(options, directory, mirror);
 
   const parts = { ...context, ...recorders, ...failoverParts, membership, live, plots, health, mirror };
   context.job = {
@@ -198,10 +198,22 @@ function watchForHangs(
 }
 
 /** Returns the server through which workers reach the run's files, and those of a distillation teacher. */
-function serveRunFiles({ recipe, resumePath }: JobOptions, folder: string, mirror: Job['mirror']): RunFolderServer {
-  const weights = recipe.teacher?.model;
-  const teacher = weights === undefined ? undefined : () => ({ weights, recipe: recipeFileOf(weights, '--teacher') });
-  return runFolderServer({ runDirectory: folder, resumePath, mirror, teacher });
+function serveRunFiles(
+  { recipe, resumePath }: JobOptions,
+  directory: Job['directory'],
+  mirror: Job['mirror'],
+): RunFolderServer {
+  let found: StoredModel | undefined;
+  const findTeacher = async ({ model, sha256 }: NonNullable<typeof recipe.teacher>) => {
+    found ??= await storedTeacher(model, sha256);
+    return { weights: found.source, recipe: found.recipeFile ?? '', checkpoint: found.checkpoint };
+  };
+  const teacher = recipe.teacher == null ? undefined : findTeacher.bind(null, recipe.teacher);
+  const onReplaceModel = (): void => {
+    // The mirror works in order, so the bucket gets the report before the model. The model's upload reports an outage.
+    if (withdrawScores(directory)) mirror?.saveAll().catch(() => undefined);
+  };
+  return runFolderServer({ runDirectory: directory.path, resumePath, mirror, teacher, onReplaceModel });
 }
 
 /** Returns the first state of elastic training, which is inherited if this coordinator replaces a killed one. */

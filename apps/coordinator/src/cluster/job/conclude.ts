@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { writeModelMetadata } from '@circlet/checkpoint';
@@ -46,16 +47,19 @@ export async function conclude(job: Job, outcome: Outcome, { waitForWorkers, sto
       if (observer.first !== null) throw new UsageError(outcome.message);
       throw new UsageError(options.explainRefusal?.(outcome.code, outcome.message) ?? outcome.message);
     case 'cancelled':
-      reporter.note(
-        'The run was stopped before the first step, ' +
-          `so nothing was trained${options.resumesInPlace === true ? '' : ' and nothing is kept'}.`,
-      );
+      reporter.note(`The run was stopped before the first step, so nothing was trained${whatIsKept(job)}.`);
       return EXIT.OK;
     case 'complete':
     case 'stopped':
       await publishReport(job, outcome, { waitForWorkers, stop });
       return EXIT.OK;
   }
+}
+
+function whatIsKept({ options, directory }: Job): string {
+  if (options.resumesInPlace === true) return '';
+  const firstModel = join(directory.path, MODEL);
+  return existsSync(firstModel) ? `. Its first model is kept in ${firstModel}` : ' and nothing is kept';
 }
 
 /** Builds the report of a run that has trained, writes it to the run folder, and shows it to the user. */
@@ -65,7 +69,8 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
   const { generation, settings } = job.membership.state;
   const { first: firstPlan } = observer;
   if (firstPlan === null) throw new RunFailedError('the workers finished without a plan; report this as a bug');
-  if (observer.heldOut?.choice?.hasPretrainedInput === true) adoptPretrainedInput(job);
+  const evaluation = outcome.finished.model?.evaluation ?? null;
+  if (evaluation?.choice?.hasPretrainedInput === true) adoptPretrainedInput(job);
   const report = buildReport({
     // The workers' hardware may have decided the recipe's precision since the start.
     recipe: parseStoredRecipe(settings.recipe),
@@ -76,11 +81,11 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
     finished: generation === 1 ? outcome.finished : { ...outcome.finished, trainSeconds: observer.trainSeconds },
     agreed: firstPlan,
     lastLoss: observer.last?.loss ?? null,
-    unseen: observer.heldOut,
+    unseen: evaluation,
     pretrained: observer.pretrained,
     trained: observer.trained,
     rawPixels: observer.rawPixels,
-    threshold: outcome.finished.complete ? await storeMetadata(job) : null,
+    threshold: outcome.finished.complete ? await storeMetadata(job, evaluation?.threshold?.json) : null,
     replicaDifferences: observer.replicaDifferences,
     stragglers: stragglers.seen,
     checkpoints: observer.checkpoints,
@@ -158,8 +163,10 @@ function writeTimeline({ timeline, directory, membership, reporter }: Job): void
  * Stores in the run's model what it was trained on and its calibrated threshold, the cosine from which two images count
  * as the same class. Returns that threshold. The weights are already saved, so a failure only warns.
  */
-async function storeMetadata({ observer, directory, mirror, reporter }: Job): Promise<Threshold | null> {
-  const json = observer.heldOut?.threshold?.json;
+async function storeMetadata(
+  { directory, mirror, reporter }: Job,
+  json: string | undefined,
+): Promise<Threshold | null> {
   let threshold: Threshold | null = null;
   try {
     threshold = json === undefined ? null : parseThreshold(json);

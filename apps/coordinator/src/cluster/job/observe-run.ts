@@ -52,8 +52,7 @@ export interface RunObserver {
   readonly trainSeconds: number;
   /** The last applied step. */
   readonly last: Progress | null;
-  /** The evaluations of the model that the run kept, the pretrained model, and a raw-pixel baseline. */
-  readonly heldOut: ControlBodies['evaluation'] | null;
+  /** The evaluations of the baselines. That of the run's own model comes with the workers' last message. */
   readonly pretrained: ControlBodies['evaluation'] | null;
   /** The last step's model has its own evaluation if the run kept the pretrained backbone. */
   readonly trained: ControlBodies['evaluation'] | null;
@@ -185,9 +184,6 @@ export function observeRun(
     replicaDifferences,
     get last() {
       return lastProgress;
-    },
-    get heldOut() {
-      return evaluations['unseen'] ?? null;
     },
     checkpoints,
     get refusedBatches() {

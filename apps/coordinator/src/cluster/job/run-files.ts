@@ -55,6 +55,21 @@ function reopen(directory: RunDirectory): RunDirectory {
   return directory;
 }
 
+/**
+ * Withdraws an earlier attempt's scores before its model is replaced, so that they never stand beside other weights,
+ * even if this attempt is killed before its own report. Returns whether the folder had any.
+ */
+export function withdrawScores(directory: RunDirectory): boolean {
+  const file = join(directory.path, 'report.json');
+  if (!existsSync(file)) return false;
+  rmSync(join(directory.path, 'report'), { recursive: true, force: true });
+  rmSync(join(directory.path, SUMMARY_FILE), { force: true });
+  const report = JSON.parse(readTextFile('the report of a run', file, MAX_REPORT_BYTES)) as object;
+  const withdrawn = { scores: null, threshold: null, modelStep: null, margins: undefined, candidates: undefined };
+  directory.write('report.json', `${JSON.stringify({ ...report, ...withdrawn }, null, 2)}\n`);
+  return true;
+}
+
 /** Writes recipe.yaml and run.json, and copies a resumed run's training record. */
 export function writeRunSettings(options: JobOptions, directory: RunDirectory): void {
   const { numWorkers, numShards, local, resumePath: checkpointPath, circletVersion, access } = options;

@@ -56,6 +56,7 @@ export async function runJob(
   );
   using ownLock = options.folderLock == null ? seizeLock(job.directory.path) : null;
   const folderLock = options.folderLock ?? ownLock;
+  void folderLock?.whenFailed.then(job.warn);
   // A job that takes the folder has workers of its own.
   folderLock?.whenLost.catch(() => job.workers?.kill());
   const locks = [prefixLock, folderLock].filter((lock) => lock != null);

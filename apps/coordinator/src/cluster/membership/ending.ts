@@ -57,7 +57,10 @@ export function concludeIfFinished(state: MembershipState): Decision {
   const hasUnfinishedMember = state.members.some(isInGeneration);
   const [first] = finalReports;
   if (first === undefined || hasUnfinishedMember) return { state, effects: [] };
-  const reportWithModel = finalReports.find(({ modelPath }) => modelPath !== '') ?? first;
+  const reportWithModel =
+    finalReports.find(({ model }) => model?.evaluation !== undefined) ??
+    finalReports.find(({ modelPath }) => modelPath !== '') ??
+    first;
   // Each rank lists the corrupt images of its own micro-batches, and two ranks may list the same image.
   const skippedImages = [...new Set(finalReports.flatMap((report) => report.skippedImages))].sort();
   const finished = { ...reportWithModel, skippedImages };

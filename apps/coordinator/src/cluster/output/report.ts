@@ -1,3 +1,4 @@
+import { checkpointName } from '@circlet/checkpoint';
 import { commandLine, duration, quotedPath, type Style } from '@circlet/common';
 import { formatScore, formatSpeed } from '@circlet/common/format';
 import { type Threshold, thresholdLines } from '@circlet/common/threshold';
@@ -33,7 +34,7 @@ export interface Report {
   readonly trainSeconds: number;
   readonly imagesPerSecond: number;
   readonly loss: number | null;
-  /** The metrics on held-out images. It is null if there are none or the run was stopped. */
+  /** The saved model's metrics on held-out images. A stopped run has them only if it validated that model on those images. */
   readonly scores: Readonly<Record<string, number>> | null;
   /** The metrics of the initial weights on the same images, if `validation.keepPretrained` had them evaluated. */
   readonly pretrained?: Readonly<Record<string, number>> | null;
@@ -60,8 +61,10 @@ export interface Report {
   readonly replicaDifferences: readonly ControlBodies['replicasDiffered'][];
   /** The path of the model file. */
   readonly model: string;
-  /** The step of the saved weights. It is earlier than the last if the best validation was kept. */
+  /** The step of the saved weights. It is earlier than the last if the best validation was kept, and 0 for the pretrained backbone. */
   readonly modelStep: number;
+  /** The step of the checkpoint with the best validation, or null if there is none. */
+  readonly bestStep?: number | null;
   /** This run's checkpoints. `leftOut` counts those skipped because the previous one was still being written. */
   readonly checkpoints: {
     readonly saved: number;
@@ -102,7 +105,7 @@ export interface ReportInputs {
   /** The plan that all ranks agreed on before training, such as the data's size and the first step. */
   readonly agreed: ControlBodies['ready'];
   readonly lastLoss: number | null;
-  /** The final evaluation on the held-out images. */
+  /** The evaluation of the saved model on the held-out images. */
   readonly unseen: ControlBodies['evaluation'] | null;
   readonly pretrained?: ControlBodies['evaluation'] | null;
   readonly trained?: ControlBodies['evaluation'] | null;
@@ -154,7 +157,8 @@ export function buildReport(inputs: ReportInputs): Report {
     conventions: testEvaluation?.conventions ?? [],
     replicaDifferences: inputs.replicaDifferences,
     model: finished.modelPath,
-    modelStep: testEvaluation?.step ?? finished.step,
+    modelStep: finished.model?.step ?? finished.step,
+    bestStep: finished.model?.bestStep || null,
     checkpoints: inputs.checkpoints,
     refusedBatches: inputs.refusedBatches,
     ...(inputs.warnings?.length ? { warnings: inputs.warnings } : {}),
@@ -187,18 +191,35 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   if (report.stragglers.length > 0) {
     lines.push('', style.bold('Stragglers that slowed all workers down'), ...report.stragglers.map(stragglerLine));
   }
-  const bestStepNote =
-    report.modelStep > 0 && report.modelStep < report.steps
-      ? ` (from step ${report.modelStep}, the best validation)`
-      : '';
   lines.push(...warningLines(report, style));
   lines.push(
     '',
-    `${style.bold('Model ')}  ${report.model}${bestStepNote}`,
+    `${style.bold('Model ')}  ${report.model}${modelStepNote(report)}`,
+    ...bestCheckpointLines(report, directory, style),
     `${style.bold('Report')}  ${page ?? `${directory}/report.json`}`,
     '',
   );
   return [...lines, ...nextCommandLines(report, directory)].join('\n');
+}
+
+/** Says which weights the model has, unless they are the last ones of a complete run. */
+function modelStepNote({ complete, steps, modelStep, bestStep }: Report): string {
+  if (complete) return modelStep > 0 && modelStep < steps ? ` (from step ${modelStep}, the best validation)` : '';
+  const resumes = `the run resumes from step ${steps}`;
+  if (modelStep === bestStep) return ` (from step ${modelStep}, the best validation; ${resumes})`;
+  if (modelStep < steps) return ` (the first model, from step 0, which no validation has beaten; ${resumes})`;
+  return ` (from step ${steps}, the last one)`;
+}
+
+/** Names the best checkpoint of a stopped run that could not make it its model. */
+function bestCheckpointLines(
+  { complete, modelStep, bestStep = null }: Report,
+  directory: string,
+  style: Style,
+): string[] {
+  if (complete || bestStep === null || bestStep === modelStep) return [];
+  const path = `${directory}/checkpoints/${checkpointName(bestStep)}`;
+  return [`${style.bold('Best  ')}  ${path} (step ${bestStep} had the best validation; --model takes this folder)`];
 }
 
 function scoreLines(report: Report, style: Style): string[] {

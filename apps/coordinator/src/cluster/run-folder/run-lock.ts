@@ -4,7 +4,7 @@ import { readFile, utimes } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { UsageError } from '@circlet/common';
+import { messageOf, UsageError } from '@circlet/common';
 import { processInfo } from '@circlet/common/system';
 import { SupersededError } from '../../errors.ts';
 import { LOCK_FILE } from './file-names.ts';
@@ -21,15 +21,16 @@ const STALE_HEARTBEATS = 10;
 export interface RunLock extends Disposable {
   /** Rejects with SupersededError if another job has taken the lock while this process was suspended. */
   readonly whenLost: Promise<never>;
+  /** Resolves with a warning for the user if the lock could not be taken or renewed. The run goes on without it. */
+  readonly whenFailed: Promise<string>;
 }
 
 /**
  * Locks a run folder, which it creates if necessary.
  *
- * @returns Null when the folder cannot be written, which the first write of the run reports.
  * @throws UsageError when a live coordinator holds the lock.
  */
-export async function lockRun(runDir: string, beatMs: number = HEARTBEAT_MS): Promise<RunLock | null> {
+export async function lockRun(runDir: string, beatMs: number = HEARTBEAT_MS): Promise<RunLock> {
   const file = join(resolve(runDir), LOCK_FILE);
   const newFolders: string[] = [];
   for (let at = dirname(file); !existsSync(at) && at !== dirname(at); at = dirname(at)) newFolders.push(at);
@@ -51,18 +52,18 @@ export async function lockRun(runDir: string, beatMs: number = HEARTBEAT_MS): Pr
     }
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    return null;
+    return failedLock(file, error);
   }
   return hold(file, text, beatMs, newFolders);
 }
 
-/** Locks a folder that this coordinator has just created or taken over. Returns null when it cannot be written. */
-export function seizeLock(folder: string): RunLock | null {
+/** Locks a folder that this coordinator has just created or taken over. */
+export function seizeLock(folder: string): RunLock {
   const [file, text] = [join(folder, LOCK_FILE), newLockText()];
   try {
     writeFileSync(file, text);
-  } catch {
-    return null;
+  } catch (error) {
+    return failedLock(file, error);
   }
   return hold(file, text, HEARTBEAT_MS, []);
 }
@@ -74,6 +75,15 @@ export async function assertNotRunningElsewhere(folder: string): Promise<void> {
   if (lock === null || localPidOf(lock.text) !== null) return;
   const holder = await liveHolder(file, HEARTBEAT_MS);
   if (holder !== null) throw new UsageError(`The run in ${folder} still has a coordinator, ${holder}. Stop it first.`);
+}
+
+function failedLock(file: string, error: unknown): RunLock {
+  const whenFailed = Promise.resolve(unlockedWarning(file, error));
+  return { whenLost: new Promise(() => undefined), whenFailed, [Symbol.dispose]: () => undefined };
+}
+
+function unlockedWarning(file: string, error: unknown): string {
+  return `The run cannot lock its folder ${dirname(file)}: ${messageOf(error)}. It continues, so make sure that no other job uses that folder.`;
 }
 
 function newLockText(): string {
@@ -96,6 +106,14 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
   const whenLost = new Promise<never>((_resolve, reject) => (onLost = reject));
   // This prevents an unhandled rejection before anything awaits the promise.
   whenLost.catch(() => undefined);
+  let onFailed: (warning: string) => void = () => undefined;
+  const whenFailed = new Promise<string>((resolve) => (onFailed = resolve));
+  let isReleased = false;
+  const onError = (error: unknown): void => {
+    // A run that ends without results removes its folder before it releases the lock.
+    const isFolderGone = (error as NodeJS.ErrnoException).code === 'ENOENT' && !existsSync(dirname(file));
+    if (!isReleased && !isFolderGone) onFailed(unlockedWarning(file, error));
+  };
   let lastBeatMs = Date.now();
   const beat = async (): Promise<void> => {
     const wasSuspended = Date.now() - lastBeatMs > STALE_HEARTBEATS * beatMs;
@@ -106,8 +124,9 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
     if (current === text) await utimes(file, new Date(), new Date());
     else if (current !== '') onLost(new SupersededError(holderOf(current)));
   };
-  const heartbeat = setInterval(() => void beat().catch(() => undefined), beatMs).unref();
+  const heartbeat = setInterval(() => void beat().catch(onError), beatMs).unref();
   const release = (): void => {
+    isReleased = true;
     clearInterval(heartbeat);
     process.off('exit', release);
     try {
@@ -118,7 +137,7 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
     }
   };
   process.on('exit', release);
-  return { whenLost, [Symbol.dispose]: release };
+  return { whenLost, whenFailed, [Symbol.dispose]: release };
 }
 
 /** Returns false when the file exists. */

@@ -1,33 +1,45 @@
-import { existsSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { fileDigest } from '@circlet/checkpoint';
+import { asPlainFile, checkpointRecipeText, locateModel, type ModelFiles } from '@circlet/checkpoint/internal';
 import { readTextFile, UsageError } from '@circlet/common';
 import { MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
+import { withPathsOfRun } from '@circlet/recipe/internal';
 
-export interface StoredModel {
-  readonly file: string;
-  /** The recipe that the run stored beside its model. */
+export interface StoredModel extends ModelFiles {
+  /** The recipe that the run or the checkpoint has stored. */
   readonly recipe: Recipe;
 }
 
-/** Finds the model that `--model` names, as a file or a run's folder. @throws UsageError, RecipeInvalidError */
+/** Finds the model that `--model` names, as a file or the folder of a run or checkpoint. @throws UsageError, RecipeInvalidError */
 export function storedModel(path: string, flag = '--model'): StoredModel {
-  const file = existsSync(path) && statSync(path).isDirectory() ? join(path, 'model.safetensors') : path;
-  if (!existsSync(file)) {
-    throw new UsageError(
-      `${flag}: expected a model file, found nothing at ${file}; a finished run has one, for example runs/latest/model.safetensors`,
-    );
-  }
-  return { file, recipe: parseStoredRecipe(readTextFile('a recipe', recipeFileOf(file, flag), MAX_RECIPE_BYTES)) };
+  return withRecipe(locateModel(path), flag);
 }
 
-/** Returns the path of a model file's recipe. @throws UsageError */
-export function recipeFileOf(file: string, flag: string): string {
-  // A checkpoint's model lies two folders below the run's recipe, in checkpoints/step-N/.
-  const recipe = [dirname(file), join(dirname(file), '../..')]
-    .map((folder) => join(folder, 'recipe.yaml'))
-    .find((candidate) => existsSync(candidate));
-  if (recipe === undefined) {
-    throw new UsageError(`${flag}: expected recipe.yaml beside ${file}. Copy it there from the run's folder.`);
+/**
+ * Finds a teacher. A checkpoint is pinned by the hash of its state.json. If the hash is that of its raw weights, an
+ * earlier release has pinned it, and the run goes on learning from those.
+ *
+ * @throws UsageError, RecipeInvalidError
+ */
+export async function storedTeacher(path: string, sha256: string | undefined): Promise<StoredModel> {
+  const files = locateModel(path);
+  const mayBeRaw = files.checkpoint !== null && sha256 !== undefined && existsSync(files.path);
+  const isRaw = mayBeRaw && (await fileDigest(files.path, /* fromDisk */ false)).sha256 === sha256;
+  return withRecipe(isRaw ? asPlainFile(files) : files, '--teacher');
+}
+
+function withRecipe(files: ModelFiles, flag: string): StoredModel {
+  const { path, checkpoint, recipeFile } = files;
+  if (!existsSync(path)) {
+    throw new UsageError(
+      `${flag}: expected a model file, found nothing at ${path}; a finished run has one, for example runs/latest/model.safetensors`,
+    );
   }
-  return recipe;
+  const ofRun = recipeFile === null ? null : parseStoredRecipe(readTextFile('a recipe', recipeFile, MAX_RECIPE_BYTES));
+  const recipe =
+    checkpoint === null ? ofRun : withPathsOfRun(parseStoredRecipe(checkpointRecipeText(checkpoint)), ofRun);
+  if (recipe === null) {
+    throw new UsageError(`${flag}: expected recipe.yaml beside ${path}. Copy it there from the run's folder.`);
+  }
+  return { ...files, recipe };
 }

@@ -2,14 +2,14 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
-import { DETECTOR_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
+import { DETECTOR_FILE, PRETRAINED_FOLDER, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { UsageError, writeWhole } from '@circlet/common';
 import { abandonedDrafts, keepAlive, ownerTag } from '@circlet/common/shared-cache';
 import { followLatest, rename } from '@circlet/common/system';
 import { LEDGER_FILE } from '@circlet/ledger';
 import { isS3Url, parseS3Url, PREFIX_LOCK, s3CacheFolder, s3Folder, type S3Folder } from '@circlet/storage';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
-import { checkpointsIn, isMirrored, MODEL } from './bucket-layout.ts';
+import { checkpointsIn, isMirrored, MANIFEST, MODEL, TENSOR_FILES } from './bucket-layout.ts';
 import { downloadCheckpoints } from './download-checkpoints.ts';
 
 // Commands work on local folders. These functions turn an s3:// URL into one.
@@ -59,22 +59,24 @@ export function workingFolder(runs: string, runDir: string): string {
   return isS3Url(runDir) ? localFolder(join(resolve(runs), 's3'), runDir) : runDir;
 }
 
-/** Downloads a model, named by its own URL or its run's, and the recipe beside it. @throws UsageError, StorageError */
+/** Downloads a model, named by its own URL or that of its run or checkpoint, and its recipe. @throws UsageError, StorageError */
 export async function localModel(path: string): Promise<string> {
   if (!isS3Url(path)) return followLatest(path);
   const { url } = parseS3Url(path);
   // The URL has the form RUN[/checkpoints/step-N][/FILE.safetensors].
-  const [, run = url, checkpoint = '', file = MODEL] =
+  const [, run = url, checkpoint = '', file] =
     /^(s3:\/\/.+?)(\/checkpoints\/step-\d+)?(?:\/([^/]+\.safetensors))?$/.exec(url) ?? [];
-  const name = `${checkpoint}/${file}`.slice('/'.length);
-  const folder = await cachedRun(run, (other) =>
-    [name, 'recipe.yaml', TRAINING_RECORD_FILE, DETECTOR_FILE].includes(other),
-  );
+  const nameOf = (each: string): string => `${checkpoint}/${each}`.slice('/'.length);
+  const name = nameOf(file ?? MODEL);
+  // A checkpoint's manifest has its recipe, and its optimizer's file has the EMA.
+  const ofCheckpoint = checkpoint === '' ? [] : [MANIFEST, ...(file === undefined ? TENSOR_FILES : [])].map(nameOf);
+  const wanted = [name, ...ofCheckpoint, 'recipe.yaml', TRAINING_RECORD_FILE, DETECTOR_FILE];
+  const folder = await cachedRun(run, (other) => wanted.includes(other));
   for (const needed of [name, 'recipe.yaml']) {
     if (existsSync(join(folder, needed))) continue;
     throw new UsageError(`--model: expected a finished run or its model, found nothing at ${run}/${needed}`);
   }
-  return join(folder, name);
+  return join(folder, checkpoint !== '' && file === undefined ? checkpoint : name);
 }
 
 /** Downloads a run without its checkpoints. @throws UsageError, StorageError */
@@ -98,7 +100,11 @@ function localFolder(root: string, url: string): string {
 
 /** Tells whether a file is one of the small ones that describe a run, such as its recipe, events and curves. */
 function describesRun(name: string): boolean {
-  return isMirrored(name) && name !== MODEL && !name.startsWith('report/');
+  return isMirrored(name) && name !== MODEL && !name.startsWith('report/') && !isPretrained(name);
+}
+
+function isPretrained(name: string): boolean {
+  return isMirrored(name) && name.startsWith(`${PRETRAINED_FOLDER}/`);
 }
 
 /** Keeps the wanted files in the user's cache, and downloads only those whose ETag has changed. */
@@ -142,7 +148,8 @@ async function downloadToResume(path: string, root: string, warn: Warn): Promise
   if (!existsSync(folder)) {
     await fillFolder(folder, async (draft) => {
       await downloadCheckpoints(bucket, objects, draft, warn, checkpoint);
-      for (const { name } of objects) if (describesRun(name)) await bucket.download(name, join(draft, name));
+      for (const { name } of objects)
+        if (describesRun(name) || isPretrained(name)) await bucket.download(name, join(draft, name));
     });
   }
   return checkpoint === undefined ? folder : join(folder, checkpoint);

@@ -35,9 +35,20 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
     remove: (name) => confirm().then(() => unguarded.remove(name)),
   };
   /** The size and modification time that each file had when it was uploaded. */
-  const uploaded = new Map<string, string>();
+  const uploaded = new Map<string, string | null>();
   const localCheckpoints = (): Promise<CheckpointReference[]> => listCheckpoints(checkpointFolder(runDirectory));
   const bucketCheckpoints = async (): Promise<BucketCheckpoint[]> => checkpointsIn(await bucket.list('checkpoints/'));
+
+  /** Uploads a file, and remembers which version of it that was. */
+  async function upload(name: string, version: string | null): Promise<void> {
+    await bucket.upload(join(runDirectory, name), name);
+    uploaded.set(name, version);
+  }
+
+  async function versionOf(name: string): Promise<string | null> {
+    const stats = await stat(join(runDirectory, name)).catch(() => null);
+    return stats?.isFile() === true ? `${stats.size} ${stats.mtimeMs}` : null;
+  }
 
   /** Uploads the changed records, such as the recipe, logs and report. `saveFile` uploads the model instead. */
   async function saveRecords(): Promise<void> {
@@ -49,11 +60,8 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
     const names = found.filter((name) => isMirrored(name) && name !== MODEL);
     // report.json says that the run has ended, so it follows the files that it describes.
     for (const name of names.sort((a, b) => Number(a === 'report.json') - Number(b === 'report.json'))) {
-      const stats = await stat(join(runDirectory, name)).catch(() => null);
-      const version = `${stats?.size} ${stats?.mtimeMs}`;
-      if (stats?.isFile() !== true || uploaded.get(name) === version) continue;
-      await bucket.upload(join(runDirectory, name), name);
-      uploaded.set(name, version);
+      const version = await versionOf(name);
+      if (version !== null && uploaded.get(name) !== version) await upload(name, version);
     }
   }
 
@@ -97,7 +105,7 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
   const saveMissing = (): Promise<void> => save((_step, isUploaded) => !isUploaded);
   return {
     url: bucket.url,
-    saveFile: (name) => enqueue(() => bucket.upload(join(runDirectory, name), name)),
+    saveFile: (name) => enqueue(async () => upload(name, await versionOf(name))),
     saveCheckpoint: (wanted) => enqueue(() => save((step) => step === wanted)),
     saveAll: () => enqueue(saveMissing),
     steps: () => enqueue(async () => (await bucketCheckpoints()).map(({ step }) => step)),

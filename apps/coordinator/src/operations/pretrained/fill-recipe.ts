@@ -3,6 +3,7 @@
 // from an earlier run's recipe, an ONNX file or a config.json. A bare PyTorch file has none.
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, sep } from 'node:path';
+import { locateModel } from '@circlet/checkpoint/internal';
 import { expandHome, UsageError } from '@circlet/common';
 import { isBuiltIn, readYaml, type Recipe, resolveAliases, type WrittenRecipe } from '@circlet/recipe';
 import { hubUrlOf, isHubUrl, parseHubUrl } from '@circlet/storage';
@@ -14,6 +15,7 @@ import {
   writtenRecipeOf,
 } from '../../cluster/settings/effective-recipe.ts';
 import { flagValues, type RecipeFlags } from '../../cluster/settings/recipe-overrides.ts';
+import { storedModel } from '../../cluster/settings/stored-model.ts';
 import { needsExport } from './export-lines.ts';
 import { keptModelKeys, type RecipeInput, withGraph, withOnnxFile } from './fill-graph.ts';
 import { filledRecipe, type Mapping, mappingOf, reportDifferences } from './fill-keys.ts';
@@ -172,14 +174,15 @@ function assertSameOutput(wanted: unknown, { model }: Recipe): void {
   );
 }
 
-/** Returns the recipe of a run with an ONNX backbone, given its folder or a model file in it. Other weights give null. */
+/** Returns the recipe of a run with an ONNX backbone, given its folder, its model file or a checkpoint. Other weights give null. */
 function recipeOfOnnxRun(path: string): Recipe | null {
-  const folder = basename(path) === 'model.safetensors' ? dirname(path) : path;
-  // A checkpoint lies two folders below its run's recipe.
-  const folders = basename(dirname(folder)) === 'checkpoints' ? [folder, join(folder, '../..')] : [folder];
-  const recipe = folders.map((each) => join(each, 'recipe.yaml')).find((each) => existsSync(each));
+  if (locateModel(path).checkpoint !== null) {
+    const { recipe } = storedModel(path, '--pretrained');
+    return recipe.model.backbone === 'onnx' ? recipe : null;
+  }
+  const recipe = join(basename(path) === 'model.safetensors' ? dirname(path) : path, 'recipe.yaml');
   // Other programs write files of this name too.
-  return recipe !== undefined && /^ +backbone: onnx$/m.test(recipeText(recipe)) ? readStoredRecipe(recipe) : null;
+  return existsSync(recipe) && /^ +backbone: onnx$/m.test(recipeText(recipe)) ? readStoredRecipe(recipe) : null;
 }
 
 /** Tells whether a user's name stands for the weights that a recipe has stored. The hub may have changed since. */

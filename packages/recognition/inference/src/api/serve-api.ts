@@ -12,7 +12,7 @@ import { openResidentModel } from '../resident-model.ts';
 import { modelEndpoints } from './endpoints.ts';
 import { indexEndpoints } from './index-endpoints.ts';
 import { apiMetrics } from './instruments.ts';
-import { isEditable, openServedIndex } from './served-index.ts';
+import { isEditable, openServedIndex, storedModelHash } from './served-index.ts';
 import { startApiServer } from './server.ts';
 import { thumbnails } from './thumbnails.ts';
 
@@ -69,7 +69,11 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
     metrics.batchImages.observe(numImages);
     metrics.batchSeconds.observe(seconds);
   };
-  await using model = await openResidentModel({ ...options, onBatch });
+  await using model = await openResidentModel({
+    ...options,
+    onBatch,
+    storedHash: await storedModelHash(options.index),
+  });
   model.found.caveats.forEach(warn);
   const { name, sha256, inputShape, dimension, faces, threshold } = model.info;
   const indexOptions = { print, stream, outsideLinks: options.outsideLinks === true, classLevel: options.classLevel };

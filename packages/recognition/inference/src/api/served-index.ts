@@ -2,6 +2,7 @@ import { existsSync, readdirSync, statSync } from 'node:fs';
 import { type ImageIndex, type Index, type IndexModel, isIndex, openIndex } from '@circlet/index';
 import { trainedLabels } from '@circlet/training/record';
 import { batcher } from '../batcher.ts';
+import { embeddingFiles, readAbout } from '../embed/about.ts';
 import type { EmbedDependencies } from '../embed/embed.ts';
 import { maybeLayoutOf } from '../embed/layout.ts';
 import type { LinkFlags } from '../embed/open-images.ts';
@@ -17,6 +18,18 @@ export interface ReadOnlyGallery extends Index<Neighbour> {
 
 /** A search needs no compiled graph, so it takes any number of queries up to 32. */
 const SEARCH_BATCH_SIZES = Array.from({ length: 32 }, (_, at) => 32 - at);
+
+/** Returns the hash of the model that made what `--index` names, if that is stored. `openServedIndex` reports any fault. */
+export async function storedModelHash(location: string | undefined): Promise<string | undefined> {
+  if (location === undefined) return undefined;
+  try {
+    if (!isIndex(location)) return readAbout(embeddingFiles(location).about).model.sha256;
+    await using index = await openIndex(location);
+    return index.model.sha256;
+  } catch {
+    return undefined;
+  }
+}
 
 /** Opens what `--index` names. A missing or empty folder becomes a new index. @throws IndexError, and as `loadResidentEmbeddings` */
 export async function openServedIndex(

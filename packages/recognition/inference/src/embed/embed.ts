@@ -12,7 +12,7 @@ import { pluginOptionsOf, rememberedLabels } from '@circlet/training/loader';
 import { optionalInteger } from '../integer-flag.ts';
 import {
   type EmbeddingTensors,
-  findModel,
+  findModelOfEmbeddings,
   type FoundModel,
   hashWithoutPlugin,
   loadModel,
@@ -27,7 +27,13 @@ import { jsonLines } from './json-lines.ts';
 import { layoutOf } from './layout.ts';
 import { dataKind, type LinkFlags, openImages, absoluteSource } from './open-images.ts';
 import { type EmbedProgress, rateText, withProgress } from './progress-line.ts';
-import { withWriteErrors, openEmbeddings, readerVersionOfOutput, type UnfinishedEmbeddings } from './unfinished.ts';
+import {
+  withWriteErrors,
+  openEmbeddings,
+  readerVersionOfOutput,
+  settingsOfOutput,
+  type UnfinishedEmbeddings,
+} from './unfinished.ts';
 import { readDigests, type ReadImages, updatedBlocks } from './updated-blocks.ts';
 
 export type { EmbedProgress };
@@ -86,7 +92,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   const kind = dataKind(flags.kind);
   const threads = optionalInteger('--threads', flags.threads, 1);
   const brokenLimit = optionalInteger('--max-broken', flags.maxBroken, 0);
-  const model = findModel(flags.model, flags);
+  const model = await findModelOfEmbeddings(flags.model, flags, (await settingsOfOutput(flags.output))?.model.sha256);
   const { recipe } = model;
   const { directory } = locateTensorflow();
   // A resumed output must list and decode its images by the same version of the rules that it was begun with.
@@ -99,7 +105,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
 
   const { name, fingerprint } = dataset;
   const numImages = dataset.items.length;
-  const tensors = await readEmbeddingTensors(model.path);
+  const tensors = await readEmbeddingTensors(model);
   const images = await readDigests(dataset, stream);
   const identity = { fingerprint, content: images.content, decoding: dataset.locate(0).decoding };
   const settings: EmbeddingSettings = {
@@ -108,7 +114,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
     unitLength: flags.raw !== true,
     mirrored: flags.flip === true,
     precision: recipe.precision,
-    model: { sha256: modelHash(recipe, tensors), path: resolve(model.path) },
+    model: { sha256: modelHash(recipe, tensors), path: resolve(model.source) },
     data: { name, path: absoluteSource(flags.images), kind, ...identity, readerVersion, labels, images: numImages },
   };
   const maxBroken = brokenLimit ?? recipe.data.maxBroken;

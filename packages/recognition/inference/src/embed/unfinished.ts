@@ -71,12 +71,17 @@ export async function openEmbeddings(
 }
 
 /** Returns the version of the image decoding rules that an output was begun with, or the newest for a new output. */
-export function readerVersionOfOutput(output: string): Promise<ReaderVersion> {
+export async function readerVersionOfOutput(output: string): Promise<ReaderVersion> {
+  const settings = await settingsOfOutput(output);
+  return settings === null ? READER_VERSION : (settings.data.readerVersion ?? 1);
+}
+
+/** Returns the settings of a finished or unfinished output, or null if it is new. */
+export function settingsOfOutput(output: string): Promise<EmbeddingSettings | null> {
   const files = embeddingFiles(output);
   return withWriteErrors(output, () => {
     const isFinished = existsSync(files.embeddings) && existsSync(files.about);
-    const settings = readProgress(files)?.settings ?? (isFinished ? readAbout(files.about) : null);
-    return Promise.resolve(settings === null ? READER_VERSION : (settings.data.readerVersion ?? 1));
+    return Promise.resolve(readProgress(files)?.settings ?? (isFinished ? readAbout(files.about) : null));
   });
 }
 

@@ -1,7 +1,7 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { readModelThreshold, writeModelThreshold } from '@circlet/checkpoint';
-import { WorkerUsageError } from '@circlet/common';
+import { commandLine, WorkerUsageError } from '@circlet/common';
 import type { Threshold } from '@circlet/common/threshold';
 import type { DatasetPairs, ImageDataset, Item } from '@circlet/data';
 import { calibrateThreshold, calibrateThresholdOnPairs } from '@circlet/evaluation';
@@ -71,7 +71,7 @@ export function assertCalibratable(
   // Only a checkpoint's folder has a state.json.
   if (existsSync(join(dirname(model), 'state.json'))) {
     throw new WorkerUsageError(
-      `--save-threshold would break the checksum of the checkpoint ${dirname(model)}. Copy its model.safetensors and the run's recipe.yaml to a new folder, and name that with --model.`,
+      `--save-threshold would break the checksum of the checkpoint ${dirname(model)}. Make a model of it with: ${commandLine('import')} --weights=${dirname(model)} --out=FOLDER`,
     );
   }
   // `heldOut` is true for unseen classes, false for trained ones, and null if that is unknown.

@@ -56,7 +56,7 @@ export async function checkLabels(options: LabelCheckOptions, terminal: Progress
   const skipped = new Set(options.skipped);
   const items = Int32Array.from(dataset.items.keys()).filter((item) => !skipped.has(item));
   const { directory } = locateTensorflow();
-  await using trainer = await loadModel(model, await readEmbeddingTensors(model.path), { directory, threads });
+  await using trainer = await loadModel(model, await readEmbeddingTensors(model), { directory, threads });
   const { seed, data, model: network } = model.recipe;
   const dimension = network.embeddingDimension;
   const settings = { shape: shapeOf(model.recipe), seed, resize: data.resize, prefetch: 0, maxBroken: items.length };

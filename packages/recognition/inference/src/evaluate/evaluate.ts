@@ -109,7 +109,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   if (options.curve !== undefined) writeCurve(options.curve, undefined);
   const plan = await withoutCopies(planWithCopies, model, options);
 
-  const tensors = await readEmbeddingTensors(model.path);
+  const tensors = await readEmbeddingTensors(model);
   await using trainer = await loadModel(model, tensors, { directory, threads });
   const { resize, maxBroken } = recipe.data;
   // A face model first detects the faces. It searches all images if scoring embeds more, such as distractors.
@@ -197,7 +197,7 @@ async function report(
   const scoresWithConventions = { ...scores, conventions: { ...scores.conventions, embedding, copies: copyRule } };
   if (options.curve !== undefined) writeCurve(options.curve, curve as RocCurve | undefined);
   const subject = {
-    model: resolve(model.path),
+    model: resolve(model.source),
     data: dataset.name,
     images: items_N.length,
     classes: new Set(labelsOf(dataset, items)).size,

@@ -13,8 +13,9 @@ import { MAX_SEARCH_RESULTS } from '../limits.ts';
 import {
   type EmbeddingTensors,
   findModel,
+  findModelOfEmbeddings,
   type FoundModel,
-  hashWithoutPlugin,
+  hasHash,
   type LoadedNetwork,
   loadModel,
   modelHash,
@@ -94,9 +95,10 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
 
 async function searchEmbeddingsFile(index: EmbeddingsFile, request: Search): Promise<SearchResults> {
   const { flags } = request;
-  const model = findModel(flags.model ?? index.about.model.path, flags);
+  const { path, sha256 } = index.about.model;
+  const model = await findModelOfEmbeddings(flags.model ?? path, flags, sha256);
   model.caveats.forEach((caveat) => request.print(caveat));
-  const tensors = await readEmbeddingTensors(model.path);
+  const tensors = await readEmbeddingTensors(model);
   mustHaveMade(index, model, tensors); // This throws if another model made the index.
   await using images = flags.gallery === undefined ? null : await imagesOf(index, flags, model);
   await using network = await startModel(model, tensors, request);
@@ -117,7 +119,7 @@ async function embedAndSearchImages(request: Search): Promise<SearchResults> {
     classLevel: flags.classLevel ?? rememberedLabels(model.recipe.data).classLevel,
   });
   images.caveats.forEach((caveat) => print(`${images.name}: ${caveat}`));
-  const tensors = await readEmbeddingTensors(model.path);
+  const tensors = await readEmbeddingTensors(model);
   await using network = await startModel(model, tensors, request);
   const index = await embedIndex(flags.index, images, { model, tensors, trainer: network, print, stream });
   return await runQueries(index, images, { recipe: model.recipe, trainer: network }, request);
@@ -158,13 +160,11 @@ async function runQueries(
 
 /** Cosines between two models' embeddings mean nothing. @throws WorkerUsageError unless this model made the index */
 export function mustHaveMade({ about, path }: EmbeddingsFile, model: FoundModel, tensors: EmbeddingTensors): void {
+  if (hasHash(model.recipe, tensors, about.model.sha256)) return;
   const hash = modelHash(model.recipe, tensors);
-  if (hash === about.model.sha256) return;
-  // Older files hold a hash that leaves out a plugin's source.
-  if (hashWithoutPlugin(model.recipe, tensors) === about.model.sha256) return;
   const short = (sha256: string): string => sha256.slice(0, 12);
   throw new WorkerUsageError(
-    `--model: ${path} was made by model ${short(about.model.sha256)} (then at ${about.model.path}), not by model ${short(hash)} (at ${model.path}); use the original model, or embed the images again with this one`,
+    `--model: ${path} was made by model ${short(about.model.sha256)} (then at ${about.model.path}), not by model ${short(hash)} (at ${model.source}); use the original model, or embed the images again with this one`,
   );
 }
 

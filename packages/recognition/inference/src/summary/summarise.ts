@@ -47,7 +47,7 @@ export async function summarise(options: SummariseOptions): Promise<void> {
   const model = findModel(options.model);
   const { recipe } = model;
   const { seed, data } = recipe;
-  const tensors = await readEmbeddingTensors(model.path);
+  const tensors = await readEmbeddingTensors(model);
   const engineOptions = { directory: locateTensorflow().directory, threads };
 
   // Choose the images, and open a loader for them.

@@ -16,8 +16,16 @@ export type FileOperation =
   | 'read'
   /** Reads one chunk of the run's face detector. */
   | 'detector'
-  /** Reads one chunk of the teacher's `weights` or `recipe`, as `name` says. */
+  /** Reads one chunk of the teacher's `weights` or `recipe`, or of a file of its checkpoint, as `name` says. */
   | 'teacher'
+  /** Reads one chunk of the run's copy of its pretrained weights. */
+  | 'pretrained'
+  /** Announces that the run's model is about to be replaced, so that no scores of the old one stay beside it. */
+  | 'replaceModel'
+  /** Copies the run's model to `FIRST_MODEL_FILE`, and answers with its `sha256`. */
+  | 'copyFirstModel'
+  /** Makes the first model, which has `sha256`, the run's model again. */
+  | 'restoreFirstModel'
   /** Starts the upload of the checkpoint of `step`. */
   | 'begin'
   /** Writes one chunk of the file `name`. */
@@ -75,8 +83,16 @@ export const TRAINING_RECORD_FILE = 'trained-on.json';
 /** A model, a run or a prepared set that aligns faces keeps its detector in this file of its folder. */
 export const DETECTOR_FILE = 'detector.onnx';
 
-/** A run that may keep another run's model as its own has a copy of that model in this folder. */
+export const MODEL_FILE = 'model.safetensors';
+
+/** A run that may keep its pretrained model has the next two files in this folder. A resumed run inherits them. */
 export const PRETRAINED_FOLDER = 'pretrained';
+
+/** The weights that the run started from. */
+export const PRETRAINED_FILE = 'pretrained/model.safetensors';
+
+/** The model that the run saved before its first step. */
+export const FIRST_MODEL_FILE = 'pretrained/first-model.safetensors';
 
 /** This file of a run's folder lists the photos that show no face, or several. */
 export const DOUBTFUL_FACES_FILE = 'doubtful-faces.json';

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { mkdir, open, rm, rmdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import {
   checkpointFolder,
   checkpointName,
@@ -17,12 +17,16 @@ import {
   RemoteCheckpointError,
 } from '../errors.ts';
 import { fileDigest } from '../file-digest.ts';
+import { readCheckpointState } from '../read-checkpoint.ts';
 import {
   CHECKPOINT_FILES,
   CHUNK_BYTES,
   type FileAnswer,
   type FileOperation,
   type FileRequest,
+  FIRST_MODEL_FILE,
+  MODEL_FILE,
+  PRETRAINED_FILE,
   probeName,
 } from './messages.ts';
 
@@ -37,7 +41,7 @@ export interface RunFolder {
   /** Starts a checkpoint. From then on, another worker's `checkpointToResume` cancels it. */
   beginCheckpoint(step: number): Promise<CheckpointUpload>;
   /**
-   * Stores one file at the top of the run folder.
+   * Stores one file of the run folder that is not part of a checkpoint.
    *
    * @param write - Writes the file at the path that it is given. It is always called.
    * @param signal - Cancels the upload.
@@ -49,6 +53,12 @@ export interface RunFolder {
   readDetector(): Promise<Uint8Array>;
   /** Returns the distillation teacher's recipe and weights, which are downloaded unless this host has the same file. */
   openTeacher(sha256: string | undefined): Promise<LocalCheckpoint & { readonly recipe: string }>;
+  /** Returns the run's copy of its pretrained weights, which may be missing. It is downloaded unless the disk is shared. */
+  openPretrained(signal?: AbortSignal): Promise<LocalCheckpoint>;
+  /** Keeps a copy of the run's present model as its first model, and returns the file's SHA-256. */
+  copyFirstModel(log: Logger, signal?: AbortSignal): Promise<string>;
+  /** Makes the first model the run's model again, without a download. Returns what `saveFile` does. @throws CheckpointError */
+  restoreFirstModel(sha256: string, signal?: AbortSignal): Promise<string>;
   /** Removes old checkpoints. */
   prune(retention: RetentionOptions): Promise<void>;
   /**
@@ -57,10 +67,7 @@ export interface RunFolder {
    *
    * @returns Null if training starts from the beginning.
    */
-  checkpointToResume(
-    log: (level: 'note' | 'warn', text: string) => void,
-    options?: DownloadOptions,
-  ): Promise<LocalCheckpoint | null>;
+  checkpointToResume(log: Logger, options?: DownloadOptions): Promise<LocalCheckpoint | null>;
   /** Opens the checkpoint of a step, from this run or one that it resumed. @throws CheckpointError */
   openCheckpoint(step: number, options?: DownloadOptions): Promise<LocalCheckpoint>;
   /**
@@ -93,7 +100,11 @@ export interface DownloadOptions {
   readonly signal?: AbortSignal;
   /** Receives the downloaded fraction, from 0 to 1. */
   readonly onProgress?: (fraction: number) => void;
+  /** With false, a checkpoint that this host does not see is an error. The default is true. */
+  readonly mayDownload?: boolean;
 }
+
+type Logger = (level: 'note' | 'warn', text: string) => void;
 
 type RequestFields = Omit<FileRequest, 'operation'>;
 type RequestFunction = (operation: FileOperation, fields?: RequestFields) => Promise<FileAnswer>;
@@ -129,6 +140,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     });
     return `${url}/${relativePath}`;
   };
+  const announceModel = async (): Promise<void> => void (await request('replaceModel').catch(() => undefined));
   const throwUnreadable = (error: unknown): never => {
     const { code = '' } = error as NodeJS.ErrnoException;
     // Only errors of a file system, such as ENOSPC, lack an explanation.
@@ -183,6 +195,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     },
     async saveFile(name, write, signal) {
       const saved = join(path, name);
+      if (name === MODEL_FILE) await announceModel();
       if ((await storage()).isShared) {
         await write(saved);
         return await mirror(name, { name }, signal);
@@ -202,24 +215,27 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       return await mirror(name, { name }, signal);
     },
     readDetector: () => readWhole((offset) => request('detector', { offset })),
-    async openTeacher(sha256) {
-      const recipe = (await readWhole((offset) => request('teacher', { name: 'recipe', offset }))).toString();
-      const read = (offset: number): Promise<FileAnswer> => request('teacher', { name: 'weights', offset });
-      const { path: remotePath = '', sizes: [size = 0] = [] } = await read(0);
-      const hasTeacherHash = async (file: string): Promise<boolean> =>
-        (await sha256Of(file).catch(() => undefined)) === sha256;
-      if (await hasTeacherHash(remotePath))
-        return { path: remotePath, recipe, [Symbol.asyncDispose]: () => Promise.resolve() };
-      const staging = await stagingFolder();
-      const copy = join(staging.path, 'teacher.safetensors');
-      try {
-        await downloadFile(copy, size, read);
-        if (await hasTeacherHash(copy)) return { ...staging, path: copy, recipe };
-        throw new CheckpointDamagedError(remotePath, 'the teacher has changed since the run began');
-      } catch (error) {
-        await staging[Symbol.asyncDispose]();
-        throw error;
-      }
+    openTeacher: (sha256) => openTeacher(request, sha256),
+    async openPretrained(signal) {
+      if ((await storage()).isShared) return inPlace(join(path, PRETRAINED_FILE));
+      const read = (offset: number): Promise<FileAnswer> => abortable(request, signal)('pretrained', { offset });
+      const { sizes: [size = 0] = [] } = await read(0);
+      return await intoStaging(async (folder) => {
+        await downloadFile(join(folder, MODEL_FILE), size, read);
+        return join(folder, MODEL_FILE);
+      });
+    },
+    async copyFirstModel(log, signal) {
+      const { sha256 = '', notes = [] } = await abortable(request, signal)('copyFirstModel');
+      notes.forEach(({ text }) => log('warn', text));
+      // If this upload fails, the next checkpoint's upload repeats it.
+      await mirror(FIRST_MODEL_FILE, { name: FIRST_MODEL_FILE }, signal).catch(() => signal?.throwIfAborted());
+      return sha256;
+    },
+    async restoreFirstModel(sha256, signal) {
+      await announceModel();
+      await abortable(request, signal)('restoreFirstModel', { sha256 });
+      return await mirror(MODEL_FILE, { name: MODEL_FILE }, signal);
     },
     async prune(retention) {
       const { isShared, url } = await storage();
@@ -239,6 +255,35 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
         .then((found) => localCopy(found, request, options))
         .catch(throwUnreadable),
   };
+}
+
+async function openTeacher(request: RequestFunction, sha256: string | undefined): ReturnType<RunFolder['openTeacher']> {
+  const read = (offset: number): Promise<FileAnswer> => request('teacher', { name: 'weights', offset });
+  const { path = '', sizes = [] } = await read(0);
+  const hasTeacherHash = async (file: string): Promise<boolean> => (await sha256Of(file).catch(() => null)) === sha256;
+  const changed = new CheckpointDamagedError(path, 'the teacher has changed since the run began');
+  if (sizes.length < CHECKPOINT_FILES.length) {
+    const recipe = (await readWhole((offset) => request('teacher', { name: 'recipe', offset }))).toString();
+    if (await hasTeacherHash(path)) return { ...inPlace(path), recipe };
+    const download = async (folder: string): Promise<string> => {
+      const copy = join(folder, 'teacher.safetensors');
+      await downloadFile(copy, sizes[0] ?? 0, read);
+      if (await hasTeacherHash(copy)) return copy;
+      throw changed;
+    };
+    return { ...(await intoStaging(download)), recipe };
+  }
+  const isRaw = path.endsWith(MODEL_FILE);
+  const found = { path: isRaw ? dirname(path) : path, sha256: sha256 ?? '', sizes };
+  const local = await localCopy(found, (_read, fields) => request('teacher', fields), {});
+  try {
+    if (!(await hasTeacherHash(join(local.path, 'state.json')))) throw changed;
+    const { recipe } = await readCheckpointState(local.path);
+    return { ...local, path: isRaw ? join(local.path, MODEL_FILE) : local.path, recipe };
+  } catch (error) {
+    await local[Symbol.asyncDispose]();
+    throw error;
+  }
 }
 
 /** Tests for a shared disk by making a folder that the coordinator looks for. `url` is the run's S3 URL, or empty. */
@@ -287,6 +332,21 @@ async function stagingFolder(): Promise<LocalCheckpoint> {
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }).catch(() => undefined) };
 }
 
+/** Has `download` fill a temporary folder, and returns the path that it returns. A failure removes the folder. */
+async function intoStaging(download: (folder: string) => Promise<string>): Promise<LocalCheckpoint> {
+  const staging = await stagingFolder();
+  try {
+    return { ...staging, path: await download(staging.path) };
+  } catch (error) {
+    await staging[Symbol.asyncDispose]();
+    throw error;
+  }
+}
+
+function inPlace(path: string): LocalCheckpoint {
+  return { path, [Symbol.asyncDispose]: () => Promise.resolve() };
+}
+
 async function uploadFile(path: string, target: RequestFields, request: RequestFunction): Promise<void> {
   await using file = await open(path, 'r');
   await forEachChunk((await file.stat()).size, async (offset) => {
@@ -299,27 +359,24 @@ async function uploadFile(path: string, target: RequestFields, request: RequestF
 async function localCopy(
   { path = '', step = 0, sha256, sizes = [] }: FileAnswer,
   request: RequestFunction,
-  { signal, onProgress }: DownloadOptions,
+  { signal, onProgress, mayDownload = true }: DownloadOptions,
 ): Promise<LocalCheckpoint> {
   const localHash = await sha256Of(join(path, 'state.json')).catch(() => null);
-  if (localHash !== null && localHash === sha256) return { path, [Symbol.asyncDispose]: () => Promise.resolve() };
-  const staging = await stagingFolder();
+  if (localHash !== null && localHash === sha256) return inPlace(path);
+  if (!mayDownload) throw new Error(`${path} is on the coordinator's disk, and there is no time to download it`);
   const totalBytes = sizes.reduce((sum, size) => sum + size, 0);
   let doneBytes = 0;
-  try {
+  return await intoStaging(async (folder) => {
     for (const [index, name] of CHECKPOINT_FILES.entries()) {
-      await downloadFile(join(staging.path, name), sizes[index] ?? 0, async (offset) => {
+      await downloadFile(join(folder, name), sizes[index] ?? 0, async (offset) => {
         const answer = await abortable(request, signal)('read', { step, name, offset });
         doneBytes += answer.data?.length ?? 0;
         onProgress?.(doneBytes / totalBytes);
         return answer;
       });
     }
-    return staging;
-  } catch (error) {
-    await staging[Symbol.asyncDispose]();
-    throw error;
-  }
+    return folder;
+  });
 }
 
 async function downloadFile(path: string, size: number, read: (offset: number) => Promise<FileAnswer>): Promise<void> {

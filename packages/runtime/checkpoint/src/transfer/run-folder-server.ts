@@ -1,9 +1,9 @@
 import { constants, existsSync } from 'node:fs';
 import { mkdir, open, rm, rmdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { readable } from '@circlet/common';
+import { messageOf, readable, replaceFile } from '@circlet/common';
 import { flushPath, rename } from '@circlet/common/system';
-import { adoptCheckpoint } from '../adopt-checkpoint.ts';
+import { adoptCheckpoint, linkOrCopy } from '../adopt-checkpoint.ts';
 import {
   becomeWriter,
   checkpointFolder,
@@ -14,7 +14,7 @@ import {
   removeLeftovers,
   type RetentionOptions,
 } from '../checkpoint-folder.ts';
-import { CheckpointDamagedError, CheckpointMissingError } from '../errors.ts';
+import { CheckpointDamagedError, CheckpointMissingError, CheckpointUnreadableError } from '../errors.ts';
 import { fileDigest } from '../file-digest.ts';
 import { lastGoodCheckpoint } from '../last-good.ts';
 import { readCheckpointState } from '../read-checkpoint.ts';
@@ -27,6 +27,9 @@ import {
   type FileAnswer,
   type FileOperation,
   type FileRequest,
+  FIRST_MODEL_FILE,
+  MODEL_FILE,
+  PRETRAINED_FILE,
   probeName,
 } from './messages.ts';
 
@@ -46,7 +49,16 @@ export interface RunFolderServerOptions {
   /** With a mirror in object storage, a checkpoint or file counts as saved only when it is there too. */
   readonly mirror?: CheckpointMirror | null;
   /** Finds the files of the run's teacher, if it has one. */
-  readonly teacher?: (() => { readonly weights: string; readonly recipe: string }) | undefined;
+  readonly teacher?: (() => TeacherFiles | Promise<TeacherFiles>) | undefined;
+  /** Is called before the run's model is replaced. */
+  readonly onReplaceModel?: () => void;
+}
+
+interface TeacherFiles {
+  readonly weights: string;
+  readonly recipe: string;
+  /** A teacher that is a checkpoint has its recipe there. `weights` is then this folder, or the raw weights in it. */
+  readonly checkpoint?: string | null;
 }
 
 /** A copy of the run folder in object storage. */
@@ -59,9 +71,9 @@ export interface CheckpointMirror {
   prune(retention: RetentionOptions): Promise<void>;
 }
 
-/** The only files that a worker may store at the top of a run folder. */
+/** The only files that a worker may store in a run folder, outside its checkpoints. */
 const RUN_FILE =
-  /^(?:model\.safetensors|profile\.json|trained-on\.json|doubtful-faces\.json|replicas-step-\d{6,10}\.json)$/;
+  /^(?:(?:pretrained\/(?:first-)?)?model\.safetensors|profile\.json|trained-on\.json|doubtful-faces\.json|replicas-step-\d{6,10}\.json)$/;
 
 /**
  * These operations bypass the queue. `probe`, the test for a shared disk, does so that a joining worker never waits for
@@ -70,7 +82,7 @@ const RUN_FILE =
 const UNQUEUED_OPERATIONS: readonly string[] = ['probe', 'mirror', 'list', 'prune'];
 
 export function runFolderServer(options: RunFolderServerOptions): RunFolderServer {
-  const { runDirectory, resumePath, mirror = null, teacher } = options;
+  const { runDirectory, resumePath, mirror = null, teacher, onReplaceModel } = options;
   const checkpoints = checkpointFolder(runDirectory);
   /** The checkpoint that was last offered for download. */
   let offered: { readonly step: number; readonly path: string } | null = null;
@@ -104,6 +116,19 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     return found.path;
   }
 
+  const digestOf = async (name: string): Promise<string> =>
+    (await fileDigest(join(runDirectory, name), /* fromDisk */ false)).sha256;
+
+  /** Copies a file within the run folder, unless the target has the same content. */
+  async function copy(from: string, to: string, sha256: string): Promise<void> {
+    if ((await digestOf(to).catch(() => null)) === sha256) return;
+    const [source, target] = [join(runDirectory, from), join(runDirectory, to)];
+    if ((await digestOf(from)) !== sha256)
+      throw new CheckpointDamagedError(source, 'it is not the file that was saved');
+    await mkdir(dirname(target), { recursive: true });
+    await replaceFile(target, (partial) => linkOrCopy(source, partial));
+  }
+
   // An upload is `begin` (for checkpoints only), a `write` for each chunk, and then `commit` or `discard`.
   // A download is `resume` or `find`, and then a `read` for each chunk.
   const operations: Readonly<Record<FileOperation, (request: FileRequest) => Promise<FileAnswer | void>>> = {
@@ -127,6 +152,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
       }
       const { checkpoint, steppedOver } = await lastGoodCheckpoint(source);
       notes.push(...steppedOver.map(({ message }) => ({ level: 'warn', text: `skipped a checkpoint: ${message}` })));
+      if (source === checkpoints) notes.push(...(await setAsideUnreadable(steppedOver)));
       const reason =
         steppedOver.length === 0
           ? 'it is the latest checkpoint, and its checksums match'
@@ -153,11 +179,33 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     },
     // This serves the ONNX file of the run's face detector.
     detector: ({ offset = 0 }) => readChunk(join(runDirectory, DETECTOR_FILE), offset),
-    async teacher({ name, offset = 0 }) {
+    async teacher({ name = '', offset = 0 }) {
       if (teacher === undefined) throw new Error('this run has no teacher');
-      const path = teacher()[name === 'recipe' ? 'recipe' : 'weights'];
-      return { ...(await readChunk(path, offset)), path, sizes: [await sizeOf(path)] };
+      const { weights, recipe, checkpoint = null } = await teacher();
+      if (checkpoint === null) {
+        const path = name === 'recipe' ? recipe : weights;
+        return { ...(await readChunk(path, offset)), path, sizes: [await sizeOf(path)] };
+      }
+      if (name !== 'weights') return await readChunk(join(checkpoint, allowedName(name, 'checkpoint')), offset);
+      // A checkpoint without an EMA is a model even if its optimizer's file was deleted.
+      const sizes = CHECKPOINT_FILES.map((file) => sizeOf(join(checkpoint, file)).catch(() => 0));
+      return { path: weights, sizes: await Promise.all(sizes) };
     },
+    async pretrained({ offset = 0 }) {
+      const path = join(runDirectory, PRETRAINED_FILE);
+      return { ...(await readChunk(path, offset)), sizes: [await sizeOf(path)] };
+    },
+    replaceModel: () => Promise.resolve(onReplaceModel?.()),
+    async copyFirstModel() {
+      const sha256 = await digestOf(MODEL_FILE);
+      // Without the copy, the model itself stays in place until it is beaten.
+      const notes = await copy(MODEL_FILE, FIRST_MODEL_FILE, sha256).then(
+        () => [],
+        (error: unknown) => [{ level: 'warn', text: `${FIRST_MODEL_FILE} could not be written: ${messageOf(error)}` }],
+      );
+      return { sha256, notes };
+    },
+    restoreFirstModel: ({ sha256 = '' }) => copy(FIRST_MODEL_FILE, MODEL_FILE, sha256),
     async begin(request) {
       await mkdir(checkpoints, { recursive: true });
       await removeLeftovers(checkpoints);
@@ -166,6 +214,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     async write(request) {
       const { isCheckpoint = false, name = '', offset = 0, data = new Uint8Array(0) } = request;
       const path = isCheckpoint ? join(draftOf(request), allowedName(name, 'checkpoint')) : draftOf(request);
+      if (name === PRETRAINED_FILE) await mkdir(dirname(path), { recursive: true });
       await using file = await open(path, constants.O_WRONLY | constants.O_CREAT);
       for (let done = 0; done < data.length;) {
         done += (await file.write(data, done, data.length - done, offset + done)).bytesWritten;
@@ -220,6 +269,23 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     answer: (request) =>
       UNQUEUED_OPERATIONS.includes(request.operation) ? handle(request) : enqueue(() => handle(request)),
   };
+}
+
+/**
+ * Renames the checkpoints that a resume has skipped because it could not read them. They may be intact, and under their
+ * own names the run would replace or prune them.
+ */
+async function setAsideUnreadable(problems: readonly Error[]): Promise<NonNullable<FileAnswer['notes']>> {
+  const notes = [];
+  for (const { path } of problems.filter((problem) => problem instanceof CheckpointUnreadableError)) {
+    const aside = `${path}.unreadable-${Date.now()}`;
+    const text = await rename(path, aside).then(
+      () => `${path} was moved to ${aside}; delete it if you do not need it`,
+      (error: unknown) => `${path} may be replaced, because it could not be moved aside: ${messageOf(error)}`,
+    );
+    notes.push({ level: 'warn', text });
+  }
+  return notes;
 }
 
 function allowedName(name: string, place: 'checkpoint' | 'run folder'): string {
