@@ -78,7 +78,10 @@ const GROUPS = {
     code: ['packages/circlet', 'packages/common/src/system'],
   },
   exporters: { tests: ['test/onnx/models.long.*'], code: ['packages/runtime/onnx/src', 'packages/backbone/src/onnx'] },
-  paper: { tests: ['test/e2e/paper-recipes.long.*'], code: ['packages/recipe/recipes', 'packages/loss/src'] },
+  paper: {
+    tests: ['test/e2e/paper-recipes.long.*', 'packages/loss/test/example.long.*'],
+    code: ['packages/recipe/recipes', 'packages/loss/src', 'packages/loss/examples'],
+  },
   guides: {
     tests: ['test/docs/commands.long.*', 'test/plugins/commands.long.*', 'tools/bench/test/market/compare.long.*'],
     code: ['docs/train', 'docs/scale', 'docs/troubleshooting.md', 'examples', 'packages/runtime/plugins/src'],

@@ -157,6 +157,11 @@ const refused: Record<string, readonly [task: (typeof tasks)[string], code: stri
     'PLUGIN_FAILED',
     'starts as infinity',
   ],
+  'an assignment to an int32 variable': [
+    loss("build() { const t = tf.variable(tf.scalar(0, 'int32'), false); return () => t.assign(t); }"),
+    'PLUGIN_FAILED',
+    'Create buffers as float32',
+  ],
   'a bare nn.parameter in a loss': [
     loss('build: () => ({ cosines }) => tf.mul(cosines, nn.parameter([1]))'),
     'PLUGIN_FAILED',

@@ -50,7 +50,7 @@ export function abeLoss(options: AbeLossOptions = {}): MemoryLoss {
     ...numberProblems({ divergenceWeight }),
   ]);
   const meanOfLearners = pairLossOfParts(contrastiveLoss({ margin, squared: true }), { of: learners });
-  return pairLoss(name, (embeddings_BD, labels_B, memory) => {
+  return pairLoss({ name, acceptsMemory: true }, (embeddings_BD, labels_B, memory) => {
     const contrastive = meanOfLearners(embeddings_BD, labels_B, memory);
     const divergence_B = tf.mul(divergence(embeddings_BD, learners, divergenceMargin), contrastive.valid_B);
     const sumOfLearners_B = tf.mul(contrastive.losses_B, learners);

@@ -50,7 +50,7 @@ export function bierLoss(options: BierLossOptions = {}): PairLevelLoss {
     ...positiveProblems({ scale, negativeCost, shrinkage }),
     ...numberProblems({ threshold }),
   ]);
-  return pairLoss(name, (embeddings_BD, labels_B) => {
+  return pairLoss({ name, acceptsMemory: false }, (embeddings_BD, labels_B) => {
     const results: LossResult[] = [];
     // Each pair's ensemble score is ½ + ν Σ z over the learners so far. It has no gradient.
     let ensembleScores: tf.Tensor = tf.scalar(0.5);

@@ -158,7 +158,8 @@ export function pairLevel(
   reduction: PairReduction,
   mining: Required<PairMining> | undefined,
 ): MemoryLoss {
-  return pairLoss(name, (embeddings_BD, labels_B, memory) => {
+  const isPooled = reduction !== 'anchor-mean';
+  return pairLoss({ name, acceptsMemory: true, isPooled }, (embeddings_BD, labels_B, memory) => {
     const normalizedMemory = normalizeMemory(name, memory, embeddings_BD);
     const { cosines_BR, nonzero_B } = batchCosines(embeddings_BD, normalizedMemory);
     const masks = pairMasks(labels_B, nonzero_B, normalizedMemory);

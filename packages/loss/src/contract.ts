@@ -82,6 +82,10 @@ export type ClassHead = Signatures['head'];
 export interface PairLevelLoss extends PairCall {
   readonly kind: 'pair';
   readonly name: string;
+  /** Whether the loss compares its anchors with a cross-batch memory that it gets as its third argument. */
+  readonly acceptsMemory?: boolean;
+  /** True if the loss has one value for the whole batch, which each valid entry of `losses_B` repeats. */
+  readonly isPooled?: boolean;
 }
 
 /** A pair-level loss that can also compare anchors with a cross-batch memory. */
@@ -95,6 +99,8 @@ export interface ClassLevelLoss extends LogitsCall {
   readonly logits: 'cosine' | 'inner';
   /** The number of consecutive weight rows, and of logit columns, that belong to each class. */
   readonly weightsPerClass: number;
+  /** True if the loss has one value for the whole batch, which each valid entry of `losses_B` repeats. */
+  readonly isPooled?: boolean;
 }
 
 /** Says which classes one rank holds when the class weights are split over the ranks, as in Partial FC. */

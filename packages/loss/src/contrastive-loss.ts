@@ -38,7 +38,7 @@ export function contrastiveLoss(options: ContrastiveOptions = {}): MemoryLoss {
   warnOfUnknownOptions('contrastiveLoss', options, { margin, normalize, squared });
   const name = 'contrastive';
   throwIfAny(name, positiveProblems({ margin }));
-  return pairLoss(name, (embeddings_BD, labels_B, memory) => {
+  return pairLoss({ name, acceptsMemory: true }, (embeddings_BD, labels_B, memory) => {
     const stored = normalizeMemory(name, memory, embeddings_BD);
     const { cosines_BR, distances_BR, nonzero_B } = batchGeometry(embeddings_BD, normalize, stored);
     const masks = withAnyPair(pairMasks(labels_B, nonzero_B, stored));

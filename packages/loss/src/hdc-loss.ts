@@ -68,7 +68,7 @@ export function hdcLoss(options: HdcLossOptions = {}): PairLevelLoss {
     return lossResult(losses_B, masks.valid_B, statistics);
   };
 
-  return pairLoss(name, (embeddings_BD, labels_B) => {
+  return pairLoss({ name, acceptsMemory: false }, (embeddings_BD, labels_B) => {
     const levels = splitEqually('embeddings', embeddings_BD, { of: hardShares.length });
     return meanOfParts(
       hardShares.map((fraction, level) => levelLoss(levels[level] as tf.Tensor2D, labels_B, fraction)),

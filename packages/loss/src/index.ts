@@ -35,9 +35,11 @@ export type {
   ShardableLoss,
 } from './contract.ts';
 export { contrastiveLoss, type ContrastiveOptions } from './contrastive-loss.ts';
+export { crossBatchMemory, type CrossBatchMemory, type CrossBatchMemoryOptions } from './cross-batch-memory.ts';
 export { LossInputError, LossOptionsError } from './errors.ts';
 export { assertLabels } from './inputs.ts';
-export { layersLoss, layersTargets } from './layers.ts';
+export { layersAccuracy, layersLoss, type LayersLossOptions } from './layers.ts';
+export { layersTargets, type ModelOutputs } from './layers-targets.ts';
 export { liftedStructureLoss, type LiftedStructureOptions } from './lifted-structure-loss.ts';
 export { emptyMemory, remember } from './memory.ts';
 export type { PairMining } from './mining.ts';
@@ -45,6 +47,7 @@ export { multiSimilarityLoss, type MultiSimilarityOptions } from './multi-simila
 export { nPairLoss, type NPairOptions } from './n-pair-loss.ts';
 export type { PairReduction } from './circle-loss.ts';
 export { classHeadOfParts, pairLossOfParts, type EmbeddingParts } from './parts.ts';
+export { pkSampler, type PkSampler, type PkSamplerOptions } from './pk-sampler.ts';
 export { proxyAnchorLoss, proxyNcaLoss, type ProxyAnchorOptions, type ProxyNcaOptions } from './proxy-losses.ts';
 export {
   amSoftmaxLoss,

@@ -1,4 +1,4 @@
-import { getBackend, type Tensor, type Tensor1D, type Tensor2D, tensor1d } from '@tensorflow/tfjs-core';
+import { backend, getBackend, type Tensor, type Tensor1D, type Tensor2D, tensor1d } from '@tensorflow/tfjs-core';
 import type { Labels } from './contract.ts';
 import { LossInputError } from './errors.ts';
 
@@ -41,7 +41,13 @@ export function checkedLabels(loss: string, matrixName: string, matrix: Tensor2D
 }
 
 /** The values of the label tensors that were made from arrays. */
-const labelArrays = new WeakMap<Tensor, readonly number[]>();
+const labelArrays = new WeakMap<Tensor, ArrayLike<number>>();
+
+/** Records what {@link labelsOnHost} returns for a tensor. */
+export function withLabelsOnHost(labels_B: Tensor1D, values: ArrayLike<number>): Tensor1D {
+  labelArrays.set(labels_B, values);
+  return labels_B;
+}
 
 /** Returns a tensor as it is, and makes an int32 tensor of an array. @throws LossInputError unless every entry fits int32 */
 export function labelTensor(loss: string, labels: Labels): Tensor1D {
@@ -52,9 +58,9 @@ export function labelTensor(loss: string, labels: Labels): Tensor1D {
   const values: unknown[] = Array.from(labels as ArrayLike<unknown>);
   const index = values.findIndex((label) => typeof label !== 'number' || (label | 0) !== label);
   if (index < 0) {
-    const labels_B = tensor1d(values as number[], 'int32');
-    labelArrays.set(labels_B, values as number[]);
-    return labels_B;
+    // A Float32Array stays one, so that the loss can warn of ids that it has rounded.
+    const onHost = labels instanceof Float32Array ? labels.slice() : (values as number[]);
+    return withLabelsOnHost(tensor1d(values as number[], 'int32'), onHost);
   }
   const wrong = values[index];
   const [got, remedy] = Array.isArray(wrong)
@@ -65,11 +71,13 @@ export function labelTensor(loss: string, labels: Labels): Tensor1D {
 
 /** Returns the labels' values if they are on the host. Reading others would stall a GPU, or fail in a traced graph. */
 export function labelsOnHost(labels_B: Tensor1D): ArrayLike<number> | undefined {
-  return labelArrays.get(labels_B) ?? (['cpu', 'wasm'].includes(getBackend()) ? labels_B.dataSync() : undefined);
+  // The backend of tfjs-node is known by its class, because Circlet's own backend, which traces, has the same name.
+  const isOnHost = ['cpu', 'wasm'].includes(getBackend()) || backend().constructor.name === 'NodeJSKernelBackend';
+  return labelArrays.get(labels_B) ?? (isOnHost ? labels_B.dataSync() : undefined);
 }
 
 /** This avoids `instanceof`, because the caller's tensors may come from another copy of tfjs-core. */
-function isTensor(value: unknown): value is Tensor {
+export function isTensor(value: unknown): value is Tensor {
   return typeof value === 'object' && value !== null && 'dataId' in value;
 }
 

@@ -1,68 +1,184 @@
 import * as tf from '@tensorflow/tfjs-core';
-import type { ClassLevelLoss, Labels, PairLevelLoss } from './contract.ts';
+import { callable } from './callable.ts';
+import type { ClassLevelLoss, LossResult, PairLevelLoss } from './contract.ts';
+import type { CrossBatchMemory } from './cross-batch-memory.ts';
+import { withGradient } from './custom-gradient.ts';
+import { batchCosines, maskedMax } from './distances.ts';
 import { LossInputError } from './errors.ts';
 import { labelTensor } from './inputs.ts';
+import { anchorProblem, roundingProblem, warnOnce, withoutLabelWarnings } from './label-warnings.ts';
+import { labelsOfTargets, modelListeners } from './layers-targets.ts';
+import { throwIfAny } from './option-checks.ts';
+import { pairMasks } from './pairs.ts';
+import { meanOverAnchors } from './result.ts';
+import { warnOfUnknownOptions } from './unknown-options.ts';
+
+// Shapes: B = batch size, C = classes.
+
+export interface LayersLossOptions {
+  /**
+   * The weight of each label, as in `{ 0: 1, 1: 4 }`. It multiplies the losses of that class's samples before their mean
+   * is taken, in training and in validation. It replaces the `classWeight` of `fit`, which cannot weight these losses.
+   */
+  readonly classWeight?: Readonly<Record<number, number>>;
+}
+
+const CLASS_WEIGHT_PROBLEM =
+  'the classWeight of fit and fitDataset scales the whole batch instead of weighting its samples. ' +
+  'Remove it there, and compile with layersLoss(loss, { classWeight }).';
+const METRICS_PROBLEM =
+  "tfjs's metrics, such as 'accuracy', expect one-hot targets, so their values are wrong for this loss. " +
+  'Compile with metrics: [layersAccuracy(loss)] instead.';
+const OUTPUTS_PROBLEM =
+  'tfjs gives the validation results of a model with several outputs the wrong names, whatever its losses. val_loss is ' +
+  "the first output's loss alone. For the other results, call the losses on what model.predict returns.";
 
 /**
  * Adapts a loss to `model.compile` of tfjs-layers. The model's output is the embeddings for a pair-level loss, and the logits for
  * a class-level one. The targets are one integer label for each sample, or what {@link layersTargets} makes of them.
  *
+ * A {@link crossBatchMemory} is used only in training, so validation neither reads nor fills it.
+ *
+ * @throws LossOptionsError
  * @example
  * const model = tf.sequential({ layers: [tf.layers.dense({ inputShape: [2], units: 8 })] });
  * model.compile({ optimizer: 'adam', loss: layersLoss(circleLoss({ gamma: 80, margin: 0.4 })) });
  */
 export function layersLoss(
   loss: PairLevelLoss | ClassLevelLoss,
+  options: LayersLossOptions = {},
 ): (targets: tf.Tensor, outputs: tf.Tensor) => tf.Scalar {
-  return (targets, outputs) =>
+  const { classWeight } = options;
+  warnOfUnknownOptions('layersLoss', options, { classWeight });
+  if (classWeight !== undefined) throwIfAny('layersLoss', classWeightProblems(loss, classWeight));
+  const validate = validationLoss(loss);
+  const warnOfClassWeight = warnOnce(loss.name);
+  const warnOfMetrics = warnOnce(loss.name);
+  const warnOfOutputs = warnOnce(loss.name);
+  let hasSeveralOutputs = false;
+
+  const adapted = (targets: tf.Tensor, outputs: tf.Tensor): tf.Scalar =>
     tf.tidy(() => {
-      // Each of the B rows holds K copies of its sample's label, where K is 1 or the width of the model's output.
-      const targets_BK = tf.reshape<tf.Rank.R2>(targets, [targets.shape[0] ?? 1, -1]);
-      return loss(outputs, labelTensor(loss.name, labelsOfTargets(loss.name, targets_BK))).loss;
+      const labels = labelsOfTargets(loss.name, targets);
+      const isTraining = tf.engine().state.gradientDepth > 0;
+      if (!isTraining && hasSeveralOutputs) warnOfOutputs(OUTPUTS_PROBLEM);
+      const result = isTraining ? loss(outputs, labelTensor(loss.name, labels)) : validate(outputs, labels);
+      const value = classWeight === undefined ? result.loss : weightedMean(result, labels, classWeight);
+      // tfjs tells a loss nothing about `fit`'s options. But by the backward pass, its tape has the ops that they caused.
+      const returned: tf.Scalar = onBackward(value, () => {
+        const isWeighted = opsThatRead(returned, 'Multiply').some(({ inputs }) => inputs['b']?.rank === 1);
+        if (isWeighted) warnOfClassWeight(CLASS_WEIGHT_PROBLEM);
+        if (opsThatRead(targets, 'ArgMax').length > 0) warnOfMetrics(METRICS_PROBLEM);
+      });
+      return returned;
     });
+  modelListeners.set(adapted, ({ hasNamedMetric, numOutputs }) => {
+    if (hasNamedMetric) warnOfMetrics(METRICS_PROBLEM);
+    hasSeveralOutputs = numOutputs > 1;
+  });
+  return adapted;
 }
 
 /**
- * Makes the targets for `model.fit`, `model.evaluate` and `model.trainOnBatch` from one label for each sample. These
- * methods accept only targets of the output's shape, so each label is repeated along its row. `model.fitDataset` takes
- * the labels as they are.
+ * Creates the accuracy for the `metrics` of `model.compile`, which the history lists as `acc`. tfjs's own `'accuracy'`
+ * expects one-hot targets, and is wrong for those of {@link layersLoss}.
  *
- * @returns An int32 tensor [N, D], which the caller disposes.
- * @throws LossInputError unless the labels are integers and the model has one output [batch, D]
+ * With a class-level loss, a sample is right if its class has the largest logit. With a pair-level loss, it is right if
+ * the most similar other sample of its batch, by cosine, has the same label.
+ *
  * @example
  * const model = tf.sequential({ layers: [tf.layers.dense({ inputShape: [2], units: 8 })] });
- * model.compile({ optimizer: 'adam', loss: layersLoss(circleLoss()) });
- * await model.fit(tf.randomNormal([4, 2]), layersTargets(model, labels));
+ * const criterion = circleLoss();
+ * model.compile({ optimizer: 'adam', loss: layersLoss(criterion), metrics: [layersAccuracy(criterion)] });
  */
-export function layersTargets(model: { readonly outputShape: readonly unknown[] }, labels: Labels): tf.Tensor2D {
-  const [, width, ...more] = model.outputShape;
-  if (typeof width !== 'number' || more.length > 0) {
-    const got = JSON.stringify(model.outputShape);
-    throw new LossInputError(
-      'layersTargets',
-      'model',
-      `must have one output [batch, D], got ${got}; end it with a dense layer`,
-    );
-  }
-  return tf.tidy(() => {
-    const labelValues: tf.Tensor = labelTensor('layersTargets', labels);
-    const labels_NK = tf.reshape<tf.Rank.R2>(labelValues, [labelValues.shape[0] ?? 1, -1]);
-    const labels_N = labelTensor('layersTargets', labelsOfTargets('layersTargets', labels_NK));
-    return tf.tile(tf.expandDims<tf.Tensor2D>(labels_N, 1), [1, width]);
-  });
+export function layersAccuracy(
+  loss: PairLevelLoss | ClassLevelLoss,
+): (targets: tf.Tensor, outputs: tf.Tensor) => tf.Tensor1D {
+  const kind: unknown = (loss as Partial<typeof loss> | undefined)?.kind;
+  const isLoss = kind === 'pair' || kind === 'class';
+  throwIfAny('layersAccuracy', isLoss ? [] : ['it needs the loss itself, as in layersAccuracy(circleLoss())']);
+  const accuracy = (targets: tf.Tensor, outputs: tf.Tensor): tf.Tensor1D =>
+    tf.tidy(() => {
+      const labels_B = labelTensor('layersAccuracy', labelsOfTargets('layersAccuracy', targets));
+      const isRight_B =
+        loss.kind === 'class'
+          ? tf.equal(tf.floorDiv(tf.argMax(outputs, 1), tf.scalar(loss.weightsPerClass, 'int32')), labels_B)
+          : isNearestPositive(outputs as tf.Tensor2D, labels_B);
+      return tf.cast(isRight_B as tf.Tensor1D, 'float32');
+    });
+  return callable(accuracy, { name: 'acc' });
 }
 
-/** Returns the integer that each row repeats. One-hot rows would pass a shape check, and train on two classes. */
-function labelsOfTargets(loss: string, targets_BK: tf.Tensor2D): ArrayLike<number> {
-  const values = targets_BK.dataSync();
-  const width = targets_BK.shape[1];
-  const firstOfRow = (at: number): number | undefined => values[at - (at % width)];
-  const index = values.findIndex((value, at) => !Number.isInteger(value) || value !== firstOfRow(at));
-  if (index < 0) return values.filter((_, at) => at % width === 0);
-  throw new LossInputError(
-    loss,
-    'labels',
-    `must be one integer for each sample, but row ${Math.floor(index / width)} is not; ` +
-      'pass layersTargets(model, labels), with labels.argMax(1) if they are one-hot',
-  );
+function isNearestPositive(embeddings_BD: tf.Tensor2D, labels_B: tf.Tensor1D): tf.Tensor {
+  const { cosines_BR, nonzero_B } = batchCosines(embeddings_BD);
+  const { positive_BR, negative_BR } = pairMasks(labels_B, nonzero_B);
+  return tf.greater(maskedMax(cosines_BR, positive_BR), maskedMax(cosines_BR, negative_BR));
+}
+
+/** Returns the loss for validation batches. It warns at the first one without anchors, which makes `val_loss` look better. */
+function validationLoss(
+  loss: PairLevelLoss | ClassLevelLoss,
+): (outputs: tf.Tensor, labels: ArrayLike<number>) => LossResult {
+  if (loss.kind === 'class') return (logits_BC, labels) => loss(logits_BC, labelTensor(loss.name, labels));
+  const withoutMemory = (loss as Partial<CrossBatchMemory>).withoutMemory ?? loss;
+  const [warnOfAnchors, warnOfRounding] = [warnOnce(loss.name), warnOnce(loss.name)];
+  let batchSize = 0;
+  return (embeddings_BD, labels) => {
+    warnOfRounding(roundingProblem(labels));
+    // The short last batch often has no anchor, and counts for little.
+    batchSize = Math.max(batchSize, labels.length);
+    const problem = labels.length === batchSize ? anchorProblem(labels) : undefined;
+    if (problem !== undefined) {
+      warnOfAnchors(
+        `a validation batch has no anchor with both a positive and a negative, because ${problem}. The validation loss ` +
+          'is therefore misleading. validationSplit takes the last samples, and no validation data is shuffled, so order ' +
+          'the validation samples with pkSampler, and pass them as validationData.',
+      );
+    }
+    return withoutLabelWarnings(() => withoutMemory(embeddings_BD, labelTensor(loss.name, labels)));
+  };
+}
+
+function classWeightProblems(loss: PairLevelLoss | ClassLevelLoss, classWeight: object): string[] {
+  if (loss.isPooled === true) {
+    return [`classWeight needs a loss for each sample, but this ${loss.name} loss has one for the whole batch`];
+  }
+  return Object.entries(classWeight)
+    .filter(([, weight]) => !(Number.isFinite(weight) && weight >= 0))
+    .map(([label, weight]) => `classWeight[${label}] must be a finite number of at least 0, got ${String(weight)}`);
+}
+
+/** Like Keras and tfjs, this divides by the number of samples. PyTorch's CrossEntropyLoss divides by the sum of their weights. */
+function weightedMean(
+  { losses_B, statistics }: LossResult,
+  labels: ArrayLike<number>,
+  classWeight: Readonly<Record<number, number>>,
+): tf.Scalar {
+  const weights = Array.from(labels, (label) => {
+    const weight = classWeight[label];
+    if (weight !== undefined) return weight;
+    throw new LossInputError('layersLoss', 'labels', `include ${label}, which has no weight; add it to classWeight`);
+  });
+  return meanOverAnchors(tf.mul(losses_B, weights), statistics.validAnchors);
+}
+
+/** Returns x, and calls `hook` when the backward pass reaches it, like `register_hook` in PyTorch. */
+function onBackward(x: tf.Scalar, hook: () => void): tf.Scalar {
+  return withGradient([x], () => ({
+    value: tf.clone(x),
+    saved: [],
+    gradient: (dy) => {
+      hook();
+      return [tf.clone(dy)];
+    },
+  }));
+}
+
+/** Returns the ops of one kind on the gradient tape that have the tensor as an input. */
+function opsThatRead(tensor: tf.Tensor, kernelName: string): { inputs: tf.NamedTensorMap }[] {
+  return tf
+    .engine()
+    .state.activeTape.filter(
+      (op) => op.kernelName === kernelName && Object.values(op.inputs).some(({ id }) => id === tensor.id),
+    );
 }

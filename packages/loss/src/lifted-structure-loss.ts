@@ -36,7 +36,7 @@ export function liftedStructureLoss(options: LiftedStructureOptions = {}): PairL
   warnOfUnknownOptions('liftedStructureLoss', options, { margin, normalize });
   const name = 'lifted-structure';
   throwIfAny(name, numberProblems({ margin }));
-  return pairLoss(name, (embeddings_BD, labels_B) => {
+  return pairLoss({ name, acceptsMemory: false }, (embeddings_BD, labels_B) => {
     const { cosines_BR, distances_BR, nonzero_B } = batchGeometry(embeddings_BD, normalize);
     const masks = pairMasks(labels_B, nonzero_B);
     const { positive_BR, negative_BR, valid_B } = masks;

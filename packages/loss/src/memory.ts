@@ -1,11 +1,12 @@
 import * as tf from '@tensorflow/tfjs-core';
 import type { AnyTensor, EmbeddingMemory, Labels } from './contract.ts';
+import { detached } from './custom-gradient.ts';
 import { checkedLabels } from './inputs.ts';
 import { LossInputError } from './errors.ts';
 import { countProblems, throwIfAny } from './option-checks.ts';
 import { unitRows } from './unit-vectors.ts';
 
-// Shapes: B = batch size, M = capacity of the memory, D = embedding dimension.
+// Shapes: B = batch size, M = capacity of the memory, R = B + M, D = embedding dimension.
 
 /**
  * Creates an empty cross-batch memory for `capacity` embeddings. Fill it with {@link remember}.
@@ -20,7 +21,11 @@ export function emptyMemory(capacity: number, dimension: number): EmbeddingMemor
 }
 
 /**
- * Returns a new memory with the batch added and the oldest entries dropped. You must dispose of the old memory's tensors.
+ * Returns a new memory with the batch added and the oldest entries dropped. The added rows get no gradient. You must
+ * dispose of the old memory's tensors.
+ *
+ * This is the pure form, for compiled steps. `minimize` and `tf.tidy` free the new memory like any other tensor, unless you
+ * call `tf.keep` on its tensors. In an ordinary training loop, {@link crossBatchMemory} does all this for you.
  *
  * In data-parallel training, pass the all-gathered batch in rank order, so that all ranks keep the same memory.
  *
@@ -37,8 +42,9 @@ export function remember(memory: EmbeddingMemory, embeddings: AnyTensor, labels:
     const labels_B = checkedLabels('remember', 'embeddings', embeddings_BD, labels);
     checkMemory('remember', memory, embeddings_BD);
     const [capacity, dimension] = memory.embeddings_MD.shape;
+    const all_RD = tf.concat2d([detached(embeddings_BD), memory.embeddings_MD], 0);
     return {
-      embeddings_MD: tf.slice2d(tf.concat2d([embeddings_BD, memory.embeddings_MD], 0), [0, 0], [capacity, dimension]),
+      embeddings_MD: tf.slice2d(all_RD, [0, 0], [capacity, dimension]),
       labels_M: tf.slice1d(tf.concat1d([labels_B, memory.labels_M]), 0, capacity),
     };
   });
@@ -65,8 +71,21 @@ export function normalizeMemory(
   return { embeddings_MD, unit_MD, labels_M, nonzero_M };
 }
 
-function checkMemory(loss: string, { embeddings_MD, labels_M }: EmbeddingMemory, embeddings_BD: tf.Tensor2D): void {
+/** @throws LossInputError unless the memory is alive and has the batch's dimension */
+export function checkMemory(
+  loss: string,
+  { embeddings_MD, labels_M }: EmbeddingMemory,
+  embeddings_BD: tf.Tensor2D,
+): void {
   checkedLabels(loss, 'memory', embeddings_MD, labels_M);
+  if (embeddings_MD.isDisposed || labels_M.isDisposed) {
+    throw new LossInputError(
+      loss,
+      'memory',
+      'has been disposed, as happens to a memory that is made inside minimize or tf.tidy; ' +
+        'use crossBatchMemory(loss, options), or call tf.keep on both tensors that remember returns',
+    );
+  }
   const [wanted, dimension] = [embeddings_BD.shape[1], embeddings_MD.shape[1]];
   if (wanted !== dimension) {
     throw new LossInputError(

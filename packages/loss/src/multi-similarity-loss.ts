@@ -41,7 +41,7 @@ export function multiSimilarityLoss(options: MultiSimilarityOptions = {}): Memor
   const name = 'multi-similarity';
   throwIfAny(name, [...positiveProblems({ alpha, beta }), ...numberProblems({ base, epsilon: epsilon ?? 0 })]);
   const mining = epsilon === null ? undefined : ({ kind: name, epsilon } as const);
-  return pairLoss(name, (embeddings_BD, labels_B, memory) => {
+  return pairLoss({ name, acceptsMemory: true }, (embeddings_BD, labels_B, memory) => {
     const normalizedMemory = normalizeMemory(name, memory, embeddings_BD);
     const { cosines_BR, nonzero_B } = batchCosines(embeddings_BD, normalizedMemory);
     const masks = pairMasks(labels_B, nonzero_B, normalizedMemory);

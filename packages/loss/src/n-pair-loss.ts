@@ -40,7 +40,7 @@ export function nPairLoss(options: NPairOptions = {}): PairLevelLoss {
     ...numberProblems({ normWeight }),
     ...(normWeight < 0 ? [`normWeight must be at least 0, got ${normWeight}`] : []),
   ]);
-  return pairLoss(name, (embeddings_BD, labels_B) => {
+  return pairLoss({ name, acceptsMemory: false }, (embeddings_BD, labels_B) => {
     const { cosines_BR: cosines_BB, nonzero_B } = batchCosines(embeddings_BD);
     const products_BB = normalize ? cosines_BB : tf.matMul<tf.Tensor2D>(embeddings_BD, embeddings_BD, false, true);
     const masks = anchorsAndPositives(labels_B, nonzero_B);

@@ -1,9 +1,9 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { throwIfAny } from './option-checks.ts';
 import type { ClassHead, LossResult, MemoryLoss, PairLevelLoss } from './contract.ts';
-import { LossInputError } from './errors.ts';
+import { LossInputError, LossOptionsError } from './errors.ts';
 import { checkMatrix, labelTensor } from './inputs.ts';
-import { pairLoss } from './pair-loss.ts';
+import { pairLoss, propertiesOf } from './pair-loss.ts';
 import { meanOverAnchors } from './result.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
@@ -48,7 +48,12 @@ export function classHeadOfParts(head: ClassHead, parts: EmbeddingParts): ClassH
  */
 export function pairLossOfParts(loss: PairLevelLoss, parts: EmbeddingParts): MemoryLoss {
   checkParts('pairLossOfParts', parts);
-  return pairLoss(loss.name, (embeddings_BD, labels_B, memory) => {
+  if ('withoutMemory' in loss) {
+    throw new LossOptionsError('parts', [
+      'all parts would share one memory; put the memory outside, as in crossBatchMemory(pairLossOfParts(loss, parts), options)',
+    ]);
+  }
+  return pairLoss(propertiesOf(loss), (embeddings_BD, labels_B, memory) => {
     const memoryParts = memory === undefined ? [] : splitEqually('memory', memory.embeddings_MD, parts);
     const results = splitEqually('embeddings', embeddings_BD, parts).map((part, index) => {
       const embeddings_MD = memoryParts[index];

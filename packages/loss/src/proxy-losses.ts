@@ -65,7 +65,7 @@ export function proxyAnchorLoss(options: ProxyAnchorOptions = {}): ShardableLoss
   const name = 'proxy-anchor';
   throwIfAny(name, [...positiveProblems({ alpha }), ...numberProblems({ margin })]);
   warnOfSwappedMargin(name, alpha, margin, 'alpha');
-  return shardableLoss({ name, logits: 'cosine', weightsPerClass: 1 }, (...inputs) =>
+  return shardableLoss({ name, logits: 'cosine', weightsPerClass: 1, isPooled: true }, (...inputs) =>
     proxyAnchor({ alpha, margin }, ...inputs),
   );
 }

@@ -20,7 +20,7 @@ type ClassEvaluation = (
  * the same loss for a model-parallel classifier, in which each rank holds only some classes.
  */
 export function shardableLoss(
-  properties: Pick<ClassLevelLoss, 'name' | 'logits' | 'weightsPerClass'>,
+  properties: Pick<ClassLevelLoss, 'name' | 'logits' | 'weightsPerClass' | 'isPooled'>,
   evaluate: ClassEvaluation,
 ): ShardableLoss {
   const { name, weightsPerClass } = properties;

@@ -37,7 +37,7 @@ export function tripletLoss(options: TripletOptions = {}): MemoryLoss {
   warnOfUnknownOptions('tripletLoss', options, { mining, margin, normalize });
   const name = `triplet-${mining}`;
   throwIfAny('triplet', [...enumProblems('mining', mining, ['hard', 'semi-hard']), ...numberProblems({ margin })]);
-  return pairLoss(name, (embeddings_BD, labels_B, memory) => {
+  return pairLoss({ name, acceptsMemory: true }, (embeddings_BD, labels_B, memory) => {
     const normalizedMemory = normalizeMemory(name, memory, embeddings_BD);
     const { cosines_BR, distances_BR, nonzero_B } = batchGeometry(embeddings_BD, normalize, normalizedMemory);
     const masks = pairMasks(labels_B, nonzero_B, normalizedMemory);

@@ -94,6 +94,25 @@ describe('remember', () => {
     });
   });
 
+  it('gives the added rows no gradient', () => {
+    const filled = (rows: tf.Tensor2D) => remember(emptyMemory(8, D), rows, labelsNow);
+    const constant = filled(float2D(now));
+    expect(evaluate((x, y) => circleLoss()(x, y, filled(x)), now, labelsNow).gradient).toEqual(
+      evaluate((x, y) => circleLoss()(x, y, constant), now, labelsNow).gradient,
+    );
+  });
+
+  it('does not keep its result, and a memory that tidy has freed is refused with the remedy', () => {
+    const [rows, empty] = [float2D(now), emptyMemory(8, D)];
+    const numTensors = tf.memory().numTensors;
+    let memory = empty;
+    tf.tidy(() => void (memory = remember(empty, rows, labelsNow)));
+    expect(tf.memory().numTensors).toBe(numTensors);
+    expect(() => circleLoss()(rows, labelsNow, memory)).toThrow(
+      failure({ code: 'CIRCLET_LOSS_INPUT', argument: 'memory' }, 'crossBatchMemory', 'tf.keep'),
+    );
+  });
+
   it('rejects a memory that does not fit the batch', () => {
     expect(() => emptyMemory(0, 1.5)).toThrow(
       failure({ code: 'CIRCLET_LOSS_OPTIONS', problems: [naming('capacity', 0), naming('dimension', 1.5)] }),

@@ -10,7 +10,7 @@ const rows = gaussianRows(labels.length, 4, 9);
 const parameters = { gamma: 12, margin: 0.25 };
 
 /** The choice of pairs written out, from s_p and s_n of one anchor. */
-function chosen(mining: PairMining, sps: number[], sns: number[]): [number[], number[]] {
+function chosen(mining: Required<PairMining>, sps: number[], sns: number[]): [number[], number[]] {
   const [least, most] = [Math.min(...sps), Math.max(...sns)];
   switch (mining.kind) {
     case 'hard':

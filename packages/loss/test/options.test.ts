@@ -1,21 +1,16 @@
 import * as tf from '@tensorflow/tfjs';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import * as library from '../src/index.ts';
+import { recordWarnings, useDevice } from './support/warnings.ts';
 
 const { arcFaceLoss, circleLoss, classCircleLoss, classHead, classHeadOfParts, layersLoss, shardedClassHead } = library;
 
-tf.env().set('PROD', true); // tfjs would otherwise warn that tfjs-node is faster.
 await tf.setBackend('cpu');
 const embeddings = tf.randomNormal([8, 6], 0, 1, 'float32', 3);
 const weights = tf.randomNormal([4, 6], 0, 1, 'float32', 4);
 const labels = [0, 0, 1, 1, 2, 2, 3, 3];
 
-let warnings: string[];
-beforeEach(() => {
-  warnings = [];
-  vi.spyOn(console, 'warn').mockImplementation((text: string) => warnings.push(text));
-});
-afterEach(() => vi.restoreAllMocks());
+const warnings = recordWarnings();
 
 describe("Circle loss's defaults", () => {
   const pair = (options: library.CircleOptions) => circleLoss(options)(embeddings, labels).loss.arraySync();
@@ -81,15 +76,6 @@ describe('labels beyond the classes', () => {
     layers: (loss, given) => layersLoss(loss)(tf.tensor(given), logits),
   };
 
-  /** Computes on the cpu backend under another name, as a stand-in for a device whose tensors must not be read. */
-  async function useDevice() {
-    const cpu = tf.backend();
-    tf.registerBackend('device', () => Object.assign(Object.create(cpu) as typeof cpu, { dispose: () => undefined }));
-    tf.copyRegisteredKernels('cpu', 'device');
-    await tf.setBackend('device');
-    onTestFinished(async () => void (await tf.setBackend('cpu')));
-  }
-
   it('are left out, with one warning for a tensor on the host', () => {
     const head = classHead(library.subCenterArcFaceLoss({ centers: 2 }));
     const run = () => head(embeddings, weights.tile([2, 1]), tf.tensor1d(stray, 'int32')).valid_B.arraySync();
@@ -99,7 +85,7 @@ describe('labels beyond the classes', () => {
 
   it.each(Object.entries(calls))('draw a warning on any backend as an array, through %s', async (_name, call) => {
     await useDevice();
-    warnings = [];
+    warnings.length = 0;
     for (const loss of [arcFaceLoss(), library.proxyAnchorLoss()]) {
       call(loss, labels);
       call(loss, stray);

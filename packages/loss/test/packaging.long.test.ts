@@ -85,7 +85,7 @@ describe.each([
 
   it("runs the README's programs, with the output it states", async ({ skip }) => {
     const examples = await readmeExamples();
-    expect(examples).toHaveLength(4);
+    expect(examples).toHaveLength(5);
     for (const { program, output } of examples) {
       await ready(skip).write('example.mjs', program);
       expect(await ready(skip).node('example.mjs')).toBe(output);
@@ -152,6 +152,18 @@ describe.each([
     runInContext('var self = globalThis;', worker);
     runInContext(outputFiles[0]!.text, worker);
     expect(`${lines.join('\n')}\n`).toBe(example!.output);
+  });
+
+  it("has gradients with only tfjs-core and the README's imports, in a bundle and in Node", async ({ skip }) => {
+    const readme = await readFile(join(import.meta.dirname, '../README.md'), 'utf8');
+    const program = `${/```js\n(import \* as tf from '@tensorflow\/tfjs-core'.*?)```/s.exec(readme)![1]}
+      import { circleLoss } from '@circlet/loss';
+      console.log(tf.grad((x) => circleLoss()(x, [0, 0, 1, 1]).loss)(tf.eye(4)).size);`;
+    const entry = await ready(skip).write('core.mjs', program);
+    const outfile = join(ready(skip).folder, 'core.cjs');
+    await build({ entryPoints: [entry], bundle: true, platform: 'browser', format: 'cjs', outfile, logLevel: 'error' });
+    await ready(skip).write('layers.mjs', program.replace('core/dist/register_all_gradients', 'layers'));
+    for (const file of ['core.cjs', 'layers.mjs']) expect(await ready(skip).node(file)).toBe('16\n');
   });
 
   it('leaves nothing in a bundle that does not use it', async ({ skip }) => {

@@ -33,6 +33,14 @@ export function collectVariables<T>(path: string, build: () => T): { readonly bu
   // tfjs's automatic names hold counters that differ between workers, so such a variable is named by its index.
   const isNamedByUser = ({ name }: tf.Variable): boolean => /^[a-z_][\w.-]*$/i.test(name);
   const floats = created.filter(({ dtype }) => dtype === 'float32');
+  for (const variable of created.filter(({ dtype }) => dtype !== 'float32')) {
+    variable.assign = (): never => {
+      throw new Error(
+        `it assigns a variable of ${variable.dtype}, which the trainer would not keep. Create buffers as float32. ` +
+          'In place of crossBatchMemory, set the option `memory` of a built-in loss in the recipe.',
+      );
+    };
+  }
   const names = new Map(floats.map((each, index) => [each, `${path}.${isNamedByUser(each) ? each.name : index}`]));
   const specs = [...names].map(([variable, name]): ParameterSpec => {
     const { shape, trainable } = variable;
