@@ -1,15 +1,18 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { naming } from '../../vitest.matchers.ts';
 import { until } from '../e2e/support/deadline.ts';
 import type { RunEvent } from '../e2e/support/events.ts';
 import { withoutOuterNx } from '../e2e/support/nx.ts';
-import { temporaryPlace } from '../e2e/support/place.ts';
+import { type Place, temporaryPlace } from '../e2e/support/place.ts';
 import { kill, workspace } from '../e2e/support/program.ts';
 import { prometheusArguments, RULES } from '../e2e/support/prometheus.ts';
-import { beginsWith, expectProven } from './support/attempts.ts';
-import { type Node, twoNodes, untilIdle, whyNot } from './support/nodes.ts';
-import { startSshd } from './support/sshd.ts';
+import { ENDLESS } from '../e2e/support/recipe.ts';
+import { statusOf, untilStatus } from '../e2e/support/status.ts';
+import { beginsWith, expectProven, expectSavedOnStop, firstStepOf } from './support/attempts.ts';
+import { type Node, shellOn, twoNodes, untilIdle, whyNot } from './support/nodes.ts';
+import { environmentOf, startSshd } from './support/sshd.ts';
 
 const STEPS = 600;
 
@@ -23,6 +26,29 @@ export default defineTransform({
   },
 });`;
 
+/** Starts Prometheus in a node, and returns a function that waits until a query has a result. */
+async function watchFrom(node: Node, place: Place): Promise<(query: string) => Promise<unknown>> {
+  // The shipped rules, with their windows and delays in seconds instead of minutes.
+  const rules = RULES.replaceAll(/for: \d+m/g, 'for: 2s').replaceAll(/\[\d+[mh]\]/g, '[15s]');
+  await node
+    .start(['prometheus', ...prometheusArguments(place, 9464, '127.0.0.1:9090', rules)])
+    .printed(/ready to rec/);
+  return (query) =>
+    until(
+      query,
+      () => node.run(['promtool', 'query', 'instant', 'http://127.0.0.1:9090', query]),
+      (answer) => answer.includes('=>'),
+      1_000,
+    );
+}
+
+function tasksOn(node: Node): number[] {
+  return node
+    .processes(/(?:circlet|main)\.js launch/)
+    .map(({ pid }) => pid)
+    .filter((pid) => environmentOf(pid).includes('_SSH_TASK'));
+}
+
 it('survives a cut connection, a long outage, and the deaths of a task, the coordinator and the launcher', async ({
   skip,
 }) => {
@@ -31,17 +57,11 @@ it('survives a cut connection, a long outage, and the deaths of a task, the coor
   using place = temporaryPlace();
   await using nodes = await twoNodes(place);
   const { a, b } = nodes;
-  await startSshd(place, nodes);
-  // The shipped rules, with their windows and delays in seconds instead of minutes.
-  const rules = RULES.replaceAll(/for: \d+m/g, 'for: 2s').replaceAll(/\[\d+[mh]\]/g, '[15s]');
-  await a.start(['prometheus', ...prometheusArguments(place, 9464, '127.0.0.1:9090', rules)]).printed(/ready to rec/);
-  const untilTrue = (query: string) =>
-    until(
-      query,
-      () => a.run(['promtool', 'query', 'instant', 'http://127.0.0.1:9090', query]),
-      (answer) => answer.includes('=>'),
-      1_000,
-    );
+  const ssh = await startSshd(place, nodes);
+  const untilTrue = await watchFrom(a, place);
+  // Behind this shared connection, ssh itself does not notice that hostb is cut off.
+  await a.run(['sh', '-c', 'ssh -M -N -f hostb >/dev/null 2>&1']);
+  const clientsOn = (node: Node) => node.processes(/^\S*ssh -F .* ssh-relay/);
 
   const [brakeFile, plugin] = [join(place.path, 'brake'), join(place.path, 'brake.mjs')];
   writeFileSync(brakeFile, '');
@@ -56,22 +76,16 @@ it('survives a cut connection, a long outage, and the deaths of a task, the coor
   const inClone = ['sh', '-c', 'cd "$0" && exec npx nx run coordinator:launch "$@"', workspace, ...flags];
   const launcher = a.start(inClone, withoutOuterNx());
   const said = (pattern: RegExp) => launcher.logged(({ text }: RunEvent) => pattern.test(String(text)));
-  const withArguments = (node: Node) => node.processes(/bin\/circlet\.js launch/);
-  const isTask = ({ pid }: { pid: number }) => readFileSync(`/proc/${pid}/environ`, 'utf8').includes('_SSH_TASK');
-  const tasksOn = (node: Node) =>
-    withArguments(node)
-      .filter(isTask)
-      .map(({ pid }) => pid);
   await launcher.logged(beginsWith(2));
   const firstTasks = [tasksOn(a), tasksOn(b)];
 
-  a.processes(/^\S*ssh -F .* host[ab] /).forEach(({ pid }) => kill(pid));
+  clientsOn(a).forEach(({ pid }) => kill(pid));
   await said(/connection to host. is back/);
   await said(/connection to host. is back/);
   expect([tasksOn(a), tasksOn(b)]).toEqual(firstTasks);
 
   await b.run(['ip', 'link', 'set', 'eth0', 'down']);
-  await said(/connection to hostb is lost/);
+  await said(/connection to hostb is lost \(the host does not answer/);
   await untilTrue(
     'ALERTS{alertname="CircletWorkersMissing"} and on () circlet_host_workers_missing{host="hostb"} == 1',
   );
@@ -86,13 +100,15 @@ it('survives a cut connection, a long outage, and the deaths of a task, the coor
   await said(/Task 1 on hostb exited with code 75/);
   await launcher.logged(beginsWith(2));
 
+  // The further repairs need no login.
+  ssh.allowLogins(false);
   tasksOn(b).forEach((pid) => kill(pid));
   await said(/Task 1 on hostb was killed/);
   await launcher.logged(beginsWith(2));
   expect(tasksOn(a)).toEqual(firstTasks[0]);
 
   await launcher.logged({ event: 'checkpoint saved' });
-  const launchers = withArguments(a).filter((process) => !isTask(process));
+  const launchers = a.processes(/bin\/circlet\.js launch/).filter(({ pid }) => !tasksOn(a).includes(pid));
   expect(launchers).toHaveLength(1);
   // The launcher sleeps meanwhile, as on a closed laptop, or it could be faster than the alert.
   launchers.forEach(({ pid }) => kill(pid, 'SIGSTOP'));
@@ -104,12 +120,101 @@ it('survives a cut connection, a long outage, and the deaths of a task, the coor
 
   launchers.forEach(({ pid }) => kill(pid));
   await launcher.ended;
+  await untilTrue('ALERTS{alertname="CircletLauncherGone", alertstate="firing"}');
+  expect(await statusOf(shellOn(a), 'night')).toMatchObject({ state: 'training', detail: naming('nothing restarts') });
   rmSync(brakeFile);
   await untilIdle(nodes);
   expect((await expectProven(place, folder, STEPS)).at(-1)).toBe(2);
-  expect([a, b].flatMap((node) => node.processes(/^\S*ssh -F/))).toEqual([]);
+  expect([a, b].flatMap(clientsOn)).toEqual([]);
   await untilTrue('circlet:run_state{run="night", state="complete"} and on () absent(ALERTS)');
   const logs = place.files().filter((name) => /ssh-logs\/.+\/./.test(name));
   expect(logs.length).toBeGreaterThan(4);
   for (const name of logs) expect(readFileSync(join(place.path, name), 'utf8')).not.toMatch(/[\da-f]{64}/);
 }, 900_000);
+
+it.for([
+  ['replicated', false],
+  ['sharded', true],
+] as const)(
+  'trains through an orderly reboot of each host, with a %s head',
+  { timeout: 900_000 },
+  async ([, isSharded], { skip }) => {
+    const reason = whyNot('sshd', 'ssh', 'ssh-keygen', 'prometheus', 'promtool');
+    skip(reason !== '', reason);
+    using place = temporaryPlace();
+    await using nodes = await twoNodes(place);
+    const { a, b } = nodes;
+    const ssh = await startSshd(place, nodes);
+    const untilTrue = await watchFrom(a, place);
+    // Each checkpoint of this run is one that a shutdown or a stop has written.
+    const losses = '[{ kind: class-circle, gamma: 32, margin: 0.25 }]';
+    const recipe = place.recipe({
+      steps: ENDLESS,
+      checkpointEvery: ENDLESS,
+      losses,
+      more: `head: { sharded: ${isSharded} }`,
+    });
+    const flags = [
+      `--recipe=${recipe}`,
+      '--run-dir=runs/night',
+      '--log-format=json',
+      '--skip-embeddings',
+      '--threads=1',
+    ];
+    const folder = 'disk-0/night';
+    // No shutdown ends the launcher, which stands for a third machine.
+    const launcher = a.start([
+      'circlet',
+      'launch',
+      ...flags,
+      '--hosts=hosta,hostb',
+      '--metrics-port=9464',
+      '--min-dwell=0',
+    ]);
+    const trainsWith = async (workers: number): Promise<void> => {
+      await launcher.logged(beginsWith(workers));
+      await launcher.logged({ event: 'step' });
+      await untilTrue('circlet:run_state{state="training"}');
+    };
+    let numEnds = 0;
+    const restartsAfterReboot = async (node: Node, whileBack?: () => Promise<void>): Promise<void> => {
+      await ssh.shutDown(node);
+      await untilTrue('ALERTS{alertname="CircletRunPreempted", alertstate="firing", severity="critical"}');
+      await untilStatus(shellOn(a), 'runs/night', 'waiting', ({ detail }) => detail.includes(`reach ${node.name}`));
+      const steps = expectSavedOnStop(place, folder, ++numEnds);
+      await Promise.all([whileBack?.(), ssh.boot(node)]);
+      await trainsWith(2);
+      expect(firstStepOf(place, folder)).toBe(steps);
+    };
+    await trainsWith(2);
+
+    if (isSharded) await restartsAfterReboot(b);
+    else {
+      await ssh.shutDown(b);
+      await trainsWith(1);
+      await untilTrue(
+        'ALERTS{alertname="CircletWorkersMissing"} and on () circlet_host_workers_missing{host="hostb"} == 1',
+      );
+      await ssh.boot(b);
+      await trainsWith(2);
+    }
+
+    // The host is back before its data is mounted.
+    await restartsAfterReboot(a, async () => {
+      renameSync(place.data, `${place.data}-unmounted`);
+      await launcher.logged(({ text }) => /exited with code 2.*restarts/s.test(String(text)));
+      renameSync(`${place.data}-unmounted`, place.data);
+    });
+    expect(place.events(folder).filter(({ event }) => /lost|abandoned/.test(event))).toEqual([]);
+
+    expect(await shellOn(a)(['stop', 'runs/night', '--timeout=300'])).toMatchObject({
+      code: 0,
+      stdout: naming('is saved'),
+    });
+    expect((await launcher.ended).code, launcher.output).toBe(0);
+    await untilTrue('circlet:run_state{state="stopped"} and on () absent(ALERTS{severity="critical"})');
+    const steps = expectSavedOnStop(place, folder, numEnds + 1) + 2;
+    await a.run(['circlet', 'launch', ...flags, '--resume=runs/night', '--workers=1', `--steps=${steps}`]);
+    expect(await expectProven(place, folder, steps)).toEqual(isSharded ? [2, 2, 2, 1] : [2, 1, 2, 2, 1]);
+  },
+);

@@ -8,8 +8,9 @@ import { parseEvents } from '../e2e/support/events.ts';
 import { NX, withoutOuterNx } from '../e2e/support/nx.ts';
 import { temporaryPlace } from '../e2e/support/place.ts';
 import { workspace } from '../e2e/support/program.ts';
+import { untilStatus } from '../e2e/support/status.ts';
 import { beginsWith, endlessRun, expectProven, expectSavedOnStop, trainsAgain } from './support/attempts.ts';
-import { twoNodes, untilIdle, whyNot } from './support/nodes.ts';
+import { shellOn, twoNodes, untilIdle, whyNot } from './support/nodes.ts';
 import { startSshd } from './support/sshd.ts';
 
 it('trains on --hosts over sshd, outlives its launcher, and resumes with the hosts in another order', async ({
@@ -44,18 +45,37 @@ it('trains on --hosts over sshd, outlives its launcher, and resumes with the hos
     () => [a, b].flatMap((node) => node.processes(/ssh-relay/)).length,
     (n) => n === 0,
   );
+  // The launcher's machine lacks the run's folder, and asks the host that has it.
+  const seen = await untilStatus(
+    shellOn(b),
+    'runs/it’s a job',
+    'training',
+    ({ updatedAt }) => Date.parse(updatedAt ?? '') > launcherGone + 3_000,
+  );
+  expect(seen).toMatchObject({ launcher: { isConnected: false }, follow: naming('ssh first') });
+  expect(await b.run(['circlet', 'status'])).toMatch(/it’s a job +training .* hosta, hostb/);
+  const refused = await b.start([...launch, '--hosts=first,hostb']).ended;
+  expect(refused).toMatchObject({ code: 2, stdout: expect.not.stringMatching(/To stop|touch/) as string });
   const notes = killed.log.map(({ text }) => String(text)).join('\n');
   const [, file = ''] = /log is now (.*) on first/.exec(notes) ?? [];
   const lastStepMs = async () => Date.parse(parseEvents(await a.run(['tail', file])).at(-1)?.['time'] as string);
   await until('a step long after the launcher', lastStepMs, (atMs) => atMs > launcherGone + 3_000, 500);
   await a.run(['sh', '-c', /ssh hostb touch .*/.exec(notes)?.[0] ?? 'false']);
   await untilIdle(nodes);
-  const steps = expectSavedOnStop(place, folder, 2) + 2;
+  expectSavedOnStop(place, folder, 2);
+
+  const abandoned = b.start([...launch, '--hosts=first,hostb']);
+  await abandoned.logged(beginsWith(2));
+  await abandoned.printed(/To stop it/);
+  abandoned.child.kill('SIGKILL');
+  expect(await b.run(['circlet', 'stop', 'runs/it’s a job', '--timeout=300'])).toContain('is saved');
+  await untilIdle(nodes);
+  const steps = expectSavedOnStop(place, folder, 3) + 2;
 
   writeFileSync(join(place.path, 'hosts'), '# The first node\r\nfirst slots=8\r\n');
   await b.run([...launch, '--hostfile=hosts', `--steps=${steps}`, '--workers=1']);
   await untilIdle(nodes);
-  expect(await expectProven(place, folder, steps)).toEqual([2, 2, 1]);
+  expect(await expectProven(place, folder, steps)).toEqual([2, 2, 2, 1]);
   expect(readdirSync(b.disk)).toEqual(['ssh-logs']);
 });
 

@@ -1,10 +1,12 @@
-import { readFileSync, renameSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync, renameSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { naming } from '../../vitest.matchers.ts';
 import { expectProven, expectSavedOnStop } from '../cluster/support/attempts.ts';
 import { exitCodes, slurmTask } from '../cluster/support/tasks.ts';
+import { until } from './support/deadline.ts';
+import { withLocalSsh } from './support/local-ssh.ts';
 import { temporaryPlace } from './support/place.ts';
 import { kill, untilAllGone } from './support/program.ts';
 import { ENDLESS } from './support/recipe.ts';
@@ -71,4 +73,46 @@ it('finds and stops a scheduler’s job by its folder, and the request ends no l
     scores: [{ on: 'held-out', values: { recallAt1: expect.any(Number) as number } }],
     checkpoint: { path: naming('moved') },
   });
+}, 900_000);
+
+it('restarts a job on --hosts neither without its checkpoints, nor beside a resume by hand', async () => {
+  using place = temporaryPlace();
+  const shell = shellIn(place);
+  const flags = ['--threads=1', '--skip-embeddings', '--hosts=a', '--rendezvous=127.0.0.1'];
+  const overSsh = (more: string) => launch(place, [...flags, '--workers=1', more], { PATH: withLocalSsh(place) });
+  const killCoordinator = async (run: string) => kill((await statusOf(shell, run))?.coordinator?.pid as number);
+  await using first = overSsh(`--recipe=${place.recipe({ steps: ENDLESS })}`);
+  await first.logged({ event: 'checkpoint saved' });
+  const run = realpathSync(join(place.path, 'runs/latest'));
+
+  // The launcher sleeps while the host loses the run's disk.
+  first.child.kill('SIGSTOP');
+  await killCoordinator(run);
+  renameSync(run, `${run}-unmounted`);
+  first.child.kill('SIGCONT');
+  await first.printed(/would begin at step 0/);
+  await until(
+    'the refused restart to leave no folder',
+    () => existsSync(run),
+    (exists) => !exists,
+  );
+  renameSync(`${run}-unmounted`, run);
+  await first.logged({ event: 'training started' });
+  expect((await first.logged({ event: 'step' }))['step'], first.output).toBeGreaterThan(0);
+
+  first.child.kill('SIGSTOP');
+  await killCoordinator(run);
+  await using second = overSsh('--resume=runs/latest');
+  await second.logged({ event: 'checkpoint saved' });
+  first.child.kill('SIGCONT');
+  expect(await first.ended).toMatchObject({ code: 2, stdout: naming('another job has resumed') });
+  expect(await statusOf(shell, run)).toMatchObject({ state: 'stopped', detail: naming('resumed') });
+
+  // A stop also cancels a restart that is still to come.
+  second.child.kill('SIGSTOP');
+  await killCoordinator('runs/latest');
+  expect(await shell(['stop', 'runs/latest'])).toMatchObject({ code: 0, stdout: naming('cancelled its restart') });
+  second.child.kill('SIGCONT');
+  await second.ended;
+  expect(second.output).not.toContain('Restarting');
 }, 900_000);

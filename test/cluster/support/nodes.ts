@@ -11,6 +11,7 @@ import {
   type RunningProgram,
   start,
 } from '../../e2e/support/program.ts';
+import type { Shell } from '../../e2e/support/status.ts';
 
 /** A host of its own, made of namespaces. It reaches the other node and nothing else. */
 export interface Node {
@@ -108,6 +109,10 @@ export async function twoNodes(place: Place, names: readonly [string, string] = 
       await Promise.all(started.map((holder) => holder.ended));
     },
   };
+}
+
+export function shellOn(node: Node): Shell {
+  return (args) => node.start(['circlet', ...args]).ended;
 }
 
 /** Waits until no process of Circlet is left in either node. */

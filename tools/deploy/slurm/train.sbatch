@@ -30,6 +30,8 @@ fi
 # srun passes the secret on in the environment, so the nodes need no shared folder.
 CIRCLET_SECRET=$(od -An -N32 -tx1 /dev/urandom | tr -d ' \n')
 export CIRCLET_SECRET
+# A task that was killed earlier hides exit code 0 from srun. With one id, `circlet stop` ends the next attempt too.
+export CIRCLET_JOB_ID=slurm-$job-$(date +%s)
 
 for attempt in 1 2 3; do
   # The other tasks keep training when one is lost, whatever the site's defaults are.

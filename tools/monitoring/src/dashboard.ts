@@ -11,7 +11,7 @@ const OVERVIEW = [
   status('State', 'The last known state of each run. "unreachable" means that its coordinator does not answer.', [
     [
       `label_replace(circlet:run_unreachable{${RUN}}, "state", "unreachable", "", "") * 0 + 2`,
-      `circlet:run_state{${RUN}, state=~"failed|stalled"} * 0 + 2`,
+      `circlet:run_state{${RUN}, state=~"failed|preempted|stalled"} * 0 + 2`,
       `circlet:run_state{${RUN}, state=~"waiting|rendezvous"} * 0 + 1`,
       `circlet:run_state{${RUN}} * 0`,
     ].join(' or on (run) '),

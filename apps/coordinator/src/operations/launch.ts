@@ -1,4 +1,4 @@
-import { commandLine, IGNORES_HANGUP, styleFor, UsageError } from '@circlet/common';
+import { commandLine, IGNORES_HANGUP, messageOf, styleFor, UsageError } from '@circlet/common';
 import type { Caller } from '../caller.ts';
 import type { ScheduledJob } from '../cluster/job/job-options.ts';
 import { runTask, type RunTaskFlags } from '../cluster/launchers/run-task.ts';
@@ -53,7 +53,11 @@ export async function runOnNodes(
   ];
   for (const warning of warnings) if (warning !== null) reporter.warn(warning);
   if (isOverSsh) return await launchOverSsh(command, flags, reporter);
-  return await (task === null ? run() : runTask(task, flags, reporter, run, caller, detached));
+  if (task === null) return await run();
+  return await runTask(task, flags, reporter, run, caller, detached).catch((error: unknown) => {
+    detached?.record({ error: messageOf(error) });
+    throw error;
+  });
 }
 
 /** Under a scheduler, npx would lose the next checkpoint and Nx would hide the exit code, so the command has neither. */

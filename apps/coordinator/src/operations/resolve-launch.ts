@@ -15,7 +15,7 @@ import { withPlugins } from '../cluster/settings/recipe-plugins.ts';
 import { withTeacher } from './teacher.ts';
 import type { TimeoutFlags } from './timeout-flags.ts';
 import type { ScheduledJob, TaskGroup } from '../cluster/job/job-options.ts';
-import { type EarlierAttempt, earlierAttempt, originalResume } from '../cluster/launchers/restart.ts';
+import { assertRunIsThere, type EarlierAttempt, earlierAttempt, originalResume } from '../cluster/launchers/restart.ts';
 import type { HostFlags } from '../cluster/launchers/ssh/host-list.ts';
 import type { TaskFlags } from '../cluster/launchers/task.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
@@ -149,6 +149,7 @@ async function findStart(request: LaunchRequest, planner: Planner | undefined): 
     );
   }
   const earlier = continuesInPlace ? await earlierAttempt(downloaded.runDir) : null;
+  assertRunIsThere(scheduled?.overSsh?.needs ?? 'nothing', earlier, userFlags.runDir);
   const plan = await planner?.(earlier);
   const group = plan?.group ?? scheduled?.group ?? null;
   const resumeFlag = originalResume(earlier, userFlags);

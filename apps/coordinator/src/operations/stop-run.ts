@@ -38,13 +38,14 @@ export async function stopRun(found: FoundRun, first: RunView, { timeoutMs, note
     const job = view.facts?.status?.job;
     const isLaterResume = !awaitsJob && job !== first.facts?.status?.job;
     if (isLaterResume) return { outcome: 'resumed', isRequested: true, summary: summarize(view) };
-    if (!askedJobs.has(job)) await found.requestStop(job, reason);
+    if (!askedJobs.has(job)) await found.requestStop(view, reason);
     askedJobs.add(job);
     if (isLive(view.facts) && ['stopping', 'finishing'].includes(view.facts?.status?.phase ?? '')) {
       if (!isConfirmed) note('The job has received the request.');
       [answeredMs, isConfirmed] = [performance.now(), true];
     }
-    if (performance.now() - answeredMs > timeoutMs) {
+    const isOutOfReach = view.unreachable !== undefined && view.launcher?.isActive !== true;
+    if (isOutOfReach || performance.now() - answeredMs > timeoutMs) {
       const isRequested = job !== undefined && view.unreachable === undefined && !isStarting(view);
       return { outcome: 'unanswered', isRequested, summary: summarize(view) };
     }

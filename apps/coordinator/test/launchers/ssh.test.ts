@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { naming, usageError } from '../../../../vitest.matchers.ts';
 import { overruledFlagsWarning } from '../../src/cluster/launchers/overruled-flags.ts';
+import { disconnectionOf } from '../../src/cluster/launchers/ssh/connection.ts';
 import { hostsOf } from '../../src/cluster/launchers/ssh/host-list.ts';
-import type { Order, TaskState } from '../../src/cluster/launchers/ssh/messages.ts';
-import { MAX_JOB_RESTARTS, MAX_TASK_RESTARTS, supervise } from '../../src/cluster/launchers/ssh/supervise.ts';
+import { forwardedVariables, variableNotes } from '../../src/cluster/launchers/ssh/launch.ts';
 
 describe('--hostfile', () => {
   function hostsIn(text: string | Buffer, notes: string[] = []): string[] {
@@ -50,98 +50,33 @@ it('names the flags of a task that the leader overrules', () => {
   expect(overruledFlagsWarning({ ...task, options: { nodeRank: 1, set: ['a=1'] } }, leader)).toBe(null);
 });
 
-describe('the launcher', () => {
-  beforeEach(() => void vi.useFakeTimers());
-  afterEach(() => void vi.useRealTimers());
+it('reads an item of --hosts as a line of a hostfile', () => {
+  const notes: string[] = [];
+  const hostsIn = (hosts: string): string[] => hostsOf({ hosts }, (note) => notes.push(note));
+  expect([hostsIn('a,a,fd00::1'), notes]).toEqual([['a', 'a', 'fd00::1'], []]);
+  expect([hostsIn('a:8,me@b slots=4'), notes]).toEqual([['a', 'me@b'], [naming('slots')]]);
+  for (const hosts of ['a,,b', 'a b', 'ssh://a', '-oProxyCommand=x'])
+    expect(() => hostsIn(hosts)).toThrow(usageError('--hosts', hosts));
+});
 
-  const KILLED = { end: { code: null } };
-  const exited = (code: number, more: TaskState = {}): TaskState => ({ end: { code }, ...more });
-  const wait = (seconds: number) => vi.advanceTimersByTimeAsync(1000 * seconds);
+it('forwards the choice of GPUs, and names the proxy variables that it drops', () => {
+  const environment = {
+    CUDA_VISIBLE_DEVICES: '',
+    https_proxy: 'http://me:secret@proxy',
+    NO_PROXY: 'a',
+    HTTP_PROXY: '',
+  };
+  expect(forwardedVariables(environment, {})).toEqual({ CUDA_VISIBLE_DEVICES: '' });
+  expect(variableNotes(environment)).toEqual([naming('CUDA_VISIBLE_DEVICES'), naming(': NO_PROXY, https_proxy.')]);
+  expect(variableNotes(environment).join()).not.toContain('secret');
+});
 
-  function job() {
-    const hostNamed = (target: string) => {
-      const orders: Order[] = [];
-      const state: TaskState = {};
-      return { target, state, isConnected: true, orders, order: orders.push.bind(orders), start() {}, close() {} };
-    };
-    const hosts = [hostNamed('a'), hostNamed('b')] as const;
-    const stop = new AbortController();
-    const seen = { starts: [] as string[], code: null as number | null };
-    void supervise({
-      hosts,
-      beginAttempt: (runDir) => (rank, leader) => {
-        const host = hosts[rank as 0 | 1];
-        host.state = { leader };
-        seen.starts.push([host.target, runDir, leader?.host].filter(Boolean).join(' '));
-      },
-      stopCommand: () => '',
-      logFile: () => '',
-      stop: stop.signal,
-      log: { note() {}, warn() {} },
-    }).then((code) => (seen.code = code));
-    seen.starts.length = 0;
-    return { a: hosts[0], b: hosts[1], stop, seen };
-  }
-
-  it('restarts a task only while its coordinator answers, and a bounded number of times', async () => {
-    const { a, b, seen } = job();
-    [a.isConnected, b.state] = [false, KILLED];
-    await wait(600);
-    expect(seen.starts).toEqual([]);
-    a.isConnected = true;
-    for (let count = 0; count < 2 * MAX_TASK_RESTARTS; count++) await wait(5).then(() => (b.state = KILLED));
-    expect(seen).toEqual({ starts: Array(MAX_TASK_RESTARTS).fill('b'), code: null });
-    a.state = exited(0);
-    await wait(1);
-    expect(seen.code).toBe(0);
-  });
-
-  it('restarts task 0 as a follower if another task leads', async () => {
-    const { a, seen } = job();
-    a.state = { ...KILLED, leader: { rank: 1, host: 'to b' } };
-    await wait(5);
-    expect(seen.starts).toEqual(['a to b']);
-  });
-
-  it('restarts the job in its folder only once a silent host has reported the end of its task', async () => {
-    const { a, b, seen } = job();
-    [a.state, b.isConnected] = [{ ...KILLED, runDir: 'run' }, false];
-    await wait(600);
-    expect([seen.starts, b.orders]).toEqual([[], [{ kill: true }]]);
-    [b.state, b.isConnected] = [exited(75), true];
-    await wait(1);
-    expect(seen.starts).toEqual(['a run', 'b run']);
-    for (let count = 0; count < 10; count++) await wait(1).then(() => (a.state = b.state = exited(1)));
-    expect([seen.starts.length, seen.code]).toEqual([2 * MAX_JOB_RESTARTS, 1]);
-  });
-
-  it.each([
-    [exited(2), exited(2), 2],
-    [exited(1), exited(2), 2],
-    [exited(75, { isStopped: true }), exited(75), 0],
-    [KILLED, exited(75, { isStopped: true }), 1],
-    [exited(130), exited(75), 130],
-  ])('never retries after %j and %j', async (first, second, code) => {
-    const { a, b, seen } = job();
-    [a.state, b.state] = [first, second];
-    await wait(600);
-    expect(seen).toEqual({ starts: [], code });
-  });
-
-  it('leaves out a task that was refused, and does not wait for a silent host after the end', async () => {
-    const { a, b, seen } = job();
-    b.state = exited(2);
-    await wait(600);
-    [a.state, b.state, b.isConnected] = [exited(0), {}, false];
-    await wait(1);
-    expect(seen).toEqual({ starts: [], code: 0 });
-  });
-
-  it('passes a stop to all hosts, and fails if it cannot reach the coordinator', async () => {
-    const { a, b, stop, seen } = job();
-    a.isConnected = false;
-    stop.abort('interrupted');
-    await wait(600);
-    expect([a.orders, b.orders, seen.code]).toEqual([[{ stop: 'interrupted' }], [{ stop: 'interrupted' }], 1]);
-  });
+it.each([
+  [255, ['Welcome!', 'ssh: connect to host b port 22: No route to host\r'], 'lost', 'No route to host'],
+  [null, [], 'lost', ''],
+  [255, ['root@b: Permission denied (publickey).', 'Connection closed'], 'refused', 'publickey'],
+  [1, ['sh: 1: cd: /srv: Permission denied'], 'remote', 'cd: /srv'],
+  [1, ['Error: EIO: i/o error, read', '    at readSync (node:fs:739:18)', '', 'Node.js v20.20.2'], 'remote', /read$/],
+])('tells why ssh has exited with %j after %j', (code, errors, cause, text) => {
+  expect(disconnectionOf(code, errors)).toMatchObject({ cause, text: expect.stringMatching(text) as string });
 });

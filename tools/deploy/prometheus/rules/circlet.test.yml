@@ -165,3 +165,34 @@ tests:
           - { labels: '{alertname="CircletInputTooSlow"}', value: 1 }
           - { labels: '{alertname="CircletNotFinite"}', value: 1 }
           - { labels: '{alertname="CircletWorkerLost"}', value: 1 }
+
+  # Runs on --hosts, at one scrape a minute. Both are preempted after five minutes, and only one has a launcher.
+  - interval: 1m
+    input_series:
+      - series: 'circlet_run_state_timestamp_seconds{run="kept", instance="c", host="a", state="training"}'
+        values: '0+60x4 stale _x9 900+60x15'
+      - series: 'circlet_run_state_timestamp_seconds{run="kept", instance="c", host="a", state="preempted"}'
+        values: '_x5 300 stale'
+      - series: 'circlet_launcher_connected{run="kept", instance="c"}'
+        values: '1x5 stale _x8 1x15'
+      - series: 'circlet_run_state_timestamp_seconds{run="alone", instance="d", host="b", state="training"}'
+        values: '0+60x4 stale'
+      - series: 'circlet_run_state_timestamp_seconds{run="alone", instance="d", host="b", state="preempted"}'
+        values: '_x5 300 stale'
+      - series: 'circlet_launcher_connected{run="alone", instance="d"}'
+        values: '1 0x4 stale'
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples:
+          - labels: 'ALERTS{alertname="CircletLauncherGone", alertstate="firing", run="alone", instance="d", severity="warning"}'
+            value: 1
+      - expr: count by (alertname, run, severity) (ALERTS{alertstate="firing"})
+        eval_time: 14m
+        exp_samples:
+          - { labels: '{alertname="CircletRunPreempted", run="kept", severity="critical"}', value: 1 }
+          - { labels: '{alertname="CircletRunPreempted", run="alone", severity="critical"}', value: 1 }
+          - { labels: '{alertname="CircletLauncherGone", run="alone", severity="warning"}', value: 1 }
+      - expr: ALERTS{run="kept"}
+        eval_time: 16m
+        exp_samples: []

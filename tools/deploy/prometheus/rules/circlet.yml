@@ -63,7 +63,7 @@ groups:
               < on (instance) group_left max by (instance) (last_over_time(circlet_run_state_timestamp_seconds[1d])))
       - record: circlet:run_unreachable
         expr: |
-          circlet:run_state{state!~"complete|stopped|failed|resumed"}
+          circlet:run_state{state!~"complete|stopped|preempted|failed|resumed"}
             unless on (run) circlet_run_state_timestamp_seconds
 
       - alert: CircletRunDied
@@ -81,10 +81,30 @@ groups:
           summary: '{{ $labels.run }}: the run has ended with an error{{ with $labels.host }} on {{ . }}{{ end }}'
           action: Read the error at the end of its log, correct the cause, and resume it.
           runbook_url: '{{ with $externalLabels.circlet_docs }}{{ . }}/troubleshooting.md#a-run-has-died{{ end }}'
+      - alert: CircletRunPreempted
+        expr: circlet:run_state{state="preempted"}
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.run }}: the job{{ with $labels.host }} on {{ . }}{{ end }} has exited because one of its hosts was shut down, and has not restarted'
+          action: Bring that host back. Only a running launcher restarts the job, and circlet status says whether there is one.
+          runbook_url: '{{ with $externalLabels.circlet_docs }}{{ . }}/troubleshooting.md#a-run-was-preempted{{ end }}'
+      # The second part keeps the alert after the coordinator has gone, which is when the launcher is needed.
+      - alert: CircletLauncherGone
+        expr: |
+          (circlet_launcher_connected == 0
+            unless on (run, instance) circlet:run_state{state=~"complete|stopped"})
+          or (last_over_time(circlet_launcher_connected[1d]) == 0
+            and on (run, instance) (circlet:run_state{state=~"preempted|failed"} or circlet:run_unreachable))
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.run }}: the launcher of --hosts is gone, so nothing restarts the job or its tasks'
+          action: Wake or reconnect its machine. If the launcher has exited, stop the run and resume it.
+          runbook_url: '{{ with $externalLabels.circlet_docs }}{{ . }}/troubleshooting.md#a-run-was-preempted{{ end }}'
       - alert: CircletWorkersMissing
         expr: |
           circlet_workers_wanted - circlet_workers_connected > 0
-            and on (run, instance) circlet_run_state_timestamp_seconds{state!~"stopping|complete|stopped|failed"}
+            and on (run, instance) circlet_run_state_timestamp_seconds{state!~"stopping|complete|stopped|preempted|failed"}
         for: 2m
         labels: { severity: critical }
         annotations:

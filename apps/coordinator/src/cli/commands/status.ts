@@ -1,6 +1,7 @@
 import { commandLine, EXIT, styleFor } from '@circlet/common';
+import { remoteRuns } from '../../cluster/launchers/ssh/remote-runs.ts';
 import { summarize } from '../../cluster/status/run-summary.ts';
-import { findAllRuns, findRun, noRunError } from '../../operations/find-runs.ts';
+import { findRun, lookAtAllRuns, noRunError } from '../../operations/find-runs.ts';
 import type { Command } from '../command.ts';
 import { formatRunList, formatStatus } from '../output/status-text.ts';
 
@@ -27,15 +28,16 @@ export const command: Command<StatusFlags> = {
 };
 
 async function describeRun(run: string, { runs, json }: StatusFlags): Promise<string> {
-  const view = await (await findRun(run, runs)).look();
+  using remote = remoteRuns();
+  const view = await findRun(run, runs, remote).look();
   if (view === null) throw noRunError(run, runs);
   const summary = summarize(view);
   return json === true ? JSON.stringify(summary) : formatStatus(summary, styleFor(process.stdout, process.env));
 }
 
 async function listRuns({ runs, json }: StatusFlags): Promise<string> {
-  const views = await Promise.all(findAllRuns(runs).map((found) => found.look()));
-  const summaries = views.flatMap((view) => (view === null ? [] : summarize(view)));
+  using remote = remoteRuns();
+  const summaries = (await lookAtAllRuns(runs, remote)).map(summarize);
   summaries.sort((a, b) => a.run.localeCompare(b.run));
   if (json === true) return JSON.stringify(summaries);
   if (summaries.length > 0) return formatRunList(summaries, styleFor(process.stdout, process.env));

@@ -1,4 +1,5 @@
 import { commandLine, EXIT, integerParser, styleFor, UsageError } from '@circlet/common';
+import { remoteRuns } from '../../cluster/launchers/ssh/remote-runs.ts';
 import { findRun, noRunError } from '../../operations/find-runs.ts';
 import { type StopResult, stopRun } from '../../operations/stop-run.ts';
 import type { Command } from '../command.ts';
@@ -33,26 +34,27 @@ export const command: Command<StopFlags> = {
       );
     }
     const print = (text: string): void => void process.stdout.write(`${text}\n`);
-    const found = await findRun(run, runs);
+    using remote = remoteRuns();
+    const found = findRun(run, runs, remote);
     const view = await found.look();
     if (view === null) throw noRunError(run, runs);
     const result = await stopRun(found, view, { timeoutMs: 1000 * timeout, note: print });
     const { outcome, summary } = result;
-    print(conclusion(result, timeout));
+    print(conclusion(result));
     if (summary !== null) print(`\n${formatStatus(summary, styleFor(process.stdout, process.env))}`);
     const hasFailed = outcome === 'ended' && (summary?.state === 'failed' || summary?.state === 'silent');
     return outcome === 'unanswered' || hasFailed ? EXIT.FAILURE : EXIT.OK;
   },
 };
 
-function conclusion({ outcome, isRequested, summary }: StopResult, timeout: number): string {
+function conclusion({ outcome, isRequested, summary }: StopResult): string {
   if (outcome === 'idle') return `No job is running there. ${commandLine('status')} lists the other runs.`;
   if (outcome === 'resumed') return 'The job has ended, and another job has resumed the run since.';
   if (outcome === 'unanswered') {
     const next = isRequested
       ? 'The request stays in the run’s folder, so the job stops if it wakes.'
       : 'The run may still train, so repeat this command later.';
-    return `The stop has not been confirmed within ${timeout} s. ${next}`;
+    return `The stop has not been confirmed, so it may not have arrived. ${next}`;
   }
   if (summary?.state === 'finished') return 'The run has finished before the stop took effect.';
   if (summary?.checkpoint == null) return 'The job has ended without a checkpoint.';

@@ -66,7 +66,12 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3Fold
     // `begin` records a new process group in the ledger, and `keep` saves the state before any message is sent.
     begin: (before, after) => ledger.changed(before, after),
     keep: failover.saveSoon,
-    changed: (before, after) => [observer, history, live, metrics.run].forEach((part) => part.changed(before, after)),
+    changed(before, after) {
+      [observer, history, live, metrics.run].forEach((part) => part.changed(before, after));
+      const overSsh = options.scheduled?.overSsh;
+      if (after.hasTrained && !before.hasTrained) overSsh?.record({ hasTrained: true });
+      if (after.lastCheckpoint !== before.lastCheckpoint) overSsh?.record({ savedStep: after.step });
+    },
   });
   const resumedFrom = basename(options.resumedRun ?? '');
   metrics.run.began(membership.state, options.recipe, resumedFrom === basename(folder) ? '' : resumedFrom);
@@ -113,7 +118,6 @@ function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders
     },
   };
   const folder = directory.path;
-  options.scheduled?.folder.onOpened(folder);
   reporter.logTo?.(join(folder, LOG_FILE));
   metrics.setRunLabel(basename(folder));
   const observer = observeRun(reporter, metrics, directory, `${origin}/metrics`, predecessor?.state ?? null);

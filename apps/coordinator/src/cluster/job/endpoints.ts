@@ -12,7 +12,7 @@ import { pingIntervalMs } from '../membership/timeouts.ts';
 import { type JobSecurity, jobSecurity } from '../security/job-security.ts';
 import { metricsRoutes } from '../telemetry/metrics-routes.ts';
 import { type ControlHandlers, type ControlServer, controlServer } from './control-server.ts';
-import { type Job, type JobContext, markStopAsked } from './job.ts';
+import type { Job, JobContext } from './job.ts';
 
 /** Creates the job's keys, or takes those of a failed coordinator. Minting a token saves them. */
 export function openSecurity(context: JobContext): Promise<JobSecurity> {
@@ -39,7 +39,7 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
     token,
     state: () => jobOf(context).membership.state,
     dispatch(event) {
-      if (event.kind === 'stop') markStopAsked(context);
+      if (event.kind === 'stop') context.stop.isAsked = true;
       jobOf(context).membership.dispatch(event);
     },
     send: (...message) => jobOf(context).control.send(...message),

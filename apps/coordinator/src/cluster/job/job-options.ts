@@ -5,6 +5,8 @@ import type { DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { MembershipSettings, XlaFailure } from '../membership/state.ts';
 import type { Timeouts } from '../membership/timeouts.ts';
 import type { RunLock } from '../run-folder/run-lock.ts';
+import type { JobLauncher } from '../run-folder/status-file.ts';
+import type { RunNeeds } from '../status/restart-rules.ts';
 import type { AccessOptions } from '../security/job-security.ts';
 import type { MlflowTarget } from '../telemetry/mlflow/client.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
@@ -92,10 +94,30 @@ export interface ScheduledJob {
   readonly group: TaskGroup | null;
   /** Closes the page that has served the metrics until the coordinator opens its own. */
   releaseMetricsPort?(): Promise<void>;
-  /** `--hosts` restarts a job in its folder. One that began without `--run-dir` must still become `runs/latest`. */
-  readonly folder: { onOpened(path: string): void; readonly isLatest: boolean };
+  /** It is null unless the launcher is that of `--hosts`. */
+  readonly overSsh: SshJob | null;
   /** Receives the closing report. */
   onReport(report: { readonly complete: boolean }): void;
+}
+
+/** A job on `--hosts`, whose launcher restarts it after any end that nobody has asked for. */
+export interface SshJob {
+  /** The job's id, which stays the same through all restarts. */
+  readonly job: string;
+  readonly launcher: JobLauncher;
+  /** A job is restarted with `--run-dir`. One that began without it must still become `runs/latest`. */
+  readonly isLatest: boolean;
+  readonly needs: RunNeeds;
+  /** Tells the launcher how far the job has come. */
+  record(progress: JobProgress): void;
+}
+
+export interface JobProgress {
+  /** The run's folder, once the job has written its status there. */
+  readonly runDir?: string;
+  readonly hasTrained?: boolean;
+  /** About the step of the newest checkpoint in that folder. */
+  readonly savedStep?: number;
 }
 
 /** The tasks of a job: the processes that a launcher such as Slurm started, each of which runs some workers. */
@@ -121,6 +143,11 @@ export interface GroupRun {
   /** A join token that lasts as long as the run, or null if workers need none. */
   readonly token: string | null;
   hasTrained(): boolean;
+  /**
+   * Lets the workers of these slots leave after their step, and returns whether all have. If the others cannot go on
+   * without them, the run saves a checkpoint and ends instead.
+   */
+  release(slots: readonly number[], reason: string): boolean;
 }
 
 /** Who may train in the run, and the limits and delays of elastic training. */

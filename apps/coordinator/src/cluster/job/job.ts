@@ -45,6 +45,8 @@ export interface JobContext {
   readonly timeline: RunTimeline | null;
   /** Counts and reports an unauthorized peer. */
   readonly onStranger: OnStranger;
+  /** `isAsked` says that a person has asked the job to stop, which outweighs a preemption or a closed terminal. */
+  readonly stop: { isAsked: boolean };
   readonly warn: (text: string) => void;
   /** The clock by which workers time out, in ms. */
   readonly timeMs: () => number;
@@ -117,17 +119,12 @@ export function createJobContext(options: JobOptions, reporter: Reporter, predec
       count: metrics.stranger,
       tell: (...peer) => context.job?.observer.unauthorized(...peer),
     }),
+    stop: options.scheduled?.stop ?? { isAsked: false },
     warn: (text) => reporter.warn(text),
     timeMs: membershipClock(Date.now(), () => performance.now()),
     job: null,
   };
   return context;
-}
-
-/** Records that a person has asked the job to stop, which outweighs a preemption or a closed terminal. */
-export function markStopAsked({ options, metrics }: Pick<JobContext, 'options' | 'metrics'>): void {
-  if (options.scheduled !== undefined) options.scheduled.stop.isAsked = true;
-  metrics.run.countStopAs('stopped');
 }
 
 /** The clock is read at least twice a second, so a longer gap means that this process was suspended. */

@@ -6,6 +6,7 @@ import { type PrefixLock, s3Folder } from '@circlet/storage';
 import { rateMeter } from '../output/reporter.ts';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
 import { type JobStatus, parseStopRequest, readStatus, readStopRequest } from '../run-folder/status-file.ts';
+import { isInContact } from '../status/run-facts.ts';
 import type { Job } from './job.ts';
 
 const DISK_INTERVAL_MS = 1_000;
@@ -34,7 +35,8 @@ export interface StatusKeeper extends Disposable {
  */
 export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (reason: string) => void): StatusKeeper {
   const { directory, mirror } = job;
-  const id = randomUUID();
+  const overSsh = job.options.scheduled?.overSsh ?? null;
+  const id = overSsh?.job ?? (process.env['CIRCLET_JOB_ID'] || randomUUID());
   const currentStatus = statusReader(job, id);
   const disposed = new AbortController();
   const bucket = mirror === null ? null : s3Folder(mirror.url, disposed.signal);
@@ -65,6 +67,9 @@ export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (re
     obey(readStopRequest(directory.path, id));
     status = currentStatus();
     tryWriting();
+    // A host that shuts down loses its connection to the launcher, which says nothing about the launcher.
+    const { stopping, ended } = job.membership.state;
+    if (overSsh !== null && !stopping && ended === null) job.metrics.run.hasLauncher(status.hasLauncher !== false);
   };
   const inBucket = async (): Promise<void> => {
     if (bucket === null) return;
@@ -109,6 +114,7 @@ export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (re
 function statusReader(job: Job, id: string): (end?: { readonly failure: string | undefined }) => JobStatus {
   const { options, observer, membership, metrics, directory } = job;
   const coordinator = { host: hostname(), pid: process.pid, began: processInfo(process.pid)?.began };
+  const launcher = options.scheduled?.overSsh?.launcher ?? null;
   const startedAt = new Date().toISOString();
   // Until this job has figures of its own, those of the job that it continues are the latest.
   const earlier = readStatus(job.predecessor === null ? (options.resumedRun ?? directory.path) : directory.path);
@@ -135,9 +141,10 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
       job: id,
       phase: ended !== null && end === undefined ? 'finishing' : phase,
       reason: end?.failure ?? stopReason,
-      mayBeRequeued: options.scheduled?.stop.signal.aborted === true && !options.scheduled.stop.isAsked,
+      mayBeRequeued: launcher === null && options.scheduled?.stop.signal.aborted === true && !job.stop.isAsked,
       coordinator,
-      launcher: null,
+      launcher,
+      hasLauncher: launcher && isInContact(launcher),
       startedAt,
       updatedAt: new Date().toISOString(),
       step: hasTrained ? step : null,

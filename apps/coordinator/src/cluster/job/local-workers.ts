@@ -2,7 +2,8 @@ import { NOTE_PREFIX } from '@circlet/common';
 import { peerTimeoutMs } from '../membership/timeouts.ts';
 import type { Reporter } from '../output/reporter.ts';
 import type { JobSecurity } from '../security/job-security.ts';
-import type { JobOptions } from './job-options.ts';
+import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
+import type { GroupRun, JobOptions } from './job-options.ts';
 import type { MembershipDriver } from './membership-driver.ts';
 import type { RunObserver } from './observe-run.ts';
 import type { ProcessTree } from '../processes/process-tree.ts';
@@ -29,6 +30,7 @@ export interface LocalWorkersDependencies {
   readonly membership: MembershipDriver;
   readonly reporter: Reporter;
   readonly observer: Pick<RunObserver, 'crashed'>;
+  readonly metrics: Pick<CoordinatorMetrics, 'run'>;
   /** Looks up this host's processes. */
   readonly tree: ProcessTree;
   /** The clock by which workers time out, in ms. */
@@ -51,6 +53,7 @@ export function startLocalWorkers(
     membership,
     reporter,
     observer,
+    metrics,
     tree,
     timeMs,
   }: LocalWorkersDependencies,
@@ -60,14 +63,34 @@ export function startLocalWorkers(
   const connection = { coordinatorAddress: address, peerTimeoutMs: peerTimeoutMs(timeouts) };
   // In a multi-node job, `taskGroup` starts the workers on all tasks. The token is empty with --security=plain.
   const taskGroup = scheduled?.group ?? null;
-  const groupRun = { threads: recipe.threads, hasTrained: () => membership.state.hasTrained };
+  const release: GroupRun['release'] = (slots, reason) => {
+    // The first step waits for all workers.
+    if (!membership.state.hasTrained && slots.length > 0)
+      membership.dispatch({ kind: 'stop', reason, nowMs: timeMs() });
+    const { stopping, phase, members } = membership.state;
+    if (stopping || phase === 'ended') return false;
+    const own = members.filter(({ join }) => slots.includes(join.slot));
+    for (const { id } of own.filter(({ isLeaving }) => !isLeaving)) {
+      metrics.run.expectBack(id);
+      membership.dispatch({ kind: 'message', id, nowMs: timeMs(), message: { kind: 'leaving', body: { reason } } });
+    }
+    return own.length === 0;
+  };
+  const groupRun = { threads: recipe.threads, hasTrained: () => membership.state.hasTrained, release };
   const start: typeof startWorkers =
     taskGroup === null
       ? startWorkers
       : (...args) => taskGroup.startWorkers(...args, { ...groupRun, token: memberToken() || null });
   const shownNotes = new Set<string>();
   return start(
-    { numWorkers, ...connection, ...workerOptions, ...(adopted === undefined ? {} : { adopted }) },
+    // The launcher of `--hosts` restarts the whole job, so its workers must not wait for a successor.
+    {
+      numWorkers,
+      isSupervised: scheduled?.overSsh != null,
+      ...connection,
+      ...workerOptions,
+      ...(adopted === undefined ? {} : { adopted }),
+    },
     {
       exited(slot, how, bySignal, lastLines) {
         const reportExit = (): void => {

@@ -18,7 +18,7 @@ export interface RendezvousMetrics extends AsyncDisposable {
   /** Notes that all nodes have arrived. */
   gathered(): void;
   /** Lets Prometheus read how the job has ended, unless the coordinator has taken over the port. */
-  end(state: 'complete' | 'stopped' | 'failed' | 'resumed'): Promise<void>;
+  end(state: 'complete' | 'stopped' | 'preempted' | 'failed' | 'resumed'): Promise<void>;
 }
 
 /** A job that fails at once serves its metrics for this long, so that the shipped scrape interval of 5 s sees it. */

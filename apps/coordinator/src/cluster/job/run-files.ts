@@ -29,7 +29,7 @@ export function openRunDirectory(
       resumesInPlace === true && runs.path !== undefined
         ? reopen(runDirectoryAt(runs.path, null, now))
         : createRunDirectory({ ...runs, recipeName: recipe.name, resumedRun, now });
-    if (scheduled?.folder.isLatest !== true) return directory;
+    if (scheduled?.overSsh?.isLatest !== true) return directory;
     return runDirectoryAt(directory.path, { root: runs.root, isMade: false }, now);
   }
   const { incarnation, state } = predecessor;

@@ -11,8 +11,9 @@ import { seizeLock } from '../run-folder/run-lock.ts';
 import { keepTokenFile, type TokenFile } from '../security/token-file.ts';
 import { assembleJob } from './assemble-job.ts';
 import { conclude, recordFailure } from './conclude.ts';
+import { cancelEarlierJob } from './earlier-job.ts';
 import { openControl, openDashboard, openSecurity, sendHeartbeats } from './endpoints.ts';
-import { createJobContext, type Job, markStopAsked } from './job.ts';
+import { createJobContext, type Job } from './job.ts';
 import type { JobOptions } from './job-options.ts';
 import { keepPretrainedModel } from './keep-pretrained.ts';
 import { type StatusKeeper, statusKeeper } from './keep-status.ts';
@@ -60,10 +61,11 @@ export async function runJob(
   // A job that takes the folder has workers of its own.
   folderLock?.whenLost.catch(() => job.workers?.kill());
   const locks = [prefixLock, folderLock].filter((lock) => lock != null);
+  if (options.scheduled?.overSsh != null) countUnaskedStopAs(job, 'preempted');
   const ticking = startTicking(job);
   const reporting = new AbortController();
   using status = statusKeeper(job, prefixLock, (reason) => {
-    markStopAsked(job);
+    job.stop.isAsked = true;
     beginStop(job, reporting, reason);
   });
   const stopListening = listenForStop(job, reporting, status, caller);
@@ -82,6 +84,8 @@ export async function runJob(
     // An S3 bucket that cannot be written to is reported now, not at the first checkpoint.
     if (predecessor === null) await job.mirror?.saveAll();
     await status.open();
+    options.scheduled?.overSsh?.record({ runDir: job.directory.path });
+    if (predecessor === null) await cancelEarlierJob(job);
     reporter.note(`The dashboard is at ${page.origin}/, with Prometheus metrics at ${page.origin}/metrics`);
     // If this process starts no workers itself, the user starts them on other hosts.
     using _tokenFile = options.local === null ? inviteWorkers(job) : null;
@@ -134,11 +138,15 @@ function startTicking(job: Job): NodeJS.Timeout {
   }, TICK_MS);
 }
 
+function countUnaskedStopAs({ metrics, stop }: Job, state: 'failed' | 'preempted'): void {
+  metrics.run.countStopAs(() => (stop.isAsked ? 'stopped' : state));
+}
+
 /** Stops the run after a checkpoint, or aborts `reporting` if it has ended. */
 function beginStop(job: Job, reporting: AbortController, reason: string, hint = ''): void {
   const { membership, reporter } = job;
   if (membership.state.phase === 'ended') return reporting.abort(reason);
-  if (isHangup(reason) && !membership.state.stopping) job.metrics.run.countStopAs('failed');
+  if (isHangup(reason) && !membership.state.stopping) countUnaskedStopAs(job, 'failed');
   const what = membership.state.hasTrained
     ? 'The run finishes this step and saves a checkpoint.'
     : 'Nothing is trained yet.';

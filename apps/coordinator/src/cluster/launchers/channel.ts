@@ -15,7 +15,10 @@ import type { Offer } from './placement.ts';
 export type TaskMessage =
   // Every other task sends its GPUs and cores, stop requests, and its workers' output lines, crashes and exits.
   | { readonly kind: 'offer'; readonly offer: Offer }
-  | { readonly kind: 'stop'; readonly reason: string }
+  | { readonly kind: 'stop'; readonly reason: string; readonly isAsked?: boolean }
+  // On `--hosts`, a task whose host is preempted asks to leave. The leader answers `left` once its workers have.
+  | { readonly kind: 'leave'; readonly rank: number; readonly reason: string }
+  | { readonly kind: 'left' }
   | { readonly kind: 'line'; readonly slot: number; readonly text: string }
   | { readonly kind: 'crashed'; readonly crash: ControlBodies['crashed'] }
   | {

@@ -28,6 +28,8 @@ export interface FollowOptions {
   readonly plugins?: readonly string[];
   readonly timeoutMs: number;
   readonly stop: AbortSignal;
+  /** It is set on `--hosts`, where only a stop that a person has asked for ends the whole job. */
+  readonly overSsh?: { isAsked(): boolean; onJobEnd(code: number): void } | undefined;
   readonly reporter: Reporter;
   readonly onReport: (report: object) => void;
 }
@@ -95,10 +97,15 @@ async function tryToFollow(
 async function serveLeader(
   leader: Leader,
   channel: Channel,
-  { offer, stop, reporter, onReport, plugins }: FollowOptions,
+  { offer, stop, reporter, onReport, plugins, overSsh }: FollowOptions,
 ): Promise<number | Leader | null> {
   const self = `task ${offer.rank} of ${offer.size} on ${hostname()}`;
-  const forwardStop = (): void => channel.send({ kind: 'stop', reason: `task ${offer.rank} ${String(stop.reason)}` });
+  const forwardStop = (): void => {
+    const [rank, reason] = [offer.rank, `task ${offer.rank} ${String(stop.reason)}`];
+    if (overSsh === undefined) channel.send({ kind: 'stop', reason });
+    else if (overSsh.isAsked()) channel.send({ kind: 'stop', reason: String(stop.reason), isAsked: true });
+    else channel.send({ kind: 'leave', rank, reason: `${reason} on ${hostname()}` });
+  };
   let workers: WorkerProcesses | null = null;
   channel.send({ kind: 'offer', offer });
   if (stop.aborted) forwardStop();
@@ -115,7 +122,13 @@ async function serveLeader(
           reporter.note(`${self} runs ${numWorkers} of the workers; task ${leader.rank} prints the log`);
         else reporter.warn(`${self} stays idle, because the run has no use for it or has begun without it.`);
       }
+      if (message.kind === 'left') {
+        await waitForExit(workers);
+        reporter.note(`${self} has left the job (${String(stop.reason)}), and the other tasks train on.`);
+        return EXIT.PREEMPTED;
+      }
       if (message.kind === 'end') {
+        if (message.error === null) overSsh?.onJobEnd(message.code);
         await waitForExit(workers);
         if (message.error !== null)
           throw new (message.code === EXIT.USAGE ? UsageError : RunFailedError)(`${self}: ${message.error}`);
@@ -124,9 +137,8 @@ async function serveLeader(
       }
     }
     if (workers === null) return null;
-    reporter.warn(
-      `${self} has lost the coordinator. The job resumes when it is started again with the same --run-dir.`,
-    );
+    const advice = overSsh === undefined ? ' The job resumes when it is started again with the same --run-dir.' : '';
+    reporter.warn(`${self} has lost the coordinator.${advice}`);
     return EXIT.PREEMPTED;
   } finally {
     stop.removeEventListener('abort', forwardStop);

@@ -96,7 +96,10 @@ class Rendezvous implements ConnectedTasks {
   async serve(channel: Channel): Promise<void> {
     let follower: Follower | null = null;
     for await (const message of channel) {
-      if (message.kind === 'stop') this.#stop.request(message.reason);
+      if (message.kind === 'stop' && message.isAsked === true) this.#stop.isAsked = true;
+      // Until the workers have started, the job cannot do without any task.
+      const endsJob = message.kind === 'stop' || (message.kind === 'leave' && this.listeners === null);
+      if (endsJob) this.#stop.request(message.reason);
       else if (message.kind !== 'offer') this.listeners?.message(message);
       // An ending job refuses offers. A task that was restarted early then retries, and joins the next job.
       else if (this.isClosed || this.#stop.signal.aborted) void channel.close();

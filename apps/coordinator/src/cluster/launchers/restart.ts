@@ -8,10 +8,12 @@ import { hostAndPort } from '@circlet/protocol';
 import { type Recipe, totalSteps, type WrittenRecipe } from '@circlet/recipe';
 import { howToTrainFurther, type ResumeChange } from '@circlet/recipe/internal';
 import { codeHash } from '@circlet/worker/tasks';
+import { NodeFaultError } from '../../errors.ts';
 import { readStoredRecipe } from '../settings/effective-recipe.ts';
 import { readState } from '../failover/state-file.ts';
 import { chosenChanges } from '../settings/resume-changes.ts';
 import { type ResumePoint, resumePoint, trainedRecipeFile } from '../settings/resume-point.ts';
+import { hasWhatItNeeds, type RunNeeds } from '../status/restart-rules.ts';
 import { type RunFlags, workingFolder } from '../storage/download-run.ts';
 
 // A launcher such as Slurm restarts a job with the same command. These functions let that command resume the run in its
@@ -50,6 +52,16 @@ export async function earlierAttempt(runDir: string | undefined): Promise<Earlie
   const resume = hasCheckpoint ? resumePoint(folder, folder) : null;
   const [resumeFlag, chosenWith] = [runJsonField(folder, 'resumeFlag'), runJsonField(folder, 'chosenWith')];
   return { folder, finished, resume, progress: await progressOf(folder), resumeFlag, chosenWith, recipe };
+}
+
+/** Keeps a restart of `--hosts` from training anew where a host has come back without the run. @throws NodeFaultError */
+export function assertRunIsThere(needs: RunNeeds, earlier: EarlierAttempt | null, runDir: string | undefined): void {
+  // A bucket outlasts any host, and a run there without a checkpoint has no working folder.
+  const least = earlier !== null || runDir?.startsWith('s3://') === true ? 'folder' : 'nothing';
+  if (hasWhatItNeeds(needs, earlier === null || hasSavedNothing(earlier) ? least : 'checkpoint')) return;
+  throw new NodeFaultError(
+    `No host finds ${needs === 'folder' ? 'the run' : 'the checkpoints that this job has saved'} in ${runDir}, so a restart would begin at step 0. Mount or restore that folder. To train from the beginning, stop this job and start a new one.`,
+  );
 }
 
 /**

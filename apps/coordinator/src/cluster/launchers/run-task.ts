@@ -62,23 +62,26 @@ export async function runTask(
   // A launcher such as torchrun passes a hang-up on, and kills its tasks soon after.
   using stop = watchForStop(caller, IGNORES_HANGUP && !isScheduled(task));
   using _stopFile = detached?.obey(stop);
-  const folder: ScheduledJob['folder'] = {
-    onOpened: (runDir) => detached?.record({ runDir }),
-    isLatest: detached?.place.isLatest === true,
-  };
+  await detached?.checkClaim(flags.runDir, stop);
   using _slurmJob = watchSlurmJob(task, process.env, stop);
   const environmentSecret = takeSecret(process.env);
   const offer = await offerOf(task, flags, stop.signal);
+  // A host's working folder for a run in S3 may be that of an earlier run.
+  if (offer.savedStep >= 0 && flags.runDir?.includes('://') === false) detached?.record({ savedStep: offer.savedStep });
   if (task.size === 1) {
     if (offer.isNodeFault === true && !stop.signal.aborted) throw new NodeFaultError(`${offer.host}: ${offer.problem}`);
-    const { code } = await runCoordinator(coordinate, task, { stop, group: null, folder });
+    const { code } = await runCoordinator(coordinate, task, { stop, group: null, overSsh: detached });
     // A single task without --run-dir would not resume after a restart, so it exits as finished, not as preempted.
-    return code === EXIT.PREEMPTED && flags.runDir === undefined ? EXIT.OK : code;
+    return code === EXIT.PREEMPTED && flags.runDir === undefined && detached === null ? EXIT.OK : code;
   }
   const timeoutMs = 1000 * flags.rendezvousTimeout;
   using secret = environmentSecret ?? defaultSecret(task, flags);
   const plugins = namedPlugins(flags);
   const onReport = (report: object): void => caller?.emit('report', report);
+  const overSsh =
+    detached === null
+      ? undefined
+      : { isAsked: () => stop.isAsked, onJobEnd: (coordinatorCode: number) => detached.record({ coordinatorCode }) };
   const { host, port } = task;
   let leader: Leader = detached?.place.leader ?? { rank: 0, host };
   // Task 0 leads first. Each round ends with the job's exit code, or names the task that leads the next round.
@@ -92,8 +95,18 @@ export async function runTask(
         : null;
     const result =
       leader.rank === task.rank
-        ? await lead({ task, flags, offer, secret, stop, timeoutMs, reporter, folder }, coordinate)
-        : await follow(leader, { port, offer, secret, plugins, timeoutMs, stop: stop.signal, reporter, onReport });
+        ? await lead({ task, flags, offer, secret, stop, timeoutMs, reporter, detached }, coordinate)
+        : await follow(leader, {
+            port,
+            offer,
+            secret,
+            plugins,
+            timeoutMs,
+            stop: stop.signal,
+            reporter,
+            onReport,
+            overSsh,
+          });
     if (typeof result === 'number') return result;
     leader = result;
   }
@@ -107,12 +120,12 @@ interface LeadOptions {
   readonly stop: TaskStop;
   readonly timeoutMs: number;
   readonly reporter: Reporter;
-  readonly folder: ScheduledJob['folder'];
+  readonly detached: DetachedTask | null;
 }
 
 /** Returns the job's exit code, or another task that is to lead it. */
 async function lead(options: LeadOptions, coordinate: Coordinate): Promise<number | Leader> {
-  const { task, flags, offer, secret, stop, timeoutMs, reporter, folder } = options;
+  const { task, flags, offer, secret, stop, timeoutMs, reporter, detached } = options;
   await using metrics = await serveRendezvousMetrics(flags);
   const followers = await acceptFollowers(task, offer, secret.read() as string, stop).catch((error: unknown) => {
     throw asTaskError(error, task);
@@ -137,10 +150,17 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
     const [warning] = offers?.flatMap((other) => overruledFlagsWarning(other, offer) ?? []) ?? [];
     if (warning !== undefined) reporter.warn(warning);
     const releaseMetricsPort = async (): Promise<void> => await metrics?.[Symbol.asyncDispose]();
-    const { code, report } = await runCoordinator(coordinate, task, { stop, group, folder, releaseMetricsPort });
+    // The run's disk may have been mounted, or the run resumed, while this task waited for the others.
+    await detached?.checkClaim(flags.runDir, stop);
+    const { code, report } = await runCoordinator(coordinate, task, {
+      stop,
+      group,
+      overSsh: detached,
+      releaseMetricsPort,
+    });
     await followers.close({ kind: 'end', code, error: null, report });
-    const stopped = isHangup(stop.signal.reason) ? 'failed' : 'stopped';
-    await metrics?.end(code === EXIT.OK ? 'complete' : stopped);
+    const unasked = detached !== null ? 'preempted' : isHangup(stop.signal.reason) ? 'failed' : 'stopped';
+    await metrics?.end(stop.isAsked ? 'stopped' : code === EXIT.OK ? 'complete' : unasked);
     return code;
   } catch (error) {
     await followers.close({ kind: 'end', code: exitCodeOf(error), error: (error as Error).message, report: null });
@@ -163,8 +183,9 @@ async function runCoordinator(
   } catch (error) {
     if (!stop.signal.aborted || error !== stop.signal.reason) throw asTaskError(error, task);
   }
-  // A scheduler must not take a preempted job for a finished one.
-  const isPreempted = code === EXIT.OK && stop.signal.aborted && !stop.isAsked && ending.report?.complete !== true;
+  // A scheduler must not take a preempted job for a finished one. On `--hosts`, another task's signal may have ended it.
+  const isUnasked = (stop.signal.aborted || job.overSsh !== null) && !stop.isAsked;
+  const isPreempted = code === EXIT.OK && isUnasked && ending.report?.complete !== true;
   return { code: isPreempted ? EXIT.PREEMPTED : code, ...ending };
 }
 

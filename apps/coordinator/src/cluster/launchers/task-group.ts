@@ -13,6 +13,8 @@ import type { Channel, RemoteWorkers, TaskMessage } from './channel.ts';
 import { overruledFlagsWarning } from './overruled-flags.ts';
 import { type Offer, type Placement, placeWorkers } from './placement.ts';
 
+const LEAVE_POLL_MS = 250;
+
 export interface Follower {
   readonly offer: Offer;
   readonly channel: Channel;
@@ -67,14 +69,28 @@ function startOnAllTasks(
     if (warning !== null) channel.send({ kind: 'warning', text: warning });
     channel.send({ kind: 'start', workers, token: run.token });
   };
+  const slotsOf = (rank: number): number[] => slots.filter((slot) => taskOfSlot(slot) === rank);
+  /** The tasks that have asked to leave. The end of their workers is reported once, when they disconnect. */
+  const leavers = new WeakSet<Follower>();
+  const isLeaving = (slot: number): boolean => leavers.has(present.get(taskOfSlot(slot)) as Follower);
+  const letLeave = (follower: Follower, reason: string): void => {
+    const { rank } = follower.offer;
+    if (present.get(rank) !== follower) return;
+    leavers.add(follower);
+    if (run.release(slotsOf(rank), reason)) follower.channel.send({ kind: 'left' });
+    else setTimeout(letLeave, LEAVE_POLL_MS, follower, reason).unref();
+  };
   tasks.listeners = {
     arrived: startOnFollower,
     message(message) {
       if (message.kind === 'line') handlers.line(message.slot, message.text);
       if (message.kind === 'crashed') handlers.crashed?.(message.crash);
-      if (message.kind === 'exited') handlers.exited(message.slot, message.how, message.bySignal, message.lastLines);
+      if (message.kind === 'exited' && !isLeaving(message.slot))
+        handlers.exited(message.slot, message.how, message.bySignal, message.lastLines);
+      if (message.kind === 'leave' && present.has(message.rank))
+        letLeave(present.get(message.rank) as Follower, message.reason);
     },
-    lost: ({ offer }) => slots.filter((slot) => taskOfSlot(slot) === offer.rank).forEach(reportLost),
+    lost: ({ offer }) => slotsOf(offer.rank).forEach(reportLost),
   };
 
   present.forEach(startOnFollower);

@@ -33,6 +33,8 @@ export interface JobStatus {
   readonly mayBeRequeued: boolean;
   readonly coordinator: HostProcess;
   readonly launcher: JobLauncher | null;
+  /** Whether that launcher has lately been in contact with the coordinator's host. */
+  readonly hasLauncher: boolean | null;
   /** Both times are in ISO 8601. */
   readonly startedAt: string;
   readonly updatedAt: string;
@@ -71,6 +73,7 @@ const JOB_STATUS = z.object({
   mayBeRequeued: z.boolean(),
   coordinator: z.object(PROCESS),
   launcher: z.object({ ...PROCESS, folder: z.string(), contactFile: z.string() }).nullable(),
+  hasLauncher: z.boolean().nullable(),
   startedAt: z.iso.datetime(),
   updatedAt: z.iso.datetime(),
   step: FIGURE,

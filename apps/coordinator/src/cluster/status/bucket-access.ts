@@ -2,7 +2,7 @@ import { PREFIX_LOCK, s3Folder } from '@circlet/storage';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
 import { parseStatus, parseStopRequest } from '../run-folder/status-file.ts';
 import { checkpointsIn } from '../storage/bucket-layout.ts';
-import { ageOfStatusMs, isAliveHere, processName, recordedEnd, type RunAccess } from './run-facts.ts';
+import { ageOfStatusMs, isAliveHere, needsRecordedEnd, processName, recordedEnd, type RunAccess } from './run-facts.ts';
 
 /** Reaches a run in S3, which has the same status and stop files as a run on a disk. @throws StorageUsageError */
 export function bucketAccess(url: string): RunAccess {
@@ -28,7 +28,7 @@ export function bucketAccess(url: string): RunAccess {
         stopRequest: parseStopRequest(stopText, status?.job),
         hasLauncher: status?.launcher != null && isAliveHere(status.launcher) === false ? false : null,
         checkpoint: checkpoint === undefined ? null : { step: checkpoint.step, name: checkpoint.folder, ageMs: null },
-        recordedEnd: status === null ? recordedEnd(await textOf('events.jsonl')) : null,
+        recordedEnd: needsRecordedEnd(status) ? recordedEnd(await textOf('events.jsonl')) : null,
       };
     },
     requestStop: (request) => bucket.write(STOP_FILE, `${JSON.stringify(request)}\n`),

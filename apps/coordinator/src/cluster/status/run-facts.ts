@@ -32,7 +32,7 @@ export interface RunFacts {
   /** Whether the launcher of a `--hosts` job is there to restart it. It is null if that cannot be told from here. */
   readonly hasLauncher: boolean | null;
   readonly checkpoint: { readonly step: number; readonly name: string; readonly ageMs: number | null } | null;
-  /** Without a status, the end that the run's other files record. */
+  /** Without a last status, the end that the run's other files record. */
   readonly recordedEnd: RecordedEnd | null;
 }
 
@@ -47,13 +47,6 @@ export interface RunAccess {
   /** Returns null if there is no run. */
   read(): Promise<RunFacts | null>;
   requestStop(request: StopRequest): Promise<void>;
-}
-
-export function diskAccess(folder: string): RunAccess {
-  return {
-    read: () => Promise.resolve(readRunFacts(folder)),
-    requestStop: (request) => Promise.resolve(writeStopRequest(folder, request)),
-  };
 }
 
 export function holdsRun(folder: string): boolean {
@@ -80,7 +73,7 @@ export function readRunFacts(folder: string): RunFacts | null {
     stopRequest: readStopRequest(folder, status?.job) ?? stopRequest,
     hasLauncher: launcher === null ? null : isInContact(launcher),
     checkpoint: newestCheckpoint(folder),
-    recordedEnd: status === null ? recordedEnd(readIfPresent(join(folder, 'events.jsonl'))) : null,
+    recordedEnd: needsRecordedEnd(status) ? recordedEnd(readIfPresent(join(folder, 'events.jsonl'))) : null,
   };
 }
 
@@ -96,11 +89,18 @@ export function writeStopRequest(folder: string, request: StopRequest): void {
     );
   }
   const { job, launcher = null } = readStatus(folder) ?? {};
-  if (launcher === null || job !== request.job || request.resumedIn !== undefined) return;
+  // If the launcher's folder is on another host, the job finds the request in the run's folder when it is restarted.
+  if (launcher !== null && job === request.job && request.resumedIn === undefined)
+    tellLauncher(launcher.folder, request.reason);
+}
+
+/** Writes the stop file in the folder of a job on `--hosts`, and returns whether that has worked. */
+export function tellLauncher(jobFolder: string, reason: string): boolean {
   try {
-    writeFileSync(join(launcher.folder, STOP_FILE), request.reason);
+    writeFileSync(join(jobFolder, STOP_FILE), reason);
+    return true;
   } catch {
-    // That folder is on another host. The job finds the request in the run's folder when it is restarted.
+    return false;
   }
 }
 
@@ -117,6 +117,11 @@ export function ageOfStatusMs(status: JobStatus | null): number {
   return status === null ? 0 : Date.now() - Date.parse(status.updatedAt);
 }
 
+/** A job that is killed while it writes its report has finished the run, although its status does not say so. */
+export function needsRecordedEnd(status: JobStatus | null): boolean {
+  return status === null || status.phase === 'finishing';
+}
+
 /** Returns how a run has ended, if the end of its events.jsonl says so. */
 export function recordedEnd(events: string | null): RecordedEnd | null {
   for (const line of (events ?? '').split('\n').reverse()) {
@@ -131,7 +136,8 @@ export function recordedEnd(events: string | null): RecordedEnd | null {
   return null;
 }
 
-function isInContact(launcher: JobLauncher): boolean | null {
+/** Returns whether the launcher has lately been in contact with this host, or null if that is recorded on another one. */
+export function isInContact(launcher: JobLauncher): boolean | null {
   if (isAliveHere(launcher) === false) return false;
   const ageMs = ageOfFileMs(launcher.contactFile);
   return ageMs === null ? null : ageMs < SILENCE_MS;
@@ -147,10 +153,19 @@ function lockHolder(folder: string): string | null {
   return isAlive ? holder : null;
 }
 
+/** Lists a folder. One that is missing or cannot be read counts as empty. */
+export function namesIn(folder: string): string[] {
+  try {
+    return readdirSync(folder);
+  } catch {
+    return [];
+  }
+}
+
 function newestCheckpoint(folder: string): RunFacts['checkpoint'] {
   const checkpoints = join(folder, 'checkpoints');
   const stepOf = (name: string): number => Number(name.slice('step-'.length));
-  const [newest] = (existsSync(checkpoints) ? readdirSync(checkpoints) : [])
+  const [newest] = namesIn(checkpoints)
     .filter((name) => /^step-\d+$/.test(name))
     .sort((a, b) => stepOf(b) - stepOf(a));
   if (newest === undefined) return null;

@@ -76,7 +76,7 @@ export function summarize(view: RunView): RunSummary {
   const { status = null, checkpoint = null } = facts ?? {};
   const [state, detail] = verdictOf(view);
   const isActive = state === 'training' || state === 'waiting';
-  const canResume = !isActive && state !== 'finished' && facts?.stopRequest?.resumedIn === undefined;
+  const canResume = !isActive && state !== 'finished';
   const ageSeconds = checkpoint?.ageMs == null ? null : Math.max(0, Math.round(checkpoint.ageMs / 1000));
   const { coordinator, launcher } = status ?? {};
   return {
@@ -94,7 +94,7 @@ export function summarize(view: RunView): RunSummary {
     coordinator: coordinator === undefined ? null : { host: coordinator.host, pid: coordinator.pid },
     launcher: launcher == null ? null : { host: launcher.host, pid: launcher.pid, isConnected: hasLauncher(view) },
     updatedAt: status?.updatedAt ?? null,
-    dashboard: isLive(facts) ? (status?.dashboard ?? null) : null,
+    dashboard: isActive && isLive(facts) ? (status?.dashboard ?? null) : null,
     follow: isActive || state === 'silent' ? followCommand(view) : null,
     resume: canResume && checkpoint !== null ? resumeLine(run, status?.resumeCommand ?? defaultResume()) : null,
   };
@@ -104,11 +104,15 @@ function verdictOf(view: RunView): Verdict {
   const { facts, launcher, unreachable, remoteHost } = view;
   if (unreachable !== undefined) {
     const cannotAsk = `${remoteHost} cannot be reached (${unreachable})`;
-    if (launcher?.isActive === true && launcher.waitsFor !== null) return ['waiting', launcher.waitsFor];
+    if (launcher?.isActive === true && launcher.waitsFor !== null) {
+      return ['waiting', `No job is training, and ${cannotAsk}. ${launcher.waitsFor}`];
+    }
+    const unknownResume = `${cannotAsk}, so it is unknown whether another job has resumed the run there.`;
     if (facts?.status != null && LAST_PHASES.includes(facts.status.phase)) {
       const [state, detail] = verdictOfEndedJob(view, facts, facts.status);
-      return [state, `${detail} ${cannotAsk}, so it is unknown whether another job has resumed the run there.`];
+      return [state, `${detail} ${unknownResume}`];
     }
+    if (launcher?.exit?.code === 0) return ['stopped', `${launcher.exit.reason} ${unknownResume}`];
     return ['silent', `${cannotAsk}, so it is unknown whether the run still trains. ${restartOutlook(view)}`];
   }
   if (facts?.lock?.isOfStatus === false) {
@@ -133,13 +137,16 @@ function verdictOf(view: RunView): Verdict {
 function verdictOfLauncher({ isActive, waitsFor, exit, logFile }: LocalLauncher): Verdict {
   if (isActive) return ['waiting', waitsFor ?? 'The launcher is starting the job on its hosts.'];
   if (exit === null) return ['silent', `The launcher is gone or suspended. ${logFile} has its last messages.`];
-  return [exit.code === 0 ? 'stopped' : 'failed', `${exit.reason} The launcher’s log is ${logFile}.`];
+  return [
+    exit.code === 0 ? 'stopped' : 'failed',
+    `${exit.reason} The job has left no run. The launcher’s log is ${logFile}.`,
+  ];
 }
 
 function verdictOfEndedJob(view: RunView, facts: RunFacts, status: JobStatus): Verdict {
   const { phase, reason, coordinator } = status;
   const { stopRequest, isProcessAlive, ageMs } = facts;
-  if (phase === 'complete') return ['finished', ''];
+  if (phase === 'complete' || facts.recordedEnd?.phase === 'complete') return ['finished', ''];
   if (stopRequest?.resumedIn !== undefined)
     return ['stopped', `Another job has resumed it in ${stopRequest.resumedIn}.`];
   if (phase === 'stopped') {
@@ -158,13 +165,14 @@ function verdictOfEndedJob(view: RunView, facts: RunFacts, status: JobStatus): V
   let what = `${name} is gone, and has not recorded why. It was killed, or its host went down.`;
   if (phase === 'preempted') what = `The job was preempted (${reason}).`;
   if (phase === 'failed') what = `The job has failed: ${reason}`.replace(/\.?$/, '.');
-  if (status.launcher !== null && stopRequest !== null) return ['stopped', `${what} A stop has cancelled its restart.`];
+  if (status.launcher !== null && (stopRequest !== null || view.launcher?.exit?.code === 0))
+    return ['stopped', `${what} A stop has cancelled its restart.`];
   if (hasLauncher(view) === true) return ['waiting', `${what} ${view.launcher?.waitsFor ?? restartOutlook(view)}`];
   return [LAST_PHASES.includes(phase) ? 'failed' : 'silent', `${what} ${restartOutlook(view)}`];
 }
 
 function hasLauncher({ facts, launcher }: RunView): boolean | null {
-  return launcher?.isActive ?? facts?.hasLauncher ?? null;
+  return launcher?.isActive ?? facts?.hasLauncher ?? (isLive(facts) ? (facts?.status?.hasLauncher ?? null) : null);
 }
 
 /** Says whether a job on `--hosts` is restarted after a failure. It is empty for any other job. */

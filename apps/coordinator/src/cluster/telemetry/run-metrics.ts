@@ -1,7 +1,7 @@
 import type { Recipe } from '@circlet/recipe';
 import { hostname } from 'node:os';
 import { Gauge, type Registry } from 'prom-client';
-import type { MembershipState } from '../membership/state.ts';
+import { type MembershipState, type MemberState, removedMembers } from '../membership/state.ts';
 import { hostMetrics } from './host-metrics.ts';
 import { nextNumWanted, numConnected, numRequired, type RunState, runStateOf } from './run-state.ts';
 
@@ -13,7 +13,10 @@ export interface RunMetrics {
   /** Reports a state that the membership does not know of, such as an error of the coordinator itself. */
   override(state: RunState): void;
   /** Sets the state that a stop ends in. Only a stop that a person or a scheduler has asked for is `stopped`. */
-  countStopAs(state: 'stopped' | 'failed'): void;
+  countStopAs(state: () => RunState): void;
+  /** Makes a worker that leaves count as missing, because its host was preempted and should return. */
+  expectBack(memberId: string): void;
+  hasLauncher(isConnected: boolean): void;
   state(): RunState;
 }
 
@@ -21,11 +24,12 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
   const registers = [registry];
   let latest: MembershipState | null = null;
   let overridden: RunState | null = null;
-  let stoppedState: RunState = 'stopped';
+  let stoppedState = (): RunState => 'stopped';
+  const expectedBack = new Set<string>();
   let numWanted = 0;
   const currentState = (): RunState | null => {
     const state = overridden ?? (latest === null ? null : runStateOf(latest, isHung()));
-    return state === 'stopped' ? stoppedState : state;
+    return state === 'stopped' ? stoppedState() : state;
   };
   const info = new Gauge({
     name: 'circlet_run_info',
@@ -36,7 +40,7 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
   // With a time as its value, `topk` finds a run's last state after its coordinators have gone.
   new Gauge({
     name: 'circlet_run_state_timestamp_seconds',
-    help: 'Unix time of this scrape. "host" is that of the coordinator, and "state" that of the run: "rendezvous" (waiting for nodes), "waiting" (for workers), "starting", "compiling", "training", "validating", "stalled", "stopping", "complete", "stopped", "failed" or "resumed" (on another node).',
+    help: 'Unix time of this scrape. "host" is that of the coordinator, and "state" that of the run: "rendezvous" (waiting for nodes), "waiting" (for workers), "starting", "compiling", "training", "validating", "stalled", "stopping", "complete", "stopped", "preempted" (on --hosts, until the launcher restarts it), "failed" or "resumed" (on another node).',
     labelNames: ['state', 'host'],
     registers,
     collect() {
@@ -62,6 +66,12 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
       this.set(latest === null ? 0 : numConnected(latest));
     },
   });
+  const launcherConnected = new Gauge({
+    name: 'circlet_launcher_connected',
+    help: 'Whether the launcher of --hosts, which restarts tasks and the job, has been in contact in the last 30 seconds. Other runs have no series.',
+    registers,
+  });
+  launcherConnected.remove();
   const updateHosts = hostMetrics(registry);
   return {
     began(state, { name, losses }, resumedFrom) {
@@ -76,12 +86,18 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
       const version = state.settings.circletVersion;
       info.set({ recipe: name, loss, gamma, margin, version, resumed_from: resumedFrom }, 1);
     },
-    changed(before, after) {
+    changed(previous, after) {
       latest = after;
+      const hasLeft = expectedBack.size > 0 && removedMembers(previous, after).some(({ id }) => expectedBack.has(id));
+      const asLost = (member: MemberState): MemberState =>
+        expectedBack.has(member.id) ? { ...member, isLeaving: false } : member;
+      const before = hasLeft ? { ...previous, members: previous.members.map(asLost) } : previous;
       updateHosts(before, after);
       numWanted = nextNumWanted(numWanted, before, after);
     },
     countStopAs: (state) => void (stoppedState = state),
+    expectBack: (id) => void expectedBack.add(id),
+    hasLauncher: (isConnected) => launcherConnected.set(Number(isConnected)),
     state: () => currentState() ?? 'starting',
     override: (state) => void (overridden = state),
   };

@@ -1,7 +1,7 @@
 import { isInGeneration, isTraining, type MembershipState, removedMembers } from '../membership/state.ts';
 import { isEvaluating } from '../membership/timeouts.ts';
 
-/** What a run is doing, as Prometheus is told. The last four states are final, and a `resumed` job continues on another node. */
+/** What a run is doing, as Prometheus is told. The last five states are final. A `preempted` job on `--hosts` waits to be restarted, and a `resumed` one continues on another node. */
 export type RunState =
   | 'rendezvous'
   | 'waiting'
@@ -13,6 +13,7 @@ export type RunState =
   | 'stopping'
   | 'complete'
   | 'stopped'
+  | 'preempted'
   | 'failed'
   | 'resumed';
 
