@@ -14,12 +14,15 @@ static uint32_t first_word(const void *memory, size_t bytes) {
   return word;
 }
 
+bool is_timing(void) {
+  const char *timing = getenv("NULL_GPU_TIMING");
+  return timing != NULL && *timing != '\0';
+}
+
 // A real GPU copies and fills without the CPU. For timing the host, large buffers are therefore left untouched.
 static bool is_skipped(size_t bytes) {
   enum { MIN_SKIPPED_BYTES = 64 << 10 };
-  if (bytes < MIN_SKIPPED_BYTES) return false;
-  const char *timing = getenv("NULL_GPU_TIMING");
-  return timing != NULL && *timing != '\0';
+  return bytes >= MIN_SKIPPED_BYTES && is_timing();
 }
 
 // Writes only the pages that differ. Most tensors are zero, so they take no RAM, and the GPU can be larger than the host.

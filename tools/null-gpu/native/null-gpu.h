@@ -97,6 +97,18 @@ void write_memory(const Work *work);
 bool is_pageable(const Work *copy);
 // `times` has the JSON fields that say when the device does the work.
 void log_write(const Work *work, const char *times);
+// Returns whether the host is being timed, which NULL_GPU_TIMING says.
+bool is_timing(void);
+
+// late-copies.c
+
+bool is_late_copy(const Work *work);
+// Holds back a copy that `write_memory` has just done, until the host has seen its end.
+void begin_late_copy(const Work *work, double end_us);
+// Ends the copies that the device has done by this time. It returns SUCCESS.
+Status host_has_seen(double done_us);
+// Ends the earlier copies of the same host memory, because a stream that is done with them orders this work after them.
+void end_copies_before(const Work *work, double done_us);
 
 // cublas-cudnn.c
 

@@ -1,5 +1,5 @@
-// Keeps streams and events, and their time. Memory is written at once, but each piece of work occupies its stream for as long as
-// the NULL_GPU_*_US variables say, and events and waits obey that. Without those variables, streams are always idle.
+// Keeps streams and events, and their time. Device memory is written at once, but each piece of work occupies its stream for as
+// long as the NULL_GPU_*_US variables say, and events and waits obey that. Without those variables, streams are always idle.
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -69,6 +69,7 @@ Status submit(Stream *stream, Work work) {
     add_node(stream->capture, work);
     return SUCCESS;
   }
+  if (writes_memory) end_copies_before(&work, stream->done_us);
   double duration_us = perform(&work);
 
   pthread_mutex_lock(&clock_lock);
@@ -85,6 +86,7 @@ Status submit(Stream *stream, Work work) {
     if (writes_memory) log_write(&work, times);
     else log_event("launch", current_gpu(), "%s,\"numKernels\":%.0f,\"kernel\":\"%.400s\"", times, num_kernels(&work), work.name);
   }
+  if (is_late_copy(&work)) begin_late_copy(&work, end_us);
   // CUDA returns from a copy into pageable memory only when it is complete.
   bool is_blocking = work.kind == COPY && gpu_of_address(work.to) < 0 && is_pageable(&work);
   wait_until(is_blocking ? end_us : slot_free_us);
@@ -110,7 +112,9 @@ Status cudaDeviceGetStreamPriorityRange(int *least, int *greatest) {
   return cuCtxGetStreamPriorityRange(least, greatest);
 }
 
-Status cuStreamQuery(Stream *stream) { return now_us() < or_default(stream)->done_us ? ERROR_NOT_READY : SUCCESS; }
+static Status query(double done_us) { return now_us() < done_us ? ERROR_NOT_READY : host_has_seen(done_us); }
+
+Status cuStreamQuery(Stream *stream) { return query(or_default(stream)->done_us); }
 
 // The caller runs the callback itself, so it waits for a busy stream where a real driver's thread would.
 Status cuLaunchHostFunc(Stream *stream, void (*callback)(void *), void *argument) {
@@ -157,7 +161,7 @@ Status cuEventRecord(Event *event, Stream *stream) {
   return SUCCESS;
 }
 
-Status cuEventQuery(Event *event) { return now_us() < event->done_us ? ERROR_NOT_READY : SUCCESS; }
+Status cuEventQuery(Event *event) { return query(event->done_us); }
 
 Status cuStreamWaitEvent(Stream *stream, Event *event, unsigned flags) {
   stream = or_default(stream);
@@ -182,7 +186,7 @@ Status cuEventElapsedTime_v2(float *milliseconds, Event *start, Event *end) {
 static Status wait_for(double done_us, const char *scope) {
   log_event("sync", current_gpu(), "\"endUs\":%.0f,\"scope\":\"%s\"", later(done_us, now_us()), scope);
   wait_until(done_us);
-  return SUCCESS;
+  return host_has_seen(done_us);
 }
 
 Status synchronize(Stream *stream, const char *scope) { return wait_for(or_default(stream)->done_us, scope); }

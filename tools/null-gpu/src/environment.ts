@@ -38,7 +38,7 @@ export interface NullGpuOptions {
   readonly host?: number;
   /**
    * For timing the host: copies and memsets of 64 KiB or more are only logged, and TensorFlow uses its caching allocator, as on a
-   * real GPU. Tensors then hold arbitrary bytes. Default: false.
+   * real GPU. Tensors then hold arbitrary bytes, and no copy arrives late. Default: false.
    */
   readonly timing?: boolean;
   /** Work occupies its stream for so long, and events and synchronisations wait for it. Default: it takes no time. */
