@@ -96,7 +96,7 @@ const GROUPS = {
     code: ['packages/runtime/tensorflow/src', 'packages/cluster/diagnostics/src/doctor', 'tools/null-gpu/src'],
   },
   'gpu-fusion': {
-    tests: ['tools/null-gpu/test/fusion.*', 'tools/null-gpu/test/layout.*', 'packages/training/test/gpu/fusion.long.*'],
+    tests: ['tools/null-gpu/test/fusion.*', 'tools/null-gpu/test/layout.*', 'packages/training/test/gpu/*.long.*'],
     code: ['packages/runtime/tensorflow/src/compile', 'packages/runtime/ops/src', 'tools/null-gpu/src'],
   },
   storage: {

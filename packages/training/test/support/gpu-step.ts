@@ -60,7 +60,10 @@ export async function stepOfTwoWorkers(
 }
 
 /** Returns the L2 distance between two steps' updates, relative to the second one's. */
-export function updateError({ update }: OneStep, { update: reference }: OneStep): number {
+export function updateError(
+  { update }: Pick<OneStep, 'update'>,
+  { update: reference }: Pick<OneStep, 'update'>,
+): number {
   const norm = (values: readonly number[]): number => Math.sqrt(values.reduce((sum, value) => sum + value ** 2, 0));
   return norm(update.map((value, index) => value - (reference[index] as number))) / norm(reference);
 }
