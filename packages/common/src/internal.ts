@@ -3,3 +3,4 @@ export type { Gallery, GalleryRow, ImageMap, ModelSummary, PairScores, Places, S
 export { nearest } from './nearest.ts';
 export { PUBLISHED_THRESHOLD_KEY } from './published-threshold.ts';
 export { flattenRecipe } from './flatten-recipe.ts';
+export { type CrashOutput, crashOutput } from './crash-output.ts';

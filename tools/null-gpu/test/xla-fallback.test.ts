@@ -14,6 +14,10 @@ function failingXla(status: number): RunOptions {
 const NOT_SUPPORTED = failingXla(801);
 const ILLEGAL_ADDRESS = failingXla(700);
 
+/** These two flags exclude each other, so XLA's compiler fails one of its own checks, as it would for a bug. */
+const ABORT: RunOptions = { env: { XLA_FLAGS: '--xla_disable_hlo_passes=a --xla_enable_hlo_passes_only=b' } };
+const FATAL_LINE = 'Check failed: disabled_pass_names.empty()';
+
 it('continues on all ranks without XLA, and a resumed run does so at once only on the same platform', async () => {
   const cwd = trainingFolder();
   const read = (file: string): string => readFileSync(join(cwd, file), 'utf8');
@@ -43,7 +47,27 @@ it('continues on all ranks without XLA, and a resumed run does so at once only o
   expect(await resume('updated', { driverVersion: '580.95.05' })).toEqual({ usesXla: true, quotesError: false });
 });
 
+it("survives an abort of XLA's compiler in launch, and in train's trial and run", async () => {
+  const cwd = trainingFolder(2);
+  const train = ['train', '--pretrained=run', '--mode=fine-tune', '--minutes=30', ...ONE_STEP, '--run-dir=tuned'];
+  for (const { folder, args, gpus, minProcesses } of [
+    { folder: 'run', args: ['launch', ...TINY], gpus: 2, minProcesses: 3 },
+    // The trial and the worker each start twice.
+    { folder: 'tuned', args: train, gpus: 1, minProcesses: 4 },
+  ]) {
+    const { exitCode, stdout, stderr, logs } = await circlet('coordinator', args, { ...ABORT, gpus, cwd });
+    expect(exitCode, stderr).toBe(0);
+    expect(logs.length).toBeGreaterThanOrEqual(minProcesses);
+    expect(stdout + stderr).not.toMatch(/@ +0x/);
+    expect(JSON.parse(readFileSync(join(cwd, folder, 'run.json'), 'utf8'))).toMatchObject({
+      withoutXla: true,
+      xlaFailure: { error: expect.stringContaining(FATAL_LINE) as string },
+    });
+  }
+});
+
 it.each([
+  { cause: 'XLA aborts and the user has asked for it', flags: ['--set=xla=true'], machine: ABORT, text: FATAL_LINE },
   { cause: 'the user has asked for XLA', flags: ['--set=xla=true'], machine: NOT_SUPPORTED, text: '--set=xla=false' },
   { cause: 'the device has a fault', flags: [], machine: ILLEGAL_ADDRESS, text: 'CUDA_ERROR_ILLEGAL_ADDRESS' },
 ])('fails if $cause', async ({ flags, machine, text }) => {

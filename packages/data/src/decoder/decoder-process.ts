@@ -1,7 +1,9 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { createInterface } from 'node:readline';
 import { NOTE_PREFIX } from '@circlet/common';
+import { crashOutput } from '@circlet/common/internal';
 import { NODE_ENVIRONMENT } from '@circlet/common/system';
 import { DecoderStartError } from '../errors.ts';
 import { type FailedJob, type DecoderSettings, type FromDecoder, type ToDecoder } from './messages.ts';
@@ -53,8 +55,8 @@ export function startDecoder(
       NODE_EXTRA_CA_CERTS: undefined,
     },
   });
-  let stderrTail = '';
-  child.stderr?.setEncoding('utf8').on('data', (text: string) => (stderrTail = (stderrTail + text).slice(-2000)));
+  const output = crashOutput();
+  if (child.stderr !== null) createInterface({ input: child.stderr }).on('line', (text) => output.add(text));
   child.on('message', (received) => {
     const message = received as FromDecoder;
     if (message.kind === 'ready') return events.ready();
@@ -67,8 +69,8 @@ export function startDecoder(
   const exited = waitForExit(child).then((exitReason) => {
     child.removeAllListeners('message'); // A late message must not read the shared memory after it is closed.
     memory?.[Symbol.dispose]();
-    const lastLine = stderrTail.trim().split('\n').at(-1) ?? '';
-    events.exit(stderrTail === '' ? exitReason : `${exitReason} saying "${lastLine}"`);
+    const lastLine = output.fatalLine ?? output.lastLines.findLast((line) => line.trim() !== '');
+    events.exit(lastLine === undefined ? exitReason : `${exitReason} saying "${lastLine}"`);
   });
   const send = (message: ToDecoder): void => {
     // A process that has just died cannot be written to; its exit is reported anyway.

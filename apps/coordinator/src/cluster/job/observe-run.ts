@@ -265,7 +265,7 @@ export function observeRun(
     withCrash({ message, worker }) {
       if (worker === undefined) return message;
       const crash = crashes.findLast(({ pid, host }) => pid === worker.pid && host === worker.host);
-      if (crash === undefined || worker.how === describeCrash(crash)) return message;
+      if (crash === undefined || worker.how.startsWith(describeCrash(crash))) return message;
       return `The worker ${describeProcess(crash)} ${describeCrash(crash)}: ${message}`;
     },
     versionMismatch(error) {

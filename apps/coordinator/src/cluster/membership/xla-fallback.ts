@@ -16,6 +16,11 @@ import {
 /** TensorFlow and LLVM print such a line before they abort. */
 const FATAL_LINE = /^(F\d{4} |LLVM ERROR)/;
 
+/** Returns the fatal line among the last lines of a GPU worker, if that worker might not have aborted without XLA. */
+export function possibleXlaAbort(lastLines: readonly string[]): string | undefined {
+  return mayWorkWithoutXla(lastLines.join('\n')) ? lastLines.find((line) => FATAL_LINE.test(line)) : undefined;
+}
+
 /** @returns Null if the failure has another cause, or it is too late to turn XLA off. */
 export function retryWithoutXla(
   state: MembershipState,
@@ -39,9 +44,9 @@ export function retryAfterXlaAbort(
   { slot, lastLines = [], nowMs }: Extract<MembershipEvent, { kind: 'exited' }>,
 ): Decision | null {
   const member = state.members.find(({ join }) => join.slot === slot);
-  const error = lastLines.find((line) => FATAL_LINE.test(line));
+  const error = possibleXlaAbort(lastLines);
   if (member?.activity !== 'compiling' || member.join.hardware?.device !== 'gpu' || error === undefined) return null;
-  if (!state.settings.restartsWorkers || !mayWorkWithoutXla(lastLines.join('\n'))) return null;
+  if (!state.settings.restartsWorkers) return null;
   const reason = `a worker on ${member.join.host} aborted with this error`;
   const restarts = [...state.restarts, { slot, atMs: nowMs, reason, isStarted: false }];
   return turnXlaOff({ ...withoutMember(state, member.id), restarts }, { platform: '', error }, reason);

@@ -4,7 +4,7 @@ import { isNativeFault } from '@circlet/common';
 import { OWN_GROUP } from '@circlet/common/system';
 import type { DetectorCall, ModelCall, ModelInfo, ModelReply, TaskOptions, TaskReply } from '@circlet/worker/tasks';
 import { ModelCrashedError } from '../../errors.ts';
-import { howItEnded, startWorker, TaskError, watchLastLine } from './worker-program.ts';
+import { howItEnded, startWorker, TaskError, watchStderr } from './worker-program.ts';
 
 interface Protocols {
   model: { info: ModelInfo; call: ModelCall };
@@ -37,7 +37,7 @@ export async function startModelProcess<Name extends keyof Protocols>(
     ...OWN_GROUP,
   });
   // The worker prints warnings for the user on standard error, such as how it reads the values of a float image.
-  const lastLine = watchLastLine(child, (text) => process.emitWarning(text, 'CircletWarning'));
+  const output = watchStderr(child, (text) => process.emitWarning(text, 'CircletWarning'));
   const pending = new Map<number, { resolve(result: unknown): void; reject(error: Error): void }>();
   let nextId = 0;
   let failure: Error | undefined;
@@ -48,7 +48,7 @@ export async function startModelProcess<Name extends keyof Protocols>(
   // This promise resolves when the process has ended, to the error with which all calls then reject.
   const ended = once(child, 'close')
     .then(
-      () => howItEnded(child, lastLine()),
+      () => howItEnded(child, output),
       (error: Error) => `could not be started: ${error.message}`,
     )
     .then((how) => {

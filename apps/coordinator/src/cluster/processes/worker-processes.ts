@@ -2,6 +2,7 @@ import type { ChildProcess } from 'node:child_process';
 import { hostname } from 'node:os';
 import { createInterface } from 'node:readline';
 import { describeCrash, WORKER_PIPES } from '@circlet/common';
+import { type CrashOutput, crashOutput } from '@circlet/common/internal';
 import { killGroup, OWN_GROUP } from '@circlet/common/system';
 import type { ControlBodies } from '@circlet/protocol';
 import { LESS_MEMORY } from '@circlet/recipe';
@@ -216,16 +217,18 @@ function watchWorker(child: WorkerChild, slot: number, system: ProcessTree, hand
     if (child.crash !== null) handlers.crashed?.({ host: hostname(), ...child.crash });
     if (signal === null || ABORT_SIGNALS.includes(signal)) return;
     const maybeOomKilled = signal === 'SIGKILL' && system.numOomKills() > oomKillsBefore;
-    const lines = maybeOomKilled ? [...output.last, OOM_KILL_HINT] : output.last;
+    const lines = maybeOomKilled ? [...output.kept.lastLines, OOM_KILL_HINT] : output.kept.lastLines;
     handlers.exited(slot, killedBy(signal), /* bySignal */ true, lines);
   });
   child.on('close', (code, signal) => {
-    const { last, outOfMemory } = output;
+    const { kept, outOfMemory } = output;
+    const { lastLines: last, fatalLine } = kept;
     if (signal === null) {
       const how = child.crash === null ? `ended with exit code ${code}` : describeCrash(child.crash);
       handlers.exited(slot, how, /* bySignal */ false, last);
     } else if (ABORT_SIGNALS.includes(signal)) {
-      if (outOfMemory === null) handlers.exited(slot, killedBy(signal), /* bySignal */ true, last);
+      const saying = fatalLine === undefined ? '' : ` saying "${fatalLine}"`;
+      if (outOfMemory === null) handlers.exited(slot, killedBy(signal) + saying, /* bySignal */ true, last);
       else handlers.exited(slot, 'ran out of memory', /* bySignal */ true, [outOfMemory, LESS_MEMORY]);
     }
   });
@@ -238,20 +241,17 @@ const OUT_OF_MEMORY = /out of memory|\bOOM\b|std::bad_alloc/i;
 const OOM_WINDOW_LINES = 100;
 
 interface WorkerOutput {
-  /** The last twenty lines, for the error message. */
-  readonly last: readonly string[];
+  readonly kept: CrashOutput;
   readonly outOfMemory: string | null;
 }
 
 function watchLines(child: ChildProcess, onLine: (text: string) => void): WorkerOutput {
-  const last: string[] = [];
-  const output = { last, outOfMemory: null as string | null };
+  const output = { kept: crashOutput(), outOfMemory: null as string | null };
   let linesSinceOom = 0;
   for (const stream of [child.stdout, child.stderr]) {
     if (stream !== null) {
       createInterface({ input: stream }).on('line', (text) => {
-        last.push(text);
-        last.splice(0, Math.max(0, last.length - 20));
+        output.kept.add(text);
         if (OUT_OF_MEMORY.test(text)) [output.outOfMemory, linesSinceOom] = [text, 0];
         else if (++linesSinceOom > OOM_WINDOW_LINES) output.outOfMemory = null;
         onLine(text);

@@ -11,6 +11,7 @@ import {
   type RecordedSpawnOptions,
   spawnRecorded,
 } from '@circlet/common';
+import { type CrashOutput, crashOutput } from '@circlet/common/internal';
 import { forwardSignal, NODE_ENVIRONMENT } from '@circlet/common/system';
 import {
   AWAIT_REQUEST,
@@ -42,6 +43,11 @@ export class TaskError extends Error {
   declare readonly exitCode: number;
 }
 
+/** A task's worker process has ended without an answer. */
+export class TaskCrashedError extends RunFailedError {
+  declare readonly lastLines: readonly string[];
+}
+
 /** A worker would wait for a debugger or refuse its script with these options of Node. */
 const MAIN_PROGRAM_OPTIONS = /(?<=^|\s)--(?:inspect[\w-]*|input[-_]type)(?:=\S*|\s+[^\s-]\S*)?/g;
 
@@ -71,7 +77,7 @@ export function startWorker<Name extends TaskName>(
 /**
  * Runs a task in a worker process, because this process never loads TensorFlow, and returns its result.
  *
- * @throws TaskError, RunFailedError if the process crashed, or the reason of the aborted signal
+ * @throws TaskError, TaskCrashedError if the process crashed, or the reason of the aborted signal
  */
 export async function runInWorker<Name extends TaskName>(
   name: Name,
@@ -89,7 +95,7 @@ export async function runInWorker<Name extends TaskName>(
     name === 'api' ? forwardSignal(child, 'SIGTERM') : child.kill('SIGKILL'),
   );
   createInterface({ input: child.stdout as Readable }).on('line', (text) => onLine?.(text));
-  const lastLine = watchLastLine(child);
+  const output = watchStderr(child);
   const replies: TaskReply<Name>[] = [];
   child.on('message', (reply: TaskReply<Name>) =>
     reply.kind === 'progress' ? onProgress?.(reply.progress) : replies.push(reply),
@@ -99,31 +105,36 @@ export async function runInWorker<Name extends TaskName>(
   if (reply?.kind === 'result') return reply.result;
   if (reply?.kind === 'error') throw Object.assign(new TaskError(), reply.error);
   signal.throwIfAborted();
-  const how = howItEnded(child, lastLine());
-  throw new RunFailedError(`the worker process of ${name} ${how}`, { cause: child.signalCode });
+  const message = `the worker process of ${name} ${howItEnded(child, output)}`;
+  throw Object.assign(new TaskCrashedError(message, { cause: child.signalCode }), { lastLines: output.lastLines });
 }
 
-/** Returns a function that gives the last line of a process's standard error, skipping the indented lines of a stack. */
-export function watchLastLine({ stderr }: ChildProcess, onLine?: (text: string) => void): () => string {
-  let lastLine = '';
+/** Collects a process's standard error. `onLine` gets the lines that are neither indented nor part of a stack trace. */
+export function watchStderr({ stderr }: ChildProcess, onLine?: (text: string) => void): CrashOutput {
+  const output = crashOutput();
   if (stderr != null) {
     createInterface({ input: stderr }).on('line', (text) => {
-      if (!/^\S/.test(text)) return;
-      lastLine = text;
-      onLine?.(text);
+      if (output.add(text) && isUnindented(text)) onLine?.(text);
     });
   }
-  return () => lastLine;
+  return output;
+}
+
+function isUnindented(line: string): boolean {
+  return /^\S/.test(line);
 }
 
 /** Completes a sentence about a process that has ended without an answer. */
-export function howItEnded({ exitCode, signalCode, crash }: RecordedProcess, lastLine: string): string {
+export function howItEnded({ exitCode, signalCode, crash, stderr }: RecordedProcess, output: CrashOutput): string {
+  const lastLine = output.fatalLine ?? output.lastLines.findLast(isUnindented) ?? '';
   if (signalCode === null && crash === null) return `exited with code ${exitCode}. ${lastLine}`.trimEnd();
   if (crash === null) return `was killed by ${signalCode}.`;
   const how = describeCrash(crash);
   // The kernel's OOM killer sends SIGKILL.
   if (!isNativeFault(crash)) return `${how}. Check whether the host ran out of memory.`;
+  if (output.fatalLine !== undefined) return `${how} saying "${output.fatalLine}"`;
   if (crash.signal !== 'SIGABRT') return `${how}. Run the command again, and report it if the crash repeats.`;
-  // A library prints why it aborts, which is most often a failed allocation.
+  // A library prints why it aborts. If it has not, the cause is most often a failed allocation.
+  if (stderr === null) return `${how}. If no line above says why, check whether the host ran out of memory.`;
   return `${how}. Check whether the host ran out of memory. ${lastLine}`.trimEnd();
 }

@@ -7,7 +7,8 @@ import { imageLoader, type Item, sampleClasses } from '@circlet/data';
 import type { DataRecipe, Recipe } from '@circlet/recipe';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 import { keepsWholePicture, wholePicture } from '../../cluster/settings/framing.ts';
-import { runInWorker } from '../../cluster/processes/worker-program.ts';
+import { possibleXlaAbort } from '../../cluster/membership/xla-fallback.ts';
+import { runInWorker, TaskCrashedError } from '../../cluster/processes/worker-program.ts';
 import { chooseRates } from './choose-rates.ts';
 import { chooseMode } from './choose-recipe.ts';
 import { inputShapes } from './choose-resolution.ts';
@@ -100,23 +101,30 @@ export async function runTrial(
   try {
     const pixels = join(folder, 'pixels');
     writeFileSync(pixels, Buffer.concat([whole, ...crop].map(({ images }) => images)));
-    const { framings, ...speed } = await runInWorker(
-      'trial',
-      {
-        recipe: JSON.stringify(recipe),
-        precision,
-        threads,
-        plugin: plugins,
-        device: gpu === undefined ? 'cpu' : 'gpu',
-        pixels,
-        labels: [...whole.labels],
-        maxSeconds: Math.min(60, SHARE_OF_BUDGET * budgetSeconds),
-        // A training step is timed only if the backbone is fine-tuned (no linear probe) within a time budget.
-        timesTraining: mode !== 'probe' && budgetSeconds < Infinity,
-      },
-      { signal },
-      { env: { ...process.env, ...gpuEnvironment(gpu ?? '') } },
-    );
+    const measure = (overrides: { xla?: false }) =>
+      runInWorker(
+        'trial',
+        {
+          recipe: JSON.stringify({ ...recipe, ...overrides }),
+          precision,
+          threads,
+          plugin: plugins,
+          device: gpu === undefined ? 'cpu' : 'gpu',
+          pixels,
+          labels: [...whole.labels],
+          maxSeconds: Math.min(60, SHARE_OF_BUDGET * budgetSeconds),
+          // A training step is timed only if the backbone is fine-tuned (no linear probe) within a time budget.
+          timesTraining: mode !== 'probe' && budgetSeconds < Infinity,
+        },
+        { signal },
+        { env: { ...process.env, ...gpuEnvironment(gpu ?? '') } },
+      );
+    const { framings, ...speed } = await measure({}).catch((error: unknown) => {
+      const hasAborted = error instanceof TaskCrashedError && possibleXlaAbort(error.lastLines) !== undefined;
+      if (gpu === undefined || !hasAborted) throw error;
+      // The run will meet the same abort, warn of it and turn XLA off, so that is the speed to plan with.
+      return measure({ xla: false });
+    });
     return { speed: { ...speed, inputShape, decodeSeconds: whole.seconds / items.length }, framings };
   } finally {
     rmSync(folder, { recursive: true, force: true });

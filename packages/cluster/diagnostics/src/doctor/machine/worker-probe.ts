@@ -1,5 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
 import { POOL_THREADS, programPath } from '@circlet/common';
+import { crashOutput } from '@circlet/common/internal';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 
 /** The result of a probe, which is a test that `circlet doctor` runs in a worker process. */
@@ -111,12 +113,12 @@ function startProbe(args: readonly string[], environment: NodeJS.ProcessEnv, pat
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     env: { ...process.env, UV_THREADPOOL_SIZE: String(POOL_THREADS), ...environment },
   });
-  let stderr = '';
-  child.stderr?.setEncoding('utf8').on('data', (text: string) => (stderr = (stderr + text).slice(-2_000)));
+  const output = crashOutput();
+  if (child.stderr !== null) createInterface({ input: child.stderr }).on('line', (text) => output.add(text));
   const ended = new Promise<Error>((resolve) => {
     child.once('error', (cause) => resolve(new Error(`the probe cannot be started: ${cause.message}`, { cause })));
     child.once('close', (code, signal) => {
-      const lastLine = stderr.trim().split('\n').at(-1) ?? '';
+      const lastLine = output.fatalLine ?? output.lastLines.findLast((line) => line.trim() !== '') ?? '';
       resolve(new Error(`the probe ended (${signal ?? `exit code ${code}`})${lastLine === '' ? '' : `: ${lastLine}`}`));
     });
   });
