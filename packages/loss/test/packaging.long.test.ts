@@ -161,7 +161,8 @@ describe.each([
       console.log(tf.grad((x) => circleLoss()(x, [0, 0, 1, 1]).loss)(tf.eye(4)).size);`;
     const entry = await ready(skip).write('core.mjs', program);
     const outfile = join(ready(skip).folder, 'core.cjs');
-    await build({ entryPoints: [entry], bundle: true, platform: 'browser', format: 'cjs', outfile, logLevel: 'error' });
+    const mainFields = ['module', 'main'];
+    await build({ entryPoints: [entry], bundle: true, platform: 'node', mainFields, outfile, logLevel: 'error' });
     await ready(skip).write('layers.mjs', program.replace('core/dist/register_all_gradients', 'layers'));
     for (const file of ['core.cjs', 'layers.mjs']) expect(await ready(skip).node(file)).toBe('16\n');
   });

@@ -48,7 +48,7 @@ it('continues on all ranks without XLA, and a resumed run does so at once only o
 });
 
 it("survives an abort of XLA's compiler in launch, and in train's trial and run", async () => {
-  const cwd = trainingFolder(2);
+  const cwd = trainingFolder(16);
   const train = ['train', '--pretrained=run', '--mode=fine-tune', '--minutes=30', ...ONE_STEP, '--run-dir=tuned'];
   for (const { folder, args, gpus, minProcesses } of [
     { folder: 'run', args: ['launch', ...TINY], gpus: 2, minProcesses: 3 },
@@ -66,8 +66,14 @@ it("survives an abort of XLA's compiler in launch, and in train's trial and run"
   }
 });
 
+it('quotes the fatal line if XLA aborts and the user has asked for it', async () => {
+  const args = ['launch', ...TINY, '--set=xla=true'];
+  const { exitCode, stderr } = await circlet('coordinator', args, { ...ABORT, cwd: trainingFolder() });
+  expect(exitCode).toBe(1);
+  expect(stderr.slice(stderr.lastIndexOf('CIRCLET_COORDINATOR_WORKER_LOST'))).toContain(FATAL_LINE);
+});
+
 it.each([
-  { cause: 'XLA aborts and the user has asked for it', flags: ['--set=xla=true'], machine: ABORT, text: FATAL_LINE },
   { cause: 'the user has asked for XLA', flags: ['--set=xla=true'], machine: NOT_SUPPORTED, text: '--set=xla=false' },
   { cause: 'the device has a fault', flags: [], machine: ILLEGAL_ADDRESS, text: 'CUDA_ERROR_ILLEGAL_ADDRESS' },
 ])('fails if $cause', async ({ flags, machine, text }) => {
