@@ -21,6 +21,11 @@ it('finds and stops a scheduler’s job by its folder, and the request ends no l
   const stop = (run: string, timeout = 300) => shell(['stop', run, `--timeout=${timeout}`]);
   expect(await stop('runs/job')).toMatchObject({ code: 2, stderr: naming('runs/job') });
 
+  await using alone = slurmTask(place, 0, 2, flags);
+  await untilStatus(shell, 'runs/job', 'waiting', ({ detail }) => detail.includes('tasks'));
+  expect(await stop('runs/job')).toMatchObject({ code: 0 });
+  expect((await alone.ended).code, alone.output).toBe(0);
+
   await using first = slurmTask(place, 0, 2, [...flags, JSON_LOG]);
   await using second = slurmTask(place, 1, 2, [...flags, JSON_LOG]);
   const training = await untilStatus(shell, 'job', 'training', ({ imagesPerSecond }) => imagesPerSecond !== null);

@@ -54,7 +54,7 @@ export async function lookAtAllRuns(runs: string, remote: RemoteRuns): Promise<R
 
 export function noRunError(name: string, runs: string): UsageError {
   return new UsageError(
-    `There is no run at ${name}. A job that still waits for its nodes has written nothing yet, and one that ends before its first checkpoint may leave no folder. A run without a shared disk is on its coordinator’s host. ${commandLine('status')} lists the runs in ${runs} (--runs).`,
+    `There is no run at ${name}. A job in a scheduler’s queue has written nothing yet, and one that ends before its first checkpoint may leave no folder. A run without a shared disk is on its coordinator’s host. ${commandLine('status')} lists the runs in ${runs} (--runs).`,
   );
 }
 

@@ -29,7 +29,7 @@ const LOCK_WAIT_MS = 150_000;
 export async function stopRun(found: FoundRun, first: RunView, { timeoutMs, note }: StopOptions): Promise<StopResult> {
   if (!mayGoOn(first)) return { outcome: 'idle', isRequested: false, summary: summarize(first) };
   const reason = `asked by circlet stop on ${hostname()}`;
-  // A job that is only starting has no id yet, so it is asked once it has written its status.
+  // A job that is only starting gets its id with its first status, so it is asked once more then.
   const awaitsJob = isStarting(first);
   const askedJobs = new Set<string | undefined>();
   let [view, answeredMs, isConfirmed]: [RunView | null, number, boolean] = [first, performance.now(), false];
@@ -62,7 +62,8 @@ export async function stopRun(found: FoundRun, first: RunView, { timeoutMs, note
 }
 
 function isStarting({ facts, launcher }: RunView): boolean {
-  return facts?.lock?.isOfStatus === false || (launcher !== undefined && launcher.job !== facts?.status?.job);
+  const isBeforeRun = facts?.lock?.isOfStatus === false || facts?.status?.phase === 'rendezvous';
+  return isBeforeRun || (launcher !== undefined && launcher.job !== facts?.status?.job);
 }
 
 /** Returns whether the run trains, or may do so again without a new command. */

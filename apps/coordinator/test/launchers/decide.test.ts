@@ -104,9 +104,9 @@ describe('the launcher', () => {
     [exited(2, TRAINED), exited(2), 2],
     [exited(2, { isSuperseded: true }), exited(75), 2],
     [exited(0), exited(0), 0],
-    [exited(75, { isStopped: true }), exited(75), 0],
-    [{ ...KILLED, isStopped: true }, exited(75), 1],
-    [exited(130, { isStopped: true }), exited(130), 130],
+    [exited(75, { stopReason: 'asked' }), exited(75), 0],
+    [{ ...KILLED, stopReason: 'asked' }, exited(75), 1],
+    [exited(130, { stopReason: 'asked' }), exited(130), 130],
   ])('never retries after %j and %j', (first, second, code) => {
     const { report, wait, all } = launcher();
     report(0, first);

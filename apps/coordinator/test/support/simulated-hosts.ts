@@ -174,7 +174,7 @@ export class SimulatedCluster {
 
   #report(job: Job, rank: number): void {
     const { number, state } = job.tasks[rank] as Task;
-    const task = job.hasStopFile[rank] ? { ...state, isStopped: true } : state;
+    const task = job.hasStopFile[rank] ? { ...state, stopReason: 'asked' } : state;
     if (task !== job.launcher.hosts[rank]?.task) job.inbox.push({ kind: 'reported', rank, number, task });
   }
 
@@ -239,7 +239,7 @@ export class SimulatedCluster {
     const task = job.tasks[rank] as Task;
     const { kind } = task.role.hadRun ? claimOf(job.id, this.#factsOf(job.runDir, rank)) : { kind: 'free' };
     if (kind === 'free') return true;
-    task.state = { ...task.state, ...(kind === 'stopped' ? { isStopped: true } : { isSuperseded: true }) };
+    task.state = { ...task.state, ...(kind === 'stopped' ? { stopReason: 'asked' } : { isSuperseded: true }) };
     exit(task, kind === 'superseded' ? 2 : rank === 0 ? 0 : 75);
     return false;
   }

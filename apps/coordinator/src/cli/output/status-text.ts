@@ -10,6 +10,7 @@ export function formatStatus(summary: RunSummary, style: Style): string {
   const { state, detail, imagesPerSecond, secondsLeft, checkpoint, coordinator, launcher } = summary;
   const name = shortName(summary.run);
   const isActive = state === 'training' || state === 'waiting';
+  const isAnswering = summary.dashboard !== null;
   const unknownSpeed = state === 'training' ? 'unknown until a step has ended' : null;
   const savedAgo = checkpoint?.ageSeconds == null ? '' : `, saved ${duration(checkpoint.ageSeconds)} ago`;
   const hosts = summary.hosts.map((host) => `${host.name} (${counted(host.workers, 'worker')})`).join(', ');
@@ -21,10 +22,10 @@ export function formatStatus(summary: RunSummary, style: Style): string {
     ...summary.scores.map((score) => ['Scores', scoreText(score)] as const),
     ['Checkpoint', checkpoint === null ? 'none' : `step ${checkpoint.step}${savedAgo}`],
     ['Hosts', hosts || null],
-    ['Coordinator', isActive && coordinator !== null ? `process ${coordinator.pid} on ${coordinator.host}` : null],
+    ['Coordinator', isAnswering && coordinator !== null ? `process ${coordinator.pid} on ${coordinator.host}` : null],
     ['Launcher', isActive && launcher !== null ? `process ${launcher.pid} on ${launcher.host}` : null],
     ['Dashboard', summary.dashboard],
-    ['Last news', isActive ? null : summary.updatedAt],
+    ['Last news', isAnswering ? null : summary.updatedAt],
     ['Follow it', summary.follow],
     ['Stop it', isActive ? `${commandLine('stop')} ${quotedPath(name)}` : null],
     ['Resume it', summary.resume],

@@ -1,11 +1,15 @@
 import { randomUUID } from 'node:crypto';
-import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { processInfo } from '@circlet/common/system';
 import { type PrefixLock, s3Folder } from '@circlet/storage';
 import { rateMeter } from '../output/reporter.ts';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
-import { type JobStatus, parseStopRequest, readStatus, readStopRequest } from '../run-folder/status-file.ts';
+import {
+  type JobStatus,
+  parseStopRequest,
+  readStatus,
+  readStopRequest,
+  thisProcess,
+} from '../run-folder/status-file.ts';
 import { isInContact } from '../status/run-facts.ts';
 import type { Job } from './job.ts';
 
@@ -113,7 +117,7 @@ export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (re
 /** Returns a function that describes the job as it is now. `end` is passed once the job has written all its files. */
 function statusReader(job: Job, id: string): (end?: { readonly failure: string | undefined }) => JobStatus {
   const { options, observer, membership, metrics, directory } = job;
-  const coordinator = { host: hostname(), pid: process.pid, began: processInfo(process.pid)?.began };
+  const coordinator = thisProcess();
   const launcher = options.scheduled?.overSsh?.launcher ?? null;
   const startedAt = new Date().toISOString();
   // Until this job has figures of its own, those of the job that it continues are the latest.

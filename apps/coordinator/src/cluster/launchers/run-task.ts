@@ -19,6 +19,7 @@ import { follow, type Leader } from './follower.ts';
 import { acceptFollowers, redirectLatecomers } from './leader.ts';
 import { overruledFlagsWarning } from './overruled-flags.ts';
 import { electLeader, type Offer } from './placement.ts';
+import { keepRendezvousStatus } from './rendezvous-status.ts';
 import { stepsOnThisNode } from './restart.ts';
 import { fixedSecret, type JobSecret, sharedSecret, takeSecret } from './secret.ts';
 import type { DetachedTask } from './ssh/detached-task.ts';
@@ -135,7 +136,10 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
       `task ${task.rank} of ${task.size} (${task.launcher}) waits for the others at port ${task.port}; --standalone trains without them`,
     );
     // `offers` is null if the job is stopped meanwhile. This task then stays the leader, and trains nothing.
-    const offers = await followers.gather(timeoutMs);
+    // The launcher of `--hosts` answers for its own job, and a bucket is written only under its lock.
+    const isFindable = detached === null && flags.runDir?.includes('://') === false;
+    const waiting = isFindable ? keepRendezvousStatus(flags.runDir as string, stop) : null;
+    const offers = await followers.gather(timeoutMs).finally(() => waiting?.[Symbol.dispose]());
     metrics?.gathered();
     const { rank, host } = electLeader(offers ?? [offer]);
     if (rank !== task.rank) {

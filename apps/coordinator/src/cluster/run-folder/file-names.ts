@@ -30,6 +30,9 @@ export const EVENT_FILE_NAME: RegExp = /^events\.out\.tfevents\.(\d{6})\.circlet
 /** The coordinator rewrites this file every few seconds, and `circlet status` reads it. */
 export const STATUS_FILE = 'status.json';
 
+/** Holds the status of a job that still waits for its tasks, and so does not own the folder yet. */
+export const RENDEZVOUS_FILE = '.rendezvous-status';
+
 /** `circlet stop` writes this file, and the job that it names saves a checkpoint and exits. */
 export const STOP_FILE = 'stop';
 

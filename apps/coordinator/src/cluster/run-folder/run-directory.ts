@@ -28,14 +28,15 @@ import {
   LOCK_FILE,
   LOG_FILE,
   PLOTS_FILE,
+  RENDEZVOUS_FILE,
   SECRET_FILE,
   STATE_FILE_NAME,
   STATUS_FILE,
   STOP_FILE,
 } from './file-names.ts';
 
-/** A job writes these files before the run begins, so they do not count as content. */
-const JOB_FILES = [LOCK_FILE, SECRET_FILE];
+/** These files may be written before the run begins, so they do not count as content. */
+const JOB_FILES = [LOCK_FILE, SECRET_FILE, RENDEZVOUS_FILE, STOP_FILE];
 
 /** The folder in which a training run keeps its checkpoints, logs and results. */
 export interface RunDirectory {
@@ -179,7 +180,7 @@ function holdsResults(directory: string, ending: 'ended' | 'stopped', resumedRun
     (entry) =>
       entry.isFile() &&
       !bookkeeping.includes(entry.name) &&
-      ![LOG_FILE, STATUS_FILE, STOP_FILE].includes(entry.name) &&
+      ![LOG_FILE, STATUS_FILE].includes(entry.name) &&
       // These describe the run's input, and are written before the first step.
       ![TRAINING_RECORD_FILE, DETECTOR_FILE, DOUBTFUL_FACES_FILE, MLFLOW_FILE].includes(entry.name) &&
       entry.parentPath !== join(directory, PRETRAINED_FOLDER) &&

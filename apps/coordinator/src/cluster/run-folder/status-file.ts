@@ -1,7 +1,9 @@
 // A job is one command that trains a run, with the restarts that its launcher makes. A resume is another job. The
 // status file and the stop file are all that connects a job with `circlet status` and `circlet stop`.
 import { readFileSync, statSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { processInfo } from '@circlet/common/system';
 import { z } from 'zod';
 import type { ResumeCommand } from '../membership/state.ts';
 import { STATUS_FILE, STOP_FILE } from './file-names.ts';
@@ -48,7 +50,7 @@ export interface JobStatus {
   readonly scores: readonly { on: string; step: number; values: Readonly<Record<string, number | null>> }[];
   /** The number of connected workers of each host that has had one. */
   readonly hosts: readonly { name: string; workers: number }[];
-  readonly dashboard: string;
+  readonly dashboard: string | null;
   /** The run's folder on the coordinator's host, and its `s3://` URL if it has one. */
   readonly folder: string;
   readonly url: string | null;
@@ -83,7 +85,7 @@ const JOB_STATUS = z.object({
   secondsLeft: FIGURE,
   scores: z.array(z.object({ on: z.string(), step: z.number(), values: z.record(z.string(), FIGURE) })),
   hosts: z.array(z.object({ name: z.string(), workers: z.number() })),
-  dashboard: z.string(),
+  dashboard: z.string().nullable(),
   folder: z.string(),
   url: z.string().nullable(),
   resumeCommand: z
@@ -109,8 +111,12 @@ export function parseStopRequest(text: string | null, job: string | undefined): 
   return request !== undefined && request.job === job ? request : null;
 }
 
-export function readStatus(folder: string): JobStatus | null {
-  return parseStatus(readIfPresent(join(folder, STATUS_FILE)));
+export function thisProcess(): HostProcess {
+  return { host: hostname(), pid: process.pid, began: processInfo(process.pid)?.began };
+}
+
+export function readStatus(folder: string, name: string = STATUS_FILE): JobStatus | null {
+  return parseStatus(readIfPresent(join(folder, name)));
 }
 
 export function readStopRequest(folder: string, job: string | undefined): StopRequest | null {

@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { isRecord, messageOf, replaceFileSync, UsageError } from '@circlet/common';
 import { processInfo } from '@circlet/common/system';
-import { LOCK_FILE, STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
+import { LOCK_FILE, RENDEZVOUS_FILE, STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
 import { tryParseJson } from '../run-folder/json-file.ts';
 import {
   ageOfFileMs,
@@ -50,7 +50,7 @@ export interface RunAccess {
 }
 
 export function holdsRun(folder: string): boolean {
-  return [STATUS_FILE, 'run.json', LOCK_FILE].some((name) => existsSync(join(folder, name)));
+  return [STATUS_FILE, 'run.json', LOCK_FILE, RENDEZVOUS_FILE].some((name) => existsSync(join(folder, name)));
 }
 
 /** Returns null if the folder holds no run. */
@@ -58,13 +58,14 @@ export function readRunFacts(folder: string): RunFacts | null {
   if (!holdsRun(folder)) return null;
   // The lock is read first, because a job that ends writes its last status before it releases the lock.
   const holder = lockHolder(folder);
-  const status = readStatus(folder);
+  const statusFile = holder === null && hasWaitingJob(folder) ? RENDEZVOUS_FILE : STATUS_FILE;
+  const status = readStatus(folder, statusFile);
   const { coordinator, launcher = null } = status ?? {};
   const launcherStop = launcher === null ? null : readIfPresent(join(launcher.folder, STOP_FILE));
   const stopRequest =
     status === null || launcherStop === null ? null : { job: status.job, reason: launcherStop.trim() || 'on request' };
   // A network disk stamps the file by its server's clock. The younger age is used, in case either clock is wrong.
-  const ageMs = Math.min(ageOfStatusMs(status), ageOfFileMs(join(folder, STATUS_FILE)) ?? Infinity);
+  const ageMs = Math.min(ageOfStatusMs(status), ageOfFileMs(join(folder, statusFile)) ?? Infinity);
   return {
     status,
     ageMs: status === null ? 0 : Math.max(0, ageMs),
@@ -141,6 +142,12 @@ export function isInContact(launcher: JobLauncher): boolean | null {
   if (isAliveHere(launcher) === false) return false;
   const ageMs = ageOfFileMs(launcher.contactFile);
   return ageMs === null ? null : ageMs < SILENCE_MS;
+}
+
+function hasWaitingJob(folder: string): boolean {
+  const status = readStatus(folder, RENDEZVOUS_FILE);
+  const ageMs = ageOfFileMs(join(folder, RENDEZVOUS_FILE)) ?? Infinity;
+  return status !== null && isAliveHere(status.coordinator) !== false && ageMs < SILENCE_MS;
 }
 
 /** Returns the first line of a lock whose holder lives, and otherwise null. */

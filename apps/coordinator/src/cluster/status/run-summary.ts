@@ -55,6 +55,7 @@ type Verdict = readonly [state: RunCondition, detail: string];
 const LAST_PHASES = ['complete', 'stopped', 'failed', 'preempted'];
 
 const LIVE_PHASES: Readonly<Record<string, Verdict>> = {
+  rendezvous: ['waiting', 'The job waits for all of its tasks to connect to task 0.'],
   waiting: ['waiting', 'The run has too few workers, and waits for more to join.'],
   starting: ['waiting', 'The workers are loading the model and connecting to each other.'],
   stalled: ['waiting', 'No step has ended for an unusually long time. The log names the worker that is late.'],
@@ -79,10 +80,11 @@ export function summarize(view: RunView): RunSummary {
   const canResume = !isActive && state !== 'finished';
   const ageSeconds = checkpoint?.ageMs == null ? null : Math.max(0, Math.round(checkpoint.ageMs / 1000));
   const { coordinator, launcher } = status ?? {};
+  const isHearsay = view.unreachable !== undefined && facts !== null;
   return {
     run,
     state,
-    detail: detail.trim(),
+    detail: `${detail.trim()}${isHearsay ? ' The figures are the last that the launcher has heard.' : ''}`,
     step: status?.step ?? facts?.recordedEnd?.step ?? checkpoint?.step ?? null,
     totalSteps: status?.totalSteps ?? null,
     loss: status?.loss ?? null,
@@ -94,7 +96,7 @@ export function summarize(view: RunView): RunSummary {
     coordinator: coordinator === undefined ? null : { host: coordinator.host, pid: coordinator.pid },
     launcher: launcher == null ? null : { host: launcher.host, pid: launcher.pid, isConnected: hasLauncher(view) },
     updatedAt: status?.updatedAt ?? null,
-    dashboard: isActive && isLive(facts) ? (status?.dashboard ?? null) : null,
+    dashboard: isActive && isLive(facts) && !isHearsay ? (status?.dashboard ?? null) : null,
     follow: isActive || state === 'silent' ? followCommand(view) : null,
     resume: canResume && checkpoint !== null ? resumeLine(run, status?.resumeCommand ?? defaultResume()) : null,
   };
@@ -188,7 +190,8 @@ function restartOutlook(view: RunView): string {
 }
 
 function followCommand({ run, facts, remoteHost, launcher }: RunView): string | null {
-  if (facts?.status == null) return launcher === undefined ? null : `tail -f ${quotedPath(launcher.logFile)}`;
+  if (facts?.status == null || facts.status.phase === 'rendezvous')
+    return launcher === undefined ? null : `tail -f ${quotedPath(launcher.logFile)}`;
   const { folder, coordinator } = facts.status;
   const isInBucket = run.startsWith('s3://');
   const host = remoteHost ?? (isInBucket && facts.isProcessAlive === null ? coordinator.host : undefined);

@@ -105,7 +105,7 @@ function onReported(next: LauncherDecision, rank: number, number: number, task: 
   const mayHaveSaved = task.isIncomplete === true && task.end !== undefined && rank === leaderRank(state);
   if (state.savedStep >= 0) state.needs = 'checkpoint';
   else if (mayHaveSaved) state.needs = 'folder';
-  if (task.isStopped === true) onStop(next, `the job was asked to stop on ${host.target}`, nowMs);
+  if (task.stopReason !== undefined) onStop(next, task.stopReason, nowMs);
 }
 
 function onStop(next: LauncherDecision, reason: string, nowMs: number): void {

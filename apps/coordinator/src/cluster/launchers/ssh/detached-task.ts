@@ -38,7 +38,7 @@ export function takeDetachedTask(environment: NodeJS.ProcessEnv): DetachedTask |
   const folder = dirname(stateFile);
   const record = (state: TaskState): void => appendState(stateFile, state);
   const ask = (stop: TaskStop, reason: string): void => {
-    if (!stop.isAsked) record({ isStopped: true });
+    if (!stop.isAsked) record({ stopReason: reason });
     stop.isAsked = true;
     stop.request(reason);
   };

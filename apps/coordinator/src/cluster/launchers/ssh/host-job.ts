@@ -101,7 +101,8 @@ export function openHostJob(
         if (!isAlive) state = { ...state, end: child?.end ?? recordedEnd ?? { code: null } };
         if (!isAlive && state.runDir !== undefined) sendFacts(state.runDir);
       }
-      if (readStopFile(folder) !== null) state = { ...state, isStopped: true };
+      const stopReason = readStopFile(folder);
+      if (stopReason !== null) state = { ...state, stopReason };
       const message = { kind: 'state', number, state } as const;
       if (JSON.stringify(message) !== lastSent) send(message);
       lastSent = JSON.stringify(message);

@@ -1,11 +1,10 @@
 import { randomBytes, randomInt } from 'node:crypto';
-import { hostname } from 'node:os';
 import { basename, posix, resolve } from 'node:path';
 import { commandLine, expandArgument, quotedPath, UsageError } from '@circlet/common';
-import { processInfo } from '@circlet/common/system';
 import type { Reporter } from '../../output/reporter.ts';
 import { STOP_FILE } from '../../run-folder/file-names.ts';
 import { timeStamp } from '../../run-folder/run-directory.ts';
+import { thisProcess } from '../../run-folder/status-file.ts';
 import { runNamed } from '../../status/run-access.ts';
 import { newSecret, SECRET_VARIABLE } from '../secret.ts';
 import { parseRendezvous, type TaskFlags } from '../task.ts';
@@ -38,7 +37,7 @@ export async function launchOverSsh(command: string, flags: SshFlags, reporter: 
   variableNotes(process.env).forEach((text) => reporter.note(text));
   const record: LauncherRecord = {
     job: `${timeStamp(new Date())}-${randomBytes(2).toString('hex')}`,
-    process: { host: hostname(), pid: process.pid, began: processInfo(process.pid)?.began },
+    process: thisProcess(),
     startedAt: new Date().toISOString(),
     run: flags.runDir === undefined ? null : runNamed(flags.runDir),
     isLatest: flags.runDir === undefined,

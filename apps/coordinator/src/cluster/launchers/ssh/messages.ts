@@ -44,8 +44,8 @@ export interface Process {
 export interface TaskState extends JobProgress {
   readonly process?: Process | undefined;
   readonly leader?: Leader | undefined;
-  /** Whether a person has asked the job to stop. */
-  readonly isStopped?: boolean;
+  /** It is set once a person has asked the job to stop. */
+  readonly stopReason?: string;
   /** Whether the task has found that another job has resumed the run. */
   readonly isSuperseded?: boolean;
   /** The exit code that the coordinator has sent to this task at its orderly end. */
