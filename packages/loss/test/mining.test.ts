@@ -22,7 +22,7 @@ function chosen(mining: Required<PairMining>, sps: number[], sns: number[]): [nu
   }
 }
 
-describe.each<[string, PairMining]>([
+describe.each<[string, Required<PairMining>]>([
   ['hard', { kind: 'hard' }],
   ['semi-hard', { kind: 'semi-hard', margin: 0.3 }],
   ['multi-similarity', { kind: 'multi-similarity', epsilon: 0.1 }],
