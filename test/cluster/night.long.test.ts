@@ -123,6 +123,12 @@ it('survives a cut connection, a long outage, and the deaths of a task, the coor
   await untilTrue('ALERTS{alertname="CircletLauncherGone", alertstate="firing"}');
   expect(await statusOf(shellOn(a), 'night')).toMatchObject({ state: 'training', detail: naming('nothing restarts') });
   rmSync(brakeFile);
+  // On a busy machine, the remaining steps take longer than one wait may.
+  await until(
+    'half of the steps',
+    () => place.events(folder).at(-1)?.['step'],
+    (step) => Number(step) > STEPS / 2 || tasksOn(a).length === 0,
+  );
   await untilIdle(nodes);
   expect((await expectProven(place, folder, STEPS)).at(-1)).toBe(2);
   expect([a, b].flatMap(clientsOn)).toEqual([]);

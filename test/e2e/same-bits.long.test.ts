@@ -73,7 +73,9 @@ it('a run has the bits of an undisturbed one after two coordinators and then all
   // The first generation outlived two coordinators.
   expect(generations[0]).toMatchObject({ step: 0, abandoned: null });
   expect(generations[0]?.endStep).toBeGreaterThanOrEqual(savedStep);
-  expect(readdirSync(join(place.path, 'disturbed')).filter((name) => name.startsWith('coordinator'))).toEqual([]);
+  expect(readdirSync(join(place.path, 'disturbed')).filter((name) => name.startsWith('coordinator'))).toEqual([
+    'coordinator.log',
+  ]);
 
   await using undisturbed = launch(place, [...args, `--steps=${numSteps}`, '--run-dir=undisturbed']);
   await succeeded(undisturbed);

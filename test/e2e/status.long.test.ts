@@ -6,6 +6,7 @@ import { naming } from '../../vitest.matchers.ts';
 import { expectProven, expectSavedOnStop } from '../cluster/support/attempts.ts';
 import { exitCodes, slurmTask } from '../cluster/support/tasks.ts';
 import { until } from './support/deadline.ts';
+import { writeImageFolder } from './support/images.ts';
 import { withLocalSsh } from './support/local-ssh.ts';
 import { temporaryPlace } from './support/place.ts';
 import { kill, untilAllGone } from './support/program.ts';
@@ -107,6 +108,11 @@ it('restarts a job on --hosts neither without its checkpoints, nor beside a resu
 
   first.child.kill('SIGSTOP');
   await killCoordinator(run);
+  // A resume that its workers refuse leaves the restart in place.
+  const otherData = writeImageFolder(join(place.path, 'other'), { classes: 10, imagesPerClass: 4 });
+  await using refused = launch(place, ['--resume=runs/latest', '--workers=1', `--data=${otherData}`]);
+  expect(await refused.ended).toMatchObject({ code: 2, stdout: naming('will not restart') });
+  expect((await statusOf(shell, run))?.state).not.toBe('stopped');
   await using second = overSsh('--resume=runs/latest');
   await second.logged({ event: 'checkpoint saved' });
   first.child.kill('SIGCONT');

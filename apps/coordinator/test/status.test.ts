@@ -62,6 +62,7 @@ describe('the state of a run', () => {
     [{}, [], 'training', ''],
     [{}, ['status.json'], 'silent', 'unknown whether its process'],
     [{ coordinator: DEAD }, [], 'silent', 'is gone'],
+    [{ coordinator: { ...DEAD, pidNamespace: 'that of a container' } }, [], 'training', ''],
     [{ phase: 'waiting' }, [], 'waiting', 'too few workers'],
     [{ phase: 'failed', reason: 'the disk is full' }, [], 'failed', 'the disk is full'],
     [{ phase: 'stopped', reason: 'received SIGTERM', mayBeRequeued: true }, [], 'stopped', 'only the scheduler knows'],
@@ -91,6 +92,7 @@ describe('the state of a run', () => {
   ] as const)('depends on the launcher after a preemption: %j, with %j outdated', (files, old, state, detail) => {
     const launcherIn = (folder: string) => ({
       ...ELSEWHERE,
+      startedAt: '',
       folder: `${folder}/logs`,
       contactFile: `${folder}/contact`,
     });

@@ -14,8 +14,7 @@ export const ENVIRONMENT_VARIABLES: Readonly<Record<string, string | null>> = {
   CIRCLET_DOCTOR_RUN: null,
   CIRCLET_HANG_TIMEOUT: 'The default of `--hang-timeout`, in seconds.',
   CIRCLET_HEARTBEAT_TIMEOUT: 'The default of `--heartbeat-timeout`, in seconds.',
-  CIRCLET_JOB_ID:
-    'The id by which `circlet stop` names a job. A script that retries `circlet launch` sets one for all its attempts, so that a stop ends them all. By default each command has a new one.',
+  CIRCLET_JOB_ID: null,
   CIRCLET_NX_PASSES_HANGUP: null,
   CIRCLET_OVER_SSH: null,
   CIRCLET_S3_CACHE_GB: 'The size limit of the local cache of `s3://` datasets, in GB. The default is 10.',

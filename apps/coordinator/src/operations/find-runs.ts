@@ -83,12 +83,21 @@ function foundRun(name: string, known: readonly FoundRecord[], remote: RemoteRun
       const told = records.filter(({ folder, exit }) => exit === null && tellLauncher(folder, reason));
       const job = facts?.status?.job;
       // An active launcher passes the request on through its open connection.
-      const isPassedOn = remoteHost !== undefined && told.some((record) => record.job === job && record.isActive);
+      const isPassedOn =
+        remoteHost !== undefined && told.some((record) => record.job === job && record.isActive && isRecent(record));
       if (job === undefined || isPassedOn || unreachable !== undefined) return;
       const host = remoteHost === undefined ? null : records.find((record) => record.host !== null)?.host;
-      await (host == null ? await accessOf(run) : remote.accessOf(host)).requestStop({ job, reason });
+      const access = host == null ? await accessOf(run) : remote.accessOf(host);
+      await access.requestStop({ job, reason }).catch((error: unknown) => {
+        // The next look reports a host that cannot be reached.
+        if (!(error instanceof UnreachableError)) throw error;
+      });
     },
   };
+}
+
+function isRecent({ heard }: Pick<FoundRecord, 'heard'>): boolean {
+  return Date.now() - (heard?.atMs ?? 0) < RECENT_MS;
 }
 
 /** Returns whether a folder on this machine is the one that a launcher's job writes, or that of a later job. */
@@ -104,7 +113,7 @@ async function remoteView(
   const remoteHost = host?.target;
   const heardMs = Date.now() - (heard?.atMs ?? 0);
   const lastFacts = heard?.facts == null ? null : { ...heard.facts, ageMs: heard.facts.ageMs + heardMs };
-  if (host === null || (heardMs < RECENT_MS && (isActive || exit !== null)))
+  if (host === null || (isRecent({ heard }) && (isActive || exit !== null)))
     return { run, remoteHost, facts: lastFacts };
   try {
     return { run, remoteHost, facts: await remote.accessOf(host).read() };

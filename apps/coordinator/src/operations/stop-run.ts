@@ -7,9 +7,9 @@ import type { FoundRun } from './find-runs.ts';
 export interface StopResult {
   /**
    * With `idle`, no job was running. With `resumed`, the job has ended and another one has begun. With `unanswered`,
-   * the job has not confirmed the request in time.
+   * the job has not confirmed the request in time. With `cancelled`, the launcher has exited while the run's host is down.
    */
-  readonly outcome: 'idle' | 'ended' | 'resumed' | 'unanswered';
+  readonly outcome: 'idle' | 'ended' | 'cancelled' | 'resumed' | 'unanswered';
   /** Whether a request was written, which a job that answers later still obeys. */
   readonly isRequested: boolean;
   readonly summary: RunSummary | null;
@@ -22,24 +22,34 @@ export interface StopOptions {
 }
 
 const POLL_MS = 500;
+/** A launcher may lose its connection before it has passed a request on. The repeated one then gets its own login. */
+const REPEAT_MS = 10_000;
 /** A coordinator that has ended keeps its lock until Prometheus has read that, for at most about two minutes. */
 const LOCK_WAIT_MS = 150_000;
 
 /** Asks the job of a run to save a checkpoint and exit, and waits for that. @throws UsageError, StorageError */
 export async function stopRun(found: FoundRun, first: RunView, { timeoutMs, note }: StopOptions): Promise<StopResult> {
-  if (!mayGoOn(first)) return { outcome: 'idle', isRequested: false, summary: summarize(first) };
   const reason = `asked by circlet stop on ${hostname()}`;
-  // A job that is only starting gets its id with its first status, so it is asked once more then.
+  if (!mayGoOn(first)) {
+    const summary = summarize(first);
+    // The Slurm script may be between two attempts of this job. The folder of an ended run may also be read-only.
+    const mayBeRetried = summary.launcher === null && summary.state !== 'finished' && first.facts?.stopRequest === null;
+    if (mayBeRetried) await found.requestStop(first, reason).catch(() => undefined);
+    return { outcome: 'idle', isRequested: false, summary };
+  }
+  // A job that is only starting gets its id with its first status.
   const awaitsJob = isStarting(first);
-  const askedJobs = new Set<string | undefined>();
+  let asked: { readonly job: string | undefined; readonly atMs: number } | undefined;
   let [view, answeredMs, isConfirmed]: [RunView | null, number, boolean] = [first, performance.now(), false];
   note(`Asking the job of ${first.run} to save a checkpoint and exit.`);
   while (view !== null && mayGoOn(view)) {
     const job = view.facts?.status?.job;
-    const isLaterResume = !awaitsJob && job !== first.facts?.status?.job;
+    const isLaterResume = !awaitsJob && job !== undefined && job !== first.facts?.status?.job;
     if (isLaterResume) return { outcome: 'resumed', isRequested: true, summary: summarize(view) };
-    if (!askedJobs.has(job)) await found.requestStop(view, reason);
-    askedJobs.add(job);
+    if (asked === undefined || asked.job !== job || (!isConfirmed && performance.now() - asked.atMs > REPEAT_MS)) {
+      await found.requestStop(view, reason);
+      asked = { job, atMs: performance.now() };
+    }
     if (isLive(view.facts) && ['stopping', 'finishing'].includes(view.facts?.status?.phase ?? '')) {
       if (!isConfirmed) note('The job has received the request.');
       [answeredMs, isConfirmed] = [performance.now(), true];
@@ -58,7 +68,11 @@ export async function stopRun(found: FoundRun, first: RunView, { timeoutMs, note
     await sleep(POLL_MS);
     view = await found.look();
   }
-  return { outcome: 'ended', isRequested: true, summary: view && summarize(view) };
+  return {
+    outcome: view?.unreachable === undefined ? 'ended' : 'cancelled',
+    isRequested: true,
+    summary: view && summarize(view),
+  };
 }
 
 function isStarting({ facts, launcher }: RunView): boolean {

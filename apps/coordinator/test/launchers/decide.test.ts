@@ -115,6 +115,14 @@ describe('the launcher', () => {
     expect([all('start'), all('exit')]).toMatchObject([[], [{ code }]]);
   });
 
+  it.each([
+    [true, 130],
+    [false, 0],
+  ])('can be stopped while it connects (by a signal: %s)', (isSignal, code) => {
+    const { effects } = decide(initialLauncher(['a'], true), { kind: 'stop', reason: '', isSignal, nowMs: 0 });
+    expect(effects.at(-1)).toMatchObject({ kind: 'exit', code });
+  });
+
   it.each([75, 130])('takes exit code %i for a preemption unless somebody has asked for a stop', (code) => {
     const { report, wait, all } = launcher();
     [0, 1].forEach((rank) => report(rank, exited(code)));

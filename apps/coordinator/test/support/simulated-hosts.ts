@@ -231,7 +231,8 @@ export class SimulatedCluster {
     if (folder?.rank !== rank) return null;
     const isProcessAlive = this.jobs.some(({ id, coordinator }) => id === folder.status.job && coordinator !== null);
     const stopRequest = folder.stopRequest?.job === folder.status.job ? folder.stopRequest : null;
-    return { status: { ...folder.status, launcher: {} }, stopRequest, isProcessAlive, ageMs: 0 } as RunFacts;
+    const launcher = { startedAt: timeOf(this.jobs.find(({ id }) => id === folder.status.job)?.typedS ?? 0) };
+    return { status: { ...folder.status, launcher }, stopRequest, isProcessAlive, ageMs: 0 } as RunFacts;
   }
 
   /** Returns whether the task goes on. */

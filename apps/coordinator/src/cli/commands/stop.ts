@@ -49,6 +49,7 @@ export const command: Command<StopFlags> = {
 
 function conclusion({ outcome, isRequested, summary }: StopResult): string {
   if (outcome === 'idle') return `No job is running there. ${commandLine('status')} lists the other runs.`;
+  if (outcome === 'cancelled') return 'The job has ended, and its launcher has exited instead of restarting it.';
   if (outcome === 'resumed') return 'The job has ended, and another job has resumed the run since.';
   if (outcome === 'unanswered') {
     const next = isRequested

@@ -40,6 +40,7 @@ export interface StatusKeeper extends Disposable {
 export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (reason: string) => void): StatusKeeper {
   const { directory, mirror } = job;
   const overSsh = job.options.scheduled?.overSsh ?? null;
+  // The Slurm script gives all attempts of one submission the same id.
   const id = overSsh?.job ?? (process.env['CIRCLET_JOB_ID'] || randomUUID());
   const currentStatus = statusReader(job, id);
   const disposed = new AbortController();

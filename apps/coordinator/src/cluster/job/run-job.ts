@@ -4,7 +4,7 @@ import { hostAndPort, tcpAddress } from '@circlet/protocol';
 import { lockPrefix } from '@circlet/storage';
 import type { Caller } from '../../caller.ts';
 import { pageToken } from '../dashboard/page-token.ts';
-import { SupersededError } from '../../errors.ts';
+import { exitCodeOf, SupersededError } from '../../errors.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { seizeLock } from '../run-folder/run-lock.ts';
@@ -74,7 +74,8 @@ export async function runJob(
     await waitForExit(job.workers);
   };
   let isSuperseded = false;
-  let failure: string | undefined;
+  let failure: Error | undefined;
+  let withdrawCancel: (() => Promise<void>) | null = null;
   try {
     if (predecessor === null) {
       writeRunSettings(options, job.directory);
@@ -85,7 +86,7 @@ export async function runJob(
     if (predecessor === null) await job.mirror?.saveAll();
     await status.open();
     options.scheduled?.overSsh?.record({ runDir: job.directory.path });
-    if (predecessor === null) await cancelEarlierJob(job);
+    if (predecessor === null) withdrawCancel = await cancelEarlierJob(job);
     reporter.note(`The dashboard is at ${page.origin}/, with Prometheus metrics at ${page.origin}/metrics`);
     // If this process starts no workers itself, the user starts them on other hosts.
     using _tokenFile = options.local === null ? inviteWorkers(job) : null;
@@ -101,7 +102,7 @@ export async function runJob(
   } catch (error) {
     isSuperseded = error instanceof SupersededError;
     if (isSuperseded) throw error;
-    failure = messageOf(error);
+    failure = error as Error;
     job.metrics.run.override('failed');
     job.metrics.lastScrape.ended();
     await recordFailure(job, error as Error);
@@ -113,7 +114,11 @@ export async function runJob(
     // After a failover the workers and the run folder belong to the new coordinator.
     if (!isSuperseded) {
       await waitForExit(job.workers);
-      await status.close(failure);
+      await status.close(failure && messageOf(failure));
+      // A resume that has ended for good without training must not cost the earlier job its restart.
+      const isRetried =
+        options.scheduled?.overSsh != null && !job.stop.isAsked && exitCodeOf(failure ?? {}) !== EXIT.USAGE;
+      if (!job.membership.state.hasTrained && !isRetried) await withdrawCancel?.();
       removeFailoverFiles(job.stateFile, job.directory);
       job.directory.discardIfEmpty();
       await job.metrics.lastScrape.wait(() => reporter.note('Waiting for Prometheus to read how the run has ended.'));

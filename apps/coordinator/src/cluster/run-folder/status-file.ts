@@ -1,6 +1,6 @@
 // A job is one command that trains a run, with the restarts that its launcher makes. A resume is another job. The
 // status file and the stop file are all that connects a job with `circlet status` and `circlet stop`.
-import { readFileSync, statSync } from 'node:fs';
+import { readFileSync, readlinkSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { processInfo } from '@circlet/common/system';
@@ -14,10 +14,14 @@ export interface HostProcess {
   readonly host: string;
   readonly pid: number;
   readonly began?: string | undefined;
+  /** Containers may share their host's name, but each has its own process ids. */
+  readonly pidNamespace?: string | undefined;
 }
 
 /** The launcher of a `--hosts` job. Both paths are on the coordinator's host. */
 export interface JobLauncher extends HostProcess {
+  /** When the user started it, in ISO 8601. */
+  readonly startedAt: string;
   /** The job's folder for logs. A file named `stop` in it ends the launcher too. */
   readonly folder: string;
   /** This file's modification time is the launcher's last contact. */
@@ -65,7 +69,12 @@ export interface StopRequest {
   readonly resumedIn?: string | undefined;
 }
 
-const PROCESS = { host: z.string(), pid: z.int().positive(), began: z.string().optional() };
+const PROCESS = {
+  host: z.string(),
+  pid: z.int().positive(),
+  began: z.string().optional(),
+  pidNamespace: z.string().optional(),
+};
 const FIGURE = z.number().nullable();
 
 const JOB_STATUS = z.object({
@@ -74,7 +83,7 @@ const JOB_STATUS = z.object({
   reason: z.string().nullable(),
   mayBeRequeued: z.boolean(),
   coordinator: z.object(PROCESS),
-  launcher: z.object({ ...PROCESS, folder: z.string(), contactFile: z.string() }).nullable(),
+  launcher: z.object({ ...PROCESS, startedAt: z.string(), folder: z.string(), contactFile: z.string() }).nullable(),
   hasLauncher: z.boolean().nullable(),
   startedAt: z.iso.datetime(),
   updatedAt: z.iso.datetime(),
@@ -112,7 +121,21 @@ export function parseStopRequest(text: string | null, job: string | undefined): 
 }
 
 export function thisProcess(): HostProcess {
-  return { host: hostname(), pid: process.pid, began: processInfo(process.pid)?.began };
+  return {
+    host: hostname(),
+    pid: process.pid,
+    began: processInfo(process.pid)?.began,
+    pidNamespace: ownPidNamespace(),
+  };
+}
+
+/** Returns undefined on systems other than Linux. */
+export function ownPidNamespace(): string | undefined {
+  try {
+    return readlinkSync('/proc/self/ns/pid');
+  } catch {
+    return undefined;
+  }
 }
 
 export function readStatus(folder: string, name: string = STATUS_FILE): JobStatus | null {

@@ -30,7 +30,8 @@ export function cancelsEarlierJob(facts: RunFacts, typedAt: string): boolean {
   const { status, stopRequest } = facts;
   if (status?.launcher == null || stopRequest !== null || ['complete', 'stopped'].includes(status.phase)) return false;
   const isLeaving = status.phase === 'stopping' || status.phase === 'finishing';
-  return !isLive(facts) || isLeaving || status.startedAt > typedAt;
+  const isRestartedSince = status.startedAt > typedAt && status.launcher.startedAt < typedAt;
+  return !isLive(facts) || isLeaving || isRestartedSince;
 }
 
 export function hasWhatItNeeds(needs: RunNeeds, found: RunNeeds): boolean {

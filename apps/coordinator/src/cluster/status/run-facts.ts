@@ -10,6 +10,7 @@ import {
   type HostProcess,
   type JobLauncher,
   type JobStatus,
+  ownPidNamespace,
   readIfPresent,
   readStatus,
   readStopRequest,
@@ -105,9 +106,10 @@ export function tellLauncher(jobFolder: string, reason: string): boolean {
   }
 }
 
-/** Returns whether a process exists, or null if it belongs to another host. */
-export function isAliveHere({ host, pid, began }: HostProcess): boolean | null {
-  return host === hostname() && began !== undefined ? processInfo(pid)?.began === began : null;
+/** Returns whether a process exists, or null if it belongs to another host or container. */
+export function isAliveHere({ host, pid, began, pidNamespace = ownPidNamespace() }: HostProcess): boolean | null {
+  const isHere = host === hostname() && pidNamespace === ownPidNamespace();
+  return isHere && began !== undefined ? processInfo(pid)?.began === began : null;
 }
 
 export function processName(named: HostProcess | undefined): string {
@@ -156,7 +158,10 @@ function lockHolder(folder: string): string | null {
   const [holder = '', , began] = readIfPresent(file)?.split('\n') ?? [];
   const [, pid, host] = /^process (\d+) on (.*)/.exec(holder) ?? [];
   if (host === undefined) return null;
-  const isAlive = isAliveHere({ host, pid: Number(pid), began }) ?? (ageOfFileMs(file) ?? Infinity) < SILENCE_MS;
+  const { coordinator } = readStatus(folder) ?? {};
+  const pidNamespace = holder === processName(coordinator) ? coordinator?.pidNamespace : undefined;
+  const isAlive =
+    isAliveHere({ host, pid: Number(pid), began, pidNamespace }) ?? (ageOfFileMs(file) ?? Infinity) < SILENCE_MS;
   return isAlive ? holder : null;
 }
 

@@ -1,5 +1,5 @@
 // These pure functions decide what `circlet status` says about a run.
-import { commandLine, duration, quotedPath } from '@circlet/common';
+import { commandLine, duration, EXIT, quotedPath } from '@circlet/common';
 import { resumeLine } from '../membership/describe.ts';
 import { LOG_FILE } from '../run-folder/file-names.ts';
 import { type JobStatus, SILENCE_MS } from '../run-folder/status-file.ts';
@@ -140,7 +140,7 @@ function verdictOfLauncher({ isActive, waitsFor, exit, logFile }: LocalLauncher)
   if (isActive) return ['waiting', waitsFor ?? 'The launcher is starting the job on its hosts.'];
   if (exit === null) return ['silent', `The launcher is gone or suspended. ${logFile} has its last messages.`];
   return [
-    exit.code === 0 ? 'stopped' : 'failed',
+    exit.code === EXIT.OK || exit.code === EXIT.INTERRUPTED ? 'stopped' : 'failed',
     `${exit.reason} The job has left no run. The launcher’s log is ${logFile}.`,
   ];
 }
@@ -173,8 +173,10 @@ function verdictOfEndedJob(view: RunView, facts: RunFacts, status: JobStatus): V
   return [LAST_PHASES.includes(phase) ? 'failed' : 'silent', `${what} ${restartOutlook(view)}`];
 }
 
-function hasLauncher({ facts, launcher }: RunView): boolean | null {
-  return launcher?.isActive ?? facts?.hasLauncher ?? (isLive(facts) ? (facts?.status?.hasLauncher ?? null) : null);
+function hasLauncher({ facts, launcher, unreachable }: RunView): boolean | null {
+  if (!isLive(facts) || unreachable !== undefined) return launcher?.isActive ?? facts?.hasLauncher ?? null;
+  // A launcher that runs but cannot log in to a live job's host repairs nothing.
+  return launcher?.isActive === false ? false : (facts?.hasLauncher ?? facts?.status?.hasLauncher ?? null);
 }
 
 /** Says whether a job on `--hosts` is restarted after a failure. It is empty for any other job. */

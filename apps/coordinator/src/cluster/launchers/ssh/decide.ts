@@ -47,9 +47,9 @@ export function decide(before: LauncherState, event: LauncherEvent): LauncherDec
   if (event.kind === 'connected') onConnected(next, state.hosts[event.rank] as HostState);
   if (event.kind === 'disconnected') onDisconnected(next, state.hosts[event.rank] as HostState, event.why, nowMs);
   if (event.kind === 'reported') onReported(next, event.rank, event.number, event.task, nowMs);
-  if (event.kind === 'stop') onStop(next, event.reason, nowMs);
+  if (event.kind === 'stop') onStop(next, event.reason, nowMs, event.isSignal);
   if (event.kind === 'force') {
-    onStop(next, 'interrupted', nowMs);
+    onStop(next, 'interrupted', nowMs, /* isSignal */ true);
     state.forcedMs ??= nowMs;
   }
   noticeEnd(next, nowMs);
@@ -108,10 +108,10 @@ function onReported(next: LauncherDecision, rank: number, number: number, task: 
   if (task.stopReason !== undefined) onStop(next, task.stopReason, nowMs);
 }
 
-function onStop(next: LauncherDecision, reason: string, nowMs: number): void {
+function onStop(next: LauncherDecision, reason: string, nowMs: number, isSignal = false): void {
   const { state } = next;
   if (state.stop !== null) return;
-  state.stop = { reason, atMs: nowMs, wasIdle: state.overMs !== null };
+  state.stop = { reason, atMs: nowMs, wasIdle: state.overMs !== null, isSignal };
   const { link, target } = leaderOf(state);
   const waits =
     state.overMs === null && link !== 'up' ? ` It waits up to ${STOP_WAIT_MS / 1000} s for ${target} to answer.` : '';
@@ -145,7 +145,10 @@ function noticeEnd(next: LauncherDecision, nowMs: number): void {
 /** Returns how the launcher ends after an attempt, or null if it restarts the job. */
 function verdictOf(state: LauncherState): { readonly code: number; readonly reason: string } | null {
   const { hosts, stop, attempt } = state;
-  if (attempt === 0) return stop && { code: EXIT.INTERRUPTED, reason: 'The job was stopped before it had started.' };
+  if (attempt === 0)
+    return (
+      stop && { code: stop.isSignal ? EXIT.INTERRUPTED : EXIT.OK, reason: 'The job was stopped before it had started.' }
+    );
   if (isSuperseded(state)) {
     return { code: EXIT.USAGE, reason: 'The job is not restarted, because another job has resumed its run.' };
   }

@@ -135,7 +135,10 @@ export async function driveLauncher(plan: LaunchPlan, reporter: Reporter): Promi
   };
   const timers = [setInterval(tick, TICK_MS), setInterval(ping, PING_MS)];
   const stopListening = onStopRequests(
-    { first: (reason) => dispatch({ kind: 'stop', reason }), second: () => dispatch({ kind: 'force' }) },
+    {
+      first: (reason) => dispatch({ kind: 'stop', reason, isSignal: true }),
+      second: () => dispatch({ kind: 'force' }),
+    },
     { ignoresHangup: true },
   );
   try {

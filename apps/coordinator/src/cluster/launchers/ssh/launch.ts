@@ -77,13 +77,14 @@ async function attemptStarter(
   command: string,
   flags: SshFlags,
   targets: readonly string[],
-  { job, process: launcher }: LauncherRecord,
+  { job, process: own, startedAt }: LauncherRecord,
 ): Promise<LaunchPlan['beginAttempt']> {
   const { host, port } = parseRendezvous(flags.rendezvous ?? (await hostNameOf(targets[0] as string)));
   // The tasks parse the words that were typed. Only `~` is expanded here, because another login has another home.
   const [name = command, ...typed] = process.argv.slice(2).map(expandArgument);
   // `train` defaults to a Hugging Face model. The placeholder 'hf://' makes `forwardedVariables` include HF_TOKEN.
   const forwarded = forwardedVariables(process.env, command === 'train' ? { pretrained: 'hf://', ...flags } : flags);
+  const launcher = { ...own, startedAt };
   return (runDir) => {
     const isLatest = flags.runDir === undefined && runDir !== undefined;
     const args = [name, ...(isLatest ? [`--run-dir=${runDir}`] : []), ...typed];

@@ -49,7 +49,12 @@ export interface LauncherState {
   savedStep: number;
   needs: RunNeeds;
   /** A person's request to stop. `wasIdle` says that it came between two attempts, when there was nothing to save. */
-  stop: { readonly reason: string; readonly atMs: number; readonly wasIdle: boolean } | null;
+  stop: {
+    readonly reason: string;
+    readonly atMs: number;
+    readonly wasIdle: boolean;
+    readonly isSignal: boolean;
+  } | null;
   /** When a second Ctrl-C came, or null. */
   forcedMs: number | null;
   hasExited: boolean;
@@ -59,7 +64,7 @@ export type LauncherEvent = { readonly nowMs: number } & (
   | { readonly kind: 'connected'; readonly rank: number }
   | { readonly kind: 'disconnected'; readonly rank: number; readonly why: Disconnection }
   | { readonly kind: 'reported'; readonly rank: number; readonly number: number; readonly task: TaskState }
-  | { readonly kind: 'stop'; readonly reason: string }
+  | { readonly kind: 'stop'; readonly reason: string; readonly isSignal?: boolean }
   | { readonly kind: 'force' }
   | { readonly kind: 'tick' }
 );

@@ -23,7 +23,7 @@ export interface TaskPlace extends TaskRole {
   readonly isLatest: boolean;
   /** The job's id, which stays the same through all restarts. */
   readonly job: string;
-  readonly launcher: HostProcess;
+  readonly launcher: HostProcess & { readonly startedAt: string };
 }
 
 /** What the launcher has learnt from earlier tasks, and passes on to a new one. */
