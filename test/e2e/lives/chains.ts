@@ -113,7 +113,8 @@ export function chains(isValid: IsValid): fc.Arbitrary<Chain> {
   );
   const leg = fc.record({
     changes: fc.array(change, { maxLength: 2 }),
-    workers: fc.constantFrom(1, 1, 1, 1, 1, 2, 2, 3),
+    // Starting a worker takes most of a leg's time.
+    workers: fc.oneof({ arbitrary: fc.constant(1), weight: 6 }, { arbitrary: fc.constantFrom(2, 2, 3), weight: 1 }),
     steps: fc.constantFrom(0, 1, 2, 2, 3, 4),
     spoils: fc.boolean(),
     from: fc.constantFrom<NonNullable<Leg['from']>>('newest', 'newest', 'newest', 'oldest'),
@@ -123,5 +124,6 @@ export function chains(isValid: IsValid): fc.Arbitrary<Chain> {
     deletesEarlier: fc.boolean(),
   });
   const start = fc.constantFrom(...(Object.keys(STARTS) as Chain['start'][]));
-  return fc.noBias(fc.record({ start, legs: fc.array(leg, { minLength: 1, maxLength: 3 }) }));
+  const legs = fc.constantFrom(1, 1, 1, 2, 2, 3).chain((length) => fc.array(leg, { minLength: length, maxLength: length }));
+  return fc.noBias(fc.record({ start, legs }));
 }
