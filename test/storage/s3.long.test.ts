@@ -6,7 +6,7 @@ import { type ImageDataset, imageLoader, openDataset, prepareDataset } from '@ci
 import { openCachedFolder, PREFIX_LOCK, s3Folder } from '@circlet/storage';
 import { locateRuntime } from '@circlet/tensorflow';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { withLocalRuns } from '../../apps/coordinator/src/cluster/storage/download-run.ts';
+import { localModel, withLocalRuns } from '../../apps/coordinator/src/cluster/storage/download-run.ts';
 import { runMirror } from '../../apps/coordinator/src/cluster/storage/run-mirror.ts';
 import { contentOf, tensor } from '../../packages/runtime/checkpoint/test/support/checkpoint-content.ts';
 import { standInDetector, standInPhoto } from '../../packages/runtime/weights/test/support/stand-in-detector.ts';
@@ -149,6 +149,18 @@ describe.skipIf(!hasWeed)(`S3${WITHOUT_WEED}`, () => {
       await (await mirrored('proxied')).save(large(1));
       expect(await resumedStep('proxied')).toBe(1);
       expect(numRequests(/^\w+ http:/)).toBe(server.requests.length);
+    });
+
+    it('brings its pretrained weights to a resume, and gives a checkpoint whole as a model', async () => {
+      const { folder, save } = await mirrored('tuned');
+      mkdirSync(join(folder, 'pretrained'), { recursive: true });
+      writeFileSync(join(folder, 'pretrained/model.safetensors'), 'weights');
+      await save(contentOf(1));
+      const { resume = '' } = await open({ resume: url('tuned') });
+      const { runDir = '' } = await open({ runDir: url('tuned') });
+      for (const copy of [resume, runDir])
+        expect(readFileSync(join(copy, 'pretrained/model.safetensors'), 'utf8')).toBe('weights');
+      expect((await readCheckpoint(await localModel(url('tuned/checkpoints/step-000001')))).step).toBe(1);
     });
 
     it('gives several jobs that resume from it at once a whole copy', async () => {

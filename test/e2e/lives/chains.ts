@@ -124,6 +124,8 @@ export function chains(isValid: IsValid): fc.Arbitrary<Chain> {
     deletesEarlier: fc.boolean(),
   });
   const start = fc.constantFrom(...(Object.keys(STARTS) as Chain['start'][]));
-  const legs = fc.constantFrom(1, 1, 1, 2, 2, 3).chain((length) => fc.array(leg, { minLength: length, maxLength: length }));
+  const legs = fc
+    .constantFrom(1, 1, 1, 2, 2, 3)
+    .chain((length) => fc.array(leg, { minLength: length, maxLength: length }));
   return fc.noBias(fc.record({ start, legs }));
 }

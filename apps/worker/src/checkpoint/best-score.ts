@@ -17,7 +17,7 @@ import { decodeProgress, type Progress } from '../loop/progress.ts';
 import type { RunLogger } from './restore.ts';
 
 type ScoredData = Pick<TrainingData, 'validation' | 'test' | 'content'>;
-export type BestScore = Pick<Progress, 'best' | 'validationsSinceBest' | 'sparedSteps' | 'firstModel'>;
+type BestScore = Pick<Progress, 'best' | 'validationsSinceBest' | 'sparedSteps' | 'firstModel'>;
 type Best = NonNullable<Progress['best']>;
 type SavedState = Pick<CheckpointState, 'step' | 'recipe' | 'sampler'>;
 

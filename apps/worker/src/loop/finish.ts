@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { LocalCheckpoint } from '@circlet/checkpoint';
+import { CheckpointWriteError, type LocalCheckpoint } from '@circlet/checkpoint';
 import { messageOf } from '@circlet/common';
 import { countTrainedClasses } from '@circlet/data';
 import { calibrateOnImages, keepForSummary } from '@circlet/inference';
@@ -105,6 +105,11 @@ async function keepFirstModel({ group, progress, runFolder, signal, log }: Finis
   if (group.rank === 0) {
     path = await runFolder.restoreFirstModel(progress.firstModel.sha256, signal).catch((error: unknown) => {
       signal.throwIfAborted();
+      if (error instanceof CheckpointWriteError) {
+        // The first model is in place, and only its upload to object storage has failed.
+        log('warn', error.message);
+        return error.path;
+      }
       log('warn', `no validation has beaten the first model, but it cannot be kept: ${messageOf(error)}`);
       return null;
     });

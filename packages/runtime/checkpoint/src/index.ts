@@ -60,7 +60,8 @@ export {
   type FileRequest,
   TRAINING_RECORD_FILE,
 } from './transfer/messages.ts';
-export { type LocalCheckpoint, type RunFolder, runFolderClient } from './transfer/run-folder-client.ts';
+export type { LocalCheckpoint } from './transfer/file-transfer.ts';
+export { type RunFolder, runFolderClient } from './transfer/run-folder-client.ts';
 export { type CheckpointMirror, type RunFolderServer, runFolderServer } from './transfer/run-folder-server.ts';
 export {
   missingThresholdHint,

@@ -8,4 +8,4 @@ export {
   readModelTensors,
 } from './model-files.ts';
 export { PRETRAINED_FILE } from './transfer/messages.ts';
-export type { DownloadOptions } from './transfer/run-folder-client.ts';
+export type { DownloadOptions } from './transfer/file-transfer.ts';

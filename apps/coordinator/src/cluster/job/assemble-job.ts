@@ -24,6 +24,7 @@ import { driveMembership } from './membership-driver.ts';
 import { observeRun } from './observe-run.ts';
 import { LOG_FILE } from '../run-folder/file-names.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
+import { SUMMARY_FILE } from '../report/summary-file.ts';
 import { type StoredModel, storedTeacher } from '../settings/stored-model.ts';
 import { openRunDirectory, withdrawScores } from './run-files.ts';
 import { runLedger } from './run-ledger.ts';
@@ -214,8 +215,9 @@ function serveRunFiles(
   };
   const teacher = recipe.teacher == null ? undefined : findTeacher.bind(null, recipe.teacher);
   const onReplaceModel = (): void => {
-    // The mirror works in order, so the bucket gets the report before the model. The model's upload reports an outage.
-    if (withdrawScores(directory)) mirror?.saveAll().catch(() => undefined);
+    if (!withdrawScores(directory) || mirror === null) return;
+    // The mirror works in order, so the bucket loses the scores before it gets the model, whose upload reports an outage.
+    void Promise.allSettled([mirror.removeFile(SUMMARY_FILE), mirror.saveAll()]);
   };
   return runFolderServer({ runDirectory: directory.path, resumePath, mirror, teacher, onReplaceModel });
 }

@@ -23,6 +23,7 @@ import {
 export interface RunMirror extends CheckpointMirror {
   /** Uploads the run's records and report where they have changed, and the checkpoints that the bucket lacks. */
   saveAll(): Promise<void>;
+  removeFile(name: string): Promise<void>;
 }
 
 /** @param lock - Is confirmed before each change to the bucket, so that a job stops writing once another holds it. */
@@ -108,6 +109,7 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
     saveFile: (name) => enqueue(async () => upload(name, await versionOf(name))),
     saveCheckpoint: (wanted) => enqueue(() => save((step) => step === wanted)),
     saveAll: () => enqueue(saveMissing),
+    removeFile: (name) => enqueue(() => bucket.remove(name)),
     steps: () => enqueue(async () => (await bucketCheckpoints()).map(({ step }) => step)),
     prune: ({ keepLast, isKept }) =>
       enqueue(async () => {

@@ -1,6 +1,4 @@
-import { randomInt } from 'node:crypto';
-import { mkdir, open, rm, rmdir } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import {
   checkpointFolder,
@@ -16,13 +14,26 @@ import {
   CheckpointWriteError,
   RemoteCheckpointError,
 } from '../errors.ts';
-import { fileDigest } from '../file-digest.ts';
 import { readCheckpointState } from '../read-checkpoint.ts';
 import {
+  abortable,
+  downloadFile,
+  type DownloadOptions,
+  inPlace,
+  intoStaging,
+  type LocalCheckpoint,
+  localCopy,
+  randomId,
+  readWhole,
+  type RequestFields,
+  type RequestFunction,
+  sha256Of,
+  stagingFolder,
+  uploadFile,
+} from './file-transfer.ts';
+import {
   CHECKPOINT_FILES,
-  CHUNK_BYTES,
   type FileAnswer,
-  type FileOperation,
   type FileRequest,
   FIRST_MODEL_FILE,
   MODEL_FILE,
@@ -91,26 +102,7 @@ export interface CheckpointUpload {
   discard(): Promise<void>;
 }
 
-/** A checkpoint that this host can read. Disposing of it removes the downloaded copy, if there is one. */
-export interface LocalCheckpoint extends AsyncDisposable {
-  readonly path: string;
-}
-
-export interface DownloadOptions {
-  readonly signal?: AbortSignal;
-  /** Receives the downloaded fraction, from 0 to 1. */
-  readonly onProgress?: (fraction: number) => void;
-  /** With false, a checkpoint that this host does not see is an error. The default is true. */
-  readonly mayDownload?: boolean;
-}
-
 type Logger = (level: 'note' | 'warn', text: string) => void;
-
-type RequestFields = Omit<FileRequest, 'operation'>;
-type RequestFunction = (operation: FileOperation, fields?: RequestFields) => Promise<FileAnswer>;
-
-/** This limits a transfer to about 1 MB in memory, and on the connection that the worker's heartbeats also use. */
-const MAX_CHUNKS_IN_FLIGHT = 8;
 
 /**
  * Creates a worker's client for the run folder, where the coordinator keeps files.
@@ -300,114 +292,4 @@ async function detectStorage(
   } finally {
     await rmdir(folder).catch(() => undefined);
   }
-}
-
-/** Stops waiting for an answer when the signal is aborted. The coordinator may still carry out the request. */
-function abortable(request: RequestFunction, signal: AbortSignal | undefined): RequestFunction {
-  if (signal === undefined) return request;
-  return (operation, fields) =>
-    new Promise((resolve, reject) => {
-      signal.throwIfAborted();
-      const abort = (): void => reject(signal.reason as Error);
-      signal.addEventListener('abort', abort, { once: true });
-      void request(operation, fields)
-        .then(resolve, reject)
-        .finally(() => signal.removeEventListener('abort', abort));
-    });
-}
-
-/** Hashes a file. `fromDisk` would bypass the OS's page cache, which only the verification of a write needs. */
-async function sha256Of(path: string): Promise<string> {
-  return (await fileDigest(path, /* fromDisk */ false)).sha256;
-}
-
-function randomId(): number {
-  return randomInt(1, 2 ** 32);
-}
-
-/** Makes a temporary folder that disposal removes. If it cannot be created, the first write into it reports why. */
-async function stagingFolder(): Promise<LocalCheckpoint> {
-  const path = join(tmpdir(), `circlet-transfer-${process.pid}-${randomId()}`);
-  await mkdir(path, { mode: 0o700 }).catch(() => undefined);
-  return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }).catch(() => undefined) };
-}
-
-/** Has `download` fill a temporary folder, and returns the path that it returns. A failure removes the folder. */
-async function intoStaging(download: (folder: string) => Promise<string>): Promise<LocalCheckpoint> {
-  const staging = await stagingFolder();
-  try {
-    return { ...staging, path: await download(staging.path) };
-  } catch (error) {
-    await staging[Symbol.asyncDispose]();
-    throw error;
-  }
-}
-
-function inPlace(path: string): LocalCheckpoint {
-  return { path, [Symbol.asyncDispose]: () => Promise.resolve() };
-}
-
-async function uploadFile(path: string, target: RequestFields, request: RequestFunction): Promise<void> {
-  await using file = await open(path, 'r');
-  await forEachChunk((await file.stat()).size, async (offset) => {
-    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, offset);
-    await request('write', { ...target, offset, data: buffer.subarray(0, bytesRead) });
-  });
-}
-
-/** Reads in place if this host has the same checkpoint at the same path, and downloads it otherwise. The reader verifies the checksums. */
-async function localCopy(
-  { path = '', step = 0, sha256, sizes = [] }: FileAnswer,
-  request: RequestFunction,
-  { signal, onProgress, mayDownload = true }: DownloadOptions,
-): Promise<LocalCheckpoint> {
-  const localHash = await sha256Of(join(path, 'state.json')).catch(() => null);
-  if (localHash !== null && localHash === sha256) return inPlace(path);
-  if (!mayDownload) throw new Error(`${path} is on the coordinator's disk, and there is no time to download it`);
-  const totalBytes = sizes.reduce((sum, size) => sum + size, 0);
-  let doneBytes = 0;
-  return await intoStaging(async (folder) => {
-    for (const [index, name] of CHECKPOINT_FILES.entries()) {
-      await downloadFile(join(folder, name), sizes[index] ?? 0, async (offset) => {
-        const answer = await abortable(request, signal)('read', { step, name, offset });
-        doneBytes += answer.data?.length ?? 0;
-        onProgress?.(doneBytes / totalBytes);
-        return answer;
-      });
-    }
-    return folder;
-  });
-}
-
-async function downloadFile(path: string, size: number, read: (offset: number) => Promise<FileAnswer>): Promise<void> {
-  await using file = await open(path, 'wx');
-  await forEachChunk(size, async (offset) => {
-    const { data = new Uint8Array(0) } = await read(offset);
-    for (let done = 0; done < data.length;) {
-      done += (await file.write(data, done, data.length - done, offset + done)).bytesWritten;
-    }
-  });
-}
-
-async function readWhole(read: (offset: number) => Promise<FileAnswer>): Promise<Buffer> {
-  for (let bytes = Buffer.alloc(0); ;) {
-    const { data = new Uint8Array(0) } = await read(bytes.length);
-    if (data.length === 0) return bytes;
-    bytes = Buffer.concat([bytes, data]);
-  }
-}
-
-/** Runs a task for each chunk, several at a time. After a failure it waits for the running ones, then throws. */
-async function forEachChunk(bytes: number, task: (offset: number) => Promise<void>): Promise<void> {
-  const failures: unknown[] = [];
-  let next = 0;
-  const runTasks = async (): Promise<void> => {
-    while (failures.length === 0 && next < bytes) {
-      const offset = next;
-      next += CHUNK_BYTES;
-      await task(offset).catch((error: unknown) => failures.push(error));
-    }
-  };
-  await Promise.all(Array.from({ length: MAX_CHUNKS_IN_FLIGHT }, runTasks));
-  if (failures.length > 0) throw failures[0];
 }
