@@ -26,7 +26,7 @@ const standIn = {
   sha256: 'pixels',
   dimension: 64,
   faces: false,
-  readRecipe: () => ({ data: { resize: {} } }),
+  resize: {},
   embed: (images: Uint8Array | Uint8Array[]) =>
     Array.isArray(images) ? Promise.all(images.map((image) => pixelsOf(image))) : pixelsOf(images),
   embedFaces: (image: Uint8Array, { face }: FaceSearch = {}) =>

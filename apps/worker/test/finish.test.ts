@@ -28,7 +28,7 @@ function finishing(runDirectory: string, log: FinishContext['log'], wantsToStop:
     complete: true,
     recipe: { model: {}, validation: { bestCheckpoint: false } },
     progress: initialProgress(),
-    memory: { features: new Map() },
+    memory: { features: new Map(), testScores: new Map() },
     signal: new AbortController().signal,
   } as unknown as FinishContext;
 }
@@ -96,9 +96,31 @@ describe('a run that is stopped', () => {
       memory: { features: new Map(), testScores: new Map([[8, { recallAt1: 0.5 }]]) },
     };
     const model = await finishTraining(stopped(changes, (_level, text) => logged.push(text)));
-    expect(model).toEqual({ path: join(root, 'model.safetensors'), step: 12, bestStep: 8 });
+    expect(model).toEqual({ path: join(root, 'model.safetensors'), step: 12, bestStep: 8, complete: false });
     expect(operations).not.toContain('read');
     expect(logged).toEqual([naming('last step', 'download')]);
+  });
+});
+
+it('counts as stopped if a stop interrupts the closing evaluation', async () => {
+  const context = finishing(
+    root,
+    () => undefined,
+    () => true,
+  );
+  const items = Int32Array.of(0);
+  const finish = {
+    ...context,
+    trainer: { ...context.trainer, features: () => Promise.resolve(Float32Array.of(1)) },
+    group: { ...context.group, allGather: (local: Int32Array) => Promise.resolve(local) },
+    recipe: { model: { embeddingDimension: 1 }, validation: {} },
+    data: { validation: null, test: { name: 'test', items, load: () => Promise.resolve({ items }) } },
+  } as unknown as FinishContext;
+  expect(await finishTraining(finish)).toEqual({
+    path: join(root, 'model.safetensors'),
+    step: 12,
+    bestStep: 0,
+    complete: false,
   });
 });
 

@@ -119,7 +119,12 @@ export async function loadModel(
     async loadVariant(storedHash) {
       if (options.storedHash === storedHash || locateModel(options.model).checkpoint === null) return null;
       const variant = await loadModel({ ...options, storedHash });
-      if (variant.sha256 === storedHash) return variant;
+      if (variant.sha256 === storedHash) {
+        const file = locateModel(options.model).path;
+        const warning = `The index was made from the raw weights of ${info.source}, so it embeds images with those. Vectors from this model do not fit it; for such vectors, load ${file}.`;
+        process.emitWarning(warning, 'CircletWarning');
+        return variant;
+      }
       await variant.close();
       return null;
     },

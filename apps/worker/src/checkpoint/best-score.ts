@@ -29,8 +29,11 @@ export interface BestScoreContext {
   readonly signal: AbortSignal;
 }
 
-/** These errors are about a checkpoint's contents. Any other is a failure to read it, which may pass. */
-const LOST_CHECKPOINT: readonly unknown[] = ['CIRCLET_CHECKPOINT_MISSING', 'CIRCLET_CHECKPOINT_DAMAGED'];
+/** Tells whether an error is about a checkpoint's contents. Any other is a failure to read it, which may pass. */
+export function isLostCheckpoint(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException;
+  return code === 'CIRCLET_CHECKPOINT_MISSING' || code === 'CIRCLET_CHECKPOINT_DAMAGED';
+}
 
 /** Returns the fingerprint of the validation scores that a recipe gets on this data. */
 export function scoreFingerprint(recipe: Recipe, { validation, test, content }: ScoredData): ScoreFingerprint {
@@ -65,7 +68,7 @@ export async function resumedBest(
   // Without `bestCheckpoint`, the score only serves early stopping.
   if (!hasFailed || best === null || !recipe.validation.bestCheckpoint) return kept;
   const subject = `The checkpoint of the best validation, at step ${best.step},`;
-  if (!LOST_CHECKPOINT.includes((scored as NodeJS.ErrnoException).code)) {
+  if (!isLostCheckpoint(scored)) {
     log('warn', `${subject} stays the best, and must be readable when the run ends: ${scored.message}`);
     return kept;
   }

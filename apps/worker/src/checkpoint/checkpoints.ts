@@ -93,13 +93,19 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
   const folder = checkpointFolder(runFolder.path);
   const { isKept } = checkpointSchedule(recipe.checkpoints, stepsPerEpoch, progress);
 
+  // If the write of a new best checkpoint fails, the previous best one is kept in its place.
+  const failedSteps = new Set<number | undefined>();
+  let savedBestStep: number | undefined;
+
   const removeOld = async (savedStep: number): Promise<void> => {
     const bestStep = recipe.validation.bestCheckpoint ? progress.best?.step : undefined;
     // The saved checkpoint still names the previous best one, which a resume needs until the new best one is saved.
     if (bestStep !== undefined && bestStep > savedStep) return;
+    if (!failedSteps.has(bestStep)) savedBestStep = bestStep;
     const retention = {
       keepLast: recipe.checkpoints.keep,
-      isKept: (step: number) => isKept(step) || step === bestStep || progress.sparedSteps.includes(step),
+      isKept: (step: number) =>
+        isKept(step) || [bestStep, savedBestStep].includes(step) || progress.sparedSteps.includes(step),
     };
     await runFolder.prune(retention).catch((error: Error) => {
       events.warn(`cannot remove old checkpoints from ${folder}: ${error.message}; check its permissions`);
@@ -109,10 +115,14 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
     nowMs,
     patienceMs,
     async onSaved({ step, path }, seconds) {
+      failedSteps.delete(step);
       events.saved(step, path, seconds);
       await removeOld(step);
     },
-    onMissed: events.missed,
+    onMissed(step, hasFailed, reason) {
+      if (hasFailed) failedSteps.add(step);
+      events.missed(step, hasFailed, reason);
+    },
   });
 }
 

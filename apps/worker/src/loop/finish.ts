@@ -5,7 +5,7 @@ import { countTrainedClasses } from '@circlet/data';
 import { calibrateOnImages, keepForSummary } from '@circlet/inference';
 import { type ControlBodies, SELECTION } from '@circlet/protocol';
 import { restoreEvaluatedModel } from '@circlet/training/internal';
-import { openBestCheckpoint } from '../checkpoint/best-score.ts';
+import { isLostCheckpoint, openBestCheckpoint } from '../checkpoint/best-score.ts';
 import { validationImages } from '../selection/candidates.ts';
 import { type Choice, chooseModel, NATIVE_SIZE_KEY } from '../selection/choose-model.ts';
 import { broadcastFlag } from './broadcast-scalar.ts';
@@ -20,7 +20,7 @@ import {
   stepKey,
 } from './evaluation.ts';
 import type { Progress } from './progress.ts';
-import { METRIC_NAMES, metricOf } from './validation.ts';
+import { METRIC_NAMES, metricOf, ValidationStopped } from './validation.ts';
 import { MODEL_FILE, writeModel } from './write-model.ts';
 
 export interface FinishContext extends EvaluationContext {
@@ -38,13 +38,19 @@ type SavedModel = NonNullable<ControlBodies['finished']['model']> & { readonly p
 type Best = NonNullable<Progress['best']>;
 
 /**
- * Saves the run's model, after its last checkpoint. Every rank must call it.
+ * Saves the run's model, after its last checkpoint. Every rank must call it. The run is not `complete` if a stop has
+ * interrupted the final evaluation, which a resume then repeats.
  * @throws CheckpointWriteError on rank 0, if the run is stopped before the model could be written.
  */
-export async function finishTraining(context: FinishContext): Promise<SavedModel> {
+export async function finishTraining(context: FinishContext): Promise<SavedModel & { readonly complete: boolean }> {
   const best = context.recipe.validation.bestCheckpoint ? context.progress.best : null;
-  const model = await (context.complete ? finishComplete(context, best) : finishStopped(context, best));
-  return { bestStep: best?.step ?? 0, ...model };
+  const bestStep = best?.step ?? 0;
+  try {
+    if (context.complete) return { bestStep, ...(await finishComplete(context, best)), complete: true };
+  } catch (error) {
+    if (!(error instanceof ValidationStopped)) throw error;
+  }
+  return { bestStep, ...(await finishStopped(context, best)), complete: false };
 }
 
 /**
@@ -52,38 +58,47 @@ export async function finishTraining(context: FinishContext): Promise<SavedModel
  * 2. Replaces them with the best checkpoint, if that has a higher validation score.
  * 3. If the recipe has other candidates, such as the pretrained or whitened model, keeps the best of them all.
  * 4. Reports that model's scores on the held-out (`unseen`) classes, beside a raw-pixel baseline.
+ *
+ * @throws ValidationStopped
  */
 async function finishComplete(context: FinishContext, best: Best | null): Promise<Omit<SavedModel, 'bestStep'>> {
-  const { trainer, data, recipe } = context;
+  const { trainer, group, data, recipe, link } = context;
+  const interruptible = { ...context, isStopped: () => link.stopRequested };
   const hasCandidates = recipe.model.whitening === true || recipe.validation.keepPretrained === true;
   const path = (await keepFirstModel(context)) ?? (await writeModel(context));
   if (validationImages(context) === null) return { path, step: trainer.step };
   if (best !== null && !(await holdsBest(context, best))) {
-    const last = best.step === trainer.step ? null : await evaluateStep(context, validationImages(context));
+    const last = best.step === trainer.step ? null : await evaluateStep(interruptible, validationImages(context));
     const isBestKept = last === null || best.score > scoreOf(context, last);
-    if (await restoreBest(context, best, { isWanted: isBestKept, mayDownload: true })) await writeModel(context);
+    const outcome = await restoreBest(context, best, { isWanted: isBestKept, mayDownload: true });
+    if (outcome === 'restored') await writeModel(context);
   }
-  // `chooseModel` overwrites the trainer's weights, so `onRestore` marks them as unfit for further training.
+  // `chooseModel` overwrites the trainer's weights, so no stop can interrupt it, and no training can follow.
+  if (hasCandidates && (await broadcastFlag(group, 'stop', link.stopRequested))) throw new ValidationStopped();
   if (hasCandidates) context.onRestore();
   const choice: Choice = hasCandidates
     ? await chooseModel(context, context.progress)
-    : { step: trainer.step, candidates: [], chosen: await evaluateStep(context, data.test) };
+    : { step: trainer.step, candidates: [], chosen: await evaluateStep(interruptible, data.test) };
   const evaluation = await reportChoice(context, choice);
   return { path, step: choice.step, ...(evaluation && { evaluation }) };
 }
 
 /** Saves the best model that has been validated, or else the last weights. There is no time to evaluate or download. */
-async function finishStopped(context: FinishContext, best: Best | null): Promise<Omit<SavedModel, 'bestStep'>> {
+async function finishStopped(
+  context: FinishContext,
+  best: Best | null,
+): Promise<Omit<SavedModel, 'bestStep'> & { bestStep?: 0 }> {
   const { trainer, data, memory } = context;
   const firstModelPath = await keepFirstModel(context);
   if (firstModelPath !== null) return { path: firstModelPath, step: 0 };
   // Without the download, the trainer's weights would bear the best step's number, and may not be those that it scored.
   const mayDownload = best?.step === trainer.step;
-  const isBest =
-    best !== null &&
-    ((await holdsBest(context, best)) || (await restoreBest(context, best, { isWanted: true, mayDownload })));
+  const needsRestore = best !== null && !(await holdsBest(context, best));
+  const outcome = needsRestore ? await restoreBest(context, best, { isWanted: true, mayDownload }) : 'restored';
   const model = { path: await writeModel(context), step: trainer.step };
-  const scores = isBest ? memory.testScores.get(best.step) : undefined;
+  // The report must not name a checkpoint that is gone, nor call other weights of its step the best ones.
+  if (outcome === 'lost' || (outcome === 'skipped' && mayDownload)) return { ...model, bestStep: 0 };
+  const scores = outcome === 'restored' ? memory.testScores.get(model.step) : undefined;
   // After a return to a checkpoint, the remembered scores may be those of an abandoned step with the same number.
   if (scores === undefined || scoreOf(context, scores) !== best?.score) return model;
   return {
@@ -127,25 +142,28 @@ function isOfThisGeneration({ group, memory }: FinishContext, { step }: Best): P
   return broadcastFlag(group, 'best', memory.features.has(stepKey(step)));
 }
 
-/** Restores the model of the best validation, and returns whether it did. Rank 0's options hold for all ranks. */
+/** Restores the model of the best validation. It is `lost` if its checkpoint is missing or damaged. Rank 0's options hold for all ranks. */
 async function restoreBest(
   context: FinishContext,
   best: Best,
   { isWanted, mayDownload }: { readonly isWanted: boolean; readonly mayDownload: boolean },
-): Promise<boolean> {
+): Promise<'restored' | 'skipped' | 'lost'> {
   const { trainer, group, data, runFolder, signal, log } = context;
+  let isLost = false;
   const open = (): Promise<LocalCheckpoint | null> =>
     openBestCheckpoint(runFolder, best, { signal, mayDownload }).catch((error: unknown) => {
       signal.throwIfAborted();
+      isLost = isLostCheckpoint(error);
       log('warn', `the saved model is from the last step, not from the best validation: ${messageOf(error)}`);
       return null;
     });
   await using checkpoint = group.rank === 0 && isWanted ? await open() : null;
-  if (!(await broadcastFlag(group, 'best', checkpoint !== null))) return false;
+  if (!(await broadcastFlag(group, 'best', checkpoint !== null)))
+    return (await broadcastFlag(group, 'best', isLost)) ? 'lost' : 'skipped';
   context.onRestore();
   await restoreEvaluatedModel(trainer, group, checkpoint?.path ?? '');
   if (!(await isOfThisGeneration(context, best))) data.dropCachedFeatures();
-  return true;
+  return 'restored';
 }
 
 /** Sends the metrics and the threshold to the coordinator, and returns those of the model. Only rank 0 has them. */

@@ -91,11 +91,14 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   const { step } = trainer;
   observers.flight.phase(step, 'evaluation');
   if (group.rank === 0) await profile.write((text) => evaluation.log('warn', text));
-  const complete = ending === 'complete';
-  const { path: modelPath, ...model } = await finishTraining({
+  const {
+    path: modelPath,
+    complete,
+    ...model
+  } = await finishTraining({
     ...evaluation,
     progress: rankState.progress,
-    complete,
+    complete: ending === 'complete',
     // Once the best model's weights replace the last ones, this rank has no state to continue training from.
     onRestore: () => (rankState.hasState = false),
     onEvaluated: (scores) => showRetrievals(evaluation, scores),

@@ -147,7 +147,7 @@ async function validateAndSave(
 async function validate({ trainer: { step }, progress, phases, validation }: TrainingLoop): Promise<boolean> {
   if (!(await unlessStopped(phases.run('validation', step - 1, () => validation.run())))) return false;
   progress.lastValidatedStep = step;
-  // A restored checkpoint lacks this score, and its EMA may cover other layers than the one that earned the score.
-  if (validation.isBestAt(step)) progress.restoredStep = null;
+  // A restored checkpoint lacks this validation, so it is written again if that has made it the best or the last one.
+  if (validation.isBestAt(step) || validation.hasStalled) progress.restoredStep = null;
   return true;
 }

@@ -1,13 +1,12 @@
 // With `validation.keepPretrained`, the initial weights compete for the run's model when training ends. By then their
 // file may be overwritten, deleted or on another host. So every checkpoint has the hash of their tensors, and the run's
 // folder has a copy of them. Only rank 0 calls these functions.
-import { createHash } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { fileOrder, type TensorMap, writeSafetensors } from '@circlet/checkpoint';
-import { PRETRAINED_FILE } from '@circlet/checkpoint/internal';
+import { type TensorMap, writeSafetensors } from '@circlet/checkpoint';
+import { locateModel, PRETRAINED_FILE } from '@circlet/checkpoint/internal';
 import { messageOf, replaceFile } from '@circlet/common';
-import { readInitialWeights } from '@circlet/inference/internal';
+import { readInitialWeights, weightsHash } from '@circlet/inference/internal';
 import type { EvaluationContext } from '../loop/evaluation.ts';
 import type { Progress } from '../loop/progress.ts';
 
@@ -27,7 +26,7 @@ export async function recordPretrained(context: Context, source: string, tensors
       log('warn', `Keep ${source} until the run has ended, because it could not be copied: ${messageOf(error)}`);
     });
   }
-  return { source, sha256: hashOf(tensors) };
+  return { source, sha256: weightsHash(tensors) };
 }
 
 /**
@@ -47,8 +46,11 @@ export async function resumedPretrained(
     const isSameSource = (saved?.source ?? savedSource) === source;
     const sha256 = isSameSource ? saved?.sha256 : undefined;
     const copy = isSameSource ? await readCopy(context, sha256) : null;
-    if (copy !== null) return { source, sha256: sha256 ?? hashOf(copy) };
-    return await recordPretrained(context, source, await readSource(context, source, sha256));
+    if (copy !== null) return { source, sha256: sha256 ?? weightsHash(copy) };
+    // Those releases also started from a checkpoint's raw weights.
+    const files = locateModel(source);
+    const isRaw = isSameSource && saved === null && files.checkpoint !== null;
+    return await recordPretrained(context, source, await readSource(context, isRaw ? files.path : source, sha256));
   } catch (error) {
     signal.throwIfAborted();
     log('warn', `The pretrained model can compete with the trained one only if this is mended: ${messageOf(error)}`);
@@ -68,7 +70,7 @@ async function readCopy({ recipe, runFolder, signal }: Context, sha256: string |
   try {
     await using copy = await runFolder.openPretrained(signal);
     const { tensors } = await readInitialWeights(copy.path, recipe, () => undefined);
-    return sha256 === undefined || hashOf(tensors) === sha256 ? tensors : null;
+    return sha256 === undefined || weightsHash(tensors) === sha256 ? tensors : null;
   } catch {
     signal.throwIfAborted();
     return null;
@@ -77,14 +79,8 @@ async function readCopy({ recipe, runFolder, signal }: Context, sha256: string |
 
 async function readSource({ recipe }: Context, source: string, sha256: string | undefined): Promise<TensorMap> {
   const { tensors } = await readInitialWeights(source, recipe, () => undefined);
-  if (sha256 === undefined || hashOf(tensors) === sha256) return tensors;
+  if (sha256 === undefined || weightsHash(tensors) === sha256) return tensors;
   throw new Error(
     `${source} no longer holds the weights that the run started from, and the run has no intact copy of them. Restore them there, or resume with --set=model.initialWeights=PATH.`,
   );
-}
-
-function hashOf(tensors: TensorMap): string {
-  const hash = createHash('sha256');
-  for (const name of fileOrder(tensors.keys())) hash.update(name).update(tensors.get(name)?.values ?? '');
-  return hash.digest('hex');
 }

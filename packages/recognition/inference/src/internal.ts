@@ -1,2 +1,2 @@
 // Helpers for Circlet's other packages. Nothing here is promised to users.
-export { readInitialWeights } from './load-pretrained.ts';
+export { readInitialWeights, weightsHash } from './load-pretrained.ts';

@@ -1,4 +1,5 @@
-import type { TensorMap } from '@circlet/checkpoint';
+import { createHash } from 'node:crypto';
+import { fileOrder, type TensorMap } from '@circlet/checkpoint';
 import type { Recipe } from '@circlet/recipe';
 import { HubModel, isHubUrl } from '@circlet/storage';
 import { buildNetwork, type Trainer } from '@circlet/training';
@@ -39,4 +40,11 @@ export async function readInitialWeights(
   // `numMerged` counts batch norms that an ONNX export folded away. They load as biases, unfit for fine-tuning.
   log(matched.numMerged === 0 ? 'note' : 'warn', describeMatch(file, matched));
   return { tensors: matched.tensors, isForeign: file.metadata['format'] !== 'circlet' };
+}
+
+/** Returns the hash by which a run's checkpoints know its initial weights, whatever the format of their file. */
+export function weightsHash(tensors: TensorMap): string {
+  const hash = createHash('sha256');
+  for (const name of fileOrder(tensors.keys())) hash.update(name).update(tensors.get(name)?.values ?? '');
+  return hash.digest('hex');
 }

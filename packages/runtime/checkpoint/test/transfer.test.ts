@@ -85,7 +85,7 @@ describe('without a shared disk', () => {
   });
 
   it.each(['', 'model.safetensors'])("a worker downloads a teacher that is a checkpoint's '%s'", async (name) => {
-    const { path: checkpoint } = await writeCheckpoint(join(root, 'coordinator/teacher'), large(3));
+    const { path: checkpoint } = await writeCheckpoint(join(root, 'coordinator/teacher'), contentOf(3));
     const sha256 = createHash('sha256')
       .update(readFileSync(join(checkpoint, 'state.json')))
       .digest('hex');
@@ -93,7 +93,7 @@ describe('without a shared disk', () => {
     const worker = remoteWorker(runFolderServer({ runDirectory: run, resumePath: '', teacher }).answer);
     await using local = await worker.openTeacher(sha256);
     const folder = name === '' ? local.path : dirname(local.path);
-    expect([folder === checkpoint, local.recipe]).toEqual([false, large(3).recipe]);
+    expect([folder === checkpoint, local.recipe]).toEqual([false, contentOf(3).recipe]);
     expect(await readCheckpoint(folder)).toEqual(await readCheckpoint(checkpoint));
     await expect(worker.openTeacher('0'.repeat(64))).rejects.toThrow(/teacher has changed/);
   });

@@ -26,6 +26,7 @@ import { LOG_FILE } from '../run-folder/file-names.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { SUMMARY_FILE } from '../report/summary-file.ts';
 import { type StoredModel, storedTeacher } from '../settings/stored-model.ts';
+import { dropPretrainedInput } from './recipe-files.ts';
 import { openRunDirectory, withdrawScores } from './run-files.ts';
 import { runLedger } from './run-ledger.ts';
 
@@ -215,6 +216,7 @@ function serveRunFiles(
   };
   const teacher = recipe.teacher == null ? undefined : findTeacher.bind(null, recipe.teacher);
   const onReplaceModel = (): void => {
+    dropPretrainedInput(directory);
     if (!withdrawScores(directory) || mirror === null) return;
     // The mirror works in order, so the bucket loses the scores before it gets the model, whose upload reports an outage.
     void Promise.allSettled([mirror.removeFile(SUMMARY_FILE), mirror.saveAll()]);

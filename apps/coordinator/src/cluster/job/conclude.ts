@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { writeModelMetadata } from '@circlet/checkpoint';
 import { commandLine, EXIT, UsageError } from '@circlet/common';
 import { parseThreshold, type Threshold, thresholdMetadata } from '@circlet/common/threshold';
-import { formatRecipe, parseStoredRecipe, parseWrittenRecipe, withPretrainedInput } from '@circlet/recipe';
+import { parseStoredRecipe } from '@circlet/recipe';
 import { StorageError } from '@circlet/storage';
 import { isNodeFault, NodeFaultError, RunFailedError } from '../../errors.ts';
 import type { Outcome } from '../membership/state.ts';
@@ -15,6 +15,7 @@ import { MODEL } from '../storage/bucket-layout.ts';
 import { writeFinalReport, type FinalReportOptions } from './final-report.ts';
 import type { Job } from './job.ts';
 import { waitForExit } from './local-workers.ts';
+import { writePretrainedInput } from './recipe-files.ts';
 
 /** The last messages of workers on other nodes arrive within this time of a failure. */
 const LAST_MESSAGES_MS = 500;
@@ -107,17 +108,9 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
   options.scheduled?.onReport({ ...report, ...location });
 }
 
-/**
- * The pretrained model scored best, at another input size or crop than training used. Every command preprocesses
- * images by recipe.yaml, so that file gets the pretrained input, and the training's recipe is saved beside it.
- */
+/** The pretrained model scored best, at another input size or crop than training used. */
 function adoptPretrainedInput({ membership, directory, reporter }: Job): void {
-  const { recipe: trainedText } = membership.state.settings;
-  directory.write(TRAINED_RECIPE_FILE, trainedText);
-  const trained = parseStoredRecipe(trainedText);
-  const recipe = withPretrainedInput(trained) ?? trained;
-  const { model, data } = recipe;
-  directory.write('recipe.yaml', formatRecipe({ ...recipe, head: parseWrittenRecipe(trainedText).head }));
+  const { model, data } = writePretrainedInput(directory, membership.state.settings.recipe);
   reporter.note(
     `The model takes ${model.inputShape.slice(0, 2).join('×')} pixels and sees ${describeFraming(data.resize, model.inputShape)}. ` +
       `${TRAINED_RECIPE_FILE} repeats this run.`,

@@ -20,6 +20,7 @@ import type { Report } from '../output/report.ts';
 import type { Progress, Reporter } from '../output/reporter.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
+import { writeRecipe } from './recipe-files.ts';
 import { skippedBatchLog } from './skipped-batch-log.ts';
 import { watchLearning } from './watch-learning.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
@@ -282,7 +283,7 @@ export function observeRun(
       metrics.cluster.changed(before, after, performance.now());
       removedMembers(before, after).forEach(({ join }) => metrics.totals.gone(join.instance));
       const { recipe } = after.settings;
-      if (recipe !== before.settings.recipe) tryWriting('recipe.yaml', () => directory.write('recipe.yaml', recipe));
+      if (recipe !== before.settings.recipe) tryWriting('recipe.yaml', () => writeRecipe(directory, recipe));
       const [plan] = after.settings.memoryPlans ?? [];
       if (plan !== undefined && plan !== before.settings.memoryPlans?.[0]) {
         const chosen = { shards: plan.numShards, activationCheckpointing: plan.checkpointing };

@@ -7,8 +7,9 @@ import type { Predecessor } from '../failover/predecessor.ts';
 import { claimIncarnation, type StateFile } from '../failover/state-file.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 import { SUMMARY_FILE } from '../report/summary-file.ts';
-import { KEYS_FILE, STATE_FILE_NAME, TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
+import { KEYS_FILE, STATE_FILE_NAME } from '../run-folder/file-names.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
+import { writeRecipe } from './recipe-files.ts';
 import { createRunDirectory, type RunDirectory, runDirectoryAt } from '../run-folder/run-directory.ts';
 
 // These functions manage a run's folder. Its failover files hold the state and the connection keys with which a new
@@ -74,10 +75,7 @@ export function withdrawScores(directory: RunDirectory): boolean {
 export function writeRunSettings(options: JobOptions, directory: RunDirectory): void {
   const { numWorkers, numShards, local, resumePath: checkpointPath, circletVersion, access } = options;
   if (options.detector !== undefined) directory.write(DETECTOR_FILE, options.detector);
-  const recipe = formatJobRecipe(options);
-  directory.write('recipe.yaml', recipe);
-  // An earlier attempt's file is rewritten instead of deleted, because a bucket would keep its outdated copy.
-  if (existsSync(join(directory.path, TRAINED_RECIPE_FILE))) directory.write(TRAINED_RECIPE_FILE, recipe);
+  writeRecipe(directory, formatJobRecipe(options));
   const recordPathOrEmpty = options.resumedRun == null ? '' : join(options.resumedRun, TRAINING_RECORD_FILE);
   if (existsSync(recordPathOrEmpty)) directory.write(TRAINING_RECORD_FILE, readFileSync(recordPathOrEmpty, 'utf8'));
   const settings = {

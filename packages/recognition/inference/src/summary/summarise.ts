@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import type { ModelSummary as ReportedSummary, PairScores } from '@circlet/common/internal';
 import { type ImageLoader, imageLoader, openDataset } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
@@ -9,13 +10,21 @@ import { progressLine } from '../embed/progress-line.ts';
 import { replaceOutput } from '../evaluate/output-file.ts';
 import { pixelKeeper } from '../evaluate/raw-pixels.ts';
 import { engineSimilarity } from '../evaluate/similarity.ts';
-import { putInitialWeights } from '../load-pretrained.ts';
 import { asModelInput } from '../faces.ts';
-import { detectorOf, findModel, modelHash, loadWeights, readEmbeddingTensors, untrainedModel } from '../open-model.ts';
+import {
+  detectorOf,
+  findModel,
+  type FoundModel,
+  modelHash,
+  loadWeights,
+  readEmbeddingTensors,
+  untrainedModel,
+} from '../open-model.ts';
 import { sampleHeldOut } from './held-out-sample.ts';
 import { subset } from './kept-embeddings.ts';
 import { pairScores } from './pair-scores.ts';
 import { gallery, imageMap } from './pictures.ts';
+import { startingWeights } from './starting-weights.ts';
 
 /** The metrics and plots of a model's held-out embeddings, computed once for its report. */
 export interface ModelSummary extends ReportedSummary {
@@ -79,7 +88,7 @@ export async function summarise(options: SummariseOptions): Promise<void> {
     }
     const network = trainer as Trainer;
     const embed = embedderOf(network, recipe, loader, items, print);
-    const hasInitialWeights = await loadInitialWeights(network, recipe, print);
+    const hasInitialWeights = await loadInitialWeights(network, model, print);
     const untrained = hasInitialWeights ? await scoresOf(await embed('before training')) : null;
     if (cached !== null) return { untrained, embedded: subset(cached.final, items) };
     await loadWeights(network, model.path, tensors);
@@ -129,9 +138,14 @@ function embedderOf(
 }
 
 /** Loads the weights that training began with, and returns whether they are still available. */
-async function loadInitialWeights(trainer: Trainer, recipe: Recipe, print: (line: string) => void): Promise<boolean> {
+async function loadInitialWeights(
+  trainer: Trainer,
+  { path, recipeFile, recipe }: FoundModel,
+  print: (line: string) => void,
+): Promise<boolean> {
   try {
-    await putInitialWeights(trainer, recipe, () => undefined);
+    const tensors = await startingWeights(dirname(recipeFile ?? path), recipe);
+    if (tensors !== null) trainer.loadWeights(tensors);
     return true;
   } catch (error) {
     print(`the comparison with the model before training is left out: ${(error as Error).message}`);
