@@ -70,7 +70,7 @@ it('quotes the fatal line if XLA aborts and the user has asked for it', async ()
   const args = ['launch', ...TINY, '--set=xla=true'];
   const { exitCode, stderr } = await circlet('coordinator', args, { ...ABORT, cwd: trainingFolder() });
   expect(exitCode).toBe(1);
-  expect(stderr).toContain(FATAL_LINE);
+  expect(stderr.slice(stderr.lastIndexOf('CIRCLET_COORDINATOR_RUN_FAILED'))).toContain(FATAL_LINE);
 });
 
 it.each([
