@@ -79,8 +79,12 @@ const GROUPS = {
   },
   exporters: { tests: ['test/onnx/models.long.*'], code: ['packages/runtime/onnx/src', 'packages/backbone/src/onnx'] },
   paper: {
-    tests: ['test/e2e/paper-recipes.long.*', 'packages/loss/test/example.long.*'],
-    code: ['packages/recipe/recipes', 'packages/loss/src', 'packages/loss/examples'],
+    tests: [
+      'test/e2e/paper-recipes.long.*',
+      'packages/loss/test/example.long.*',
+      'tools/bench/test/convergence.long.*',
+    ],
+    code: ['packages/recipe/recipes', 'packages/loss/src', 'packages/loss/examples', 'tools/bench/src/convergence'],
   },
   guides: {
     tests: ['test/docs/commands.long.*', 'test/plugins/commands.long.*', 'tools/bench/test/market/compare.long.*'],

@@ -20,3 +20,11 @@ export function runCirclet(args: readonly string[], log: string): number {
 export function launchOnOneCore(flags: readonly string[], log: string): number {
   return runCirclet(['launch', ...ONE_CORE, ...flags], log);
 }
+
+export function kill(pid: number, signal: NodeJS.Signals): void {
+  try {
+    process.kill(pid, signal);
+  } catch {
+    // The process has already exited.
+  }
+}

@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startLineProcess } from '../line-process.ts';
+import { COORDINATOR, kill } from '../run-circlet.ts';
 import type { RecoveryOptions } from './options.ts';
 
 /** The times of one recovery, in milliseconds since a worker was signalled. */
@@ -14,7 +15,6 @@ export interface Recovery {
   readonly step: number;
 }
 
-const COORDINATOR = join(import.meta.dirname, '../../../../apps/coordinator/dist/main.js');
 /** Each of the two workers is killed only twice in a run, because a third failure would quarantine its slot. */
 const KILLS_OF_A_RUN = 4;
 
@@ -74,13 +74,5 @@ export async function timeRecoveries({ kills, recipe, signal, steps }: RecoveryO
         return { abandoned: at['abandoned'] ?? NaN, committed: at['committed'], step: ms };
       }
     }
-  }
-}
-
-function kill(pid: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(pid, signal);
-  } catch {
-    // The process has already exited.
   }
 }

@@ -74,9 +74,9 @@ await runBench(parseOptions, USAGE, async ({ speeds, collectives, nodes, pairs, 
     );
   } else {
     console.log(
-      "Counted: the head's hops, and the MB that a node sends. Predicted: the device's waits, the step, and a node's cores for its ops.",
+      "Counted: the head's hops, and the MB that a node sends. Predicted: the device's waits, the step, a node's cores for its ops, and the share of the step in which the device computes.",
     );
-    console.log('GPUs      hops     stats    embed. gradients   head ms   tail ms   step ms     cores');
+    console.log('GPUs      hops     stats    embed. gradients   head ms   tail ms   step ms     cores efficiency');
     for (const workers of [8, 16, 32, 64, 128, 256, 512]) {
       const traffic = await countStep(workers, speeds);
       const megabytes = [traffic.statisticsBytes, traffic.embeddingBytes, traffic.gradientBytes].map(
@@ -87,7 +87,9 @@ await runBench(parseOptions, USAGE, async ({ speeds, collectives, nodes, pairs, 
         columns(
           [headWaitSeconds, tailWaitSeconds, stepSeconds].map((seconds) => 1000 * seconds),
           0,
-        ) + columns([cpuSecondsOfNode(traffic, speeds) / stepSeconds], 1);
+        ) +
+        columns([cpuSecondsOfNode(traffic, speeds) / stepSeconds], 1) +
+        columns([speeds.deviceSeconds / stepSeconds], 2);
       console.log(`${String(workers).padEnd(4)}${columns([traffic.hops], 0)}${columns(megabytes, 2)}${predicted}`);
     }
   }

@@ -7,6 +7,7 @@ import { at, CHART_WIDTH, type Drawing } from './picture.ts';
 
 /** One curve of a chart. Points whose y is not finite are skipped. */
 export interface Line {
+  /** A curve with an empty name has no entry in the legend. */
   readonly name: string;
   readonly colour: Colour;
   readonly dash?: string;
@@ -22,8 +23,8 @@ export interface LineChart {
   readonly x: AxisOptions;
   readonly y: AxisOptions;
   readonly lines: readonly Line[];
-  /** Vertical lines at the training steps where workers joined or left. */
-  readonly markers?: readonly { readonly step: number; readonly text: string }[];
+  /** Vertical lines at the training steps where workers joined or left. `text` is a tooltip, and `label` is always shown. */
+  readonly markers?: readonly { readonly step: number; readonly text: string; readonly label?: string }[];
   /** Horizontal reference lines, such as baselines. */
   readonly levels?: readonly { readonly y: number; readonly text: string; readonly colour: Colour }[];
 }
@@ -35,7 +36,10 @@ const MARGIN_BOTTOM = 44;
 
 export function lineChart(chart: LineChart, palette: Palette): Drawing {
   const { lines, markers = [], levels = [] } = chart;
-  const legend = legendOf(lines, LEFT);
+  const legend = legendOf(
+    lines.filter(({ name }) => name !== ''),
+    LEFT,
+  );
   const plot = { left: LEFT, right: RIGHT, top: legend.height, bottom: legend.height + PLOT_HEIGHT };
   const xValues = lines.flatMap((entry) => entry.x);
   const bandValues = lines.flatMap(({ bands = [] }) => bands.flatMap(({ low, high }) => [...low, ...high]));
@@ -45,8 +49,8 @@ export function lineChart(chart: LineChart, palette: Palette): Drawing {
   const { right, top, bottom } = plot;
   const shown = markers.filter(({ step }) => x(step) >= LEFT && x(step) <= RIGHT);
   const markerLines = shown.map(
-    ({ step, text }) =>
-      markup`<line x1="${at(x(step))}" x2="${at(x(step))}" y1="${top}" y2="${bottom}" stroke="${palette('warn')}" stroke-dasharray="2 3"><title>${text}</title></line>`,
+    ({ step, text, label }) =>
+      markup`<line x1="${at(x(step))}" x2="${at(x(step))}" y1="${top}" y2="${bottom}" stroke="${palette('warn')}" stroke-dasharray="2 3"><title>${text}</title></line>${label === undefined ? null : markup`<text x="${at(x(step) + 4)}" y="${top + 12}" font-size="11.5" fill="${palette('warn')}">${label}</text>`}`,
   );
   const levelLines = levels.map(
     (level) =>

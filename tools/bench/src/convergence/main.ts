@@ -1,0 +1,47 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { applyOverrides } from '@circlet/recipe';
+import { readFlags, runBench } from '../command-line.ts';
+import { compare, type ConvergenceOptions, convergenceRecipe, formatComparison } from './compare.ts';
+import { convergencePicture } from './picture.ts';
+
+const USAGE = `Trains a narrow IResNet100 on the quick start's emoji with PyTorch's DDP, with one Circlet worker, and with four Circlet
+workers of which one is killed and returns. It draws the loss and the held-out Recall@1 of all runs into one picture.
+
+  npx nx run bench:convergence --peer-python=PYTHON
+
+  --peer-python=PATH Python that can import torch (default python3)
+  --seeds=N          runs of DDP, each with another seed (default 3)
+  --epochs=N         length of each run (default: the recipe's)
+  --away=N           seconds for which the killed worker stays away (default 60)
+  --out=FOLDER       folder for the runs; finished ones in it are not repeated (default runs/convergence)
+  --picture=FILE     the SVG file to write (default convergence.svg in that folder)
+  --help             this text`;
+
+function parseOptions(args: readonly string[]): (ConvergenceOptions & { readonly picture: string }) | null {
+  const texts = ['peer-python', 'seeds', 'epochs', 'away', 'out', 'picture'];
+  const flags = readFlags(args, { texts, switches: [], usage: USAGE });
+  if (flags === null) return null;
+  const recipe = convergenceRecipe();
+  const [epochs, seeds, awaySeconds] = [
+    flags.count('epochs', recipe.epochs),
+    flags.count('seeds', 3),
+    flags.count('away', 60),
+  ];
+  flags.mustBeRight();
+  const out = flags.text('out') ?? 'runs/convergence';
+  return {
+    recipe: applyOverrides(recipe, { epochs }),
+    peerPython: flags.text('peer-python') ?? 'python3',
+    seeds,
+    awaySeconds,
+    out,
+    picture: flags.text('picture') ?? join(out, 'convergence.svg'),
+  };
+}
+
+await runBench(parseOptions, USAGE, async (options) => {
+  const comparison = await compare(options);
+  writeFileSync(options.picture, convergencePicture(comparison, options.recipe.description));
+  console.log(`${formatComparison(comparison)}\nThe picture is in ${options.picture}.`);
+});

@@ -1,0 +1,64 @@
+import { type Colour, type Line, type LineChart, lineChart, markup, svgFile } from '@circlet/report/internal';
+import type { Comparison } from './compare.ts';
+import type { Curves } from './curves.ts';
+
+/** The loss of single batches is noisy, so the steps are averaged into this many points. */
+const LOSS_POINTS = 40;
+
+/** The curves' colours are those of Okabe and Ito, which colour-blind readers can tell apart. */
+const COLOURS: Partial<Record<Colour, string>> = {
+  card: '#ffffff',
+  ink: '#1f2328',
+  muted: '#59636e',
+  hairline: '#e6e8eb',
+  line: '#a0a7b0',
+  loss: '#0072b2',
+  speed: '#d55e00',
+  warn: '#d55e00',
+};
+const palette = (name: Colour): string => COLOURS[name] ?? '#000000';
+
+type Points = Pick<Line, 'x' | 'y'>;
+
+/** Draws the training loss and the held-out Recall@1 of all runs one above the other, as an SVG file. */
+export function convergencePicture({ workers, ddp, oneWorker, elastic }: Comparison, title: string): string {
+  const markers = elastic.resizes.map(({ step, workers: size }) => ({
+    step,
+    text: `${size} workers train from step ${step}`,
+    label: size < workers ? 'killed' : 'back',
+  }));
+  const chart = (label: string, pointsOf: (curves: Curves) => Points): LineChart => ({
+    x: { label: 'Step', domain: [0, oneWorker.losses.length] },
+    y: { label },
+    markers,
+    lines: [
+      ...ddp.map((curves, index): Line => ({
+        name: index === 0 ? `PyTorch DDP, ${ddp.length} seeds` : '',
+        colour: 'line',
+        ...pointsOf(curves),
+      })),
+      { name: 'Circlet, 1 worker', colour: 'loss', ...pointsOf(oneWorker) },
+      { name: `Circlet, ${workers} workers, one killed`, colour: 'speed', dash: '6 3', ...pointsOf(elastic) },
+    ],
+  });
+  const summary = 'The training loss and the held-out Recall@1 of Circlet and of PyTorch, over the training steps.';
+  const loss = lineChart(chart('Training loss', lossPoints), palette);
+  const recall = lineChart(chart('Recall@1 on held-out classes', recallPoints), palette);
+  const content = markup`${loss.content}<g transform="translate(0 ${loss.height})">${recall.content}</g>`;
+  const draw = () => ({ width: loss.width, height: loss.height + recall.height, content });
+  return svgFile({ name: 'convergence', title, summary, draw }, palette);
+}
+
+function lossPoints({ losses }: Curves): Points {
+  const stride = Math.ceil(losses.length / LOSS_POINTS);
+  const starts = Array.from({ length: Math.ceil(losses.length / stride) }, (_, index) => index * stride);
+  const windows = starts.map((start) => losses.slice(start, start + stride));
+  return {
+    x: windows.map(({ length }, index) => index * stride + (length + 1) / 2),
+    y: windows.map((window) => window.reduce((sum, loss) => sum + loss, 0) / window.length),
+  };
+}
+
+function recallPoints({ recalls }: Curves): Points {
+  return { x: recalls.map(({ step }) => step), y: recalls.map(({ recallAt1 }) => recallAt1) };
+}
