@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { collapseDetector, noGradientDetector, type SymptomDetector } from '../src/cluster/health/symptoms.ts';
+import { watchLearning } from '../src/cluster/job/watch-learning.ts';
 import { emptyProgress } from './support/scenario.ts';
 
 function verdicts(detect: SymptomDetector, phases: readonly (readonly [number, object])[], firstStep = 0): boolean[] {
@@ -39,4 +40,13 @@ describe('no gradient', () => {
     const steps = phases.map(([length, gradientNorm]) => [length, { gradientNorm }] as const);
     expect(verdicts(noGradientDetector(), steps, firstStep)).toEqual(expected);
   }); // prettier-ignore
+});
+
+it('keeps a warning after a failover, until the symptom is gone', () => {
+  const silent = { note: () => undefined, warn: () => undefined, collapsed: () => undefined, log: () => undefined };
+  const watch = watchLearning(silent, silent, silent, { collapse: 'collapsed', noGradient: 'no gradient' });
+  watch.step({ ...emptyProgress, step: 50, gradientNorm: 0 });
+  expect(Object.keys(watch.warnings)).toEqual(['collapse', 'noGradient']);
+  for (let step = 51; step < 70; step++) watch.step({ ...emptyProgress, step, gradientNorm: 1 });
+  expect(watch.warnings).toEqual({});
 });

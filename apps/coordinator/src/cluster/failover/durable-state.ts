@@ -1,6 +1,7 @@
 import type { ControlBodies } from '@circlet/protocol';
 import type { WorkerDevice } from '../run-folder/worker-devices.ts';
 import type { LocalWorkers, StartedProcess } from '../processes/worker-processes.ts';
+import type { SymptomWarnings } from '../health/symptoms.ts';
 import type { MembershipState } from '../membership/state.ts';
 import type { Report } from '../output/report.ts';
 import type { Progress, RunShape } from '../output/reporter.ts';
@@ -48,4 +49,5 @@ export interface ObservedRun {
   readonly replicaDifferences: readonly ControlBodies['replicasDiffered'][];
   readonly checkpoints: Report['checkpoints'];
   readonly devices?: readonly WorkerDevice[];
+  readonly warnings?: SymptomWarnings;
 }

@@ -21,6 +21,9 @@ type Step = Pick<
   'step' | 'loss' | 'gradientNorm' | 'meanPositive' | 'meanNegative' | 'meanBatchCosine'
 >;
 
+/** The warning about each symptom that a run shows now. */
+export type SymptomWarnings = Partial<Record<'collapse' | 'noGradient', string>>;
+
 /** A symptom has appeared or disappeared. `reason` gives the measurements. */
 export interface SymptomChange {
   readonly isPresent: boolean;
@@ -34,9 +37,8 @@ export type SymptomDetector = (step: Step) => SymptomChange | null;
  * Detects embedding collapse: all images map to nearly one direction. With a class-level loss, s_p and s_n are cosines
  * with the class weights, which may point anywhere, so only `meanBatchCosine` shows every collapse.
  */
-export function collapseDetector(): SymptomDetector {
+export function collapseDetector(wasCollapsed = false): SymptomDetector {
   const window: Step[] = [];
-  let wasCollapsed = false;
   const meanOf = (key: keyof Step): number => window.reduce((sum, step) => sum + (step[key] ?? 0), 0) / window.length;
   return (step) => {
     window.push(step);
@@ -56,16 +58,17 @@ export function collapseDetector(): SymptomDetector {
 }
 
 /** Detects a run in which no step has had a gradient yet. */
-export function noGradientDetector(): SymptomDetector {
+export function noGradientDetector(hasWarned = false): SymptomDetector {
   let [numSteps, hasHadGradient] = [0, false];
   return ({ step, loss, gradientNorm }) => {
     if (hasHadGradient) return null;
     const limit = STEPS_WITHOUT_GRADIENT[step === numSteps ? 'fresh' : 'resumed'];
     hasHadGradient = gradientNorm > NEGLIGIBLE_NORM;
     if (hasHadGradient) {
-      return numSteps < limit ? null : { isPresent: false, reason: `its norm is ${gradientNorm.toPrecision(3)}` };
+      return hasWarned ? { isPresent: false, reason: `its norm is ${gradientNorm.toPrecision(3)}` } : null;
     }
-    if (++numSteps !== limit) return null;
+    if (hasWarned || ++numSteps < limit) return null;
+    hasWarned = true;
     const reason = `the gradient's norm was below ${NEGLIGIBLE_NORM} in all ${limit} steps so far, at a loss of ${loss.toFixed(3)}`;
     return { isPresent: true, reason };
   };

@@ -105,7 +105,7 @@ export function observeRun(
     );
   };
 
-  const learning = watchLearning(reporter, metrics, directory);
+  const learning = watchLearning(reporter, metrics, directory, predecessor?.observed.warnings);
 
   /** A full disk must not end a training that is under way. */
   const tryWriting = (name: string, write: () => void): void => {
@@ -174,6 +174,7 @@ export function observeRun(
         replicaDifferences,
         checkpoints,
         devices,
+        warnings: { ...learning.warnings },
       };
     },
     get first() {
@@ -191,7 +192,7 @@ export function observeRun(
       return skipped.count;
     },
     get warnings() {
-      return learning.warnings;
+      return Object.values(learning.warnings);
     },
     get pretrained() {
       return evaluations['pretrained'] ?? null;

@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { collapseDetector, noGradientDetector } from '../health/symptoms.ts';
+import { collapseDetector, noGradientDetector, type SymptomWarnings } from '../health/symptoms.ts';
 import { COLLAPSE_ADVICE, NO_GRADIENT_ADVICE } from '../output/event-text.ts';
 import type { Reporter } from '../output/reporter.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
@@ -9,22 +9,26 @@ import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 export interface LearningWatch {
   step(progress: ControlBodies['progress']): void;
   /** The warnings that still hold, which the closing lines repeat. */
-  readonly warnings: readonly string[];
+  readonly warnings: SymptomWarnings;
 }
 
+/** @param earlier - After a failover, the previous coordinator's warnings. */
 export function watchLearning(
   reporter: Pick<Reporter, 'note' | 'warn'>,
   metrics: Pick<CoordinatorMetrics, 'collapsed'>,
   directory: Pick<RunDirectory, 'log'>,
+  earlier: SymptomWarnings = {},
 ): LearningWatch {
-  const [detectCollapse, detectNoGradient] = [collapseDetector(), noGradientDetector()];
-  const warnings = new Map<'collapse' | 'no gradient', string>();
-  const warn = (symptom: 'collapse' | 'no gradient', text: string): void => {
-    warnings.set(symptom, text);
+  const detectCollapse = collapseDetector('collapse' in earlier);
+  const detectNoGradient = noGradientDetector('noGradient' in earlier);
+  const warnings = { ...earlier };
+  if ('collapse' in earlier) metrics.collapsed(true);
+  const warn = (symptom: keyof SymptomWarnings, text: string): void => {
+    warnings[symptom] = text;
     reporter.warn(text);
   };
-  const retract = (symptom: 'collapse' | 'no gradient', text: string): void => {
-    warnings.delete(symptom);
+  const retract = (symptom: keyof SymptomWarnings, text: string): void => {
+    delete warnings[symptom];
     reporter.note(text);
   };
   return {
@@ -42,12 +46,10 @@ export function watchLearning(
       if (noGradient !== null) {
         const { isPresent, reason } = noGradient;
         directory.log(isPresent ? 'no gradient' : 'gradient appeared', { step, reason });
-        if (isPresent) warn('no gradient', `the model learns nothing: ${reason}. ${NO_GRADIENT_ADVICE}`);
-        else retract('no gradient', `Step ${step} has a gradient: ${reason}.`);
+        if (isPresent) warn('noGradient', `the model learns nothing: ${reason}. ${NO_GRADIENT_ADVICE}`);
+        else retract('noGradient', `Step ${step} has a gradient: ${reason}.`);
       }
     },
-    get warnings() {
-      return [...warnings.values()];
-    },
+    warnings,
   };
 }
