@@ -12,7 +12,7 @@ function milestones(): string[] {
   const found = files.flatMap((file) => {
     const text = readFileSync(join(file.parentPath, file.name), 'utf8');
     // Other functions named `log` take a level instead of an event.
-    return [...text.matchAll(/\blog\('(?!info'|warn')([^']+)'/g)].map(([, event = '']) => event);
+    return [...text.matchAll(/\blog\('(?!info'|warn'|file')([^']+)'/g)].map(([, event = '']) => event);
   });
   return [...new Set(found)].sort();
 }
