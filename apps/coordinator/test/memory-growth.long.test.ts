@@ -98,7 +98,15 @@ it(`uses no more memory after ${NUM_STEPS.toLocaleString('en')} steps than after
     const train = async (from: number, to: number): Promise<number> => {
       for (let step = from; step < to; step++) {
         clock.nowMs++;
-        says('w0', 'progress', { ...emptyProgress, step, batch: step, loss: 1 / step, images: 128, seconds });
+        says('w0', 'progress', {
+          ...emptyProgress,
+          step,
+          batch: step,
+          loss: 1 / step,
+          gradientNorm: 1,
+          images: 128,
+          seconds,
+        });
         if (step % 1_000 > 0) continue;
         ['w0', 'w1'].forEach((id, rank) => says(id, 'trace', trace(step, rank)));
         says('w0', 'density', density(step));
