@@ -24,6 +24,7 @@ const GUIDES = [
 
 /** A command that matches one of these is left to the tests of its feature. */
 const NEEDS_MORE: Readonly<Record<string, RegExp>> = {
+  'a checkpoint of a longer run': /checkpoints\/step-/,
   'a published data set': /\/data\/|MEGAFACE/,
   'pretrained weights': /^train |--pretrained|--weights/,
   'a second host or a fixed port': /--bind|--peer|--metrics-port/,
