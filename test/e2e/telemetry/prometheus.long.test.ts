@@ -13,7 +13,9 @@ import { coordinatorFlagOf, JSON_LOG, launch, serve, stop, succeeded, trainsWith
 
 // A real Prometheus with the configuration of tools/deploy, on runs that train.
 
-const ALERTS = RULES.match(/(?<=alert: )\w+/g) ?? [];
+/** These alerts need --hosts, so test/cluster/night.long.test.ts fires them. */
+const OVER_SSH = ['CircletRunPreempted', 'CircletLauncherGone'];
+const ALERTS = (RULES.match(/(?<=alert: )\w+/g) ?? []).filter((name) => !OVER_SSH.includes(name));
 
 /** The shipped rules with windows of seconds. The counts and ratios at which they fire are unchanged. */
 const SHORT_RULES = RULES.replaceAll(/for: \d+m/g, 'for: 2s')
