@@ -25,7 +25,7 @@ export function convergencePicture({ workers, ddp, oneWorker, elastic }: Compari
   const markers = elastic.resizes.map(({ step, workers: size }) => ({
     step,
     text: `${size} workers train from step ${step}`,
-    label: size < workers ? 'killed' : 'back',
+    label: size < workers ? '' : 'a worker was killed, and is back',
   }));
   const chart = (label: string, pointsOf: (curves: Curves) => Points): LineChart => ({
     x: { label: 'Step', domain: [0, oneWorker.losses.length] },
