@@ -176,6 +176,12 @@ describe.skipIf(!hasPrometheus).concurrent('Prometheus (skipped without promethe
     );
 
     const origin = `http://127.0.0.1:${port}`;
+    const buckets = /^circlet_worker_phase_duration_seconds_bucket\{worker="[^"]+\/1",.*rank="\d"/m;
+    await until(
+      'the detail of a worker',
+      () => getText(`${origin}/metrics/workers`),
+      (page) => buckets.test(page),
+    );
     const targets = JSON.parse(await getText(`${origin}/sd`)) as { targets: string[] }[];
     const relayed = ['/metrics', '/metrics/workers', '/metrics/workers?detail=false'].map((path) => origin + path);
     const pages = await Promise.all(
@@ -186,12 +192,6 @@ describe.skipIf(!hasPrometheus).concurrent('Prometheus (skipped without promethe
       expect([checked.status, checked.stdout, checked.stderr]).toEqual([0, '', '']);
     }
     expect(pages).toHaveLength(5);
-    const buckets = /^circlet_worker_phase_duration_seconds_bucket\{worker="[^"]+\/1",.*rank="\d"/m;
-    await until(
-      'the detail of a worker',
-      () => getText(`${origin}/metrics/workers`),
-      (page) => buckets.test(page),
-    );
 
     kill((workersOf(first)[1] as LiveProcess).pid, 'SIGTERM');
     await trainsWith(first, 1);
