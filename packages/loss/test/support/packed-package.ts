@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
+import { promisify, stripVTControlCharacters } from 'node:util';
 
 const root = join(import.meta.dirname, '../..');
 const run = promisify(execFile);
@@ -55,7 +55,8 @@ export async function installed(tarball: string, ...packages: string[]): Promise
     write,
     node: async (...args) => {
       try {
-        return (await run(process.execPath, args, { cwd: folder })).stdout;
+        // Nx sets FORCE_COLOR, with which Node prints numbers in colour even into a pipe.
+        return stripVTControlCharacters((await run(process.execPath, args, { cwd: folder })).stdout);
       } catch (error) {
         const { stdout, stderr } = error as { stdout: string; stderr: string };
         throw new Error(`node ${args.join(' ')} failed: ${stdout}${stderr}`, { cause: error });
