@@ -137,6 +137,22 @@ describe('generationCheckpoints', () => {
     expect(names().toSorted()).toEqual(['step-000001', 'step-000004']);
   });
 
+  it('keeps the previous best checkpoint if rank 0 has died while it wrote a better one', async () => {
+    const keepingOne = { recipe: { ...recipe, checkpoints: { ...keeping, keep: 1 } } as Recipe };
+    const [dead, successor] = [writer(keepingOne), writer(keepingOne)];
+    const save = async (run: typeof dead, step: number, bestStep: number): Promise<string[]> => {
+      await run.advance(step - run.trainer.step);
+      run.progress.best = { step: bestStep, score: bestStep / 10 };
+      await run.checkpoints.save('asked');
+      await run.checkpoints.finish();
+      return names().toSorted();
+    };
+    await save(dead, 1, 1);
+    await save(successor, 3, 2);
+    expect(await save(successor, 4, 2)).toEqual(['step-000001', 'step-000004']);
+    expect(await save(successor, 5, 5)).toEqual(['step-000005']);
+  });
+
   it('leaves the checkpoint as it is if the run stops at the step that it was restored from', async () => {
     const { progress, checkpoints, saved, advance } = writer();
     await advance(2);

@@ -94,21 +94,25 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
   const { isKept } = checkpointSchedule(recipe.checkpoints, stepsPerEpoch, progress);
 
   // If the write of a new best checkpoint fails, the previous best one is kept in its place.
-  const failedSteps = new Set<number | undefined>();
+  const failedSteps = new Set<number>();
   let savedBestStep: number | undefined;
 
   const removeOld = async (savedStep: number): Promise<void> => {
     const bestStep = recipe.validation.bestCheckpoint ? progress.best?.step : undefined;
     // The saved checkpoint still names the previous best one, which a resume needs until the new best one is saved.
     if (bestStep !== undefined && bestStep > savedStep) return;
-    if (!failedSteps.has(bestStep)) savedBestStep = bestStep;
-    const retention = {
+    if (bestStep !== undefined && bestStep !== savedBestStep && !failedSteps.has(bestStep)) {
+      // An earlier rank 0 may have died while it wrote the best checkpoint.
+      const isSaved = bestStep === savedStep || (await runFolder.checkpointSteps()).includes(bestStep);
+      savedBestStep = isSaved ? bestStep : undefined;
+    }
+    // A worker that has not seen the previous best checkpoint keeps all that may be it.
+    const mayBeBest = (step: number): boolean =>
+      bestStep !== undefined &&
+      (savedBestStep === undefined ? step <= bestStep : step === bestStep || step === savedBestStep);
+    await runFolder.prune({
       keepLast: recipe.checkpoints.keep,
-      isKept: (step: number) =>
-        isKept(step) || [bestStep, savedBestStep].includes(step) || progress.sparedSteps.includes(step),
-    };
-    await runFolder.prune(retention).catch((error: Error) => {
-      events.warn(`cannot remove old checkpoints from ${folder}: ${error.message}; check its permissions`);
+      isKept: (step) => isKept(step) || mayBeBest(step) || progress.sparedSteps.includes(step),
     });
   };
   return backgroundSaves({
@@ -117,7 +121,9 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
     async onSaved({ step, path }, seconds) {
       failedSteps.delete(step);
       events.saved(step, path, seconds);
-      await removeOld(step);
+      await removeOld(step).catch((error: Error) => {
+        events.warn(`cannot remove old checkpoints from ${folder}: ${error.message}; check its permissions`);
+      });
     },
     onMissed(step, hasFailed, reason) {
       if (hasFailed) failedSteps.add(step);

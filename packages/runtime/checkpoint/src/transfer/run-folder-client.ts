@@ -4,6 +4,7 @@ import {
   checkpointFolder,
   checkpointName,
   type CheckpointReference,
+  listCheckpoints,
   pruneCheckpoints,
   type RetentionOptions,
 } from '../checkpoint-folder.ts';
@@ -70,6 +71,8 @@ export interface RunFolder {
   copyFirstModel(log: Logger, signal?: AbortSignal): Promise<string>;
   /** Makes the first model the run's model again, without a download. Returns what `saveFile` does. @throws CheckpointError */
   restoreFirstModel(sha256: string, signal?: AbortSignal): Promise<string>;
+  /** Lists the steps that have a checkpoint in the run folder, or in its copy in object storage. */
+  checkpointSteps(): Promise<readonly number[]>;
   /** Removes old checkpoints. */
   prune(retention: RetentionOptions): Promise<void>;
   /**
@@ -228,6 +231,11 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       await announceModel();
       await abortable(request, signal)('restoreFirstModel', { sha256 });
       return await mirror(MODEL_FILE, { name: MODEL_FILE }, signal);
+    },
+    async checkpointSteps() {
+      const { isShared, url } = await storage();
+      if (isShared && url === '') return (await listCheckpoints(checkpoints)).map(({ step }) => step);
+      return (await request('list')).steps ?? [];
     },
     async prune(retention) {
       const { isShared, url } = await storage();
