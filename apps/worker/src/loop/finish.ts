@@ -73,11 +73,11 @@ async function finishComplete(context: FinishContext, best: Best | null): Promis
     const outcome = await restoreBest(context, best, { isWanted: isBestKept, mayDownload: true });
     if (outcome === 'restored') await writeModel(context);
   }
-  // `chooseModel` overwrites the trainer's weights, so no stop can interrupt it, and no training can follow.
   if (hasCandidates && (await broadcastFlag(group, 'stop', link.stopRequested))) throw new ValidationStopped();
+  // `chooseModel` overwrites the trainer's weights, so no training can follow.
   if (hasCandidates) context.onRestore();
   const choice: Choice = hasCandidates
-    ? await chooseModel(context, context.progress)
+    ? await chooseModel(interruptible, context.progress)
     : { step: trainer.step, candidates: [], chosen: await evaluateStep(interruptible, data.test) };
   const evaluation = await reportChoice(context, choice);
   return { path, step: choice.step, ...(evaluation && { evaluation }) };

@@ -25,6 +25,7 @@ import type { HeldOut } from '@circlet/training/loader';
 import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import { type EvaluationContext, featuresOf, type HeldOutScores, scoreFeatures, stepKey } from '../loop/evaluation.ts';
 import type { Progress } from '../loop/progress.ts';
+import { ValidationStopped } from '../loop/validation.ts';
 import { writeModel } from '../loop/write-model.ts';
 import {
   type BackboneFeatures,
@@ -72,10 +73,27 @@ interface TrainedModel {
   readonly features: BackboneFeatures;
 }
 
-/** Chooses, writes and evaluates the final model. Every rank must call it. Training cannot continue afterwards. */
+/**
+ * Chooses, evaluates and writes the final model. Every rank must call it. Training cannot continue afterwards.
+ *
+ * @throws ValidationStopped if a stop interrupts it. Nothing is written then, and the trainer has its own model again.
+ */
 export async function chooseModel(context: EvaluationContext, progress: Progress): Promise<Choice> {
-  // The trained weights are copied out of the trainer, and scored.
   const trained = await readTrainedModel(context);
+  try {
+    return await compareCandidates(context, progress, trained);
+  } catch (error) {
+    if (error instanceof ValidationStopped)
+      context.trainer.loadWeights(new Map([...trained.backbone, ...trained.projection]));
+    throw error;
+  }
+}
+
+async function compareCandidates(
+  context: EvaluationContext,
+  progress: Progress,
+  trained: TrainedModel,
+): Promise<Choice> {
   const candidates = await candidatesOf(context, TRAINED_NAME, trained.key, trained.projection, trained.features);
 
   // The other three are scored, if the recipe asks for a comparison with the pretrained model.
@@ -95,7 +113,7 @@ export async function chooseModel(context: EvaluationContext, progress: Progress
     candidates.unshift(...atNativeSize, ...atRunSize);
     candidates.push(...averaged);
   }
-  return await saveAndTestBest(selection, candidates, trained);
+  return await testAndSaveBest(selection, candidates, trained);
 }
 
 async function readTrainedModel(context: EvaluationContext): Promise<TrainedModel> {
@@ -139,18 +157,14 @@ async function meanCandidates(selection: Selection, pretrained: Weights, trained
   return await candidatesOf(selection, name, MEAN_KEY, trained.projection, { validation, train });
 }
 
-/** Writes the best candidate, and scores it on the test images beside the trained and the pretrained model. */
-async function saveAndTestBest(selection: Selection, candidates: Candidate[], trained: TrainedModel): Promise<Choice> {
+/** Scores the best candidate on the test images, beside the trained and the pretrained model, and writes it. */
+async function testAndSaveBest(selection: Selection, candidates: Candidate[], trained: TrainedModel): Promise<Choice> {
   const { trainer, group, backbones } = selection;
   const winner = bestCandidate(selection, candidates);
   // A rank without a winner falls back on the trained model, and rank 0's choice of backbone holds for all.
   const chosenKey = await broadcastJson(group, 0, winner?.backbone ?? trained.key, 'chosen model');
   const hasPretrainedWon = chosenKey === PRETRAINED || chosenKey === NATIVE_SIZE_KEY;
   const chosenProjection = winner === undefined ? trained.projection : await finalProjection(winner);
-  // `startOver` resets the step to 0, and all variables to their initial values.
-  if (hasPretrainedWon) trainer.startOver();
-  trainer.loadWeights(new Map([...(backbones.get(chosenKey) as Weights), ...chosenProjection]));
-  await writeModel(selection);
 
   const projectionOf = (name: string): Weights | undefined => candidates.find((each) => each.name === name)?.projection;
   const trainedScores = hasPretrainedWon ? await testScores(selection, trained.key, projectionOf(TRAINED_NAME)) : null;
@@ -158,6 +172,11 @@ async function saveAndTestBest(selection: Selection, candidates: Candidate[], tr
   const chosenScores = await testScores(selection, chosenKey, chosenProjection);
   const hasBaseline = backbones.has(PRETRAINED);
   const baselineScores = hasBaseline ? await testScores(selection, baselineKey, projectionOf(PRETRAINED)) : null;
+
+  // `startOver` resets the step to 0, and all variables to their initial values.
+  if (hasPretrainedWon) trainer.startOver();
+  trainer.loadWeights(new Map([...(backbones.get(chosenKey) as Weights), ...chosenProjection]));
+  await writeModel(selection);
   const step = hasPretrainedWon ? 0 : trained.step;
   const trainedWithStep = trainedScores && { ...trainedScores, step: trained.step };
   return { candidates, winner, step, trained: trainedWithStep, chosen: chosenScores, pretrained: baselineScores };
