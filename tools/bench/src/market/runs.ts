@@ -1,10 +1,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { median } from '../report.ts';
+import { COORDINATOR } from '../run-circlet.ts';
 import { type MeasuredProcess, measureProcess } from './measure-process.ts';
 import type { MarketOptions } from './options.ts';
 
-const COORDINATOR = join(import.meta.dirname, '../../../../apps/coordinator/dist/main.js');
 const PEER = join(import.meta.dirname, '../../peers/torch_market.py');
 
 export interface RunResult {

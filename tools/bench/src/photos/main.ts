@@ -4,8 +4,8 @@ import { join } from 'node:path';
 import { parseRecipe } from '@circlet/recipe';
 import { readFlags, runBench } from '../command-line.ts';
 import { columns } from '../report.ts';
+import { COORDINATOR } from '../run-circlet.ts';
 
-const COORDINATOR = join(import.meta.dirname, '../../../../apps/coordinator/dist/main.js');
 const PEER = join(import.meta.dirname, '../../peers/pml_fine_tune.py');
 
 const USAGE = `Runs circlet train with no flags, then gives pytorch-metric-learning the same backbone, precision and time.

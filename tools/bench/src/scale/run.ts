@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import sharp from 'sharp';
 import { type LineProcess, startLineProcess } from '../line-process.ts';
 import { LINK_NAME, type LinkedHosts, startLinkedHosts } from '../links/linked-hosts.ts';
+import { COORDINATOR } from '../run-circlet.ts';
 
-const COORDINATOR = join(import.meta.dirname, '../../../../apps/coordinator/dist/main.js');
 const [NUM_NODES, PER_NODE, IMAGES] = [4, 4, 8];
 const DIMENSION = 64;
 /** The traffic is measured between these steps. One worker repeats the steps before the first. */
