@@ -12,7 +12,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 
-/** Each group takes about five minutes on two cores. `tests` and the `code` that they cover are Git's patterns for paths. */
+/** Each group takes five to ten minutes on two cores. `tests` and the `code` that they cover are Git's patterns for paths. */
 const GROUPS = {
   schedulers: {
     tests: ['test/cluster/slurm.*', 'test/cluster/node-faults.*', 'test/cluster/train.*', 'test/cluster/kubernetes.*'],
@@ -78,17 +78,30 @@ const GROUPS = {
     code: ['packages/circlet', 'packages/common/src/system'],
   },
   exporters: { tests: ['test/onnx/models.long.*'], code: ['packages/runtime/onnx/src', 'packages/backbone/src/onnx'] },
-  paper: {
-    tests: [
-      'test/e2e/paper-recipes.long.*',
-      'packages/loss/test/example.long.*',
-      'tools/bench/test/convergence.long.*',
-    ],
-    code: ['packages/recipe/recipes', 'packages/loss/src', 'packages/loss/examples', 'tools/bench/src/convergence'],
+  paper: { tests: ['test/e2e/paper-recipes.long.*'], code: ['packages/recipe/recipes', 'packages/loss/src'] },
+  convergence: {
+    tests: ['packages/loss/test/example.long.*', 'tools/bench/test/convergence.long.*'],
+    code: ['packages/loss/src', 'packages/loss/examples', 'tools/bench/src/convergence', 'tools/bench/peers'],
+  },
+  diagnostics: {
+    tests: ['ledger', 'doctor', 'doctor-hosts', 'faults/chaos', 'faults/native-crash', 'telemetry/figures'].map(
+      (name) => `test/e2e/${name}.long.*`,
+    ),
+    code: ['packages/cluster/diagnostics/src', 'packages/cluster/ledger/src', 'apps/worker/src/probe'],
+  },
+  recipes: {
+    tests: ['auto-sharded-head', 'what-trains', 'distillation', 'verification', 'held-out'].map(
+      (name) => `test/e2e/${name}.long.*`,
+    ),
+    code: ['packages/recipe/src', 'packages/training/src/loader', 'apps/coordinator/src/cluster/settings'],
   },
   guides: {
     tests: ['test/docs/commands.long.*', 'test/plugins/commands.long.*', 'tools/bench/test/market/compare.long.*'],
     code: ['docs/train', 'docs/scale', 'docs/troubleshooting.md', 'examples', 'packages/runtime/plugins/src'],
+  },
+  'gpu-step': {
+    tests: ['tools/null-gpu/test/training-step.*', 'tools/null-gpu/test/face-r100.*'],
+    code: ['packages/training/src', 'packages/runtime/tensorflow/src', 'tools/null-gpu/src'],
   },
   'gpu-memory': {
     tests: [

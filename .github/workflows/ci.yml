@@ -33,7 +33,11 @@ jobs:
           - applications
           - exporters
           - paper
+          - convergence
+          - diagnostics
+          - recipes
           - guides
+          - gpu-step
           - gpu-memory
           - gpu-fusion
           - storage
