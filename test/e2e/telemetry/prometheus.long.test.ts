@@ -162,10 +162,12 @@ describe.skipIf(!hasPrometheus).concurrent('Prometheus (skipped without promethe
     expect(await prometheus.brokenRules()).toEqual([]);
   });
 
-  it('fires nothing for a run that is resized, stopped, resumed and completed', async () => {
+  it('fires nothing on either of two servers for a run that is resized, stopped, resumed and completed', async () => {
     using place = temporaryPlace();
     const port = await freePort();
     await using prometheus = await startPrometheus(place, port);
+    using replicaPlace = temporaryPlace();
+    await using replica = await startPrometheus(replicaPlace, port);
     const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: ENDLESS });
     // At the recipe's own rate, this tiny model collapses for some steps, which a scrape may see.
     const flags = [`--metrics-port=${port}`, '--skip-embeddings', '--lr=0.0000001'];
@@ -206,13 +208,15 @@ describe.skipIf(!hasPrometheus).concurrent('Prometheus (skipped without promethe
       ...flags,
     ]);
     await succeeded(second);
-    await prometheus.untilTrue(`${stateIs('second', 'complete')} and on () up{job="circlet-coordinator"} == 0`);
 
     // A busy machine makes a real straggler or a slow input, for which these two alerts are right.
     const others = 'alertname!~"CircletStraggler|CircletInputTooSlow"';
-    expect(await prometheus.query(`count_over_time(ALERTS{${others}, alertstate="firing"}[1h])`)).toEqual([]);
-    // No alert is pending either, so none would fire later.
-    await prometheus.untilTrue(`absent_over_time(ALERTS{${others}}[3s])`);
+    for (const server of [prometheus, replica]) {
+      await server.untilTrue(`${stateIs('second', 'complete')} and on () up{job="circlet-coordinator"} == 0`);
+      expect(await server.query(`count_over_time(ALERTS{${others}, alertstate="firing"}[1h])`)).toEqual([]);
+      // No alert is pending either, so none would fire later.
+      await server.untilTrue(`absent_over_time(ALERTS{${others}}[3s])`);
+    }
   });
 
   it('accepts the configuration, and fires within three minutes with the shipped windows', () => {
