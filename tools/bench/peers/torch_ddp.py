@@ -66,12 +66,15 @@ def initial_network():
     return network.to(memory_format=torch.channels_last)
 
 
-def optimizer_of(weights):
-    options = recipe["optimizer"]
-    groups = [
-        {"params": [weight for weight in weights if weight.ndim > 1], "weight_decay": options["weightDecay"]},
-        {"params": [weight for weight in weights if weight.ndim == 1], "weight_decay": 0},
-    ]
+def optimizer_of(network):
+    """Gives each top-level layer the recipe's factor on the learning rate, and decays only convolutions and matrices."""
+    options, weights_by_setting = recipe["optimizer"], {}
+    factors = {entry["layer"]: entry["factor"] for entry in options["rateFactors"]}
+    for name, weight in network.named_parameters():
+        rate = options["learningRate"] * factors.get(name.split(".")[0], 1)
+        decay = options["weightDecay"] if weight.ndim > 1 else 0
+        weights_by_setting.setdefault((rate, decay), []).append(weight)
+    groups = [{"params": weights, "lr": rate, "weight_decay": decay} for (rate, decay), weights in weights_by_setting.items()]
     return torch.optim.SGD(groups, options["learningRate"], options["momentum"], nesterov=options["nesterov"], fused=True)
 
 
@@ -117,7 +120,7 @@ def train(rank, store):
     torch.manual_seed(recipe["seed"] * world_size + rank)
     network = DistributedDataParallel(initial_network())
     weights = [weight for weight in network.parameters() if weight.requires_grad]
-    optimizer = optimizer_of(weights)
+    optimizer = optimizer_of(network.module)
     schedule = torch.optim.lr_scheduler.LambdaLR(optimizer, rate_factor)
     for step, batch in zip(range(1, recipe["numSteps"] + 1), batches):
         embeddings_BD = network(normalized(augmented(pixels[batch.chunk(world_size)[rank]])))
