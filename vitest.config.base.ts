@@ -21,12 +21,12 @@ const POSIX_TESTS = [
   'apps/coordinator/test/{failover/state-file,launchers/rendezvous,report/report}',
   'apps/worker/test/join-keys',
   'packages/runtime/checkpoint/test/interrupted-write',
-  'packages/data/test/{folder,hostile,links,own-data/files}',
+  'packages/data/test/{folder,hostile,own-data/files}',
   'packages/cluster/diagnostics/test/chaos/host',
   'packages/cluster/security/test/page-access',
   'packages/runtime/tensorflow/test/{device,hardware}',
   'packages/runtime/tensorflow/test/install/{download,for-command,pip,pip-settings,unpack}',
-  'test/{package/clone-build,storage/without-sdk}',
+  'test/storage/without-sdk',
 ].map((files) => `${files}.test.ts`);
 
 /**

@@ -1,6 +1,8 @@
 import { circletVitestConfig } from '../../vitest.config.base.ts';
 
-// One test uses `vi.mock`, which needs a process of its own, and reaches only the modules that Vitest compiles.
+// The quick tests share a process. One test uses `vi.mock`, so it is a long test, which gets a process of its own.
 export default circletVitestConfig('recipe', {
+  isolate: false,
+  // `vi.mock` reaches only the modules that Vitest compiles.
   server: { deps: { inline: [/\/packages\/(?:(?:cluster|recognition|runtime)\/)?[^/]+\/dist\//] } },
 });

@@ -13,11 +13,8 @@ export const sumOver = (size: number, index: number): number => (size * (size + 
 
 /** `test` checks these, which include each algorithm and each transport. `test-long` checks the other combinations. */
 export const QUICK_ALGORITHMS: readonly string[] = [
-  'a ring in memory',
   'a ring over ZeroMQ',
   'halving-doubling in memory',
-  'two levels in memory',
-  'shared memory',
   'two levels of shared memory and ZeroMQ',
 ];
 
