@@ -1,6 +1,6 @@
 import { checkpointName } from '@circlet/checkpoint';
 import { commandLine, duration, quotedPath, type Style } from '@circlet/common';
-import { formatScore, formatSpeed } from '@circlet/common/format';
+import { counted, formatScore, formatSpeed } from '@circlet/common/format';
 import { type Threshold, thresholdLines } from '@circlet/common/threshold';
 import {
   type ControlBodies,
@@ -180,7 +180,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   const { devices = [] } = report;
   const lines = [
     '',
-    `${style.bold(report.complete ? 'Trained' : 'Stopped after')} ${report.steps} step${report.steps === 1 ? '' : 's'} (${Number(report.epochs.toFixed(1))} epochs) ` +
+    `${style.bold(report.complete ? 'Trained' : 'Stopped after')} ${report.steps} step${report.steps === 1 ? '' : 's'} (${counted(Number(report.epochs.toFixed(1)), 'epoch')}) ` +
       `in ${duration(report.trainSeconds)} with ${report.workers} worker${report.workers === 1 ? '' : 's'}, ` +
       `${report.precision}, ${formatSpeed(report.imagesPerSecond)} images/s`,
   ];
