@@ -25,7 +25,7 @@ const POSIX_TESTS = [
   'packages/cluster/diagnostics/test/chaos/host',
   'packages/cluster/security/test/page-access',
   'packages/runtime/tensorflow/test/{device,hardware}',
-  'packages/runtime/tensorflow/test/install/{download,for-command,pip,pip-settings,unpack}',
+  'packages/runtime/tensorflow/test/install/{pip,unpack}',
   'test/storage/without-sdk',
 ].map((files) => `${files}.test.ts`);
 

@@ -7,7 +7,7 @@ import { numbers, runOnce, testEngine, testRuntime } from './support/engine.ts';
 import { dumbGroup } from './support/ranks.ts';
 
 // Each row is a pitfall of tfjs, TensorFlow or koffi that tracing must handle. traps-refused.test.ts has the code that
-// is rejected, and process.test.ts the cases that need their own process.
+// is rejected, and process.long.test.ts the cases that need their own process.
 
 const runtime = testRuntime();
 const engine = testEngine();
