@@ -12,7 +12,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 
-/** Each group takes five to ten minutes on two cores. `tests` and the `code` that they cover are Git's patterns for paths. */
+/** Each group takes up to ten minutes on two cores. `tests` and the `code` that they cover are Git's patterns for paths. */
 const GROUPS = {
   schedulers: {
     tests: ['test/cluster/slurm.*', 'test/cluster/node-faults.*', 'test/cluster/train.*', 'test/cluster/kubernetes.*'],
@@ -94,6 +94,28 @@ const GROUPS = {
       (name) => `test/e2e/${name}.long.*`,
     ),
     code: ['packages/recipe/src', 'packages/training/src/loader', 'apps/coordinator/src/cluster/settings'],
+  },
+  pages: {
+    tests: [
+      'apps/coordinator/test/*/browser*.long.*',
+      ...['mlflow', 'page', 'report', 'tensorboard', 'trace'].map((name) => `test/e2e/telemetry/${name}.long.*`),
+      ...['packages/recognition/embedder/test/*.long.*', 'test/e2e/terminal.long.*'],
+    ],
+    code: ['packages/cluster/dashboard', 'packages/cluster/report', 'packages/recognition/embedder', '*mlflow*'],
+  },
+  utilities: {
+    tests: [
+      ...['durability', 'erasure', 'operate'].map((name) => `packages/recognition/index/test/${name}.long.*`),
+      ...['packages/recognition/inference/test/*.long.*', 'apps/coordinator/test/pretrained/published.*'],
+      ...['test/e2e/data-copies.*', 'tools/bench/test/scale/*.long.*', 'tools/bench/test/links/*.long.*'],
+      ...['tf32', 'discovery', 'command'].map((name) => `tools/null-gpu/test/${name}.*`),
+    ],
+    code: [
+      'packages/recognition/index/src',
+      'packages/recognition/inference/src',
+      'tools/bench/src',
+      'tools/null-gpu/src',
+    ],
   },
   guides: {
     tests: ['test/docs/commands.long.*', 'test/plugins/commands.long.*', 'tools/bench/test/market/compare.long.*'],

@@ -36,6 +36,8 @@ jobs:
           - convergence
           - diagnostics
           - recipes
+          - pages
+          - utilities
           - guides
           - gpu-step
           - gpu-memory
