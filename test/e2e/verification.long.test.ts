@@ -1,4 +1,5 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { naming } from '../../vitest.matchers.ts';
@@ -6,16 +7,22 @@ import { writeImageFolder } from './support/images.ts';
 import { temporaryPlace } from './support/place.ts';
 import { lastJson, launch, reportOf, run, succeeded } from './support/runs.ts';
 
+function writePairs(folder: string): void {
+  const pairs = Array.from({ length: 30 }, (_, pair) => {
+    const [own, other, image] = [`class-0${pair % 10}`, `class-0${(pair + 1) % 10}`, 1 + Math.floor(pair / 10)];
+    return `${own}/0.pgm ${own}/${image}.pgm 1\n${own}/0.pgm ${other}/${image}.pgm 0\n`;
+  });
+  writeFileSync(join(folder, 'pairs.txt'), pairs.join(''));
+}
+
+const EVALUATION = ['evaluate', '--model=run', '--data=faces', '--pairs=pairs.txt', '--flip', '--json', '--threads=1'];
+
 it('trains on two data sets, and scores verification sets as evaluate does, even beside a damaged one', async () => {
   using place = temporaryPlace();
   await run(place, ['synthesize', '--recipe=paper/table4-market-r50-circle', '--out=market']);
   for (const name of ['faces', 'damaged']) writeImageFolder(join(place.path, name), { classes: 10, imagesPerClass: 4 });
   writeFileSync(join(place.path, 'damaged/class-03/0.pgm'), 'P5\n16 16\n255\ncut');
-  const pairs = Array.from({ length: 30 }, (_, pair) => {
-    const [own, other, image] = [`class-0${pair % 10}`, `class-0${(pair + 1) % 10}`, 1 + Math.floor(pair / 10)];
-    return `${own}/0.pgm ${own}/${image}.pgm 1\n${own}/0.pgm ${other}/${image}.pgm 0\n`;
-  });
-  writeFileSync(join(place.path, 'pairs.txt'), pairs.join(''));
+  writePairs(place.path);
 
   await using program = launch(place, [
     ...[`--recipe=${place.recipe({ steps: 5 })}`, '--workers=2', '--run-dir=run', '--set=data.unseenEvery=0'],
@@ -33,19 +40,43 @@ it('trains on two data sets, and scores verification sets as evaluate does, even
     ...[2, 4, 5].map((step) => naming('damaged', step, 'class-03/0.pgm')),
   ]);
 
-  const evaluation = [
-    'evaluate',
-    '--model=run',
-    '--data=faces',
-    '--pairs=pairs.txt',
-    '--flip',
-    '--json',
-    '--threads=1',
-  ];
-  const { accuracy } = lastJson<{ accuracy: number }>(await run(place, evaluation));
+  const { accuracy } = lastJson<{ accuracy: number }>(await run(place, EVALUATION));
   expect(scored.at(-1)?.['scores']).toEqual({ faces: expect.closeTo(accuracy, 6) as number });
+  expect(reportOf(program)?.['verification']).toMatchObject({ step: 5, scores: scored.at(-1)?.['scores'] });
+  expect(readFileSync(join(place.path, 'run/report/index.html'), 'utf8')).toContain('Accuracy on verification sets');
   const history = JSON.parse(readFileSync(join(place.path, 'run/history.json'), 'utf8')) as unknown;
   expect(history).toMatchObject({
     verifications: [2, 4, 5].map((step) => ({ step, accuracies: [{ name: 'faces' }] })),
+  });
+});
+
+it('reports the accuracy of the chosen model, whose weights no step has had', async () => {
+  using place = temporaryPlace();
+  // In pure noise, the accuracy differs from one model to the next.
+  for (let image = 0; image < 40; image++) {
+    const folder = join(place.path, `faces/class-0${image % 10}`);
+    mkdirSync(folder, { recursive: true });
+    const pixels = createHash('shake256', { outputLength: 256 }).update(String(image)).digest();
+    writeFileSync(
+      join(folder, `${Math.floor(image / 10)}.pgm`),
+      Buffer.concat([Buffer.from('P5\n16 16\n255\n'), pixels]),
+    );
+  }
+  writePairs(place.path);
+  await using program = launch(place, [
+    ...[`--recipe=${place.recipe({ steps: 2 })}`, '--workers=2', '--run-dir=run', '--set=model.whitening=true'],
+    '--validate-on=faces,pairs=pairs.txt',
+  ]);
+  await succeeded(program);
+  const { accuracy } = lastJson<{ accuracy: number }>(await run(place, EVALUATION));
+  console.log(
+    accuracy,
+    JSON.stringify([
+      reportOf(program)?.candidates?.map((c) => [c.name, c.chosen]),
+      program.log.filter((e) => e.what === 'verification'),
+    ]),
+  );
+  expect(reportOf(program)?.['verification']).toMatchObject({
+    scores: { faces: expect.closeTo(accuracy, 6) as number },
   });
 });

@@ -374,6 +374,22 @@ describe('buildReport', () => {
     expect(text).toContain('runs/1/model.safetensors');
   });
 
+  it.each([
+    [{ step: 60 }, 100, 'verification', /of this model\n\n +lfw +0\.990/],
+    [undefined, 80, 'lastVerification', /after step 80 \(the saved model was not scored\)\n\n +lfw +0\.500/],
+  ])('says whose accuracy on the verification sets it shows: %j', (ofModel, lastStep, key, lines) => {
+    const accuracyAt = (step: number, value: number) => ({
+      ...evaluationOf('verification', 0),
+      step,
+      scores: [{ name: 'lfw', value, margin: 0.004 }],
+    });
+    const model = { step: 60, bestStep: 60, ...(ofModel && { verification: accuracyAt(ofModel.step, 0.99) }) };
+    const finished = { ...facts.finished, model };
+    const report = buildReport({ ...facts, finished, lastVerification: accuracyAt(lastStep, 0.5) });
+    expect(Object.keys(report).filter((name) => /verification/i.test(name))).toEqual([key]);
+    expect(formatReport(report, 'runs/1', styleFor({}, {}))).toMatch(lines);
+  });
+
   it('names the ranks whose weights were replaced', () => {
     const difference = {
       step: 70,

@@ -4,6 +4,7 @@ import { messageOf } from '@circlet/common';
 import { countTrainedClasses } from '@circlet/data';
 import { calibrateOnImages, keepForSummary } from '@circlet/inference';
 import { type ControlBodies, SELECTION } from '@circlet/protocol';
+import { copyState } from '@circlet/training';
 import { restoreEvaluatedModel } from '@circlet/training/internal';
 import { isLostCheckpoint, openBestCheckpoint } from '../checkpoint/best-score.ts';
 import { validationImages } from '../selection/candidates.ts';
@@ -21,10 +22,12 @@ import {
 } from './evaluation.ts';
 import type { Progress } from './progress.ts';
 import { METRIC_NAMES, metricOf, ValidationStopped } from './validation.ts';
+import type { Verifier } from './verification.ts';
 import { MODEL_FILE, writeModel } from './write-model.ts';
 
 export interface FinishContext extends EvaluationContext {
   readonly progress: Progress;
+  readonly verification: Verifier;
   /** This is false if the run was stopped. The model is then saved but not evaluated. */
   readonly complete: boolean;
   /** Is called before other weights are loaded, because training cannot continue from those. */
@@ -50,7 +53,9 @@ export async function finishTraining(context: FinishContext): Promise<SavedModel
   } catch (error) {
     if (!(error instanceof ValidationStopped)) throw error;
   }
-  return { bestStep, ...(await finishStopped(context, best)), complete: false };
+  const model = await finishStopped(context, best);
+  const verification = context.verification.scored.get(model.step);
+  return { bestStep, ...model, ...(verification && { verification }), complete: false };
 }
 
 /**
@@ -58,6 +63,7 @@ export async function finishTraining(context: FinishContext): Promise<SavedModel
  * 2. Replaces them with the best checkpoint, if that has a higher validation score.
  * 3. If the recipe has other candidates, such as the pretrained or whitened model, keeps the best of them all.
  * 4. Reports that model's scores on the held-out (`unseen`) classes, beside a raw-pixel baseline.
+ * 5. Returns its accuracies on the verification sets.
  *
  * @throws ValidationStopped
  */
@@ -66,7 +72,7 @@ async function finishComplete(context: FinishContext, best: Best | null): Promis
   const interruptible = { ...context, isStopped: () => link.stopRequested };
   const hasCandidates = recipe.model.whitening === true || recipe.validation.keepPretrained === true;
   const path = (await keepFirstModel(context)) ?? (await writeModel(context));
-  if (validationImages(context) === null) return { path, step: trainer.step };
+  if (validationImages(context) === null) return { path, step: trainer.step, ...(await verifyModel(context)) };
   if (best !== null && !(await holdsBest(context, best))) {
     const last = best.step === trainer.step ? null : await evaluateStep(interruptible, validationImages(context));
     const isBestKept = last === null || best.score > scoreOf(context, last);
@@ -80,7 +86,28 @@ async function finishComplete(context: FinishContext, best: Best | null): Promis
     ? await chooseModel(interruptible, context.progress)
     : { step: trainer.step, candidates: [], chosen: await evaluateStep(interruptible, data.test) };
   const evaluation = await reportChoice(context, choice);
-  return { path, step: choice.step, ...(evaluation && { evaluation }) };
+  const verified = await verifyModel(context, hasCandidates ? choice : undefined);
+  return { path, step: choice.step, ...(evaluation && { evaluation }), ...verified };
+}
+
+/**
+ * Returns the accuracies of the saved model, which the trainer holds. It is scored again unless the training loop has
+ * scored the same weights. `choice` is set if the model was chosen from several candidates.
+ */
+async function verifyModel(
+  { trainer, group, verification }: FinishContext,
+  choice?: Choice,
+): Promise<Pick<SavedModel, 'verification'>> {
+  if (!verification.hasSets) return {};
+  if (choice !== undefined) {
+    // The trainer cannot embed at another input size.
+    if (await broadcastFlag(group, 'input size', choice.winner?.backbone === NATIVE_SIZE_KEY)) return {};
+    // Only rank 0 has the winner's projection.
+    await copyState(trainer, group, 0);
+  }
+  const isKnown = choice === undefined && verification.scored.has(trainer.step);
+  const accuracies = isKnown ? verification.scored.get(trainer.step) : await verification.score();
+  return accuracies == null ? {} : { verification: accuracies };
 }
 
 /** Saves the best model that has been validated, or else the last weights. There is no time to evaluate or download. */

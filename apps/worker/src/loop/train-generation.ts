@@ -33,7 +33,7 @@ import { finishTraining } from './finish.ts';
 import { stepPhases } from './phases.ts';
 import { type LoopExit, train, type TrainingLoop } from './train.ts';
 import { periodicValidation, type Validation } from './validation.ts';
-import { withVerification } from './verification.ts';
+import { type Verifier, verifier, withVerification } from './verification.ts';
 
 /** `welcome` has the run's settings from the coordinator, which `link` connects to. `saves` writes checkpoints. */
 export interface GenerationOptions {
@@ -81,7 +81,11 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
     // `onShare` receives the fraction that is done.
     await worker.data.cacheFeatures(trainer.stem, { position, signal, onShare: evaluation.onProgress, isStopped });
   }
-  const validation = createValidation(options, evaluation, reporting);
+  const verification = verifier(worker.verificationSets, {
+    ...evaluation,
+    isStopped: () => options.link.stopRequested,
+  });
+  const validation = createValidation(options, evaluation, reporting, verification);
 
   const ending = await runLoop(options, reporting, { validation, checkpoints });
   // `drained` means that the ranks stopped after a step, to form the next generation.
@@ -98,6 +102,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   } = await finishTraining({
     ...evaluation,
     progress: rankState.progress,
+    verification,
     complete: ending === 'complete',
     // Once the best model's weights replace the last ones, this rank has no state to continue training from.
     onRestore: () => (rankState.hasState = false),
@@ -219,9 +224,10 @@ function createCheckpoints(options: GenerationOptions): Checkpoints {
 
 /** Periodically scores the validation split (or else the test split), and verification sets such as LFW. */
 function createValidation(
-  { worker, rankState: { progress }, link }: GenerationOptions,
+  { rankState: { progress }, link }: GenerationOptions,
   context: EvaluationContext,
   reporting: StepReporting,
+  verification: Verifier,
 ): Validation {
   const evaluation = { ...context, isStopped: () => link.stopRequested };
   const { trainer, data, recipe, group, memory: evaluationCache } = evaluation;
@@ -249,7 +255,7 @@ function createValidation(
     promisingScore: progress.firstModel?.promisingScore,
     evaluate: async () => reporting.onValidated(trainer.step, await validate()),
   });
-  return withVerification(heldOutValidation, worker.verificationSets, evaluation, progress);
+  return withVerification(heldOutValidation, verification, evaluation, progress);
 }
 
 /** Shows nearest neighbors of test images on the dashboard. They are optional, so a failure only warns. */

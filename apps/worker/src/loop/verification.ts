@@ -8,15 +8,40 @@ import { isMultiple, unlessStopped, type Validation, validationInterval } from '
 /** A 95% confidence interval spans about this many standard errors to each side. */
 const Z_95 = 1.96;
 
+type Accuracies = ControlBodies['evaluation'];
+
+/** Scores the verification sets, such as LFW, in one generation. Only rank 0 gets the accuracies. */
+export interface Verifier {
+  readonly hasSets: boolean;
+  /** Scores the trainer's weights. Every rank must call it. After a stop, it returns null on all ranks. */
+  score(): Promise<Accuracies | null>;
+  /** The results of `score` by step. All ranks have the same keys. */
+  readonly scored: ReadonlyMap<number, Accuracies | null>;
+}
+
+export function verifier(sets: readonly VerificationSet[], context: EvaluationContext): Verifier {
+  const scored = new Map<number, Accuracies | null>();
+  return {
+    hasSets: sets.length > 0,
+    async score() {
+      const { step } = context.trainer;
+      scored.delete(step);
+      // These scores decide nothing, so a stop drops them. Postponing them would count the validation twice.
+      await unlessStopped(verify(sets, context).then((accuracies) => void scored.set(step, accuracies)));
+      return scored.get(step) ?? null;
+    },
+    scored,
+  };
+}
+
 /** Makes a validation also score the verification sets: at its interval, or else after each epoch, and after the last step. */
 export function withVerification(
   validation: Validation,
-  sets: readonly VerificationSet[],
-  context: EvaluationContext,
+  verification: Verifier,
+  { trainer, data, recipe, link }: EvaluationContext,
   progress: Progress,
 ): Validation {
-  if (sets.length === 0) return validation;
-  const { trainer, data, recipe } = context;
+  if (!verification.hasSets) return validation;
   const { stepsPerEpoch } = data.sampler;
   const hasInterval = validationInterval(recipe.validation, stepsPerEpoch) > 0;
   const isEpochEnd = (step: number): boolean => isMultiple(scheduleStep(progress, step), stepsPerEpoch);
@@ -24,8 +49,8 @@ export function withVerification(
     isDue: (step) => (hasInterval ? validation.isDue(step) : isEpochEnd(step)) || step === data.totalSteps,
     async run() {
       if (validation.isDue(trainer.step)) await validation.run();
-      // These scores decide nothing, so a stop drops them. Postponing them would count the validation twice.
-      await unlessStopped(verify(sets, context));
+      const accuracies = await verification.score();
+      if (accuracies !== null) link.send('evaluation', accuracies);
     },
     isBestAt: (step) => validation.isBestAt(step),
     get hasStalled() {
@@ -34,11 +59,11 @@ export function withVerification(
   };
 }
 
-/** Embeds each set on all ranks, and sends the accuracies from rank 0. A set that cannot be scored does not end the run. */
-async function verify(sets: readonly VerificationSet[], context: EvaluationContext): Promise<void> {
-  const { trainer, group, link, log } = context;
+/** Embeds each set on all ranks, and scores it on rank 0. A set that cannot be scored does not end the run. */
+async function verify(sets: readonly VerificationSet[], context: EvaluationContext): Promise<Accuracies | null> {
+  const { trainer, group, log } = context;
   const { step } = trainer;
-  const scores: ControlBodies['evaluation']['scores'][number][] = [];
+  const scores: Accuracies['scores'][number][] = [];
   let numImages = 0;
   for (const set of sets) {
     const embedded = await embedOnAllRanks(context, set.items, (items, options) => set.embed(trainer, items, options));
@@ -52,7 +77,7 @@ async function verify(sets: readonly VerificationSet[], context: EvaluationConte
       log('warn', `${set.name} was not scored at step ${step}: ${error.message}`);
     }
   }
-  if (scores.length === 0) return;
+  if (scores.length === 0) return null;
   const conventions = ['embedding: of the image plus that of its mirror image'];
-  link.send('evaluation', { step, what: 'verification', scores, conventions, numImages, numClasses: 0 });
+  return { step, what: 'verification', scores, conventions, numImages, numClasses: 0 };
 }

@@ -29,6 +29,8 @@ export interface RunFacts {
   /** The margins of error (95%, over classes) of the four sets of metrics above, keyed by the name of their field. */
   readonly margins?:
     Readonly<Record<'scores' | 'pretrained' | 'rawPixels', Scores | null> & { trained?: Scores | null }> | undefined;
+  /** The saved model's accuracy on each verification set, such as LFW, with its margin of error. */
+  readonly verification?: { readonly scores: Scores; readonly margins: Scores } | undefined;
   /** The calibrated cosine similarity from which two images count as the same. */
   readonly threshold?: Threshold | null;
   /** Sentences that say how the metrics were computed. */

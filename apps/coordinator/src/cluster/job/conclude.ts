@@ -86,6 +86,7 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
     pretrained: observer.pretrained,
     trained: observer.trained,
     rawPixels: observer.rawPixels,
+    lastVerification: observer.observed.evaluations['verification'],
     threshold: outcome.finished.complete ? await storeMetadata(job, evaluation?.threshold?.json) : null,
     replicaDifferences: observer.replicaDifferences,
     stragglers: stragglers.seen,

@@ -53,6 +53,10 @@ export interface Report {
   readonly margins?:
     | Readonly<Record<'scores' | 'pretrained' | 'rawPixels', Report['scores']> & { trained?: Report['scores'] }>
     | undefined;
+  /** The saved model's accuracy on each set of `--validate-on`. The key is absent if that model was not scored. */
+  readonly verification?: VerificationScores;
+  /** Without `verification`, the last accuracies that the job has measured. They are not those of the saved model. */
+  readonly lastVerification?: VerificationScores;
   /** The similarity from which two images count as the same, with its error rates. Null without held-out pairs. */
   readonly threshold: Threshold | null;
   /** Notes of the form `name: value` on how the scores were computed. */
@@ -90,6 +94,14 @@ export interface Report {
   };
 }
 
+/** The accuracies of one step's weights on the verification sets, by the name of the set. */
+export interface VerificationScores {
+  readonly step: number;
+  readonly scores: Readonly<Record<string, number>>;
+  /** The half-widths of the 95% confidence intervals over the sets' folds. */
+  readonly margins: Readonly<Record<string, number>>;
+}
+
 /** The data that a finished run's report is built from. */
 export interface ReportInputs {
   readonly recipe: {
@@ -110,6 +122,8 @@ export interface ReportInputs {
   readonly pretrained?: ControlBodies['evaluation'] | null;
   readonly trained?: ControlBodies['evaluation'] | null;
   readonly rawPixels: ControlBodies['evaluation'] | null;
+  /** The latest scores on the verification sets. Those of the saved model are in `finished`. */
+  readonly lastVerification?: ControlBodies['evaluation'] | undefined;
   readonly threshold?: Threshold | null;
   readonly replicaDifferences: Report['replicaDifferences'];
   readonly stragglers: Report['stragglers'];
@@ -153,6 +167,7 @@ export function buildReport(inputs: ReportInputs): Report {
       ...(inputs.trained == null ? {} : { trained: scoresOf(inputs.trained, 'margin') }),
       rawPixels: scoresOf(rawPixels, 'margin'),
     },
+    ...verificationOf(inputs),
     threshold: inputs.threshold ?? null,
     conventions: testEvaluation?.conventions ?? [],
     replicaDifferences: inputs.replicaDifferences,
@@ -175,6 +190,21 @@ export function buildReport(inputs: ReportInputs): Report {
   };
 }
 
+function verificationOf({
+  finished,
+  lastVerification,
+}: ReportInputs): Pick<Report, 'verification' | 'lastVerification'> {
+  const evaluation = finished.model?.verification ?? lastVerification;
+  // A return to a checkpoint may have abandoned the step that was scored last.
+  if (evaluation === undefined || evaluation.step > finished.step) return {};
+  const scores = {
+    step: evaluation.step,
+    scores: scoresOf(evaluation) ?? {},
+    margins: scoresOf(evaluation, 'margin') ?? {},
+  };
+  return evaluation === lastVerification ? { lastVerification: scores } : { verification: scores };
+}
+
 /** Formats the summary that ends a run's log. @param page - The path of the HTML report, or null if there is none. */
 export function formatReport(report: Report, directory: string, style: Style, page: string | null = null): string {
   const { devices = [] } = report;
@@ -187,6 +217,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   if (devices.length > 0) lines.push(`Computed on ${describeDevices(devices)}`);
   lines.push(...candidateLines(report, style));
   lines.push(...scoreLines(report, style));
+  lines.push(...verificationLines(report, style));
   if (report.threshold !== null) lines.push('', ...thresholdLines(report.threshold));
   if (report.stragglers.length > 0) {
     lines.push('', style.bold('Stragglers that slowed all workers down'), ...report.stragglers.map(stragglerLine));
@@ -242,6 +273,16 @@ function scoreLines(report: Report, style: Style): string[] {
   }
   if (report.modelStep === 0) lines.push('Training did not pay, so the pretrained backbone was kept.');
   return lines;
+}
+
+function verificationLines({ verification, lastVerification }: Report, style: Style): string[] {
+  const shown = verification ?? lastVerification;
+  if (shown === undefined) return [];
+  const whose = shown === verification ? 'of this model' : `after step ${shown.step} (the saved model was not scored)`;
+  const rows = Object.entries(shown.scores).map(([name, value]) =>
+    row(`  ${name}`, [formatScore(value, shown.margins[name])]),
+  );
+  return ['', style.bold(`Verification accuracy ${whose}`), '', ...rows];
 }
 
 function nextCommandLines(report: Report, directory: string): string[] {

@@ -74,6 +74,7 @@ export function readRun(run: string): RunFacts {
     pretrained: report?.pretrained ?? null,
     trained: report?.trained ?? null,
     rawPixels: report?.rawPixels ?? null,
+    verification: report?.verification,
     threshold: thresholdOfModel(file('model.safetensors')) ?? report?.threshold ?? null,
     conventions: report?.conventions ?? [],
     work: workOf(report, curveHistory),

@@ -11,7 +11,7 @@ import { conventionItems } from './conventions.ts';
 import { effortSection } from './effort-section.ts';
 import { figureOf, pageOf } from './frame.ts';
 import { ENDINGS, figures, headline } from './headline.ts';
-import { scoresSection } from './scores-section.ts';
+import { accuracySection, scoresSection } from './scores-section.ts';
 import { sweepSection } from './sweep-section.ts';
 import { runTable, type TableRow } from './table.ts';
 
@@ -40,6 +40,7 @@ ${headline(allRuns)}
 <main>
 ${first !== undefined && runs.length === 1 ? figures(first) : sweepSection(allRuns, runs.length)}
 ${scoresSection(runs)}
+${accuracySection(runs)}
 ${thresholdSection(runs)}
 ${curveSection(curves)}
 ${verificationSection(runs)}

@@ -32,7 +32,7 @@ function comparisonColumns(runs: readonly RunFacts[], kind: 'trained' | 'pretrai
 }
 
 /** Shows the metrics on held-out images beside the pretrained model and raw pixels, and how they are computed. */
-export function scoresSection(runs: readonly RunFacts[]): Markup {
+export function scoresSection(runs: readonly RunFacts[]): Markup | null {
   const columns: readonly Column[] = [
     ...runs.map(({ name, scores, margins }) => ({
       name: runs.length === 1 ? 'this model' : name,
@@ -48,6 +48,7 @@ export function scoresSection(runs: readonly RunFacts[]): Markup {
   ];
   const keys = [...new Set(columns.flatMap(({ scores }) => Object.keys(scores ?? {})))];
   if (keys.length === 0) {
+    if (runs.some(({ verification }) => verification !== undefined)) return null;
     return markup`<section class="card"><h2>Results</h2><p class="aside">Nothing was evaluated: the run was stopped early, or it has no held-out images.</p></section>`;
   }
   const rows = keys.map((key) => ({
@@ -60,4 +61,15 @@ export function scoresSection(runs: readonly RunFacts[]): Markup {
       ? null
       : markup`<h3 class="aside">How the metrics are computed</h3><ul class="aside">${conventionItems(conventions)}</ul>`;
   return markup`<section class="card"><h2>Results on held-out images</h2>${runTable('Results', columns, rows)}${explanation}</section>`;
+}
+
+/** Shows the accuracy on each verification set that a run has scored. */
+export function accuracySection(runs: readonly RunFacts[]): Markup | null {
+  const names = [...new Set(runs.flatMap(({ verification }) => Object.keys(verification?.scores ?? {})))];
+  if (names.length === 0) return null;
+  const rows = names.map((name) => ({
+    name,
+    cells: runs.map(({ verification }) => score(verification?.scores[name], verification?.margins[name])),
+  }));
+  return markup`<section class="card"><h2>Accuracy on verification sets</h2>${runTable('Accuracy on verification sets', runs, rows)}</section>`;
 }
