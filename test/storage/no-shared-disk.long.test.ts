@@ -19,6 +19,7 @@ import {
   succeeded,
   trainsWith,
 } from '../e2e/support/runs.ts';
+import { shellIn, untilStatus } from '../e2e/support/status.ts';
 import { hasMountNamespaces, startNode } from './support/nodes.ts';
 
 const LOSSES = '[{ kind: class-circle, gamma: 16, margin: 0.25 }]';
@@ -91,10 +92,16 @@ describe.skipIf(!hasMountNamespaces)(`workers without the coordinator's disk${sk
     await verifyCheckpoint(join(checkpoints, 'step-000001'), 1);
   });
 
-  it('re-shard the head when no replacement comes, and the ledger proves the whole run', async () => {
+  it('re-shard the head when no replacement comes, grow again, and the ledger proves the whole run', async () => {
     using place = temporaryPlace();
     const recipe = place.recipe({ steps: ENDLESS, losses: LOSSES, more: 'head: { sharded: true }' });
-    const sizes = ['--workers=3', '--set=batch.global=12', '--set=data.sampler.K=3', '--worker-wait=1'];
+    const sizes = [
+      '--workers=3',
+      '--set=batch.global=12',
+      '--set=data.sampler.K=3',
+      '--worker-wait=1',
+      '--min-dwell=0',
+    ];
     await using first = serve(place, [`--recipe=${recipe}`, '--run-dir=runs/first', ...sizes]);
     const flags = await joinFlags(first);
     await using rankZero = startNode(place, flags);
@@ -108,11 +115,18 @@ describe.skipIf(!hasMountNamespaces)(`workers without the coordinator's disk${sk
     const { step: restored = 0 } = await first.logged({ event: 'generation committed', workers: 2 });
     expect(restored).toBeGreaterThanOrEqual(10);
     await first.logged({ event: 'step' });
+    await untilStatus(shellIn(place), 'runs/first', 'training', ({ missingWorkers }) => missingWorkers === 1);
+
+    await using _returned = startNode(place, flags);
+    const grown = await first.logged({ event: 'generation committed', workers: 3 });
+    const before = first.log.slice(0, first.log.indexOf(grown)).findLast(({ event }) => event === 'step');
+    expect(await first.logged({ event: 'step' })).toMatchObject({ step: Number(before?.step) + 1 });
+    await untilStatus(shellIn(place), 'runs/first', 'training', ({ missingWorkers }) => missingWorkers === 0);
     const steps = await stop(first);
 
     await run(place, ['launch', '--resume=runs/first', '--run-dir=runs/second', '--workers=1', `--steps=${steps + 1}`]);
     const audit = await auditOf(place, 'runs/second');
     expect(audit).toMatchObject({ isProven: true });
-    expect(audit.generations.map(({ workers }) => workers)).toEqual([3, 2, 1]);
+    expect(audit.generations.map(({ workers }) => workers)).toEqual([3, 2, 3, 1]);
   });
 });

@@ -15,6 +15,7 @@ export {
   type Outcome,
   type WorkerMessage,
 } from './cluster/membership/state.ts';
+export { withFixedSize } from './cluster/membership/sharded-head.ts';
 export { isQuarantined } from './cluster/membership/forming.ts';
 
 // Released programs use these names.

@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest';
+import { withFixedSize } from '../src/cluster/membership/sharded-head.ts';
+import { initialState, type MembershipEvent } from '../src/cluster/membership/state.ts';
+import { step } from '../src/cluster/membership/step.ts';
 import { type CoordinatorMetrics, coordinatorMetrics } from '../src/cluster/telemetry/metrics.ts';
-import { emptyProgress } from './support/scenario.ts';
+import { emptyProgress, settingsOf, untilTraining } from './support/scenario.ts';
 
 /** The series of a metric that are not 0, by one of their labels. */
 async function seriesOf({ registry }: CoordinatorMetrics, name: string, label: string): Promise<unknown[][]> {
@@ -57,4 +60,26 @@ it('has the latest accuracy of each verification set', async () => {
     ['lfw', 0.75],
     ['cfp_fp', 0.5],
   ]);
+});
+
+it('counts the workers of a sharded head as missing until it is re-sharded over them', async () => {
+  const metrics = coordinatorMetrics();
+  let state = initialState(withFixedSize(settingsOf(2), 2));
+  const feed = (...events: MembershipEvent[]): void => {
+    for (const event of events) {
+      const before = state;
+      state = step(before, event).state;
+      metrics.run.changed(before, state);
+    }
+  };
+  feed(
+    ...untilTraining(['a', 'b1'], 0, state),
+    { kind: 'disconnected', id: 'b1', nowMs: 1 },
+    { kind: 'tick', nowMs: 999 },
+  );
+  state = { ...state, settings: withFixedSize(state.settings, 1) };
+  feed(...untilTraining(['b2'], 1_000, state).slice(0, 2));
+  expect(state.members).toHaveLength(2);
+  expect(metrics.run.workers()).toEqual({ wanted: 2, missing: 1 });
+  expect(await seriesOf(metrics, 'circlet_host_workers_missing', 'host')).toEqual([['host-b', 1]]);
 });

@@ -38,9 +38,10 @@ const OVERVIEW = [
   stat(
     'Workers',
     'none',
-    'The workers that are connected, and the number that the run should have.',
+    'The workers that are connected, the number that the run should have, and how many of those it lacks.',
     [`circlet_workers_connected{${RUN}}`, 'connected'],
     [`circlet_workers_wanted{${RUN}}`, 'wanted'],
+    [`circlet_workers_missing{${RUN}}`, 'missing'],
   ),
   stat('Loss', 'none', 'The mean loss over the global batch of the last step.', [
     `circlet_loss{${RUN}} * on (run, instance) group_left (loss) circlet_run_info{${RUN}}`,

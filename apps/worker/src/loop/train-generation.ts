@@ -132,6 +132,7 @@ function runLoop(options: GenerationOptions, reporting: StepReporting, tasks: Pe
     trainer,
     data,
     progress: rankState.progress,
+    hasShardedHead: recipe.head.sharded,
     replicas,
     signal,
     onLoaded: reporting.onLoaded,

@@ -22,6 +22,8 @@ export interface TrainingLoop {
   readonly barrier: () => Promise<void>;
   readonly validation: Validation;
   readonly checkpoints: Checkpoints;
+  /** Whether the head is sharded. Its ranks can only be regrouped through a checkpoint, so they save before they leave. */
+  readonly hasShardedHead?: boolean;
   /** Its `settle` compares the ranks' copies of the weights, and repairs those that differ. */
   readonly replicas: ReplicaCheck;
   /** Compiles graphs for neighboring world sizes while the step runs. */
@@ -93,7 +95,9 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
       continue;
     }
     mismatchesInRow = 0;
-    lastFlags = agreed;
+    const savesToRegroup = agreed.regroup && loop.hasShardedHead === true;
+    // A skipped batch saves nothing, so a sharded head regroups after the next step.
+    lastFlags = savesToRegroup ? { ...agreed, regroup: pending.finite } : agreed;
     progress.position++;
     if (!pending.finite) {
       trainer.discard(pending);
@@ -107,8 +111,8 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
     }
     progress.skippedInRow = 0;
     await phases.run('apply', step, () => trainer.apply(pending));
-    wantsSave = agreed.save;
-    if (wantsSave) loop.onCheckpointAgreed();
+    wantsSave = agreed.save || savesToRegroup;
+    if (agreed.save) loop.onCheckpointAgreed();
     loop.onStep({ step, batch: batchIndex, pending, seconds: phases.take() });
   }
 }

@@ -1,4 +1,10 @@
-import { type MembershipSettings, type Outcome, readLedger, replay } from '@circlet/coordinator/simulation';
+import {
+  type MembershipSettings,
+  type Outcome,
+  readLedger,
+  replay,
+  withFixedSize,
+} from '@circlet/coordinator/simulation';
 import type { ControlBodies } from '@circlet/protocol';
 import { parseRecipe, type Recipe } from '@circlet/recipe';
 import { randomOf } from '../random.ts';
@@ -33,6 +39,8 @@ export interface Cluster {
   join(soundness: Soundness): void;
   /** Gives the next `times` workers in this worker's slot a defect. */
   spoil(worker: SimulatedWorker, soundness: Soundness, times: number): void;
+  /** Kills a worker, and keeps its host from starting another one for this long. */
+  powerOff(worker: SimulatedWorker, forMs: number): void;
   /** Records that a fault has hit a worker. */
   disturbed(): void;
   /** Adds a listener that receives the kind of every control message. */
@@ -44,6 +52,8 @@ export interface ClusterTally {
   steps: number;
   generations: number;
   checkpoints: number;
+  /** The number of times that a sharded head has grown. */
+  growths: number;
   readonly outcomes: Record<string, number>;
 }
 
@@ -77,9 +87,10 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
   const recipe = { ...base, maxSteps: settings.totalSteps };
   const isFinite = (batch: number): boolean =>
     settings.notFiniteOneIn === 0 || randomOf(seed, 'batch', batch).below(settings.notFiniteOneIn) > 0;
-  const tally: ClusterTally = { runs: 0, steps: 0, generations: 0, checkpoints: 0, outcomes: {} };
+  const tally: ClusterTally = { runs: 0, steps: 0, generations: 0, checkpoints: 0, growths: 0, outcomes: {} };
   const messageListeners: ((kind: string) => void)[] = [];
   const spoilt = new Map<number, { soundness: Soundness; times: number }>();
+  const unpoweredSlots = new Set<number>();
   let workers: SimulatedWorker[] = [];
   let coordinator: SimulatedCoordinator;
   let rings = new Map<number, Ring>();
@@ -101,7 +112,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     network,
     state: () => coordinator.state,
     workers: () => workers,
-    stepMs: settings.computeMs,
+    settings,
     fail,
   });
   /** The ledger numbers a job's runs from 1, and counts only those that formed a process group. */
@@ -115,6 +126,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
       get run() {
         return ledgerRun;
       },
+      isSharded: settings.isSharded === true,
       totalSteps: settings.totalSteps,
       stepsPerEpoch: STEPS_PER_EPOCH,
       checkpointEvery: settings.checkpointEvery,
@@ -165,6 +177,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     });
   }
   function startSlot(slot: number): void {
+    if (unpoweredSlots.has(slot)) return;
     const former = workers.findLast((worker) => worker.slot === slot)?.process;
     const next = spoilt.get(slot);
     if (next !== undefined && --next.times <= 0) spoilt.delete(slot);
@@ -181,6 +194,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     const own = run;
     rings = new Map();
     spoilt.clear();
+    unpoweredSlots.clear();
     const { isLaunched, numWorkers, minWorkers, maxWorkers, dwellMs, waitMs } = settings;
     const membership: MembershipSettings = {
       ...{ numWorkers, minWorkers, maxWorkers, dwellMs, waitMs, hasFixedSize: false, restartsWorkers: isLaunched },
@@ -198,13 +212,14 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     invariants.begins(found?.replica ?? history.fresh);
     coordinator = startCoordinator({
       ...{ clock, network, random, recipe, ledger, plant },
-      settings: membership,
+      settings: settings.isSharded === true ? withFixedSize(membership, numWorkers) : membership,
       restart: startSlot,
       observe: {
         decided(event, before, after, numEffects) {
           if (own.isOver) return;
           invariants.decided(event, before, after, numEffects);
           if (after.generation > before.generation) tally.generations++;
+          if (after.settings.numWorkers > before.settings.numWorkers) tally.growths++;
           if (event.kind === 'tick') liveness.tick();
         },
         sent(who, id, kind, body) {
@@ -277,6 +292,17 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     },
     join: (soundness) => start(-1, soundness),
     spoil: ({ slot }, soundness, times) => void spoilt.set(slot, { soundness, times }),
+    powerOff({ slot, process }, forMs) {
+      const own = run;
+      unpoweredSlots.add(slot);
+      process.end('has lost its power', true);
+      clock.after(forMs, () => {
+        if (own.isOver) return;
+        unpoweredSlots.delete(slot);
+        if (slot < 0) start(slot, 'sound');
+        else startSlot(slot);
+      });
+    },
     disturbed: () => liveness.disturbed(),
     onMessage: (listener) => void messageListeners.push(listener),
   };

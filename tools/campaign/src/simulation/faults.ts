@@ -55,6 +55,12 @@ function apply(cluster: Cluster, fault: Fault, tell: (text: () => string) => voi
     case 'kill all':
       living.forEach((worker) => worker.process.end('was killed by SIGKILL', true));
       return true;
+    case 'power loss': {
+      // A host has one or two workers.
+      const first = living.indexOf(one);
+      for (const worker of living.slice(first, first + 1 + (fault.other % 2))) cluster.powerOff(worker, forMs);
+      return true;
+    }
     case 'stop':
       process.stop();
       clock.after(forMs, () => process.go());

@@ -45,6 +45,8 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
    */
   let hasGoneBack = false;
   const committed = new Set<number>();
+  /** The step at which a sharded head was re-sharded over more workers, until they train. */
+  let grownAtStep: number | null = null;
 
   const memberOf = (worker: SimulatedWorker) => state().members.find(({ id }) => id === worker.connection);
   const workersOf = (after: MembershipState): SimulatedWorker[] => {
@@ -58,6 +60,10 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
     const [first] = members;
     if (first === undefined) return;
     const { held } = first.trainer;
+    if (grownAtStep !== null && held.step !== grownAtStep) {
+      fail('no step lost', `the head has grown at step ${grownAtStep}, and begins with ${describe(held)}`);
+    }
+    grownAtStep = null;
     for (const { trainer, position, process } of members) {
       if (trainer.held !== held || position !== first.position) {
         fail(
@@ -81,6 +87,18 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
     }
     base = held;
     hasGoneBack = false;
+  };
+
+  /** Without a checkpoint, a sharded head can only go on with the same workers at the same ranks. */
+  const keepsShards = (before: MembershipState, { prepared, generation }: MembershipState): void => {
+    const pidsOf = (record: MembershipState['prepared']): string | undefined =>
+      record?.members.map(({ pid }) => pid).join();
+    if ((prepared?.source ?? -1) >= 0 && pidsOf(prepared) !== pidsOf(before.prepared)) {
+      fail(
+        'whole head',
+        `generation ${generation} moves shards from ${pidsOf(before.prepared)} to ${pidsOf(prepared)}`,
+      );
+    }
   };
 
   const countsUp = (before: MembershipState, after: MembershipState): void => {
@@ -118,6 +136,7 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
     begins(from) {
       base = from;
       committed.clear();
+      grownAtStep = null;
     },
     prepared: ({ source }) => (hasGoneBack ||= source < 0),
     decided(event, before, after, numEffects) {
@@ -128,6 +147,8 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
         const ranks = after.members.filter(isInGeneration).map(({ rank }) => rank);
         if (new Set(ranks).size !== ranks.length) fail('one place for each', `ranks ${ranks.join()}`);
       }
+      if (after.settings.numWorkers > before.settings.numWorkers) grownAtStep = before.step;
+      if (after.settings.hasFixedSize && after.prepared !== before.prepared) keepsShards(before, after);
       if (hasCommitted(before, after)) onCommit(after);
     },
     applied(worker, replica, before) {

@@ -1,9 +1,10 @@
-import { isQuarantined, type MembershipState } from '@circlet/coordinator/simulation';
+import { isInGeneration, isQuarantined, type MembershipState } from '@circlet/coordinator/simulation';
 import type { Clock } from './clock.ts';
 import type { Network } from './network.ts';
+import type { ClusterSettings } from './schedule.ts';
 import type { SimulatedWorker } from './worker.ts';
 
-/** Checks that training makes progress whenever enough healthy workers exist. */
+/** Checks that training makes progress whenever enough healthy workers exist, and that all of them come to train. */
 export interface Liveness {
   /** Runs the check. It is called at every tick. */
   tick(): void;
@@ -21,22 +22,31 @@ const SETTLED_MS = 40_000;
 const CALM_MS = 60_000;
 /** Each fault may add this delay, for a heartbeat timeout, a group that fails to form and a state transfer. */
 const EACH_MS = 30_000;
+/** Apart from the pause after a setback, a healthy worker waits at most this long until it trains. */
+const GROWTH_MS = 120_000;
 
 export function watchLiveness(dependencies: {
   readonly clock: Clock;
   readonly network: Network;
   readonly state: () => MembershipState;
   readonly workers: () => readonly SimulatedWorker[];
-  readonly stepMs: number;
+  readonly settings: ClusterSettings;
   readonly fail: (invariant: string, text: string) => void;
 }): Liveness {
-  const { clock, network, state, workers, stepMs, fail } = dependencies;
+  const { clock, network, state, workers, settings: cluster, fail } = dependencies;
+  const { computeMs: stepMs } = cluster;
+  /** Since when a healthy worker that the run wants has been idle, without a fault in between. */
+  let idleSinceMs: number | null = null;
   let enoughSinceMs: number | null = null;
   let progressMs = 0;
   let numDisturbed = 0;
   const disturbedMs = new Map<string, number>();
-  network.onChange(() => {
+  const disturbed = (): void => {
     numDisturbed++;
+    idleSinceMs = null;
+  };
+  network.onChange(() => {
+    disturbed();
     for (const { process } of workers()) {
       if (network.isTouched(process.place)) disturbedMs.set(process.place, clock.nowMs);
     }
@@ -51,12 +61,26 @@ export function watchLiveness(dependencies: {
     const member = now.members.find(({ id }) => id === connection);
     return member === undefined || !isQuarantined(now, member, clock.nowMs);
   };
+  const checkIdleWorkers = (now: MembershipState, numWell: number): void => {
+    const [numTraining, numWanted] = [now.members.filter(isInGeneration).length, Math.min(numWell, cluster.numWorkers)];
+    idleSinceMs =
+      now.hasTrained && now.phase !== 'ended' && numTraining < numWanted ? (idleSinceMs ?? clock.nowMs) : null;
+    const allowedMs = GROWTH_MS + cluster.waitMs * 2 ** (now.growth?.setbacks ?? 0);
+    if (idleSinceMs !== null && clock.nowMs - idleSinceMs > allowedMs) {
+      fail(
+        'every worker trains',
+        `${numTraining} of ${numWanted} healthy workers have trained for ${allowedMs / 1000} s`,
+      );
+    }
+  };
   return {
     tick() {
       const now = state();
       const { settings, hasTrained, phase } = now;
-      const required = hasTrained ? settings.minWorkers : settings.numWorkers;
-      if (phase === 'ended' || workers().filter((worker) => isWell(worker, now)).length < required) {
+      const required = hasTrained ? cluster.minWorkers : settings.numWorkers;
+      const numWell = workers().filter((worker) => isWell(worker, now)).length;
+      checkIdleWorkers(now, numWell);
+      if (phase === 'ended' || numWell < required) {
         enoughSinceMs = null;
         return;
       }
@@ -65,7 +89,9 @@ export function watchLiveness(dependencies: {
         numDisturbed = 0;
       }
       const sinceMs = Math.max(enoughSinceMs, progressMs);
-      const allowedMs = CALM_MS + 10 * stepMs + numDisturbed * (EACH_MS + 4 * stepMs);
+      // A sharded head waits for a restart and then for any replacement, before it shrinks.
+      const waitMs = settings.hasFixedSize ? 2 * settings.waitMs : 0;
+      const allowedMs = CALM_MS + waitMs + 10 * stepMs + numDisturbed * (EACH_MS + 4 * stepMs);
       if (clock.nowMs - sinceMs > allowedMs) {
         fail(
           'progress',
@@ -77,7 +103,7 @@ export function watchLiveness(dependencies: {
       progressMs = clock.nowMs;
       numDisturbed = 0;
     },
-    disturbed: () => void numDisturbed++,
+    disturbed,
     hasHadEnoughFor: (ms) => enoughSinceMs !== null && clock.nowMs - enoughSinceMs >= ms,
   };
 }

@@ -13,6 +13,8 @@ export interface ClusterSettings {
    * Whether the coordinator starts and restarts the workers. Otherwise they are started by hand, each on its own host.
    */
   readonly isLaunched: boolean;
+  /** Whether the head is sharded, so that every rank has weights of its own. */
+  readonly isSharded?: boolean;
   readonly numWorkers: number;
   readonly minWorkers: number;
   readonly maxWorkers: number;
@@ -40,6 +42,7 @@ export const FAULT_KINDS = [
   'flap',
   'out of memory',
   'end the run',
+  'power loss',
 ] as const;
 
 export interface Fault {
@@ -50,7 +53,7 @@ export interface Fault {
   /** This number selects the victim among the workers that are alive then. */
   readonly who: number;
   readonly other: number;
-  /** The duration of a suspension or a partition. */
+  /** The duration of a suspension, a partition or a power loss. */
   readonly forMs: number;
   readonly isOneWay: boolean;
 }
@@ -107,12 +110,39 @@ export function drawSchedule(seed: number, size?: number): Schedule {
   return { seed, cluster, faults: faults.sort((a, b) => a.atMs - b.atMs) };
 }
 
+/** The faults of {@link drawOutages} begin within this time, and the run then goes on for much longer. */
+const OUTAGES_MS = 400_000;
+const OUTAGE_KINDS = ['power loss', 'power loss', 'power loss', 'kill', 'cut off', 'partition', 'fail'] as const;
+/** These are the moments at which a sharded head grows. */
+const GROWTH_MOMENTS = ['drain', 'settled', 'checkpointSaved', 'available', 'prepare', 'ready', 'commit'];
+
+/** Draws a long run in which hosts stay away for minutes, mostly with a sharded head. It has the time to grow again. */
+export function drawOutages(seed: number, size?: number): Schedule {
+  const random = randomOf(seed, 'outages', 0);
+  const numWorkers = size ?? 2 + random.below(4);
+  const cluster: ClusterSettings = {
+    ...drawSchedule(seed, numWorkers).cluster,
+    isSharded: random.isTrue(0.8),
+    minWorkers: 1,
+    waitMs: 20_000,
+    totalSteps: 400,
+    checkpointEvery: random.pick([5, 40, 1_000]),
+    computeMs: 3_000,
+  };
+  const faults = Array.from({ length: 1 + random.below(5) }, (_, index): Fault => {
+    const fault = drawFault(random, index === 0 ? ['power loss'] : OUTAGE_KINDS, cluster.buildMs + 5_000, OUTAGES_MS);
+    const when = index > 0 && random.isTrue(0.6) ? random.pick(GROWTH_MOMENTS) : '';
+    return { ...fault, when, forMs: fault.kind === 'power loss' ? 10_000 + random.below(150_000) : fault.forMs };
+  });
+  return { seed, cluster, faults: faults.sort((a, b) => a.atMs - b.atMs) };
+}
+
 /**
  * Picks a weighted subset of the fault kinds, because mixing all kinds in every schedule would let some hide the
  * effects of others.
  */
 function kindsOf(random: Random, isLaunched: boolean): readonly Fault['kind'][] {
-  const common = FAULT_KINDS.filter((kind) => kind !== 'kill all' && kind !== 'end the run');
+  const common = FAULT_KINDS.filter((kind) => kind !== 'kill all' && kind !== 'end the run' && kind !== 'power loss');
   const possible = common.filter((kind) => (isLaunched ? kind !== 'flap' : true));
   const favourites = Array.from({ length: 6 }, () => random.pick(possible));
   const rare = [

@@ -24,6 +24,7 @@ export interface SimulatedTraining {
   readonly saves: SimulatedSaves;
   readonly disk: Disk;
   readonly folder: string;
+  readonly isSharded: boolean;
   readonly totalSteps: number;
   readonly stepsPerEpoch: number;
   readonly checkpointEvery: number;
@@ -53,6 +54,7 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
     trainer,
     data: { totalSteps, batches: (batch: number) => Promise.resolve([batch]) } as never,
     progress,
+    hasShardedHead: training.isSharded,
     onLoaded: () => undefined,
     onStep({ step, batch }) {
       if (group.rank !== 0) return;
@@ -113,7 +115,7 @@ function checkpointsOf(training: SimulatedTraining): Parameters<typeof train>[0]
     isDue: (step) => step > 0 && step % checkpointEvery === 0,
     async save(occasion) {
       const isLast = occasion === 'complete' || occasion === 'stopped';
-      if (isLast) await written();
+      if (occasion !== 'due') await written();
       if ((await broadcastScalar(group, 'checkpoint', saves.writing === null ? 1 : 0)) === 0) return;
       const { position } = rankState.progress;
       const saved = { step: trainer.step, replica: trainer.held, progress: { position } };

@@ -49,6 +49,7 @@ export interface WorkerWorld {
 
 export interface WorkerFacts {
   readonly run: number;
+  readonly isSharded: boolean;
   readonly totalSteps: number;
   readonly stepsPerEpoch: number;
   readonly checkpointEvery: number;
@@ -253,6 +254,11 @@ export function startWorker(
           return { progress: encodeProgress({ ...own.progress, position }) };
         };
         const told = isLying ? { ...record, receivers: [] } : record;
+        // The real worker drops its shard, and lets its checkpoint finish before it restores the newest one.
+        if (facts.isSharded && record.source < 0) {
+          await saves.writing;
+          own.hasState = false;
+        }
         await syncRankState(own, trainer, formed, told, {
           settle: () => Promise.resolve(),
           restoreCheckpoint: goBack,
@@ -275,6 +281,7 @@ export function startWorker(
         return trainSimulated({
           ...{ process, trainer, group: group as Group, link, rankState: own, signal, saves, disk, readRequests },
           ...{ totalSteps, stepsPerEpoch, checkpointEvery, folder },
+          isSharded: facts.isSharded,
           writeMs: world.writeMs,
           onDiffer: (problem) => observe.problem('equal replicas', problem),
         });

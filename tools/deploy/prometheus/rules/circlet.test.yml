@@ -121,6 +121,25 @@ tests:
               action: Check those hosts and their logs. docs/troubleshooting.md says how the workers return under each launcher.
               runbook_url: https://example.com/docs/troubleshooting.md#workers-are-missing
 
+  # The host of a sharded run is back at once, but the head is only re-sharded over it after five minutes.
+  - interval: 1m
+    input_series:
+      - series: 'circlet_run_state_timestamp_seconds{run="shrunk", instance="c", state="training"}'
+        values: '0+60x10'
+      - series: 'circlet_workers_wanted{run="shrunk", instance="c"}'
+        values: '16x10'
+      - series: 'circlet_workers_connected{run="shrunk", instance="c"}'
+        values: '8 16x9'
+      - series: 'circlet_workers_missing{run="shrunk", instance="c"}'
+        values: '8x4 0x5'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 4m
+        exp_samples: [{ labels: '{alertname="CircletWorkersMissing"}', value: 1 }]
+      - expr: ALERTS
+        eval_time: 6m
+        exp_samples: []
+
   # These jobs die before and after training. The job without --run-dir on "l" only gets its name.
   - interval: 5s
     input_series:

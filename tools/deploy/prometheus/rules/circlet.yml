@@ -101,9 +101,10 @@ groups:
           summary: '{{ $labels.run }}: the launcher of --hosts is gone, so nothing restarts the job or its tasks'
           action: Wake or reconnect its machine. If the launcher has exited, stop the run and resume it.
           runbook_url: '{{ with $externalLabels.circlet_docs }}{{ . }}/troubleshooting.md#a-run-was-preempted{{ end }}'
+      # A run of an earlier release has no circlet_workers_missing.
       - alert: CircletWorkersMissing
         expr: |
-          circlet_workers_wanted - circlet_workers_connected > 0
+          (circlet_workers_missing or circlet_workers_wanted - circlet_workers_connected) > 0
             and on (run, instance) circlet_run_state_timestamp_seconds{state!~"stopping|complete|stopped|preempted|failed"}
         for: 2m
         labels: { severity: critical }

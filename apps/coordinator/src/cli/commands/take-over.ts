@@ -15,6 +15,7 @@ import { runJob } from '../../cluster/job/run-job.ts';
 import { assertNotRunningElsewhere } from '../../cluster/run-folder/run-lock.ts';
 import { setResumeCommand } from '../../cluster/output/resume-command.ts';
 import { DEFAULT_MAX_FAILURES } from '../../cluster/membership/quarantine.ts';
+import { fullSize } from '../../cluster/membership/sharded-head.ts';
 import { mlflowTarget } from '../../cluster/telemetry/mlflow/client.ts';
 import { reporterOf } from '../../operations/launch.ts';
 
@@ -111,7 +112,8 @@ function assertSameDevice({ state: { job, membership } }: Predecessor, flags: Ta
 function optionsOf({ state }: Predecessor, flags: TakeOverFlags): JobOptions {
   const { job, membership } = state;
   const { settings } = membership;
-  const { numWorkers, numShards, resumePath, circletVersion } = settings;
+  const { numShards, resumePath, circletVersion } = settings;
+  const numWorkers = fullSize(settings);
   const { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, hasFixedSize } = settings;
   const { maxFailures = DEFAULT_MAX_FAILURES } = settings;
   return {

@@ -11,6 +11,7 @@ import {
   thisProcess,
 } from '../run-folder/status-file.ts';
 import { isInContact } from '../status/run-facts.ts';
+import { awaitsGrowth } from '../telemetry/run-state.ts';
 import type { Job } from './job.ts';
 
 const DISK_INTERVAL_MS = 1_000;
@@ -135,8 +136,10 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
       if (on !== undefined) scores.set(on, { on, step: evaluation.step, values });
     }
     const numWorkers = new Map<string, number>();
-    for (const { join, isDisconnected, finished } of members) {
+    for (const member of members) {
+      const { join, isDisconnected, finished } = member;
       hostNames.add(join.host);
+      if (awaitsGrowth(membership.state, member)) continue;
       if (!isDisconnected || finished !== null) numWorkers.set(join.host, (numWorkers.get(join.host) ?? 0) + 1);
     }
     const rate = last === null || shape === null ? null : rateOf(last, shape, lastMs);
@@ -159,6 +162,7 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
       secondsLeft: rate?.remainingSeconds ?? null,
       scores: [...scores.values()],
       hosts: [...hostNames].sort().map((name) => ({ name, workers: numWorkers.get(name) ?? 0 })),
+      workers: metrics.run.workers(),
       dashboard: `${job.origin}/`,
       folder: directory.path,
       url: settings.runUrl ?? null,

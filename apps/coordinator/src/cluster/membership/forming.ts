@@ -7,6 +7,7 @@
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
 import { concludeIfFinished, fail, failureWith, onStop } from './ending.ts';
+import { resizeHead } from './growing.ts';
 import { quarantinedUntilMs, placeOf } from './quarantine.ts';
 import { assignRanks } from './sharded-head.ts';
 import { andThen, type Decision, isInGeneration, log, type MembershipState, type MemberState, send } from './state.ts';
@@ -21,6 +22,13 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   if (!isBetweenGenerations || state.members.some(isAwaited)) return { state, effects: [] };
   // If one worker has finished, all have done the last step, and the others were only delayed while exiting.
   if (state.members.some(({ finished }) => finished !== null)) return concludeIfFinished(state);
+  const resized = state.settings.hasFixedSize
+    ? resizeHead(state, candidatesOf(state, nowMs), nowMs)
+    : { state, effects: [] };
+  return resized === null ? { state, effects: [] } : andThen(resized, (next) => formFromCandidates(next, nowMs));
+}
+
+function formFromCandidates(state: MembershipState, nowMs: number): Decision {
   const chosen = candidatesOf(state, nowMs).slice(0, state.settings.maxWorkers);
   const leaving = state.members.filter(({ isLeaving, waitingReport }) => isLeaving && waitingReport !== null);
   const hasEnough = chosen.length >= numRequiredWorkers(state);
@@ -157,11 +165,13 @@ function startingPoint(
 }
 
 function formationReason(
-  { cause, hasTrained }: MembershipState,
+  { cause, hasTrained, settings, prepared: last }: MembershipState,
   { source, resumePath }: Pick<ControlBodies['prepare'], 'source' | 'resumePath'>,
 ): string {
+  const hasGrown = settings.hasFixedSize && settings.numWorkers > (last?.members.length ?? Infinity);
   const why = cause === '' ? 'all expected workers have joined' : cause;
-  if (!hasTrained || source >= 0) return why;
+  // A sharded head that grows restores the checkpoint of the step at which it was drained.
+  if (!hasTrained || source >= 0 || hasGrown) return why;
   const start = resumePath === '' ? 'the beginning' : 'the last checkpoint';
   return `${why}; weights were lost, so training restarts from ${start}`;
 }

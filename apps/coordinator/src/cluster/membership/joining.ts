@@ -5,7 +5,7 @@ import { onStop } from './ending.ts';
 import { candidatesOf, formIfPossible, release } from './forming.ts';
 import { placeOf } from './quarantine.ts';
 import { abandon, lose } from './losing.ts';
-import { assignRanks, withFixedSize } from './sharded-head.ts';
+import { assignRanks, fullSize, withFixedSize } from './sharded-head.ts';
 import {
   andThen,
   type Decision,
@@ -79,7 +79,7 @@ function admit(state: MembershipState, id: string, nowMs: number, join: ControlB
     state: { ...state, members, restarts },
     effects: [
       welcome(state, id, join),
-      log('worker joined', { host: join.host, pid: join.pid, joined: members.length, expected: settings.numWorkers }),
+      log('worker joined', { host: join.host, pid: join.pid, joined: members.length, expected: fullSize(settings) }),
     ],
   };
 }
@@ -113,7 +113,9 @@ function predictRank(
     // The class weights are sharded, so the members keep their ranks and the newcomer takes a free one.
     const newcomer = { rank: -1, join };
     const rank = assignRanks([...members, newcomer], numWorkers).indexOf(newcomer);
-    return { rank: rank < 0 ? numWorkers - 1 : rank, worldSize: numWorkers };
+    if (rank >= 0) return { rank, worldSize: numWorkers };
+    // Without a free rank, it is a spare or lets the run grow back.
+    return { rank: Math.min(members.length, fullSize(settings) - 1), worldSize: fullSize(settings) };
   }
   const worldSize = Math.min(maxWorkers, members.length + 1);
   return { rank: worldSize - 1, worldSize };

@@ -3,10 +3,11 @@ import { type Decision, log, type MembershipSettings, type MembershipState, type
 /**
  * Fixes the world size at `numWorkers` for a classifier head whose class weights are split over the ranks, as in
  * Partial FC. No rank can be spared then, and a worker that joins later waits as a replacement. The user's `minWorkers`
- * becomes `minReshardWorkers`, the fewest workers that the head may be split over when some have died.
+ * becomes `minReshardWorkers`, the fewest workers that the head may be split over when some have died. The first `numWorkers`
+ * becomes `maxReshardWorkers`.
  */
 export function withFixedSize(settings: MembershipSettings, numWorkers: number): MembershipSettings {
-  const { minWorkers, minReshardWorkers = minWorkers } = settings;
+  const { minWorkers, minReshardWorkers = minWorkers, maxReshardWorkers = numWorkers } = settings;
   return {
     ...settings,
     hasFixedSize: true,
@@ -14,7 +15,18 @@ export function withFixedSize(settings: MembershipSettings, numWorkers: number):
     minWorkers: numWorkers,
     maxWorkers: numWorkers,
     minReshardWorkers,
+    maxReshardWorkers,
   };
+}
+
+/** Returns the number of workers that the run began with, even while its head is sharded over fewer. */
+export function fullSize({ numWorkers, maxReshardWorkers = numWorkers }: MembershipSettings): number {
+  return maxReshardWorkers;
+}
+
+/** Tells whether the head is sharded over fewer workers than the run began with. */
+export function isShrunk(settings: MembershipSettings): boolean {
+  return settings.numWorkers < fullSize(settings);
 }
 
 /** Tells whether the head can be split over the remaining workers, once no replacement has come. */
@@ -24,8 +36,8 @@ export function canReshard({ settings, phase, stopping, members }: MembershipSta
   return hasFixedSize && phase === 'forming' && !isEnding && numRemaining >= minReshardWorkers;
 }
 
-/** Shrinks the run to the remaining workers. Their class ranges change, so all of them must restore a checkpoint. */
-export function reshard(state: MembershipState, numRemaining: number): Decision {
+/** Changes the number of workers. Their class ranges change, so all of them must restore a checkpoint. */
+export function reshard(state: MembershipState, numWorkers: number, reason: string): Decision {
   const { settings } = state;
   const members = state.members.map((member) => ({
     ...member,
@@ -33,10 +45,9 @@ export function reshard(state: MembershipState, numRemaining: number): Decision 
     // A waiting worker has reported whether it holds usable weights, which it now does not.
     waitingReport: member.waitingReport === null ? null : { ...member.waitingReport, hasState: false },
   }));
-  const reason = `no replacement came within ${Math.round(settings.waitMs / 1000)} s`;
   return {
-    state: { ...state, members, settings: withFixedSize(settings, numRemaining), tooFewSinceMs: null },
-    effects: [log('head resharded', { workers: numRemaining, before: settings.numWorkers, reason })],
+    state: { ...state, members, settings: withFixedSize(settings, numWorkers), tooFewSinceMs: null },
+    effects: [log('head resharded', { workers: numWorkers, before: settings.numWorkers, reason })],
   };
 }
 

@@ -99,12 +99,23 @@ export interface MembershipState {
   } | null;
   /** Since when there have been too few workers, counting those being restarted. It is null while there are enough. */
   readonly tooFewSinceMs: number | null;
+  /** The attempts to give a sharded head its workers back. It is absent until the first, and after a lasting success. */
+  readonly growth?: Growth | undefined;
   /** The run's outcome, and the reason that its workers are sent. */
   readonly ended: { readonly outcome: Outcome; readonly reason: string } | null;
   /** The hardware and settings that decide a result's bits. It is set in deterministic mode, by the first worker. */
   readonly arithmetic: Arithmetic | null;
   /** The hash of the images that the run trains on, and the copies of them that have been compared. */
   readonly data?: ControlBodies['prepare']['data'];
+}
+
+export interface Growth {
+  /** The number of attempts in a row that have failed, or whose workers were soon lost again. */
+  readonly setbacks: number;
+  /** What has become of the newest checkpoint since the generation was drained. */
+  readonly checkpoint?: { readonly step: number; readonly isSaved: boolean } | undefined;
+  /** After a growth: until when a lost worker is not waited for, and the number of workers before. */
+  readonly trial?: { readonly untilMs: number; readonly numWorkers: number } | undefined;
 }
 
 export interface Failure {
@@ -148,14 +159,16 @@ export interface MembershipSettings {
   readonly maxFailures?: number;
   /**
    * Whether the classifier's weights are sharded, so that each rank has rows that no other has. Workers then keep their
-   * ranks, and all restore the last checkpoint when one is lost. The world size changes only by re-sharding, when no
-   * replacement has come within `waitMs`.
+   * ranks, and all restore the last checkpoint when one is lost. The world size changes only by re-sharding: it falls
+   * when no replacement has come within `waitMs`, and rises again when workers return.
    */
   readonly hasFixedSize: boolean;
   /** Whether the workers shard the head if its classes make it large. */
   readonly isHeadOpen?: boolean;
   /** The fewest workers that a sharded head is re-sharded over. Absent: it is never re-sharded. */
   readonly minReshardWorkers?: number;
+  /** The number of workers that a sharded head began with, and grows back to. */
+  readonly maxReshardWorkers?: number;
   /** Whether the coordinator started the workers that have slots, and restarts them. */
   readonly restartsWorkers: boolean;
   readonly circletVersion: string;

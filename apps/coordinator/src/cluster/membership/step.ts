@@ -1,5 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { concludeIfFinished, onStop } from './ending.ts';
+import { withCheckpointOutcome } from './growing.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
 import { onDisconnected, onExited, onFailed, onSuspect } from './losing.ts';
 import { retryWithLessMemory, withFinalMemoryPlan } from './memory-plan.ts';
@@ -90,12 +91,18 @@ function onMessage(
       return onSettled(updated, member, message.body);
     case 'checkpointSaved':
       return {
-        state: { ...updated, lastCheckpoint: message.body.path },
+        state: {
+          ...withCheckpointOutcome(updated, { step: message.body.step, isSaved: true }),
+          lastCheckpoint: message.body.path,
+        },
         effects: [log('checkpoint saved', { step: message.body.step, path: message.body.path })],
       };
     case 'checkpointMissed': {
       const { step, hasFailed, reason } = message.body;
-      return { state: updated, effects: [log(`checkpoint ${hasFailed ? 'failed' : 'left out'}`, { step, reason })] };
+      return {
+        state: withCheckpointOutcome(updated, { step, isSaved: false }),
+        effects: [log(`checkpoint ${hasFailed ? 'failed' : 'left out'}`, { step, reason })],
+      };
     }
     // A lack of GPU memory or a failure of XLA in the first step is retried. Otherwise the retries return null.
     case 'failed':

@@ -6,8 +6,9 @@ import { workers } from './describe.ts';
 import { drainForNewcomers, keepSpares } from './draining.ts';
 import { fail, failureWith, onStop } from './ending.ts';
 import { candidatesOf, countWorkers, formIfPossible } from './forming.ts';
+import { shrinkAfterWait } from './growing.ts';
 import { lose } from './losing.ts';
-import { canReshard, reshard } from './sharded-head.ts';
+import { canReshard } from './sharded-head.ts';
 import {
   type Decision,
   isInGeneration,
@@ -85,7 +86,8 @@ function checkMinWorkers(state: MembershipState, nowMs: number): Decision {
     return { state: waiting, effects: tooFewSinceMs === null ? [log('waiting for workers', wait)] : [] };
   }
   // A run whose class weights are sharded over the ranks may continue by splitting them over fewer workers.
-  if (canReshard(state, numHere)) return andThen(reshard(state, numHere), (next) => formIfPossible(next, nowMs));
+  if (canReshard(state, numHere))
+    return andThen(shrinkAfterWait(state, numHere, nowMs), (next) => formIfPossible(next, nowMs));
   return giveUp(waiting, numHere, nowMs);
 }
 

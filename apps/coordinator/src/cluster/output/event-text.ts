@@ -45,11 +45,20 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
   'head sharded': ({ workers }) => ({
     text: `The head is large, so it is sharded over ${asText(workers)} workers.`,
   }),
-  'head resharded': ({ workers, reason }) => ({
-    kind: 'warning',
-    text: 'The head is re-sharded over the remaining workers, which resume from the last checkpoint.',
+  'head resharded': ({ workers, before, reason }) => ({
+    ...(Number(workers) > Number(before)
+      ? { kind: 'good', text: 'The head is re-sharded over more workers, and no step is lost.' }
+      : {
+          kind: 'warning',
+          text: 'The head is re-sharded over the remaining workers, which resume from the last checkpoint.',
+        }),
     reason:
       workers === undefined ? asText(reason) : `${asText(reason)}, and the number of workers is now ${asText(workers)}`,
+  }),
+  'growth postponed': ({ seconds, reason }) => ({
+    kind: 'warning',
+    text: `The run trains for at least ${asText(seconds)} s before it shards the head over more workers.`,
+    reason: asText(reason),
   }),
   'worker came back': ({ rank, host }) => ({
     kind: 'good',

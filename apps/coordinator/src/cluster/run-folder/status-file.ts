@@ -54,6 +54,8 @@ export interface JobStatus {
   readonly scores: readonly { on: string; step: number; values: Readonly<Record<string, number | null>> }[];
   /** The number of connected workers of each host that has had one. */
   readonly hosts: readonly { name: string; workers: number }[];
+  /** The number of workers that the run should have, and how many of them it lacks. Earlier releases did not write it. */
+  readonly workers?: { readonly wanted: number; readonly missing: number } | undefined;
   readonly dashboard: string | null;
   /** The run's folder on the coordinator's host, and its `s3://` URL if it has one. */
   readonly folder: string;
@@ -94,6 +96,7 @@ const JOB_STATUS = z.object({
   secondsLeft: FIGURE,
   scores: z.array(z.object({ on: z.string(), step: z.number(), values: z.record(z.string(), FIGURE) })),
   hosts: z.array(z.object({ name: z.string(), workers: z.number() })),
+  workers: z.object({ wanted: z.number(), missing: z.number() }).optional(),
   dashboard: z.string().nullable(),
   folder: z.string(),
   url: z.string().nullable(),

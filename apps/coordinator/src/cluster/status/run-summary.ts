@@ -40,6 +40,8 @@ export interface RunSummary extends Pick<JobStatus, 'step' | 'totalSteps' | 'los
   readonly detail: string;
   readonly imagesPerSecond: number | null;
   readonly secondsLeft: number | null;
+  /** The number of workers that a running job lacks. */
+  readonly missingWorkers: number | null;
   readonly checkpoint: { readonly step: number; readonly path: string; readonly ageSeconds: number | null } | null;
   readonly coordinator: { readonly host: string; readonly pid: number } | null;
   readonly launcher: { readonly host: string; readonly pid: number; readonly isConnected: boolean | null } | null;
@@ -92,6 +94,7 @@ export function summarize(view: RunView): RunSummary {
     secondsLeft: state === 'training' ? (status?.secondsLeft ?? null) : null,
     scores: status?.scores ?? [],
     hosts: status?.hosts ?? [],
+    missingWorkers: isActive && isLive(facts) ? (status?.workers?.missing ?? null) : null,
     checkpoint: checkpoint && { step: checkpoint.step, path: `${run}/${checkpoint.name}`, ageSeconds },
     coordinator: coordinator === undefined ? null : { host: coordinator.host, pid: coordinator.pid },
     launcher: launcher == null ? null : { host: launcher.host, pid: launcher.pid, isConnected: hasLauncher(view) },
@@ -123,16 +126,26 @@ function verdictOf(view: RunView): Verdict {
       `The run is locked by ${facts.lock.holder}, which has written no status. That job is starting, or an earlier release of Circlet runs it.`,
     ];
   }
-  if (facts?.status != null && isLive(facts)) {
-    const [state, detail] = LIVE_PHASES[facts.status.phase] ?? ['training', ''];
-    return [state, hasLauncher(view) === false ? `${detail} ${restartOutlook(view)}` : detail];
-  }
+  if (facts?.status != null && isLive(facts)) return verdictOfLiveJob(view, facts.status);
   if (launcher !== undefined && launcher.job !== facts?.status?.job) return verdictOfLauncher(launcher);
   if (facts?.status != null) return verdictOfEndedJob(view, facts, facts.status);
   const unknown = 'The run has no readable status.json, so its speed, scores and hosts are unknown.';
   const end = facts?.recordedEnd ?? null;
   if (end === null) return ['silent', `No job is running, and the last one has not recorded its end. ${unknown}`];
   return [end.phase === 'complete' ? 'finished' : end.phase, `${sentence(end.reason)} ${unknown}`];
+}
+
+function verdictOfLiveJob(view: RunView, { phase, step, workers }: JobStatus): Verdict {
+  const unknown = `The job reports the state '${phase}', which this release of Circlet does not know.`;
+  const [state, detail] = LIVE_PHASES[phase] ?? ['waiting', unknown];
+  const { wanted = 0, missing = 0 } = workers ?? {};
+  const isShort = missing > 0 && step !== null && phase !== 'stopping' && phase !== 'finishing';
+  const sentences = [
+    detail,
+    isShort ? `${missing} of the run’s ${wanted} workers ${missing === 1 ? 'is' : 'are'} missing.` : '',
+    hasLauncher(view) === false ? restartOutlook(view) : '',
+  ];
+  return [state, sentences.filter((text) => text !== '').join(' ')];
 }
 
 /** Describes a job of which the run's folder says nothing, because it has not opened that folder or has left none. */

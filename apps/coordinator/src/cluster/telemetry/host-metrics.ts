@@ -1,5 +1,6 @@
 import { Gauge, type Registry } from 'prom-client';
 import { type MembershipState, removedMembers } from '../membership/state.ts';
+import { awaitsGrowth } from './run-state.ts';
 
 /** Registers the metrics by which an alert names the hosts of lost workers, and returns the function that updates them. */
 export function hostMetrics(registry: Registry): (before: MembershipState, after: MembershipState) => void {
@@ -7,7 +8,7 @@ export function hostMetrics(registry: Registry): (before: MembershipState, after
   /** The number of workers that each host should have, for the hosts that have lost one. */
   const numWanted = new Map<string, number>();
   const numOn = (host: string, state: MembershipState | null): number =>
-    state?.members.filter(({ join }) => join.host === host).length ?? 0;
+    state?.members.filter((member) => member.join.host === host && !awaitsGrowth(state, member)).length ?? 0;
   const lostAt = new Gauge({
     name: 'circlet_host_worker_lost_timestamp_seconds',
     help: 'Unix time at which a host last lost a worker that had trained. Other hosts have no series.',

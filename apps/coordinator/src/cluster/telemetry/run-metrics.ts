@@ -1,9 +1,10 @@
 import type { Recipe } from '@circlet/recipe';
 import { hostname } from 'node:os';
 import { Gauge, type Registry } from 'prom-client';
+import { isShrunk } from '../membership/sharded-head.ts';
 import { type MembershipState, type MemberState, removedMembers } from '../membership/state.ts';
 import { hostMetrics } from './host-metrics.ts';
-import { nextNumWanted, numConnected, numRequired, type RunState, runStateOf } from './run-state.ts';
+import { minWanted, nextNumWanted, numConnected, numRequired, type RunState, runStateOf } from './run-state.ts';
 
 /** The Prometheus metrics that say which run this is, and whether it is well. */
 export interface RunMetrics {
@@ -18,6 +19,8 @@ export interface RunMetrics {
   expectBack(memberId: string): void;
   hasLauncher(isConnected: boolean): void;
   state(): RunState;
+  /** Returns how many workers the run should have, and how many of them it lacks. */
+  workers(): { readonly wanted: number; readonly missing: number };
 }
 
 export function runMetrics(registry: Registry, isHung: () => boolean): RunMetrics {
@@ -30,6 +33,12 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
   const currentState = (): RunState | null => {
     const state = overridden ?? (latest === null ? null : runStateOf(latest, isHung()));
     return state === 'stopped' ? stoppedState() : state;
+  };
+  const workers: RunMetrics['workers'] = () => {
+    if (latest === null) return { wanted: 0, missing: 0 };
+    const wanted = Math.max(numWanted, minWanted(latest));
+    const usable = Math.min(numConnected(latest), isShrunk(latest.settings) ? latest.settings.numWorkers : Infinity);
+    return { wanted, missing: Math.max(0, wanted - usable) };
   };
   const info = new Gauge({
     name: 'circlet_run_info',
@@ -55,7 +64,15 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
     help: 'Number of workers that the run should have. It follows planned resizes, but does not fall when a worker is lost.',
     registers,
     collect() {
-      this.set(latest === null ? 0 : Math.max(numWanted, numRequired(latest)));
+      this.set(workers().wanted);
+    },
+  });
+  new Gauge({
+    name: 'circlet_workers_missing',
+    help: 'Number of wanted workers that are not connected, or that wait for a sharded head to be re-sharded over them.',
+    registers,
+    collect() {
+      this.set(workers().missing);
     },
   });
   new Gauge({
@@ -99,6 +116,7 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
     expectBack: (id) => void expectedBack.add(id),
     hasLauncher: (isConnected) => launcherConnected.set(Number(isConnected)),
     state: () => currentState() ?? 'starting',
+    workers,
     override: (state) => void (overridden = state),
   };
 }

@@ -1,4 +1,11 @@
-import { isInGeneration, isTraining, type MembershipState, removedMembers } from '../membership/state.ts';
+import { fullSize, isShrunk } from '../membership/sharded-head.ts';
+import {
+  isInGeneration,
+  isTraining,
+  type MembershipState,
+  type MemberState,
+  removedMembers,
+} from '../membership/state.ts';
 import { isEvaluating } from '../membership/timeouts.ts';
 
 /** What a run is doing, as Prometheus is told. The last five states are final. A `preempted` job on `--hosts` waits to be restarted, and a `resumed` one continues on another node. */
@@ -35,6 +42,16 @@ export function numConnected({ members }: MembershipState): number {
   return members.filter(({ isDisconnected, finished }) => !isDisconnected || finished !== null).length;
 }
 
+/** Returns the number of workers that a sharded head should have, and that any other run cannot train without. */
+export function minWanted(state: MembershipState): number {
+  return state.settings.hasFixedSize ? fullSize(state.settings) : numRequired(state);
+}
+
+/** Tells whether a worker has joined a run with too few shards, and so is still missing until the run has grown. */
+export function awaitsGrowth({ settings }: MembershipState, { rank }: MemberState): boolean {
+  return rank < 0 && isShrunk(settings);
+}
+
 /** Returns the number of workers without which the run cannot train. */
 export function numRequired({ hasTrained, settings }: MembershipState): number {
   return hasTrained ? settings.minWorkers : settings.numWorkers;
@@ -42,7 +59,7 @@ export function numRequired({ hasTrained, settings }: MembershipState): number {
 
 /**
  * Returns how many workers the run should have after a change. The number rises when more workers train, and falls when
- * one is asked to leave or a sharded head is split over fewer. A lost worker does not change it.
+ * one is asked to leave. A lost worker does not change it.
  */
 export function nextNumWanted(numWanted: number, before: MembershipState, after: MembershipState): number {
   const numLeft = removedMembers(before, after).filter(({ isLeaving, hasTrained }) => isLeaving && hasTrained).length;
