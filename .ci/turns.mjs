@@ -15,16 +15,15 @@ import { dirname, join } from 'node:path';
 /** Each group takes up to ten minutes on two cores. `tests` and the `code` that they cover are Git's patterns for paths. */
 const GROUPS = {
   schedulers: {
-    tests: ['test/cluster/slurm.*', 'test/cluster/node-faults.*', 'test/cluster/train.*', 'test/cluster/kubernetes.*'],
-    code: [
-      'apps/coordinator/src/cluster/launchers',
-      'tools/deploy/slurm',
-      'tools/deploy/kubernetes',
-      'tools/nx-plugin/*.js',
-    ],
+    tests: ['test/cluster/slurm.*', 'test/cluster/node-faults.*', 'test/cluster/train.*'],
+    code: ['apps/coordinator/src/cluster/launchers', 'tools/deploy/slurm', 'tools/nx-plugin/*.js'],
+  },
+  kubernetes: {
+    tests: ['test/cluster/kubernetes.*'],
+    code: ['apps/coordinator/src/cluster/launchers', 'tools/deploy/kubernetes', 'tools/deploy/prometheus'],
   },
   night: {
-    tests: ['test/cluster/night.*', 'test/e2e/status.*'],
+    tests: ['test/cluster/night.*', 'test/e2e/status.*', 'test/e2e/hosts.*'],
     code: [
       'apps/coordinator/src/cluster/launchers/ssh',
       'apps/coordinator/src/cluster/status',

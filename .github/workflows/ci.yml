@@ -24,6 +24,7 @@ jobs:
           - tests
           # The other parts are the groups of .ci/turns.mjs.
           - schedulers
+          - kubernetes
           - night
           - endurance
           - resumes

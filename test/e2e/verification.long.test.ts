@@ -5,6 +5,7 @@ import { expect, it } from 'vitest';
 import { naming } from '../../vitest.matchers.ts';
 import { writeImageFolder } from './support/images.ts';
 import { temporaryPlace } from './support/place.ts';
+import { circlet } from './support/program.ts';
 import { lastJson, launch, reportOf, run, succeeded } from './support/runs.ts';
 
 function writePairs(folder: string): void {
@@ -44,6 +45,8 @@ it('trains on two data sets, and scores verification sets as evaluate does, even
   expect(scored.at(-1)?.['scores']).toEqual({ faces: expect.closeTo(accuracy, 6) as number });
   expect(reportOf(program)?.['verification']).toMatchObject({ step: 5, scores: scored.at(-1)?.['scores'] });
   expect(readFileSync(join(place.path, 'run/report/index.html'), 'utf8')).toContain('Accuracy on verification sets');
+  // The run has no held-out images to plot, which is no error.
+  expect(await circlet(['report', 'run'], { cwd: place.path }).ended).toMatchObject({ code: 0, stderr: '' });
   const history = JSON.parse(readFileSync(join(place.path, 'run/history.json'), 'utf8')) as unknown;
   expect(history).toMatchObject({
     verifications: [2, 4, 5].map((step) => ({ step, accuracies: [{ name: 'faces' }] })),

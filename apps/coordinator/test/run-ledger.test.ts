@@ -97,8 +97,7 @@ describe('runLedger', () => {
   it.each([
     ['as it was left', (text: string) => text, 0],
     ['damaged', (text: string) => text.replace('"steps"', '"stops"'), 1],
-    // As where --resume names a run that has become another one.
-    ['taken for the one before', null, 1],
+    ['also the resumed one, as after a resume in place', null, 0],
   ])('misses no step of a resumed run that is taken over, its ledger %s', (_how, change, numWarnings) => {
     live('one', { to: 3 });
     const [before, folder] = [join(root, 'one'), join(root, 'two')];

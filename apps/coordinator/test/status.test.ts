@@ -1,9 +1,9 @@
-import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, realpathSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { remoteRuns } from '../src/cluster/launchers/ssh/remote-runs.ts';
+import { type RemoteRuns, remoteRuns, UnreachableError } from '../src/cluster/launchers/ssh/remote-runs.ts';
 import type { JobStatus } from '../src/cluster/run-folder/status-file.ts';
 import { readRunFacts } from '../src/cluster/status/run-facts.ts';
 import { type RunView, summarize } from '../src/cluster/status/run-summary.ts';
@@ -67,6 +67,10 @@ describe('the state of a run', () => {
     [{ phase: 'failed', reason: 'the disk is full' }, [], 'failed', 'the disk is full'],
     [{ phase: 'stopped', reason: 'received SIGTERM', mayBeRequeued: true }, [], 'stopped', 'only the scheduler knows'],
     [{ phase: 'complete' }, ['status.json'], 'finished', ''],
+    [{ phase: 'of a later release' }, [], 'waiting', 'does not know'],
+    [{ workers: { wanted: 16, missing: 8 } }, [], 'training', '8 of the run’s 16 workers are missing'],
+    [{ phase: 'preempted', reason: 'received SIGTERM' }, [], 'waiting', 'Kubernetes starts it again'],
+    [{ phase: 'preempted', reason: 'received SIGTERM' }, ['status.json'], 'failed', 'has not started again'],
   ] as const)('follows from %j, with %j outdated', (changes, old, state, detail) => {
     const run = folderWith(
       () => ({ 'status.json': statusWith(changes), 'checkpoints/step-000020/state.json': '' }),
@@ -115,6 +119,19 @@ describe('the state of a run', () => {
     }
   });
 
+  it.each([
+    [{ phase: 'failed', isAskedToStop: true }, 'failed'],
+    [{ phase: 'stopping', isAskedToStop: true, coordinator: DEAD }, 'failed'],
+    [{ phase: 'failed', isAskedToStop: false }, 'stopped'],
+  ])('tells a job on --hosts that has failed to stop from one whose restart was cancelled: %j', (changes, state) => {
+    const launcher = { ...ELSEWHERE, startedAt: '', folder: '/none', contactFile: '/none' };
+    const run = folderWith(() => ({
+      'status.json': statusWith({ ...changes, launcher }),
+      stop: { job: 'one', reason: '' },
+    }));
+    expect(summaryOf(run).state).toBe(state);
+  });
+
   it('is not that of the last job while a new one holds the lock', () => {
     const lock = `process 8 on ${ELSEWHERE.host}\n\n1\n`;
     const run = folderWith(() => ({ 'status.json': statusWith({ phase: 'stopped' }), '.coordinator-lock': lock }));
@@ -155,4 +172,41 @@ it('lists nested runs, and of the jobs that have left no folder only the newest'
   ]);
   expect(await findRun('sweep', runs, remote).look()).toBe(null);
   expect(await findRun('first', runs, remote).look()).toMatchObject({ facts: { status: { job: 'one' } } });
+});
+
+it.each([
+  ['answers', 'training', { state: 'finished', step: 100 }],
+  ['has deleted the run', 'complete', { state: 'finished', step: 25 }],
+  ['is away', 'complete', { state: 'finished', step: 25 }],
+  [
+    'is away',
+    'training',
+    {
+      state: 'silent',
+      step: 100,
+      checkpoint: { ageSeconds: expect.toSatisfy((age: number) => age >= 3_604) as number },
+    },
+  ],
+])('looks past a fetched copy at a host that %s, if the copy is %s', async (host, phase, expected) => {
+  const facts = (changes: Partial<JobStatus>) =>
+    readRunFacts(folderWith(() => ({ 'status.json': statusWith({ step: 100, ...changes }) })));
+  const heard = { ...facts({}), checkpoint: { step: 90, name: '', ageMs: 4_000 } };
+  const runs = folderWith((folder) => ({
+    'one/status.json': statusWith({ phase }),
+    'ssh-logs/one/launcher.json': {
+      job: 'one',
+      startedAt: '2020',
+      process: DEAD,
+      run: join(realpathSync(folder), 'one'),
+      host: { target: 'a', isShared: false },
+      heard: { facts: heard, atMs: LONG_AGO.getTime() },
+      exit: null,
+    },
+  }));
+  const read = () =>
+    host === 'is away'
+      ? Promise.reject(new UnreachableError('No route'))
+      : Promise.resolve(host === 'answers' ? facts({ phase: 'complete' }) : null);
+  const remote = { accessOf: () => ({ read }) } as unknown as RemoteRuns;
+  expect(summarize((await findRun('one', runs, remote).look()) as RunView)).toMatchObject(expected);
 });

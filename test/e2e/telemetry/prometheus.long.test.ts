@@ -13,9 +13,9 @@ import { coordinatorFlagOf, JSON_LOG, launch, serve, stop, succeeded, trainsWith
 
 // A real Prometheus with the configuration of tools/deploy, on runs that train.
 
-/** These alerts need --hosts, so test/cluster/night.long.test.ts fires them. */
-const OVER_SSH = ['CircletRunPreempted', 'CircletLauncherGone'];
-const ALERTS = (RULES.match(/(?<=alert: )\w+/g) ?? []).filter((name) => !OVER_SSH.includes(name));
+/** These alerts need --hosts or Kubernetes, so the tests in test/cluster fire them. */
+const ON_CLUSTERS = ['CircletRunPreempted', 'CircletLauncherGone', 'CircletRunEvicted'];
+const ALERTS = (RULES.match(/(?<=alert: )\w+/g) ?? []).filter((name) => !ON_CLUSTERS.includes(name));
 
 /** The shipped rules with windows of seconds. The counts and ratios at which they fire are unchanged. */
 const SHORT_RULES = RULES.replaceAll(/for: \d+m/g, 'for: 2s')

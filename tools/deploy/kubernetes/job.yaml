@@ -1,4 +1,5 @@
-# One run on two nodes. To resize it, change completions, parallelism and --nodes together.
+# One run on two nodes, for Kubernetes 1.31 or later.
+# To resize it, change completions, parallelism and --nodes together.
 # It expects the Secret of secret.yaml and two claims that all nodes can mount: circlet-data (ReadOnlyMany, with
 # recipe.yaml and images/) and circlet-runs (ReadWriteMany). On NFS, which ignores fsGroup, user 1000 must own the latter.
 apiVersion: v1
@@ -23,8 +24,14 @@ spec:
   completionMode: Indexed
   completions: 2
   parallelism: 2
-  # Any exit code without a rule below is retried and counted here, such as 1 for a fault of one node.
-  backoffLimit: 12
+  # A pod exits with 0 only when the whole run has finished or was stopped, so no other pod is waited for.
+  successPolicy:
+    rules:
+      - succeededCount: 1
+  # Any exit code without a rule below is retried and counted here, such as 1 for a fault of one node. With one count for
+  # the whole Job, each pod that exits with the others would use up a retry, and double the delay before the restart.
+  backoffLimitPerIndex: 12
+  maxFailedIndexes: 0
   podFailurePolicy:
     rules:
       - action: Ignore
@@ -63,6 +70,8 @@ spec:
           args:
             - --nodes=2
             - --rendezvous=circlet-0.circlet
+            # After an eviction, a pod may wait for a node for hours. The others must not fail the Job meanwhile.
+            - --rendezvous-timeout=86400
             - --recipe=/mnt/data/recipe.yaml
             - --data=/mnt/data/images
             - --run-dir=/mnt/runs/circlet
@@ -76,6 +85,10 @@ spec:
             - name: CIRCLET_SECRET
               valueFrom:
                 secretKeyRef: { name: circlet, key: job-secret }
+            # With one id for all restarts, `circlet stop` also ends a Job that is between two of them.
+            - name: CIRCLET_JOB_ID
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.labels['batch.kubernetes.io/controller-uid']" }
           ports:
             - name: metrics
               containerPort: 9464

@@ -89,12 +89,21 @@ spec:
             action: Read the error at the end of its log, correct the cause, and resume it.
             runbook_url: '{{ with $externalLabels.circlet_docs }}{{ . }}/troubleshooting.md#a-run-has-died{{ end }}'
         - alert: CircletRunPreempted
-          expr: circlet:run_state{state="preempted"}
+          expr: circlet:run_state{state="preempted"} and on (run, instance) last_over_time(circlet_launcher_connected[1d])
           labels: { severity: critical }
           annotations:
             summary: '{{ $labels.run }}: the job{{ with $labels.host }} on {{ . }}{{ end }} has exited because one of its hosts was shut down, and has not restarted'
             action: Bring that host back. Only a running launcher restarts the job, and circlet status says whether there is one.
             runbook_url: '{{ with $externalLabels.circlet_docs }}{{ . }}/troubleshooting.md#a-run-was-preempted{{ end }}'
+        # Kubernetes may wait for ten minutes before it replaces a pod.
+        - alert: CircletRunEvicted
+          expr: circlet:run_state{state="preempted"} unless on (run, instance) last_over_time(circlet_launcher_connected[1d])
+          for: 15m
+          labels: { severity: critical }
+          annotations:
+            summary: '{{ $labels.run }}: the job has exited because one of its pods was evicted, and has not restarted'
+            action: Look for pods that are Pending or Terminating, with kubectl describe.
+            runbook_url: '{{ with $externalLabels.circlet_docs }}{{ . }}/troubleshooting.md#a-run-was-evicted{{ end }}'
         # The second part keeps the alert after the coordinator has gone, which is when the launcher is needed.
         - alert: CircletLauncherGone
           expr: |

@@ -72,7 +72,7 @@ function foundRun(name: string, known: readonly FoundRecord[], remote: RemoteRun
       const isInBucket = run.startsWith('s3://');
       const facts = isInBucket && avoidsBucket ? null : await (await accessOf(run)).read();
       const isHere = opener === undefined || (isInBucket && !avoidsBucket) || isAsNew(facts, opener);
-      const view = isHere ? { run, facts } : await remoteView(run, opener, remote);
+      const view = isHere ? { run, facts } : orCopy(await remoteView(run, opener, remote), facts, opener);
       const starter = isLive(view.facts) ? undefined : records.find(({ host, isActive }) => host === null && isActive);
       const owner = view.facts === null ? records[0] : records.find(({ job }) => job === view.facts?.status?.job);
       const launcher = starter ?? owner;
@@ -83,14 +83,13 @@ function foundRun(name: string, known: readonly FoundRecord[], remote: RemoteRun
       const told = records.filter(({ folder, exit }) => exit === null && tellLauncher(folder, reason));
       const job = facts?.status?.job;
       // An active launcher passes the request on through its open connection.
-      const isPassedOn =
-        remoteHost !== undefined && told.some((record) => record.job === job && record.isActive && isRecent(record));
-      if (job === undefined || isPassedOn || unreachable !== undefined) return;
+      const isPassedOn = told.some((record) => record.job === job && record.isActive && isRecent(record));
+      if (job === undefined || (isPassedOn && remoteHost !== undefined) || unreachable !== undefined) return;
       const host = remoteHost === undefined ? null : records.find((record) => record.host !== null)?.host;
       const access = host == null ? await accessOf(run) : remote.accessOf(host);
       await access.requestStop({ job, reason }).catch((error: unknown) => {
-        // The next look reports a host that cannot be reached.
-        if (!(error instanceof UnreachableError)) throw error;
+        // The next look reports a host that cannot be reached. The run's disk may be full where the launcher's is not.
+        if (!(error instanceof UnreachableError) && !isPassedOn) throw error;
       });
     },
   };
@@ -101,8 +100,23 @@ function isRecent({ heard }: Pick<FoundRecord, 'heard'>): boolean {
 }
 
 /** Returns whether a folder on this machine is the one that a launcher's job writes, or that of a later job. */
-function isAsNew(facts: RunFacts | null, { job, startedAt }: FoundRecord): boolean {
-  return facts?.status != null && (facts.status.job === job || facts.status.startedAt > startedAt);
+function isAsNew(facts: RunFacts | null, { job, startedAt, host }: FoundRecord): boolean {
+  if (facts?.status == null) return false;
+  return facts.status.job === job ? host?.isShared !== false : facts.status.startedAt > startedAt;
+}
+
+/** Falls back on this machine's copy of a run, if the host has deleted the run, or is away after it has finished. */
+function orCopy(view: RunView, copy: RunFacts | null, { job }: FoundRecord): RunView {
+  if (copy?.status?.job !== job) return view;
+  const isCopyBest = view.unreachable === undefined ? view.facts === null : copy.status.phase === 'complete';
+  return isCopyBest ? { run: view.run, facts: copy } : view;
+}
+
+/** Returns what a host has said some time ago, with the ages that it has now. */
+function aged(facts: RunFacts, byMs: number): RunFacts {
+  const { ageMs, checkpoint } = facts;
+  const savedMs = checkpoint?.ageMs == null ? null : checkpoint.ageMs + byMs;
+  return { ...facts, ageMs: ageMs + byMs, checkpoint: checkpoint && { ...checkpoint, ageMs: savedMs } };
 }
 
 async function remoteView(
@@ -112,7 +126,7 @@ async function remoteView(
 ): Promise<RunView> {
   const remoteHost = host?.target;
   const heardMs = Date.now() - (heard?.atMs ?? 0);
-  const lastFacts = heard?.facts == null ? null : { ...heard.facts, ageMs: heard.facts.ageMs + heardMs };
+  const lastFacts = heard?.facts == null ? null : aged(heard.facts, heardMs);
   if (host === null || (isRecent({ heard }) && (isActive || exit !== null)))
     return { run, remoteHost, facts: lastFacts };
   try {

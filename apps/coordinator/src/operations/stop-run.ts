@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { RunFacts } from '../cluster/status/run-facts.ts';
 import { isLive, type RunSummary, type RunView, summarize } from '../cluster/status/run-summary.ts';
 import type { FoundRun } from './find-runs.ts';
 
@@ -13,6 +14,8 @@ export interface StopResult {
   /** Whether a request was written, which a job that answers later still obeys. */
   readonly isRequested: boolean;
   readonly summary: RunSummary | null;
+  /** Whether a job that was at work has ended otherwise than by saving and exiting. */
+  readonly hasFailed?: boolean;
 }
 
 export interface StopOptions {
@@ -68,11 +71,16 @@ export async function stopRun(found: FoundRun, first: RunView, { timeoutMs, note
     await sleep(POLL_MS);
     view = await found.look();
   }
-  return {
-    outcome: view?.unreachable === undefined ? 'ended' : 'cancelled',
-    isRequested: true,
-    summary: view && summarize(view),
-  };
+  const summary = view && summarize(view);
+  if (view?.unreachable !== undefined) return { outcome: 'cancelled', isRequested: true, summary };
+  // A job that dies before it has confirmed the request looks like one whose restart the request has cancelled.
+  const hasDied = isLive(first.facts) && summary?.state === 'stopped' && !hasEndedInOrder(view?.facts ?? null);
+  const hasFailed = hasDied || summary?.state === 'failed' || summary?.state === 'silent';
+  return { outcome: 'ended', isRequested: true, summary, hasFailed };
+}
+
+function hasEndedInOrder(facts: RunFacts | null): boolean {
+  return facts?.status == null || ['stopped', 'preempted'].includes(facts.recordedEnd?.phase ?? facts.status.phase);
 }
 
 function isStarting({ facts, launcher }: RunView): boolean {

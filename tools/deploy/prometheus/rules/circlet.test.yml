@@ -215,3 +215,20 @@ tests:
       - expr: ALERTS{run="kept"}
         eval_time: 16m
         exp_samples: []
+
+  # Two runs on Kubernetes are evicted after five minutes. One starts again ten minutes later, in a pod with another address.
+  - interval: 1m
+    input_series:
+      - series: 'circlet_run_state_timestamp_seconds{run="back", instance="c", state="preempted"}'
+        values: '_x5 300 stale'
+      - series: 'circlet_run_state_timestamp_seconds{run="back", instance="e", state="training"}'
+        values: '_x15 900+60x15'
+      - series: 'circlet_run_state_timestamp_seconds{run="pending", instance="d", state="preempted"}'
+        values: '_x5 300 stale'
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 14m
+        exp_samples: []
+      - expr: count by (alertname, run, alertstate) (ALERTS)
+        eval_time: 21m
+        exp_samples: [{ labels: '{alertname="CircletRunEvicted", run="pending", alertstate="firing"}', value: 1 }]

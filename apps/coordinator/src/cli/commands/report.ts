@@ -67,7 +67,9 @@ export async function report(flags: ReportFlags, runNames: readonly string[]): P
     );
   }
   const [first = DEFAULT_RUN] = folders;
-  if (withModel && (await summarise(folders, threads, device, flags.plugin)) === EXIT.INTERRUPTED)
+  // A finished run without scores has no held-out images, which only a pass over its data would show otherwise.
+  const plotted = folders.filter((_folder, at) => runs[at]?.outcome.kind !== 'complete' || runs[at].scores !== null);
+  if (withModel && (await summarise(plotted, threads, device, flags.plugin)) === EXIT.INTERRUPTED)
     return EXIT.INTERRUPTED;
   // The runs are read again, because `summarise` may have added the data of their embedding plots.
   const summarisedRuns = folders.map(readRun);

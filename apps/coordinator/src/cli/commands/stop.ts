@@ -39,10 +39,9 @@ export const command: Command<StopFlags> = {
     const view = await found.look();
     if (view === null) throw noRunError(run, runs);
     const result = await stopRun(found, view, { timeoutMs: 1000 * timeout, note: print });
-    const { outcome, summary } = result;
+    const { outcome, summary, hasFailed = false } = result;
     print(conclusion(result));
     if (summary !== null) print(`\n${formatStatus(summary, styleFor(process.stdout, process.env))}`);
-    const hasFailed = outcome === 'ended' && (summary?.state === 'failed' || summary?.state === 'silent');
     return outcome === 'unanswered' || hasFailed ? EXIT.FAILURE : EXIT.OK;
   },
 };

@@ -90,6 +90,8 @@ export interface ScheduledJob {
     /** Whether a person has asked for the stop. The job then exits with 0, so that nothing restarts it. */
     isAsked: boolean;
   };
+  /** Whether Kubernetes, and no person, has stopped the job. Such a job should start again. */
+  isEvicted(): boolean;
   /** Null when the job has a single task. */
   readonly group: TaskGroup | null;
   /** Closes the page that has served the metrics until the coordinator opens its own. */

@@ -1,4 +1,6 @@
 import { randomUUID } from 'node:crypto';
+import { truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type PrefixLock, s3Folder } from '@circlet/storage';
 import { rateMeter } from '../output/reporter.ts';
@@ -41,7 +43,7 @@ export interface StatusKeeper extends Disposable {
 export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (reason: string) => void): StatusKeeper {
   const { directory, mirror } = job;
   const overSsh = job.options.scheduled?.overSsh ?? null;
-  // The Slurm script gives all attempts of one submission the same id.
+  // The Slurm script and the Kubernetes Job give all attempts of one submission the same id.
   const id = overSsh?.job ?? (process.env['CIRCLET_JOB_ID'] || randomUUID());
   const currentStatus = statusReader(job, id);
   const disposed = new AbortController();
@@ -63,6 +65,7 @@ export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (re
       directory.write(STATUS_FILE, text());
     } catch {
       // A full disk must not end the training. `circlet status` then finds the run's lock, and says so.
+      if (isClosed) overwriteInPlace(join(directory.path, STATUS_FILE), text());
     }
   };
   const upload = async (): Promise<void> => {
@@ -116,6 +119,16 @@ export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (re
   };
 }
 
+/** Writes into a file's existing blocks, which works on a full disk. It is not atomic, so it serves only for the last status. */
+function overwriteInPlace(file: string, text: string): void {
+  try {
+    writeFileSync(file, text, { flag: 'r+' });
+    truncateSync(file, Buffer.byteLength(text));
+  } catch {
+    // The disk is gone, or needs new blocks for every write.
+  }
+}
+
 /** Returns a function that describes the job as it is now. `end` is passed once the job has written all its files. */
 function statusReader(job: Job, id: string): (end?: { readonly failure: string | undefined }) => JobStatus {
   const { options, observer, membership, metrics, directory } = job;
@@ -137,10 +150,14 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
     }
     const numWorkers = new Map<string, number>();
     for (const member of members) {
-      const { join, isDisconnected, finished } = member;
-      hostNames.add(join.host);
+      const {
+        join: { host },
+        isDisconnected,
+        finished,
+      } = member;
+      hostNames.add(host);
       if (awaitsGrowth(membership.state, member)) continue;
-      if (!isDisconnected || finished !== null) numWorkers.set(join.host, (numWorkers.get(join.host) ?? 0) + 1);
+      if (!isDisconnected || finished !== null) numWorkers.set(host, (numWorkers.get(host) ?? 0) + 1);
     }
     const rate = last === null || shape === null ? null : rateOf(last, shape, lastMs);
     const phase = end?.failure === undefined ? metrics.run.state() : 'failed';
@@ -150,6 +167,7 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
       phase: ended !== null && end === undefined ? 'finishing' : phase,
       reason: end?.failure ?? stopReason,
       mayBeRequeued: launcher === null && options.scheduled?.stop.signal.aborted === true && !job.stop.isAsked,
+      isAskedToStop: job.stop.isAsked,
       coordinator,
       launcher,
       hasLauncher: launcher && isInContact(launcher),

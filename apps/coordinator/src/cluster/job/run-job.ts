@@ -62,6 +62,7 @@ export async function runJob(
   folderLock?.whenLost.catch(() => job.workers?.kill());
   const locks = [prefixLock, folderLock].filter((lock) => lock != null);
   if (options.scheduled?.overSsh != null) countUnaskedStopAs(job, 'preempted');
+  else job.metrics.run.countStopAs(() => (options.scheduled?.isEvicted() === true ? 'preempted' : 'stopped'));
   const ticking = startTicking(job);
   const reporting = new AbortController();
   using status = statusKeeper(job, prefixLock, (reason) => {

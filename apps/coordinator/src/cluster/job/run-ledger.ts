@@ -54,7 +54,9 @@ export interface RunLedgerOptions {
 export function runLedger(options: RunLedgerOptions): RunLedger {
   const { recipe, folder, resumed, takenOver = null, nowMs, warn, onPosition = () => undefined } = options;
   const resumedLedger = resumed?.ledger ?? null;
-  const failoverLedger = takenOver === null ? null : readFailoverLedger(folder, resumedLedger);
+  // After a resume in place, the resumed run's file is also the one that the killed coordinator has added to.
+  const earlierLedger = takenOver?.hasTrained === true && isResumedInPlace(options) ? null : resumedLedger;
+  const failoverLedger = takenOver === null ? null : readFailoverLedger(folder, earlierLedger);
   const previous = failoverLedger ?? resumedLedger;
   const isSameRun = failoverLedger !== null;
   if (isSameRun) warnIfDamaged(failoverLedger, warn);

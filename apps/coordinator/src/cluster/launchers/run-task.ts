@@ -23,7 +23,7 @@ import { keepRendezvousStatus } from './rendezvous-status.ts';
 import { stepsOnThisNode } from './restart.ts';
 import { fixedSecret, type JobSecret, sharedSecret, takeSecret } from './secret.ts';
 import type { DetachedTask } from './ssh/detached-task.ts';
-import { isScheduled, type Task } from './task.ts';
+import { isEviction, isScheduled, type Task } from './task.ts';
 import { type TaskStop, watchForStop } from './task-stop.ts';
 import { watchSlurmJob } from './wrappers.ts';
 
@@ -163,7 +163,8 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
       releaseMetricsPort,
     });
     await followers.close({ kind: 'end', code, error: null, report });
-    const unasked = detached !== null ? 'preempted' : isHangup(stop.signal.reason) ? 'failed' : 'stopped';
+    const isPreempted = detached !== null || isEviction(task, stop.signal.reason, process.env);
+    const unasked = isPreempted ? 'preempted' : isHangup(stop.signal.reason) ? 'failed' : 'stopped';
     await metrics?.end(stop.isAsked ? 'stopped' : code === EXIT.OK ? 'complete' : unasked);
     return code;
   } catch (error) {
@@ -176,14 +177,15 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
 async function runCoordinator(
   coordinate: Coordinate,
   task: Task,
-  job: Omit<ScheduledJob, 'onReport'>,
+  job: Omit<ScheduledJob, 'onReport' | 'isEvicted'>,
 ): Promise<{ code: number; report: object | null }> {
   const { stop } = job;
   const ending: { report: { readonly complete: boolean } | null } = { report: null };
   let code: number = EXIT.OK;
   try {
     stop.signal.throwIfAborted();
-    code = await coordinate({ ...job, onReport: (report) => (ending.report = report) });
+    const isEvicted = (): boolean => !stop.isAsked && isEviction(task, stop.signal.reason, process.env);
+    code = await coordinate({ ...job, isEvicted, onReport: (report) => (ending.report = report) });
   } catch (error) {
     if (!stop.signal.aborted || error !== stop.signal.reason) throw asTaskError(error, task);
   }

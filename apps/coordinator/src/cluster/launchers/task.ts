@@ -37,6 +37,12 @@ export function isScheduled(task: Task | null): boolean {
   return task !== null && task.launcher !== '--node-rank';
 }
 
+/** Returns whether a task's stop has the reason of an eviction: a signal that Kubernetes has sent to any of the job's pods. */
+export function isEviction(task: Task, reason: unknown, environment: NodeJS.ProcessEnv): boolean {
+  const isInPod = ['JOB_COMPLETION_INDEX', 'KUBERNETES_SERVICE_HOST'].some((name) => environment[name] !== undefined);
+  return isInPod && task.launcher !== 'Slurm' && String(reason).endsWith('received SIGTERM');
+}
+
 const OR_ALONE = 'or pass --standalone to train in this process alone';
 
 /**

@@ -37,6 +37,8 @@ export interface JobStatus {
   readonly reason: string | null;
   /** Whether a scheduler has stopped the job, and so may start it again. */
   readonly mayBeRequeued: boolean;
+  /** Whether the job has received a person's request to stop. Earlier releases did not write it. */
+  readonly isAskedToStop?: boolean | undefined;
   readonly coordinator: HostProcess;
   readonly launcher: JobLauncher | null;
   /** Whether that launcher has lately been in contact with the coordinator's host. */
@@ -84,6 +86,7 @@ const JOB_STATUS = z.object({
   phase: z.string(),
   reason: z.string().nullable(),
   mayBeRequeued: z.boolean(),
+  isAskedToStop: z.boolean().optional(),
   coordinator: z.object(PROCESS),
   launcher: z.object({ ...PROCESS, startedAt: z.string(), folder: z.string(), contactFile: z.string() }).nullable(),
   hasLauncher: z.boolean().nullable(),

@@ -1,6 +1,6 @@
-import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { isRecord, messageOf, replaceFileSync, UsageError } from '@circlet/common';
 import { processInfo } from '@circlet/common/system';
 import { LOCK_FILE, RENDEZVOUS_FILE, STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
@@ -33,6 +33,8 @@ export interface RunFacts {
   /** Whether the launcher of a `--hosts` job is there to restart it. It is null if that cannot be told from here. */
   readonly hasLauncher: boolean | null;
   readonly checkpoint: { readonly step: number; readonly name: string; readonly ageMs: number | null } | null;
+  /** The folder that the job of `status` writes, if this one is a copy of it on the same machine. */
+  readonly copyOf?: string | undefined;
   /** Without a last status, the end that the run's other files record. */
   readonly recordedEnd: RecordedEnd | null;
 }
@@ -75,8 +77,21 @@ export function readRunFacts(folder: string): RunFacts | null {
     stopRequest: readStopRequest(folder, status?.job) ?? stopRequest,
     hasLauncher: launcher === null ? null : isInContact(launcher),
     checkpoint: newestCheckpoint(folder),
+    copyOf: status !== null && isCopy(folder, status) ? status.folder : undefined,
     recordedEnd: needsRecordedEnd(status) ? recordedEnd(readIfPresent(join(folder, 'events.jsonl'))) : null,
   };
+}
+
+function isCopy(folder: string, { job, folder: own, updatedAt }: JobStatus): boolean {
+  const original = readStatus(own);
+  return original?.job === job && original.updatedAt >= updatedAt && !isSameFolder(folder, own);
+}
+
+/** Two mounts of one network disk have the same inodes, but may have different devices. */
+function isSameFolder(a: string, b: string): boolean {
+  const inodeOf = (folder: string): bigint | undefined =>
+    statSync(folder, { bigint: true, throwIfNoEntry: false })?.ino;
+  return resolve(a) === resolve(b) || inodeOf(a) === inodeOf(b);
 }
 
 /** Asks a job to stop. If its launcher is waiting to restart it, the launcher exits too. @throws UsageError */
@@ -90,10 +105,12 @@ export function writeStopRequest(folder: string, request: StopRequest): void {
       { cause },
     );
   }
-  const { job, launcher = null } = readStatus(folder) ?? {};
+  const status = readStatus(folder);
   // If the launcher's folder is on another host, the job finds the request in the run's folder when it is restarted.
-  if (launcher !== null && job === request.job && request.resumedIn === undefined)
-    tellLauncher(launcher.folder, request.reason);
+  if (status?.launcher == null || status.job !== request.job || request.resumedIn !== undefined) return;
+  // A fetched copy names the same launcher, but is not its run.
+  if (readStatus(status.folder) !== null && isSameFolder(folder, status.folder))
+    tellLauncher(status.launcher.folder, request.reason);
 }
 
 /** Writes the stop file in the folder of a job on `--hosts`, and returns whether that has worked. */
@@ -106,10 +123,22 @@ export function tellLauncher(jobFolder: string, reason: string): boolean {
   }
 }
 
-/** Returns whether a process exists, or null if it belongs to another host or container. */
+/** Returns whether a process exists, or null if it belongs to another host or container, or is hidden. */
 export function isAliveHere({ host, pid, began, pidNamespace = ownPidNamespace() }: HostProcess): boolean | null {
   const isHere = host === hostname() && pidNamespace === ownPidNamespace();
-  return isHere && began !== undefined ? processInfo(pid)?.began === began : null;
+  if (!isHere || began === undefined) return null;
+  const info = processInfo(pid);
+  return info === null && isOfOtherUser(pid) ? null : info?.began === began;
+}
+
+/** With `hidepid`, /proc lacks the processes of other users. A test signal still tells them from those that are gone. */
+function isOfOtherUser(pid: number): boolean {
+  try {
+    process.kill(pid, 0);
+    return false;
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code === 'EPERM';
+  }
 }
 
 export function processName(named: HostProcess | undefined): string {

@@ -56,6 +56,9 @@ type Verdict = readonly [state: RunCondition, detail: string];
 
 const LAST_PHASES = ['complete', 'stopped', 'failed', 'preempted'];
 
+/** Kubernetes replaces a pod within ten minutes, if it has a node. `CircletRunEvicted` waits for the same time. */
+const EVICTION_MS = 900_000;
+
 const LIVE_PHASES: Readonly<Record<string, Verdict>> = {
   rendezvous: ['waiting', 'The job waits for all of its tasks to connect to task 0.'],
   waiting: ['waiting', 'The run has too few workers, and waits for more to join.'],
@@ -71,7 +74,7 @@ const LIVE_PHASES: Readonly<Record<string, Verdict>> = {
 /** Returns whether the job that has written the status is still at work. */
 export function isLive(facts: RunFacts | null): boolean {
   if (facts?.status == null || LAST_PHASES.includes(facts.status.phase)) return false;
-  return facts.isProcessAlive !== false && facts.ageMs < SILENCE_MS;
+  return facts.copyOf === undefined && facts.isProcessAlive !== false && facts.ageMs < SILENCE_MS;
 }
 
 export function summarize(view: RunView): RunSummary {
@@ -120,6 +123,9 @@ function verdictOf(view: RunView): Verdict {
     if (launcher?.exit?.code === 0) return ['stopped', `${launcher.exit.reason} ${unknownResume}`];
     return ['silent', `${cannotAsk}, so it is unknown whether the run still trains. ${restartOutlook(view)}`];
   }
+  if (facts?.copyOf !== undefined && facts.status?.phase !== 'complete') {
+    return ['stopped', `This folder is a copy of ${facts.copyOf}, and no job trains in it.`];
+  }
   if (facts?.lock?.isOfStatus === false) {
     return [
       'waiting',
@@ -158,6 +164,14 @@ function verdictOfLauncher({ isActive, waitsFor, exit, logFile }: LocalLauncher)
   ];
 }
 
+/** Only Kubernetes knows whether it will start an evicted job again, so the time since the eviction must tell. */
+function verdictOfEviction({ stopRequest, ageMs }: RunFacts, { reason }: JobStatus): Verdict {
+  const what = `The job has saved and exited, because a pod was evicted or deleted (${reason})`;
+  if (stopRequest !== null) return ['stopped', `${what}. It has been asked to stop since.`];
+  if (ageMs < EVICTION_MS) return ['waiting', `${what}. Kubernetes starts it again unless its Job was deleted.`];
+  return ['failed', `${what}, and has not started again for ${duration(ageMs / 1000)}. Check its pods with kubectl.`];
+}
+
 function verdictOfEndedJob(view: RunView, facts: RunFacts, status: JobStatus): Verdict {
   const { phase, reason, coordinator } = status;
   const { stopRequest, isProcessAlive, ageMs } = facts;
@@ -168,18 +182,23 @@ function verdictOfEndedJob(view: RunView, facts: RunFacts, status: JobStatus): V
     const requeue = 'A scheduler may start it again, which only the scheduler knows.';
     return ['stopped', `The job has stopped (${reason ?? 'on request'}). ${status.mayBeRequeued ? requeue : ''}`];
   }
+  if (phase === 'preempted' && status.launcher === null) return verdictOfEviction(facts, status);
   const name = `The coordinator (${processName(coordinator)})`;
   const hasEnded = LAST_PHASES.includes(phase) || isProcessAlive === false;
   if (!hasEnded) {
     const why =
       isProcessAlive === true
         ? 'Its process exists, so it is suspended or cannot write to the disk.'
-        : 'It is unknown whether its process still exists.';
+        : `It is unknown whether its process still exists. If this folder is a copy, look at ${status.folder} on that host.`;
     return ['silent', `${name} has written no status for ${duration(ageMs / 1000)}. ${why} ${restartOutlook(view)}`];
   }
-  let what = `${name} is gone, and has not recorded why. It was killed, or its host went down.`;
+  let what = `${name} is gone, and has not recorded why. It was killed, its host went down, or its disk is full.`;
   if (phase === 'preempted') what = `The job was preempted (${reason}).`;
   if (phase === 'failed') what = `The job has failed: ${reason}`.replace(/\.?$/, '.');
+  const hasFailedToStop =
+    status.isAskedToStop === true || (stopRequest !== null && view.launcher?.exit?.code === EXIT.FAILURE);
+  if (status.launcher !== null && hasFailedToStop && phase !== 'preempted' && facts.recordedEnd?.phase !== 'stopped')
+    return ['failed', `${what} It is not restarted, because it was asked to stop.`];
   if (status.launcher !== null && (stopRequest !== null || view.launcher?.exit?.code === 0))
     return ['stopped', `${what} A stop has cancelled its restart.`];
   if (hasLauncher(view) === true) return ['waiting', `${what} ${view.launcher?.waitsFor ?? restartOutlook(view)}`];

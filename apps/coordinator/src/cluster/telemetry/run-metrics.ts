@@ -49,7 +49,7 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
   // With a time as its value, `topk` finds a run's last state after its coordinators have gone.
   new Gauge({
     name: 'circlet_run_state_timestamp_seconds',
-    help: 'Unix time of this scrape. "host" is that of the coordinator, and "state" that of the run: "rendezvous" (waiting for nodes), "waiting" (for workers), "starting", "compiling", "training", "validating", "stalled", "stopping", "complete", "stopped", "preempted" (on --hosts, until the launcher restarts it), "failed" or "resumed" (on another node).',
+    help: 'Unix time of this scrape. "host" is that of the coordinator, and "state" that of the run: "rendezvous" (waiting for nodes), "waiting" (for workers), "starting", "compiling", "training", "validating", "stalled", "stopping", "complete", "stopped", "preempted" (on --hosts or Kubernetes, until the job is restarted), "failed" or "resumed" (on another node).',
     labelNames: ['state', 'host'],
     registers,
     collect() {

@@ -8,7 +8,7 @@ import {
 } from '../membership/state.ts';
 import { isEvaluating } from '../membership/timeouts.ts';
 
-/** What a run is doing, as Prometheus is told. The last five states are final. A `preempted` job on `--hosts` waits to be restarted, and a `resumed` one continues on another node. */
+/** What a run is doing, as Prometheus is told. The last five states are final. A `preempted` job on `--hosts` or Kubernetes waits to be restarted, and a `resumed` one continues on another node. */
 export type RunState =
   | 'rendezvous'
   | 'waiting'

@@ -124,10 +124,11 @@ function recipeDifferenceTable(runs: readonly RunFacts[]): Markup {
 }
 
 /** Shows the verification metrics over all pairs of held-out images, and how they are computed. */
-function verificationSection(runs: readonly RunFacts[]): Markup {
+function verificationSection(runs: readonly RunFacts[]): Markup | null {
   const summarised = runs.flatMap(({ name, summary }) => (summary === null ? [] : [{ name, summary }]));
   const [first] = summarised;
   if (first === undefined) {
+    if (runs.every(({ outcome, scores }) => outcome.kind === 'complete' && scores === null)) return null;
     return markup`<section class="card"><h2>Verification on held-out images</h2><p class="aside">Run <code>circlet report</code> to compute the ROC and CMC curves, similarity distributions, embedding maps and retrievals from the run’s model.</p></section>`;
   }
   const columns = [

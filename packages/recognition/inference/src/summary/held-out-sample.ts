@@ -1,5 +1,4 @@
 import { dirname } from 'node:path';
-import { WorkerUsageError } from '@circlet/common';
 import { evaluatedParts, type ImageDataset, splitDataset } from '@circlet/data';
 import { distinctImages } from '@circlet/data/copies';
 import type { Recipe } from '@circlet/recipe';
@@ -27,19 +26,15 @@ interface HeldOutSample {
   readonly cached: KeptEmbeddings | null;
 }
 
-/** Chooses the held-out images that a model's report scores and plots. @throws WorkerUsageError */
+/** Chooses the held-out images that a model's report scores and plots, or returns null without any. @throws WorkerUsageError */
 export async function sampleHeldOut(
   fullDataset: ImageDataset,
   model: FoundModel,
   isAfterRun: boolean,
-): Promise<HeldOutSample> {
+): Promise<HeldOutSample | null> {
   const { data } = model.recipe;
   const { train, unseen } = splitDataset(fullDataset, data);
-  if (unseen === null) {
-    throw new WorkerUsageError(
-      'the model was trained on all classes of its data, so there are no held-out classes to evaluate',
-    );
-  }
+  if (unseen === null) return null;
   const maxImages = imageLimit(model.recipe, train.items.length);
   if (isAfterRun) {
     const heldOut = measuredItems(unseen);

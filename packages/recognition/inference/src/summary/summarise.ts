@@ -61,7 +61,9 @@ export async function summarise(options: SummariseOptions): Promise<void> {
 
   // Choose the images, and open a loader for them.
   await using fullDataset = await openDataset(data.source ?? '', datasetOptionsOf(data));
-  const { dataset, items, numHeldOut, warnings, cached } = await sampleHeldOut(fullDataset, model, isAfterRun);
+  const sample = await sampleHeldOut(fullDataset, model, isAfterRun);
+  if (sample === null) return print('The run trains on all classes, so its report has no plots of held-out images.');
+  const { dataset, items, numHeldOut, warnings, cached } = sample;
   const shape = shapeOf(recipe);
   const input = await asModelInput(dataset, { recipe, detector: detectorOf(model, engineOptions), items });
   await using loader = imageLoader(input, { shape, seed, resize: data.resize, prefetch: 0, maxBroken: data.maxBroken });

@@ -1,10 +1,12 @@
 import { appendFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { EXIT, type UsageError } from '@circlet/common';
 import { membershipClock } from '../../job/job.ts';
 import type { Reporter } from '../../output/reporter.ts';
 import { onStopRequests } from '../../processes/stop-requests.ts';
 import { makeFolder } from '../../run-folder/run-directory.ts';
+import { readStatus } from '../../run-folder/status-file.ts';
 import { ownInstallation } from './connection.ts';
 import { decide } from './decide.ts';
 import { readStopFile } from './detached-task.ts';
@@ -13,8 +15,12 @@ import { LAUNCHER_LOG, type LauncherRecord, writeRecord } from './launcher-recor
 import { initialLauncher, type LauncherEffect, type LauncherEvent } from './launcher-state.ts';
 import { describeWait } from './launcher-text.ts';
 import { FORCE, type TaskRole, type TaskStart } from './messages.ts';
+import type { RecipeFlags } from './recipe-schemes.ts';
+import { watchForShutdown } from './shutdown-watch.ts';
 
 const TICK_MS = 250;
+const SHUTDOWN =
+  'The launcher exits, because its machine or its login is shutting down. That does not stop the job, but nothing restarts it after a failure.';
 
 type Untimed<Event> = Event extends unknown ? Omit<Event, 'nowMs'> : never;
 
@@ -24,8 +30,15 @@ export interface LaunchPlan {
   /** The job's folder for logs, on this machine and on the hosts. */
   readonly folder: string;
   readonly record: LauncherRecord;
-  /** Begins an attempt, and returns the function that describes the start of one of its tasks. */
-  beginAttempt(runDir: string | undefined): (rank: number, role: TaskRole) => Omit<TaskStart, 'kind' | 'number'>;
+  readonly recipeFlags: RecipeFlags;
+  /**
+   * Begins an attempt, and returns the function that describes the start of one of its tasks.
+   * @param schemes - The kinds of URL that the hosts have found in the recipe.
+   */
+  beginAttempt(
+    runDir: string | undefined,
+    schemes: readonly string[],
+  ): (rank: number, role: TaskRole) => Omit<TaskStart, 'kind' | 'number'>;
   /** Spells a run's folder on its host as this machine does. */
   runOf(runDir: string): string;
   /** Returns the lines that say how to find the run, and how to stop it. The job's folder may differ between hosts. */
@@ -66,14 +79,26 @@ export async function driveLauncher(plan: LaunchPlan, reporter: Reporter): Promi
     update({ exit: { code, reason } });
   };
   const folderOn = (rank: number): string => links[rank]?.ready?.folder ?? folder;
+  const warnIfOnHost = (): void => {
+    const own = targets.find((_target, rank) => links[rank]?.ready?.hostname === hostname());
+    if (own === undefined) return;
+    log(
+      'warn',
+      `The launcher runs on ${own}, which is one of the hosts. If that machine goes down, nothing restarts its task or the job. Start a long run from a machine that stays on.`,
+    );
+  };
 
   const perform = (effect: LauncherEffect): void => {
     switch (effect.kind) {
       case 'connect':
         return links[effect.rank]?.connect({ number: effect.number, known: effect.known });
       case 'attempt':
-        describeStart = plan.beginAttempt(effect.runDir);
+        describeStart = plan.beginAttempt(
+          effect.runDir,
+          links.flatMap(({ ready }) => ready?.schemes ?? []),
+        );
         if (state.attempt > 1) return;
+        warnIfOnHost();
         log(
           'note',
           `The run continues if this terminal closes. The launcher is process ${process.pid}, and its log is ${join(folder, LAUNCHER_LOG)}.`,
@@ -90,8 +115,11 @@ export async function driveLauncher(plan: LaunchPlan, reporter: Reporter): Promi
       case 'announce': {
         const [{ rank }, runDir, isFirst] = [effect, state.run?.folder ?? '', record.host === null];
         const installation = { ...ownInstallation(), build: links[rank]?.ready?.build };
-        update({ run: plan.runOf(runDir), host: { target: targets[rank] as string, runDir, installation } });
-        return plan.announcement(plan.runOf(runDir), rank, folderOn, isFirst).forEach((line) => log('note', line));
+        const run = plan.runOf(runDir);
+        // Nobody can have fetched the folder before the job's first announcement.
+        const isShared = record.host?.isShared !== false && readStatus(run)?.job === record.job;
+        update({ run, host: { target: targets[rank] as string, runDir, installation, isShared } });
+        return plan.announcement(run, rank, folderOn, isFirst).forEach((line) => log('note', line));
       }
       case 'exit': {
         const { code, reason, abandonedRank: rank } = effect;
@@ -109,19 +137,23 @@ export async function driveLauncher(plan: LaunchPlan, reporter: Reporter): Promi
   };
 
   const links: readonly HostLink[] = targets.map((target, rank) =>
-    hostLink(target, rank, folder, {
-      connected: () => dispatch({ kind: 'connected', rank }),
-      disconnected: (why) => dispatch({ kind: 'disconnected', rank, why }),
-      reported: (number, task) => dispatch({ kind: 'reported', rank, number, task }),
-      unusable(error) {
-        log('file', error.message);
-        recordExit(EXIT.USAGE, error.message);
-        settle.reject(error);
+    hostLink(
+      target,
+      { rank, folder, recipeFlags: plan.recipeFlags },
+      {
+        connected: () => dispatch({ kind: 'connected', rank }),
+        disconnected: (why) => dispatch({ kind: 'disconnected', rank, why }),
+        reported: (number, task) => dispatch({ kind: 'reported', rank, number, task }),
+        unusable(error) {
+          log('file', error.message);
+          recordExit(EXIT.USAGE, error.message);
+          settle.reject(error);
+        },
+        facts: (facts) => void (rank === state.run?.rank && update({ heard: { facts, atMs: Date.now() } })),
+        log: plan.printTaskLog,
+        note: (text) => log('note', `${target}: ${text}`),
       },
-      facts: (facts) => void (rank === state.run?.rank && update({ heard: { facts, atMs: Date.now() } })),
-      log: plan.printTaskLog,
-      note: (text) => log('note', `${target}: ${text}`),
-    }),
+    ),
   );
   const tick = (): void => {
     // `circlet stop` on this machine writes the file, and so needs no login of its own.
@@ -134,10 +166,17 @@ export async function driveLauncher(plan: LaunchPlan, reporter: Reporter): Promi
     update({});
   };
   const timers = [setInterval(tick, TICK_MS), setInterval(ping, PING_MS)];
+  using shutdown = watchForShutdown();
+  const unlessShutdown = async (event: Untimed<LauncherEvent>): Promise<void> => {
+    if (!(await shutdown.isShutdown())) return dispatch(event);
+    // The record stays as a killed launcher leaves it, because the job has not ended.
+    log('warn', SHUTDOWN);
+    settle.resolve(EXIT.PREEMPTED);
+  };
   const stopListening = onStopRequests(
     {
-      first: (reason) => dispatch({ kind: 'stop', reason, isSignal: true }),
-      second: () => dispatch({ kind: 'force' }),
+      first: (reason) => void unlessShutdown({ kind: 'stop', reason, isSignal: true }),
+      second: () => void unlessShutdown({ kind: 'force' }),
     },
     { ignoresHangup: true },
   );

@@ -10,7 +10,7 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { CIRCLET_VERSION, EXIT, messageOf } from '@circlet/common';
 import { processInfo } from '@circlet/common/system';
@@ -29,6 +29,7 @@ import {
   type TaskStart,
   type TaskState,
 } from './messages.ts';
+import { recipeSchemes } from './recipe-schemes.ts';
 
 const CHUNK_BYTES = 1 << 20;
 
@@ -124,7 +125,15 @@ export function openHostJob(
     succeeds(() => log.open());
   }
   job.report();
-  send({ kind: 'opened', version: CIRCLET_VERSION, build: process.env['CIRCLET_BUILD'], folder });
+  const schemes = opening.recipeFlags === undefined ? [] : recipeSchemes(opening.recipeFlags);
+  send({
+    kind: 'opened',
+    version: CIRCLET_VERSION,
+    build: process.env['CIRCLET_BUILD'],
+    folder,
+    hostname: hostname(),
+    schemes,
+  });
   return job;
 }
 

@@ -37,8 +37,11 @@ export interface HostLink {
   close(): void;
 }
 
-/** @param folder - The job's folder for logs. */
-export function hostLink(target: string, rank: number, folder: string, handlers: HostLinkHandlers): HostLink {
+export function hostLink(
+  target: string,
+  job: Pick<JobOpening, 'rank' | 'folder' | 'recipeFlags'>,
+  handlers: HostLinkHandlers,
+): HostLink {
   let ready: HostReady | undefined;
   let connection: Connection | undefined;
   let [logOffset, numUnanswered] = [0, 0];
@@ -79,7 +82,7 @@ export function hostLink(target: string, rank: number, folder: string, handlers:
       const onErrorLine = (line: string): void => void (line.startsWith('Building Circlet') && handlers.note(line));
       const installation = { ...ownInstallation(), build: ready?.build };
       connection = connect(target, installation, { avoidsMaster, onMessage, onErrorLine });
-      connection.send({ kind: 'open', folder: ready?.folder ?? folder, rank, logOffset, ...task });
+      connection.send({ kind: 'open', ...job, folder: ready?.folder ?? job.folder, logOffset, ...task });
       void connection.closed.then(onClosed);
     },
     send: (request) => connection?.send(request),

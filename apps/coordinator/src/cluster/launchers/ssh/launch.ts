@@ -19,6 +19,8 @@ const PORTS = [30_000, 32_000] as const;
 
 export interface SshFlags extends TaskFlags, HostFlags {
   readonly runs: string;
+  readonly recipe?: string;
+  readonly resume?: string;
   readonly runDir?: string;
   readonly logFormat?: string;
 }
@@ -54,6 +56,7 @@ export async function launchOverSsh(command: string, flags: SshFlags, reporter: 
     targets,
     folder: resolve(flags.runs, JOBS_FOLDER, record.job),
     record,
+    recipeFlags: { runs: flags.runs, recipe: flags.recipe, resume: flags.resume, runDir: flags.runDir },
     beginAttempt: await attemptStarter(command, flags, targets, record),
     runOf: (runDir) => record.run ?? resolve(flags.runs, basename(runDir)),
     announcement: (run, rank, folderOn, isFirst) => [
@@ -83,9 +86,10 @@ async function attemptStarter(
   // The tasks parse the words that were typed. Only `~` is expanded here, because another login has another home.
   const [name = command, ...typed] = process.argv.slice(2).map(expandArgument);
   // `train` defaults to a Hugging Face model. The placeholder 'hf://' makes `forwardedVariables` include HF_TOKEN.
-  const forwarded = forwardedVariables(process.env, command === 'train' ? { pretrained: 'hf://', ...flags } : flags);
+  const named = command === 'train' ? { pretrained: 'hf://', ...flags } : flags;
   const launcher = { ...own, startedAt };
-  return (runDir) => {
+  return (runDir, schemes) => {
+    const forwarded = forwardedVariables(process.env, { ...named, schemes });
     const isLatest = flags.runDir === undefined && runDir !== undefined;
     const args = [name, ...(isLatest ? [`--run-dir=${runDir}`] : []), ...typed];
     // With a secret of its own, an attempt admits no task of an earlier one.
@@ -108,7 +112,7 @@ const GPU_VARIABLES = ['CUDA_VISIBLE_DEVICES', 'CUDA_DEVICE_ORDER'];
 /** A proxy that this machine reaches, as at 127.0.0.1, may be out of a host's reach. */
 const PROXY_VARIABLE = /^(?:https?|all|no)_proxy$/i;
 
-/** Selects the variables that the hosts get. Those that hold credentials go along only when a flag needs them. */
+/** Selects the variables that the hosts get. Those that hold credentials go along only when a flag or the recipe needs them. */
 export function forwardedVariables(environment: NodeJS.ProcessEnv, flags: object): NodeJS.ProcessEnv {
   const uses = (scheme: string): boolean => Object.values(flags).some((value) => String(value).includes(scheme));
   const isForwarded = (name: string): boolean =>

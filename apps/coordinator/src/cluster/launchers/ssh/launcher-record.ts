@@ -23,7 +23,13 @@ export interface LauncherRecord extends Pick<LocalLauncher, 'job' | 'waitsFor' |
   /** Whether the run has no `--run-dir`, and so becomes `latest`. */
   readonly isLatest: boolean;
   /** The host on which a coordinator has opened the run, or null if none has. */
-  readonly host: { readonly target: string; readonly runDir: string; readonly installation: Installation } | null;
+  readonly host: {
+    readonly target: string;
+    readonly runDir: string;
+    readonly installation: Installation;
+    /** Whether this machine sees that very folder. If not, a folder here with the run's name is a copy. */
+    readonly isShared?: boolean;
+  } | null;
   /** What that host has last said about the run, and when by this machine's clock. */
   readonly heard: { readonly facts: RunFacts | null; readonly atMs: number } | null;
 }

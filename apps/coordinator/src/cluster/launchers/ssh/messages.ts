@@ -7,6 +7,7 @@ import type { HostProcess, StopRequest } from '../../run-folder/status-file.ts';
 import type { RunNeeds } from '../../status/restart-rules.ts';
 import type { RunFacts } from '../../status/run-facts.ts';
 import type { Leader } from '../follower.ts';
+import type { RecipeFlags } from './recipe-schemes.ts';
 
 /** This variable has the value `relay` in a relay. */
 export const OVER_SSH = 'CIRCLET_OVER_SSH';
@@ -78,6 +79,7 @@ export interface JobOpening {
   /** The job's folder for logs. */
   readonly folder: string;
   readonly rank: number;
+  readonly recipeFlags?: RecipeFlags;
   /** The number of the last start, or 0 before the first. */
   readonly number: number;
   /** What the launcher has heard of that task. It keeps a live task from counting as ended if its files are deleted. */
@@ -102,6 +104,9 @@ export interface HostReady {
   readonly build: string | undefined;
   /** The job's folder on this host, which is a temporary one if the requested one cannot be written. */
   readonly folder: string;
+  readonly hostname?: string;
+  /** The kinds of URL in the job's recipe on this host, such as `s3://`. */
+  readonly schemes?: readonly string[];
 }
 
 export type RelayMessage =

@@ -1,0 +1,40 @@
+import { EventEmitter } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { watchForShutdown } from '../../src/cluster/launchers/ssh/shutdown-watch.ts';
+
+/** These are the answers of `systemctl is-system-running`. */
+const SYSTEMCTL = {
+  running: 'echo running',
+  degraded: 'echo degraded; exit 1',
+  stopping: 'echo stopping; exit 1',
+  'without D-Bus': 'echo "Failed to connect to bus: No such file or directory" >&2; exit 1',
+  missing: null,
+};
+
+it.each([
+  [['SIGTERM'], 'running', false],
+  [['SIGTERM'], 'degraded', false],
+  [['SIGTERM'], 'missing', false],
+  [['SIGTERM'], 'stopping', true],
+  [['SIGTERM', 'SIGHUP'], 'without D-Bus', true],
+  [['SIGHUP', 'SIGTERM'], 'running', true],
+  [['SIGINT', 'SIGTERM'], 'stopping', false],
+] as const)('tells whether %j is a shutdown while systemd is %s', async (signals, state, expected) => {
+  const folder = mkdtempSync(join(tmpdir(), 'circlet-systemd-'));
+  const script = SYSTEMCTL[state];
+  if (script !== null) writeFileSync(join(folder, 'systemctl'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  vi.stubEnv('PATH', folder);
+  // With a frozen clock, a busy machine cannot separate the signals.
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => {
+    vi.useRealTimers().unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  });
+  const emitter = new EventEmitter();
+  using watch = watchForShutdown(emitter as NodeJS.Process);
+  signals.forEach((signal) => emitter.emit(signal, signal));
+  expect(await watch.isShutdown()).toBe(expected);
+});
