@@ -50,7 +50,8 @@ export interface ControlBodies {
   readonly failed: FieldsWithOptional<circlet.control.Failed, 'nextMemoryPlan' | 'summary' | 'xlaPlatform'>;
   readonly crashed: Fields<circlet.control.Crashed>;
   readonly finished: Omit<Fields<circlet.control.Finished>, 'model'> & {
-    readonly model?: Omit<Fields<circlet.control.SavedModel>, 'evaluation'> & {
+    readonly model?: Omit<Fields<circlet.control.SavedModel>, 'evaluation' | 'verification'> & {
+      readonly verification?: ControlBodies['evaluation'];
       readonly evaluation?: ControlBodies['evaluation'];
     };
   };
