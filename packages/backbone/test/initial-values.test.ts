@@ -1,6 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { initialBuffers, initialParameters, iresnet, type ParameterSpec, resnet50 } from '../src/index.ts';
+import {
+  initialBuffers,
+  initialParameters,
+  iresnet,
+  type IResNetOptions,
+  type ParameterSpec,
+  resnet50,
+} from '../src/index.ts';
 import { normalQuantile, randomStream } from '../src/layers/random-stream.ts';
 
 describe('initial values', () => {
@@ -54,6 +61,66 @@ describe('initial values', () => {
     expect(moments(reId.get('layer4.0.conv2.weight')).deviation).toBeCloseTo(Math.sqrt(2 / (9 * 512)), 4);
     expect(moments(reId.get('layer4.0.downsample.0.weight')).deviation).toBeCloseTo(Math.sqrt(2 / 2048), 4);
     expect(reId.get('pool.p')).toEqual(Float32Array.of(3));
+  });
+});
+
+describe('the options of an IResNet', () => {
+  const shape = { depth: 18, widthMultiplier: 0.25, inputShape: [16, 16, 3] } as const;
+  const usual = initialParameters(iresnet(shape), 1);
+  const changedBy = (options: IResNetOptions) =>
+    new Map(
+      [...initialParameters(iresnet({ ...shape, ...options }), 1)].filter(
+        ([name, values]) => !isDeepStrictEqual(values, usual.get(name)),
+      ),
+    );
+
+  it('zero the scale of the last batch norm in each block with an identity shortcut, and nothing else', () => {
+    const changed = changedBy({ zeroInitResidual: true });
+    expect([...changed.keys()]).toEqual([1, 2, 3, 4].map((stage) => `layer${stage}.1.bn3.weight`));
+    expect(new Set([...changed.values()].flatMap((values) => [...values]))).toEqual(new Set([0]));
+  });
+
+  it("set the embedding's bias, and nothing else", () => {
+    expect(changedBy({ embeddingBias: 1.5 })).toEqual(new Map([['features.bias', new Float32Array(512).fill(1.5)]]));
+  });
+});
+
+describe('the distribution of initial weights', () => {
+  const network = iresnet({ depth: 10, widthMultiplier: 0.25, inputShape: [32, 32, 3] });
+  const [first, second] = [1, 2].map((seed) => initialParameters(network, seed));
+  const [convolution, linear] = ['layer3.0.conv2.weight', 'fc.weight'].map((name) => first!.get(name)!);
+
+  /** Abramowitz and Stegun, 26.2.17, which is exact to 1e-7. */
+  function normalCdf(x: number): number {
+    const t = 1 / (1 + 0.2316419 * Math.abs(x));
+    const series = [1.330274429, -1.821255978, 1.781477937, -0.356563782, 0.31938153].reduce(
+      (sum, b) => (sum + b) * t,
+      0,
+    );
+    const tail = (Math.exp((-x * x) / 2) / Math.sqrt(2 * Math.PI)) * series;
+    return x < 0 ? tail : 1 - tail;
+  }
+
+  it.each([
+    ['a convolution', convolution!, (x: number) => normalCdf(x / 0.1)],
+    ['the linear layer', linear!, (x: number) => (x * Math.sqrt(128 * 2 * 2) + 1) / 2],
+  ])("passes a Kolmogorov–Smirnov test against PyTorch's for %s", (_, values, cdf) => {
+    const distance = values
+      .toSorted()
+      .reduce((most, x, at) => Math.max(most, Math.abs(cdf(x) - at / values.length)), 0);
+    // A sample of the right distribution exceeds 1.95 once in a thousand times.
+    expect(distance * Math.sqrt(values.length)).toBeLessThan(1.95);
+  });
+
+  it.each([
+    ['the next output channel', convolution!.subarray(1)],
+    ['the next input channel', convolution!.subarray(64)],
+    ['the next layer', first!.get('layer4.0.conv1.weight')!],
+    ['the next seed', second!.get('layer3.0.conv2.weight')!],
+  ])('is uncorrelated with %s', (_, other) => {
+    const count = Math.min(convolution!.length, other.length);
+    const sum = convolution!.subarray(0, count).reduce((total, x, at) => total + x * other[at]!, 0);
+    expect(Math.abs(sum / 0.1 ** 2 / Math.sqrt(count))).toBeLessThan(4);
   });
 });
 

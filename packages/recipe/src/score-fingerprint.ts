@@ -24,6 +24,8 @@ const SCORED_KEYS = [
 const TRAINING_KEYS = [
   'model.initialWeights',
   'model.pretrainedOn',
+  'model.zeroInitResidual',
+  'model.embeddingBias',
   'model.dropout',
   'model.batchNorm',
   'model.recompute',

@@ -41,10 +41,11 @@ export function convBatchNorm(
   path: string,
   normPath: string,
   options: ConvBatchNormOptions,
+  normOptions: BatchNormOptions = {},
 ): Layer {
   const { inChannels, outChannels, hasBias = false, precedingPRelu, followingPRelu } = options;
   const convolve = convolution(table, path, options);
-  const normalise = batchNorm(table, normPath, outChannels);
+  const normalise = batchNorm(table, normPath, outChannels, normOptions);
   const { shape, convOptions } = convolutionGeometry(options);
   const filter = table.fold({ name: `${path}.folded_weight`, shape, value: foldedFilter }, [`${path}.weight`]);
   const bias = table.fold({ name: `${path}.folded_bias`, shape: [outChannels], value: foldedBias }, [

@@ -77,6 +77,10 @@ export interface BatchNormOptions {
   readonly trainableScale?: boolean;
   /** False freezes the offset at 0, as in a BNNeck, to keep the embeddings centered on the origin. Default: true. */
   readonly trainableOffset?: boolean;
+  /** Default: 1. */
+  readonly initialScale?: number;
+  /** Default: 0. */
+  readonly initialOffset?: number;
 }
 
 /** Batch norm over all axes but the last, with the running statistics `running_mean` and `running_var` (unbiased). */
@@ -86,9 +90,11 @@ export function batchNorm<X extends Tensor2D | Tensor4D = Tensor4D>(
   channels: number,
   options: BatchNormOptions = {},
 ): Layer<X> {
-  const { trainableScale = true, trainableOffset = true } = options;
-  const scale = table.parameter(`${path}.weight`, [channels], 'norm-scale', constant(1), { trainable: trainableScale });
-  const offset = table.parameter(`${path}.bias`, [channels], 'norm-offset', constant(0), {
+  const { trainableScale = true, trainableOffset = true, initialScale = 1, initialOffset = 0 } = options;
+  const scale = table.parameter(`${path}.weight`, [channels], 'norm-scale', constant(initialScale), {
+    trainable: trainableScale,
+  });
+  const offset = table.parameter(`${path}.bias`, [channels], 'norm-offset', constant(initialOffset), {
     trainable: trainableOffset,
   });
   const runningMean = table.buffer(`${path}.running_mean`, [channels], 0);

@@ -51,6 +51,16 @@ export interface IResNetOptions {
   readonly firstStageStride?: 1 | 2;
   /** The stages, 1 to 4, that use activation checkpointing. Default: none. */
   readonly recompute?: readonly number[];
+  /**
+   * Starts every block with an identity shortcut as the identity, by a scale of 0 in its last batch norm. This is
+   * torchvision's `zero_init_residual`, except that the first block of each stage keeps its scale. Default: false.
+   */
+  readonly zeroInitResidual?: boolean;
+  /**
+   * The initial bias of the last batch norm. With a bias of b, unrelated images start at a cosine of b² / (1 + b²).
+   * Default: 0.
+   */
+  readonly embeddingBias?: number;
 }
 
 /**
@@ -66,7 +76,9 @@ export interface IResNetOptions {
 export function iresnet(options: IResNetOptions = {}): Network {
   const { depth = 50, inputShape = [112, 112, 3], embeddingDimension = 512 } = options;
   const { widthMultiplier = 1, dropout = 0, firstStageStride = 2, recompute = [] } = options;
-  const settings = { depth, inputShape, embeddingDimension, widthMultiplier, dropout, firstStageStride, recompute };
+  const { zeroInitResidual = false, embeddingBias = 0 } = options;
+  const sizes = { depth, inputShape, embeddingDimension, widthMultiplier, firstStageStride };
+  const settings = { ...sizes, dropout, recompute, zeroInitResidual, embeddingBias };
   warnOfUnknownOptions('iresnet', options, settings);
   assertOptions(settings);
 
@@ -90,7 +102,7 @@ export function iresnet(options: IResNetOptions = {}): Network {
     const stride = stage === 0 ? firstStageStride : 2;
     for (let block = 0; block < numBlocks; block += 1) {
       const blockOptions = { inChannels, outChannels, stride: block === 0 ? stride : 1 };
-      const layer = improvedBlock(table, `layer${stage + 1}.${block}`, blockOptions);
+      const layer = improvedBlock(table, `layer${stage + 1}.${block}`, blockOptions, zeroInitResidual);
       body.push(recompute.includes(stage + 1) ? checkpointed(layer) : layer);
       inChannels = outChannels;
     }
@@ -106,7 +118,7 @@ export function iresnet(options: IResNetOptions = {}): Network {
       inFeatures: numFeatures,
       outFeatures: embeddingDimension,
       normBefore: { path: 'bn2', channels: inChannels },
-      normAfter: { path: 'features', trainableScale: false },
+      normAfter: { path: 'features', trainableScale: false, initialOffset: embeddingBias },
     }),
   );
 
@@ -129,6 +141,18 @@ export const iresnetBackbone: BuiltInBackbone = defineBuiltIn({
       .union([z.literal(1), z.literal(2)])
       .default(2)
       .describe('Stride of the first stage of an IResNet. 1 keeps the resolution of small images.'),
+    zeroInitResidual: z
+      .boolean()
+      .optional()
+      .describe(
+        "Starts the last batch norm of an IResNet's blocks with a scale of 0, like torchvision's zero_init_residual. The first block of each stage is left out, so any depth starts as depth 10. Default: false.",
+      ),
+    embeddingBias: z
+      .number()
+      .optional()
+      .describe(
+        "Initial bias of an IResNet's last batch norm. With 1, unrelated images start at a cosine of 0.5, to which pair-level Circle loss would otherwise move them in its first steps. Default: 0.",
+      ),
   },
   weights: { names: 'insightface' },
   build: iresnet,
@@ -143,6 +167,9 @@ function assertOptions(options: Required<IResNetOptions>): void {
   if (![1, 2].includes(options.firstStageStride)) {
     problems.push(`firstStageStride must be 1 or 2, got ${options.firstStageStride}`);
   }
+  if (!Number.isFinite(options.embeddingBias)) {
+    problems.push(`embeddingBias must be a finite number, got ${options.embeddingBias}`);
+  }
   if (problems.length > 0) throw new BackboneOptionsError('iresnet', problems);
 }
 
@@ -153,20 +180,28 @@ const CONV_INITIALIZER: Initializer = { kind: 'normal', standardDeviation: 0.1 }
  * insightface's IBasicBlock: BN, conv 3×3, BN, PReLU, conv 3×3 with the stride, BN, and the sum with the input, without
  * a final activation. The shortcut has a conv 1×1 and a BN where the shape changes.
  */
-function improvedBlock(table: NetworkTable, path: string, { inChannels, outChannels, stride }: BlockOptions): Layer {
+function improvedBlock(
+  table: NetworkTable,
+  path: string,
+  { inChannels, outChannels, stride }: BlockOptions,
+  zeroInitResidual: boolean,
+): Layer {
   const initializer = CONV_INITIALIZER;
   // Evaluation computes the PReLU as the faster max(x, slope · x), which holds only for slopes up to 1. For the other
   // channels PReLU(x) = −max(−x, −slope · x), so the two convolutions fold those minus signs into their weights.
   const slopes = `${path}.prelu.weight`;
   const conv1 = { inChannels, outChannels, kernelSize: 3, stride: 1, initializer, followingPRelu: slopes };
   const conv2 = { inChannels: outChannels, outChannels, kernelSize: 3, stride, initializer, precedingPRelu: slopes };
+  const keepsShape = stride === 1 && inChannels === outChannels;
   const residual = sequence(
     batchNorm(table, `${path}.bn1`, inChannels),
     convBatchNorm(table, `${path}.conv1`, `${path}.bn2`, conv1),
     prelu(table, `${path}.prelu`, outChannels, /* isSignFolded */ true),
-    convBatchNorm(table, `${path}.conv2`, `${path}.bn3`, conv2),
+    convBatchNorm(table, `${path}.conv2`, `${path}.bn3`, conv2, {
+      initialScale: zeroInitResidual && keepsShape ? 0 : 1,
+    }),
   );
-  if (stride === 1 && inChannels === outChannels) return (x_BHWC, context) => tf.add(residual(x_BHWC, context), x_BHWC);
+  if (keepsShape) return (x_BHWC, context) => tf.add(residual(x_BHWC, context), x_BHWC);
   const shortcutOptions = { inChannels, outChannels, kernelSize: 1, stride, initializer };
   const shortcut = convBatchNorm(table, `${path}.downsample.0`, `${path}.downsample.1`, shortcutOptions);
   return (x_BHWC, context) => tf.add(residual(x_BHWC, context), shortcut(x_BHWC, context));
