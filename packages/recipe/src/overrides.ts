@@ -36,6 +36,12 @@ export function applyOverrides(
   return settleRecipe(overrideWritten(recipe, overrides), auto);
 }
 
+/** These keys state one setting in two units, so an override of one replaces the recipe's value of the other. */
+const SAME_SETTING: ReadonlyMap<string, string> = new Map([
+  ['schedule.warmupSteps', 'warmupEpochs'],
+  ['schedule.warmupEpochs', 'warmupSteps'],
+]);
+
 /** Works like {@link applyOverrides}, but leaves every `auto` unresolved and skips checks across several keys. */
 export function overrideWritten(
   recipe: WrittenRecipe,
@@ -63,6 +69,8 @@ export function overrideWritten(
       assertSameValue(earlier, [spelling, parsed]);
     applied.set(path.join('.'), [spelling, parsed]);
     if (leafKey === 'kind') dropKeysOfOtherKinds(container, parent, overriddenKeys);
+    const replaced = SAME_SETTING.get(path.join('.'));
+    if (replaced !== undefined && !overriddenKeys.has([...parent, replaced].join('.'))) container[replaced] = 0;
   }
   if (problems.length > 0) throw new RecipeInvalidError(problems);
   return checkSchema(document);
