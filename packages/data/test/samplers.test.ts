@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
 import {
   createSampler,
+  type PkPlan,
   type PlannedSampler,
   pkSampler,
   placeOfStep,
@@ -163,6 +164,18 @@ describe('pkSampler', () => {
       const cut = pkSampler(dataset, { ...plan, shardSize });
       expect(epochOf(cut, 3), `shards of ${shardSize}`).toEqual(epochOf(whole, 3));
     }
+  });
+
+  it('deals the same images out one class after another with spreadClasses', () => {
+    fc.assert(
+      fc.property(pkCases, ({ dataset, epoch, sampler }) => {
+        const plan = sampler.plan as PkPlan;
+        const { classesPerBatch: P, imagesPerClass: K } = plan;
+        const adjacent = globalBatchOf(sampler, epoch, 0);
+        const spread = globalBatchOf(pkSampler(dataset, { ...plan, spreadClasses: true }), epoch, 0);
+        expect(spread).toEqual(adjacent.map((_, place) => adjacent[(place % P) * K + Math.floor(place / P)]));
+      }),
+    );
   });
 
   it('takes by default about as many steps as an epoch of all images', () => {

@@ -5,11 +5,15 @@ import { DEFAULT_WARMUP_FROM } from './update-schema.ts';
 
 /** Lists the keys that are set to no effect, with what each needs. They are no errors, so that saved runs load. */
 export function ignoredKeys(recipe: Recipe): { readonly key: string; readonly needs: string }[] {
-  const { validation, head, data, batch, optimizer, schedule, losses, deterministic } = recipe;
+  const { model, validation, head, data, batch, optimizer, schedule, losses, deterministic } = recipe;
   const { cropFill, cropPadding, rotation, scale } = data.augmentation;
   const hasClassWeights = !losses.every(isPairLevel);
   const keepsPretrained = validation.keepPretrained === true;
   const rules: readonly (readonly [key: string, isIgnored: boolean, needs: string])[] = [
+    ...(['zeroInitResidual', 'embeddingBias'] as const).map(
+      (key) =>
+        [`model.${key}`, model[key] !== undefined && model.backbone !== 'iresnet', 'model.backbone: iresnet'] as const,
+    ),
     ['validation.interpolate', validation.interpolate === true && !keepsPretrained, 'validation.keepPretrained'],
     [
       'validation.pretrainedInput',
@@ -39,6 +43,7 @@ export function ignoredKeys(recipe: Recipe): { readonly key: string; readonly ne
       'cropPadding, rotation or scale',
     ],
     ['batch.keepActivations', batch.keepActivations && deterministic, 'deterministic: false'],
+    ['batch.spreadClasses', batch.spreadClasses === true && typeof data.sampler === 'string', 'a P×K sampler'],
     ['batch.shardAnchors', batch.shardAnchors === true && !losses.some(isPairLevel), 'a pair-level loss'],
     [
       'optimizer.clipHead',

@@ -29,6 +29,8 @@ export interface Recipe {
     readonly shardSize: number | null;
     /** Whether a worker runs all its micro-batches at once, keeping their activations to save a forward pass. */
     readonly keepActivations: boolean;
+    /** Whether a P×K batch deals each class's images to different micro-batches. If absent, they are side by side. */
+    readonly spreadClasses?: boolean | undefined;
     /** Whether each worker computes a loss on pairs only for its own samples as anchors. */
     readonly shardAnchors: boolean | null;
   };
@@ -92,6 +94,9 @@ export interface ModelRecipe {
   readonly dropout: number;
   /** The stride of an IResNet's first stage. 1 keeps the resolution of small images. */
   readonly firstStageStride: 1 | 2;
+  /** These two keys decide an IResNet's initial weights. Without them, it starts as insightface's does. */
+  readonly zeroInitResidual?: boolean | undefined;
+  readonly embeddingBias?: number | undefined;
   /** Statistics come from each micro-batch, from the global batch (SyncBatchNorm), or from the buffers. */
   readonly batchNorm: 'per-shard' | 'synchronised' | 'frozen';
   readonly lastStride: 1 | 2;

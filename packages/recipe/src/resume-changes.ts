@@ -14,6 +14,7 @@ export interface ResumeChange {
 const IMPLICIT_VALUES: Readonly<Record<string, unknown>> = {
   'model.linearProbe': false,
   'model.whitening': false,
+  'batch.spreadClasses': false,
   'data.faces': false,
   'data.weight': 1,
   'data.normalization.bgr': false,

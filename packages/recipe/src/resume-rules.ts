@@ -109,7 +109,10 @@ const MODEL_RULES: readonly ResumeRule[] = [
     effect: 'The run continues from its own weights. Only validation.keepPretrained reads those that are named.',
   },
   {
-    keys: ['model.initialWeights', 'model.pretrainedOn', 'head.init', 'head.initImages'],
+    keys: [
+      ...['model.initialWeights', 'model.pretrainedOn', 'head.init', 'head.initImages'],
+      ...['model.zeroInitResidual', 'model.embeddingBias'],
+    ],
     kind: 'free',
     effect: 'This has no effect, because it only decides how a new run starts.',
   },
@@ -259,7 +262,7 @@ export const RESUME_RULES: readonly ResumeRule[] = [
       ...['name', 'description', 'plugins', 'pluginsHash', 'precision', 'tf32', 'deterministic', 'teacher.*'],
       ...['model.dropout', 'model.batchNorm', 'model.whitening', 'model.recompute', 'head.sharded', 'head.sampleRate'],
       ...['data.augmentation.*', 'data.transforms.*', 'data.cacheFeatures', 'data.maxBroken'],
-      ...['batch.global', 'batch.shardSize', 'batch.keepActivations', 'batch.shardAnchors'],
+      ...['batch.global', 'batch.shardSize', 'batch.keepActivations', 'batch.shardAnchors', 'batch.spreadClasses'],
       ...['optimizer.*', 'movingAverage.*', 'collective.*', 'checkpoints.*'],
       ...['validation.everySteps', 'validation.everyEpochs', 'validation.verification.*', 'validation.interpolate'],
       ...['validation.keepPretrained', 'validation.pretrainedInput.*', 'validation.maxImages.*'],

@@ -10,7 +10,16 @@ import { optimizerSchema, scheduleSchema } from './update-schema.ts';
 import { count, nonNegative, nonNegativeInt, optionalCount, optionalText, positive } from './value-schemas.ts';
 
 type BackboneKey =
-  'vit' | 'depth' | 'dropout' | 'firstStageStride' | 'lastStride' | 'stemPool' | 'pooling' | 'diversityWeight';
+  | 'vit'
+  | 'depth'
+  | 'dropout'
+  | 'firstStageStride'
+  | 'lastStride'
+  | 'stemPool'
+  | 'pooling'
+  | 'diversityWeight'
+  | 'zeroInitResidual'
+  | 'embeddingBias';
 
 /** The keys of `model` that the built-in backbones declare in their own files. */
 export const backboneKeys = Object.fromEntries(
@@ -217,6 +226,12 @@ const recipe = z.strictObject({
         .default(false)
         .describe(
           'Runs all micro-batches of a worker at once, which avoids a second forward pass but keeps all their activations in memory. deterministic turns this off.',
+        ),
+      spreadClasses: z
+        .boolean()
+        .optional()
+        .describe(
+          "Deals each class's K images to different micro-batches, so that batch norm sees as many classes as possible. false keeps them side by side. Default: true for a new run with a P×K sampler, unless it has a plugin's class-level loss. A resumed run keeps its order.",
         ),
       shardAnchors: z
         .boolean()

@@ -5,6 +5,7 @@ import { UsageError } from '@circlet/common';
 import type { Recipe, WrittenRecipe } from '@circlet/recipe';
 import { chooseGpus, type DeviceChoice, type Gpu } from '@circlet/tensorflow/hardware';
 import { type SavedRun, savedRun } from '../cluster/settings/resume-changes.ts';
+import { withBatchOrder } from '../cluster/settings/batch-order.ts';
 import { resumePoint } from '../cluster/settings/resume-point.ts';
 import { autoPrecision, numWorkersOf } from '../cluster/settings/defaults.ts';
 import { effectiveRecipe, readStoredRecipe, recipeText } from '../cluster/settings/effective-recipe.ts';
@@ -205,12 +206,12 @@ async function loadRecipe(start: Start): Promise<LoadedRecipe> {
     withWeights: command === 'launch' && flags.check !== true,
     log,
   });
-  const resumedTeacher = storedRecipeFile === undefined ? undefined : readStoredRecipe(storedRecipeFile).teacher;
-  draft = await withTeacher(draft, 'teacher.model' in flagValues(flags), resumedTeacher?.sha256, log);
+  const stored = storedRecipeFile === undefined ? null : readStoredRecipe(storedRecipeFile);
+  draft = await withTeacher(draft, 'teacher.model' in flagValues(flags), stored?.teacher?.sha256, log);
   const { model, teacher, data } = draft;
   // A face detector may be stored with any of the runs, models and data sets that this run starts from.
   const origins = [resume?.run, earlier?.folder, flags.recipe, model.initialWeights, teacher?.model, data.source];
-  draft = await withPlugins(draft, flags);
+  draft = withBatchOrder(await withPlugins(draft, flags), stored);
   const { recipe: written, detector } = await withDetector(draft, flags, origins, log);
   return { text, written, detector: detector?.bytes };
 }

@@ -9,6 +9,7 @@ import { checkBatch, type PkPlan, type PlannedSampler, plannedSampler, memoizeEp
 /**
  * Creates a sampler with P classes of K images each in every global batch (Hermans et al., 2017), so that pair-level
  * losses find positives. A class's images are adjacent, so a micro-batch holds whole classes if K divides `shardSize`.
+ * With `spreadClasses`, they are P places apart instead.
  *
  * - A visit is one appearance of a class in a batch. A pass over the class's n shuffled images takes ⌊n/K⌋ visits and
  * drops n mod K images. If n < K, each image appears ⌊K/n⌋ or ⌈K/n⌉ times in a visit.
@@ -66,7 +67,9 @@ export function pkSampler(dataset: Pick<Dataset, 'name' | 'classes' | 'items'>, 
     for (let p = 0; p < classesPerBatch; p++) {
       const orderIndex = step * classesPerBatch + p;
       const classIndex = usable[indicesInUsable[orderIndex] as number] as number;
-      batch.set(imagesOfVisit(classIndex, visits[orderIndex] as number, epoch), p * imagesPerClass);
+      imagesOfVisit(classIndex, visits[orderIndex] as number, epoch).forEach((image, k) => {
+        batch[plan.spreadClasses === true ? k * classesPerBatch + p : p * imagesPerClass + k] = image;
+      });
     }
     return batch;
   };

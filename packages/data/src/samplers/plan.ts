@@ -49,6 +49,11 @@ export interface PkPlan extends WeightedPlan {
   readonly acrossSources?: boolean;
   /** Whether an epoch visits each image once, instead of each class equally often. It then sets its own length. Default false. */
   readonly everyImage?: boolean;
+  /**
+   * Whether a batch has the first image of every class, then the second of every class, and so on. A micro-batch's batch
+   * norm then sees as many classes as possible, but a pair-level loss needs the gathered batch. Default: false.
+   */
+  readonly spreadClasses?: boolean;
 }
 
 /** Returns the item indices of a step's global batch, in order. */

@@ -77,6 +77,7 @@ function samplerPlan(recipe: Recipe, shardSize: number, weights: SetWeight[]): S
     imagesPerClass: sampler.K,
     ...(sampler.cameras === true && { acrossSources: true }),
     ...(sampler.everyImage === true && { everyImage: true }),
+    ...(recipe.batch.spreadClasses === true && { spreadClasses: true }),
   };
 }
 

@@ -32,6 +32,8 @@ type LossEntry = Pick<PluginLossRecipe, 'level' | 'options'> & { readonly kind: 
 export interface LossSetting extends Omit<LossContext<unknown>, 'options'> {
   readonly path: string;
   readonly seed: number;
+  /** K of a batch whose classes are spread. A plugin's loss gets each class's images side by side all the same. */
+  readonly spreadImagesPerClass?: number | undefined;
 }
 
 /** A plain function, or a complete loss, which alone has these properties. */
@@ -57,7 +59,7 @@ export function pluginLoss(recipe: LossEntry, findDefinition: () => LossDefiniti
   const getBuilt = (): BuiltLoss => buildOnce(findDefinition(), recipe, setting);
   // A trainer that only embeds has one placeholder class. It never traces the loss, and does not need its plugin.
   const specs = setting.numClasses > 1 ? getBuilt().specs : [];
-  if (level === 'pair') return { loss: pairLevelLoss(name, getBuilt), specs };
+  if (level === 'pair') return { loss: pairLevelLoss(name, getBuilt, setting.spreadImagesPerClass), specs };
 
   // `classHead` passes a loss only the cosines. A plugin also gets their operands, so each call binds those first.
   const head: ClassHead = (embeddings: tf.Tensor2D, classWeights: tf.Tensor2D, labels) => {
@@ -67,9 +69,18 @@ export function pluginLoss(recipe: LossEntry, findDefinition: () => LossDefiniti
   return { loss: classLevelLoss(name, getBuilt, {}), head, specs };
 }
 
-function pairLevelLoss(name: string, getBuilt: () => BuiltLoss): PairLevelLoss {
-  const loss = (embeddings: tf.Tensor2D, labels: tf.Tensor1D): LossResult => {
+/** Reorders a batch of K rounds over P classes into P classes of K adjacent rows. */
+function classByClass<X extends tf.Tensor>(rows: X, imagesPerClass: number | undefined): X {
+  if (imagesPerClass === undefined) return rows;
+  const rounds_KPD = tf.reshape(rows, [imagesPerClass, (rows.shape[0] as number) / imagesPerClass, -1]);
+  return tf.reshape(tf.transpose(rounds_KPD, [1, 0, 2]), rows.shape) as X;
+}
+
+function pairLevelLoss(name: string, getBuilt: () => BuiltLoss, spreadImagesPerClass?: number): PairLevelLoss {
+  const loss = (gathered_BD: tf.Tensor2D, labels_B: tf.Tensor1D): LossResult => {
     const built = getBuilt();
+    const embeddings = classByClass(gathered_BD, spreadImagesPerClass);
+    const labels = classByClass(labels_B, spreadImagesPerClass);
     // Only a complete loss has a `kind`, and it needs no adapting.
     if (built.formula.kind !== undefined)
       return callFormula(built, embeddings, labels, /* memory */ undefined) as LossResult;
@@ -155,7 +166,7 @@ function buildOnce(definition: LossDefinition, recipe: LossEntry, setting: LossS
 }
 
 function build(definition: LossDefinition, { level = 'pair', options }: LossEntry, setting: LossSetting): BuiltLoss {
-  const { path, seed, ...sizes } = setting;
+  const { path, seed, spreadImagesPerClass: _, ...sizes } = setting;
   const { built, state } = collectVariables(path, () => {
     // All workers must draw the same initial values.
     using _seeded = seedMathRandom(seed);

@@ -125,7 +125,15 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const split = { numMicroBatches, microBatchSize, rank, ranks, localMicroBatches, rowCounts };
   const { accumulates, graphsDiffer, ...accumulation } = planAccumulation(recipe, split);
 
-  const losses = buildLosses(recipe.losses, { numClasses, embeddingDimension, seed: recipe.seed });
+  const { sampler } = recipe.data;
+  const spreadImagesPerClass =
+    recipe.batch.spreadClasses === true && typeof sampler !== 'string' ? sampler.K : undefined;
+  const losses = buildLosses(recipe.losses, {
+    numClasses,
+    embeddingDimension,
+    seed: recipe.seed,
+    spreadImagesPerClass,
+  });
   assertLossesFit(recipe, losses);
   const memory = checkedMemory(recipe, numClasses);
   const weightsPerClass = losses.classLevel[0]?.loss.weightsPerClass ?? 1;

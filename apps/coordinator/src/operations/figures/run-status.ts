@@ -7,6 +7,7 @@ import { readState } from '../../cluster/failover/state-file.ts';
 import { hostProcessTree } from '../../cluster/processes/process-tree.ts';
 import { readStoredReport } from '../../cluster/report/run-files-format.ts';
 import { STATE_FILE_NAME } from '../../cluster/run-folder/file-names.ts';
+import { withBatchOrder } from '../../cluster/settings/batch-order.ts';
 
 /**
  * The status of a run that `circlet figures` trains to redraw the paper's plots. `kept` means finished. An unfinished
@@ -29,7 +30,7 @@ export function runStatusOf(folder: string, recipe: Recipe): RunStatus {
   // `launch` gives a new run the value range `auto` if its recipe names none.
   const isFilledIn = recipe.data.resize.valueRange === undefined && stored.data.resize.valueRange === 'auto';
   const asked = isFilledIn ? applyOverrides(recipe, { 'data.resize.valueRange': 'auto' }) : recipe;
-  const [difference] = recipeDifference([stored, asked]);
+  const [difference] = recipeDifference([stored, withBatchOrder(asked, stored)]);
   if (difference !== undefined) {
     const [before, now] = difference.values.map((value) => value ?? 'nothing');
     throw new UsageError(
