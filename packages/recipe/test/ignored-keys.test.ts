@@ -13,9 +13,10 @@ it.each([
   ['validation.by', 'image', { 'validation.classEvery': 5 }],
   ['head.initImages', 2, { 'head.init': 'mean-embeddings' }],
   ['data.cacheFeatures', true, { 'data.augmentation.flip': 0 }],
+  ['batch.spreadClasses', true, { 'data.sampler': { P: 128, K: 4 } }],
   ['schedule.warmupFrom', 0.5, { 'schedule.warmupSteps': 10 }],
 ] as const)('finds %s ignored until the recipe has what it needs', (key, value, needed) => {
-  const recipe = applyOverrides(parseRecipe(presetText('face-r34')), { [key]: value });
+  const recipe = applyOverrides(parseRecipe(presetText('face-r34')), { 'schedule.warmupSteps': 0, [key]: value });
   expect(ignoredKeys(recipe)).toMatchObject([{ key }]);
   expect(ignoredKeys(applyOverrides(recipe, needed))).toEqual([]);
 });

@@ -55,7 +55,7 @@ describe.each(paperNames().map((name) => [name, presetText(name)] as const))('%s
   it('clips, samples and starts as the reference for its table does', () => {
     const { optimizer, data, freezeBackbone } = parseRecipe(text);
     const isReidCircle = /table4-.*-circle/.test(name);
-    expect(optimizer.clipHead).toBe(/table[123]/.test(name) ? false : undefined);
+    expect(optimizer.clipHead).toBe(/table[123]/.test(name) ? true : undefined);
     expect(freezeBackbone.steps).toBe(isReidCircle ? 2000 : 0);
     expect(typeof data.sampler === 'object' && data.sampler.P === 4).toBe(isReidCircle);
   });

@@ -14,13 +14,23 @@ it.each([
   expect(runLengthWarnings(applyOverrides(faces, overrides), 10, true)).toEqual(expected);
 });
 
+it("lets an override of the warm-up replace the recipe's, in either unit", () => {
+  const inEpochs = applyOverrides(faces, { 'schedule.warmupEpochs': 2 });
+  expect(inEpochs.schedule).toMatchObject({ warmupEpochs: 2, warmupSteps: 0 });
+  expect(applyOverrides(inEpochs, { 'schedule.warmupSteps': 5 }).schedule).toMatchObject({
+    warmupEpochs: 0,
+    warmupSteps: 5,
+  });
+  expect(() => applyOverrides(faces, { 'schedule.warmupEpochs': 2, 'schedule.warmupSteps': 5 })).toThrow('both set');
+});
+
 it('warns of a long run that validates on nothing, also without its data', () => {
   const both = (overrides: Parameters<typeof applyOverrides>[1], hasHeldOutImages = false) => {
     const recipe = applyOverrides(faces, overrides);
     return [...runLengthWarnings(recipe, 10_116, hasHeldOutImages), ...dryRunWarnings(recipe)];
   };
   expect(both({})).toEqual([naming(263_016, '--validate-on'), naming(26, '--validate-on')]);
-  expect(both({ maxSteps: 100 })).toEqual([]);
+  expect(both({ maxSteps: 1000 })).toEqual([]);
   expect(both({ 'validation.verification': [{ source: 'lfw.bin' }] })).toEqual([]);
   expect(both({ 'data.unseenEvery': 100 }, true)).toEqual([]);
 });

@@ -61,5 +61,5 @@ def train(similarity: float, clips_head: bool, floor: float) -> dict:
 
 
 for similarity in (0.7, 0.8):
-    for clips_head, floor in ((True, 0), (False, 0), (False, FLOOR)):
+    for clips_head, floor in ((True, 0), (True, FLOOR), (False, 0)):
         print(json.dumps(dict(similarity=similarity, clipsHead=clips_head, floor=floor, **train(similarity, clips_head, floor))), flush=True)

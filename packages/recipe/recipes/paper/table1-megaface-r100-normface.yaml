@@ -6,6 +6,7 @@ model:
   depth: 100 # paper
   inputShape: [112, 112, 3] # paper
   embeddingDimension: 512 # paper
+  zeroInitResidual: true # ours: the network starts as a shallow one, which learns from the first steps
 losses:
   - kind: normface # paper
     scale: 64 # borrowed: deepinsight/insightface, recognition/arcface_mxnet/sample_config.py, nsoftmax
@@ -22,7 +23,7 @@ data:
   sampler: shuffled # borrowed: deepinsight/insightface, recognition/arcface_torch
 batch:
   global: 512 # borrowed: deepinsight/insightface, recognition/arcface_mxnet/README.md (4 GPUs of 128)
-# The paper omits most of these values, so they mix insightface's two trainers. As in arcface_torch there is no warm-up and no dropout,
+# The paper omits most of these values, so they mix insightface's two trainers. As in arcface_torch there is no dropout,
 # where arcface_mxnet drops 0.4. Only weights and class weights decay, where arcface_torch decays every parameter.
 optimizer:
   kind: sgd # borrowed: deepinsight/insightface, recognition/arcface_mxnet/sample_config.py
@@ -30,12 +31,13 @@ optimizer:
   momentum: 0.9 # borrowed: deepinsight/insightface, recognition/arcface_mxnet/sample_config.py
   weightDecay: 5.0e-4 # borrowed: deepinsight/insightface, recognition/arcface_mxnet/sample_config.py
   clipNorm: 5 # borrowed: deepinsight/insightface, recognition/arcface_torch; arcface_mxnet does not clip
-  clipHead: false # borrowed: deepinsight/insightface, recognition/arcface_torch/train_v2.py, which clips the backbone alone
+  clipHead: true # ours: unclipped, the first gradients make the class weights so long that they hardly turn
   headDecayFloor: 0.005 # ours: it keeps the rows of rare classes from vanishing (tools/bench/README.md, "Rare classes")
 schedule:
   kind: step # paper
   milestones: [0.5, 0.7, 0.9] # paper
   factor: 0.1 # paper
+  warmupSteps: 200 # ours: the paper names no warm-up (docs/benchmarks.md, "face-r100 in miniature")
 # Epochs grow with the data: 26 are 296k steps on MS1MV2, where --epochs=16 gives the paper's 182k.
 epochs: 26 # paper: 182k iterations, which of 512 are 25.9 epochs of its 3.6 million images
 precision: auto # ours: of the hardware; the paper does not say
