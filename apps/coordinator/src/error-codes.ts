@@ -672,7 +672,8 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   CIRCLET_WORKER_NOT_FINITE: {
     cause:
       'The loss or gradient was not finite for `optimizer.maxRefused` batches in a row. The message names a file that lists their images.',
-    remedy: 'Inspect those images. Lower the learning rate, lengthen the warm-up, or clip gradients.',
+    remedy:
+      'Inspect those images. Lower the learning rate, lengthen the warm-up, or clip gradients. Before the first update, check the precision and the initial weights instead.',
   },
   CIRCLET_WORKER_OTHER_ARITHMETIC: {
     cause: "A deterministic run was resumed on nodes whose numerics differ from the checkpoint's.",

@@ -19,6 +19,10 @@ describe('collapse', () => {
     ['a collapse', [[30, 0.8, 0.1], [100, 1, 1]], [true]],
     ['class weights opposite all embeddings', [[50, -0.99, -0.99, 0.98]], [true]],
     ['class weights unrelated to the one embedding', [[50, 0.15, 0.1, 0.9998]], [true]],
+    ['ArcFace, whose positives stay level with its negatives', [[40, 0.01, 0, 0], [100, -0.03, -0.03, 0.93]], [true]],
+    ['a cone that is soon left', [[40, 0, 0, 0], [50, 0, 0, 0.9], [50, 0.4, 0.1, 0.5]], []],
+    ['a pretrained cone beside random class weights', [[500, 0, 0, 0.9]], []],
+    ['a recovery from a cone', [[40, 0, 0, 0], [100, 0, 0, 0.9], [30, 0.2, 0, 0.9]], [true, false]],
     ['noise around the limit', [[30, 0.96, 0.96], [30, 0.94, 0.94], [30, 0.96, 0.96]], [true]],
     ['a recovery', [[30, 1, 1], [30, 0.8, 0.3]], [true, false]],
   ])('%s', (_, phases, expected) => {

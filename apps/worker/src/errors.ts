@@ -1,4 +1,5 @@
 import { CircletError, isStorageOutage } from '@circlet/common';
+import type { Recipe } from '@circlet/recipe';
 
 /** The coordinator does not answer. */
 export class CoordinatorUnreachableError extends CircletError {
@@ -69,13 +70,25 @@ export class NotFiniteError extends CircletError {
   readonly code = 'CIRCLET_WORKER_NOT_FINITE';
 
   /** @param evidence - The file that lists the batches. */
-  constructor(step: number, inRow: number, evidence: string) {
+  constructor(step: number, inRow: number, evidence: string, precision: Recipe['precision']) {
     super(
       `the loss or gradient was not finite for ${inRow} batches in a row at step ${step}. ` +
-        `None of them was applied, and ${evidence} lists their images. Lower the learning rate, ` +
-        'lengthen the warm-up or clip the gradient (optimizer.clipNorm).',
+        `None of them was applied, and ${evidence} lists their images. ${notFiniteAdvice(step, precision)}`,
     );
   }
+}
+
+function notFiniteAdvice(numUpdates: number, precision: Recipe['precision']): string {
+  const overflow = 'fp16 overflows above 65,504, so pass --precision=bf16 or --precision=fp32.';
+  if (numUpdates > 0) {
+    const slower = 'Lower the learning rate, lengthen the warm-up or clip the gradient (optimizer.clipNorm).';
+    return precision === 'fp16' ? `${slower} Also, ${overflow}` : slower;
+  }
+  const remedy =
+    precision === 'fp16'
+      ? overflow
+      : `Check the initial weights, data.normalization and the loss's options${precision === 'bf16' ? ', or try --precision=fp32' : ''}.`;
+  return `The initial weights give these values in ${precision}, before any update. ${remedy}`;
 }
 
 /** There was no memory for a tensor or an array. Other hosts may have more. */

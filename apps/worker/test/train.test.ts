@@ -162,6 +162,13 @@ describe('the training loop', () => {
     expect(loop.progress.position).toBe(4);
   });
 
+  it('blames the precision and not the learning rate before the first update', async () => {
+    const { loop } = rehearse({ totalSteps: 9, isFinite: () => false });
+    const message = await train({ ...loop, precision: 'fp16' }).catch((error: Error) => error.message);
+    expect(message).toMatch(/in fp16, before any update.*--precision=fp32/);
+    expect(message).not.toContain('learning rate');
+  });
+
   it('fails after five skipped batches in a row and names their file, but not after four', async () => {
     const { trainer, loop, saved, occasions } = rehearse({
       totalSteps: 9,

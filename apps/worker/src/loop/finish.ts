@@ -9,6 +9,7 @@ import { restoreEvaluatedModel } from '@circlet/training/internal';
 import { isLostCheckpoint, openBestCheckpoint } from '../checkpoint/best-score.ts';
 import { validationImages } from '../selection/candidates.ts';
 import { type Choice, chooseModel, NATIVE_SIZE_KEY } from '../selection/choose-model.ts';
+import { scoreStartingModel } from '../selection/starting-model.ts';
 import { broadcastFlag } from './broadcast-scalar.ts';
 import {
   type EvaluationContext,
@@ -62,7 +63,7 @@ export async function finishTraining(context: FinishContext): Promise<SavedModel
  * 1. Saves the last weights at once, so that a failed evaluation cannot lose them.
  * 2. Replaces them with the best checkpoint, if that has a higher validation score.
  * 3. If the recipe has other candidates, such as the pretrained or whitened model, keeps the best of them all.
- * 4. Reports that model's scores on the held-out (`unseen`) classes, beside a raw-pixel baseline.
+ * 4. Reports that model's scores on the held-out (`unseen`) classes, beside those of the pretrained model and of raw pixels.
  * 5. Returns its accuracies on the verification sets.
  *
  * @throws ValidationStopped
@@ -79,13 +80,14 @@ async function finishComplete(context: FinishContext, best: Best | null): Promis
     const outcome = await restoreBest(context, best, { isWanted: isBestKept, mayDownload: true });
     if (outcome === 'restored') await writeModel(context);
   }
+  const starting = await scoreStartingModel(interruptible, context.progress.pretrained);
   if (hasCandidates && (await broadcastFlag(group, 'stop', link.stopRequested))) throw new ValidationStopped();
   // `chooseModel` overwrites the trainer's weights, so no training can follow.
   if (hasCandidates) context.onRestore();
   const choice: Choice = hasCandidates
     ? await chooseModel(interruptible, context.progress)
     : { step: trainer.step, candidates: [], chosen: await evaluateStep(interruptible, data.test) };
-  const evaluation = await reportChoice(context, choice);
+  const evaluation = await reportChoice(context, { ...choice, pretrained: choice.pretrained ?? starting });
   const verified = await verifyModel(context, hasCandidates ? choice : undefined);
   return { path, step: choice.step, ...(evaluation && { evaluation }), ...verified };
 }

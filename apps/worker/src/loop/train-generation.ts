@@ -143,6 +143,7 @@ function runLoop(options: GenerationOptions, reporting: StepReporting, tasks: Pe
     },
     // A batch with a non-finite loss or gradient is skipped. The recipe and the run's files call it "refused".
     maxSkipped: recipe.optimizer.maxRefused,
+    precision: recipe.precision,
     async flushSkippedBatches() {
       await untilRecorded(link, group.generation, rankState.progress.position, signal);
       return join(welcome.runDirectory, REFUSED_FILE);

@@ -1,3 +1,4 @@
+import type { Recipe } from '@circlet/recipe';
 import type { StepCommitFlags, Trainer, StepDecisions } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
 import type { Checkpoints, SaveReason } from '../checkpoint/checkpoints.ts';
@@ -38,6 +39,7 @@ export interface TrainingLoop {
   readonly onSkipped: (skipped: SkippedBatch) => void;
   /** The run fails after this many batches in a row whose loss or gradient is not finite. */
   readonly maxSkipped: number;
+  readonly precision: Recipe['precision'];
   /** Waits until the skipped batches are recorded on disk, and returns the file that lists them. */
   readonly flushSkippedBatches: () => Promise<string>;
 }
@@ -104,7 +106,7 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
       loop.onSkipped({ step, batch: batchIndex, pending, microBatches });
       if (++progress.skippedInRow >= loop.maxSkipped) {
         await checkpoints.finish();
-        throw new NotFiniteError(step, progress.skippedInRow, await loop.flushSkippedBatches());
+        throw new NotFiniteError(step, progress.skippedInRow, await loop.flushSkippedBatches(), loop.precision);
       }
       // The same batch would fail again, so it is skipped.
       continue;

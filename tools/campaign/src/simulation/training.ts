@@ -68,6 +68,7 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
       link.send('batchRefused', { step, batch, rank: group.rank, loss, gradientNorm, images: [] });
     },
     maxSkipped: 5,
+    precision: 'fp32',
     flushSkippedBatches: async () => {
       await untilRecorded({ send: link.send, expect: inbox.expect }, group.generation, progress.position, signal);
       return 'refused.jsonl';

@@ -4,12 +4,17 @@ import type { ControlBodies } from '@circlet/protocol';
 /** The similarities are averaged over this many steps. */
 const WINDOW_STEPS = 20;
 /**
- * Embeddings count as collapsed if their mean cosine with each other is above `batch`. They also do if the mean |s_n| is
- * above `negative` and the mean s_p − s_n is below `gap`.
+ * Embeddings count as collapsed if their mean cosine with each other is above `batch`. They also do if the mean s_p − s_n
+ * is below `gap`, while the mean |s_n| is above `negative` or they lie in a cone whose mean cosine is above `cone`.
  */
-const COLLAPSED = { batch: 0.99, negative: 0.95, gap: 0.01 };
+const COLLAPSED = { batch: 0.99, negative: 0.95, cone: 0.8, gap: 0.01 };
 /** They count as collapsed until these wider limits are left, so that noise does not repeat the warning. */
-const STILL_COLLAPSED = { batch: 0.98, negative: 0.9, gap: 0.03 };
+const STILL_COLLAPSED = { batch: 0.98, negative: 0.9, cone: 0.7, gap: 0.03 };
+/**
+ * A pretrained network's embeddings may begin in a cone, beside class weights that are still random. So a cone counts only
+ * after the mean cosine has risen this far, and has stayed there for this many steps.
+ */
+const CONE = { rise: 0.3, steps: 50 };
 
 /** A saturated softplus leaves a gradient of about this norm or less, where a hinge leaves exactly 0. */
 const NEGLIGIBLE_NORM = 1e-6;
@@ -39,6 +44,7 @@ export type SymptomDetector = (step: Step) => SymptomChange | null;
  */
 export function collapseDetector(wasCollapsed = false): SymptomDetector {
   const window: Step[] = [];
+  let [lowestBatch, stepsInCone] = [Infinity, 0];
   const meanOf = (key: keyof Step): number => window.reduce((sum, step) => sum + (step[key] ?? 0), 0) / window.length;
   return (step) => {
     window.push(step);
@@ -46,8 +52,11 @@ export function collapseDetector(wasCollapsed = false): SymptomDetector {
     if (window.length < WINDOW_STEPS) return null;
     const [positive, negative, batch] = [meanOf('meanPositive'), meanOf('meanNegative'), meanOf('meanBatchCosine')];
     const limits = wasCollapsed ? STILL_COLLAPSED : COLLAPSED;
-    const isCollapsed =
-      batch > limits.batch || (Math.abs(negative) > limits.negative && positive - negative < limits.gap);
+    const hasNoGap = positive - negative < limits.gap;
+    lowestBatch = Math.min(lowestBatch, batch);
+    stepsInCone = hasNoGap && batch > limits.cone ? stepsInCone + 1 : 0;
+    const hasNarrowed = wasCollapsed ? stepsInCone > 0 : stepsInCone >= CONE.steps && batch > lowestBatch + CONE.rise;
+    const isCollapsed = batch > limits.batch || (hasNoGap && Math.abs(negative) > limits.negative) || hasNarrowed;
     if (isCollapsed === wasCollapsed) return null;
     wasCollapsed = isCollapsed;
     const reason =

@@ -13,6 +13,7 @@ import {
 } from '@circlet/protocol';
 import { resumeLine } from '../membership/describe.ts';
 import { describeDevices, type WorkerDevice } from '../run-folder/worker-devices.ts';
+import { behindBaselines } from './behind-baselines.ts';
 import { currentResumeCommand } from './resume-command.ts';
 
 /** The content of report.json. Metrics are fractions from 0 to 1. */
@@ -36,7 +37,7 @@ export interface Report {
   readonly loss: number | null;
   /** The saved model's metrics on held-out images. A stopped run has them only if it validated that model on those images. */
   readonly scores: Readonly<Record<string, number>> | null;
-  /** The metrics of the initial weights on the same images, if `validation.keepPretrained` had them evaluated. */
+  /** The metrics of the initial weights on the same images, if the run started from pretrained ones. */
   readonly pretrained?: Readonly<Record<string, number>> | null;
   /** The metrics of the trained model on the same images, if the run kept the pretrained backbone instead. */
   readonly trained?: Readonly<Record<string, number>> | null;
@@ -272,7 +273,7 @@ function scoreLines(report: Report, style: Style): string[] {
     if (note !== undefined) lines.push('', `${note.slice(`${name}: `.length)}.`);
   }
   if (report.modelStep === 0) lines.push('Training did not pay, so the pretrained backbone was kept.');
-  return lines;
+  return [...lines, ...behindBaselines(report).flatMap((remark) => ['', style.warning(remark)])];
 }
 
 function verificationLines({ verification, lastVerification }: Report, style: Style): string[] {
@@ -363,7 +364,7 @@ function metricCells(scores: Readonly<Record<string, number>>, margins?: Report[
 }
 
 function row(label: string, cells: readonly string[]): string {
-  return `${label.padEnd(14)}${cells.map((cell) => cell.padStart(16)).join('')}`;
+  return `${label.padEnd(12)}${cells.map((cell) => cell.padStart(17)).join('')}`;
 }
 
 function scoresOf(

@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest';
+import { behindBaselines } from '../src/cluster/output/behind-baselines.ts';
+
+const scored = (recallAt1: number, mapAtR: number) => ({ recallAt1, mapAtR });
+const run = { scores: scored(0.5, 0.3), rawPixels: scored(0.3, 0.1), modelStep: 100 };
+
+it.each<[string, object, RegExp[]]>([
+  ['a good model', { pretrained: scored(0.4, 0.2) }, []],
+  ['a model without scores', { scores: null }, []],
+  ['a model without baselines', { rawPixels: null }, []],
+  ['a difference that the table does not show', { rawPixels: scored(0.5002, 0.1) }, []],
+  ['better pixels', { rawPixels: scored(0.6, 0.1) }, [/raw pixels.* in Recall@1 \(0.500 against 0.600\)\./]],
+  [
+    'a better start',
+    { pretrained: scored(0.4, 0.4) },
+    [/started from in mAP@R \(0.300 against 0.400\).*keepPretrained/],
+  ],
+  ['both', { pretrained: scored(0.7, 0.4), rawPixels: scored(0.6, 0.4) }, [/started from/, /raw pixels/]],
+  ['a start that has competed', { pretrained: scored(0.6, 0), candidates: [{ name: 'pretrained' }] }, [/chose it\.$/]],
+  ['a run that kept its start', { pretrained: scored(0.6, 0), modelStep: 0 }, []],
+])('remarks on %s', (_, fields, remarks) => {
+  expect(behindBaselines({ ...run, ...fields })).toEqual(remarks.map((remark) => expect.stringMatching(remark)));
+});

@@ -1,0 +1,39 @@
+import { messageOf } from '@circlet/common';
+import { copyState } from '@circlet/training';
+import { broadcastFlag } from '../loop/broadcast-scalar.ts';
+import { type EvaluationContext, featuresOf, type HeldOutScores, scoreFeatures } from '../loop/evaluation.ts';
+import type { Progress } from '../loop/progress.ts';
+import { readPretrained } from './pretrained-weights.ts';
+
+const FEATURES_KEY = 'starting model';
+
+/**
+ * Scores the pretrained weights that a run started from on its held-out images, so that the report shows what training
+ * has gained or lost. Every rank must call it, and only rank 0 gets the scores. The trainer keeps its weights.
+ *
+ * @returns null if there is nothing to score, or if `validation.keepPretrained` has those weights scored anyway.
+ * @throws ValidationStopped
+ */
+export async function scoreStartingModel(
+  context: EvaluationContext,
+  pretrained: Progress['pretrained'],
+): Promise<HeldOutScores | null> {
+  const { group, data, recipe, log } = context;
+  if (pretrained === null || data.test === null || recipe.validation.keepPretrained === true) return null;
+  // A resume may have named other weights since.
+  const startingRecipe = { ...recipe, model: { ...recipe.model, initialWeights: pretrained.source } };
+  const read = () =>
+    readPretrained({ ...context, recipe: startingRecipe }, pretrained).catch((error: unknown) => {
+      log('note', `The model that the run started from is not scored: ${messageOf(error)}`);
+      return null;
+    });
+  const tensors = group.rank === 0 ? await read() : null;
+  if (!(await broadcastFlag(group, 'initial weights', tensors !== null))) return null;
+  await using trainer = context.createEmbedder(startingRecipe);
+  if (tensors !== null) trainer.loadWeights(tensors);
+  await copyState(trainer, group, 0);
+  // These images are loaded as pixels, because the cached features are those of the trainer's frozen layers.
+  const images = data.test.preparedFor(startingRecipe);
+  const starting = { ...context, trainer };
+  return await scoreFeatures(starting, images, await featuresOf(starting, images, FEATURES_KEY));
+}
