@@ -50,6 +50,29 @@ export function filledRecipe(
   return fillWithResize({ ...preprocessing.resize, shrinkOnLoad });
 }
 
+/** Fills in only the keys of `data.normalization` that the recipe leaves open. */
+export function withNormalization(
+  userYaml: Mapping,
+  flags: RecipeFlags,
+  normalization: Preprocessing['normalization'],
+  resumedFile: string | undefined,
+): WrittenRecipe {
+  const filledYaml = { ...userYaml, data: merged({ normalization }, userYaml['data'] ?? {}) };
+  return writtenRecipeOf(formatRecipe(filledYaml as unknown as WrittenRecipe), flags, resumedFile);
+}
+
+export function warnOfContradictions(
+  source: string,
+  differences: readonly string[],
+  log: PretrainedOptions['log'],
+): void {
+  if (differences.length === 0) return;
+  log(
+    'warn',
+    `The recipe contradicts ${source}: ${differences.join('; ')}. The recipe's values are used. Remove these keys to take those of the weights.`,
+  );
+}
+
 /** Warns where the recipe's backbone or preprocessing differs from what the pretrained weights expect. */
 export function reportDifferences(
   { source, architecture, preprocessing }: PretrainedModel,
@@ -68,12 +91,7 @@ export function reportDifferences(
       `${source} describes no preprocessing that Circlet can read. Check the recipe's data.normalization and data.resize against the model's documentation.`,
     );
   }
-  const differences = listDifferences(recipe, architecture, preprocessing);
-  if (differences.length > 0) {
-    warn(
-      `The recipe contradicts ${source}: ${differences.join('; ')}. The recipe's values are used. Remove these keys to take those of the weights.`,
-    );
-  }
+  warnOfContradictions(source, listDifferences(recipe, architecture, preprocessing), log);
   const crop = cropNote(data.resize, model.inputShape);
   if (crop !== null) log('note', crop);
   const inRecipe = model.inputShape.slice(0, 2).join('×');
@@ -88,26 +106,38 @@ function listDifferences(
   preprocessing: Preprocessing,
 ): string[] {
   const { model, data } = recipe;
-  const differences: string[] = [];
-  function addIfDifferent<T>(key: string, actual: T, expected: T, isSame: IsSame<T> = isDeepStrictEqual): void {
-    if (isSame(actual, expected)) return;
-    differences.push(`${key} is ${JSON.stringify(actual)} instead of ${JSON.stringify(expected)}`);
-  }
   const { resize, normalization } = preprocessing;
+  const differences: string[] = [];
   if (architecture?.vit !== undefined && model.backbone === 'vit') {
     const epsilon = model.vit?.layerNormEpsilon ?? 1e-6;
-    addIfDifferent('model.vit.layerNormEpsilon', epsilon, architecture.vit.layerNormEpsilon);
+    differences.push(...difference('model.vit.layerNormEpsilon', epsilon, architecture.vit.layerNormEpsilon));
   }
-  addIfDifferent('data.normalization.mean', data.normalization.mean, normalization.mean, isNear);
-  addIfDifferent('data.normalization.deviation', data.normalization.deviation, normalization.deviation, isNear);
-  addIfDifferent('data.normalization.bgr', data.normalization.bgr ?? false, normalization.bgr ?? false);
-  addIfDifferent('data.resize.kernel', data.resize.kernel, resize.kernel, (a, b) => filterOf(a) === filterOf(b));
+  differences.push(
+    ...normalizationDifferences(recipe, normalization),
+    ...difference('data.resize.kernel', data.resize.kernel, resize.kernel, (a, b) => filterOf(a) === filterOf(b)),
+  );
   // Showing the network the whole picture is a free choice, and only another crop is likely to be a mistake.
   if (hasAspectRatioOf(preprocessing, recipe) && !keepsWholePicture(data.resize)) {
-    addIfDifferent('data.resize.fit', data.resize.fit, resize.fit);
-    addIfDifferent('data.resize.cropFraction', data.resize.cropFraction ?? 1, resize.cropFraction ?? 1);
+    differences.push(
+      ...difference('data.resize.fit', data.resize.fit, resize.fit),
+      ...difference('data.resize.cropFraction', data.resize.cropFraction ?? 1, resize.cropFraction ?? 1),
+    );
   }
   return differences;
+}
+
+export function normalizationDifferences({ data }: WrittenRecipe, expected: Preprocessing['normalization']): string[] {
+  const { mean, deviation, bgr = false } = data.normalization;
+  return [
+    ...difference('data.normalization.mean', mean, expected.mean, isNear),
+    ...difference('data.normalization.deviation', deviation, expected.deviation, isNear),
+    ...difference('data.normalization.bgr', bgr, expected.bgr ?? false),
+  ];
+}
+
+/** Describes a key whose value is not the expected one. The list is empty if it is. */
+function difference<T>(key: string, actual: T, expected: T, isSame: IsSame<T> = isDeepStrictEqual): string[] {
+  return isSame(actual, expected) ? [] : [`${key} is ${JSON.stringify(actual)} instead of ${JSON.stringify(expected)}`];
 }
 
 function hasAspectRatioOf({ inputShape: [height, width] }: Preprocessing, { model }: WrittenRecipe): boolean {

@@ -18,9 +18,18 @@ import { flagValues, type RecipeFlags } from '../../cluster/settings/recipe-over
 import { storedModel } from '../../cluster/settings/stored-model.ts';
 import { needsExport } from './export-lines.ts';
 import { keptModelKeys, type RecipeInput, withGraph, withOnnxFile } from './fill-graph.ts';
-import { filledRecipe, type Mapping, mappingOf, reportDifferences } from './fill-keys.ts';
+import {
+  filledRecipe,
+  type Mapping,
+  mappingOf,
+  normalizationDifferences,
+  reportDifferences,
+  warnOfContradictions,
+  withNormalization,
+} from './fill-keys.ts';
 import { fitsNetwork, preprocessingOfWeights } from './onnx-backbone.ts';
 import { isDescribed, openPretrained, type PretrainedModel, type PretrainedOptions } from './pretrained-model.ts';
+import { normalizationOfWeights } from './run-normalization.ts';
 
 interface FillOptions extends PretrainedOptions {
   /** The recipe file of the run that is resumed. */
@@ -59,7 +68,7 @@ export async function recipeWithPretrained(
   const withEarlierGraph = fillFromOnnxRun(request, resumedRecipe);
   if (withEarlierGraph !== null) return withEarlierGraph;
   const hasMetadata = isDescribed(request.source);
-  if (!hasMetadata) return fillWithoutMetadata(request, resumedRecipe);
+  if (!hasMetadata) return fillWithoutMetadata(request, resumedRecipe, options);
   return fillFromResumedRun(request, resumedRecipe) ?? (await fillFromMetadata(request, options));
 }
 
@@ -97,10 +106,23 @@ function fillFromOnnxRun(request: WeightsRequest, resumedRecipe: Recipe | null):
   return withGraph(pretrainedOfRun(pinnedSource, run), /* hasPreprocessing */ true, request);
 }
 
-/** Handles bare weights, which fill nothing, and an ONNX file that does not exist. */
-function fillWithoutMetadata(request: WeightsRequest, resumedRecipe: Recipe | null): WrittenRecipe {
-  const { source, backbone, asWritten } = request;
-  if (!isOnnxFile(source)) return asWritten();
+/** Handles weights without a config.json, which fill at most the normalization, and an ONNX file that does not exist. */
+function fillWithoutMetadata(
+  request: WeightsRequest,
+  resumedRecipe: Recipe | null,
+  { log }: FillOptions,
+): WrittenRecipe {
+  const { document, flags, resumed, source, backbone, asWritten } = request;
+  if (!isOnnxFile(source)) {
+    // A restart keeps what its first attempt has used, whatever has become of the weights.
+    const normalization = resumedRecipe?.data.normalization ?? normalizationOfWeights(source);
+    const isForOtherChannels =
+      Math.max(normalization?.mean.length ?? 0, normalization?.deviation.length ?? 0) > asWritten().model.inputShape[2];
+    if (normalization === null || isForOtherChannels) return asWritten();
+    const recipe = withNormalization(document, flags, normalization, resumed);
+    if (resumedRecipe === null) warnOfContradictions(source, normalizationDifferences(recipe, normalization), log);
+    return recipe;
+  }
   // The missing file is needed here only if it has to define the network.
   if (backbone === undefined) {
     throw new UsageError(`model.initialWeights: expected an ONNX file, found none at ${source}. Check the path.`);
