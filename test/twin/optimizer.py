@@ -22,7 +22,8 @@ def learning_rates(recipe: Recipe, steps_per_epoch: int) -> list[float]:
     recipe.one_of("schedule.kind", "step")
     num_steps = nearest(recipe["epochs"] * steps_per_epoch)
     milestones = [nearest(fraction * num_steps) for fraction in recipe["schedule.milestones"]]
-    warmup_from, warmup_steps = recipe["schedule.warmupFrom"], nearest(recipe["schedule.warmupEpochs"] * steps_per_epoch)
+    warmup_from = recipe["schedule.warmupFrom"]
+    warmup_steps = recipe["schedule.warmupSteps"] + nearest(recipe["schedule.warmupEpochs"] * steps_per_epoch)
     optimizer = torch.optim.SGD([torch.zeros(1)], recipe["optimizer.learningRate"])
     warmup = LinearLR(optimizer, warmup_from if warmup_steps > 0 else 1, total_iters=warmup_steps)
     scheduler = ChainedScheduler([warmup, MultiStepLR(optimizer, milestones, recipe["schedule.factor"])])

@@ -12,8 +12,8 @@ WITHOUT_EFFECT = (
 
 # These keys reach the twin through the random draws (draws.ts).
 DRAWN = (
-    "seed", "batch.shardSize", "head.sampleRate", "data.sampler", "data.augmentation.flip", "data.augmentation.erase",
-    "data.augmentation.randomResizedCrop",
+    "seed", "batch.shardSize", "batch.spreadClasses", "head.sampleRate", "data.sampler", "data.augmentation.flip",
+    "data.augmentation.erase", "data.augmentation.randomResizedCrop", "model.zeroInitResidual", "model.embeddingBias",
 )  # fmt: skip
 
 # The twin implements only this value of these keys, unless it reads them. It also accepts any key that is null or empty.
@@ -24,7 +24,6 @@ ONLY_VALUES = {
     "data.layout": "auto", "data.classLevel": "auto", "data.unknownLabels": "auto", "data.outsideLinks": False,
     "data.unseenBy": "class", "data.quarterTurns": False, "data.resize.valueRange": "auto",
     "data.augmentation.rotation": 0, "data.augmentation.scale": 0, "data.augmentation.grey": 0,
-    "schedule.warmupSteps": 0,
 }  # fmt: skip
 
 
