@@ -17,7 +17,7 @@ import torch.distributed as dist
 import torch.nn.functional as F
 from torch.nn.parallel import DistributedDataParallel
 
-from networks import IResNet
+from networks import Block, IResNet
 from pair_circle import pair_circle
 
 recipe, images = json.loads(Path(sys.argv[1]).read_text()), Path(sys.argv[2])
@@ -38,15 +38,17 @@ def pk_batches(labels, generator):
     shuffled = lambda indices: indices[torch.randperm(len(indices), generator=generator)]
     while True:
         for classes in shuffled(torch.arange(len(members))).split(num_classes)[: len(members) // num_classes]:
-            yield torch.cat([shuffled(members[index]).repeat(num_images)[:num_images] for index in classes])
+            batch_PK = torch.stack([shuffled(members[index]).repeat(num_images)[:num_images] for index in classes])
+            yield (batch_PK.t() if recipe["batch"].get("spreadClasses") else batch_PK).flatten()
 
 
 def augmented(pixels_BHWC):
-    """Does what torchvision's RandomCrop with padding and RandomGrayscale do."""
-    padding, fill, grey = (data["augmentation"][key] for key in ["cropPadding", "cropFill", "grey"])
+    """Does what torchvision's RandomCrop with padding, RandomHorizontalFlip and RandomGrayscale do."""
+    padding, fill, flip, grey = (data["augmentation"][key] for key in ["cropPadding", "cropFill", "flip", "grey"])
     padded = F.pad(pixels_BHWC, (0, 0, padding, padding, padding, padding), value=fill)
     corners = torch.randint(2 * padding + 1, (len(padded), 2))
     crops = torch.stack([image[top : top + side, left : left + side] for image, (top, left) in zip(padded, corners)]).float()
+    crops = torch.where(torch.rand(len(crops), 1, 1, 1) < flip, crops.flip(2), crops)
     luma = (crops @ torch.tensor([0.299, 0.587, 0.114])).round()[..., None]
     return torch.where(torch.rand(len(crops), 1, 1, 1) < grey, luma, crops)
 
@@ -62,6 +64,9 @@ def initial_network():
     for module in network.modules():
         if isinstance(module, torch.nn.Conv2d):
             torch.nn.init.normal_(module.weight, std=0.1)
+        if isinstance(module, Block) and model.get("zeroInitResidual") and isinstance(module.downsample, torch.nn.Identity):
+            torch.nn.init.zeros_(module.bn3.weight)
+    torch.nn.init.constant_(network.features.bias, model.get("embeddingBias", 0))
     network.features.weight.requires_grad_(False)
     return network.to(memory_format=torch.channels_last)
 

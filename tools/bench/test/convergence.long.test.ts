@@ -30,7 +30,8 @@ it.runIf(process.platform === 'linux')(
 
     const comparison = await compare(options);
 
-    const { ddp, oneWorker, elastic } = comparison;
+    const { ddp, elastic } = comparison;
+    const oneWorker = comparison.oneWorker[0]!;
     const mean = (losses: number[]): number => losses.reduce((sum, loss) => sum + loss) / losses.length;
     for (const { losses, recalls } of [...ddp, oneWorker, elastic]) {
       expect(losses).toHaveLength(8);

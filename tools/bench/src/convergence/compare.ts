@@ -1,14 +1,15 @@
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { formatRecipe, parseRecipe, type Recipe } from '@circlet/recipe';
 import { type Curves, trainCirclet, trainDdp } from './curves.ts';
+import { differenceOfMeans, meanOf } from './difference.ts';
 import { writeImages } from './images.ts';
 
 export interface ConvergenceOptions {
   readonly recipe: Recipe;
   readonly peerPython: string;
-  /** The number of DDP's runs, each with another seed. */
+  /** The number of runs of DDP and of Circlet with one worker, each with another seed. */
   readonly seeds: number;
   /** The killed worker's replacement joins after this time. */
   readonly awaySeconds: number;
@@ -19,16 +20,28 @@ export interface Comparison {
   /** The number of DDP's ranks, and of the elastic run's workers. Each has one micro-batch. */
   readonly workers: number;
   readonly ddp: readonly Curves[];
-  readonly oneWorker: Curves;
+  readonly oneWorker: readonly Curves[];
   /** This run loses one of its workers for a while. */
   readonly elastic: Curves;
 }
 
-export function convergenceRecipe(): Recipe {
-  return parseRecipe(readFileSync(join(import.meta.dirname, '../../src/convergence/recipe.yaml'), 'utf8'));
+const BENCH = join(import.meta.dirname, '../..');
+
+export function convergenceRecipe(file: string = join(BENCH, 'src/convergence/recipe.yaml')): Recipe {
+  return parseRecipe(readFileSync(file, 'utf8'));
 }
 
-/** Trains the recipe with Circlet and with DDP. A run that an earlier call has finished in `out` is not repeated. */
+function digestOf(...parts: readonly (string | Buffer)[]): string {
+  return parts
+    .reduce((hash, part) => hash.update(part), createHash('sha256'))
+    .digest('hex')
+    .slice(0, 8);
+}
+
+/**
+ * Trains the recipe with Circlet and with DDP. A run that an earlier call has finished in `out` is not repeated, unless
+ * the code of its trainer has changed since.
+ */
 export async function compare({
   recipe,
   peerPython,
@@ -36,7 +49,7 @@ export async function compare({
   awaySeconds,
   out,
 }: ConvergenceOptions): Promise<Comparison> {
-  const folder = join(out, createHash('sha256').update(JSON.stringify(recipe)).digest('hex').slice(0, 8));
+  const folder = join(out, digestOf(JSON.stringify(recipe)));
   mkdirSync(folder, { recursive: true });
   const [recipeFile, images] = [join(folder, 'recipe.yaml'), join(folder, 'images')];
   writeFileSync(recipeFile, formatRecipe(recipe));
@@ -51,37 +64,45 @@ export async function compare({
     return JSON.parse(readFileSync(file, 'utf8')) as Curves;
   };
 
-  // DDP comes first, so that a Python without PyTorch fails at once.
-  const ddp: Curves[] = [];
+  const contentsOf = (...files: string[]): Buffer[] => files.map((file) => readFileSync(file));
+  const peerFiles = ['torch_ddp', 'networks', 'pair_circle'].map((name) => join(BENCH, `peers/${name}.py`));
+  const peerCode = digestOf(...contentsOf(...peerFiles, ...readdirSync(images).map((name) => join(images, name))));
+  // The build writes the digest of the worker's sources into this file.
+  const ownCode = digestOf(...contentsOf(join(BENCH, '../../apps/worker/dist/code.json')));
+
+  const [ddp, oneWorker]: [Curves[], Curves[]] = [[], []];
   for (let seed = 1; seed <= seeds; seed++) {
-    const train = (path: string): Promise<Curves> => {
+    const trainPeer = (path: string): Promise<Curves> => {
       writeFileSync(`${path}.json`, JSON.stringify({ ...recipe, seed, numSteps }));
       return trainDdp(peerPython, `${path}.json`, images);
     };
-    ddp.push(await stored(`ddp-${seed}`, train));
+    // DDP comes first, so that a Python without PyTorch fails at once.
+    ddp.push(await stored(`ddp-${peerCode}-${seed}`, trainPeer));
+    const trainOwn = (path: string): Promise<Curves> => trainCirclet({ recipeFile, folder: path, workers: 1, seed });
+    oneWorker.push(await stored(`one-worker-${ownCode}-${seed}`, trainOwn));
   }
   const workers = recipe.batch.global / (recipe.batch.shardSize ?? recipe.batch.global);
   const fault = { killAfter: Math.ceil(numSteps / 3), awaySeconds };
-  return {
-    workers,
-    ddp,
-    oneWorker: await stored('one-worker', (path) => trainCirclet({ recipeFile, folder: path, workers: 1 })),
-    elastic: await stored('elastic', (path) => trainCirclet({ recipeFile, folder: path, workers, ...fault })),
-  };
+  const elastic = await stored(`elastic-${ownCode}`, (path) =>
+    trainCirclet({ recipeFile, folder: path, workers, seed: 1, ...fault }),
+  );
+  return { workers, ddp, oneWorker, elastic };
 }
 
-/** Lists the final Recall@1 of every run. */
+/** Lists the final Recall@1 of every run, and compares the two trainers' means. */
 export function formatComparison({ ddp, oneWorker, elastic }: Comparison): string {
   const final = ({ recalls }: Curves): number => recalls.at(-1)?.recallAt1 ?? NaN;
-  const peers = ddp.map(final);
-  const mean = peers.reduce((sum, recall) => sum + recall, 0) / peers.length;
-  const beside = (curves: Curves): string =>
-    `${final(curves).toFixed(3)}, which differs from DDP's mean by ${(final(curves) - mean).toFixed(3)}`;
+  const [peer, own] = [ddp.map(final), oneWorker.map(final)];
+  const list = (recalls: readonly number[]): string =>
+    `${recalls.map((recall) => recall.toFixed(3)).join(', ')}, with a mean of ${meanOf(recalls).toFixed(3)}`;
+  const { value, margin } = differenceOfMeans(own, peer);
+  const interval = Number.isNaN(margin) ? '' : ` ± ${margin.toFixed(3)} (95% confidence interval)`;
   return [
     'Recall@1 on held-out classes after the last step:',
-    `DDP: ${peers.map((recall) => recall.toFixed(3)).join(', ')}, with a mean of ${mean.toFixed(3)}`,
-    `Circlet, one worker: ${beside(oneWorker)}`,
-    `Circlet, with a killed worker: ${beside(elastic)}`,
+    `DDP: ${list(peer)}`,
+    `Circlet, one worker: ${list(own)}`,
+    `Circlet's mean minus DDP's: ${value.toFixed(3)}${interval}`,
+    `Circlet, with a killed worker: ${final(elastic).toFixed(3)}`,
     ...elastic.resizes.map(({ step, workers }) => `  ${workers} workers trained from step ${step}`),
   ].join('\n');
 }

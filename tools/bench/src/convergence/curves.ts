@@ -32,6 +32,7 @@ export interface CircletRun {
   readonly recipeFile: string;
   readonly folder: string;
   readonly workers: number;
+  readonly seed: number;
   /** The last worker gets SIGKILL after this step, and the coordinator starts a replacement. */
   readonly killAfter?: number;
   /** The replacement joins once the others have trained this long without it. */
@@ -43,6 +44,7 @@ export async function trainCirclet({
   recipeFile,
   folder,
   workers,
+  seed,
   killAfter,
   awaySeconds = 0,
 }: CircletRun): Promise<Curves> {
@@ -53,6 +55,7 @@ export async function trainCirclet({
     `--recipe=${recipeFile}`,
     `--run-dir=${folder}`,
     `--workers=${workers}`,
+    `--seed=${seed}`,
     `--min-dwell=${awaySeconds}`,
     ...'--device=cpu --threads=1 --skip-embeddings --heartbeat-timeout=600 --hang-timeout=1800 --log-format=json'.split(
       ' ',

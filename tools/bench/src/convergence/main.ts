@@ -11,18 +11,19 @@ workers of which one is killed and returns. It draws the loss and the held-out R
   npx nx run bench:convergence --peer-python=PYTHON
 
   --peer-python=PATH Python that can import torch (default python3)
-  --seeds=N          runs of DDP, each with another seed (default 3)
+  --seeds=N          runs of DDP and of one Circlet worker, each with another seed (default 3)
+  --recipe=FILE      another recipe of an IResNet with pair-level Circle loss, such as small.yaml beside the default one
   --epochs=N         length of each run (default: the recipe's)
   --away=N           seconds for which the killed worker stays away (default 60)
-  --out=FOLDER       folder for the runs; finished ones in it are not repeated (default runs/convergence)
+  --out=FOLDER       folder for the runs; finished ones of the same code are not repeated (default runs/convergence)
   --picture=FILE     the SVG file to write (default convergence.svg in that folder)
   --help             this text`;
 
 function parseOptions(args: readonly string[]): (ConvergenceOptions & { readonly picture: string }) | null {
-  const texts = ['peer-python', 'seeds', 'epochs', 'away', 'out', 'picture'];
+  const texts = ['peer-python', 'seeds', 'recipe', 'epochs', 'away', 'out', 'picture'];
   const flags = readFlags(args, { texts, switches: [], usage: USAGE });
   if (flags === null) return null;
-  const recipe = convergenceRecipe();
+  const recipe = convergenceRecipe(flags.text('recipe'));
   const [epochs, seeds, awaySeconds] = [
     flags.count('epochs', recipe.epochs),
     flags.count('seeds', 3),

@@ -1,6 +1,8 @@
+import { counted } from '@circlet/common/format';
 import { type Colour, type Line, type LineChart, lineChart, markup, svgFile } from '@circlet/report/internal';
 import type { Comparison } from './compare.ts';
 import type { Curves } from './curves.ts';
+import { meanOf } from './difference.ts';
 
 /** The loss of single batches is noisy, so the steps are averaged into this many points. */
 const LOSS_POINTS = 40;
@@ -28,16 +30,12 @@ export function convergencePicture({ workers, ddp, oneWorker, elastic }: Compari
     label: size < workers ? '' : 'a worker was killed, and is back',
   }));
   const chart = (label: string, pointsOf: (curves: Curves) => Points): LineChart => ({
-    x: { label: 'Step', domain: [0, oneWorker.losses.length] },
+    x: { label: 'Step', domain: [0, elastic.losses.length] },
     y: { label },
     markers,
     lines: [
-      ...ddp.map((curves, index): Line => ({
-        name: index === 0 ? `PyTorch DDP, ${ddp.length} seeds` : '',
-        colour: 'line',
-        ...pointsOf(curves),
-      })),
-      { name: 'Circlet, 1 worker', colour: 'loss', ...pointsOf(oneWorker) },
+      seedLine('PyTorch DDP', 'line', ddp.map(pointsOf)),
+      seedLine('Circlet', 'loss', oneWorker.map(pointsOf)),
       { name: `Circlet, ${workers} workers, one killed`, colour: 'speed', dash: '6 3', ...pointsOf(elastic) },
     ],
   });
@@ -49,13 +47,22 @@ export function convergencePicture({ workers, ddp, oneWorker, elastic }: Compari
   return svgFile({ name: 'convergence', title, summary, draw }, palette);
 }
 
+/** Draws the mean of a trainer's seeds, within a band from their lowest to their highest value. */
+function seedLine(trainer: string, colour: Colour, seeds: readonly Points[]): Line {
+  const x = seeds[0]?.x ?? [];
+  const across = (reduce: (values: number[]) => number): number[] =>
+    x.map((_, at) => reduce(seeds.map(({ y }) => y[at] ?? NaN)));
+  const band = { low: across((values) => Math.min(...values)), high: across((values) => Math.max(...values)) };
+  return { name: `${trainer}, ${counted(seeds.length, 'seed')}`, colour, x, y: across(meanOf), bands: [band] };
+}
+
 function lossPoints({ losses }: Curves): Points {
   const stride = Math.ceil(losses.length / LOSS_POINTS);
   const starts = Array.from({ length: Math.ceil(losses.length / stride) }, (_, index) => index * stride);
   const windows = starts.map((start) => losses.slice(start, start + stride));
   return {
     x: windows.map(({ length }, index) => index * stride + (length + 1) / 2),
-    y: windows.map((window) => window.reduce((sum, loss) => sum + loss, 0) / window.length),
+    y: windows.map((window) => meanOf(window)),
   };
 }
 
