@@ -3,7 +3,9 @@ import type { RunEvent } from '@circlet/dashboard';
 import { workers as formatWorkers } from '../membership/describe.ts';
 
 export const COLLAPSE_ADVICE =
-  'Lower the learning rate (--lr), lengthen the warm-up, or start from pretrained weights (--pretrained).';
+  'Lower the learning rate (--lr), lengthen the warm-up, or start from pretrained weights (--pretrained). ' +
+  'With a class-level loss on an IResNet, start as face-r100 does: ' +
+  '--set=schedule.warmupSteps=200 --set=optimizer.clipNorm=5 --set=optimizer.clipHead=true --set=model.zeroInitResidual=true.';
 
 export const NO_GRADIENT_ADVICE: string =
   "Check the loss's options, such as gamma and margin. A pair-level loss also needs a P×K sampler (data.sampler), " +
