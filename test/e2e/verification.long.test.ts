@@ -72,13 +72,6 @@ it('reports the accuracy of the chosen model, whose weights no step has had', as
   ]);
   await succeeded(program);
   const { accuracy } = lastJson<{ accuracy: number }>(await run(place, EVALUATION));
-  console.log(
-    accuracy,
-    JSON.stringify([
-      reportOf(program)?.candidates?.map((c) => [c.name, c.chosen]),
-      program.log.filter((e) => e.what === 'verification'),
-    ]),
-  );
   expect(reportOf(program)?.['verification']).toMatchObject({
     scores: { faces: expect.closeTo(accuracy, 6) as number },
   });

@@ -87,10 +87,12 @@ function foundRun(name: string, known: readonly FoundRecord[], remote: RemoteRun
       if (job === undefined || (isPassedOn && remoteHost !== undefined) || unreachable !== undefined) return;
       const host = remoteHost === undefined ? null : records.find((record) => record.host !== null)?.host;
       const access = host == null ? await accessOf(run) : remote.accessOf(host);
-      await access.requestStop({ job, reason }).catch((error: unknown) => {
+      try {
+        await access.requestStop({ job, reason });
+      } catch (error) {
         // The next look reports a host that cannot be reached. The run's disk may be full where the launcher's is not.
         if (!(error instanceof UnreachableError) && !isPassedOn) throw error;
-      });
+      }
     },
   };
 }
