@@ -103,7 +103,8 @@ export function circleLoss(options: CircleOptions = {}): MemoryLoss {
  * other classes.
  *
  * @param options - `gamma` is the scale γ and `margin` the relaxation m. Default: γ 256, m 0.25.
- * @returns A function of cosine logits [B, C] and class indices [B]. {@link classHead} computes the logits for it.
+ * @returns A function of cosine logits [B, C] and class indices [B]. {@link classHead} computes the logits for it,
+ * and {@link cosineHead} does so in a layers model.
  * @throws LossOptionsError
  * @example
  * const { loss } = classHead(classCircleLoss({ gamma: 256, margin: 0.25 }))(embeddings, weights, labels);

@@ -1,5 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
 import type { ClassLogits } from './contract.ts';
+import { knownCosines } from './cosine-warnings.ts';
 import { LossInputError } from './errors.ts';
 import { checkMatrix } from './inputs.ts';
 import { rowCosines, unitRows } from './unit-vectors.ts';
@@ -17,7 +18,9 @@ import { rowCosines, unitRows } from './unit-vectors.ts';
 export const classLogits: { readonly cosine: ClassLogits; readonly inner: ClassLogits } = {
   cosine: (embeddings_BD: tf.Tensor2D, weights_CD: tf.Tensor2D) => {
     checkSizes(embeddings_BD, weights_CD);
-    return tf.tidy(() => rowCosines(unitRows(embeddings_BD).unit_BD, weights_CD));
+    const cosines_BC = tf.tidy(() => rowCosines(unitRows(embeddings_BD).unit_BD, weights_CD));
+    knownCosines.add(cosines_BC.dataId);
+    return cosines_BC;
   },
   inner: (embeddings_BD: tf.Tensor2D, weights_CD: tf.Tensor2D) => {
     checkSizes(embeddings_BD, weights_CD);

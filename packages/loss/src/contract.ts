@@ -58,7 +58,7 @@ interface Signatures {
   /** @param memory More samples to compare the anchors with, from past batches or from other ranks. */
   memory(this: void, embeddings_BD: AnyTensor, labels_B: Labels, memory?: EmbeddingMemory): LossResult;
   /**
-   * The logits come from `classLogits`. Labels are class indices, and a sample whose label is outside 0 … C − 1 is
+   * The logits come from `classLogits` or `cosineHead`. Labels are class indices, and a sample whose label is outside 0 … C − 1 is
    * ignored. That draws a warning if the labels are an array, or a tensor of the cpu or wasm backend.
    *
    * @param nonzero_B A mask that is 0 for zero embeddings, which are ignored and counted. `classHead` passes it,

@@ -13,6 +13,7 @@
  */
 
 export { abeLoss, type AbeLossOptions } from './abe-loss.ts';
+export { layersAccuracy, recallAt1 } from './accuracy.ts';
 export { bierLoss, type BierLossOptions } from './bier-loss.ts';
 export { hdcLoss, type HdcLossOptions } from './hdc-loss.ts';
 export { circleLoss, classCircleLoss, type CircleOptions, type ClassCircleOptions } from './circle-loss.ts';
@@ -35,10 +36,11 @@ export type {
   ShardableLoss,
 } from './contract.ts';
 export { contrastiveLoss, type ContrastiveOptions } from './contrastive-loss.ts';
+export { cosineHead, type CosineHeadOptions, type LayersModule, registerCosineHead } from './cosine-head.ts';
 export { crossBatchMemory, type CrossBatchMemory, type CrossBatchMemoryOptions } from './cross-batch-memory.ts';
 export { LossInputError, LossOptionsError } from './errors.ts';
 export { assertLabels } from './inputs.ts';
-export { layersAccuracy, layersLoss, type LayersLossOptions } from './layers.ts';
+export { layersLoss, type LayersLossOptions } from './layers.ts';
 export { layersTargets, type ModelOutputs } from './layers-targets.ts';
 export { liftedStructureLoss, type LiftedStructureOptions } from './lifted-structure-loss.ts';
 export { emptyMemory, remember } from './memory.ts';
@@ -48,6 +50,7 @@ export { nPairLoss, type NPairOptions } from './n-pair-loss.ts';
 export type { PairReduction } from './circle-loss.ts';
 export { classHeadOfParts, pairLossOfParts, type EmbeddingParts } from './parts.ts';
 export { pkSampler, type PkSampler, type PkSamplerOptions } from './pk-sampler.ts';
+export { validationOrder, type ValidationOrderOptions } from './pk-sampler.ts';
 export { proxyAnchorLoss, proxyNcaLoss, type ProxyAnchorOptions, type ProxyNcaOptions } from './proxy-losses.ts';
 export {
   amSoftmaxLoss,

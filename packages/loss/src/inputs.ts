@@ -71,9 +71,20 @@ export function labelTensor(loss: string, labels: Labels): Tensor1D {
 
 /** Returns the labels' values if they are on the host. Reading others would stall a GPU, or fail in a traced graph. */
 export function labelsOnHost(labels_B: Tensor1D): ArrayLike<number> | undefined {
-  // The backend of tfjs-node is known by its class, because Circlet's own backend, which traces, has the same name.
-  const isOnHost = ['cpu', 'wasm'].includes(getBackend()) || backend().constructor.name === 'NodeJSKernelBackend';
+  const isOnHost = backendKind() === 'host' || isTfjsNode();
   return labelArrays.get(labels_B) ?? (isOnHost ? labels_B.dataSync() : undefined);
+}
+
+/** Says where the current backend keeps float tensors. An `unknown` one may be tracing a graph, and then has no values. */
+export function backendKind(): 'host' | 'gpu' | 'unknown' {
+  if (isTfjsNode()) return (backend() as { isUsingGpuDevice?: boolean }).isUsingGpuDevice === true ? 'gpu' : 'host';
+  if (['webgl', 'webgpu'].includes(getBackend())) return 'gpu';
+  return ['cpu', 'wasm'].includes(getBackend()) ? 'host' : 'unknown';
+}
+
+/** The backend of tfjs-node is known by its class, because Circlet's own backend, which traces, has the same name. */
+function isTfjsNode(): boolean {
+  return backend().constructor.name === 'NodeJSKernelBackend';
 }
 
 /** This avoids `instanceof`, because the caller's tensors may come from another copy of tfjs-core. */

@@ -1,16 +1,16 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { callable } from './callable.ts';
 import type { ClassLevelLoss, LossResult, PairLevelLoss } from './contract.ts';
+import { copyMask } from './copies.ts';
+import { modelOutputs } from './cosine-warnings.ts';
 import type { CrossBatchMemory } from './cross-batch-memory.ts';
 import { withGradient } from './custom-gradient.ts';
-import { batchCosines, maskedMax } from './distances.ts';
 import { LossInputError } from './errors.ts';
 import { labelTensor } from './inputs.ts';
 import { anchorProblem, roundingProblem, warnOnce, withoutLabelWarnings } from './label-warnings.ts';
 import { labelsOfTargets, modelListeners } from './layers-targets.ts';
 import { throwIfAny } from './option-checks.ts';
-import { pairMasks } from './pairs.ts';
 import { meanOverAnchors } from './result.ts';
+import { nonzeroRows } from './unit-vectors.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
 // Shapes: B = batch size, C = classes.
@@ -29,13 +29,18 @@ const CLASS_WEIGHT_PROBLEM =
 const METRICS_PROBLEM =
   "tfjs's metrics, such as 'accuracy', expect one-hot targets, so their values are wrong for this loss. " +
   'Compile with metrics: [layersAccuracy(loss)] instead.';
+const COPIES_PROBLEM =
+  'a validation batch has copies of a sample, with the same label and the same embedding. pkSampler makes them for ' +
+  'classes with fewer than K samples. layersAccuracy does not count them as hits, but they lower the validation loss. ' +
+  'Put the validation samples in the order of validationOrder(labels), which repeats none.';
 const OUTPUTS_PROBLEM =
   'tfjs gives the validation results of a model with several outputs the wrong names, whatever its losses. val_loss is ' +
   "the first output's loss alone. For the other results, call the losses on what model.predict returns.";
 
 /**
  * Adapts a loss to `model.compile` of tfjs-layers. The model's output is the embeddings for a pair-level loss, and the logits for
- * a class-level one. The targets are one integer label for each sample, or what {@link layersTargets} makes of them.
+ * a class-level one. A loss on cosines, which is every class-level loss but softmax, needs a {@link cosineHead} as the last
+ * layer. The targets are one integer label for each sample, or what {@link layersTargets} makes of them.
  *
  * A {@link crossBatchMemory} is used only in training, so validation neither reads nor fills it.
  *
@@ -60,6 +65,7 @@ export function layersLoss(
   const adapted = (targets: tf.Tensor, outputs: tf.Tensor): tf.Scalar =>
     tf.tidy(() => {
       const labels = labelsOfTargets(loss.name, targets);
+      modelOutputs.add(outputs.dataId);
       const isTraining = tf.engine().state.gradientDepth > 0;
       if (!isTraining && hasSeveralOutputs) warnOfOutputs(OUTPUTS_PROBLEM);
       const result = isTraining ? loss(outputs, labelTensor(loss.name, labels)) : validate(outputs, labels);
@@ -79,50 +85,14 @@ export function layersLoss(
   return adapted;
 }
 
-/**
- * Creates the accuracy for the `metrics` of `model.compile`, which the history lists as `acc`. tfjs's own `'accuracy'`
- * expects one-hot targets, and is wrong for those of {@link layersLoss}.
- *
- * With a class-level loss, a sample is right if its class has the largest logit. With a pair-level loss, it is right if
- * the most similar other sample of its batch, by cosine, has the same label.
- *
- * @example
- * const model = tf.sequential({ layers: [tf.layers.dense({ inputShape: [2], units: 8 })] });
- * const criterion = circleLoss();
- * model.compile({ optimizer: 'adam', loss: layersLoss(criterion), metrics: [layersAccuracy(criterion)] });
- */
-export function layersAccuracy(
-  loss: PairLevelLoss | ClassLevelLoss,
-): (targets: tf.Tensor, outputs: tf.Tensor) => tf.Tensor1D {
-  const kind: unknown = (loss as Partial<typeof loss> | undefined)?.kind;
-  const isLoss = kind === 'pair' || kind === 'class';
-  throwIfAny('layersAccuracy', isLoss ? [] : ['it needs the loss itself, as in layersAccuracy(circleLoss())']);
-  const accuracy = (targets: tf.Tensor, outputs: tf.Tensor): tf.Tensor1D =>
-    tf.tidy(() => {
-      const labels_B = labelTensor('layersAccuracy', labelsOfTargets('layersAccuracy', targets));
-      const isRight_B =
-        loss.kind === 'class'
-          ? tf.equal(tf.floorDiv(tf.argMax(outputs, 1), tf.scalar(loss.weightsPerClass, 'int32')), labels_B)
-          : isNearestPositive(outputs as tf.Tensor2D, labels_B);
-      return tf.cast(isRight_B as tf.Tensor1D, 'float32');
-    });
-  return callable(accuracy, { name: 'acc' });
-}
-
-function isNearestPositive(embeddings_BD: tf.Tensor2D, labels_B: tf.Tensor1D): tf.Tensor {
-  const { cosines_BR, nonzero_B } = batchCosines(embeddings_BD);
-  const { positive_BR, negative_BR } = pairMasks(labels_B, nonzero_B);
-  return tf.greater(maskedMax(cosines_BR, positive_BR), maskedMax(cosines_BR, negative_BR));
-}
-
-/** Returns the loss for validation batches. It warns at the first one without anchors, which makes `val_loss` look better. */
+/** Returns the loss for validation batches. It warns of those that make `val_loss` look better than it is. */
 function validationLoss(
   loss: PairLevelLoss | ClassLevelLoss,
 ): (outputs: tf.Tensor, labels: ArrayLike<number>) => LossResult {
   if (loss.kind === 'class') return (logits_BC, labels) => loss(logits_BC, labelTensor(loss.name, labels));
   const withoutMemory = (loss as Partial<CrossBatchMemory>).withoutMemory ?? loss;
   const [warnOfAnchors, warnOfRounding] = [warnOnce(loss.name), warnOnce(loss.name)];
-  let batchSize = 0;
+  let [batchSize, hasSeenCopies] = [0, false];
   return (embeddings_BD, labels) => {
     warnOfRounding(roundingProblem(labels));
     // The short last batch often has no anchor, and counts for little.
@@ -131,12 +101,23 @@ function validationLoss(
     if (problem !== undefined) {
       warnOfAnchors(
         `a validation batch has no anchor with both a positive and a negative, because ${problem}. The validation loss ` +
-          'is therefore misleading. validationSplit takes the last samples, and no validation data is shuffled, so order ' +
-          'the validation samples with pkSampler, and pass them as validationData.',
+          'is therefore misleading. validationSplit takes the last samples, and no validation data is shuffled, so put ' +
+          'the validation samples in the order of validationOrder(labels), and pass them as validationData.',
       );
     }
-    return withoutLabelWarnings(() => withoutMemory(embeddings_BD, labelTensor(loss.name, labels)));
+    const labels_B = labelTensor(loss.name, labels);
+    const result = withoutLabelWarnings(() => withoutMemory(embeddings_BD, labels_B));
+    if (!hasSeenCopies && hasCopies(embeddings_BD as tf.Tensor2D, labels_B)) {
+      hasSeenCopies = true;
+      warnOnce(loss.name)(COPIES_PROBLEM);
+    }
+    return result;
   };
+}
+
+function hasCopies(embeddings_BD: tf.Tensor2D, labels_B: tf.Tensor1D): boolean {
+  const numEqual_B = tf.mul(tf.sum(copyMask(embeddings_BD, labels_B), 1), nonzeroRows(embeddings_BD));
+  return tf.max(numEqual_B).dataSync()[0]! > 1;
 }
 
 function classWeightProblems(loss: PairLevelLoss | ClassLevelLoss, classWeight: object): string[] {

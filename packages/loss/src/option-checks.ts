@@ -21,6 +21,10 @@ export function countProblems(options: Readonly<Record<string, number>>): string
     .map(([name, value]) => `${name} must be a positive integer, got ${value}`);
 }
 
+export function seedProblems(seed: number): string[] {
+  return Number.isInteger(seed) ? [] : [`seed must be an integer, got ${seed}`];
+}
+
 /** Returns a message if the option is none of the allowed values. */
 export function enumProblems(name: string, value: unknown, allowed: readonly string[]): string[] {
   return allowed.includes(value as string)

@@ -1,6 +1,6 @@
 import { LossInputError } from './errors.ts';
 import { isTensor } from './inputs.ts';
-import { countProblems, throwIfAny } from './option-checks.ts';
+import { countProblems, seedProblems, throwIfAny } from './option-checks.ts';
 import { uniformStream } from './random.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
@@ -26,7 +26,7 @@ export interface PkSampler extends Iterable<number[]> {
  * negatives. It is like a PyTorch `batch_sampler`.
  *
  * Within an epoch, all classes are drawn equally often, and a class repeats no sample until it has used all of them. A
- * class with fewer than K samples repeats them within the batch.
+ * class with fewer than K samples repeats them within the batch, so validate in the order of {@link validationOrder} instead.
  *
  * @param labels - The class of each sample, as an integer or a name.
  * @throws LossOptionsError, or LossInputError if the labels cannot fill such batches
@@ -38,11 +38,8 @@ export interface PkSampler extends Iterable<number[]> {
 export function pkSampler(labels: ArrayLike<number | bigint | string>, options: PkSamplerOptions): PkSampler {
   const { P, K, seed = 0 } = { ...options };
   warnOfUnknownOptions('pkSampler', { ...options }, { P, K, seed });
-  throwIfAny('pkSampler', [
-    ...countProblems({ P, K }),
-    ...(Number.isInteger(seed) ? [] : [`seed must be an integer, got ${seed}`]),
-  ]);
-  const classes = indicesOfClasses(labels);
+  throwIfAny('pkSampler', [...countProblems({ P, K }), ...seedProblems(seed)]);
+  const classes = indicesOfClasses('pkSampler', labels);
   if (classes.length < P) {
     throw new LossInputError(
       'pkSampler',
@@ -73,17 +70,54 @@ export function pkSampler(labels: ArrayLike<number | bigint | string>, options: 
   };
 }
 
+export interface ValidationOrderOptions {
+  /** The number of consecutive samples of one class. Default: 4. */
+  readonly K?: number;
+  /** An integer that decides the order. Default: 0. */
+  readonly seed?: number;
+}
+
+/**
+ * Orders samples for validating a pair-level loss. Each sample comes exactly once, in shuffled groups of K samples of
+ * one class, so that consecutive batches have positives and negatives. A class's last group may be shorter, or one longer.
+ *
+ * @param labels - The class of each sample, as an integer or a name.
+ * @returns A permutation of the indices into the labels.
+ * @throws LossOptionsError, LossInputError
+ * @example
+ * const order = validationOrder(labels);
+ * const { loss } = circleLoss()(tf.gather(embeddings, order), order.map((index) => labels[index]));
+ */
+export function validationOrder(
+  labels: ArrayLike<number | bigint | string>,
+  options: ValidationOrderOptions = {},
+): number[] {
+  const { K = 4, seed = 0 } = options;
+  warnOfUnknownOptions('validationOrder', options, { K, seed });
+  throwIfAny('validationOrder', [...countProblems({ K }), ...seedProblems(seed)]);
+  const uniform = uniformStream(seed, 0);
+  const groups = indicesOfClasses('validationOrder', labels).flatMap((indices) => {
+    const order = shuffled(indices, uniform);
+    // A sample that would be left over alone joins the group before it, where it has positives.
+    const length = Math.max(1, Math.ceil((order.length - 1) / K));
+    return Array.from({ length }, (_, group) =>
+      order.slice(group * K, group < length - 1 ? (group + 1) * K : undefined),
+    );
+  });
+  return shuffled(groups, uniform).flat();
+}
+
 /** Groups the samples' indices by their label. @throws LossInputError */
-function indicesOfClasses(labels: ArrayLike<unknown>): number[][] {
+function indicesOfClasses(caller: string, labels: ArrayLike<unknown>): number[][] {
   if (!Array.isArray(labels) && !ArrayBuffer.isView(labels)) {
     const got = isTensor(labels) ? 'a tensor; pass labels.dataSync()' : typeof labels;
-    throw new LossInputError('pkSampler', 'labels', `must be an array, got ${got}`);
+    throw new LossInputError(caller, 'labels', `must be an array, got ${got}`);
   }
   const classes = new Map<unknown, number[]>();
   Array.from(labels as ArrayLike<unknown>).forEach((label, index) => {
     if (!Number.isInteger(label) && typeof label !== 'string' && typeof label !== 'bigint') {
       const problem = `must be one integer or name for each sample, got ${String(label)} at index ${index}`;
-      throw new LossInputError('pkSampler', 'labels', problem);
+      throw new LossInputError(caller, 'labels', problem);
     }
     if (!classes.has(label)) classes.set(label, []);
     classes.get(label)!.push(index);

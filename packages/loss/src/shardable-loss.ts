@@ -1,6 +1,7 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { callable } from './callable.ts';
 import type { ClassLevelLoss, ClassShard, Labels, LossResult, ShardableLoss } from './contract.ts';
+import { cosineWarnings } from './cosine-warnings.ts';
 import { noGrad, withGradient } from './custom-gradient.ts';
 import { checkNonzeroMask, checkedLabels, labelsOnHost } from './inputs.ts';
 
@@ -24,6 +25,7 @@ export function shardableLoss(
   evaluate: ClassEvaluation,
 ): ShardableLoss {
   const { name, weightsPerClass } = properties;
+  const warnOfLogits = properties.logits === 'cosine' ? cosineWarnings(name) : undefined;
   let hasWarned = false;
   const warnOfLabelsOutside = (labels_B: tf.Tensor1D, numClasses: number): void => {
     if (hasWarned) return;
@@ -42,6 +44,7 @@ export function shardableLoss(
           const labels_B = checkedLabels(name, 'logits', logits_BC, labels);
           if (nonzero_B !== undefined) checkNonzeroMask(name, nonzero_B, labels_B);
           const result = evaluate(logits_BC, labels_B, nonzero_B ?? tf.ones([labels_B.size]), shard);
+          warnOfLogits?.(logits_BC);
           warnOfLabelsOutside(labels_B, shard?.numClasses ?? logits_BC.shape[1] / weightsPerClass);
           return result;
         }),

@@ -5,6 +5,8 @@ const SYNONYMS = new Map([
   ['scale', 'gamma'],
   ['s', 'gamma'],
   ['m', 'margin'],
+  ['units', 'numClasses'],
+  ['centers', 'weightsPerClass'],
 ]);
 
 /** Warns of each option that `known` lacks. Its type makes the caller list all options. */

@@ -6,14 +6,42 @@ import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createContext, runInContext } from 'node:vm';
+import { findChromium } from '../../../apps/coordinator/test/support/browser.ts';
 import manifest from '../package.json' with { type: 'json' };
 import { type Consumer, installed, pack, readmeExamples, temporaryFolder } from './support/packed-package.ts';
 import { goldenProgram } from './support/packed-golden.ts';
+import { pageIn, SEEDED_RANDOM } from './support/page.ts';
 
 const workspace = join(import.meta.dirname, '../../..');
 const range = manifest.peerDependencies['@tensorflow/tfjs-core'];
 const lowest = range.replace('^', '');
 const highest = await versionOf('@tensorflow/tfjs-core');
+
+const chromium = findChromium();
+
+const WITH_TRAINING_LAYERS = `
+  const added = { hasDropped: false };
+  function withTrainingLayers({ layers }) {
+    const inputShape = layers[0].batchInputShape.slice(1);
+    added.dropout = tf.layers.dropout({ inputShape, rate: 0.1 });
+    added.dropout.setCallHook((_inputs, { training }) => void (added.hasDropped ||= training === true));
+    added.norm = tf.layers.batchNormalization();
+    return tf.sequential({ layers: [added.dropout, added.norm, ...layers] });
+  }
+  function report() {
+    console.log(\`dropped: \${added.hasDropped}, tracked: \${added.norm.getWeights()[2].abs().max().arraySync() > 0}\`);
+  }
+`;
+
+/** Classifies the four classes' centers with the loaded model, and then gives a loss logits that are no cosines. */
+const loadingProgram = (loading: string): string => `
+  import * as tf from '@tensorflow/tfjs';
+  import { arcFaceLoss, registerCosineHead } from '@circlet/loss';
+  ${loading}
+  const cosines = model.predict(tf.eye(4, 10));
+  const loss = arcFaceLoss();
+  for (let step = 0; step < 2; step++) tf.tidy(() => void loss(cosines.mul(64), [0, 1, 2, 3]));
+  document.querySelector('output').value = cosines.argMax(1).arraySync();`;
 
 let folder: string;
 let tarball: Uint8Array<ArrayBuffer>;
@@ -91,6 +119,55 @@ describe.each([
       expect(await ready(skip).node('example.mjs')).toBe(output);
     }
   });
+
+  if (version === highest) {
+    it("trains dropout and batch norm if they are pasted into the README's programs for fit", async ({ skip }) => {
+      const programs = (await readmeExamples()).filter(({ program }) => program.includes('tf.sequential'));
+      expect(programs).toHaveLength(2);
+      for (const { program } of programs) {
+        // The first model that the program creates begins with two more layers.
+        const pasted = program
+          .replace('tf.sequential', 'withTrainingLayers')
+          .replace(/^(import .*\n)+/, `$&${WITH_TRAINING_LAYERS}`);
+        const output = await ready(skip).node(await ready(skip).write('pasted.mjs', `${pasted}\nreport();`));
+        expect(output.trim().split('\n').at(-1)).toBe('dropped: true, tracked: true');
+      }
+    });
+
+    it("learns in the README's loop with batch norm and dropout, and updates the running statistics", async ({
+      skip,
+    }) => {
+      const readme = await readFile(join(import.meta.dirname, '../README.md'), 'utf8');
+      const [, program] = /```js\n(import \* as tf from '@tensorflow\/tfjs';.*?)```/s.exec(readme)!;
+      const report = 'console.log(layers[1].getWeights()[2].max().arraySync());';
+      const output = await ready(skip).node(await ready(skip).write('loop.mjs', `${SEEDED_RANDOM}${program}${report}`));
+      const [before, after, runningMean] = output.match(/\d\.\d+/g)!.map(Number);
+      expect(before).toBeLessThan(0.6);
+      expect(after).toBeGreaterThan(0.85);
+      expect(runningMean).toBeGreaterThan(0);
+    });
+
+    it.skipIf(chromium === null)(
+      "trains and saves a model in the README's page, and loads it again",
+      async ({ skip }) => {
+        const readme = await readFile(join(import.meta.dirname, '../README.md'), 'utf8');
+        const html = /```html\n(.*?)```/s.exec(readme)![1]!;
+        const loading = /```js\n(registerCosineHead.*?)```/s.exec(readme)![1]!;
+        await ready(skip).write('index.html', html);
+        await ready(skip).write(
+          'load.html',
+          html.replace(/(<script type="module">).*/s, `$1${loadingProgram(loading)}</script>`),
+        );
+        await using page = await pageIn(chromium!, ready(skip).folder);
+
+        const [, first, last, backend] = /from (\d+) to (\d+) on (\w+)/.exec(await page.outputOf('index.html'))!;
+        expect(Number(last)).toBeLessThan(Number(first) / 4);
+        expect([backend, page.warnings]).toEqual(['webgl', []]);
+        expect(await page.outputOf('load.html')).toBe('0,1,2,3');
+        await expect.poll(() => page.warnings).toEqual([expect.stringContaining('not cosines')]);
+      },
+    );
+  }
 
   it('runs from CommonJS', async ({ skip }) => {
     const [, example] = await readmeExamples();
