@@ -66,7 +66,11 @@ const GROUPS = {
   },
   libraries: {
     tests: ['test/package/libraries.*'],
-    code: ['packages/backbone', 'packages/data', 'packages/collective', 'packages/circlet/scripts', 'nx.json'],
+    code: [
+      ...['backbone', 'data', 'collective', 'circlet/scripts'].map((name) => `packages/${name}`),
+      'examples/data-parallel.mjs',
+      'nx.json',
+    ],
   },
   windows: {
     tests: ['test/systems/wine.*'],

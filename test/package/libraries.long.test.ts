@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -117,6 +117,50 @@ describe('a library alone', () => {
     const links = [...read(join(folder, 'README.md')).matchAll(/(?:\]\(|src=")(?!https?:|#)([^)"#]+)/g)];
     const dead = links.filter(([, link = '']) => link.startsWith('..') || !existsSync(join(root, folder, link)));
     expect(dead.map(([, link]) => link)).toEqual([]);
+  });
+});
+
+describe('the example that joins the four libraries', () => {
+  const project = join(scratch, 'data-parallel');
+  const example = read('examples/data-parallel.mjs');
+
+  beforeAll(async () => {
+    mkdirSync(project);
+    writeFileSync(join(project, 'package.json'), '{}');
+    for (const file of readdirSync(scratch).filter((name) => name.endsWith('.tgz'))) {
+      copyFileSync(join(scratch, file), join(project, file));
+    }
+    const install = /npm install .*?[^\\]\n/s.exec(example)![0].replaceAll(/^\/\//gm, '').trim();
+    await run(project, 'bash', ['-c', `${install} --prefer-offline --no-audit --@circlet:registry=${registry}`]);
+  });
+
+  /** Runs the program, whose ranks also print a hash of their weights and their warnings. */
+  async function train(program: string) {
+    const ending = `const { createHash } = await import('node:crypto');
+      const weights = [...Object.values(model.parameters), classWeights].map((variable) => variable.arraySync());
+      console.log('weights', createHash('sha256').update(JSON.stringify(weights)).digest('hex'));`;
+    writeFileSync(
+      join(project, 'train.mjs'),
+      `console.warn = (text) => console.log('warning', text);\n${program}\n${ending}`,
+    );
+    const output = await run(project, 'node', ['train.mjs']);
+    console.log(output);
+    expect(output).not.toContain('warning');
+    const [first, ...others] = output.match(/^weights .*/gm) ?? [];
+    expect(others).toEqual([first]);
+    const [before = NaN, after = NaN] = Array.from(output.matchAll(/Recall@1 .*: ([\d.]+)%/g), ([, value]) =>
+      Number(value),
+    );
+    return { before, after };
+  }
+
+  it('beats its untrained network on unseen classes, and its two ranks end with the same weights', async () => {
+    const { before, after } = await train(example);
+    // The batch norms' running statistics change the score even at a learning rate of 0. They settle within 30 steps.
+    const control = await train(
+      example.replace(/(LEARNING_RATE =) .*;/, '$1 0;').replace(/(NUM_STEPS =) .*;/, '$1 30;'),
+    );
+    expect(after).toBeGreaterThan(Math.max(before, control.after) + 5);
   });
 });
 

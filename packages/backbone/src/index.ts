@@ -15,6 +15,7 @@ export { abe, type AbeOptions } from './models/abe.ts';
 export { bier, type BierOptions } from './models/bier.ts';
 export { hdc, type HdcOptions } from './models/hdc.ts';
 export { bnInception, type BnInceptionOptions } from './models/bn-inception.ts';
+export { createModel, type Model, type ModelOptions } from './create-model.ts';
 export { BackboneError, BackboneInputError, BackboneOptionsError, BackboneTensorMissingError } from './errors.ts';
 export { drawParameters, initialBuffers, initialParameters } from './layers/initial-values.ts';
 export { type ImageShape } from './input-size.ts';

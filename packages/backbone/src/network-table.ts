@@ -1,6 +1,15 @@
+import { distinctWarnings, warnOfUnknownOptions } from '@circlet/common/internal';
 import { numElements } from '@circlet/common/values';
 import { assertInputShape } from './input-size.ts';
-import type { BufferSpec, FoldedSpec, Initializer, Network, ParameterRole, ParameterSpec } from './network.ts';
+import type {
+  BufferSpec,
+  FoldedSpec,
+  ForwardContext,
+  Initializer,
+  Network,
+  ParameterRole,
+  ParameterSpec,
+} from './network.ts';
 
 /**
  * Registers a network's parameters and buffers in order, like `register_parameter` and `register_buffer`. It holds only
@@ -60,6 +69,7 @@ export function networkOf(
   info: Pick<Network, 'name' | 'inputShape' | 'embeddingDimension'>,
   forward: Network['forward'],
 ): Network {
+  const warn = distinctWarnings();
   return {
     ...info,
     parameters: table.parameters,
@@ -67,9 +77,29 @@ export function networkOf(
     folded: table.folded(),
     forward(images_BHWC, context) {
       assertInputShape(info.name, info.inputShape, images_BHWC.shape);
+      warnOfContext(context, warn);
       return forward(images_BHWC, context);
     },
   };
+}
+
+const CONTEXT_KEYS: Readonly<Record<keyof ForwardContext, true>> = {
+  parameters: true,
+  buffers: true,
+  training: true,
+  folded: true,
+  batchNorm: true,
+  dropoutSeed: true,
+  recordStatistics: true,
+};
+
+function warnOfContext(context: ForwardContext, warn: (message: string) => void): void {
+  warnOfUnknownOptions('forward', context, CONTEXT_KEYS, { warn });
+  const modes = ['per-shard', 'synchronised', 'frozen'];
+  if (context.batchNorm === undefined || modes.includes(context.batchNorm)) return;
+  warn(
+    `forward: the unknown batchNorm "${context.batchNorm}" is read as per-shard. The values are ${modes.join(', ')}.`,
+  );
 }
 
 /** Returns a name such as `resnet50` or `iresnet18-width0.5`. */

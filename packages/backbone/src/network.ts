@@ -85,7 +85,10 @@ export interface ForwardContext {
   readonly training: boolean;
   /** True means that `parameters` and `buffers` hold the tensors of `Network.folded`. It needs `training: false`. */
   readonly folded?: boolean;
-  /** Training takes its statistics from the micro-batch (`per-shard`), all ranks (SyncBatchNorm) or the buffers. */
+  /**
+   * Training takes its statistics from the micro-batch (`per-shard`), all ranks (SyncBatchNorm) or the buffers. Only
+   * Circlet's trainer can synchronise. In your own loop, `synchronised` acts as `per-shard` and draws a warning.
+   */
   readonly batchNorm: 'per-shard' | 'synchronised' | 'frozen';
   /** The int32 [2] key of dropout, made of the seed, the step and the micro-batch. Training with dropout needs it. */
   readonly dropoutSeed?: Tensor;

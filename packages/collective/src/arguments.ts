@@ -1,4 +1,5 @@
 import { types } from 'node:util';
+import { distinctWarnings, warnOfUnknownOptions } from '@circlet/common/internal';
 import { CollectiveArgumentError } from './errors.ts';
 import type { AllReduceOptions } from './group.ts';
 import { type Leaves, subtreesOf } from './tree/subtree.ts';
@@ -28,7 +29,16 @@ function wrongArray(operation: string, expected: string, buffer: unknown): Colle
 
 const CHOICES = { operation: ['sum', 'mean', 'max'], wire: ['fp32', 'bf16'], lane: ['bulk', 'urgent'] } as const;
 
-export function assertOptions(operation: string, options: AllReduceOptions | undefined): void {
+/** Returns the function that checks the options of a group's ops. It warns only once of each unknown option. */
+export function optionChecker(): (operation: string, options: AllReduceOptions, known: object) => void {
+  const settings = { warn: distinctWarnings(), synonyms: { op: 'operation', dtype: 'wire' } };
+  return (operation, options, known) => {
+    assertOptions(operation, options);
+    warnOfUnknownOptions<object>(operation, options, known, settings);
+  };
+}
+
+function assertOptions(operation: string, options: AllReduceOptions | undefined): void {
   if (typeof options !== 'object' || options === null) {
     throw new CollectiveArgumentError(
       `${operation}: expected options such as { name: 'gradients' } as the last argument`,

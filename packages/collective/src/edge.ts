@@ -35,6 +35,10 @@ export interface Transport extends AsyncDisposable {
   readonly signal: AbortSignal;
   /** Registers a listener that is called once, with the peer's rank, when a neighbor is lost. */
   onPeerLost(listener: (peer: number) => void): void;
+  /** Sends a short text to the next rank, outside the order of the lanes. */
+  sendNote(note: string): void;
+  /** Sets the listener for the previous rank's notes. */
+  onNote(listener: (note: string) => void): void;
   /** Makes pending and later receives reject, so that nothing waits for a failed group. */
   fail(error: Error): void;
 }

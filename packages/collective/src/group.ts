@@ -48,6 +48,7 @@ export interface Group extends AsyncDisposable {
    * The op can end on the other ranks before rank 0 has the values, so let a barrier follow the last one.
    */
   sendToRoot(buffer: Uint8Array | Float32Array, source: number, options: CollectiveOptions): Promise<void>;
+  /** Waits until all ranks have called it. Its default lane is `urgent`, so it does not wait for unfinished ops of `bulk`. */
   barrier(options: CollectiveOptions): Promise<void>;
   /** Rejects all pending and later ops on all ranks with a GroupAbortedError that carries the reason. */
   abort(reason: string): void;
@@ -56,7 +57,7 @@ export interface Group extends AsyncDisposable {
 export interface CollectiveOptions {
   /** The op's name in errors, metrics and logs, such as that of a gradient bucket. */
   readonly name: string;
-  /** The ordered stream to run on. `urgent` never waits behind `bulk`, which is the default. */
+  /** The ordered stream to run on. `urgent` never waits behind `bulk`. The default is `bulk`, and `urgent` for a barrier. */
   readonly lane?: 'bulk' | 'urgent';
   readonly signal?: AbortSignal;
 }

@@ -15,6 +15,7 @@ export {
   PeerSilentError,
 } from './errors.ts';
 export type { CollectiveActivity, Wait } from './activity.ts';
+export { forkGroup } from './fork-group.ts';
 export type { AllReduceOptions, CollectiveOptions, Group, TreeOptions } from './group.ts';
 export { memoryGroups } from './memory-transport.ts';
 export { type Reducer, scalarReducer } from './reducer.ts';

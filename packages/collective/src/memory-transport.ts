@@ -1,7 +1,9 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import type { Edge, Transport } from './edge.ts';
 import { GroupAbortedError } from './errors.ts';
 import type { Group } from './group.ts';
 import { Inbox } from './inbox.ts';
+import { RING_GROUP_OPTIONS } from './known-options.ts';
 import { ringGroup, type RingGroupOptions } from './ring-group.ts';
 import { wrap } from './segments.ts';
 
@@ -10,6 +12,7 @@ type Lane = 'bulk' | 'urgent';
 
 /** Returns process groups for tests, whose ranks all live in this process and are connected by queues. */
 export function memoryGroups(size: number, options: RingGroupOptions): Group[] {
+  warnOfUnknownOptions('memoryGroups', options, RING_GROUP_OPTIONS);
   return memoryTransports(size).map((transport) => ringGroup(transport, options));
 }
 
@@ -23,6 +26,7 @@ export function memoryTransports(size: number): MemoryTransport[] {
   /** Each rank has an inbox for each source, which is a lane of the ring or a lane of one peer. */
   const inboxes = Array.from({ length: size }, () => new Map<string, Inbox>());
   const lostListeners: ((peer: number) => void)[] = new Array<(peer: number) => void>(size).fill(() => undefined);
+  const noteListeners = new Map<number, (note: string) => void>();
   const failures = Array.from({ length: size }, () => new AbortController());
   const signalOf = (rank: number): AbortSignal => (failures[rank] as AbortController).signal;
 
@@ -71,6 +75,8 @@ export function memoryTransports(size: number): MemoryTransport[] {
     onPeerLost(listener) {
       lostListeners[rank] = listener;
     },
+    sendNote: (note) => void setImmediate(() => noteListeners.get(wrap(rank + 1, size))?.(note)),
+    onNote: (listener) => void noteListeners.set(rank, listener),
     fail: (error) => failRank(rank, error),
     vanish() {
       failures[rank]?.abort(new Error('vanished'));

@@ -6,16 +6,17 @@ import {
   assertCountsSumTo,
   assertFloats,
   assertLeaves,
-  assertOptions,
   assertRank,
   assertTypedArray,
   floatBuffers,
+  optionChecker,
 } from './arguments.ts';
 import { bfloat16Codec, bytesCodec, float32Codec, type GatherCodec } from './codec.ts';
 import type { Transport } from './edge.ts';
 import { CollectiveArgumentError, GroupAbortedError } from './errors.ts';
 import type { RingContext } from './frames.ts';
 import type { AllReduceOptions, CollectiveOptions, Group, TreeOptions } from './group.ts';
+import { ALL_REDUCE_OPTIONS, OP_OPTIONS, TREE_OPTIONS } from './known-options.ts';
 import { type CollectiveReport, Scheduler } from './scheduler.ts';
 import { TensorList } from './tensor-list.ts';
 import { choiceFor, type CollectivePlan, fixedPlan, type PlanOverrides } from './plan/plan.ts';
@@ -46,6 +47,11 @@ export interface RingGroupOptions extends PlanOverrides {
    * still be compiling. The transport detects dead peers, and the coordinator detects those that make no progress.
    */
   readonly silenceMs?: number;
+  /**
+   * When ranks have waited in different collective ops for one to two times this long, a warning says where each rank is.
+   * A rank that is only slow draws none. Null turns the warning off. Default: 5 s.
+   */
+  readonly deadlockWarningMs?: number | null;
   readonly onCollective?: (report: CollectiveReport) => void;
   /** Called after every wait for a peer inside a collective op, for timelines. */
   readonly onWait?: (wait: Wait) => void;
@@ -79,7 +85,10 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
   const combiners = { sumFloats: reducer, sumPairs: bfloat16PairReducer(reducer), maxFloats: maxReducer(reducer) };
   // An op's `busFraction` is the multiple of its buffer that each rank sends, as in NCCL's bus bandwidth.
   const peerFraction = (size - 1) / size;
-  const scheduler = new Scheduler(transport, { generation, silenceMs, onCollective, onWait, onBegin });
+  const { deadlockWarningMs = 5_000 } = groupOptions;
+  const listeners = { onCollective, onWait, onBegin };
+  const scheduler = new Scheduler(transport, { generation, silenceMs, deadlockWarningMs, ...listeners });
+  const checkOptions = optionChecker();
 
   const memoryFor = (bytes: number, lane: 'bulk' | 'urgent'): SharedMemory | null => {
     const memory = bytes >= sharedMemoryFromBytes ? sharedMemory() : null;
@@ -118,7 +127,7 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
 
     async allReduce(buffer: Float32Array | readonly Float32Array[], options: AllReduceOptions) {
       const parts = new TensorList(floatBuffers('allReduce', buffer));
-      assertOptions('allReduce', options);
+      checkOptions('allReduce', options, ALL_REDUCE_OPTIONS);
       // `wire` is the type in which values are sent. With `bf16Pairs`, each float32 word already holds two bfloat16s.
       const { operation = 'sum', wire = 'fp32', bf16Pairs = false, lane = 'bulk' } = options;
       if (bf16Pairs && operation !== 'sum') {
@@ -135,6 +144,7 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
       const { algorithm, stages } = allReduceBy(chosen, { hosts, lane, kernel, reducer: combiner, memory });
       const stageOptions = { codec, factor: operation === 'mean' ? 1 / size : 1 };
       await scheduler.run({
+        method: 'allReduce',
         options,
         operation: ALL_REDUCE[operation],
         total: parts.length,
@@ -149,12 +159,13 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
 
     // This adds along one fixed binary tree, whose `leaves` are the micro-batches, so any world size gives equal bits.
     async allReduceTree(sums: readonly (readonly Float32Array[])[], options: TreeOptions) {
-      assertOptions('allReduceTree', options);
+      checkOptions('allReduceTree', options, TREE_OPTIONS);
       const { leaves } = options;
       assertLeaves('allReduceTree', leaves, size, { rank, numSums: sums.length });
       const localSums = sums.map((buffers) => new TensorList(floatBuffers('allReduceTree', buffers)));
       const total = localSums.at(-1)?.length ?? 0;
       await scheduler.run({
+        method: 'allReduceTree',
         options,
         operation: OPERATION.ALL_REDUCE_TREE,
         total,
@@ -169,7 +180,7 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
 
     async allGather(local, counts, options) {
       assertTypedArray('allGather', local);
-      assertOptions('allGather', options);
+      checkOptions('allGather', options, OP_OPTIONS);
       assertCounts('allGather', counts, size, { rank, length: local.length });
       const segments = segmentsOf(counts);
       const total = segments.at(-1)?.end ?? 0;
@@ -180,6 +191,7 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
       // An all-gather only copies bytes, so the element type does not matter.
       const buffer = gathered as unknown as Float32Array;
       await scheduler.run({
+        method: 'allGather',
         options,
         operation: OPERATION.ALL_GATHER,
         total,
@@ -200,7 +212,7 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
 
     async reduceScatter(buffer: Float32Array, counts: readonly number[], options: CollectiveOptions) {
       assertFloats('reduceScatter', buffer);
-      assertOptions('reduceScatter', options);
+      checkOptions('reduceScatter', options, OP_OPTIONS);
       assertCounts('reduceScatter', counts, size);
       assertCountsSumTo('reduceScatter', counts, buffer.length);
       const segments = segmentsOf(counts);
@@ -214,6 +226,7 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
         return work.slice(segments[rank]?.begin, segments[rank]?.end);
       };
       await scheduler.run({
+        method: 'reduceScatter',
         options,
         operation: OPERATION.REDUCE_SCATTER,
         total: buffer.length,
@@ -230,10 +243,11 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
 
     async broadcast(buffer: Uint8Array | Float32Array, root: number, options: CollectiveOptions) {
       assertTypedArray('broadcast', buffer);
-      assertOptions('broadcast', options);
+      checkOptions('broadcast', options, OP_OPTIONS);
       assertRank('broadcast', 'root', root, size);
       const bytes = new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
       await scheduler.run({
+        method: 'broadcast',
         options,
         operation: OPERATION.BROADCAST,
         total: bytes.length,
@@ -248,10 +262,11 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
 
     async sendToRoot(buffer: Uint8Array | Float32Array, source: number, options: CollectiveOptions) {
       assertTypedArray('sendToRoot', buffer);
-      assertOptions('sendToRoot', options);
+      checkOptions('sendToRoot', options, OP_OPTIONS);
       assertRank('sendToRoot', 'source', source, size);
       const bytes = new Uint8Array(buffer.buffer, buffer.byteOffset, buffer.byteLength);
       await scheduler.run({
+        method: 'sendToRoot',
         options,
         operation: OPERATION.SEND_TO_ROOT,
         total: bytes.length,
@@ -265,8 +280,9 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
     },
 
     async barrier(options: CollectiveOptions) {
-      assertOptions('barrier', options);
+      checkOptions('barrier', options, OP_OPTIONS);
       await scheduler.run({
+        method: 'barrier',
         options,
         defaultLane: 'urgent',
         operation: OPERATION.BARRIER,

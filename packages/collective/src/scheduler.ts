@@ -5,6 +5,7 @@ import { GroupAbortedError, PeerLostError, PeerSilentError } from './errors.ts';
 import type { RingContext } from './frames.ts';
 import type { CollectiveOptions } from './group.ts';
 import { wrap } from './segments.ts';
+import { StallWatch } from './stall-watch.ts';
 
 /** The size and timing of a finished collective op, for metrics. */
 export interface CollectiveReport {
@@ -36,6 +37,8 @@ export interface SchedulerOptions {
   readonly generation: number;
   /** A neighbor may send nothing for this long during a collective op. Undefined means no limit. */
   readonly silenceMs: number | undefined;
+  /** An op counts as stalled when it has made no progress for this long. Null turns the warning of deadlocks off. */
+  readonly deadlockWarningMs: number | null;
   readonly onCollective: ((report: CollectiveReport) => void) | undefined;
   readonly onWait: ((wait: Wait) => void) | undefined;
   readonly onBegin: ((activity: Readonly<CollectiveActivity>) => void) | undefined;
@@ -43,6 +46,8 @@ export interface SchedulerOptions {
 
 /** A collective op that is queued on a lane. */
 export interface QueuedOp {
+  /** The group's method that was called. */
+  readonly method: string;
   readonly options: CollectiveOptions;
   /** The lane to use if the options name none. It defaults to `bulk`. */
   readonly defaultLane?: 'urgent';
@@ -90,11 +95,13 @@ const IDLE = { name: 'nothing', phase: 'idle' };
 export class Scheduler {
   readonly #transport: Transport;
   readonly #options: SchedulerOptions;
+  readonly #stalls: StallWatch;
   readonly #lanes: Record<LaneName, Lane> = { bulk: newLane(), urgent: newLane() };
 
   constructor(transport: Transport, options: SchedulerOptions) {
     this.#transport = transport;
     this.#options = options;
+    this.#stalls = new StallWatch(transport, options.deadlockWarningMs);
     transport.onPeerLost((peer) => {
       const busy = Object.values(this.#lanes).flatMap(({ running }) => [...running])[0] ?? IDLE;
       this.fail(new PeerLostError(peer, { rank: transport.rank, name: busy.name, phase: busy.phase }));
@@ -150,6 +157,7 @@ export class Scheduler {
     const activity = beginActivity({ name, lane: laneName, generation: this.#options.generation, sequence }, beginMs);
     lane.running.add(activity);
     this.#options.onBegin?.(activity);
+    const stopWatching = this.#stalls.watch(activity, op.method);
     const abort = (): void => this.fail(new GroupAbortedError(rank, reasonOf(signal?.reason)));
     signal?.addEventListener('abort', abort, { once: true });
     try {
@@ -165,6 +173,7 @@ export class Scheduler {
       throw this.#transport.signal.reason;
     } finally {
       signal?.removeEventListener('abort', abort);
+      stopWatching();
       lane.running.delete(activity);
       activity.endMs = performance.now();
     }

@@ -4,3 +4,4 @@ export { nearest } from './nearest.ts';
 export { PUBLISHED_THRESHOLD_KEY } from './published-threshold.ts';
 export { flattenRecipe } from './flatten-recipe.ts';
 export { type CrashOutput, crashOutput } from './crash-output.ts';
+export { distinctWarnings, warnOfUnknownOptions } from './unknown-options.ts';

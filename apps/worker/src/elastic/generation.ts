@@ -31,6 +31,7 @@ export async function formGroup(
     chunkBytes: chunkKilobytes === null ? null : chunkKilobytes * 1024,
     streams,
     connectTimeoutMs: CONNECT_TIMEOUT_FACTOR * peerTimeoutMs,
+    deadlockWarningMs: null, // The coordinator diagnoses hangs.
     onCollective(report) {
       metrics.collective(report);
       timeline?.collective(report);

@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import type { Tensor1D, Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
 import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
@@ -7,7 +8,6 @@ import type { Initializer, Network } from '../network.ts';
 import { partsProblems } from '../option-checks.ts';
 import { ops, tf } from '../runtime.ts';
 import { inceptionModules, type InceptionOptions, inceptionProblems, inceptionStem } from './bn-inception.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = images, H, W = height and width, C = channels, D = embedding dimension over all learners.
 

@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import type { Scalar, Tensor, Tensor2D } from '@tensorflow/tfjs-core';
 import * as z from 'zod';
 import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
@@ -7,7 +8,6 @@ import { networkName, networkOf, networkTable, type NetworkTable } from '../netw
 import type { ForwardContext, Network } from '../network.ts';
 import { ops, tf } from '../runtime.ts';
 import { inceptionModules, type InceptionOptions, inceptionProblems, inceptionStem } from './bn-inception.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = images, H, W = height and width, C = channels, E = one learner's embedding dimension, D = their sum.
 

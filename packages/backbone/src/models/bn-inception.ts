@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import type { Tensor4D } from '@tensorflow/tfjs-core';
 import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
@@ -9,7 +10,6 @@ import { networkName, networkOf, networkTable, type NetworkTable } from '../netw
 import type { Initializer, Network } from '../network.ts';
 import { sharedProblems } from '../option-checks.ts';
 import { ops, tf } from '../runtime.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 export interface BnInceptionOptions {
   /** [height, width, channels]. Sides must be multiples of 32, or near one, like 227. Default: [224, 224, 3]. */

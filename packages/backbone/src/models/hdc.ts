@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
 import { l2Normalize, linear } from '../layers/layers.ts';
@@ -5,7 +6,6 @@ import { networkName, networkOf, networkTable } from '../network-table.ts';
 import type { Network } from '../network.ts';
 import { partsProblems } from '../option-checks.ts';
 import { tf } from '../runtime.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
 import {
   inceptionModules,
   type InceptionOptions,

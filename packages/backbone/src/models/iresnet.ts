@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import type { Rank } from '@tensorflow/tfjs-core';
 import * as z from 'zod';
 import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
@@ -17,7 +18,6 @@ import { networkName, networkOf, networkTable, type NetworkTable } from '../netw
 import type { Initializer, Network } from '../network.ts';
 import { dropoutOption, sharedProblems } from '../option-checks.ts';
 import { tf } from '../runtime.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = batch, H = height, W = width, C = channels, F = flattened features, D = embedding dimension.
 

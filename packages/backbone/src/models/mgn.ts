@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import type { Rank, Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
 import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
@@ -10,7 +11,6 @@ import type { ForwardContext, Initializer, Network } from '../network.ts';
 import { partsProblems, sharedProblems } from '../option-checks.ts';
 import { ops, tf } from '../runtime.ts';
 import { BOTTLENECK_EXPANSION, bottleneckBlock } from './resnet.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = batch, H = height, W = width, C = channels, R = horizontal stripes, D = embedding dimension.
 

@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import type { Rank, Tensor2D } from '@tensorflow/tfjs-core';
 import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
@@ -19,7 +20,6 @@ import { networkName, networkOf, networkTable, type NetworkTable } from '../netw
 import type { Network } from '../network.ts';
 import { sharedProblems } from '../option-checks.ts';
 import { tf } from '../runtime.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 export interface MobileFaceNetOptions {
   /** [height, width, channels]; any size from 16×16. Default [112, 112, 3]. */

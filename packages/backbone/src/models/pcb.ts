@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import type { Rank, Tensor4D } from '@tensorflow/tfjs-core';
 import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
 import { BackboneOptionsError } from '../errors.ts';
@@ -9,7 +10,6 @@ import type { Network } from '../network.ts';
 import { dropoutOption, partsProblems, sharedProblems } from '../option-checks.ts';
 import { ops, tf } from '../runtime.ts';
 import { resnetTrunk, trunkChannels } from './resnet.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = images, H × W = feature map, C = channels, S = stripes, D = embedding dimension.
 

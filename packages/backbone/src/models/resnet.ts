@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import type { Tensor2D } from '@tensorflow/tfjs-core';
 import * as z from 'zod';
 import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
@@ -18,7 +19,6 @@ import { networkName, networkOf, networkTable, type NetworkTable } from '../netw
 import type { Network } from '../network.ts';
 import { sharedProblems } from '../option-checks.ts';
 import { ops, tf } from '../runtime.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = batch, H = height, W = width, C = channels, D = feature or embedding dimension.
 

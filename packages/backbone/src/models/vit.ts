@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import type { Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
 import * as z from 'zod';
 import { type BuiltInBackbone, defineBuiltIn } from '../define-built-in.ts';
@@ -7,7 +8,6 @@ import { networkName, networkOf, networkTable, type NetworkTable } from '../netw
 import type { ForwardContext, Network, Stem } from '../network.ts';
 import { ops, tf } from '../runtime.ts';
 import { classTokenOf, layerNorm, type LayerSettings, tokenEmbedding, transformerBlock } from './vit-layers.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 // Shapes: B = images, M = the tokens of all images, D = features, S = the cached values of one image.
 

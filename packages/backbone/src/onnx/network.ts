@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import {
   attribute,
   blocksOf,
@@ -13,7 +14,6 @@ import { networkOf, networkTable, type NetworkTable } from '../network-table.ts'
 import type { Initializer, Network } from '../network.ts';
 import { type EmbeddingGraph, embeddingGraph } from './embedding-graph.ts';
 import { type PlannedNetwork, segment, stemOf } from './segments.ts';
-import { warnOfUnknownOptions } from '../unknown-options.ts';
 
 export interface OnnxNetworkOptions {
   /** [height, width, channels]. */

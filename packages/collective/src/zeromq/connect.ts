@@ -1,6 +1,8 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import { ALGORITHMS } from '../all-reduce/algorithm.ts';
 import { CollectiveArgumentError } from '../errors.ts';
 import type { Group } from '../group.ts';
+import { CONNECT_OPTIONS } from '../known-options.ts';
 import { calibrate } from '../plan/calibrate.ts';
 import { choosePlan, type CollectivePlan, fixedPlan, assertOverrides, type PlanOverrides } from '../plan/plan.ts';
 import { ringGroup, type RingGroupOptions } from '../ring-group.ts';
@@ -35,6 +37,7 @@ export type ConnectGroupOptions = Omit<ZeromqTransportOptions, 'peers'> &
  * await group.allReduce(Float32Array.of(1, 2, 3), { name: 'gradients' }); // This sums in place.
  */
 export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptions): Promise<Group> {
+  warnOfUnknownOptions('connectGroup', options, CONNECT_OPTIONS, { synonyms: { worldSize: 'endpoints' } });
   assertOverrides(options);
   const { sharedMemoryThreads: threads } = options;
   assertThreads(threads);
@@ -51,8 +54,12 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
   let plan: CollectivePlan = fixedPlan(hosts, options);
   const usePlan = (next: CollectivePlan): void => void (plan = next);
   const commonOptions = { reducer, hosts, plan: () => plan, sharedMemory: () => memory };
-  // The ops that form the group are not the caller's, so they have no listeners and no silence timeout.
-  const setupGroup = ringGroup(transport, { generation: options.generation, ...commonOptions });
+  // The ops that form the group are not the caller's, so they have no listeners and no timeouts.
+  const setupGroup = ringGroup(transport, {
+    generation: options.generation,
+    deadlockWarningMs: null,
+    ...commonOptions,
+  });
   const queues = sharedMemoryQueues(size, hasTwoLevels(hosts));
   const openedMemory = await SharedMemory.open(ranksOnHost.indexOf(rank), regions, queues, threads).catch(() => null);
   try {

@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { availableParallelism } from 'node:os';
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import { HAS_ABSTRACT_SOCKETS } from '@circlet/common/system';
 import { isIPv6Address, tcpAddress } from '@circlet/protocol';
 import { type ConnectionWatch, heartbeat, watchConnections } from '@circlet/security';
@@ -79,10 +80,20 @@ export interface BindOptions {
 export async function bindLanes(options: BindOptions = {}): Promise<BoundLanes> {
   const { host, maxFrameBytes = MAX_FRAME_BYTES, sharedMemory = true, peerTimeoutMs = PEER_TIMEOUT_MS } = options;
   const { maxStreams = Math.min(4, Math.max(1, Math.floor(availableParallelism() / 4))) } = options;
+  const { security } = options;
+  warnOfUnknownOptions('bindLanes', options, {
+    host,
+    maxFrameBytes,
+    sharedMemory,
+    maxStreams,
+    security,
+    peerTimeoutMs,
+  });
+  if (security) warnOfUnknownOptions('bindLanes', security, { mode: true, onStranger: true }, { prefix: 'security.' });
   keepFreedMemory(); // This makes malloc reuse the memory of freed messages, which avoids page faults.
   // Each connection runs on one of these threads. The setting has no effect once the process has opened a socket.
   if (context.ioThreads < maxStreams) context.ioThreads = maxStreams;
-  const guard = await laneGuard(options.security ?? { mode: 'plain', onStranger: () => undefined });
+  const guard = await laneGuard(security ?? { mode: 'plain', onStranger: () => undefined });
   const open = async (lane: string, keys: object = guard.pullOptions): Promise<LaneSocket> => {
     const bindAddress = freshAddress(lane, host);
     const pull = new Pull({

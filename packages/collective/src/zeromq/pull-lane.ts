@@ -26,6 +26,8 @@ export interface PullListeners {
   decrypted?(rank: number): void;
   /** One of the expected ranks has sent its HELLO. */
   greeted(rank: number): void;
+  /** A HELLO has carried this text. */
+  noted?(note: string): void;
   frame(frame: Frame): void;
   /** The rank `origin` has failed the process group, which an ABORT message announces. */
   aborted(origin: number, reason: string): void;
@@ -57,6 +59,7 @@ export async function readLane(socket: Pull, expected: Senders, listeners: PullL
       } else if (isHello(header, expected)) {
         greeted.add(header.rank);
         listeners.greeted(header.rank);
+        if (payload !== undefined && payload.length > 0) listeners.noted?.(payload.toString());
       } else {
         const stranger = `rank ${header.rank} of job '${header.name}' with ${header.total} ranks`;
         listeners.failed({ stranger });

@@ -52,6 +52,7 @@ export class RingLinks {
   readonly #options: RingOptions;
   readonly #urgent: RingConnection;
   readonly #connections: readonly RingConnection[];
+  onNote: (note: string) => void = () => undefined;
   isConnected = false;
   #isClosed = false;
 
@@ -90,6 +91,11 @@ export class RingLinks {
 
   sendAbort(header: FrameHeader): void {
     this.#urgent.push.send(header, EMPTY).catch(() => undefined);
+  }
+
+  /** A note is the payload of a repeated HELLO, which a peer that knows no notes ignores. */
+  sendNote(note: string): void {
+    this.#urgent.push.send(this.#options.hello, Buffer.from(note)).catch(() => undefined);
   }
 
   close(): void {
@@ -142,6 +148,7 @@ export class RingLinks {
       void readLane(socket.pull, expected, {
         decrypted: () => onDecrypted(predecessor, endpointIndex),
         greeted: () => resolve(),
+        noted: (note) => this.onNote(note),
         frame: (frame) => inbox.put(frame),
         aborted: (origin, reason) => onFailed(new GroupAbortedError(origin, reason)),
         failed: (problem) => {

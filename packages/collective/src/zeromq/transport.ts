@@ -54,6 +54,8 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
     useStreams: (count) => ring.lanes.bulk.useStreams(count),
     signal: links.failure.signal,
     onPeerLost: (listener) => (links.onPeerLost = listener),
+    sendNote: (note) => ring.sendNote(note),
+    onNote: (listener) => (ring.onNote = listener),
     fail: (error) => links.fail(error),
     [Symbol.asyncDispose]() {
       links.close();

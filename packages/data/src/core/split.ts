@@ -3,6 +3,7 @@
 // images of each class.
 import type { Item, Part } from '../contract.ts';
 import { TooFewClassesError } from '../errors.ts';
+import { SPLIT_RULES, warnOfUnknown } from '../known-options.ts';
 import { classIndicesOf } from './class-index.ts';
 import { type ClassSides, type HeldOutSide, isHeldOutByName } from './class-sides.ts';
 import { looseClassKey } from './describe.ts';
@@ -154,6 +155,7 @@ export type SplitRule =
  * @throws TooFewClassesError when a split would be empty
  */
 export function splitClasses(dataset: ImageDataset, rule: SplitRule): DatasetSplit {
+  warnOfUnknown('splitClasses', rule, SPLIT_RULES[rule.kind] ?? { kind: Object.keys(SPLIT_RULES) });
   if (rule.kind === 'none') return { train: dataset, unseen: null };
   if (rule.kind === 'unseen-folders' && hasParts(dataset)) {
     // The image `test/cat/1.jpg` has the class `cat` here, so only its path shows the folder.

@@ -5,6 +5,7 @@ import { type Entry, fromRandomAccessReaderPromise, getFileNameLowLevel, validat
 import { ArchiveCorruptError, ArchiveUnsupportedError } from '../errors.ts';
 import { asDataError } from '../formats/folder.ts';
 import { assertNotArchivedBenchmark } from '../formats/kinds.ts';
+import { INDEX_OPTIONS, warnOfUnknown } from '../known-options.ts';
 import { MAX_ENTRY_NAME_BYTES, MAX_FOLDER_DEPTH } from '../limits.ts';
 import { BlockReader } from './block-reader.ts';
 import { addFolder, buildIndex, type FoundFile, type IndexOptions } from './build-index.ts';
@@ -32,6 +33,7 @@ const UNICODE_PATH_FIELD = 0x7075;
  * NoImagesError, EmptyClassError
  */
 export async function openZip(path: string, options: IndexOptions = {}): Promise<ImageDataset> {
+  warnOfUnknown('openZip', options, INDEX_OPTIONS);
   const zip = await openArchive(path);
   const files: ZipEntry[] = [];
   const folders = new Set<string>();

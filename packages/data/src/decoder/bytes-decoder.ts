@@ -3,6 +3,7 @@ import type { Decoding } from '../core/image-dataset.ts';
 import { CorruptImageError, DecoderCrashedError } from '../errors.ts';
 import type { ResizeOptions } from '../image/resize.ts';
 import { isLargePhoto } from '../image/small-jpeg.ts';
+import { DECODER_OPTIONS, warnOfUnknown } from '../known-options.ts';
 import { type DecoderPool, decoderPool } from './pool.ts';
 
 /** Decodes image files that are in memory, to the same pixels as the loader does for evaluation. */
@@ -30,6 +31,7 @@ export interface BytesDecoderOptions {
  * @throws DecoderStartError
  */
 export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
+  warnOfUnknown('bytesDecoder', options, DECODER_OPTIONS);
   const { height, width, channels } = options.shape;
   const startPool = (processes: number): DecoderPool =>
     decoderPool({

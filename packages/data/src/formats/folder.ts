@@ -6,6 +6,7 @@ import type { ImageDataset } from '../core/image-dataset.ts';
 import { SkipLog } from '../core/skipped-files.ts';
 import { walkFolder } from '../core/walk-folder.ts';
 import { DataError, DataMissingError, DataUnreadableError } from '../errors.ts';
+import { FOLDER_OPTIONS, warnOfUnknown } from '../known-options.ts';
 
 /**
  * Opens a folder of images, like torchvision's `ImageFolder`. An image's class is its parent folder, at any depth, unless
@@ -17,6 +18,7 @@ import { DataError, DataMissingError, DataUnreadableError } from '../errors.ts';
  * await using dataset = await openFolder('photos', { outsideLinks: true });
  */
 export async function openFolder(path: string, options: IndexOptions & LinkOptions = {}): Promise<ImageDataset> {
+  warnOfUnknown('openFolder', options, FOLDER_OPTIONS);
   return buildIndex(await listFolder(path, options), options);
 }
 

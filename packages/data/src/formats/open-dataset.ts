@@ -16,6 +16,7 @@ import { openZip } from '../core/zip.ts';
 import { defineDataset } from '../custom/define.ts';
 import { openPluginDataset } from '../custom/plugin-dataset.ts';
 import { DataKindError, DataOptionsError, FormatUnsupportedError } from '../errors.ts';
+import { DATASET_OPTIONS, EMOJI_OPTIONS, INDEX_OPTIONS, knownPart, warnOfUnknown } from '../known-options.ts';
 import { type EmojiOptions, openEmoji } from './emoji/open-emoji.ts';
 import { openCfp } from './faces/open-cfp.ts';
 import { openIjb } from './faces/open-ijb.ts';
@@ -50,9 +51,9 @@ export interface OpenDatasetOptions extends IndexOptions, LinkOptions, EmojiOpti
 type Open = (source: string, options: OpenDatasetOptions) => ImageDataset | Promise<ImageDataset>;
 
 const READERS: Readonly<Record<DatasetKind, Open>> = {
-  emoji: (_, options) => openEmoji(options),
+  emoji: (_, options) => openEmoji(knownPart(options, EMOJI_OPTIONS)),
   folder: openAnyFolder,
-  zip: (source, options) => openZip(source, { layout: 'auto', ...options }),
+  zip: (source, options) => openZip(source, { layout: 'auto', ...knownPart(options, INDEX_OPTIONS) }),
   tar: async (source, options) => withoutUnknownClasses(await openTar(source, { layout: 'auto', ...options }), options),
   table: async (source, options) =>
     isFile(source)
@@ -91,6 +92,7 @@ const BUILT_IN = Object.entries(READERS).map(([name, open]) =>
  * console.log(dataset.classes);
  */
 export async function openDataset(source: string, options: OpenDatasetOptions = {}): Promise<ImageDataset> {
+  warnOfUnknown('openDataset', options, DATASET_OPTIONS);
   const dataset = await openByKind(source, options);
   return { ...dataset, caveats: [...dataset.caveats, ...unusedOptionWarnings(dataset, options)] };
 }

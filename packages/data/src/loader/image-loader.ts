@@ -7,6 +7,7 @@ import { decoderPool, type PoolJob } from '../decoder/pool.ts';
 import { LoaderClosedError, NO_FACE, TooManyBrokenImagesError } from '../errors.ts';
 import type { ResizeOptions } from '../image/resize.ts';
 import { fitsInCache } from '../image/image-cache.ts';
+import { LOADER_OPTIONS, warnOfUnknown } from '../known-options.ts';
 import { checkOptions } from '../options.ts';
 import { keyedRandom, randomUse } from '../random.ts';
 import { type AugmentOptions, checkAugment } from '../transforms/augment.ts';
@@ -71,6 +72,7 @@ export function imageLoader(
   options: LoaderOptions,
   dependencies: LoaderDependencies = {},
 ): ImageLoader {
+  warnOfUnknown('imageLoader', options, LOADER_OPTIONS);
   const { shape, seed, resize = {}, augment = {}, processes = 1, threads = 4, prefetch = 4, maxBroken = 100 } = options;
   const { decodeTimeoutMs = 60_000 } = options;
   validateOptions(options);

@@ -1,6 +1,7 @@
 import type { Dataset } from '../contract.ts';
 import { indexByClass, itemsOfClass } from '../core/class-index.ts';
 import { TooFewImagesError } from '../errors.ts';
+import { SHUFFLED_PLAN, warnOfUnknown } from '../known-options.ts';
 import { keyedRandom, randomUse, shuffle } from '../random.ts';
 import { classOrder } from './class-order.ts';
 import {
@@ -26,6 +27,7 @@ export function classBalancedSampler(
   dataset: Pick<Dataset, 'name' | 'classes' | 'items'>,
   plan: ShuffledPlan,
 ): PlannedSampler {
+  warnOfUnknown('classBalancedSampler', plan, SHUFFLED_PLAN);
   const { seed, globalBatch, shardSize } = plan;
   checkBatch({ globalBatch, shardSize }, seed, globalBatch, shardSize);
   const stepsPerEpoch = Math.floor(countWeightedItems(dataset, plan) / globalBatch);

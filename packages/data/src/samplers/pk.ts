@@ -1,6 +1,7 @@
 import type { Dataset } from '../contract.ts';
 import { indexByClass, itemsOfClass } from '../core/class-index.ts';
 import { OneImagePerClassError, TooFewClassesError } from '../errors.ts';
+import { PK_PLAN, warnOfUnknown } from '../known-options.ts';
 import { arange, keyedRandom, randomUse, shuffle } from '../random.ts';
 import { acrossSources, sourcesOf } from './across-sources.ts';
 import { classOrder, maxSteps, proportionalOrder, type Visits } from './class-order.ts';
@@ -23,6 +24,7 @@ import { checkBatch, type PkPlan, type PlannedSampler, plannedSampler, memoizeEp
  * @throws DataOptionsError, BatchNotDivisibleError, OneImagePerClassError, TooFewClassesError
  */
 export function pkSampler(dataset: Pick<Dataset, 'name' | 'classes' | 'items'>, plan: PkPlan): PlannedSampler {
+  warnOfUnknown('pkSampler', plan, PK_PLAN);
   const { seed, classesPerBatch, imagesPerClass, shardSize } = plan;
   const globalBatch = classesPerBatch * imagesPerClass;
   const numImages = dataset.items.length;

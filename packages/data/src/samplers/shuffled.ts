@@ -1,5 +1,6 @@
 import type { Dataset } from '../contract.ts';
 import { TooFewImagesError } from '../errors.ts';
+import { SHUFFLED_PLAN, warnOfUnknown } from '../known-options.ts';
 import { keyedRandom, randomUse, shuffle } from '../random.ts';
 import {
   checkBatch,
@@ -20,6 +21,7 @@ import {
  * @throws DataOptionsError, BatchNotDivisibleError, TooFewImagesError
  */
 export function shuffledSampler(dataset: Pick<Dataset, 'name' | 'items'>, plan: ShuffledPlan): PlannedSampler {
+  warnOfUnknown('shuffledSampler', plan, SHUFFLED_PLAN);
   const { seed, globalBatch, shardSize } = plan;
   checkBatch({ globalBatch, shardSize }, seed, globalBatch, shardSize);
   const numItems = countWeightedItems(dataset, plan);

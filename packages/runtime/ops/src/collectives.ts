@@ -1,6 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { OpInputError } from './errors.ts';
-import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
+import { firstGradient, hasOwnKernel, type KernelDefinition, runKernel } from './kernel.ts';
 
 /** One of two independent, ordered streams of collective ops. `urgent` never waits behind gradients in `bulk`. */
 export type Lane = 'bulk' | 'urgent';
@@ -34,6 +34,11 @@ const ALL_REDUCE: KernelDefinition<'x'> = {
     },
   },
 };
+
+/** Returns whether the current backend's collective ops can reach other ranks. */
+export function canCommunicate(): boolean {
+  return hasOwnKernel(ALL_REDUCE.name);
+}
 
 /** Returns the elementwise maximum of x over all ranks. It cannot be differentiated. */
 export function allReduceMax<X extends tf.Tensor>(x: X, options: AllReduceOptions = {}): X {

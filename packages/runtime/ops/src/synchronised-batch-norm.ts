@@ -1,9 +1,16 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { allReduce } from './collectives.ts';
+import { allReduce, canCommunicate } from './collectives.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 import { fp32 } from './precision.ts';
 
 // Shapes: B = this rank's batch, H = height, W = width, C = channels; N = values per channel over all ranks.
+
+const NOT_SYNCHRONISED =
+  "batchNorm: 'synchronised' (SyncBatchNorm) works only in Circlet's trainer, because a tfjs forward pass cannot wait for " +
+  "other processes. Here each process uses the statistics of its own batch. Pass batchNorm: 'per-shard' to accept that, " +
+  "or 'frozen' to use the running statistics. This is reported only once.";
+
+let hasWarned = false;
 
 /**
  * SyncBatchNorm: batch norm with the statistics of all ranks' batches. The forward pass has two all-reduces (the sums
@@ -19,6 +26,10 @@ export function synchronisedBatchNorm(
   offset: tf.Tensor1D,
   epsilon: number,
 ): { y: tf.Tensor4D; mean: tf.Tensor1D; variance: tf.Tensor1D } {
+  if (!hasWarned && !canCommunicate()) {
+    hasWarned = true;
+    console.warn(NOT_SYNCHRONISED);
+  }
   return fp32(() => {
     const [y, mean, variance] = runKernel(SYNCHRONISED_BATCH_NORM, { x: x_BHWC, scale, offset }, { epsilon });
     return { y: y as tf.Tensor4D, mean: mean as tf.Tensor1D, variance: variance as tf.Tensor1D };

@@ -74,7 +74,7 @@ const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
 /** Packs a data set into shards. Ctrl-C stops it after the current images. @throws UsageError, DataError */
 export async function prepare(flags: PrepareFlags): Promise<number> {
-  const options = optionsOf(flags, await usePlugins(flags.plugin));
+  const { kind, ...options } = optionsOf(flags, await usePlugins(flags.plugin));
   // The image decoders are imported here, so that other commands start without them.
   const { fingerprintOfPrepared, labelOptionsOf, openDataset, readerVersionOfPrepared, unusedLevelWarnings } =
     await import('@circlet/data');
@@ -83,7 +83,7 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
   await using dataset = await openDataset(flags.data, {
     ...labelOptionsOf(flags),
     readerVersion,
-    kind: options.kind,
+    kind,
     outsideLinks: flags.outsideLinks === true,
   });
   [...dataset.notes, ...dataset.caveats, ...unusedLevelWarnings(dataset, flags.classLevel)].forEach(print);

@@ -2,6 +2,7 @@ import { fingerprintOf, imageDataset, type ImageDataset } from '../../core/image
 import type { ProgressOptions } from '../../core/walk-progress.ts';
 import { readCatalogue } from './catalogue.ts';
 import { defaultCacheDir } from '../../core/cache-dir.ts';
+import { EMOJI_OPTIONS, warnOfUnknown } from '../../known-options.ts';
 import { cachedPixels } from './pixel-cache.ts';
 import { emojiImageBytes, emojiSets, emojiSide } from './sets.ts';
 
@@ -19,6 +20,7 @@ export interface EmojiOptions extends ProgressOptions {
  * @throws EmojiSetsError, DataCacheError
  */
 export async function openEmoji(options: EmojiOptions = {}): Promise<ImageDataset> {
+  warnOfUnknown('openEmoji', options, EMOJI_OPTIONS);
   const { classes, items, drawings } = await readCatalogue();
   const path = await cachedPixels(drawings, options.cacheDir ?? defaultCacheDir(), (numDone) =>
     options.onProgress?.(numDone, drawings.length),

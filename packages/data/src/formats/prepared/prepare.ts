@@ -7,6 +7,7 @@ import { decodeImage, decodePixels } from '../../image/decode.ts';
 import { fitPixels } from '../../image/resize.ts';
 import { contentDigest, imageDigest } from '../../image/digest.ts';
 import { type ImageReader, imageReader } from '../../image/read-image.ts';
+import { PREPARE_OPTIONS, warnOfUnknown } from '../../known-options.ts';
 import { checkOptions } from '../../options.ts';
 import { cropRegion } from '../../transforms/crop-region.ts';
 import { asDataError } from '../folder.ts';
@@ -31,6 +32,7 @@ const BATCH_SIZE = 64;
  * @throws PrepareError, PrepareWriteError, DataOptionsError, DataMissingError, DataUnreadableError
  */
 export async function prepareDataset(dataset: ImageDataset, options: PrepareOptions): Promise<Manifest | null> {
+  warnOfUnknown('prepareDataset', options, PREPARE_OPTIONS);
   validateOptions(dataset, options);
   const { resize = {}, atOnce = 8, signal, onProgress = () => undefined } = options;
   using reader = imageReader(resize);
