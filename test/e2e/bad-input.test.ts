@@ -118,13 +118,13 @@ const recipes: readonly BadInput[] = [
   {
     what: 'batch that shards do not divide',
     prepare: launching('--set=batch.shardSize=3'),
-    names: ['batch.global', 'batch.shardSize', '3'],
+    names: ['batch.global', 'batch.microBatchSize', '3'],
   },
   { what: 'more workers than samples', prepare: launching('--workers=9'), names: ['9', '8'] },
   {
     what: 'more workers than shards',
     prepare: launching('--workers=3', '--set=batch.shardSize=4'),
-    names: ['--workers', 'batch.shardSize', '3'],
+    names: ['--workers', 'batch.microBatchSize', '3'],
   },
 ];
 

@@ -195,7 +195,7 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   },
   CIRCLET_DATA_BATCH_NOT_DIVISIBLE: {
     cause: 'The global batch size is not a multiple of the micro-batch size.',
-    remedy: 'Change `batch.global` or `batch.shardSize`. The number of workers does not matter.',
+    remedy: 'Change `batch.global` or `batch.microBatchSize`. The number of workers does not matter.',
   },
   CIRCLET_DATA_CACHE: {
     cause: 'The cache of rasterized images cannot be written.',
@@ -474,7 +474,7 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   },
   CIRCLET_RECIPE_BATCH: {
     cause: 'The global batch cannot be split into equal micro-batches.',
-    remedy: 'Choose a `batch.shardSize` that divides `batch.global`.',
+    remedy: 'Choose a `batch.microBatchSize` that divides `batch.global`.',
   },
   CIRCLET_RECIPE_INVALID: {
     cause: 'The recipe does not match the schema. The message lists the problems.',
@@ -589,7 +589,7 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   },
   CIRCLET_TRAINING_BATCH: {
     cause: 'A batch does not have the shape that the trainer was built for.',
-    remedy: "Pass this rank's micro-batches, each with `batch.shardSize` images.",
+    remedy: "Pass this rank's micro-batches, each with `batch.microBatchSize` images.",
   },
   CIRCLET_TRAINING_PLAN: {
     cause: 'The recipe describes a model or training setup that cannot be built.',
@@ -682,7 +682,7 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   CIRCLET_WORKER_OUT_OF_MEMORY: {
     cause: 'The worker ran out of host or GPU memory.',
     remedy:
-      'Lower the micro-batch size (`batch.shardSize`), use activation checkpointing (`model.recompute`), or run fewer workers on the node.',
+      'Lower the micro-batch size (`batch.microBatchSize`), use activation checkpointing (`model.recompute`), or run fewer workers on the node.',
   },
   CIRCLET_WORKER_REFUSED: {
     cause: 'The coordinator rejected this worker.',

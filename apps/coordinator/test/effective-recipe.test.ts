@@ -47,7 +47,7 @@ describe('shardsFor', () => {
 
   it('refuses more workers than the recipe has micro-batches', () => {
     expect(() => microBatchesFor(applyOverrides(quickstart, { 'batch.shardSize': 64 }), 3, 4)).toThrow(
-      usageError('--workers', 'batch.shardSize', 2, 64, 3),
+      usageError('--workers', 'batch.microBatchSize', 2, 64, 3),
     );
   });
 });

@@ -36,7 +36,7 @@ describe('the failure that a worker reports', () => {
   ])('includes advice when memory has run out', (error, why) => {
     expect(failureOf(error)).toEqual({
       code: 'CIRCLET_WORKER_OUT_OF_MEMORY',
-      message: naming(why, 'batch.shardSize', 'model.recompute', /^[^\n]*$/),
+      message: naming(why, 'batch.microBatchSize', 'model.recompute', /^[^\n]*$/),
       userError: false,
     });
   });

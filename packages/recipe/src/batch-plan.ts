@@ -17,7 +17,7 @@ export function microBatchCount(
   if (shardSize !== null) {
     if (global % shardSize === 0) return global / shardSize;
     throw new RecipeBatchError(
-      `batch.global: expected a multiple of batch.shardSize, ${shardSize}, got ${global}; set batch.shardSize to a divisor of the global batch`,
+      `batch.global: expected a multiple of batch.microBatchSize, ${shardSize}, got ${global}; set batch.microBatchSize to a divisor of the global batch`,
     );
   }
   if (workersAtStart > global) {
@@ -76,7 +76,7 @@ export function withMemoryPlan(recipe: Recipe, { checkpointing }: MemoryPlan): R
 
 /** The remedy that errors give when a worker runs out of host or GPU memory. */
 export const LESS_MEMORY =
-  'reduce the micro-batch size (batch.shardSize), turn on activation checkpointing (model.recompute), or run fewer workers on its host';
+  'reduce the micro-batch size (batch.microBatchSize), turn on activation checkpointing (model.recompute), or run fewer workers on its host';
 
 /** Returns the changes that would save GPU memory, for a run that has no smaller plan than this one. */
 export function gpuMemoryAdvice(recipe: Recipe, plan: MemoryPlan): string {
@@ -88,7 +88,7 @@ export function gpuMemoryAdvice(recipe: Recipe, plan: MemoryPlan): string {
   const setting = allAtOnceSetting(recipe);
   return [
     setting !== null && `turn off ${setting}, which runs all micro-batches at once`,
-    setting === null && size > 1 && `set batch.shardSize below the present micro-batch size of ${size}`,
+    setting === null && size > 1 && `set batch.microBatchSize below the present micro-batch size of ${size}`,
     canCheckpoint && `set model.recompute to [${stages.join(',')}] for activation checkpointing`,
     'use a smaller model or image size, or a GPU with more free memory',
   ]

@@ -24,7 +24,7 @@ export function crossProblems(recipe: Recipe): string[] {
 
   reportIf(
     batch.shardSize !== null && batch.global % batch.shardSize !== 0,
-    `batch.global: expected a multiple of batch.shardSize ${batch.shardSize}, got ${batch.global}`,
+    `batch.global: expected a multiple of batch.microBatchSize ${batch.shardSize}, got ${batch.global}`,
   );
   reportIf(
     data.quarterTurns && model.inputShape[0] !== model.inputShape[1],
@@ -237,7 +237,7 @@ function checkFineTuning({ model, data, validation, deterministic, freezeBackbon
 function checkDeterminism({ batch, threads, model, head, collective, xla }: Recipe, reportIf: ReportIf): void {
   reportIf(
     batch.shardSize === null,
-    'batch.shardSize: deterministic training needs a fixed micro-batch size, but it is null; set it to batch.global divided by the largest number of workers',
+    'batch.microBatchSize: deterministic training needs a fixed micro-batch size, but it is null; set it to batch.global divided by the largest number of workers',
   );
   reportIf(
     threads === null,

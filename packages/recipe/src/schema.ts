@@ -382,7 +382,7 @@ const recipe = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Makes training bitwise reproducible for any number of workers, across failures and resizes. It needs batch.shardSize, threads and identical nodes.',
+      'Makes training bitwise reproducible for any number of workers, across failures and resizes. It needs batch.microBatchSize, threads and identical nodes.',
     ),
 });
 

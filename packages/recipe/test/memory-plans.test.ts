@@ -51,6 +51,6 @@ it('changes nothing in the recipe but model.recompute', () => {
 it('advises only settings that would save memory', () => {
   const keysOf = (overrides: Record<string, OverrideValue>, checkpointing: boolean) =>
     gpuMemoryAdvice(applyOverrides(face, overrides), { numShards: 1, checkpointing }).match(/\w+\.\w+/g);
-  expect(keysOf({ 'model.recompute': [1] }, false)).toEqual(['batch.shardSize', 'model.recompute']);
+  expect(keysOf({ 'model.recompute': [1] }, false)).toEqual(['batch.microBatchSize', 'model.recompute']);
   expect(keysOf({ 'model.batchNorm': 'synchronised' }, true)).toEqual(['model.batchNorm']);
 });

@@ -74,7 +74,7 @@ describe('a deterministic recipe', () => {
 
   it('needs a fixed micro-batch size and thread count, and reports both at once', () => {
     expect(problemsOf(`${presetText('emoji-quickstart')}\ndeterministic: true\n`)).toEqual([
-      naming('batch.shardSize', 'deterministic', 'null'),
+      naming('batch.microBatchSize', 'deterministic', 'null'),
       naming('threads', 'deterministic', 'null'),
     ]);
     expect(problemsWith({})).toEqual([]);
@@ -107,7 +107,7 @@ describe('an invalid recipe', () => {
     ['kind: pair-circle', 'kind: circle', naming('losses[0].kind', 'circle', 'triplet', 'arcface')],
     ['P: 32, K: 4', 'P: 16, K: 4', naming('batch.global', 128, 16, 4, 64)],
     ['P: 32, K: 4', 'P: 128, K: 1', naming('data.sampler.K', 2, 'pair-circle')],
-    ['global: 128', 'global: 128\n  shardSize: 48', naming('batch.shardSize', 48, 128)],
+    ['global: 128', 'global: 128\n  shardSize: 48', naming('batch.microBatchSize', 48, 128)],
     ['kind: pair-circle, gamma: 80, margin: 0.4', 'kind: n-pair', naming('data.sampler', 'n-pair', 2, 4)],
     [
       'kind: pair-circle, gamma: 80, margin: 0.4',
@@ -190,7 +190,7 @@ describe('micro-batches', () => {
 
   it('must be equal, and enough for the workers', () => {
     expect(() => microBatchCount(batch(128, 48), 2)).toThrow(
-      failure('CIRCLET_RECIPE_BATCH', 'batch.shardSize', 48, 128),
+      failure('CIRCLET_RECIPE_BATCH', 'batch.microBatchSize', 48, 128),
     );
     expect(() => microBatchCount(batch(2, null), 3)).toThrow(failure('CIRCLET_RECIPE_BATCH', 'batch.global', 3, 2));
   });

@@ -82,7 +82,7 @@ describe('after an out-of-memory error in the first step', () => {
     const flags = ['launch', ...ONE_STEP, ...WIDE, '--set=batch.shardSize=512', '--set=model.recompute=[]'];
     const { exitCode, stderr } = await circlet('coordinator', flags, { ...crowded, cwd: trainingFolder(8) });
     expect(exitCode).toBe(1);
-    expect(stderr).toMatch(/ran out of memory.*batch\.shardSize.*model\.recompute/s);
+    expect(stderr).toMatch(/ran out of memory.*batch\.microBatchSize.*model\.recompute/s);
   });
 });
 

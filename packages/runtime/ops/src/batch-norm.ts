@@ -46,7 +46,7 @@ export function batchNormTraining<X extends tf.Tensor>(
   if (x.size === images.shape[3]) {
     throw new OpInputError(
       'batchNormTraining',
-      `expected at least 2 values per channel, got shape [${x.shape.join(', ')}]: their variance is 0 and the output constant; use a micro-batch size (batch.shardSize) of at least 2`,
+      `expected at least 2 values per channel, got shape [${x.shape.join(', ')}]: their variance is 0 and the output constant; use a micro-batch size (batch.microBatchSize) of at least 2`,
     );
   }
   const [y, mean, variance] = runKernel(BATCH_NORM_TRAINING, { x: images, scale, offset }, { epsilon });

@@ -112,12 +112,12 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const localMicroBatches = ranks[rank];
   if (global % numMicroBatches !== 0) {
     throw new TrainingPlanError(
-      `batch.global ${global} cannot be split into ${numMicroBatches} equal micro-batches; change batch.global or batch.shardSize`,
+      `batch.global ${global} cannot be split into ${numMicroBatches} equal micro-batches; change batch.global or batch.microBatchSize`,
     );
   }
   if (localMicroBatches === undefined || (ranks.at(-1)?.count ?? 0) < 1) {
     throw new TrainingPlanError(
-      `${size} workers need a micro-batch each, but the batch has only ${numMicroBatches}; use fewer workers or a smaller batch.shardSize`,
+      `${size} workers need a micro-batch each, but the batch has only ${numMicroBatches}; use fewer workers or a smaller batch.microBatchSize`,
     );
   }
   const microBatchSize = global / numMicroBatches;

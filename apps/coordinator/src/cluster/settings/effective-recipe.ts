@@ -109,7 +109,7 @@ export function microBatchesFor(recipe: Recipe, numWorkers: number, resumedSize:
     throw new UsageError(
       `--workers: expected at most ${numMicroBatches}, got ${numWorkers}. ` +
         `Each worker needs a micro-batch of ${shardSize} images; ` +
-        'a smaller batch.shardSize makes more micro-batches.',
+        'a smaller batch.microBatchSize makes more micro-batches.',
     );
   }
   if (shardSize !== null || resumedSize === null) return numMicroBatches;
