@@ -25,7 +25,6 @@ describe.each([classCircleLoss(), arcFaceLoss()].map((loss) => [loss.name, loss]
       return recallAt1(embedder.predict(samples(10 * seed + 5)) as tf.Tensor, labels);
     };
     const [control, trained] = [await recallAfter(0, 2), await recallAfter(0.05, 60)];
-    console.log('FIG', loss.name, seed, control, trained);
     expect(control).toBeLessThan(0.4);
     expect(trained).toBeGreaterThan(0.8);
     expect(warnings).toEqual([]);
