@@ -164,7 +164,10 @@ export default tseslint.config(
   },
   {
     // These libraries run in users' programs, and warn as tfjs does.
-    files: ['packages/{loss,backbone}/src/**/*.ts'],
+    files: [
+      'packages/{loss,backbone,data,collective,runtime/ops}/src/**/*.ts',
+      'packages/common/src/unknown-options.ts',
+    ],
     rules: { 'no-console': ['error', { allow: ['warn'] }] },
   },
   {

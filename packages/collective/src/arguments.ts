@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { distinctWarnings, warnOfUnknownOptions } from '@circlet/common/internal';
 import { CollectiveArgumentError } from './errors.ts';
-import type { AllReduceOptions } from './group.ts';
+import type { AllReduceOptions, CollectiveOptions, TreeOptions } from './group.ts';
 import { type Leaves, subtreesOf } from './tree/subtree.ts';
 
 /** Returns the buffers of an op that adds, as a list. JavaScript callers can pass anything. */
@@ -26,6 +26,18 @@ function wrongArray(operation: string, expected: string, buffer: unknown): Colle
   const conversion = type === 'Tensor' ? 'pass await tensor.data()' : 'convert it with Float32Array.from(values)';
   return new CollectiveArgumentError(`${operation}: expected ${expected}, got ${type}; ${conversion}`);
 }
+
+/** Lists the options of a type, to warn of others. It fails to compile if one is missing. */
+export type Known<Options> = Readonly<Record<keyof Options, true>>;
+
+export const OP_OPTIONS: Known<CollectiveOptions> = { name: true, lane: true, signal: true };
+export const TREE_OPTIONS: Known<TreeOptions> = { ...OP_OPTIONS, leaves: true };
+export const ALL_REDUCE_OPTIONS: Known<AllReduceOptions> = {
+  ...OP_OPTIONS,
+  operation: true,
+  wire: true,
+  bf16Pairs: true,
+};
 
 const CHOICES = { operation: ['sum', 'mean', 'max'], wire: ['fp32', 'bf16'], lane: ['bulk', 'urgent'] } as const;
 

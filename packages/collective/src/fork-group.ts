@@ -50,6 +50,7 @@ export async function forkGroup(worldSize: number): Promise<Group> {
 }
 
 async function startRanks(worldSize: number, ownEndpoints: readonly string[]): Promise<Rendezvous> {
+  // eslint-disable-next-line no-restricted-properties -- The other ranks run the same command line.
   const [, script, ...args] = process.argv;
   const isEvaluated = process.execArgv.some((flag) => /^(?:-e|-p|--eval|--print)\b/.test(flag));
   if (worldSize > 1 && (script === undefined || isEvaluated)) {

@@ -3,8 +3,7 @@ import type { Edge, Transport } from './edge.ts';
 import { GroupAbortedError } from './errors.ts';
 import type { Group } from './group.ts';
 import { Inbox } from './inbox.ts';
-import { RING_GROUP_OPTIONS } from './known-options.ts';
-import { ringGroup, type RingGroupOptions } from './ring-group.ts';
+import { GROUP_OPTIONS, ringGroup, type RingGroupOptions } from './ring-group.ts';
 import { wrap } from './segments.ts';
 
 /** Each rank has two independent queues of collective ops, so that small ops need not wait behind large ones. */
@@ -12,7 +11,7 @@ type Lane = 'bulk' | 'urgent';
 
 /** Returns process groups for tests, whose ranks all live in this process and are connected by queues. */
 export function memoryGroups(size: number, options: RingGroupOptions): Group[] {
-  warnOfUnknownOptions('memoryGroups', options, RING_GROUP_OPTIONS);
+  warnOfUnknownOptions('memoryGroups', options, { ...GROUP_OPTIONS, hosts: true, plan: true, sharedMemory: true });
   return memoryTransports(size).map((transport) => ringGroup(transport, options));
 }
 

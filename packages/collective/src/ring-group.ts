@@ -2,6 +2,7 @@ import type { CollectiveActivity, Wait } from './activity.ts';
 import { allReduceBy } from './all-reduce/dispatch.ts';
 import { localPhasesInFrames, localPhasesInMemory } from './all-reduce/two-level.ts';
 import {
+  ALL_REDUCE_OPTIONS,
   assertCounts,
   assertCountsSumTo,
   assertFloats,
@@ -9,14 +10,16 @@ import {
   assertRank,
   assertTypedArray,
   floatBuffers,
+  type Known,
+  OP_OPTIONS,
   optionChecker,
+  TREE_OPTIONS,
 } from './arguments.ts';
 import { bfloat16Codec, bytesCodec, float32Codec, type GatherCodec } from './codec.ts';
 import type { Transport } from './edge.ts';
 import { CollectiveArgumentError, GroupAbortedError } from './errors.ts';
 import type { RingContext } from './frames.ts';
 import type { AllReduceOptions, CollectiveOptions, Group, TreeOptions } from './group.ts';
-import { ALL_REDUCE_OPTIONS, OP_OPTIONS, TREE_OPTIONS } from './known-options.ts';
 import { type CollectiveReport, Scheduler } from './scheduler.ts';
 import { TensorList } from './tensor-list.ts';
 import { choiceFor, type CollectivePlan, fixedPlan, type PlanOverrides } from './plan/plan.ts';
@@ -62,6 +65,21 @@ export interface RingGroupOptions extends PlanOverrides {
   /** Smaller ops use sockets even if there is shared memory. The default is 0, or 64 KiB on a host of two ranks. */
   readonly sharedMemoryFromBytes?: number;
 }
+
+/** These are the options that the ranks of every transport take. */
+export const GROUP_OPTIONS: Known<Omit<RingGroupOptions, 'hosts' | 'plan' | 'sharedMemory'>> = {
+  generation: true,
+  algorithm: true,
+  chunkBytes: true,
+  streams: true,
+  reducer: true,
+  silenceMs: true,
+  deadlockWarningMs: true,
+  sharedMemoryFromBytes: true,
+  onCollective: true,
+  onWait: true,
+  onBegin: true,
+};
 
 const FLOAT_BYTES = 4;
 /** An op in shared memory takes one hop and a thread. Two ranks need no more hops over sockets, so only large ops gain. */

@@ -7,8 +7,8 @@ import { expect, it } from 'vitest';
 /** The pipes close only when every rank has ended, so a rank that is left behind makes the test time out. */
 async function run(...args: string[]) {
   const child = spawn(process.execPath, [join(import.meta.dirname, 'support/forked-ranks.mjs'), ...args]);
-  const [stdout, stderr, [code]] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')]);
-  return { lines: stdout.split('\n').filter(Boolean).sort(), stderr, code: code as number | null };
+  const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr), once(child, 'exit')]);
+  return { lines: stdout.split('\n').filter(Boolean).sort(), stderr, code: child.exitCode };
 }
 
 it.each([1, 3])('%i processes run the script with its arguments, and end', async (size) => {

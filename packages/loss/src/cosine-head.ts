@@ -25,13 +25,13 @@ export interface LayersModule<Layer> {
 }
 
 /** The members of `tf.layers.Layer` that the cosine head uses. */
-declare class BaseLayer extends serialization.Serializable {
-  constructor(config: object);
+interface BaseLayer extends serialization.Serializable {
   built: boolean;
   addWeight(name: string, shape: number[], dtype: 'float32', initializer: { apply(): Tensor }): { read(): Tensor };
   getConfig(): serialization.ConfigDict;
 }
 
+type LayerClass = serialization.SerializableConstructor<BaseLayer>;
 type Shape = readonly (number | null)[];
 
 /**
@@ -66,15 +66,15 @@ export function registerCosineHead(tf: LayersModule<unknown>): void {
   registeredClass('registerCosineHead', tf);
 }
 
-function registeredClass(caller: string, tf: LayersModule<unknown>): typeof BaseLayer {
-  const Layer = (tf as Partial<typeof tf> | undefined)?.layers?.Layer as typeof BaseLayer | undefined;
+function registeredClass(caller: string, tf: LayersModule<unknown>): LayerClass {
+  const Layer = (tf as Partial<typeof tf> | undefined)?.layers?.Layer as LayerClass | undefined;
   if (Layer === undefined) {
     throw new LossOptionsError(caller, ["the first argument must be tf, from import * as tf from '@tensorflow/tfjs'"]);
   }
 
   class CosineHead extends Layer {
     // Saved models name this class, the keys of its config and its weight, so none of them may change.
-    static readonly className = 'CircletCosineHead';
+    static override readonly className = 'CircletCosineHead';
     readonly #config: Required<Pick<CosineHeadOptions, 'numClasses' | 'weightsPerClass' | 'seed'>>;
     #weights_CD: { read(): Tensor } | undefined;
 

@@ -12,6 +12,7 @@ export const ENVIRONMENT_VARIABLES: Readonly<Record<string, string | null>> = {
     'How CPUs compute 3×3 convolutions in fp32: `winograd`, `direct`, or `auto` (the default), which times both once for each large shape and caches the faster one. Deterministic mode always uses `winograd`.',
   CIRCLET_COPY_HOST_VIEWS: null,
   CIRCLET_DOCTOR_RUN: null,
+  CIRCLET_FORKED_RANK: null,
   CIRCLET_HANG_TIMEOUT: 'The default of `--hang-timeout`, in seconds.',
   CIRCLET_HEARTBEAT_TIMEOUT: 'The default of `--heartbeat-timeout`, in seconds.',
   CIRCLET_JOB_ID: null,

@@ -1,11 +1,11 @@
 import { warnOfUnknownOptions } from '@circlet/common/internal';
 import { ALGORITHMS } from '../all-reduce/algorithm.ts';
+import type { Known } from '../arguments.ts';
 import { CollectiveArgumentError } from '../errors.ts';
 import type { Group } from '../group.ts';
-import { CONNECT_OPTIONS } from '../known-options.ts';
 import { calibrate } from '../plan/calibrate.ts';
 import { choosePlan, type CollectivePlan, fixedPlan, assertOverrides, type PlanOverrides } from '../plan/plan.ts';
-import { ringGroup, type RingGroupOptions } from '../ring-group.ts';
+import { GROUP_OPTIONS, ringGroup, type RingGroupOptions } from '../ring-group.ts';
 import { MAX_THREADS } from '../shared-memory/region.ts';
 import { type Queue, SharedMemory } from '../shared-memory/shared-memory.ts';
 import { directPeers, hasTwoLevels, hostsOf, ringsOf } from '../topology.ts';
@@ -21,6 +21,15 @@ export type ConnectGroupOptions = Omit<ZeromqTransportOptions, 'peers'> &
      */
     readonly sharedMemoryThreads?: number;
   };
+
+const CONNECT_OPTIONS: Known<ConnectGroupOptions> = {
+  job: true,
+  rank: true,
+  endpoints: true,
+  connectTimeoutMs: true,
+  sharedMemoryThreads: true,
+  ...GROUP_OPTIONS,
+};
 
 /**
  * Forms a process group over ZeroMQ, like `init_process_group`. Ops between the ranks of one host use

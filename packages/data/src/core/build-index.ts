@@ -1,5 +1,6 @@
 import type { Item } from '../contract.ts';
 import { EmptyClassError, NoImagesError } from '../errors.ts';
+import type { Known } from '../known-options.ts';
 import { describeParts, similarClassWarnings } from './describe.ts';
 import { fileNameOf, isImageName, isSystemFile, isTableName, isUnsupportedImageName, parentOf } from './file-names.ts';
 import {
@@ -30,6 +31,17 @@ export interface IndexOptions extends ReaderOptions, LayoutOptions, UnknownLabel
    */
   readonly allowLooseImages?: boolean;
 }
+
+export const INDEX_OPTIONS: Known<IndexOptions> = {
+  layout: true,
+  namePattern: true,
+  sourcePattern: true,
+  classLevel: true,
+  unknownLabels: true,
+  allowEmptyClasses: true,
+  allowLooseImages: true,
+  readerVersion: true,
+};
 
 /** A regular file below the data set's root. */
 export interface FoundFile {

@@ -3,7 +3,7 @@
 // images of each class.
 import type { Item, Part } from '../contract.ts';
 import { TooFewClassesError } from '../errors.ts';
-import { SPLIT_RULES, warnOfUnknown } from '../known-options.ts';
+import { type Known, warnOfUnknown } from '../known-options.ts';
 import { classIndicesOf } from './class-index.ts';
 import { type ClassSides, type HeldOutSide, isHeldOutByName } from './class-sides.ts';
 import { looseClassKey } from './describe.ts';
@@ -148,6 +148,13 @@ export type SplitRule =
     }
   | { readonly kind: 'unseen-folders'; readonly folders: readonly string[] }
   | { readonly kind: 'none' };
+
+const SPLIT_RULES: { readonly [Rule in SplitRule as Rule['kind']]: Known<Rule> } = {
+  'every-nth': { kind: true, every: true, by: ['class', 'folder'] },
+  'by-name': { kind: true, every: true, side: true, sides: true },
+  'unseen-folders': { kind: true, folders: true },
+  none: { kind: true },
+};
 
 /**
  * Splits a data set into disjoint training and held-out classes. Each split numbers its classes from 0.

@@ -5,10 +5,10 @@ import { type Entry, fromRandomAccessReaderPromise, getFileNameLowLevel, validat
 import { ArchiveCorruptError, ArchiveUnsupportedError } from '../errors.ts';
 import { asDataError } from '../formats/folder.ts';
 import { assertNotArchivedBenchmark } from '../formats/kinds.ts';
-import { INDEX_OPTIONS, warnOfUnknown } from '../known-options.ts';
+import { warnOfUnknown } from '../known-options.ts';
 import { MAX_ENTRY_NAME_BYTES, MAX_FOLDER_DEPTH } from '../limits.ts';
 import { BlockReader } from './block-reader.ts';
-import { addFolder, buildIndex, type FoundFile, type IndexOptions } from './build-index.ts';
+import { addFolder, buildIndex, type FoundFile, INDEX_OPTIONS, type IndexOptions } from './build-index.ts';
 import { cleanArchivePath, nameOfBytes, parentOf, printablePath } from './file-names.ts';
 import type { ImageDataset, ImageLocation } from './image-dataset.ts';
 import { READER_VERSION, type ReaderVersion } from './reader-version.ts';

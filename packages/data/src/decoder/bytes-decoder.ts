@@ -1,9 +1,9 @@
 import type { ImageShape } from '../contract.ts';
 import type { Decoding } from '../core/image-dataset.ts';
 import { CorruptImageError, DecoderCrashedError } from '../errors.ts';
-import type { ResizeOptions } from '../image/resize.ts';
+import { RESIZE_OPTIONS, type ResizeOptions } from '../image/resize.ts';
 import { isLargePhoto } from '../image/small-jpeg.ts';
-import { DECODER_OPTIONS, warnOfUnknown } from '../known-options.ts';
+import { type Known, SHAPE_KEYS, warnOfUnknown } from '../known-options.ts';
 import { type DecoderPool, decoderPool } from './pool.ts';
 
 /** Decodes image files that are in memory, to the same pixels as the loader does for evaluation. */
@@ -23,6 +23,8 @@ export interface BytesDecoderOptions {
   /** The number of decoder processes. Each decodes one image at a time. */
   readonly processes: number;
 }
+
+const DECODER_OPTIONS: Known<BytesDecoderOptions> = { shape: SHAPE_KEYS, resize: RESIZE_OPTIONS, processes: true };
 
 /**
  * Starts the decoder processes. While they work on a large image, small images go to one extra process instead of

@@ -1,12 +1,14 @@
 import { stat } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
-import { buildIndex, type FoundFile, type IndexOptions, type Listing } from '../core/build-index.ts';
+import { buildIndex, type FoundFile, INDEX_OPTIONS, type IndexOptions, type Listing } from '../core/build-index.ts';
 import type { LinkOptions } from '../core/data-folder.ts';
 import type { ImageDataset } from '../core/image-dataset.ts';
 import { SkipLog } from '../core/skipped-files.ts';
 import { walkFolder } from '../core/walk-folder.ts';
 import { DataError, DataMissingError, DataUnreadableError } from '../errors.ts';
-import { FOLDER_OPTIONS, warnOfUnknown } from '../known-options.ts';
+import { type Known, warnOfUnknown } from '../known-options.ts';
+
+const FOLDER_OPTIONS: Known<IndexOptions & LinkOptions> = { ...INDEX_OPTIONS, outsideLinks: true };
 
 /**
  * Opens a folder of images, like torchvision's `ImageFolder`. An image's class is its parent folder, at any depth, unless

@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { decodeText, isFile, readable } from '@circlet/common';
 import { findDefinition, type OptionValues } from '@circlet/plugins';
 import { isS3Url } from '@circlet/storage';
-import { buildIndex, type IndexOptions } from '../core/build-index.ts';
+import { buildIndex, INDEX_OPTIONS, type IndexOptions } from '../core/build-index.ts';
 import { classLevelOf } from '../core/class-level.ts';
 import type { LinkOptions } from '../core/data-folder.ts';
 import { isImageName } from '../core/file-names.ts';
@@ -16,8 +16,8 @@ import { openZip } from '../core/zip.ts';
 import { defineDataset } from '../custom/define.ts';
 import { openPluginDataset } from '../custom/plugin-dataset.ts';
 import { DataKindError, DataOptionsError, FormatUnsupportedError } from '../errors.ts';
-import { DATASET_OPTIONS, EMOJI_OPTIONS, INDEX_OPTIONS, knownPart, warnOfUnknown } from '../known-options.ts';
-import { type EmojiOptions, openEmoji } from './emoji/open-emoji.ts';
+import { type Known, knownPart, warnOfUnknown } from '../known-options.ts';
+import { EMOJI_OPTIONS, type EmojiOptions, openEmoji } from './emoji/open-emoji.ts';
 import { openCfp } from './faces/open-cfp.ts';
 import { openIjb } from './faces/open-ijb.ts';
 import { openMegaface } from './faces/open-megaface.ts';
@@ -47,6 +47,16 @@ export interface OpenDatasetOptions extends IndexOptions, LinkOptions, EmojiOpti
   /** The options of a plugin's data set. */
   readonly pluginOptions?: OptionValues | undefined;
 }
+
+const DATASET_OPTIONS: Known<OpenDatasetOptions> = {
+  kind: true,
+  ...INDEX_OPTIONS,
+  outsideLinks: true,
+  columns: true,
+  imageRoot: true,
+  pluginOptions: true,
+  ...EMOJI_OPTIONS,
+};
 
 type Open = (source: string, options: OpenDatasetOptions) => ImageDataset | Promise<ImageDataset>;
 

@@ -9,6 +9,7 @@ import {
 } from '@circlet/pixels';
 import type { Sharp } from 'sharp';
 import type { ImageShape } from '../contract.ts';
+import type { Known } from '../known-options.ts';
 import { toPixels } from './decode-formats.ts';
 import { loadSharp } from './sharp.ts';
 import type { RangeOptions } from './value-range.ts';
@@ -32,6 +33,17 @@ export interface ResizeOptions extends RangeOptions {
   /** Stretches small images by averaging areas, so that the result barely depends on their size. Fingerprints need that. */
   readonly averagesAreas?: boolean;
 }
+
+export const RESIZE_OPTIONS: Known<ResizeOptions> = {
+  fit: ['fill', 'cover'],
+  kernel: true,
+  shrinkOnLoad: true,
+  cropFraction: true,
+  averagesAreas: true,
+  valueRange: true,
+  isPreview: true,
+  onRangeNote: true,
+};
 
 /** Despite `averagesAreas`, a larger image is resized with a kernel, which is faster. */
 const MAX_AVERAGED_PIXELS = 2 ** 18;

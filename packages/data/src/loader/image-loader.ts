@@ -5,12 +5,12 @@ import type { ImageDataset } from '../core/image-dataset.ts';
 import type { TransformEntry } from '../custom/plugin-transforms.ts';
 import { decoderPool, type PoolJob } from '../decoder/pool.ts';
 import { LoaderClosedError, NO_FACE, TooManyBrokenImagesError } from '../errors.ts';
-import type { ResizeOptions } from '../image/resize.ts';
+import { RESIZE_OPTIONS, type ResizeOptions } from '../image/resize.ts';
 import { fitsInCache } from '../image/image-cache.ts';
-import { LOADER_OPTIONS, warnOfUnknown } from '../known-options.ts';
+import { type Known, SHAPE_KEYS, warnOfUnknown } from '../known-options.ts';
 import { checkOptions } from '../options.ts';
 import { keyedRandom, randomUse } from '../random.ts';
-import { type AugmentOptions, checkAugment } from '../transforms/augment.ts';
+import { AUGMENT_OPTIONS, type AugmentOptions, checkAugment } from '../transforms/augment.ts';
 import { prefetchQueue } from './prefetch-queue.ts';
 
 /** The first draws come from the corrupt image's class, so that a P×K batch keeps its positives. */
@@ -41,6 +41,20 @@ export interface LoaderOptions {
   /** Whether a data set of at most 128 MiB of resized pixels is kept in memory after its first epoch. Default: true. */
   readonly cache?: boolean;
 }
+
+const LOADER_OPTIONS: Known<LoaderOptions> = {
+  shape: SHAPE_KEYS,
+  seed: true,
+  resize: RESIZE_OPTIONS,
+  augment: AUGMENT_OPTIONS,
+  transforms: true,
+  processes: true,
+  threads: true,
+  prefetch: true,
+  maxBroken: true,
+  decodeTimeoutMs: true,
+  cache: true,
+};
 
 export interface LoaderDependencies {
   /** The program that decoder processes run. Default: this package's. */

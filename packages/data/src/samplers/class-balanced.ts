@@ -1,15 +1,16 @@
 import type { Dataset } from '../contract.ts';
 import { indexByClass, itemsOfClass } from '../core/class-index.ts';
 import { TooFewImagesError } from '../errors.ts';
-import { SHUFFLED_PLAN, warnOfUnknown } from '../known-options.ts';
+import { warnOfUnknown } from '../known-options.ts';
 import { keyedRandom, randomUse, shuffle } from '../random.ts';
 import { classOrder } from './class-order.ts';
 import {
   checkBatch,
   countWeightedItems,
+  memoizeEpochs,
   type PlannedSampler,
   plannedSampler,
-  memoizeEpochs,
+  SHUFFLED_PLAN,
   type ShuffledPlan,
   weightOfClass,
 } from './plan.ts';

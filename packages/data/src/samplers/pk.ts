@@ -1,11 +1,19 @@
 import type { Dataset } from '../contract.ts';
 import { indexByClass, itemsOfClass } from '../core/class-index.ts';
 import { OneImagePerClassError, TooFewClassesError } from '../errors.ts';
-import { PK_PLAN, warnOfUnknown } from '../known-options.ts';
+import { warnOfUnknown } from '../known-options.ts';
 import { arange, keyedRandom, randomUse, shuffle } from '../random.ts';
 import { acrossSources, sourcesOf } from './across-sources.ts';
 import { classOrder, maxSteps, proportionalOrder, type Visits } from './class-order.ts';
-import { checkBatch, type PkPlan, type PlannedSampler, plannedSampler, memoizeEpochs, weightOfClass } from './plan.ts';
+import {
+  checkBatch,
+  memoizeEpochs,
+  PK_PLAN,
+  type PkPlan,
+  type PlannedSampler,
+  plannedSampler,
+  weightOfClass,
+} from './plan.ts';
 
 /**
  * Creates a sampler with P classes of K images each in every global batch (Hermans et al., 2017), so that pair-level

@@ -1,5 +1,6 @@
 import type { Dataset, Sampler } from '../contract.ts';
 import { BatchNotDivisibleError, OutsidePlanError } from '../errors.ts';
+import type { Known } from '../known-options.ts';
 import { checkOptions } from '../options.ts';
 import { arange } from '../random.ts';
 
@@ -35,6 +36,17 @@ export interface ShuffledPlan extends WeightedPlan {
   readonly shardSize: number;
 }
 
+/** `createSampler` passes a plan on with its `kind`. */
+type WithKind<Plan> = Plan & { readonly kind?: string };
+
+export const SHUFFLED_PLAN: Known<WithKind<ShuffledPlan>> = {
+  kind: true,
+  seed: true,
+  globalBatch: true,
+  shardSize: true,
+  weights: true,
+};
+
 export interface PkPlan extends WeightedPlan {
   readonly seed: number;
   /** P, the number of distinct classes in a global batch. */
@@ -55,6 +67,19 @@ export interface PkPlan extends WeightedPlan {
    */
   readonly spreadClasses?: boolean;
 }
+
+export const PK_PLAN: Known<WithKind<PkPlan>> = {
+  kind: true,
+  seed: true,
+  classesPerBatch: true,
+  imagesPerClass: true,
+  shardSize: true,
+  stepsPerEpoch: true,
+  acrossSources: true,
+  everyImage: true,
+  spreadClasses: true,
+  weights: true,
+};
 
 /** Returns the item indices of a step's global batch, in order. */
 export type GlobalBatchOf = (epoch: number, step: number) => Int32Array;

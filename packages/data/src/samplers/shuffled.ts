@@ -1,13 +1,14 @@
 import type { Dataset } from '../contract.ts';
 import { TooFewImagesError } from '../errors.ts';
-import { SHUFFLED_PLAN, warnOfUnknown } from '../known-options.ts';
+import { warnOfUnknown } from '../known-options.ts';
 import { keyedRandom, randomUse, shuffle } from '../random.ts';
 import {
   checkBatch,
   countWeightedItems,
+  memoizeEpochs,
   type PlannedSampler,
   plannedSampler,
-  memoizeEpochs,
+  SHUFFLED_PLAN,
   type ShuffledPlan,
   weightedItems,
 } from './plan.ts';

@@ -1,6 +1,7 @@
 import { luma } from '@circlet/pixels';
 import type { ImageShape } from '../contract.ts';
 import { defineTransform, type RawImage, type TransformDefinition } from '../custom/define.ts';
+import type { Known } from '../known-options.ts';
 import { checkOptions } from '../options.ts';
 import { keyedRandom, type RandomStream, randomUse } from '../random.ts';
 import { COLOR_ADJUSTMENTS, type ColorJitterOptions, jitterColors } from './color-jitter.ts';
@@ -45,6 +46,16 @@ export interface AugmentOptions {
     readonly fill?: readonly number[];
   };
 }
+
+export const AUGMENT_OPTIONS: Known<AugmentOptions> = {
+  resizedCrop: { scale: true, ratio: true },
+  colorJitter: { brightness: true, contrast: true, saturation: true, hue: true, probability: true },
+  warp: { degrees: true, scale: true, fill: true },
+  padCrop: { pixels: true, fill: true },
+  flip: true,
+  grey: true,
+  erase: { share: true, minArea: true, maxArea: true, minAspect: true, fill: true },
+};
 
 /** This key seeds an image's augmentation. `shard` is the micro-batch, and `index` is the image's index in it. */
 export type PositionKey = readonly [seed: number, epoch: number, step: number, shard: number, index: number];

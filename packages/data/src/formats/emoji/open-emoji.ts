@@ -2,7 +2,7 @@ import { fingerprintOf, imageDataset, type ImageDataset } from '../../core/image
 import type { ProgressOptions } from '../../core/walk-progress.ts';
 import { readCatalogue } from './catalogue.ts';
 import { defaultCacheDir } from '../../core/cache-dir.ts';
-import { EMOJI_OPTIONS, warnOfUnknown } from '../../known-options.ts';
+import { type Known, warnOfUnknown } from '../../known-options.ts';
 import { cachedPixels } from './pixel-cache.ts';
 import { emojiImageBytes, emojiSets, emojiSide } from './sets.ts';
 
@@ -10,6 +10,8 @@ export interface EmojiOptions extends ProgressOptions {
   /** Folder for the rasterised images (25 MB). Default: `$XDG_CACHE_HOME/circlet/data` or `~/.cache/circlet/data`. */
   readonly cacheDir?: string;
 }
+
+export const EMOJI_OPTIONS: Known<EmojiOptions> = { cacheDir: true, onProgress: true };
 
 /**
  * Opens the quick-start data set: 8,161 emoji of 32×32 RGB on white, in 1,219 classes with one drawing per vendor.

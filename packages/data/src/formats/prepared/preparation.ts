@@ -11,7 +11,8 @@ import type { ImageShape } from '../../contract.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { READER_VERSION, type ReaderVersion } from '../../core/reader-version.ts';
 import { PrepareError } from '../../errors.ts';
-import type { ResizeOptions } from '../../image/resize.ts';
+import { RESIZE_OPTIONS, type ResizeOptions } from '../../image/resize.ts';
+import { type Known, SHAPE_KEYS } from '../../known-options.ts';
 import { type Manifest, MANIFEST, readManifest } from './manifest.ts';
 import {
   type Preparation,
@@ -45,6 +46,18 @@ export interface PrepareOptions {
   /** Is called if another process is preparing the folder, with a text such as `process 4711 on node1`. */
   readonly onWait?: (holder: string) => void;
 }
+
+export const PREPARE_OPTIONS: Known<PrepareOptions> = {
+  folder: true,
+  pixels: SHAPE_KEYS,
+  resize: { ...RESIZE_OPTIONS, cropFraction: true },
+  detectorSha256: true,
+  shardBytes: true,
+  atOnce: true,
+  signal: true,
+  onProgress: true,
+  onWait: true,
+};
 
 export interface PrepareProgress {
   /** This many of the `numItems` images have been processed. */
