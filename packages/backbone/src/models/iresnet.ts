@@ -55,12 +55,12 @@ export interface IResNetOptions {
    * Starts every block with an identity shortcut as the identity, by a scale of 0 in its last batch norm. This is
    * torchvision's `zero_init_residual`, except that the first block of each stage keeps its scale. Default: false.
    */
-  readonly zeroInitResidual?: boolean;
+  readonly zeroInitResidual?: boolean | undefined;
   /**
    * The initial bias of the last batch norm. With a bias of b, unrelated images start at a cosine of b² / (1 + b²).
    * Default: 0.
    */
-  readonly embeddingBias?: number;
+  readonly embeddingBias?: number | undefined;
 }
 
 /**
