@@ -2,7 +2,7 @@ import { commandLine } from '@circlet/common';
 import type { RunEvent } from '@circlet/dashboard';
 import { workers as formatWorkers } from '../membership/describe.ts';
 
-export const COLLAPSE_ADVICE =
+export const COLLAPSE_ADVICE: string =
   'Lower the learning rate (--lr), lengthen the warm-up, or start from pretrained weights (--pretrained). ' +
   'With a class-level loss on an IResNet, start as face-r100 does: ' +
   '--set=schedule.warmupSteps=200 --set=optimizer.clipNorm=5 --set=optimizer.clipHead=true --set=model.zeroInitResidual=true.';
