@@ -82,6 +82,23 @@ describe('step', () => {
     );
   });
 
+  it('ends with the report of rank 0, which alone has the scores, even if it has joined last', () => {
+    let state = initialState(settingsOf(2));
+    const verification = { step: 1, what: 'verification', scores: [], conventions: [], numImages: 1, numClasses: 0 };
+    const finished = (id: string, more: object): MembershipEvent => {
+      const model = { step: 1, bestStep: 0, ...more };
+      const body = { step: 1, modelPath: id, trainSeconds: 1, complete: true, skippedImages: [], model };
+      return message(id, { kind: 'finished', body });
+    };
+    for (const event of [
+      ...untilTraining(['b@1', 'a@0'], 0, state),
+      finished('b', {}),
+      finished('a', { verification }),
+    ])
+      state = step(state, event).state;
+    expect(state.ended?.outcome).toMatchObject({ finished: { modelPath: 'a', model: { verification } } });
+  });
+
   it('gives every rank from 0 exactly once, by slot', () => {
     fc.assert(
       fc.property(fc.shuffledSubarray([0, 1, 2, 3, 4], { minLength: 5 }), (slots) => {

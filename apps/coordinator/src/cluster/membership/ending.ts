@@ -53,7 +53,9 @@ export function stopMessages({ members, cause }: MembershipState): Effect[] {
 
 /** Ends the run once every member of the current generation has reported that it has finished. */
 export function concludeIfFinished(state: MembershipState): Decision {
-  const finalReports = state.members.flatMap(({ finished }) => (finished === null ? [] : [finished]));
+  // Only rank 0 has the scores, and the model's path on the coordinator's host.
+  const byRank = state.members.toSorted((a, b) => a.rank - b.rank);
+  const finalReports = byRank.flatMap(({ finished }) => (finished === null ? [] : [finished]));
   const hasUnfinishedMember = state.members.some(isInGeneration);
   const [first] = finalReports;
   if (first === undefined || hasUnfinishedMember) return { state, effects: [] };
