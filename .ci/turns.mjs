@@ -45,6 +45,10 @@ const GROUPS = {
       'tools/campaign',
     ],
   },
+  disks: {
+    tests: ['test/e2e/faults/failing-disk.*', 'packages/data/test/disk-*.long.*', 'packages/data/test/large-sets.*'],
+    code: ['packages/data/src', 'packages/training/src/loader', 'apps/worker/src/loop'],
+  },
   resumes: {
     tests: ['test/e2e/lives/*.long.*'],
     code: [

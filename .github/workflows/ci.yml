@@ -27,6 +27,7 @@ jobs:
           - kubernetes
           - night
           - endurance
+          - disks
           - resumes
           - install
           - libraries

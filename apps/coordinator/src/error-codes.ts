@@ -316,8 +316,8 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     remedy: 'Repair or remove them, or raise `data.maxBroken`.',
   },
   CIRCLET_DATA_UNREADABLE: {
-    cause: 'The operating system refuses to read the path.',
-    remedy: 'Check the permissions and the disk.',
+    cause: 'The operating system refuses to read the path, or its disk kept failing or stalling.',
+    remedy: 'Check the permissions and the disk. To wait longer for a disk, raise `CIRCLET_DISK_RETRY_SECONDS`.',
   },
   CIRCLET_EMBEDDER_DISPOSED: {
     cause: '`embed` was called after `dispose`.',

@@ -2,6 +2,7 @@ import { basename } from 'node:path';
 import { DETECTOR_FILE, type RunFolder, runFolderClient } from '@circlet/checkpoint';
 import { CircletError, WorkerUsageError } from '@circlet/common';
 import { DetectorError, type ImageDataset } from '@circlet/data';
+import { RunCache } from '@circlet/data/internal';
 import { faceDetector, openVerificationSets, type VerificationSet } from '@circlet/inference';
 import { activePlugins, mustMatchPlugins } from '@circlet/plugins';
 import type { ControlBodies } from '@circlet/protocol';
@@ -27,7 +28,7 @@ import { detectorFileOf, type FaceDataset, withFaces } from '@circlet/data/faces
 import type { ControlLink } from './control/control-link.ts';
 import { fileRequests } from './control/file-requests.ts';
 import { assertPlanFits, availableGpuBytes } from './fit-memory.ts';
-import { prepareRecord } from './prepare-record.ts';
+import { prepareRecord } from './run-record.ts';
 import { attachTeacher } from './teacher.ts';
 import { watchGpus } from './telemetry/gpu-metrics.ts';
 import { measurePeakFlops } from './telemetry/peak-flops.ts';
@@ -59,6 +60,8 @@ interface Place {
 export interface BuiltWorker extends AsyncDisposable {
   readonly recipe: Recipe;
   readonly data: TrainingData;
+  /** Keeps the results of passes over the data on this host. */
+  readonly runCache: RunCache;
   readonly verificationSets: readonly VerificationSet[];
   /** The engine compiles traced graphs and runs them on TensorFlow. */
   readonly engine: Engine;
@@ -142,6 +145,7 @@ export async function buildWorker(
   const faceFinder = recipe.data.faces === true ? findFaces : undefined;
   // The verification sets are small, so they are opened first to report their errors early.
   const verificationSets = await openVerificationSets(recipe, decoders, faceFinder).catch(stopServerAndThrow);
+  const runCache = new RunCache(welcome);
   const data = await openTrainingData(
     recipe,
     source,
@@ -150,13 +154,12 @@ export async function buildWorker(
     decoders,
     welcome.runDirectory,
     faceFinder,
+    runCache,
   ).catch((error: unknown) => stopServerAndThrow(withDataFlagHint(error, options)));
-  // The training record lists what the model is trained on. Rank 0 computes it here, while no rank waits for it. An
-  // error is ignored, because it is reported when the record is saved.
+  // The training record lists what the model is trained on. Rank 0 computes it here, while the other ranks build
+  // their graphs.
   if (welcome.rank === 0) {
-    const warnings = await prepareRecord(data, recipe, verificationSets, welcome.runDirectory).catch(
-      stopServerAndThrow,
-    );
+    const warnings = await prepareRecord(data, verificationSets, welcome, link).catch(stopServerAndThrow);
     for (const text of warnings) link.send('note', { level: 'warn', text });
   }
   // Unless the recipe says whether the head is sharded, the number of classes decides.
@@ -190,6 +193,7 @@ export async function buildWorker(
   return {
     recipe,
     data,
+    runCache,
     verificationSets,
     engine,
     threads: runtime.options.intraOpThreads,

@@ -9,6 +9,7 @@ import { type ControlLink, joinCoordinator } from './control/control-link.ts';
 import { rejectionLog } from './control/unauthorized-peers.ts';
 import { participate, type ParticipateOptions } from './elastic/participate.ts';
 import { CoordinatorGoneError, CoordinatorUnreachableError, RunAbortedError } from './errors.ts';
+import { reportDiskWaits } from './loop/failed-reads.ts';
 import { Session } from './session.ts';
 import type { Joined } from './tasks/supervise-worker.ts';
 import { metricsSummary } from './telemetry/metrics-summary.ts';
@@ -90,6 +91,7 @@ async function buildAndTrain(
   { rejections, mode }: PeerSecurity,
 ): Promise<void> {
   const { link, welcome } = session;
+  using _diskWaits = reportDiskWaits(link);
   // Before the first step, `precision: auto`, the gradient accumulation and XLA may change with the workers that join.
   const configuration = JSON.stringify([welcome.recipe, welcome.memoryPlans?.[0], welcome.withoutXla]);
   if (configuration !== cache.builtFor) {

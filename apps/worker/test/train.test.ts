@@ -81,6 +81,8 @@ function rehearse(script: Script): Rehearsal {
     data,
     progress: initialProgress(),
     phases: stepPhases(() => undefined),
+    shareInterruption: () => Promise.resolve(false),
+    blankBatches: () => undefined,
     nextCommitFlags: () =>
       Promise.resolve({
         marks: new Float32Array(),

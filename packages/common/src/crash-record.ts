@@ -108,7 +108,8 @@ export function spawnRecorded(
   return child;
 }
 
-function openNameless(): number | null {
+/** Opens a file that a child can inherit, and of which nothing remains. Returns null if no folder is writable. */
+export function openNameless(): number | null {
   // Linux keeps /dev/shm in memory, so a write never waits for a disk.
   for (const folder of ['/dev/shm', tmpdir()]) {
     try {

@@ -53,10 +53,11 @@ export class PortInUseError extends CircletError {
 /** Exit codes of `circlet`. `PREEMPTED` is EX_TEMPFAIL of sysexits.h: the same command resumes the job. */
 export const EXIT = { OK: 0, FAILURE: 1, USAGE: 2, PREEMPTED: 75, INTERRUPTED: 130 } as const;
 
-/** Tells whether an error, or one of its causes, is an outage of object storage. A restart may cure that, so it never exits with `USAGE`. */
+/** Tells whether an error, or one of its causes, is an outage of object storage or of the data's disk. A restart may cure that, so it never exits with `USAGE`. */
 export function isStorageOutage(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
-  return (error as NodeJS.ErrnoException).code === 'CIRCLET_STORAGE_UNAVAILABLE' || isStorageOutage(error.cause);
+  const { code, isOutage } = error as { code?: unknown; isOutage?: unknown };
+  return code === 'CIRCLET_STORAGE_UNAVAILABLE' || isOutage === true || isStorageOutage(error.cause);
 }
 
 /** Returns the message of a thrown value, which need not be an `Error`. */

@@ -5,3 +5,4 @@ export { PUBLISHED_THRESHOLD_KEY } from './published-threshold.ts';
 export { flattenRecipe } from './flatten-recipe.ts';
 export { type CrashOutput, crashOutput } from './crash-output.ts';
 export { distinctWarnings, warnOfUnknownOptions } from './unknown-options.ts';
+export { openNameless } from './crash-record.ts';

@@ -1,4 +1,4 @@
-import { CircletError, readable } from '@circlet/common';
+import { CircletError, duration, readable } from '@circlet/common';
 
 /** Messages quote file names and errors of libraries, which may have any length. */
 const MAX_MESSAGE_LENGTH = 1_500;
@@ -42,9 +42,23 @@ export class DataUnreadableError extends DataError {
   readonly code = 'CIRCLET_DATA_UNREADABLE';
   readonly path: string;
 
-  constructor(path: string, reason: string, options?: ErrorOptions) {
-    super(`data: cannot read "${path}": ${reason}; check permissions and the disk`, options);
+  constructor(path: string, reason: string, options?: ErrorOptions, remedy = 'check permissions and the disk') {
+    super(`data: cannot read "${path}": ${reason}; ${remedy}`, options);
     this.path = path;
+  }
+}
+
+/** The disk kept failing or stalling while a read was retried. The file may well be intact, so it is never skipped. */
+export class DiskFaultError extends DataUnreadableError {
+  /** A restart may cure this error, so a command that it ends exits with 1, and not as after a usage error. */
+  readonly isOutage = true;
+  /** This is the system's error, or says that the disk does not answer. */
+  readonly reason: string;
+
+  constructor(path: string, reason: string, waitedSeconds: number, options?: ErrorOptions) {
+    const remedy = 'check the disk or its network mount. CIRCLET_DISK_RETRY_SECONDS sets how long Circlet waits';
+    super(path, `${reason}, for ${duration(waitedSeconds)}`, options, remedy);
+    this.reason = reason;
   }
 }
 

@@ -1,11 +1,13 @@
 import { median } from '@circlet/common';
 import type { ImageShape, Item } from './contract.ts';
 import { copyGroups } from './copies/find-copies.ts';
+import { throwIfStorageFault } from './core/disk-faults.ts';
 import type { ImageDataset } from './core/image-dataset.ts';
-import { pickEvenly } from './core/pick-evenly.ts';
+import { evenIndices, pickEvenly } from './core/pick-evenly.ts';
 import { decodePixels } from './image/decode.ts';
 import { pictureSheet } from './image/picture-sheet.ts';
 import { imageReader } from './image/read-image.ts';
+import { probesOf } from './image/read-stored.ts';
 import { cropRegion } from './transforms/crop-region.ts';
 
 /** Returns the split of an item, or undefined for an item that is in none. */
@@ -88,12 +90,13 @@ export async function contactSheet(dataset: ImageDataset, splitOf: SplitOf): Pro
   const tileBytes = TILE.height * TILE.width * TILE.channels;
   const tiles = new Uint8Array(rows.length * columns * tileBytes).fill(255);
   const corrupt: { id: string; reason: string }[] = [];
-  using reader = imageReader({ isPreview: true });
+  using reader = imageReader({ isPreview: true, probes: probesOf(dataset) });
   for (const [row, { items }] of rows.entries()) {
     for (const [column, index] of items.entries()) {
       try {
         tiles.set(await reader.read(dataset.locate(index), TILE), (row * columns + column) * tileBytes);
       } catch (error) {
+        throwIfStorageFault(error);
         corrupt.push({ id: dataset.items.at(index)?.id ?? '', reason: (error as Error).message });
       }
     }
@@ -106,8 +109,8 @@ export async function contactSheet(dataset: ImageDataset, splitOf: SplitOf): Pro
 /** Returns the median height and width of a few images spread over the data set, or null if none of them can be decoded. */
 export async function typicalImageSize(dataset: ImageDataset): Promise<ImageSize | null> {
   const sizes: ImageSize[] = [];
-  using reader = imageReader({});
-  for (const index of pickEvenly(Int32Array.from(dataset.items.keys()), SIZE_SAMPLES)) {
+  using reader = imageReader({ probes: probesOf(dataset) });
+  for (const index of evenIndices(dataset.items.length, SIZE_SAMPLES)) {
     const location = dataset.locate(index);
     try {
       const stored = await reader.stored(location);
@@ -115,7 +118,8 @@ export async function typicalImageSize(dataset: ImageDataset): Promise<ImageSize
       const isRegion = location.kind === 'file' && (location.landmarks ?? location.box) !== undefined;
       const { height, width } = isRegion ? cropRegion(pixels, location) : pixels;
       sizes.push({ height, width });
-    } catch {
+    } catch (error) {
+      throwIfStorageFault(error);
       // Training reports a corrupt image when it reads it.
     }
   }

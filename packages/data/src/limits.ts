@@ -91,10 +91,16 @@ export const MAX_PREPARED_NAME_BYTES = 4_096;
 export const MAX_PREPARED_SHARDS: number = 2 ** 13;
 
 /**
- * The maximum size of a CSV, TSV or JSON Lines table, which is read whole. A million rows take about 50 MB. Exceeding
- * it raises `CIRCLET_DATA_FORMAT`.
+ * The maximum size of a CSV, TSV or JSON Lines table that is not UTF-8, or whose lines end with CR alone. A million rows
+ * take about 50 MB. Exceeding it raises `CIRCLET_DATA_FORMAT`.
  */
 export const MAX_TABLE_BYTES: number = 500 * 2 ** 20;
 
 /** The maximum size of a face detector's file. YuNet takes 0.3 MB. Exceeding it raises `CIRCLET_DATA_DETECTOR`. */
 export const MAX_DETECTOR_BYTES: number = 32 * 2 ** 20;
+
+/**
+ * The maximum number of images in one search for copies, whose fingerprints then take 4 GiB. Of more, `inspect` searches
+ * the first ones, and `evaluate` a sample of the training images. Both say so. `findCopies` raises `CIRCLET_DATA_OPTIONS`.
+ */
+export const MAX_COMPARED_IMAGES = 13_900_000;

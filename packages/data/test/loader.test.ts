@@ -115,7 +115,7 @@ describe('imageLoader', () => {
     announced.items[0] = 2; // the announcement was noted: what the caller does with its array is its own affair
     // Batches are finished in order, so once an unannounced one is, the two announced before it are ready, and files are no longer needed.
     await loader.load({ items: Int32Array.of(0), augment: null });
-    await rm(copy.path, { recursive: true });
+    for (let i = 0; i < 3; i++) await copy.write(`a/${i}.pgm`, 'no image');
     expect((await loader.load(request(0))).images[0]).toBe(0);
     expect((await loader.load(request(1))).images[0]).toBe(1);
     // The third was beyond the limit and only started when the first was taken.

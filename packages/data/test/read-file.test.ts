@@ -18,7 +18,7 @@ describe('imageFileReader', () => {
     const path = await folder.write('image', 'its bytes');
     const numTimedOf100 = async (perReadingMs: number) => {
       const { now, numTimed } = clock(perReadingMs);
-      const read = imageFileReader(now);
+      const read = imageFileReader((_, call) => call(), now);
       for (let i = 0; i < 100; i++) expect((await read(path)).toString()).toBe('its bytes');
       return numTimed();
     };
@@ -31,7 +31,7 @@ describe('imageFileReader', () => {
     const small = await folder.write('small', '');
     const large = await folder.write('large', '');
     await truncate(large, MAX_IMAGE_BYTES + 1);
-    const read = imageFileReader(clock(5).now);
+    const read = imageFileReader((_, call) => call(), clock(5).now);
     for (const way of ['at once', 'by the pool']) {
       await expect(read(large), way).rejects.toThrow(failure({ name: 'Error' }, MAX_IMAGE_BYTES));
       await expect(read(join(folder.path, 'missing')), way).rejects.toThrow('ENOENT');

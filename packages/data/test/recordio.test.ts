@@ -27,11 +27,11 @@ const VECTORS: readonly (readonly [string, Buffer, string])[] = [
 ];
 
 describe('RecordIO', () => {
-  it.each(VECTORS)('reads a record with %s as dmlc-core writes it', (_, record, hex) => {
+  it.each(VECTORS)('reads a record with %s as dmlc-core writes it', async (_, record, hex) => {
     const file = Buffer.from(hex, 'hex');
     expect(recordIo([record]).file.toString('hex')).toBe(hex);
     const read = (offset: number, bytes: number): Buffer => file.subarray(offset, offset + bytes);
-    expect(readRecord(read, 0).toString('hex')).toBe(record.toString('hex'));
+    expect((await readRecord(read, 0)).toString('hex')).toBe(record.toString('hex'));
   });
 
   // struct.pack('IfQQ', flag, label, id, id2) as MXNet's recordio.pack has it, and the labels behind it.
@@ -203,7 +203,8 @@ describe('the sample of dmlc-core', () => {
     expect(records.map(({ label }) => label)).toEqual([1, 0, 1, 0, 1, 0, 1, 0, 1, 0]);
     expect(records.every(({ imageBytes }) => imageBytes > 0)).toBe(true);
     const read = (offset: number, bytes: number): Buffer => file.subarray(offset, offset + bytes);
-    expect(records.map(({ offset }) => readRecord(read, offset).length).reduce((a, b) => a + b)).toBeLessThan(532);
+    const contents = await Promise.all(records.map(({ offset }) => readRecord(read, offset)));
+    expect(Buffer.concat(contents).length).toBeLessThan(532);
     expect((await openDataset(golden)).items).toHaveLength(10);
   });
 });

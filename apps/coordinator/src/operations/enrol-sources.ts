@@ -3,6 +3,7 @@
 import { resolve } from 'node:path';
 import { formatCount } from '@circlet/common';
 import { type ImageDataset, imageFile, type Item } from '@circlet/data';
+import { throwIfStorageFault } from '@circlet/data/internal';
 import type { IndexItem } from '@circlet/index';
 import type { PhotoKeys } from '@circlet/index/internal';
 import type { TaskContext } from '../cluster/processes/worker-program.ts';
@@ -68,8 +69,8 @@ async function describeImages(
   const { resize } = model;
   async function describe(position: number): Promise<SourceImage | null> {
     const location = dataset.locate(position);
-    const file = await imageFile(location, resize).catch(() => null);
-    if (file === null) return null;
+    const file = await imageFile(location, resize).catch(throwIfStorageFault);
+    if (file === undefined) return null;
     // If a table's row has a box, `bytes` is the crop and `photo` is the file that it was cut from.
     const { bytes, path, photo } = file;
     const label = (flags.label ?? classOf(dataset, position)).normalize('NFC');

@@ -12,6 +12,7 @@ import {
   openDataset,
 } from '@circlet/data';
 import { severalFacesWarning } from '@circlet/data/faces';
+import { throwIfStorageFault } from '@circlet/data/internal';
 import {
   type EmbeddedFace,
   type FaceSearch,
@@ -204,6 +205,7 @@ export async function* embedBatches(
     if (skipped?.has(position) === true) return [];
     const { id: name, classIndex } = dataset.items.at(item) as Item;
     const file = await imageFile(dataset.locate(item), resize).catch((error: unknown) => {
+      throwIfStorageFault(error);
       reportBroken(name, error);
       return null;
     });

@@ -18,6 +18,8 @@ export interface ControlLink extends ControlInbox, AsyncDisposable {
   setPhase(step: number, phase: string): void;
   /** Sets a function whose result, unless it is null, heartbeats report in place of that phase. */
   onPhaseWanted(override: () => string | null): void;
+  /** Names what this worker waits for, such as the disk. Heartbeats report that as its phase, until it is null again. */
+  setWait(phase: string | null): void;
   /** Sends a heartbeat at once, in addition to the periodic ones. */
   sendHeartbeat(): void;
   /** Sets the completed fraction of that phase, from 0 to 1. */
@@ -72,6 +74,7 @@ function startLink(channel: ReliableChannel): { link: ControlLink; heartbeatTime
   let status = { step: 0, phase: 'joining', shareDone: 0 };
   const cpuSeconds = cpuMeter();
   let phaseOverride = (): string | null => null;
+  let wait: string | null = null;
   const link: ControlLink = {
     send(kind, body) {
       channel.send(kind, body);
@@ -101,8 +104,9 @@ function startLink(channel: ReliableChannel): { link: ControlLink; heartbeatTime
       recordPhase(phase, step);
     },
     onPhaseWanted: (override) => (phaseOverride = override),
+    setWait: (phase) => (wait = phase),
     sendHeartbeat() {
-      const phase = phaseOverride() ?? status.phase;
+      const phase = phaseOverride() ?? wait ?? status.phase;
       const usage = { residentBytes: process.memoryUsage.rss(), cpuSeconds: cpuSeconds(status.step, phase) };
       link.send('heartbeat', { ...status, phase, ...usage });
     },

@@ -90,7 +90,11 @@ export function generationWork(
         link.peerTimeoutMs,
       );
       await self.allReduceTest.run(group, signal);
-      const check = await data.hashContent({ group, checked: prepare.data, signal, onShare: link.setProgress });
+      const onShare = (share: number): void => {
+        link.setPhase(self.trainer.step, 'checking the images');
+        link.setProgress(share);
+      };
+      const check = await data.hashContent({ group, checked: prepare.data, signal, onShare });
       const generation = { prepare, group, signal };
       // The coordinator refuses the workers of a differing copy, so this generation will not train.
       if (check.isSame) replicas = await synchronizeState(self, generation);

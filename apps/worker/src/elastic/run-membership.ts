@@ -2,6 +2,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import type { StepRequests } from '@circlet/training';
 import type { ControlLink } from '../control/control-link.ts';
 import { AbandonedError } from '../errors.ts';
+import { ReadsFailed } from '../loop/failed-reads.ts';
 import { initialMembership, type MembershipEffect, type MembershipEvent, step } from './state-machine.ts';
 
 /** A worker's tasks in one generation: one fixed set of workers, like a rendezvous round of torchelastic. */
@@ -122,6 +123,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
     const generation = current as ActiveGeneration;
     const { signal } = generation.controller;
     generation.runningTask = task(generation.work).catch((error: unknown) => {
+      if (error instanceof ReadsFailed) return error.fault === null ? undefined : endWorker(error.fault);
       if (signal.aborted || link.ended.aborted) return;
       const { code = '', message, peer = -1 } = error as Error & { code?: string; peer?: number };
       if (code.startsWith('CIRCLET_COLLECTIVE_')) dispatch({ kind: 'broken', rank: peer, reason: message });

@@ -5,6 +5,7 @@
 // Shapes: N = images, D = embedding dimension. An item is the index of an image in its data set.
 import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
+import { isStorageOutage } from '@circlet/common';
 import { countTrainedClasses, DataError, type DatasetSplit } from '@circlet/data';
 import { EvaluationError, type RetrievalScores } from '@circlet/evaluation';
 import {
@@ -23,6 +24,7 @@ import type { HeldOut, TrainingData } from '@circlet/training/loader';
 import type { RunLogger } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { broadcastFlag } from './broadcast-scalar.ts';
+import { interruptibly } from './failed-reads.ts';
 import { ValidationStopped } from './validation.ts';
 
 /** What a rank needs to evaluate and save models. */
@@ -42,7 +44,7 @@ export interface EvaluationContext {
   readonly onProgress: (fraction: number) => void;
   /** This signal is aborted when the process group is dissolved, as after the loss of a worker. */
   readonly signal: AbortSignal;
-  /** If this returns true on any rank, all ranks give up embedding and throw `ValidationStopped`. */
+  /** If this returns true on any rank, all ranks give up the evaluation and throw `ValidationStopped`. */
   readonly isStopped?: () => boolean;
 }
 
@@ -61,7 +63,19 @@ export interface HeldOutScores extends RetrievalScores {
 
 /** Returns the metrics of the trainer's current model on rank 0, as {@link scoreFeatures}. Every rank must call it. */
 export async function evaluateStep(context: EvaluationContext, images: HeldOut | null): Promise<HeldOutScores | null> {
-  return images && scoreFeatures(context, images, await featuresOf(context, images, stepKey(context.trainer.step)));
+  if (images === null) return null;
+  const features = await featuresOf(context, images, stepKey(context.trainer.step));
+  return await interruptibly(context, () =>
+    scoreFeatures({ ...context, onProgress: untilStopped(context) }, images, features),
+  );
+}
+
+/** Returns a callback that reports progress, and that throws `ValidationStopped` after a request to stop. */
+function untilStopped({ onProgress, isStopped }: EvaluationContext): (fraction: number) => void {
+  return (fraction) => {
+    onProgress(fraction);
+    if (isStopped?.() === true) throw new ValidationStopped();
+  };
 }
 
 /**
@@ -82,12 +96,21 @@ export async function featuresOf(
   if (!isCachedOnRankZero) {
     const backbone: Pick<Trainer, 'embed'> = { embed: (input, count) => embedder.features(input, count) };
     const dimension = context.recipe.model.embeddingDimension;
-    cached[images.name] = await embedOnAllRanks(context, images.items, (items, options) =>
+    const features = await embedOnAllRanks(context, images.items, (items, options) =>
       embedItems(backbone, (wanted) => images.load(wanted), items, dimension, options),
     );
+    if (features !== null && images.name !== 'train') await interruptibly(context, () => findCopies(context, images));
+    cached[images.name] = features;
     if (group.rank === 0) memory.features.set(backboneKey, cached);
   }
   return group.rank === 0 ? (cached[images.name] ?? null) : null;
+}
+
+/** Has rank 0 look for the copies that {@link scoreFeatures} leaves out. That function reports a failure. */
+async function findCopies(context: EvaluationContext, images: HeldOut): Promise<void> {
+  if (context.group.rank !== 0) return;
+  const options = { signal: context.signal, onShare: untilStopped(context) };
+  await images.distinct(options).catch(skipEvaluation(() => undefined));
 }
 
 /** Returns the cache key of the backbone's weights after a step. */
@@ -103,9 +126,8 @@ export function forgetSteps({ features }: EvaluationMemory, keptStep?: number): 
   }
 }
 
-/** A rank sends one of these as its number of embeddings when it could not embed its images, or was asked to stop. */
+/** A rank sends this as its number of embeddings when it could not embed its images. */
 const FAILED = -1;
-const STOPPED = -2;
 
 /** Divides images among the ranks, and gathers their embeddings. It returns null if a rank could not embed its share. */
 export async function embedOnAllRanks(
@@ -113,7 +135,7 @@ export async function embedOnAllRanks(
   items: Int32Array,
   embedLocally: (items: Int32Array, options: EmbeddingOptions) => Promise<Embedded>,
 ): Promise<Embedded | null> {
-  const { trainer, recipe, group, link, signal, onProgress } = context;
+  const { trainer, recipe, group, link, signal } = context;
   link.setPhase(trainer.step, 'evaluation');
   const dimension = recipe.model.embeddingDimension;
   // In a deterministic run the ranks divide batches of `BLOCK` images, so that no batch depends on the world size.
@@ -121,22 +143,15 @@ export async function embedOnAllRanks(
   const numBlocks = Math.ceil(items.length / blockSize);
   const firstItemOf = (rank: number): number => blockSize * Math.floor((rank * numBlocks) / group.size);
   const localItems = items.subarray(firstItemOf(group.rank), firstItemOf(group.rank + 1));
-  let failure = FAILED;
-  const onShare = (fraction: number): void => {
-    onProgress(fraction);
-    if (context.isStopped?.() === true) throw new ValidationStopped();
-  };
-  const local = await embedLocally(localItems, { signal, onShare }).catch((error: unknown) => {
-    if (!(error instanceof ValidationStopped))
-      return skipEvaluation(({ message }) => warnOfSkip(context, message))(error);
-    failure = STOPPED;
-    return null;
-  });
+  const local = await interruptibly(context, () =>
+    embedLocally(localItems, { signal, onShare: untilStopped(context) }).catch(
+      skipEvaluation(({ message }) => warnOfSkip(context, message)),
+    ),
+  );
   const options = { name: 'evaluation', signal };
   const oneValuePerRank = Array.from({ length: group.size }, () => 1);
-  const localCount = Int32Array.of(local?.items_N.length ?? failure);
+  const localCount = Int32Array.of(local?.items_N.length ?? FAILED);
   const counts = [...(await group.allGather(localCount, oneValuePerRank, options))];
-  if (counts.includes(STOPPED)) throw new ValidationStopped();
   if (local === null || counts.includes(FAILED)) return null;
   // A gather would make a copy even for one rank.
   if (group.size === 1) return local;
@@ -185,7 +200,7 @@ function warnOfSkip({ trainer, log }: EvaluationContext, reason: string): void {
 /** Returns a `catch` handler that turns a fault of the held-out images or embeddings into null, and rethrows everything else. */
 export function skipEvaluation(onSkipped: (error: Error) => void): (error: unknown) => null {
   return (error) => {
-    if (!(error instanceof DataError || error instanceof EvaluationError)) throw error;
+    if (!(error instanceof DataError || error instanceof EvaluationError) || isStorageOutage(error)) throw error;
     onSkipped(error);
     return null;
   };

@@ -1,13 +1,16 @@
-import { existsSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DOUBTFUL_FACES_FILE, type RunFolder, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
+import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
-import { replaceFile } from '@circlet/common';
 import { engineSimilarity } from '@circlet/inference';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { isPairLevel } from '@circlet/recipe';
-import { assignMicroBatches, deferredCommitFlags, type Trainer, type StepRequests } from '@circlet/training';
+import {
+  assignMicroBatches,
+  deferredCommitFlags,
+  type Trainer,
+  type TrainingBatch,
+  type StepRequests,
+} from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { scoreFingerprint } from '../checkpoint/best-score.ts';
@@ -18,6 +21,7 @@ import { untilRecorded } from '../control/until-recorded.ts';
 import { precompileForResize } from '../elastic/precompile.ts';
 import { type RankState, recordSkippedBatch } from '../elastic/rank-state.ts';
 import type { ReplicaCheck } from '../elastic/replica-check.ts';
+import { saveTrainingRecord } from '../run-record.ts';
 import { densityReporter } from '../telemetry/dashboard/density-reporter.ts';
 import { retrievals } from '../telemetry/dashboard/retrievals.ts';
 import { recordSteps, type StepRecord } from '../telemetry/record-steps.ts';
@@ -29,6 +33,7 @@ import {
   forgetSteps,
   type HeldOutScores,
 } from './evaluation.ts';
+import { shareInterruption } from './failed-reads.ts';
 import { finishTraining } from './finish.ts';
 import { stepPhases } from './phases.ts';
 import { type LoopExit, train, type TrainingLoop } from './train.ts';
@@ -73,6 +78,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   // An earlier generation may have had other weights at the same step, so cached features are dropped.
   forgetSteps(evaluationCache);
   const checkpoints = createCheckpoints(options);
+  await worker.runCache.adopt();
   if (group.rank === 0) await saveTrainingRecord(evaluation);
   if (trainer.stem !== undefined) {
     reportPhase(options, trainer.step, 'computing features');
@@ -127,6 +133,7 @@ function runLoop(options: GenerationOptions, reporting: StepReporting, tasks: Pe
     // Clocks differ, so rank 0 alone keeps the time, and its request reaches the others with the gradients.
     return group.rank === 0 && isDueByTime(recipe.checkpoints, options.saves) ? { ...requests, save: true } : requests;
   };
+  const withStop = (): StepRequests => ({ ...readRequests(), stop: true });
   return train({
     ...tasks,
     trainer,
@@ -153,8 +160,23 @@ function runLoop(options: GenerationOptions, reporting: StepReporting, tasks: Pe
     phases: stepPhases((step, phase) => reportPhase(options, step, phase), observers.timeline?.phase),
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
     // Each step all-reduces these flags, so that all ranks act on any rank's requests after the same step.
-    nextCommitFlags: () => Promise.resolve(deferredCommitFlags(group.size, trainer, readRequests)),
+    nextCommitFlags: (mustStop) =>
+      Promise.resolve(deferredCommitFlags(group.size, trainer, mustStop ? withStop : readRequests)),
+    shareInterruption: (own) => shareInterruption({ group, signal, isStopped: () => link.stopRequested }, own),
+    blankBatches: () => blankBatches(options),
   });
+}
+
+/** Returns this rank's micro-batches with black images. Cached features and a teacher's embeddings have no such stand-in. */
+function blankBatches({ worker, trainer, welcome, group }: GenerationOptions): TrainingBatch[] | undefined {
+  if (trainer.stem !== undefined || worker.recipe.teacher != null) return undefined;
+  const { shape, sampler } = worker.data;
+  const blank = (): TrainingBatch => ({
+    images: new Uint8Array(sampler.shardSize * shape.height * shape.width * shape.channels),
+    labels: new Int32Array(sampler.shardSize),
+    items: new Int32Array(sampler.shardSize),
+  });
+  return Array.from({ length: assignMicroBatches(welcome.numShards, group.size)[group.rank]?.count ?? 0 }, blank);
 }
 
 function reportPhase({ link, observers }: GenerationOptions, step: number, phase: string): void {
@@ -271,29 +293,4 @@ async function showRetrievals(evaluation: EvaluationContext, { embedded }: HeldO
     return null;
   });
   if (shown !== null) link.send('retrievals', shown);
-}
-
-/**
- * Saves the training record and the list of photos with no face or several. After step 0, the record is saved only if
- * this host sees that the run folder lacks it, or if a resume may have brought a new teacher. A failed write only
- * warns.
- */
-async function saveTrainingRecord({ trainer, data, recipe, runFolder, signal, log }: EvaluationContext): Promise<void> {
-  const { step } = trainer;
-  const save = (name: string, json: string): Promise<string> =>
-    runFolder.saveFile(name, (path) => replaceFile(path, (partial) => writeFile(partial, json)), signal);
-  if (data.doubtfulFaces !== undefined && !existsSync(join(runFolder.path, DOUBTFUL_FACES_FILE))) {
-    await save(DOUBTFUL_FACES_FILE, JSON.stringify(data.doubtfulFaces, null, 2)).catch((error: Error) => {
-      signal.throwIfAborted();
-      log('warn', `the doubtful photos cannot be listed: ${error.message}`);
-    });
-  }
-  const mayBeOutdated = recipe.teacher != null || !existsSync(join(runFolder.path, TRAINING_RECORD_FILE));
-  if (step > 0 && !(existsSync(runFolder.path) && mayBeOutdated)) return;
-  try {
-    await save(TRAINING_RECORD_FILE, JSON.stringify(await data.trainingRecord()));
-  } catch (error) {
-    signal.throwIfAborted();
-    log('warn', `the model will have no record of what it was trained on: ${(error as Error).message}`);
-  }
 }

@@ -1,9 +1,10 @@
 import type { Recipe } from '@circlet/recipe';
-import type { StepCommitFlags, Trainer, StepDecisions } from '@circlet/training';
+import type { StepCommitFlags, Trainer, StepDecisions, TrainingBatch } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
 import type { Checkpoints, SaveReason } from '../checkpoint/checkpoints.ts';
 import type { ReplicaCheck } from '../elastic/replica-check.ts';
 import { NotFiniteError, ReplicasUnsteadyError } from '../errors.ts';
+import { asInterruption, ReadsFailed } from './failed-reads.ts';
 import type { Phases } from './phases.ts';
 import type { Progress } from './progress.ts';
 import type { SkippedBatch, StepResult } from './step-result.ts';
@@ -18,7 +19,11 @@ export interface TrainingLoop {
   readonly progress: Progress;
   readonly phases: Phases;
   /** Returns this rank's flags (stop, save, regroup, its weights' hash), which are all-reduced with the gradients. */
-  readonly nextCommitFlags: () => Promise<StepCommitFlags>;
+  readonly nextCommitFlags: (mustStop: boolean) => Promise<StepCommitFlags>;
+  /** Tells all ranks whether any has failed to load its batch, as `shareInterruption` does. */
+  readonly shareInterruption: (own: Error | null) => Promise<boolean>;
+  /** Returns micro-batches of the right shape without reading any, or undefined if their shape is not known yet. */
+  readonly blankBatches: () => TrainingBatch[] | undefined;
   /** Resolves when all ranks have called it. */
   readonly barrier: () => Promise<void>;
   readonly validation: Validation;
@@ -60,13 +65,38 @@ export type LoopExit =
  * Runs the training loop: load a batch, compute and all-reduce the gradients, and apply them. All ranks take the same
  * branches, because their flags are summed and validation scores are broadcast. The loop starts with any validation or
  * checkpoint that a change of workers interrupted.
+ *
+ * @throws ReadsFailed on all ranks, after a checkpoint, if one of them has given up on its disk
  */
 export async function train(loop: TrainingLoop): Promise<LoopExit> {
+  try {
+    return await trainSteps(loop);
+  } catch (error) {
+    if (!(error instanceof ReadsFailed) || loop.trainer.step === 0) throw error;
+    // The disk's fault is the error to report, also if it makes the checkpoint fail.
+    await saveBeforeLeaving(loop).catch((failure: unknown) => {
+      if (error.fault === null) throw failure;
+    });
+    throw error;
+  }
+}
+
+async function saveBeforeLeaving({ trainer, phases, replicas, checkpoints, barrier }: TrainingLoop): Promise<void> {
+  await phases.run('replica audit', trainer.step - 1, () => replicas.settle());
+  await phases.run('checkpoint', trainer.step - 1, async () => {
+    await checkpoints.save('asked');
+    await checkpoints.finish();
+    await barrier();
+  });
+}
+
+async function trainSteps(loop: TrainingLoop): Promise<LoopExit> {
   const { trainer, data, progress, phases, nextCommitFlags, checkpoints, replicas, signal } = loop;
   let mismatchesInRow = 0;
   let lastFlags: Pick<StepDecisions, 'stop' | 'regroup'> = { stop: false, regroup: false };
   // This is apart from `lastFlags`, because a skipped batch can stop or regroup the run but has nothing new to save.
   let wantsSave = false;
+  let microBatches: TrainingBatch[] | undefined;
   for (;;) {
     const exit = await validateAndSave(loop, { stop: lastFlags.stop, save: wantsSave });
     if (exit !== null) return exit;
@@ -77,17 +107,27 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
     }
     const { step } = trainer;
     const batchIndex = progress.position;
-    const microBatches = await phases.run('waiting for data', step, () =>
-      unlessAborted(data.batches(batchIndex), signal),
+    const loaded = await phases.run('waiting for data', step, () =>
+      unlessAborted(data.batches(batchIndex), signal).catch(asInterruption),
     );
-    loop.onLoaded();
+    // The other ranks wait in this step's collective ops. A rank whose disk has failed meets them there with its
+    // previous batch and sets the flag to stop, after which they all learn to discard the gradients.
+    const diskFault = loaded instanceof Error ? loaded : null;
+    const batches = loaded instanceof Error ? (microBatches ?? loop.blankBatches()) : loaded;
+    if (batches === undefined) throw diskFault as Error;
+    microBatches = batches;
+    if (diskFault === null) loop.onLoaded();
     // `pending` holds the gradients until they are applied or discarded, and `agreed` the combined flags of all ranks.
     const { pending, agreed } = await phases.run('gradients', step, async () => {
-      const commitFlags = await nextCommitFlags();
-      const computing = trainer.gradients(microBatches, signal, commitFlags, data.peek?.(batchIndex + 1));
+      const commitFlags = await nextCommitFlags(/* mustStop */ diskFault !== null);
+      const computing = trainer.gradients(batches, signal, commitFlags, data.peek?.(batchIndex + 1));
       loop.precompileForResize();
       return { pending: await computing, agreed: commitFlags.outcome() };
     });
+    if (agreed.stop && (await discardIfIncomplete(loop, pending, diskFault))) {
+      lastFlags = agreed;
+      continue;
+    }
     // The ranks' hashes of their weights differ.
     if (agreed.differ) {
       trainer.discard(pending);
@@ -116,6 +156,21 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
     wantsSave = agreed.save || savesToRegroup;
     if (agreed.save) loop.onCheckpointAgreed();
     loop.onStep({ step, batch: batchIndex, pending, seconds: phases.take() });
+  }
+}
+
+/** Discards the gradients if a rank lacked its batch. It returns true if that was for a request to stop. @throws ReadsFailed */
+async function discardIfIncomplete(
+  { trainer, shareInterruption }: TrainingLoop,
+  pending: StepResult['pending'],
+  diskFault: Error | null,
+): Promise<boolean> {
+  let isIncomplete = true;
+  try {
+    isIncomplete = await shareInterruption(diskFault);
+    return isIncomplete;
+  } finally {
+    if (isIncomplete) trainer.discard(pending);
   }
 }
 
@@ -151,7 +206,15 @@ async function validateAndSave(
 
 /** Validates the present step. Returns false if a request to stop has interrupted that. */
 async function validate({ trainer: { step }, progress, phases, validation }: TrainingLoop): Promise<boolean> {
-  if (!(await unlessStopped(phases.run('validation', step - 1, () => validation.run())))) return false;
+  const { best, validationsSinceBest } = progress;
+  try {
+    if (!(await unlessStopped(phases.run('validation', step - 1, () => validation.run())))) return false;
+  } catch (error) {
+    // The validation will be repeated, so the part of it that is done must not count.
+    if (error instanceof ReadsFailed)
+      Object.assign(progress, { best, validationsSinceBest, isValidationPostponed: true });
+    throw error;
+  }
   progress.lastValidatedStep = step;
   // A restored checkpoint lacks this validation, so it is written again if that has made it the best or the last one.
   if (validation.isBestAt(step) || validation.hasStalled) progress.restoredStep = null;

@@ -74,7 +74,7 @@ export interface ControlBodies {
   readonly fileAnswer: FieldsWithId<circlet.control.FileAnswer>;
   readonly welcome: FieldsWithOptional<
     circlet.control.Welcome,
-    'memoryPlans' | 'isHeadOpen' | 'withoutXla' | 'xlaFailedOn'
+    'memoryPlans' | 'isHeadOpen' | 'withoutXla' | 'xlaFailedOn' | 'resumePath'
   >;
   readonly prepare: FieldsWithOptional<circlet.control.Prepare, 'data' | 'allowsChangedImages'>;
   readonly commit: Fields<circlet.control.Commit>;

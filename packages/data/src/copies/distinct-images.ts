@@ -1,8 +1,9 @@
 import { formatCount } from '@circlet/common';
 import type { Item } from '../contract.ts';
 import type { ImageDataset, Images } from '../core/image-dataset.ts';
+import { MAX_COMPARED_IMAGES } from '../limits.ts';
 import { findCopies } from './find-copies.ts';
-import { type DecodingOptions, gatherImages } from './fingerprints.ts';
+import { type DecodingOptions, FINGERPRINT_BYTES, gatherImages } from './fingerprints.ts';
 
 /** The numbers of copies among the images of an evaluation. */
 export interface CopyCounts {
@@ -21,7 +22,7 @@ export interface DistinctImages {
   readonly copies: CopyCounts | null;
   /** Whether copies of training images are scored, because too few other images are left. */
   readonly hasTrainedImages: boolean;
-  /** This says what was left out, as a sentence without its period. It is null if none were found. */
+  /** This says what was left out and what was not searched, without a final period. It is null if there is neither. */
   readonly note: string | null;
 }
 
@@ -30,6 +31,8 @@ export interface DistinctOptions extends DecodingOptions {
   readonly items?: Int32Array | undefined;
   /** The images that the model was trained on, or their fingerprints. */
   readonly trained?: readonly (Images | Uint8Array)[] | undefined;
+  /** Of each set in `trained`, an even sample of at most this many images is searched. Default: as many as fit. */
+  readonly maxTrained?: number | undefined;
 }
 
 const BENCHMARK_NOTE =
@@ -50,7 +53,9 @@ export async function distinctImages(dataset: ImageDataset, options: DistinctOpt
     : gatherImages(items.length, (position) => [dataset, items[position] as number]);
   // Each image's original is the position of the first image of its group. It is negative for a training image.
   // In [0, 0, 2, -1], image 1 copies image 0, image 2 is unique, and image 3 copies a training image.
-  const originals = await findCopies(images, { ...options, earlier: options.trained });
+  const { trained = [], maxTrained = Math.floor((MAX_COMPARED_IMAGES - items.length) / trained.length) } = options;
+  const earlier = trained.map((source) => (source instanceof Uint8Array ? source : sampleOf(source, maxTrained)));
+  const originals = await findCopies(images, { ...options, earlier });
   const itemAt = (position: number): Item => images.items.at(position) as Item;
   const isTrainingImage = (original: number): boolean => original < 0;
   const keptByOriginal = keptImageOfGroups(originals, (position) => itemAt(position).part === 'query');
@@ -74,7 +79,36 @@ export async function distinctImages(dataset: ImageDataset, options: DistinctOpt
   });
   const copies = { ...counts, leftOut: leftOut.size };
   const hasTrainedImages = counts.ofTrainingImages > 0 && !canLeaveOutTrained;
-  return { leftOut, copies, hasTrainedImages, note: noteOf(copies, items.length, hasTrainedImages) };
+  const notes = [
+    noteOf(copies, items.length, hasTrainedImages),
+    coverageNote(countImages(earlier), countImages(trained)),
+  ];
+  return { leftOut, copies, hasTrainedImages, note: notes.filter((note) => note !== null).join('. ') || null };
+}
+
+/** Each set keeps its last sample, because `imageFingerprints` then decodes that only once. */
+const samples = new WeakMap<Images, Images>();
+
+function sampleOf(images: Images, maxImages: number): Images {
+  const [{ length }, size] = [images.items, Math.max(0, maxImages)];
+  if (length <= size) return images;
+  const known = samples.get(images);
+  if (known?.items.length === size) return known;
+  const sample = gatherImages(size, (at) => [images, Math.floor((at * length) / size)]);
+  samples.set(images, sample);
+  return sample;
+}
+
+function countImages(sources: readonly (Images | Uint8Array)[]): number {
+  const lengths = sources.map((each) =>
+    each instanceof Uint8Array ? each.length / FINGERPRINT_BYTES : each.items.length,
+  );
+  return lengths.reduce((sum, length) => sum + length, 0);
+}
+
+function coverageNote(numSearched: number, numTrained: number): string | null {
+  if (numSearched === numTrained) return null;
+  return `Only ${formatCount(numSearched)} of the ${formatCount(numTrained)} training images were searched for copies, so copies of the others may raise these scores`;
 }
 
 /** Maps each group's original to the index of the image that is kept: its first query, or else its first image. */

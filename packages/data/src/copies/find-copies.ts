@@ -1,6 +1,8 @@
 // A fingerprint is a tiny thumbnail and a checksum, both made from the image as an RGB square of SIDE × SIDE pixels.
 // Shapes: N = images, F = bytes of a fingerprint.
 import type { Images } from '../core/image-dataset.ts';
+import { DataOptionsError } from '../errors.ts';
+import { MAX_COMPARED_IMAGES } from '../limits.ts';
 import { differInDetail } from './compare-squares.ts';
 import {
   type DecodingOptions,
@@ -28,9 +30,14 @@ const DECODING_SHARE = 0.95;
  *
  * @returns The index of each image's original, where the images of `earlier` have the indices below 0. With the earlier
  *   images [A, B], the images [C, A, C] give [0, −2, 0].
+ * @throws DataOptionsError for more than 13.9 million images
  */
 export async function findCopies(images: Images, options: CopyOptions = {}): Promise<Int32Array> {
   const all = concatenate([...(options.earlier ?? []), images]);
+  if (all.count > MAX_COMPARED_IMAGES) {
+    const limit = `a search for copies takes at most ${MAX_COMPARED_IMAGES} images, got ${all.count}`;
+    throw new DataOptionsError([`${limit}. Search a part of them, or pass --keep-copies to evaluate`]);
+  }
   const numEarlier = all.count - images.items.length;
   const fingerprints_NF = await fingerprintAll(all, options);
   // This holds the index of each image's closest match among the images before it, or −1 if there is none.

@@ -1,7 +1,6 @@
-import type { FileHandle } from 'node:fs/promises';
 import { PassThrough, type Readable } from 'node:stream';
 import { RandomAccessReader } from 'yauzl';
-import { readAt } from './window.ts';
+import type { FileWindow } from './window.ts';
 
 const blockBytes = 2 ** 20;
 
@@ -10,11 +9,11 @@ const blockBytes = 2 ** 20;
  * takes minutes instead of seconds for a million entries. Closing the reader closes the file.
  */
 export class BlockReader extends RandomAccessReader {
-  readonly #file: FileHandle;
+  readonly #file: FileWindow;
   #start = 0;
   #block: Buffer = Buffer.alloc(0);
 
-  constructor(file: FileHandle) {
+  constructor(file: FileWindow) {
     super();
     this.#file = file;
   }
@@ -33,7 +32,7 @@ export class BlockReader extends RandomAccessReader {
   }
 
   override close(done: (error: Error | null) => void): void {
-    this.#file.close().then(
+    this.#file[Symbol.asyncDispose]().then(
       () => done(null),
       (error: unknown) => done(error as Error),
     );
@@ -47,7 +46,7 @@ export class BlockReader extends RandomAccessReader {
   /** Loads a block that covers the range, or as much of it as the file has. */
   async #cover(position: number, length: number): Promise<void> {
     if (position >= this.#start && position + length <= this.#start + this.#block.length) return;
-    this.#block = await readAt(this.#file, position, Math.max(blockBytes, length));
+    this.#block = await this.#file.read(position, Math.max(blockBytes, length));
     this.#start = position;
   }
 }

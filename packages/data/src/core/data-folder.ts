@@ -1,7 +1,8 @@
-import { existsSync, lstatSync, realpathSync, type Stats, statSync } from 'node:fs';
-import { isAbsolute, join, resolve } from 'node:path';
+import { lstatSync, realpathSync, type Stats, statSync } from 'node:fs';
+import { isAbsolute, join, resolve, sep } from 'node:path';
 import { relativePath } from '@circlet/common/system';
 import { DataError, DataUnreadableError, OutsideLinkError } from '../errors.ts';
+import { pathExists, throwIfStorageFault } from './disk-faults.ts';
 import { systemPath } from './file-names.ts';
 
 export interface LinkOptions {
@@ -28,7 +29,7 @@ export function dataFolder(path: string, { outsideLinks = false }: LinkOptions):
   const root = resolve(path);
   let realRoot: string | undefined;
   const checkedStat = (name: string): Stats => {
-    const stats = lstatSync(systemPath(join(root, name)));
+    const stats = lstatSync(systemPath(pathBelow(root, name)));
     if (!stats.isSymbolicLink()) return stats;
     const targetStats = statSync(systemPath(join(root, name)));
     if (!outsideLinks) {
@@ -52,12 +53,19 @@ export function dataFolder(path: string, { outsideLinks = false }: LinkOptions):
     try {
       statsOf(name); // This is called only because it throws for a link that leads outside.
     } catch (error) {
+      throwIfStorageFault(error);
       // Other errors recur when the file is read, and are reported then.
       if (error instanceof DataError) throw error;
     }
     return join(root, name);
   };
-  return { path: root, has: (name) => existsSync(join(root, name)), pathOf, statsOf };
+  return { path: root, has: (name) => pathExists(join(root, name)), pathOf, statsOf };
+}
+
+/** Works like `join` for a normalized `root`. It is several times faster for a plain name, as lists of millions have. */
+export function pathBelow(root: string, name: string): string {
+  const isPlain = sep === '/' && root !== '/' && !/^[./]|^$|\/(?:[./]|$)/.test(name);
+  return isPlain ? `${root}/${name}` : join(root, name);
 }
 
 /** Tells whether a result of `relativePath` leaves its base, upwards or to another drive. */

@@ -1,8 +1,9 @@
 import { readable } from '@circlet/common';
-import type { Item, Part } from '../contract.ts';
+import type { Items, Part } from '../contract.ts';
 
 /** Returns the sizes of the splits, such as `: 45 train, 27 validation`, or '' if there are none. */
-export function describeParts(items: readonly Item[]): string {
+export function describeParts(items: Items): string {
+  if (items.at(0)?.part === undefined) return '';
   const counts = new Map<Part, number>();
   for (const { part } of items) if (part !== undefined) counts.set(part, (counts.get(part) ?? 0) + 1);
   return counts.size === 0 ? '' : `: ${[...counts].map(([part, count]) => `${count} ${part}`).join(', ')}`;

@@ -107,6 +107,8 @@ export interface ImageDataset extends Dataset {
   readonly skipped?: readonly SkippedFiles[];
   /** For folders, archives and tables, this describes where the labels came from. */
   readonly layout?: string;
+  /** These are the absolute paths of the tables that list the images. */
+  readonly tables?: readonly string[];
   /** Whether the classes are folders, so that `classLevel` applies. */
   readonly isByFolders?: boolean;
   /** `Item.sourceIndex` indexes these names of cameras or emoji vendors. The list may be empty. */

@@ -1,8 +1,7 @@
-import { createReadStream } from 'node:fs';
 import { decodeUtf8OrWindows } from '@circlet/common';
 import { FormatError } from '../errors.ts';
-import { asDataError } from '../formats/folder.ts';
 import { MAX_LINE_BYTES } from '../limits.ts';
+import { fileChunks } from './window.ts';
 
 /** This is a line of a text file, without its line ending. */
 export interface Line {
@@ -33,20 +32,16 @@ export async function* textLines(path: string, format: string): AsyncGenerator<L
     if (text.includes('\r')) throw formatError(`line ${number} ends with CR alone; save it with LF or CRLF`);
     return text.trim() === '' ? null : { text, number };
   };
-  try {
-    for await (const chunk of createReadStream(path, { highWaterMark: 2 ** 20 }) as AsyncIterable<Buffer>) {
-      const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
-      let from = 0;
-      for (let end = bytes.indexOf(10, from); end >= 0; end = bytes.indexOf(10, from)) {
-        const line = parseLine(bytes.subarray(from, end));
-        from = end + 1;
-        if (line !== null) yield line;
-      }
-      rest = bytes.subarray(from);
-      if (rest.length > MAX_LINE_BYTES) throw formatError(`line ${number + 1} has more than ${MAX_LINE_BYTES} bytes`);
+  for await (const chunk of fileChunks(path)) {
+    const bytes = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
+    let from = 0;
+    for (let end = bytes.indexOf(10, from); end >= 0; end = bytes.indexOf(10, from)) {
+      const line = parseLine(bytes.subarray(from, end));
+      from = end + 1;
+      if (line !== null) yield line;
     }
-  } catch (error) {
-    throw asDataError(path, error);
+    rest = bytes.subarray(from);
+    if (rest.length > MAX_LINE_BYTES) throw formatError(`line ${number + 1} has more than ${MAX_LINE_BYTES} bytes`);
   }
   const last = rest.length > 0 ? parseLine(rest) : null;
   if (last !== null) yield last;

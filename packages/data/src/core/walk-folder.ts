@@ -9,7 +9,9 @@ import type { FoundFile, Listing } from './build-index.ts';
 import { dataFolder, type LinkOptions } from './data-folder.ts';
 import { isImageName, isSystemFile, nameOfBytes, printablePath, systemPath } from './file-names.ts';
 import { READER_VERSION, type ReaderOptions } from './reader-version.ts';
+import { retryRead, retryScan } from './retry-read.ts';
 import { SkipLog } from './skipped-files.ts';
+import { type ProgressOptions, reportShare } from './walk-progress.ts';
 
 // The callback functions cost less CPU time per call than those of node:fs/promises.
 const [lstatOf, statOf] = [promisify(lstat), promisify(stat)];
@@ -31,7 +33,10 @@ interface FolderFile extends FoundFile {
  *
  * @throws DataUnreadableError, OutsideLinkError, and errors of the file system
  */
-export async function walkFolder(path: string, options: LinkOptions & ReaderOptions): Promise<Listing<FolderFile>> {
+export async function walkFolder(
+  path: string,
+  options: LinkOptions & ReaderOptions & ProgressOptions,
+): Promise<Listing<FolderFile>> {
   const { readerVersion = READER_VERSION } = options;
   // `pathOf` serves only as a check here: it throws if a link leaves the folder without `outsideLinks`.
   const { path: root, pathOf: assertLinkIsAllowed } = dataFolder(path, options);
@@ -41,10 +46,17 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
   const systemFolders: string[] = [];
   const visitCounts = new Map<string, number>();
 
-  /** Adds the contents of a folder to the lists above. `ancestors` has the inode keys from the root down to it. */
-  const enter = async (subfolder: string, ancestors: readonly string[]): Promise<void> => {
+  let shareDone = 0;
+
+  /**
+   * Adds the contents of a folder to the lists above. `ancestors` has the inode keys from the root down to it.
+   * @param share - The folder's estimated share of the whole walk, which its entries divide equally.
+   */
+  const enter = async (subfolder: string, ancestors: readonly string[], share: number): Promise<void> => {
+    const shareBefore = shareDone;
     // Reading names as Latin-1 keeps every byte, also of those that are not UTF-8.
-    const names = (await readdir(systemPath(join(root, subfolder)), 'latin1')).map(nameOfBytes);
+    const folder = join(root, subfolder);
+    const names = (await retryScan(folder, () => readdir(systemPath(folder), 'latin1'))).map(nameOfBytes);
     // These two files mark a training run's output folder. Version 2 of the file-reading rules skips such folders.
     const isRunFolder = subfolder !== '' && names.includes('run.json') && names.includes('recipe.yaml');
     if (isRunFolder && readerVersion > 1) return void systemFolders.push(printablePath(subfolder));
@@ -53,8 +65,9 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
       const children = names
         .slice(start, start + MAX_CONCURRENT_STATS)
         .map((name) => (subfolder === '' ? name : `${subfolder}/${name}`));
-      const entries = await Promise.all(children.map((child) => entryAt(root, child)));
-      for (const { child, isLink, stats } of entries) {
+      const entries = await retryRead(folder, () => Promise.all(children.map((child) => entryAt(root, child))));
+      for (const [at, { child, isLink, stats }] of entries.entries()) {
+        shareDone = shareBefore + (share * (start + at)) / names.length;
         const displayPath = printablePath(child);
         const isUtf8 = displayPath === child;
         const isLinkToData = (): boolean =>
@@ -79,12 +92,13 @@ export async function walkFolder(path: string, options: LinkOptions & ReaderOpti
           const numVisits = (visitCounts.get(key) ?? 0) + 1;
           visitCounts.set(key, numVisits);
           assertWalkIsBounded(root, displayPath, ancestors.length, numVisits);
-          await enter(child, [...ancestors, key]);
+          await enter(child, [...ancestors, key], share / names.length);
         }
       }
+      reportShare(options, shareDone);
     }
   };
-  await enter('', [await inodeKey(root, await statOf(root))]);
+  await enter('', [await inodeKey(root, await statOf(root))], 1);
   // The log of skipped entries calls hidden, system and run folders `litter`. `caveats` are warnings for the user.
   for (const systemFolder of systemFolders) skipLog.add('litterFolder', systemFolder);
   const notUtf8 = files.filter(({ pathOnDisk }) => pathOnDisk !== undefined);

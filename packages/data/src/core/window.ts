@@ -1,6 +1,7 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import { DataKindError } from '../errors.ts';
 import { asDataError } from '../formats/folder.ts';
+import { retryRead } from './retry-read.ts';
 
 /** This reads a large file through a sliding buffer, so that nearby reads share one system call. */
 export interface FileWindow extends AsyncDisposable {
@@ -11,14 +12,27 @@ export interface FileWindow extends AsyncDisposable {
 
 const WINDOW_BYTES = 2 ** 18;
 
-/** @throws DataMissingError, DataUnreadableError, or DataKindError if the path is not a regular file */
+/** Opens a file whose reads are retried. @throws DataMissingError, DataUnreadableError, DataKindError if it is no regular file */
 export async function openWindow(path: string): Promise<FileWindow> {
-  const file = await open(path, 'r').catch((error: unknown) => {
-    throw asDataError(path, error);
-  });
-  const stats = await file.stat();
+  let file: FileHandle | undefined;
+  const withFile = <T>(read: (handle: FileHandle) => Promise<T>): Promise<T> =>
+    retryRead(path, async () => {
+      file ??= await open(path, 'r');
+      return await read(file).catch((error: unknown) => {
+        // A network file system may have forgotten the handle, so the next attempt opens another.
+        file?.close().catch(() => undefined);
+        file = undefined;
+        throw error;
+      });
+    }).catch((error: unknown) => {
+      // Closing this handle would wait for the read that has stalled.
+      file = undefined;
+      throw asDataError(path, error);
+    });
+  const close = async (): Promise<void> => await file?.close().catch(() => undefined);
+  const stats = await withFile((handle) => handle.stat());
   if (!stats.isFile()) {
-    await file.close();
+    await close();
     throw new DataKindError(path, 'not a file');
   }
   const { size } = stats;
@@ -33,19 +47,20 @@ export async function openWindow(path: string): Promise<FileWindow> {
       }
       const bytesLeft = Math.max(0, size - offset);
       const withReadAhead = Math.max(length, WINDOW_BYTES);
-      return readAt(file, offset, Math.min(bytesLeft, withReadAhead)).then(
-        (read) => {
-          start = offset;
-          window = read;
-          return read.subarray(0, length);
-        },
-        (error: unknown) => {
-          throw asDataError(path, error);
-        },
-      );
+      return withFile((handle) => readAt(handle, offset, Math.min(bytesLeft, withReadAhead))).then((read) => {
+        start = offset;
+        window = read;
+        return read.subarray(0, length);
+      });
     },
-    [Symbol.asyncDispose]: () => file.close(),
+    [Symbol.asyncDispose]: close,
   };
+}
+
+/** Yields a file's contents in order, in buffers that stay valid. @throws as {@link openWindow} */
+export async function* fileChunks(path: string, chunkBytes: number = 2 ** 20): AsyncGenerator<Buffer> {
+  await using file = await openWindow(path);
+  for (let offset = 0; offset < file.bytes; offset += chunkBytes) yield await file.read(offset, chunkBytes);
 }
 
 /** Reads `length` bytes at an offset, or fewer at the end of the file. */

@@ -1,9 +1,7 @@
 import { isUtf8 } from 'node:buffer';
-import { open } from 'node:fs/promises';
 import { basename, resolve } from 'node:path';
 import { type Entry, fromRandomAccessReaderPromise, getFileNameLowLevel, validateFileName, type ZipFile } from 'yauzl';
-import { ArchiveCorruptError, ArchiveUnsupportedError } from '../errors.ts';
-import { asDataError } from '../formats/folder.ts';
+import { ArchiveCorruptError, ArchiveUnsupportedError, DataError } from '../errors.ts';
 import { assertNotArchivedBenchmark } from '../formats/kinds.ts';
 import { warnOfUnknown } from '../known-options.ts';
 import { MAX_ENTRY_NAME_BYTES, MAX_FOLDER_DEPTH } from '../limits.ts';
@@ -13,6 +11,7 @@ import { cleanArchivePath, nameOfBytes, parentOf, printablePath } from './file-n
 import type { ImageDataset, ImageLocation } from './image-dataset.ts';
 import { READER_VERSION, type ReaderVersion } from './reader-version.ts';
 import { SkipLog } from './skipped-files.ts';
+import { openWindow } from './window.ts';
 
 interface ZipEntry extends FoundFile {
   readonly location: ImageLocation;
@@ -45,8 +44,7 @@ export async function openZip(path: string, options: IndexOptions = {}): Promise
       if (!isFolder) files.push(foundFile(resolve(path), name, entry, zip.fileSize));
     }
   } catch (error) {
-    if (error instanceof ArchiveCorruptError || error instanceof ArchiveUnsupportedError) throw error;
-    throw new ArchiveCorruptError(path, (error as Error).message, { cause: error });
+    throw asArchiveError(path, error);
   } finally {
     zip.close();
   }
@@ -84,19 +82,19 @@ function decodeName({ generalPurposeBitFlag: flags, fileNameRaw: bytes, extraFie
 }
 
 async function openArchive(path: string): Promise<ZipFile> {
-  const file = await open(path, 'r').catch((error: unknown) => {
-    throw asDataError(path, error);
-  });
+  const file = await openWindow(path);
   try {
-    const { size } = await file.stat();
     const options = { lazyEntries: true, autoClose: false, decodeStrings: false };
-    return await fromRandomAccessReaderPromise(new BlockReader(file), size, options);
+    return await fromRandomAccessReaderPromise(new BlockReader(file), file.bytes, options);
   } catch (error) {
-    await file.close();
-    // System errors have an errno. Any other error means that yauzl found no central directory.
-    if ((error as NodeJS.ErrnoException).errno !== undefined) throw asDataError(path, error);
-    throw new ArchiveCorruptError(path, (error as Error).message, { cause: error });
+    await file[Symbol.asyncDispose]();
+    throw asArchiveError(path, error);
   }
+}
+
+/** A failed read is a DataError already. Any other error is yauzl's, which has found no valid central directory. */
+function asArchiveError(path: string, cause: unknown): DataError {
+  return cause instanceof DataError ? cause : new ArchiveCorruptError(path, (cause as Error).message, { cause });
 }
 
 /** Limits a name's length and depth, because the index stores the path of each of its parent folders. */

@@ -9,6 +9,7 @@ import {
   pluginFailure,
 } from '@circlet/plugins';
 import type { Item } from '../contract.ts';
+import { readOr } from '../core/disk-faults.ts';
 import { fingerprintOf, imageDataset, type ImageDataset, type ImageLocation } from '../core/image-dataset.ts';
 import type { StoredImage } from '../formats/prepared/record.ts';
 import type { DatasetDefinition, DatasetItem, RawImage } from './define.ts';
@@ -62,7 +63,8 @@ export async function openPluginDataset(
 }
 
 /**
- * Reads an image with a plugin's `read`. An error that `read` throws passes through, so the image counts as corrupt.
+ * Reads an image with a plugin's `read`. An error that `read` throws passes through. A system error such as EIO is then
+ * retried, and any other makes the image count as corrupt.
  * @throws PluginError if `read` returns something that is not an image
  */
 export async function readPluginImage(location: Extract<ImageLocation, { kind: 'plugin' }>): Promise<StoredImage> {
@@ -143,10 +145,6 @@ function indexNames(values: readonly (string | number)[]): Map<string, number> {
 }
 
 function fileSize(path: string): number | null {
-  try {
-    const stats = statSync(path);
-    return stats.isFile() ? stats.size : null;
-  } catch {
-    return null;
-  }
+  const stats = readOr(() => statSync(path), null);
+  return stats?.isFile() === true ? stats.size : null;
 }

@@ -1,11 +1,13 @@
 import { type ChildProcess, fork } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { closeSync, existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { createInterface } from 'node:readline';
 import { NOTE_PREFIX } from '@circlet/common';
-import { crashOutput } from '@circlet/common/internal';
+import { crashOutput, openNameless } from '@circlet/common/internal';
 import { NODE_ENVIRONMENT } from '@circlet/common/system';
+import type { DiskFault } from '../core/disk-faults.ts';
 import { DecoderStartError } from '../errors.ts';
+import { type BlockingRead, blockingReadOf } from './blocking-read.ts';
 import { type FailedJob, type DecoderSettings, type FromDecoder, type ToDecoder } from './messages.ts';
 import { maybeSharedMemory, type SharedMemory } from './shared-memory.ts';
 
@@ -15,6 +17,8 @@ export interface DecoderProcess {
   send(message: ToDecoder): void;
   /** Sets whether the child keeps the parent's event loop alive. Enable it only while a reply is awaited. */
   keepAlive(enabled: boolean): void;
+  /** Returns the synchronous read that the process is in, or null. */
+  blockingRead(): BlockingRead | null;
   kill(): void;
   readonly exited: Promise<void>;
 }
@@ -22,6 +26,8 @@ export interface DecoderProcess {
 export interface DecoderEvents {
   ready(): void;
   progress(): void;
+  /** Receives the fault for which the process retries a read, and null when it has succeeded. */
+  disk(fault: DiskFault | null): void;
   /** Receives a finished task, which is a group of images. `pixels` has the shape [images, height, width, channels]. */
   decoded(task: number, pixels: Uint8Array, broken: readonly FailedJob[]): void;
   /** `exitReason` completes a message, such as `exited with code 1` or `was killed by SIGKILL`. */
@@ -43,9 +49,10 @@ export function startDecoder(
   const program = fileURLToPath(entry);
   if (!existsSync(program)) throw new DecoderStartError(`"${program}" does not exist`);
   const memory = maybeSharedMemory();
+  let readsFile = openNameless();
   const child = fork(program, [], {
     serialization: 'advanced', // This sends typed arrays in binary, at 800 MB/s, instead of as JSON.
-    stdio: ['ignore', 'ignore', 'pipe', 'ipc', memory?.descriptor ?? 'ignore'],
+    stdio: ['ignore', 'ignore', 'pipe', 'ipc', memory?.descriptor ?? 'ignore', readsFile ?? 'ignore'],
     execArgv: [],
     // Node parses all extra certificates when it starts, and a decoder opens no connection.
     env: {
@@ -61,6 +68,7 @@ export function startDecoder(
     const message = received as FromDecoder;
     if (message.kind === 'ready') return events.ready();
     if (message.kind === 'progress') return events.progress();
+    if (message.kind === 'disk') return events.disk(message.fault);
     if (message.kind === 'note') return printOnce(message.text);
     const { task, pixels, broken } = message;
     // The message holds either the pixels, or their position in the shared memory.
@@ -69,6 +77,8 @@ export function startDecoder(
   const exited = waitForExit(child).then((exitReason) => {
     child.removeAllListeners('message'); // A late message must not read the shared memory after it is closed.
     memory?.[Symbol.dispose]();
+    if (readsFile !== null) closeSync(readsFile);
+    readsFile = null;
     const lastLine = output.fatalLine ?? output.lastLines.findLast((line) => line.trim() !== '');
     events.exit(lastLine === undefined ? exitReason : `${exitReason} saying "${lastLine}"`);
   });
@@ -76,11 +86,12 @@ export function startDecoder(
     // A process that has just died cannot be written to; its exit is reported anyway.
     if (child.connected) child.send(message, () => {});
   };
-  send({ kind: 'configure', settings, hasMemory: memory !== null });
+  send({ kind: 'configure', settings, hasMemory: memory !== null, notesReads: readsFile !== null });
   return {
     pid: child.pid ?? -1,
     send,
     keepAlive: (enabled) => keepAlive(child, enabled),
+    blockingRead: () => (readsFile === null ? null : blockingReadOf(readsFile)),
     kill: () => void child.kill('SIGKILL'),
     exited,
   };

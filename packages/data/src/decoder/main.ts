@@ -1,12 +1,14 @@
 import { writeSync } from 'node:fs';
 import { messageOf, onStopSignals, resetSignals } from '@circlet/common';
 import { isPluginError, mustMatchPlugins, usePlugins } from '@circlet/plugins';
+import { watchDisk } from '../core/retry-read.ts';
 import { applyTransforms } from '../custom/plugin-transforms.ts';
 import { HeicDecoderMissingError } from '../errors.ts';
 import { imageCache } from '../image/image-cache.ts';
 import { imageReader, type ImageReader } from '../image/read-image.ts';
 import { setSharpLoader } from '../image/sharp.ts';
 import { augmentImage, trainingCrop } from '../transforms/augment.ts';
+import { notingBlockingReads } from './blocking-read.ts';
 import type { FailedJob, DecodeJob, DecoderSettings, FromDecoder, ToDecoder } from './messages.ts';
 import { CHILD_DESCRIPTOR, pixelSender } from './shared-memory.ts';
 
@@ -34,6 +36,7 @@ function main(): void {
   process.on('disconnect', () => process.exit(0));
   // Ctrl-C reaches the whole process group; the parent still wants the batches of its last step.
   onStopSignals(() => undefined);
+  watchDisk({ onWait: (fault) => reply({ kind: 'disk', fault }), warn: () => undefined, waitsForever: true });
 
   let settings: DecoderSettings | null = null;
   let reader: ImageReader | null = null;
@@ -43,7 +46,14 @@ function main(): void {
   process.on('message', (message: ToDecoder) => {
     if (message.kind === 'configure') {
       settings = message.settings;
-      reader = imageReader({ ...settings.resize, onRangeNote }, settings.cachesImages ? imageCache() : undefined);
+      const disk = {
+        probes: () => message.settings.probes ?? [],
+        runBlocking: notingBlockingReads(message.notesReads),
+      };
+      reader = imageReader(
+        { ...settings.resize, ...disk, onRangeNote },
+        settings.cachesImages ? imageCache() : undefined,
+      );
       // With `hasMemory`, this process has inherited a shared-memory file as the file descriptor CHILD_DESCRIPTOR.
       packPixels = pixelSender(imageBytesOf(settings), message.hasMemory ? CHILD_DESCRIPTOR : null);
       return;

@@ -1,4 +1,5 @@
 import type { ImageShape } from '../contract.ts';
+import type { DiskFault } from '../core/disk-faults.ts';
 import type { ImageLocation } from '../core/image-dataset.ts';
 import type { TransformEntry } from '../custom/plugin-transforms.ts';
 import type { ResizeOptions } from '../image/resize.ts';
@@ -18,6 +19,8 @@ export interface DecoderSettings {
   readonly threads: number;
   /** Whether decoded images are cached for the next epoch. */
   readonly cachesImages: boolean;
+  /** These image files show whether a missing file means that its disk is gone. */
+  readonly probes?: readonly string[];
 }
 
 /** A job is one image to decode. A task is the group of jobs in one message from the loader to a decoder process. */
@@ -33,6 +36,8 @@ export type ToDecoder =
       readonly settings: DecoderSettings;
       /** Whether the process has inherited shared memory for its results (shared-memory.ts). */
       readonly hasMemory: boolean;
+      /** Whether it has inherited a file in which to note its reads (blocking-read.ts). */
+      readonly notesReads: boolean;
     }
   | { readonly kind: 'decode'; readonly task: number; readonly jobs: readonly DecodeJob[] };
 
@@ -40,6 +45,8 @@ export type FromDecoder =
   | { readonly kind: 'ready' }
   /** A slow task is still making progress. */
   | { readonly kind: 'progress' }
+  /** The process has begun to wait for a disk, or with null, has ended that. The parent decides how long it may. */
+  | { readonly kind: 'disk'; readonly fault: DiskFault | null }
   | { readonly kind: 'note'; readonly text: string }
   | {
       readonly kind: 'decoded';

@@ -1,8 +1,16 @@
 import { PluginFailedError } from '@circlet/plugins';
 import { type Item } from '../contract.ts';
-import { DecoderCrashedError, DecoderStartError, HeicDecoderMissingError, LoaderClosedError } from '../errors.ts';
+import { retrySeconds } from '../core/retry-read.ts';
+import {
+  DecoderCrashedError,
+  DecoderStartError,
+  DiskFaultError,
+  HeicDecoderMissingError,
+  LoaderClosedError,
+} from '../errors.ts';
 import { type DecoderEvents, type DecoderProcess, startDecoder } from './decoder-process.ts';
 import { type FailedJob, type DecodeJob, type DecoderSettings, IMAGES_PER_TASK, TASKS_IN_FLIGHT } from './messages.ts';
+import { Watchdog } from './watchdog.ts';
 
 /** A job is an image to decode. `slot` is its index in the batch. */
 export interface PoolJob extends DecodeJob {
@@ -19,7 +27,7 @@ interface CorruptImage {
 /**
  * A pool runs decoder processes, like `DataLoader` workers, and restarts those that crash or hang. It cuts a batch into
  * tasks of up to 32 images, each of which is one message to one process. The results do not depend on the number of
- * processes.
+ * processes. A process that waits for a disk is left to wait, and if that lasts too long, the pool fails for good.
  */
 export interface DecoderPool extends AsyncDisposable {
   /** Decodes each job into its slot of `pixels`, and returns the corrupt images. */
@@ -57,7 +65,7 @@ interface Decoder {
   process: DecoderProcess;
   isReady: boolean;
   readonly inFlight: Map<number, Task>;
-  watchdog: NodeJS.Timeout | undefined;
+  readonly watchdog: Watchdog;
   timedOut: boolean;
 }
 
@@ -77,6 +85,7 @@ class Pool implements DecoderPool {
   #failure: Error | null = null;
 
   constructor(options: PoolOptions) {
+    retrySeconds(); // This rejects a faulty setting before a timer needs it.
     this.#options = options;
     this.#imageBytes = options.shape.height * options.shape.width * options.shape.channels;
     for (let i = 0; i < options.processes; i++) this.#decoders.push(this.#startDecoder());
@@ -100,6 +109,9 @@ class Pool implements DecoderPool {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#fail(new LoaderClosedError());
+    for (const decoder of this.#decoders) decoder.watchdog[Symbol.dispose]();
+    // A process that waits for a dead disk may outlast SIGKILL.
+    if (this.#failure instanceof DiskFaultError) return;
     for (const decoder of this.#decoders) decoder.process.keepAlive(true); // The event loop must stay alive until they have exited.
     await Promise.all(this.#decoders.map((decoder) => decoder.process.exited));
   }
@@ -112,11 +124,23 @@ class Pool implements DecoderPool {
     const events: DecoderEvents = {
       ready: () => this.#onReady(decoder),
       progress: () => this.#resetWatchdog(decoder),
+      disk: (fault) => {
+        if (this.#failure === null) watchdog.onRetry(fault);
+      },
       decoded: (task, pixels, broken) => this.#onDecoded(decoder, task, pixels, broken),
       exit: (exitReason) => this.#onExit(decoder, exitReason),
     };
     const process = startDecoder(this.#options, events, this.#options.entry);
-    const decoder: Decoder = { process, isReady: false, inFlight: new Map(), watchdog: undefined, timedOut: false };
+    const watchdog = new Watchdog({
+      decodeTimeoutMs: this.#options.decodeTimeoutMs,
+      blockingRead: () => process.blockingRead(),
+      onHang() {
+        decoder.timedOut = true;
+        process.kill(); // The exit handler retries its tasks.
+      },
+      onDiskFault: (error) => this.#fail(error),
+    });
+    const decoder: Decoder = { process, isReady: false, inFlight: new Map(), watchdog, timedOut: false };
     return decoder;
   }
 
@@ -167,8 +191,8 @@ class Pool implements DecoderPool {
   }
 
   #onExit(decoder: Decoder, exitReason: string): void {
-    clearTimeout(decoder.watchdog);
     if (this.#failure !== null) return;
+    decoder.watchdog[Symbol.dispose]();
     if (!decoder.isReady && ++this.#failedStarts >= MAX_FAILED_STARTS) {
       return this.#fail(new DecoderStartError(`it ${exitReason}`));
     }
@@ -193,12 +217,7 @@ class Pool implements DecoderPool {
 
   /** Restarts the watchdog. While tasks are in flight, each answer is due within `decodeTimeoutMs` of the previous one. */
   #resetWatchdog(decoder: Decoder): void {
-    clearTimeout(decoder.watchdog);
-    if (decoder.inFlight.size === 0) return;
-    decoder.watchdog = setTimeout(() => {
-      decoder.timedOut = true;
-      decoder.process.kill(); // The exit handler retries its tasks.
-    }, this.#options.decodeTimeoutMs);
+    if (this.#failure === null) decoder.watchdog.reset(/* isBusy */ decoder.inFlight.size > 0);
   }
 
   #dropQueuedTasks(batch: Batch): void {
@@ -212,8 +231,9 @@ class Pool implements DecoderPool {
     const waiting = [...this.#queue.splice(0), ...this.#decoders.flatMap((decoder) => [...decoder.inFlight.values()])];
     for (const { batch } of waiting) batch.reject(error);
     for (const decoder of this.#decoders) {
-      clearTimeout(decoder.watchdog);
+      decoder.watchdog.stop();
       decoder.process.kill();
+      if (error instanceof DiskFaultError) decoder.process.keepAlive(false);
     }
   }
 }

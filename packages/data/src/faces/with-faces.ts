@@ -3,11 +3,13 @@ import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/prom
 import { formatCount, listSome } from '@circlet/common';
 import type { Pixels } from '@circlet/pixels';
 import type { Item } from '../contract.ts';
+import { throwIfStorageFault } from '../core/disk-faults.ts';
 import type { ImageDataset, ImageLocation } from '../core/image-dataset.ts';
-import { DataStorageError, HeicDecoderMissingError, NoFaceError } from '../errors.ts';
+import { HeicDecoderMissingError, NoFaceError } from '../errors.ts';
 import { defaultCacheDir } from '../core/cache-dir.ts';
 import { imageDigest } from '../image/digest.ts';
 import { type ImageReader, imageReader, photoOf } from '../image/read-image.ts';
+import { probesOf } from '../image/read-stored.ts';
 import type { RangeOptions } from '../image/value-range.ts';
 import { type Detection, type FaceCache, faceCache } from './face-cache.ts';
 import { type Detector, findFaces } from './find-faces.ts';
@@ -60,7 +62,7 @@ interface FaceTable {
  */
 export async function withFaces(dataset: ImageDataset, options: FaceOptions): Promise<FaceDataset> {
   const { detector, cacheDir = defaultCacheDir() } = options;
-  using reader = imageReader({});
+  using reader = imageReader({ probes: probesOf(dataset) });
   if (await isAlignedPack(dataset.locate(0), reader)) {
     const locate = (item: number): ImageLocation => ({ ...dataset.locate(item), face: 'aligned' });
     return { dataset: { ...dataset, locate }, doubtful: [], warnings: [] };
@@ -200,7 +202,8 @@ async function isAlignedPack(first: ImageLocation, reader: ImageReader): Promise
 
 function unlessCorrupt<Result>(read: () => Promise<Result>): Promise<Result | undefined> {
   return read().catch((error: unknown) => {
-    if (error instanceof DataStorageError || error instanceof HeicDecoderMissingError) throw error;
+    throwIfStorageFault(error);
+    if (error instanceof HeicDecoderMissingError) throw error;
     return undefined;
   });
 }

@@ -3,6 +3,7 @@ import { basename, resolve } from 'node:path';
 import { buildIndex, type FoundFile, INDEX_OPTIONS, type IndexOptions, type Listing } from '../core/build-index.ts';
 import type { LinkOptions } from '../core/data-folder.ts';
 import type { ImageDataset } from '../core/image-dataset.ts';
+import { retryScan } from '../core/retry-read.ts';
 import { SkipLog } from '../core/skipped-files.ts';
 import { walkFolder } from '../core/walk-folder.ts';
 import { DataError, DataMissingError, DataUnreadableError } from '../errors.ts';
@@ -21,7 +22,7 @@ const FOLDER_OPTIONS: Known<IndexOptions & LinkOptions> = { ...INDEX_OPTIONS, ou
  */
 export async function openFolder(path: string, options: IndexOptions & LinkOptions = {}): Promise<ImageDataset> {
   warnOfUnknown('openFolder', options, FOLDER_OPTIONS);
-  return buildIndex(await listFolder(path, options), options);
+  return buildIndex(await retryScan(path, () => listFolder(path, options)), options);
 }
 
 /** @throws DataMissingError, DataUnreadableError, OutsideLinkError */

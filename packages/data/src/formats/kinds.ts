@@ -1,5 +1,6 @@
-import { type Dirent, existsSync, readdirSync } from 'node:fs';
+import { type Dirent, readdirSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
+import { pathExists } from '../core/disk-faults.ts';
 import { isImageName, isSystemFile } from '../core/file-names.ts';
 import { READER_VERSION, type ReaderVersion } from '../core/reader-version.ts';
 import { DataKindError, FormatUnsupportedError } from '../errors.ts';
@@ -94,11 +95,11 @@ export function kindOfFile(path: string): DatasetKind | null {
 export function kindOfFolder(path: string, version: ReaderVersion = READER_VERSION): DatasetKind {
   // CUHK03 has one image folder for hand-labeled person boxes and one for detected ones.
   const boxes = /^images_(labeled|detected)$/.exec(basename(resolve(path)))?.[1];
-  if (boxes !== undefined && existsSync(join(path, `../cuhk03_new_protocol_config_${boxes}.mat`))) return 'cuhk03';
-  const markedKind = kindByMarkers((name) => existsSync(join(path, name)));
+  if (boxes !== undefined && pathExists(join(path, `../cuhk03_new_protocol_config_${boxes}.mat`))) return 'cuhk03';
+  const markedKind = kindByMarkers((name) => pathExists(join(path, name)));
   if (markedKind !== null) return markedKind;
   for (const [kind, names] of MARKER_FILES) {
-    const present = names.filter((name) => existsSync(join(path, name)));
+    const present = names.filter((name) => pathExists(join(path, name)));
     const looksLikeKind = present.length >= 2 || present.some((name) => !AMBIGUOUS_MARKERS.includes(name));
     if (!looksLikeKind) continue;
     const missing = names.filter((name) => !present.includes(name)).join(' and ');
@@ -109,7 +110,7 @@ export function kindOfFolder(path: string, version: ReaderVersion = READER_VERSI
   const entries = entriesOf(path).filter(({ name }) => !isSystemFile(name, version));
   // A symbolic link counts as a folder unless it is named like a data file, because shards are often linked.
   const folders = entries.filter((entry) => !entry.isFile() && kindOfFile(entry.name) === null).map(({ name }) => name);
-  const datasets = datasetsAmong(folders, (name) => existsSync(join(path, name)));
+  const datasets = datasetsAmong(folders, (name) => pathExists(join(path, name)));
   if (datasets.length > 0) {
     const found = datasets.map(({ kind, folder }) => `${folder} (${kind})`);
     throw new DataKindError(path, `a folder above ${found.join(', ')}`);

@@ -1,10 +1,13 @@
 import { statSync } from 'node:fs';
 import { basename, isAbsolute, join } from 'node:path';
 import type { Item, Part } from '../contract.ts';
-import type { DataFolder } from '../core/data-folder.ts';
+import { column, Dictionary, TextSet } from '../core/columns.ts';
+import { type DataFolder, pathBelow } from '../core/data-folder.ts';
 import { describeParts } from '../core/describe.ts';
+import { diskFaultOf } from '../core/disk-faults.ts';
 import { FileFinder } from '../core/file-finder.ts';
 import { type DatasetList, fingerprintOf, imageDataset, type ImageDataset } from '../core/image-dataset.ts';
+import { ImagePacker, unpackImages } from '../core/packed-images.ts';
 import type { ReaderVersion } from '../core/reader-version.ts';
 import { SkipLog } from '../core/skipped-files.ts';
 import { DataError, FormatError, type FormatFault, NoImagesError } from '../errors.ts';
@@ -38,7 +41,7 @@ export interface ListedImages {
   /** The caller has left out this many images, such as junk images, besides those in `skipLog`. */
   readonly numIgnored?: number;
   readonly skipLog?: SkipLog;
-  /** This is true if the caller has already checked the paths, which may then lie outside the folder. */
+  /** This is true if the caller has already checked the ids and the paths, which may then lie outside the folder. */
   readonly isLocated?: boolean;
   /** These are the metadata files that the benchmark's evaluation needs. */
   readonly lists?: readonly DatasetList[];
@@ -52,59 +55,103 @@ export interface ListedImages {
  *
  * @throws NoImagesError, FormatError, OutsideLinkError
  */
-export function listedDataset(listed: ListedImages): ImageDataset {
-  const { path, folder, name = basename(folder.path), images, caveats = [], numIgnored = 0, lists = [] } = listed;
-  const { skipLog = new SkipLog(), isLocated = false, readerVersion = 1 } = listed;
-  const compare = readerVersion >= 5 ? compareNumbersFirst : compareNatural;
-  if (images.length === 0) throw new NoImagesError(path, 'nothing is listed');
-  const classes = [...new Set(images.map(({ className }) => className))].sort(compare);
-  const classIndexOf = new Map(classes.map((className, index) => [className, index]));
-  const cameras = [...new Set(images.flatMap(({ source }) => source ?? []))].sort(compare);
-  const cameraIndexOf = new Map(cameras.map((camera, index) => [camera, index]));
-  const sizes = new Float64Array(images.length);
-  const seen = new Set<string>();
-  const finder = new FileFinder(folder.path);
-  // This holds the name on disk of each file that the list spells differently, such as in another letter case.
-  const respelled = new Map<number, string>();
-  const items = images.map((image, index): Item => {
-    const { id, className, source, part, file = id } = image;
-    if (seen.has(id)) throw new FormatError(path, `a list of images in ${folder.path}`, `it names ${id} twice`);
-    seen.add(id);
+export function listedDataset({ images, ...listed }: ListedImages): ImageDataset {
+  const list = new ImageList(listed);
+  for (const image of images) list.add(image, list.find(image));
+  return list.finish();
+}
+
+/** A listed image's file. */
+interface FoundImage {
+  readonly path: string;
+  readonly bytes: number;
+}
+
+/** Does the work of {@link listedDataset} one image at a time, for lists of millions. */
+export class ImageList {
+  readonly #listed: Omit<ListedImages, 'images'>;
+  readonly #finder: FileFinder;
+  readonly #ids = new TextSet();
+  readonly #packer = new ImagePacker();
+  readonly #sizes = column(Float64Array);
+  readonly #classes = new Dictionary();
+  readonly #cameras = new Dictionary();
+
+  constructor(listed: Omit<ListedImages, 'images'>) {
+    this.#listed = listed;
+    this.#finder = new FileFinder(listed.folder.path);
+  }
+
+  /** Finds an image's file, which the list may spell differently, such as in another letter case. It changes nothing. */
+  find({ id, file = id }: Pick<ListedImage, 'id' | 'file'>): FoundImage {
+    const { path, folder, isLocated = false } = this.#listed;
     if (!isLocated && !isInside(file)) throw listError(path, folder, file, 'outside-folder');
-    let size = maybeSizeOf(folder, file);
-    if (size === null) {
-      const found = finder.find(file.replaceAll('\\', '/').replace(/^\.\//, ''));
-      size = found === null ? null : maybeSizeOf(folder, found);
-      if (found === null || size === null) throw listError(path, folder, file, 'missing-file');
-      respelled.set(index, found);
+    let name: string | null = file;
+    let bytes = maybeSizeOf(folder, file);
+    if (bytes === null) {
+      name = this.#finder.find(file.replaceAll('\\', '/').replace(/^\.\//, ''));
+      bytes = name === null ? null : maybeSizeOf(folder, name);
     }
-    sizes[index] = size;
-    return {
+    if (name === null || bytes === null) throw listError(path, folder, file, 'missing-file');
+    return { path: isAbsolute(file) ? file : pathBelow(folder.path, name), bytes };
+  }
+
+  add({ id, className, source, part, landmarks, box }: ListedImage, found: FoundImage): void {
+    const { path, folder, isLocated = false } = this.#listed;
+    if (!isLocated) {
+      if (this.#ids.has(id)) throw new FormatError(path, `a list of images in ${folder.path}`, `it names ${id} twice`);
+      this.#ids.add(id);
+    }
+    // The classes and cameras get their final numbers when all are known.
+    const item: Item = {
       id,
-      classIndex: classIndexOf.get(className) as number,
-      ...(source === undefined ? {} : { sourceIndex: cameraIndexOf.get(source) as number }),
-      ...(part === undefined ? {} : { part }),
+      classIndex: this.#classes.add(className),
+      ...(source !== undefined && { sourceIndex: this.#cameras.add(source) }),
+      ...(part !== undefined && { part }),
     };
-  });
-  const { ignored, skipped, lines } = skipLog;
-  return imageDataset({
-    name,
-    classes,
-    items,
-    sources: cameras,
-    notes: [`${name}: ${classes.length} classes, ${items.length} images${describeParts(items)}`],
-    caveats: [...caveats, ...lines],
-    fingerprint: fingerprintOf(classes, items, (index) => sizes[index] as number),
-    // The summary counts hidden files, and the images that the caller left out, as `notAnImage`.
-    ignored: { ...ignored, hidden: 0, notAnImage: ignored.hidden + ignored.notAnImage + numIgnored },
-    skipped,
-    lists,
-    locate(index) {
-      const { id, file = id, landmarks, box } = images[index] as ListedImage;
-      const stored = isAbsolute(file) ? file : join(folder.path, respelled.get(index) ?? file);
-      return { kind: 'file', path: stored, ...(landmarks && { landmarks }), ...(box && { box }) };
-    },
-  });
+    this.#packer.push(item, { kind: 'file', path: found.path, ...(landmarks && { landmarks }), ...(box && { box }) });
+    this.#sizes.push(found.bytes);
+  }
+
+  finish(): ImageDataset {
+    const { path, folder, name = basename(folder.path), caveats = [], numIgnored = 0, lists = [] } = this.#listed;
+    const { skipLog = new SkipLog(), readerVersion = 1 } = this.#listed;
+    const packed = this.#packer.packed();
+    if (packed.classIndex.length === 0) throw new NoImagesError(path, 'nothing is listed');
+    const compare = readerVersion >= 5 ? compareNumbersFirst : compareNatural;
+    const classes = sortColumn(this.#classes, compare, packed.classIndex, /* firstCode */ 0);
+    const cameras = sortColumn(this.#cameras, compare, packed.source, /* firstCode */ 1);
+    const { items, locate } = unpackImages(packed);
+    const { ignored, skipped, lines } = skipLog;
+    return imageDataset({
+      name,
+      classes,
+      items,
+      sources: cameras,
+      notes: [`${name}: ${classes.length} classes, ${items.length} images${describeParts(items)}`],
+      caveats: [...caveats, ...lines],
+      fingerprint: fingerprintOf(classes, items, (index) => this.#sizes.at(index)),
+      // The summary counts hidden files, and the images that the caller left out, as `notAnImage`.
+      ignored: { ...ignored, hidden: 0, notAnImage: ignored.hidden + ignored.notAnImage + numIgnored },
+      skipped,
+      lists,
+      locate,
+    });
+  }
+}
+
+/** Returns a dictionary's texts in order, and renumbers its `codes` in place. A code below `firstCode` means no text. */
+function sortColumn(
+  { texts }: Dictionary,
+  compare: (a: string, b: string) => number,
+  codes: Int32Array,
+  firstCode: number,
+): string[] {
+  const sorted = texts.toSorted(compare);
+  const placeOf = new Map(sorted.map((text, place) => [text, place]));
+  const newCodes = texts.map((text) => firstCode + (placeOf.get(text) as number));
+  codes.forEach((code, index) => (codes[index] = code < firstCode ? code : (newCodes[code - firstCode] as number)));
+  return sorted;
 }
 
 function isInside(file: string): boolean {
@@ -118,7 +165,7 @@ function maybeSizeOf(folder: DataFolder, file: string): number | null {
     return stats.isFile() ? stats.size : null;
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    if (error instanceof DataError || code === 'EACCES' || code === 'EIO') {
+    if (error instanceof DataError || code === 'EACCES' || diskFaultOf(error) !== null) {
       throw asDataError(join(folder.path, file), error);
     }
     return null;

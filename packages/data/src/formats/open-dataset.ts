@@ -1,15 +1,18 @@
+import { statSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { decodeText, isFile, readable } from '@circlet/common';
+import { decodeText, readable } from '@circlet/common';
 import { findDefinition, type OptionValues } from '@circlet/plugins';
 import { isS3Url } from '@circlet/storage';
 import { buildIndex, INDEX_OPTIONS, type IndexOptions } from '../core/build-index.ts';
 import { classLevelOf } from '../core/class-level.ts';
 import type { LinkOptions } from '../core/data-folder.ts';
+import { readOr } from '../core/disk-faults.ts';
 import { isImageName } from '../core/file-names.ts';
 import type { Decoding, ImageDataset } from '../core/image-dataset.ts';
 import { LAYOUTS } from '../core/layout.ts';
 import { READER_VERSION, type ReaderVersion } from '../core/reader-version.ts';
+import { retryScan } from '../core/retry-read.ts';
 import { withoutUnknownClasses } from '../core/unknown-labels.ts';
 import { openWindow } from '../core/window.ts';
 import { openZip } from '../core/zip.ts';
@@ -96,14 +99,14 @@ const BUILT_IN = Object.entries(READERS).map(([name, open]) =>
  * Opens a file or folder in any format of docs/train/data.md, or the built-in dataset `emoji` (a folder is `./emoji`).
  *
  * @param options - `kind` names the format, which is detected by default. The other options say how labels are read.
- * @throws DataMissingError, DataKindError, FormatError, or an error of the format's reader
+ * @throws DataMissingError, DataKindError, FormatError, DiskFaultError, or an error of the format's reader
  * @example
  * await using dataset = await openDataset('photos');
  * console.log(dataset.classes);
  */
 export async function openDataset(source: string, options: OpenDatasetOptions = {}): Promise<ImageDataset> {
   warnOfUnknown('openDataset', options, DATASET_OPTIONS);
-  const dataset = await openByKind(source, options);
+  const dataset = await retryScan(source, () => openByKind(source, options));
   return { ...dataset, caveats: [...dataset.caveats, ...unusedOptionWarnings(dataset, options)] };
 }
 
@@ -204,6 +207,10 @@ async function openAnyFolder(source: string, options: OpenDatasetOptions): Promi
   const isTableRequired = hasColumnNames(options) || imageRoot !== undefined;
   if (allowLooseImages && !isTableRequired) return await openLooseImages(listing, withLayout);
   return await openFolderOrTables(listing, withLayout, isTableRequired);
+}
+
+function isFile(path: string): boolean {
+  return readOr(() => statSync(path).isFile(), false);
 }
 
 function hasColumnNames({ columns = {} }: OpenDatasetOptions): boolean {

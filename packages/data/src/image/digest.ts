@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
+import { throwIfStorageFault } from '../core/disk-faults.ts';
 import type { Images } from '../core/image-dataset.ts';
-import { DataStorageError } from '../errors.ts';
 import type { StoredImage } from '../formats/prepared/record.ts';
-import { imageReader } from './read-image.ts';
+import { probesOf, storedReader } from './read-stored.ts';
 
 /** This many images are read at once, so that the waits for a disk or a network overlap. */
 const CONCURRENT_READS = 16;
@@ -37,10 +37,10 @@ export interface DigestOptions {
 }
 
 /**
- * Returns the {@link imageDigest} of each image, or null for one that cannot be read. It reads every byte, since a name,
+ * Returns the {@link imageDigest} of each image, or null for a missing or damaged one. It reads every byte, since a name,
  * a size and a modification time all survive a replacement, but it decodes nothing.
  *
- * @throws DataStorageError
+ * @throws DiskFaultError, DataStorageError
  */
 export async function imageDigests(dataset: Images, options: DigestOptions = {}): Promise<(string | null)[]> {
   const digests: (string | null)[] = [];
@@ -60,7 +60,7 @@ export function combineDigests(digests: readonly (string | null)[]): string {
  * and labels are not included, since they are in the data set's `fingerprint`.
  *
  * @param onDigest Receives each image's digest, in order.
- * @throws DataStorageError
+ * @throws DiskFaultError, DataStorageError
  */
 export async function contentDigest(
   dataset: Images,
@@ -69,13 +69,13 @@ export async function contentDigest(
 ): Promise<string> {
   const numImages = items?.length ?? dataset.items.length;
   const hash = createHash('sha256');
-  using reader = imageReader({});
+  using reader = storedReader({ probes: probesOf(dataset) });
   const digestAt = async (position: number): Promise<string | null> => {
     const location = dataset.locate(items?.[position] ?? position);
     try {
       return imageDigest(await reader.stored(location), location);
     } catch (error) {
-      if (error instanceof DataStorageError) throw error;
+      throwIfStorageFault(error);
       return null;
     }
   };
@@ -86,7 +86,7 @@ export async function contentDigest(
     hash.update(`${digests.join('\n')}\n`); // `join` writes null as '', as `combineDigests` does.
     for (const digest of digests) onDigest?.(digest);
     if (performance.now() - lastYieldMs < 100) continue;
-    // Reads from the page cache are synchronous, and would starve signals and heartbeats.
+    // Images that are in memory never wait, and would starve signals and heartbeats.
     await new Promise(setImmediate);
     signal?.throwIfAborted();
     onProgress?.(begin + length);

@@ -1,7 +1,9 @@
+import { throwIfStorageFault } from '../core/disk-faults.ts';
 import type { ImageDataset } from '../core/image-dataset.ts';
-import { pickEvenly } from '../core/pick-evenly.ts';
+import { evenIndices } from '../core/pick-evenly.ts';
 import { maybeReadDeepImage } from './deep-image.ts';
 import { imageReader } from './read-image.ts';
+import { probesOf } from './read-stored.ts';
 import { extentOf, hasContrast, usualRange, type ValueRange } from './value-range.ts';
 
 const NUM_SAMPLES = 64;
@@ -22,13 +24,14 @@ export interface SampledRange {
  */
 export async function sampleValueRange(dataset: ImageDataset): Promise<SampledRange | null> {
   const samples = [];
-  using reader = imageReader({});
-  for (const index of pickEvenly([...dataset.items.keys()], NUM_SAMPLES)) {
+  using reader = imageReader({ probes: probesOf(dataset) });
+  for (const index of evenIndices(dataset.items.length, NUM_SAMPLES)) {
     try {
       const stored = await reader.stored(dataset.locate(index));
       const image = stored.kind === 'encoded' ? await maybeReadDeepImage(stored.bytes, 'viewer') : null;
       if (image !== null) samples.push({ type: image.type, isFloat: image.isFloat, extent: extentOf(image) });
-    } catch {
+    } catch (error) {
+      throwIfStorageFault(error);
       // Training reports an unreadable image when it reads it.
     }
   }

@@ -2,10 +2,12 @@ import { activePlugins } from '@circlet/plugins';
 import type { ImageBatch, ImageShape, Item, Loader, LoadRequest } from '../contract.ts';
 import { type ClassIndex, indexByClass, itemsOfClass } from '../core/class-index.ts';
 import type { ImageDataset } from '../core/image-dataset.ts';
+import { retrySeconds } from '../core/retry-read.ts';
 import type { TransformEntry } from '../custom/plugin-transforms.ts';
 import { decoderPool, type PoolJob } from '../decoder/pool.ts';
 import { LoaderClosedError, NO_FACE, TooManyBrokenImagesError } from '../errors.ts';
 import { RESIZE_OPTIONS, type ResizeOptions } from '../image/resize.ts';
+import { probesOf } from '../image/read-stored.ts';
 import { fitsInCache } from '../image/image-cache.ts';
 import { type Known, SHAPE_KEYS, warnOfUnknown } from '../known-options.ts';
 import { checkOptions } from '../options.ts';
@@ -36,7 +38,10 @@ export interface LoaderOptions {
   readonly prefetch?: number;
   /** The loader fails after skipping more than this many corrupt images. Default: 100. */
   readonly maxBroken?: number;
-  /** A decoder process that does not answer for this long is killed, and its images are retried. Default: 60,000. */
+  /**
+   * A decoder process that does not answer for this long is killed, and its images are retried. A wait for the disk does
+   * not count. Default: 60,000, or half of `CIRCLET_DISK_RETRY_SECONDS` if that is more.
+   */
   readonly decodeTimeoutMs?: number;
   /** Whether a data set of at most 128 MiB of resized pixels is kept in memory after its first epoch. Default: true. */
   readonly cache?: boolean;
@@ -73,7 +78,10 @@ export interface ImageLoader extends Loader {
  * images were loaded, so an evaluation must drop the rows that were replaced. The same holds for a photo without a face
  * (see `withFaces`), which does not count towards `maxBroken`.
  *
- * `load` rejects with DataStorageError, TooManyBrokenImagesError, DecoderCrashedError, DecoderStartError or LoaderClosedError.
+ * A disk that fails or stalls replaces no image. The loader waits for it, and after `CIRCLET_DISK_RETRY_SECONDS` (120) all
+ * further loads reject with DiskFaultError.
+ *
+ * `load` also rejects with DataStorageError, TooManyBrokenImagesError, DecoderCrashedError, DecoderStartError or LoaderClosedError.
  *
  * @throws DataOptionsError, DecoderStartError
  * @example
@@ -88,12 +96,12 @@ export function imageLoader(
 ): ImageLoader {
   warnOfUnknown('imageLoader', options, LOADER_OPTIONS);
   const { shape, seed, resize = {}, augment = {}, processes = 1, threads = 4, prefetch = 4, maxBroken = 100 } = options;
-  const { decodeTimeoutMs = 60_000 } = options;
+  const { decodeTimeoutMs = Math.max(60_000, 500 * retrySeconds()) } = options;
   validateOptions(options);
   const { decoderEntry: entry } = dependencies;
   const cachesImages = options.cache !== false && fitsInCache(dataset, shape);
   const { files, hash } = activePlugins();
-  const custom = { transforms: options.transforms ?? [], plugins: { files, hash } };
+  const custom = { transforms: options.transforms ?? [], plugins: { files, hash }, probes: probesOf(dataset)() };
   const poolOptions = { shape, seed, resize, augment, ...custom, processes, threads, cachesImages, decodeTimeoutMs };
   const pool = decoderPool(entry === undefined ? poolOptions : { ...poolOptions, entry });
   const imageBytes = shape.height * shape.width * shape.channels;

@@ -7,7 +7,7 @@ import { indexByClass, itemsOfClass } from '../core/class-index.ts';
 import { wrapperDepth } from '../core/class-level.ts';
 import { looseClassKey } from '../core/describe.ts';
 import type { ImageDataset, Images } from '../core/image-dataset.ts';
-import { pickEvenly } from '../core/pick-evenly.ts';
+import { evenIndices, pickEvenly } from '../core/pick-evenly.ts';
 import { type DatasetSplit, sharedClasses } from '../core/split.ts';
 import { partOfName } from '../core/split-names.ts';
 import { TooManyBrokenImagesError } from '../errors.ts';
@@ -16,7 +16,7 @@ import { type DigestOptions, imageDigests } from '../image/digest.ts';
 export interface RecordedClass {
   /** This is the hash of the class's name. */
   readonly name: string;
-  /** These are the concatenated digests of some or all of its images. */
+  /** These are the concatenated digests of some or all of its images, or of none in a very large data set. */
   readonly images: string;
   /** This is the perceptual fingerprint of the first of them in base64, by which a resized copy is recognized. */
   readonly thumbnail?: string | undefined;
@@ -39,29 +39,30 @@ export interface TrainingRecord {
 
 /** Names and digests are cut to this many hex digits. */
 export const HASH_DIGITS = 12;
-/** The trained and the held-out classes each keep about this many digests in all, but at least one per class. */
+/** The trained and the held-out classes each keep about this many digests in all, or else one for each class. */
 const MAX_DIGESTS = 20_000;
+/** Of more classes than this, an even sample has a digest, because each costs a seek. The others have only their name. */
+const MAX_CLASSES_READ = 100_000;
 const MAX_THUMBNAILS = 500;
 
 export const UNKNOWN_TRAINING: TrainingRecord = { format: 1, runs: [], isComplete: false };
 
-/** Records a run's training and held-out (`unseen`) classes. @throws DataStorageError */
+/** Records a run's training and held-out (`unseen`) classes. @throws DiskFaultError, DataStorageError */
 export async function recordTraining(
   { train, unseen }: DatasetSplit,
-  options: DigestOptions = {},
+  options: DigestOptions & DecodingOptions = {},
 ): Promise<TrainingRecord> {
-  const trained = await recordClasses(train, new Set(), options);
-  const heldOut = unseen === null ? [] : await recordClasses(unseen, new Set(sharedClasses(train, unseen)), options);
-  const withThumbnail = [...pickEvenly(trained, MAX_THUMBNAILS), ...pickEvenly(heldOut, MAX_THUMBNAILS)];
+  const trainedSide = await recordClasses(train, new Set(), options);
+  const heldOutSide = unseen && (await recordClasses(unseen, new Set(sharedClasses(train, unseen)), options));
+  const withThumbnail = [trainedSide, heldOutSide].flatMap((side) => pickEvenly(side?.sampled ?? [], MAX_THUMBNAILS));
   const images = gatherImages(withThumbnail.length, (at) => (withThumbnail[at] as SampledClass).firstImage);
   const thumbnails = await thumbnailsOf(images, options);
-  withThumbnail.forEach((sampled, at) => {
-    sampled.thumbnail = thumbnails.toString('base64', at * FINGERPRINT_BYTES, (at + 1) * FINGERPRINT_BYTES);
+  withThumbnail.forEach(({ recorded }, at) => {
+    recorded.thumbnail = thumbnails.toString('base64', at * FINGERPRINT_BYTES, (at + 1) * FINGERPRINT_BYTES);
   });
-  const withoutFirstImage = ({ firstImage: _, ...recorded }: SampledClass): RecordedClass => recorded;
   const run = {
-    trained: trained.map(withoutFirstImage),
-    heldOut: heldOut.map(withoutFirstImage),
+    trained: trainedSide.all,
+    heldOut: heldOutSide?.all ?? [],
     hasAllImages: train.items.length <= MAX_DIGESTS,
   };
   return { format: 1, runs: [run], isComplete: true };
@@ -77,35 +78,43 @@ export async function thumbnailsOf(images: Images, options: DecodingOptions): Pr
   }
 }
 
-interface SampledClass extends RecordedClass {
+/** A class of which images were read. */
+interface SampledClass {
+  readonly recorded: RecordedClass & { thumbnail?: string };
   /** This is the data set and the index of the class's first readable image. */
   readonly firstImage: readonly [ImageDataset, number];
-  thumbnail?: string;
 }
 
 async function recordClasses(
   dataset: ImageDataset,
   skippedClasses: ReadonlySet<string>,
-  options: DigestOptions,
-): Promise<SampledClass[]> {
+  options: DigestOptions & DecodingOptions,
+): Promise<{ all: RecordedClass[]; sampled: SampledClass[] }> {
   const { classes, items } = dataset;
   const byClass = indexByClass(dataset);
   const perClass = items.length <= MAX_DIGESTS ? Infinity : Math.max(1, Math.floor(MAX_DIGESTS / classes.length));
-  const samples = classes.map((name, index) =>
-    skippedClasses.has(name) ? [] : pickEvenly(itemsOfClass(byClass, index), perClass),
-  );
-  const digests = await imageDigests(dataset, { ...options, items: samples.flat() });
-  const names = nameKeys(classes).map(hashOfName);
+  const isRecorded = (index: number): boolean => !skippedClasses.has(classes[index] as string);
+  const classesToRead = evenIndices(classes.length, MAX_CLASSES_READ).filter(isRecorded);
+  const samples = new Map(classesToRead.map((index) => [index, pickEvenly(itemsOfClass(byClass, index), perClass)]));
+  const toRead = [...samples.values()].flat();
+  const onProgress = (numDone: number): void => {
+    options.onProgress?.(numDone);
+    options.onShare?.(numDone / toRead.length);
+  };
+  const digests = await imageDigests(dataset, { ...options, items: toRead, onProgress });
+  const [all, sampled]: [RecordedClass[], SampledClass[]] = [[], []];
   let nextDigestIndex = 0;
-  return samples.flatMap((sample, index) => {
-    const readable = sample.flatMap((item) => {
+  for (const [index, key] of nameKeys(classes).entries()) {
+    const readable = samples.get(index)?.flatMap((item) => {
       const digest = digests[nextDigestIndex++]?.slice(0, HASH_DIGITS);
       return digest === undefined ? [] : [{ item, digest }];
     });
-    if (readable[0] === undefined) return [];
-    const images = readable.map(({ digest }) => digest).join('');
-    return [{ name: names[index] as string, images, firstImage: [dataset, readable[0].item] as const }];
-  });
+    if (!isRecorded(index) || readable?.length === 0) continue;
+    const recorded = { name: hashOfName(key), images: readable?.map(({ digest }) => digest).join('') ?? '' };
+    all.push(recorded);
+    if (readable?.[0] !== undefined) sampled.push({ recorded, firstImage: [dataset, readable[0].item] });
+  }
+  return { all, sampled };
 }
 
 /** Returns class names without what differs between copies of a data set: outer and split folders, case and leading zeros. */

@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import type { Group } from '@circlet/collective';
 import { isOnNetworkDisk } from '@circlet/common/system';
 import { combineDigests, type ImageDataset, imageDigests } from '@circlet/data';
+import { retryRead } from '@circlet/data/internal';
 
 // A checkpoint stores a hash of the images, so that a resumed run notices if they have changed. Each host may have its
 // own copy of them on a local disk, so the copies must be equal too.
@@ -56,11 +57,11 @@ interface Copies {
 /**
  * Hashes the images' bytes and crops, and compares the ranks' copies. The hash does not depend on the number of ranks.
  *
- * @throws DataStorageError, and the errors of a collective op
+ * @throws DiskFaultError, DataStorageError, and the errors of a collective op
  */
 export async function checkContent(datasets: readonly ImageDataset[], options: HashOptions): Promise<ContentCheck> {
   const { checked } = options;
-  const own = copyIdOf(datasets);
+  const own = await retryRead((datasets[0] as ImageDataset).locate(0).path, () => copyIdOf(datasets));
   const counts = new Array<number>(options.group?.size ?? 1).fill(1);
   const ids = (await gatherDigests('data hash', [own], counts, options)) as string[];
   const checkedIds = new Set(checked?.copies);

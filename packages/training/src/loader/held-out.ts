@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { type ImageDataset, type ImageLoader, imageLoader, sampleClasses } from '@circlet/data';
 import { type DecodingOptions, type DistinctImages, distinctImages, type Images } from '@circlet/data/copies';
 import type { Recipe } from '@circlet/recipe';
@@ -15,7 +16,7 @@ export interface HeldOut {
   itemsFor(recipe: Recipe): Int32Array;
   /** Returns what `Trainer.features` takes: the pixels, or the cached output of frozen layers. */
   load(items: Int32Array): Promise<TrainingBatch>;
-  /** Finds duplicates, which must not be scored. The first call decodes these images and the training images once. */
+  /** Finds duplicates, which must not be scored. The first call decodes these images and a sample of the training images. */
   distinct(options?: DecodingOptions): Promise<DistinctImages>;
   /** Returns the same images, prepared as the model of another recipe takes them. */
   preparedFor(recipe: Recipe): HeldOut;
@@ -40,7 +41,22 @@ export interface EvaluationImages extends AsyncDisposable {
 /** The `train` split is embedded to fit the whitening, whose covariance more images would hardly change. */
 const MAX_WHITENING_IMAGES = 20_000;
 
-export function evaluationImages(recipe: Recipe, decoders: number, caches: FeatureCaches): EvaluationImages {
+/** All ranks wait while a run searches its training images for copies, so it decodes at most this many of them. */
+export const MAX_SEARCHED_IMAGES = 30_000;
+
+/** Returns a split's copies, from a search of `numImages` images or from an earlier one with the same `key`. */
+type RememberCopies = (
+  key: unknown,
+  numImages: number,
+  search: () => Promise<DistinctImages>,
+) => Promise<DistinctImages>;
+
+export function evaluationImages(
+  recipe: Recipe,
+  decoders: number,
+  caches: FeatureCaches,
+  remember: RememberCopies,
+): EvaluationImages {
   const opened: { readonly images: ImageDataset; readonly inputRecipe: Recipe; readonly loader: ImageLoader }[] = [];
   const loaderOf = (images: ImageDataset, inputRecipe = recipe): ImageLoader => {
     const found = opened.find((each) => each.images === images && each.inputRecipe === inputRecipe);
@@ -73,6 +89,14 @@ export function evaluationImages(recipe: Recipe, decoders: number, caches: Featu
         return preferredItems?.length === maxImages ? preferredItems.sort() : sampleClasses(dataset, maxImages, seed);
       };
       const itemsOf = (): Int32Array => (sample ??= itemsFor(recipe));
+      const findCopies = (options?: DecodingOptions): Promise<DistinctImages> => {
+        const [items, trained] = [itemsOf(), seenImages()];
+        const sizes = trained.map((images) => images.items.length);
+        const key = [dataset.fingerprint, createHash('sha256').update(items).digest('hex'), sizes];
+        const search = { ...options, processes: decoders, items, trained, maxTrained: MAX_SEARCHED_IMAGES };
+        const numImages = sizes.reduce((sum, size) => sum + size, items.length);
+        return remember(key, numImages, () => distinctImages(dataset, search));
+      };
       const preparedFor = (inputRecipe: Recipe): HeldOut => ({
         name,
         dataset,
@@ -85,13 +109,7 @@ export function evaluationImages(recipe: Recipe, decoders: number, caches: Featu
           const cache = inputRecipe === recipe ? caches.get(dataset) : undefined;
           return cache?.load(items) ?? loaderOf(dataset, inputRecipe).load({ items, augment: null });
         },
-        distinct: async (options) =>
-          (distinct ??= await distinctImages(dataset, {
-            ...options,
-            processes: decoders,
-            items: itemsOf(),
-            trained: seenImages(),
-          })),
+        distinct: async (options) => (distinct ??= await findCopies(options)),
         preparedFor,
       });
       return preparedFor(recipe);

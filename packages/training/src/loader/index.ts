@@ -5,3 +5,4 @@ export { featureCache } from './feature-cache.ts';
 export { datasetOptionsOf, pluginOptionsOf, rememberedLabels, shapeOf } from './recipe-options.ts';
 export type { HeldOut } from './held-out.ts';
 export { openTrainingData, type TrainingData } from './training-data.ts';
+export { MAX_SEARCHED_IMAGES } from './held-out.ts';

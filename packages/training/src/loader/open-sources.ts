@@ -1,6 +1,7 @@
 import { DOUBTFUL_FACES_FILE } from '@circlet/checkpoint';
-import { type ImageDataset, openDataset, subset } from '@circlet/data';
+import { type ImageDataset, openDataset, type OpenDatasetOptions, subset } from '@circlet/data';
 import type { DoubtfulPhoto, FaceDataset } from '@circlet/data/faces';
+import { openForRun, type RunCache } from '@circlet/data/internal';
 import type { Recipe } from '@circlet/recipe';
 import { TrainingDataError } from '../errors.ts';
 import { suggestUnlabeled } from './check-training-data.ts';
@@ -25,13 +26,17 @@ export async function openSources(
   numMicroBatches: number,
   onProgress: (fraction: number) => void,
   findFaces?: (photos: ImageDataset) => Promise<FaceDataset>,
+  cache?: RunCache,
 ): Promise<Sources> {
   const couldDropLabels = recipe.teacher != null && recipe.data.unlabeled !== true;
+  const options: OpenDatasetOptions = {
+    ...datasetOptionsOf(recipe.data),
+    onProgress: (numDone, numAll) => onProgress(numDone / numAll),
+  };
   const open = (path: string): Promise<ImageDataset> =>
-    openDataset(path, {
-      ...datasetOptionsOf(recipe.data),
-      onProgress: (numDone, numAll) => onProgress(numDone / numAll),
-    }).catch((error: unknown) => suggestUnlabeled(error, couldDropLabels));
+    (cache === undefined ? openDataset(path, options) : openForRun(path, options, cache)).catch((error: unknown) =>
+      suggestUnlabeled(error, couldDropLabels),
+    );
   const mainPhotos = await open(source);
   const morePhotos: ImageDataset[] = [];
   for (const other of recipe.data.more ?? []) morePhotos.push(await open(other.source));

@@ -1,4 +1,5 @@
 import type { JsonValue } from '@circlet/checkpoint';
+import { formatCount } from '@circlet/common';
 import {
   concatenate,
   DataChangedError,
@@ -15,6 +16,7 @@ import {
 } from '@circlet/data';
 import { gatherImages, type Images } from '@circlet/data/copies';
 import type { DoubtfulPhoto, FaceDataset } from '@circlet/data/faces';
+import { isLarge, type RunCache } from '@circlet/data/internal';
 import { cachesFeatures, type Recipe, totalSteps } from '@circlet/recipe';
 import { type RunRecord, runRecord } from '../record/run-record.ts';
 import type { FeatureExtractor } from '../trainer.ts';
@@ -89,6 +91,7 @@ const IMAGES_PER_DECODER = 64;
  * @param decoders The number of decoder processes. The batches do not depend on it.
  * @param runFolder The run's folder, if this host sees it.
  * @param findFaces Finds the faces of the data set, if the recipe has `data.faces`.
+ * @param cache Keeps the results of passes over the data, for the other workers of this host and for a resume.
  * @throws DataError for any problem with the data
  */
 export async function openTrainingData(
@@ -99,12 +102,13 @@ export async function openTrainingData(
   decoders = 1,
   runFolder?: string,
   findFaces?: (photos: ImageDataset) => Promise<FaceDataset>,
+  cache?: RunCache,
 ): Promise<TrainingData> {
-  const sources = await openSources(recipe, source, numMicroBatches, onProgress, findFaces);
+  const sources = await openSources(recipe, source, numMicroBatches, onProgress, findFaces, cache);
   const { dataset, more } = sources;
   const { sampler, split, validation, warnings } = splitForTraining(dataset, recipe, numMicroBatches, more);
   // `lineage.split` is `split`, with the held-out classes marked that the initial weights or the teacher trained on.
-  const lineage = await runRecord(dataset, split, { source, recipe, runFolder, more });
+  const lineage = await runRecord(dataset, split, { source, recipe, runFolder, more, cache });
 
   const { augmentation, maxBroken, resize } = recipe.data;
   const shape = shapeOf(recipe);
@@ -121,7 +125,11 @@ export async function openTrainingData(
     maxBroken,
   });
   const caches = featureCaches();
-  const evaluated = evaluationImages(recipe, decoders, caches);
+  let content: string | undefined;
+  const evaluated = evaluationImages(recipe, decoders, caches, (key, numImages, build) => {
+    const entry = { format: 'copies-1', key: [key, split.train.fingerprint, content, recipe.seed], build };
+    return cache?.get({ ...entry, isWorthKeeping: () => isLarge(numImages) }) ?? build();
+  });
   let stepOffset = 0;
   const lastStep = (): number => totalSteps(recipe, sampler.stepsPerEpoch, stepOffset);
   let teacher: TeacherCache | undefined;
@@ -140,13 +148,13 @@ export async function openTrainingData(
   const drawnItems = (): Int32Array => rankLoader.itemsFrom(0, { first: 0, count: numMicroBatches });
   const isUnderOneEpoch = lastStep() < sampler.stepsPerEpoch;
 
-  let content: string | undefined;
   return {
     ...rankLoader,
     split: lineage.split,
     warnings: [
       ...unusedLevelWarnings(dataset, recipe.data.classLevel),
       ...warnings,
+      ...slowScoringWarnings(recipe, { test: split.unseen, validation }),
       ...lineage.warnings,
       ...sources.faceWarnings(),
     ],
@@ -200,6 +208,17 @@ export async function openTrainingData(
       for (const each of sources.toDispose) await each[Symbol.asyncDispose]();
     },
   };
+}
+
+/** Scoring compares each held-out image with all others, which takes minutes beyond this many. */
+const MAX_QUICKLY_SCORED = 100_000;
+
+function slowScoringWarnings(recipe: Recipe, splits: Record<'test' | 'validation', ImageDataset | null>): string[] {
+  return (['test', 'validation'] as const).flatMap((name) => {
+    const numImages = splits[name]?.items.length ?? 0;
+    if (numImages <= MAX_QUICKLY_SCORED || recipe.validation.maxImages?.[name] !== undefined) return [];
+    return `Rank 0 compares each of the ${formatCount(numImages)} ${name} images with all others, while the other ranks wait. To score a sample, pass --set=validation.maxImages.${name}=20000`;
+  });
 }
 
 /**

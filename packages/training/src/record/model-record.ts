@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers';
 import { CheckpointError, readModelMetadata, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { CircletError, isFile, readTextFile } from '@circlet/common';
 import { type ImageDataset, openDataset, splitDataset } from '@circlet/data';
+import { throwIfStorageFault } from '@circlet/data/internal';
 import {
   datasetsAsOf,
   mergeRecords,
@@ -148,6 +149,7 @@ async function deriveRecord(runFolder: string, recipe: Recipe, source: string | 
       const found = isTrainingData(dataset) ? dataset : [...datasetsAsOf(dataset, startedMs)].find(isTrainingData);
       if (found !== undefined) return await recordTraining(splitDataset(found, recipe.data));
     } catch (error) {
+      throwIfStorageFault(error);
       if (!(error instanceof CircletError)) throw error;
     }
   }

@@ -2,6 +2,8 @@
 // weights, its teacher, or theirs) was trained on those classes. To detect this leak, every run passes on a training
 // record, which lists what it and its ancestors were trained on.
 import { type DatasetSplit, type ImageDataset, splitDataset, subset } from '@circlet/data';
+import type { DecodingOptions } from '@circlet/data/copies';
+import { isLarge, type RunCache } from '@circlet/data/internal';
 import { findOverlap, mergeRecords, pickEvenly, recordTraining, type TrainingRecord } from '@circlet/data/record';
 import type { Recipe } from '@circlet/recipe';
 import { ancestorsRecord, recordInFolder } from './model-record.ts';
@@ -14,7 +16,12 @@ export interface RunRecord {
   readonly split: DatasetSplit;
   readonly warnings: readonly string[];
   /** Returns the record of this run and its ancestors. The first call reads the images that it samples. */
-  readonly trainingRecord: () => Promise<TrainingRecord>;
+  readonly trainingRecord: (options?: RecordOptions) => Promise<TrainingRecord>;
+}
+
+interface RecordOptions extends DecodingOptions {
+  /** Whether the record in the run's folder, if there is one, describes this data. No image is read then. */
+  readonly isResumed?: boolean;
 }
 
 interface RunOptions {
@@ -24,11 +31,12 @@ interface RunOptions {
   readonly runFolder?: string | undefined;
   /** The training images of further data sets, each of which is recorded like a run of its own. */
   readonly more?: readonly ImageDataset[];
+  readonly cache?: RunCache | undefined;
 }
 
 /** Checks whether a run's ancestors were trained on its held-out classes, and prepares its own training record. */
 export async function runRecord(dataset: ImageDataset, split: DatasetSplit, options: RunOptions): Promise<RunRecord> {
-  const { recipe, more = [] } = options;
+  const { recipe, runFolder, more = [] } = options;
   const { unseen } = split;
   const ancestors = await findAncestors(options);
   const hasUnknownAncestor = ancestors?.isComplete === false;
@@ -36,7 +44,10 @@ export async function runRecord(dataset: ImageDataset, split: DatasetSplit, opti
   let trainedBefore = new Set<string>();
   const warnings: string[] = [];
   if (ancestors !== null && unseen !== null) {
-    trainedBefore = new Set(await findLeaks(ancestors, dataset, unseen.classes));
+    const build = (): Promise<string[]> => findLeaks(ancestors, dataset, unseen.classes);
+    const entry = { format: 'leaks-1', key: [unseen.fingerprint, ancestors], build };
+    const isWorthKeeping = (): boolean => isLarge(dataset.items.length);
+    trainedBefore = new Set(await (options.cache?.get({ ...entry, isWorthKeeping }) ?? build()));
     const parent = recipe.teacher == null ? 'the starting model' : 'the teacher or the starting model';
     if (trainedBefore.size > 0) {
       warnings.push(
@@ -47,16 +58,23 @@ export async function runRecord(dataset: ImageDataset, split: DatasetSplit, opti
     }
   }
 
-  let record: Promise<TrainingRecord> | undefined;
-  const makeRecord = async (): Promise<TrainingRecord> => {
-    const records = [await recordTraining(splitDataset(dataset, recipe.data))];
-    for (const train of more) records.push(await recordTraining({ train, unseen: null }));
-    return mergeRecords(ancestors === null ? records : [...records, ancestors]);
+  let ownRecords: TrainingRecord[] | undefined;
+  const trainingRecord = async ({ isResumed = false, ...reading }: RecordOptions = {}): Promise<TrainingRecord> => {
+    const stored = isResumed && ownRecords === undefined && runFolder !== undefined ? recordInFolder(runFolder) : null;
+    // A new teacher adds to a stored record. A damaged one has no runs.
+    if (stored !== null && stored.runs.length > 0)
+      return mergeRecords(ancestors === null ? [stored] : [stored, ancestors]);
+    if (ownRecords === undefined) {
+      const records = [await recordTraining(splitDataset(dataset, recipe.data), reading)];
+      for (const train of more) records.push(await recordTraining({ train, unseen: null }, reading));
+      ownRecords = records;
+    }
+    return mergeRecords(ancestors === null ? ownRecords : [...ownRecords, ancestors]);
   };
   return {
     split: { ...split, trainedBefore, hasUnknownAncestor },
     warnings,
-    trainingRecord: () => (record ??= makeRecord()),
+    trainingRecord,
   };
 }
 

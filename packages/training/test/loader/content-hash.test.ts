@@ -11,6 +11,12 @@ const pgm = (grey: number): Buffer => Buffer.concat([Buffer.from('P5\n4 4\n255\n
 let folder: string;
 let dataset: ImageDataset;
 
+/** A folder takes the file's place. For a missing file, the reader would also look whether other images are there. */
+function makeUnreadable(path: string): void {
+  rmSync(path);
+  mkdirSync(path);
+}
+
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'circlet-content-'));
   for (let image = 0; image < NUM_IMAGES; image++) {
@@ -19,7 +25,7 @@ beforeAll(async () => {
   }
   dataset = await openFolder(folder);
   // An image that cannot be read has a place in the hash too.
-  rmSync(join(folder, 'class1/7.pgm'));
+  makeUnreadable(join(folder, 'class1/7.pgm'));
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
@@ -46,10 +52,11 @@ async function copyWith(edit: (path: (name: string) => string) => void = () => u
   const copy = mkdtempSync(join(tmpdir(), 'circlet-copy-'));
   onTestFinished(() => rmSync(copy, { recursive: true }));
   cpSync(folder, copy, { recursive: true });
+  rmSync(join(copy, 'class1/7.pgm'), { recursive: true });
   writeFileSync(join(copy, 'class1/7.pgm'), pgm(7));
   edit((name) => join(copy, name));
   const opened = await openFolder(copy);
-  rmSync(join(copy, 'class1/7.pgm'));
+  makeUnreadable(join(copy, 'class1/7.pgm'));
   return opened;
 }
 

@@ -56,6 +56,9 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
     progress,
     hasShardedHead: training.isSharded,
     onLoaded: () => undefined,
+    // No simulated disk fails.
+    shareInterruption: () => Promise.resolve(false),
+    blankBatches: () => undefined,
     onStep({ step, batch }) {
       if (group.rank !== 0) return;
       const epoch = (step + 1) / training.stepsPerEpoch;

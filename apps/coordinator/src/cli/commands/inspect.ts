@@ -19,7 +19,8 @@ import {
   summarizeSplits,
   unusedLevelWarnings,
 } from '@circlet/data';
-import { copyGroups } from '@circlet/data/copies';
+import { copyGroups, gatherImages } from '@circlet/data/copies';
+import { MAX_COMPARED_IMAGES } from '@circlet/data/internal';
 import { DATA_KINDS } from '@circlet/recipe';
 import { TASK_THREADS } from '@circlet/worker/tasks';
 import { chooseSplit } from '../../operations/auto-recipe/choose-split.ts';
@@ -123,7 +124,14 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
     splitNote,
     trainedClasses,
     skipped: dataset.skipped ?? [],
-    caveats: [...dataset.caveats, ...unusedLevelWarnings(dataset, flags.classLevel), ...(faces?.warnings ?? [])],
+    caveats: [
+      ...dataset.caveats,
+      ...unusedLevelWarnings(dataset, flags.classLevel),
+      ...(faces?.warnings ?? []),
+      ...(copyIndexGroups !== null && dataset.items.length > MAX_COMPARED_IMAGES
+        ? [`only the first ${MAX_COMPARED_IMAGES} images were searched for copies`]
+        : []),
+    ],
     doubtfulFaces: faces?.doubtful ?? null,
     // Duplicates are the groups of copies that leak across splits.
     duplicates: copies?.filter((group) => differ(group, 'split')) ?? null,
@@ -162,7 +170,8 @@ function copiesWithinClass({ items }: ImageDataset, groups: readonly number[][])
 
 async function findCopyGroups(dataset: ImageDataset): Promise<number[][]> {
   using progress = phaseProgress(process.stderr, 'Looking for copies');
-  return await copyGroups(dataset, progress);
+  const isTooLarge = dataset.items.length > MAX_COMPARED_IMAGES;
+  return await copyGroups(isTooLarge ? gatherImages(MAX_COMPARED_IMAGES, (at) => [dataset, at]) : dataset, progress);
 }
 
 interface Splits extends Pick<Inspection, 'splitNote' | 'trainedClasses'> {

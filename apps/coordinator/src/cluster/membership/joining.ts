@@ -97,6 +97,7 @@ export function welcome(state: MembershipState, id: string, join: ControlBodies[
     coordinatorWaitSeconds: coordinatorWaitMs / 1000,
     peerTimeoutMs: peerTimeoutMs(state.settings),
     ...(state.settings.isHeadOpen && { isHeadOpen: true }),
+    ...(state.settings.resumePath !== '' && { resumePath: state.settings.resumePath }),
   });
 }
 

@@ -42,9 +42,11 @@ export function phaseSummary(workers: readonly WorkerFacts[]): string {
     .concat(slowest === undefined ? '' : phaseProgress(slowest));
 }
 
-/** An evaluation or a compilation may take minutes, and so may any phase that reports how much of it is done. */
+const LONG_PHASES = ['evaluation', 'compiling', 'waiting for the disk'];
+
+/** These phases may take minutes, and so may any phase that reports how much of it is done. */
 export function isInLongPhase(worker: WorkerFacts): boolean {
-  return (worker.shareDone > 0 || worker.phase === 'evaluation' || worker.phase === 'compiling') && !isLost(worker);
+  return (worker.shareDone > 0 || LONG_PHASES.includes(worker.phase)) && !isLost(worker);
 }
 
 function alignColumns(table: readonly string[][]): string[] {

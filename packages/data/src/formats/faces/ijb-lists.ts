@@ -1,6 +1,6 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { column } from '../../core/columns.ts';
+import { pathExists } from '../../core/disk-faults.ts';
 import { textLines } from '../../core/text-lines.ts';
 import { FormatError } from '../../errors.ts';
 import { shortListNotes } from '../published-lists.ts';
@@ -43,7 +43,7 @@ export const IJB_LIST: RegExp = /^meta\/ijb[bc]_[\w.-]+$/;
 
 /** Detects IJB-B or IJB-C from the file names in the `meta` folder. @throws FormatError */
 export function ijbPrefix(root: string): 'ijbb' | 'ijbc' {
-  const prefix = (['ijbb', 'ijbc'] as const).find((name) => existsSync(join(root, 'meta', `${name}_face_tid_mid.txt`)));
+  const prefix = (['ijbb', 'ijbc'] as const).find((name) => pathExists(join(root, 'meta', `${name}_face_tid_mid.txt`)));
   if (prefix !== undefined) return prefix;
   const found = 'it has neither meta/ijbb_face_tid_mid.txt nor meta/ijbc_face_tid_mid.txt';
   throw new FormatError(root, 'IJB-B or IJB-C', found);

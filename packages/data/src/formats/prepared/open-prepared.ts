@@ -5,6 +5,7 @@ import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import type { DatasetPairs, ImageDataset, ImageLocation } from '../../core/image-dataset.ts';
 import { digestOf, imageDataset } from '../../core/image-dataset.ts';
 import { itemTable, lazyItem } from '../../core/item-table.ts';
+import { retryReadSync } from '../../core/retry-read.ts';
 import { FormatError, NoImagesError } from '../../errors.ts';
 import { MAX_PREPARED_NAME_BYTES } from '../../limits.ts';
 import { asDataError } from '../folder.ts';
@@ -92,15 +93,16 @@ function localShards(source: string, paths: ReadonlyMap<string, string>): ShardA
   return {
     source,
     sizeOf: (file) => statSync(pathOf(file), { throwIfNoEntry: false })?.size,
-    readSync(file, offset, bytes) {
-      const descriptor = openSync(pathOf(file), 'r');
-      try {
-        const buffer = Buffer.alloc(bytes);
-        return buffer.subarray(0, readSync(descriptor, buffer, 0, bytes, offset));
-      } finally {
-        closeSync(descriptor);
-      }
-    },
+    readSync: (file, offset, bytes) =>
+      retryReadSync(pathOf(file), () => {
+        const descriptor = openSync(pathOf(file), 'r');
+        try {
+          const buffer = Buffer.alloc(bytes);
+          return buffer.subarray(0, readSync(descriptor, buffer, 0, bytes, offset));
+        } finally {
+          closeSync(descriptor);
+        }
+      }),
     locate: (file, offset, bytes) => ({ kind: 'prepared', path: pathOf(file), offset, bytes }),
   };
 }

@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Item } from '../../contract.ts';
+import { throwIfStorageFault } from '../../core/disk-faults.ts';
 import type { ImageDataset, ImageLocation } from '../../core/image-dataset.ts';
-import { DataStorageError, HeicDecoderMissingError, PrepareError } from '../../errors.ts';
+import { HeicDecoderMissingError, PrepareError } from '../../errors.ts';
 import { decodeImage, decodePixels } from '../../image/decode.ts';
+import { probesOf } from '../../image/read-stored.ts';
 import { fitPixels } from '../../image/resize.ts';
 import { contentDigest, imageDigest } from '../../image/digest.ts';
 import { type ImageReader, imageReader } from '../../image/read-image.ts';
@@ -35,7 +37,7 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
   warnOfUnknown('prepareDataset', options, PREPARE_OPTIONS);
   validateOptions(dataset, options);
   const { resize = {}, atOnce = 8, signal, onProgress = () => undefined } = options;
-  using reader = imageReader(resize);
+  using reader = imageReader({ ...resize, probes: probesOf(dataset) });
   await using preparation = await contentDigest(dataset, { signal })
     .then((content) => openPreparation(dataset, content, options, () => assertSameRecords(dataset, reader, options)))
     .catch((error: unknown) => {
@@ -72,7 +74,7 @@ async function assertSameRecords(dataset: ImageDataset, reader: ImageReader, opt
       options.signal?.throwIfAborted();
       const location = dataset.locate(itemIndex);
       const reading = isPixels ? imageToStore(reader, location, options) : reader.stored(location);
-      const image = await reading.catch(() => null);
+      const image = await reading.catch((error: unknown) => void throwIfStorageFault(error));
       const payload = image?.kind === 'pixels' ? image.pixels.values : image?.bytes;
       if (payload !== undefined && imageDigest(payload).startsWith(contentHash.toString('hex'))) continue;
       throw changedSincePrepared(options.folder, (dataset.items.at(itemIndex) as Item).id);
@@ -91,10 +93,14 @@ async function readBatch(
 ): Promise<Batch> {
   const batch: Batch = [];
   let next = begin;
+  const asImageFault = (error: unknown): Error => {
+    throwIfStorageFault(error);
+    return error as Error;
+  };
   const readNext = async (): Promise<void> => {
     while (next < end) {
       const itemIndex = next++;
-      batch[itemIndex - begin] = [itemIndex, await read(itemIndex).catch((error: unknown) => error as Error)];
+      batch[itemIndex - begin] = [itemIndex, await read(itemIndex).catch(asImageFault)];
     }
   };
   await Promise.all(Array.from({ length: atOnce }, readNext));
@@ -132,10 +138,10 @@ async function imageToStore(
   return needsCrop ? { kind: 'pixels', pixels } : stored;
 }
 
-/** Throws if a file has vanished or the storage or a decoder failed. That is no fault of the image, and may affect others. */
+/** Throws if a file has vanished or a decoder is missing. That is no fault of the image, and may affect others. */
 function throwOnIoError(dataset: ImageDataset, images: Batch): void {
   for (const [itemIndex, image] of images) {
-    if (image instanceof DataStorageError || image instanceof HeicDecoderMissingError) throw image;
+    if (image instanceof HeicDecoderMissingError) throw image;
     if (image instanceof Error && 'syscall' in image) throw asDataError(dataset.locate(itemIndex).path, image);
   }
 }

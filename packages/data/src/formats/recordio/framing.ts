@@ -55,17 +55,20 @@ export function joinParts(parts: readonly Buffer[]): Buffer {
  * @param read Reads exactly `bytes` bytes at an offset, or throws.
  * @throws Error if no complete record starts there
  */
-export function readRecord(read: (offset: number, bytes: number) => Buffer, offset: number): Buffer {
+export async function readRecord(
+  read: (offset: number, bytes: number) => Buffer | Promise<Buffer>,
+  offset: number,
+): Promise<Buffer> {
   const parts: Buffer[] = [];
   let position = offset;
   let total = 0;
   for (;;) {
-    const { flag, bytes } = chunkHeader(read(position, CHUNK_HEADER_BYTES));
+    const { flag, bytes } = chunkHeader(await read(position, CHUNK_HEADER_BYTES));
     assertChunkOrder(flag, parts.length > 0);
     // Joining the chunks adds a magic number of four bytes.
     total += bytes + 4;
     if (total > MAX_IMAGE_BYTES) throw new Error(`a record of more than ${MAX_IMAGE_BYTES} bytes`);
-    parts.push(read(position + CHUNK_HEADER_BYTES, bytes));
+    parts.push(await read(position + CHUNK_HEADER_BYTES, bytes));
     if (flag === CHUNK.WHOLE || flag === CHUNK.LAST) return joinParts(parts);
     position += CHUNK_HEADER_BYTES + paddedBytes(bytes);
   }

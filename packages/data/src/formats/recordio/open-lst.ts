@@ -2,9 +2,10 @@ import { basename, dirname } from 'node:path';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { classOfFloat } from '../../core/labels.ts';
+import { retryScan } from '../../core/retry-read.ts';
 import { textLines } from '../../core/text-lines.ts';
 import { FormatError } from '../../errors.ts';
-import { listedDataset, type ListedImage } from '../listed.ts';
+import { ImageList } from '../listed.ts';
 
 /**
  * Opens a list in the format of MXNet's im2rec: `key TAB label [TAB label …] TAB path`. The first label is the class,
@@ -13,7 +14,7 @@ import { listedDataset, type ListedImage } from '../listed.ts';
  * @throws FormatError, DataMissingError, NoImagesError, OutsideLinkError
  */
 export async function openLst(path: string, options: LinkOptions): Promise<ImageDataset> {
-  const images: ListedImage[] = [];
+  const list = new ImageList({ path, name: basename(path), folder: dataFolder(dirname(path), options) });
   for await (const { text, number } of textLines(path, 'an im2rec list')) {
     const fields = text.split('\t').map((field) => field.trim());
     const [key = '', label = ''] = fields;
@@ -21,7 +22,8 @@ export async function openLst(path: string, options: LinkOptions): Promise<Image
     if (fields.length < 3 || !/^\d+$/.test(key) || classNumber === null) {
       throw new FormatError(path, 'an im2rec list', `line ${number}: expected 'key TAB label TAB path', got '${text}'`);
     }
-    images.push({ id: fields.at(-1) as string, className: String(classNumber) });
+    const image = { id: fields.at(-1) as string, className: String(classNumber) };
+    list.add(image, await retryScan(path, () => list.find(image)));
   }
-  return listedDataset({ path, name: basename(path), folder: dataFolder(dirname(path), options), images });
+  return list.finish();
 }

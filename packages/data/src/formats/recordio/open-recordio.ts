@@ -1,9 +1,9 @@
-import { existsSync } from 'node:fs';
 import { readdir, stat } from 'node:fs/promises';
 import { basename, dirname, extname, join, resolve } from 'node:path';
 import type { Item, Items } from '../../contract.ts';
 import { column } from '../../core/columns.ts';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
+import { pathExists } from '../../core/disk-faults.ts';
 import { fingerprintOf, imageDataset, type ImageDataset } from '../../core/image-dataset.ts';
 import { cachedIndex } from '../../core/index-cache.ts';
 import { itemTable, lazyItem } from '../../core/item-table.ts';
@@ -39,13 +39,13 @@ export async function openRecordIO(
   const files = readerVersion >= 4 && training.length > 0 ? training : allFiles;
   const name = basename(path);
   const index = await cachedIndex({
-    format: 'recordio-1',
+    format: 'recordio-2',
     files: files.flatMap((rec) => [rec, idxPathOf(rec)]),
     cacheDir,
     build: () => indexRecords(path, files, options),
-    isWorthKeeping: ({ classIndex }) => classIndex.length >= MIN_CACHED_IMAGES,
+    countImages: ({ classIndex }) => classIndex.length,
   });
-  const { classes, fingerprint, numShared, numWrong, numWithoutImage, numUnindexed } = index;
+  const { classes, fingerprint, numShared, numWrong, numWithoutImage, numDescriptive, numUnindexed } = index;
   const items = itemsOf(files, index);
 
   const caveats: string[] = [];
@@ -66,7 +66,8 @@ export async function openRecordIO(
       `${name}: ${numInexact} labels are 2^24 = 16,777,216 or more. RecordIO stores a label as float32, so neighbouring numbers that large may have merged into one class. Number the classes from 0, and pack the file again`,
     );
   }
-  if (numWithoutImage > 0) caveats.push(`${name}: ${numWithoutImage} records without an image are skipped`);
+  const numEmpty = numWithoutImage - numDescriptive;
+  if (numEmpty > 0) caveats.push(`${name}: ${numEmpty} records without an image are skipped`);
   if (numUnindexed > 0) caveats.push(`${name}: ${numUnindexed} records are not in the index and are skipped`);
   if (numWrong > 0)
     caveats.push(`${name}: ${numWrong} class ranges do not agree with the images' labels, so the labels are used`);
@@ -86,9 +87,6 @@ export async function openRecordIO(
     }),
   });
 }
-
-/** A smaller set is walked about as fast as its index is read. */
-const MIN_CACHED_IMAGES = 10_000;
 
 /** All that follows from the files' contents. */
 interface RecordIndex extends Omit<ScannedRecords, 'sizes' | 'labels' | 'ranges'> {
@@ -121,7 +119,7 @@ function itemsOf(
   { fileOf, keys, classIndex }: Pick<RecordIndex, 'fileOf' | 'keys' | 'classIndex'>,
   readsAllIds = false,
 ): Items {
-  const prefixes = files.map((rec) => `${basename(rec)}${existsSync(idxPathOf(rec)) ? '#' : '@'}`);
+  const prefixes = files.map((rec) => `${basename(rec)}${pathExists(idxPathOf(rec)) ? '#' : '@'}`);
   const idOf = (item: number): string => `${prefixes[fileOf[item] as number]}${keys[item]}`;
   const itemAt = (item: number): Item =>
     readsAllIds
@@ -139,6 +137,8 @@ interface ScannedRecords {
   readonly keys: Float64Array;
   readonly ranges: readonly ClassRange[];
   readonly numWithoutImage: number;
+  /** This many of those are InsightFace's header and class ranges, which lack no image. */
+  readonly numDescriptive: number;
   /** The number of records that the .idx file does not list. */
   readonly numUnindexed: number;
 }
@@ -152,10 +152,11 @@ async function scanRecords(files: string[], options: ProgressOptions): Promise<S
   const ranges: ClassRange[] = [];
   const reportProgress = walkProgress(files, options);
   let numWithoutImage = 0;
+  let numDescriptive = 0;
   let numUnindexed = 0;
   for (const [fileIndex, rec] of files.entries()) {
     const idx = idxPathOf(rec);
-    const idxKeys = existsSync(idx) ? await keysInFileOrder(idx) : null;
+    const idxKeys = pathExists(idx) ? await keysInFileOrder(idx) : null;
     const addRecord = (record: WalkedRecord): void => {
       const key = idxKeys === null ? record.offset : idxKeys.keyOf(record.offset);
       if (key === null) {
@@ -166,7 +167,9 @@ async function scanRecords(files: string[], options: ProgressOptions): Promise<S
         numWithoutImage++;
         // Record 0 is InsightFace's header. The labels of any other record without an image are a class's key range.
         const [first, end] = record.labels;
-        if (key > 0 && files.length === 1 && first !== undefined && end !== undefined) ranges.push({ first, end });
+        if (first === undefined || end === undefined) return;
+        numDescriptive++;
+        if (key > 0 && files.length === 1) ranges.push({ first, end });
         return;
       }
       const label = classOfFloat(record.label);
@@ -188,7 +191,7 @@ async function scanRecords(files: string[], options: ProgressOptions): Promise<S
     idxKeys?.assertExhausted();
   }
   const table = { offsets: offsets.values(), sizes: sizes.values(), fileOf: fileOf.values(), keys: keys.values() };
-  return { ...table, labels: labels.values(), ranges, numWithoutImage, numUnindexed };
+  return { ...table, labels: labels.values(), ranges, numWithoutImage, numDescriptive, numUnindexed };
 }
 
 function idxPathOf(rec: string): string {
@@ -261,7 +264,7 @@ function lowerBound(keys: Float64Array, key: number): number {
 /** Warns if InsightFace's `property` file, which starts with `classes,height,width`, has another number of classes. */
 async function propertyWarnings(path: string, numClasses: number): Promise<string[]> {
   const property = join(extname(path) === '.rec' ? dirname(path) : path, 'property');
-  if (!existsSync(property)) return [];
+  if (!pathExists(property)) return [];
   for await (const { text } of textLines(property, 'a property file')) {
     const declared = /^\s*(\d+)\s*,/.exec(text)?.[1];
     if (declared === undefined) return ['property: its first line is not classes,height,width and is ignored'];

@@ -1,7 +1,7 @@
-import { existsSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { Part } from '../../contract.ts';
 import { dataFolder, type LinkOptions } from '../../core/data-folder.ts';
+import { pathExists } from '../../core/disk-faults.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { FormatError } from '../../errors.ts';
 import { listedDataset, type ListedImage } from '../listed.ts';
@@ -27,7 +27,7 @@ export function openCuhk03(path: string, options: LinkOptions): ImageDataset {
   const root = folder.path;
   const variant = /^images_(labeled|detected)$/.exec(basename(root))?.[1];
   if (variant === undefined) {
-    const found = existsSync(join(root, 'images_labeled')) ? 'it holds several' : `it is called ${basename(root)}`;
+    const found = pathExists(join(root, 'images_labeled')) ? 'it holds several' : `it is called ${basename(root)}`;
     throw new FormatError(path, FORMAT, `name its folder images_labeled or images_detected, ${found}`);
   }
   const file = dataFolder(dirname(root), options).pathOf(`cuhk03_new_protocol_config_${variant}.mat`);

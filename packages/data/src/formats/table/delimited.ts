@@ -7,12 +7,13 @@ export const DELIMITERS: readonly string[] = [',', '\t', ';', '|', ' '];
  * Parses delimited text whose lines end with LF, and visits every row that is not empty. Cells are trimmed.
  *
  * @param visit - Receives the cells, the row's number from 1, and a description of any quoting error.
+ * @returns The number of the last row. After a final LF, that is an empty one.
  */
 export function forEachRow(
   text: string,
   { delimiter, maxRows = 0 }: { readonly delimiter: string; readonly maxRows?: number },
   visit: (cells: readonly string[], row: number, problem: string | null) => void,
-): void {
+): number {
   let row = 0;
   // Papa Parse takes a quote for text if a space comes before it, as in `a.jpg, "cat"`. The pattern takes in the whole
   // quoted cell, so that the spaces inside it stay.
@@ -29,4 +30,5 @@ export function forEachRow(
       visit(cells, row, errors.length === 0 ? null : 'a quote that is not closed at the end of its cell');
     },
   });
+  return row;
 }

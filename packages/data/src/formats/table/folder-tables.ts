@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { buildIndex, type FoundFile, type IndexOptions, type Listing } from '../../core/build-index.ts';
 import { dataFolder } from '../../core/data-folder.ts';
+import { throwIfStorageFault } from '../../core/disk-faults.ts';
 import { fileNameOf, isImageName, isParquetName, isSystemFile, isTableName, parentOf } from '../../core/file-names.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
 import { READER_VERSION } from '../../core/reader-version.ts';
@@ -118,6 +119,7 @@ async function findTables(
       if (numRequired === 2) labeled.push(name);
       else if (numRequired === 1) unlabeled.push(name);
     } catch (error) {
+      throwIfStorageFault(error);
       if (!(error instanceof DataTableError || error instanceof FormatError)) throw error;
       // Leaving out a damaged shard would lose its images.
       if (isParquetName(name) && SHARD.test(name)) throw error;
@@ -177,6 +179,7 @@ async function datasetOrError(open: () => ImageDataset | Promise<ImageDataset>):
   try {
     return await open();
   } catch (error) {
+    throwIfStorageFault(error);
     if (error instanceof DataError) return error;
     throw error;
   }

@@ -1,14 +1,16 @@
-import { existsSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { isAbsolute, join, posix } from 'node:path';
 import { relativePath, withSlashes } from '@circlet/common/system';
 import type { Part } from '../../contract.ts';
 import { leadsOutside } from '../../core/data-folder.ts';
+import { pathExists, readOr } from '../../core/disk-faults.ts';
 import type { FileFinder } from '../../core/file-finder.ts';
 import { isImageName, isSystemFile, systemPath } from '../../core/file-names.ts';
 import { READER_VERSION } from '../../core/reader-version.ts';
 import { parseSplitName } from '../../core/split-names.ts';
+import { forEachInTurns } from '../../core/walk-progress.ts';
 import { DataTableError } from '../../errors.ts';
-import type { TableRow } from './table-rows.ts';
+import type { Rows, TableRow, WrittenPaths } from './row-columns.ts';
 
 /** This says where to search for the images that a table of labels, such as a CSV file, lists. `table` is its path. */
 export interface ImageSearch {
@@ -20,7 +22,11 @@ export interface ImageSearch {
   readonly finder: FileFinder;
   /** Whether a row may name a file outside the root. */
   readonly outsideLinks: boolean;
+  readonly onShare: (share: number) => void;
 }
+
+/** A row with its path as it is written. */
+type ListedRow = Pick<TableRow, 'row' | 'label' | 'part'> & { readonly path: string };
 
 /** A rule resolves a table's paths: it drops leading folders, then looks in a base folder, or in the class's folder within that. */
 interface PathRule {
@@ -38,46 +44,69 @@ const MAX_BASE_ENTRIES = 64;
  * Finds the file of each row. Paths may be absolute or written on another machine, or be bare names of files in a subfolder such as
  * `images`. One rule holds for all rows of a split, so that a missing file is never replaced by one of the same name elsewhere.
  *
- * @returns The path of each row's file, relative to the root.
+ * @param indices - The rows that get their file, as a path relative to the root.
  * @throws DataTableError if a file is missing, outside the root, or in several places
  */
-export function locateRows(rows: readonly TableRow[], search: ImageSearch): string[] {
+export async function locateRows(
+  rows: Rows,
+  { begin, paths }: WrittenPaths,
+  indices: Int32Array,
+  search: ImageSearch,
+): Promise<void> {
   const { table, root, finder } = search;
+  const rowAt = (index: number): ListedRow => {
+    const { row, label, part } = rows.at(index);
+    return { row, label, part, path: paths.at(index - begin) };
+  };
+  const ruleOf = (part: Part | undefined): PathRule => {
+    const ofPart = indices.filter((index) => rows.partAt(index) === part);
+    const stride = Math.ceil(ofPart.length / SAMPLE_SIZE);
+    return chooseRule(
+      Array.from(
+        ofPart.filter((_, at) => at % stride === 0),
+        rowAt,
+      ),
+      search,
+    );
+  };
   const rules = new Map<Part | undefined, PathRule>();
-  const missing: TableRow[] = [];
-  const rowsOf = (part: Part | undefined): TableRow[] => rows.filter((row) => row.part === part);
-  const files = rows.map((row) => {
+  const examples: string[] = [];
+  let [numMissing, isAscii] = [0, true];
+  const locate = (index: number): void => {
+    const row = rowAt(index);
     const direct = resolveDirectly(row, search);
-    if (direct !== null) return direct;
-    const rule = rules.get(row.part) ?? chooseRule(rowsOf(row.part), search);
-    rules.set(row.part, rule);
-    const file = applyRule(rule, row, root, finder);
-    if (file === null) missing.push(row);
-    return file ?? '';
-  });
-  if (missing.length === 0) return files;
-  const examples = missing.slice(0, 3).map(({ path, row }) => `${path} (row ${row})`);
-  const isAscii = missing.every(({ path }) => /^[ -~]*$/.test(path));
+    if (direct === null && !rules.has(row.part)) rules.set(row.part, ruleOf(row.part));
+    const file = direct ?? applyRule(rules.get(row.part) as PathRule, row, root, finder);
+    if (file !== null) return rows.setFile(index, file);
+    if (++numMissing <= 3) examples.push(`${row.path} (row ${row.row})`);
+    isAscii &&= /^[ -~]*$/.test(row.path);
+  };
+  await forEachInTurns(indices, locate, search.onShare);
+  if (numMissing === 0) return;
   throw new DataTableError(
     table,
-    `${missing.length} of its ${rows.length} images were not found in ${root}: ${examples.join(', ')}. ` +
+    `${numMissing} of its ${indices.length} images were not found in ${root}: ${examples.join(', ')}. ` +
       `Correct or remove those rows, or give the images' folder with --image-root=FOLDER.` +
       (isAscii ? '' : ' If the names look garbled, save the table as UTF-8.'),
   );
 }
 
+/** Most paths are relative and have only plain names, which this test finds faster than cleaning them. */
+const NEEDS_CLEANING = /^[./]|^$|[\\:]|\/(?:[./]|$)/;
+
 /** Returns the path with `/` separators, and relative to the root if it is absolute and inside. */
 function cleanPath(written: string, root: string): string {
+  if (!NEEDS_CLEANING.test(written)) return written;
   const path = posix.normalize(written.replace(/^file:\/\/(?:\/(?=[A-Za-z]:))?/, '').replaceAll('\\', '/'));
   return path.startsWith(`${withSlashes(root)}/`) ? path.slice(root.length + 1) : path;
 }
 
 /** Resolves an existing absolute or `../` path, and returns null for others. Leaving the root needs `outsideLinks`. */
-function resolveDirectly(row: TableRow, { table, root, tableFolder, outsideLinks }: ImageSearch): string | null {
+function resolveDirectly(row: ListedRow, { table, root, tableFolder, outsideLinks }: ImageSearch): string | null {
   const path = cleanPath(row.path, root);
   if (!isAbsolute(path) && !path.startsWith('../')) return null;
   const target = isAbsolute(path) ? path : join(root, tableFolder, path);
-  if (!existsSync(target)) return null;
+  if (!pathExists(target)) return null;
   const below = relativePath(root, target);
   if (outsideLinks || !leadsOutside(below)) return below;
   throw new DataTableError(
@@ -87,7 +116,9 @@ function resolveDirectly(row: TableRow, { table, root, tableFolder, outsideLinks
   );
 }
 
-function applyRule(rule: PathRule, row: TableRow, root: string, finder: FileFinder): string | null {
+function applyRule(rule: PathRule, row: ListedRow, root: string, finder: FileFinder): string | null {
+  const isAsWritten = rule.numDropped === 0 && rule.base === '' && !rule.isInClassFolder;
+  if (isAsWritten && !NEEDS_CLEANING.test(row.path)) return finder.find(row.path);
   const names = cleanPath(row.path, root).split('/').slice(rule.numDropped);
   if (names.length === 0) return null;
   const all = [rule.base, rule.isInClassFolder ? row.label : '', ...names];
@@ -98,9 +129,7 @@ function applyRule(rule: PathRule, row: TableRow, root: string, finder: FileFind
  * Returns the rule that finds the most files of a sample of rows. Paths are taken as written if most of them exist.
  * Otherwise rules are tried from the simplest on, and a later one must find more files to win.
  */
-function chooseRule(rows: readonly TableRow[], { table, root, tableFolder, finder }: ImageSearch): PathRule {
-  const stride = Math.ceil(rows.length / SAMPLE_SIZE);
-  const sample = rows.filter((_, index) => index % stride === 0);
+function chooseRule(sample: readonly ListedRow[], { table, root, tableFolder, finder }: ImageSearch): PathRule {
   const countFound = (rule: PathRule): number =>
     sample.filter((row) => {
       const file = applyRule(rule, row, root, finder);
@@ -130,7 +159,7 @@ function chooseRule(rows: readonly TableRow[], { table, root, tableFolder, finde
     }
   }
   // The same names may be in train_images and test_images, so the folder named after the rows' split wins.
-  const part = rows[0]?.part ?? 'train';
+  const part = sample[0]?.part ?? 'train';
   const matchingSplit = best.filter(({ base }) => base.split('/').some((name) => parseSplitName(name)?.part === part));
   const [rule, another] = matchingSplit.length > 0 ? matchingSplit : best;
   if (another === undefined) return rule as PathRule;
@@ -139,17 +168,13 @@ function chooseRule(rows: readonly TableRow[], { table, root, tableFolder, finde
 }
 
 function subfolders(root: string, folder: string, finder: FileFinder): string[] {
-  const names = [...finder.list(folder)].filter(
-    (name) => !isImageName(name, READER_VERSION) && !isSystemFile(name, READER_VERSION),
-  );
+  const names = finder
+    .list(folder)
+    .filter((name) => !isImageName(name, READER_VERSION) && !isSystemFile(name, READER_VERSION));
   if (names.length > MAX_BASE_ENTRIES) return [];
   return names.map((name) => posix.join(folder, name)).filter((path) => isFolder(root, path));
 }
 
 function isFolder(root: string, path: string): boolean {
-  try {
-    return statSync(systemPath(join(root, path))).isDirectory();
-  } catch {
-    return false;
-  }
+  return readOr(() => statSync(systemPath(join(root, path))).isDirectory(), false);
 }

@@ -11,13 +11,15 @@ import { READER_VERSION } from '../../core/reader-version.ts';
 import { SkipLog } from '../../core/skipped-files.ts';
 import { parseSplitName, partOfName, resolveSplitRoles } from '../../core/split-names.ts';
 import { unknownLabelTest } from '../../core/unknown-labels.ts';
+import { forEachInTurns, reportShare } from '../../core/walk-progress.ts';
 import { NoImagesError } from '../../errors.ts';
-import { listedDataset, type ListedImage } from '../listed.ts';
-import { type LocatedRow, mergeFloatLabels, partsOf, setPartsFromFolders, withoutRepeats } from './clean-rows.ts';
+import { ImageList } from '../listed.ts';
+import { idsWithoutRepeats, mergeFloatLabels, partsOf, setPartsFromFolders } from './clean-rows.ts';
 import { type ColumnNames, columnNamesOf } from './columns.ts';
 import { locateRows } from './locate-rows.ts';
+import { Rows } from './row-columns.ts';
 import type { ReadOptions } from './table.ts';
-import { openLabelTable, readRows } from './table-rows.ts';
+import { openLabelTable, readRows, type TableRows } from './table-rows.ts';
 import { logUnusedFiles, logUnusedImages } from './unlisted-files.ts';
 
 /** `sourcePattern` finds the camera in an image's file name, and `allowLooseImages` accepts rows without a label. */
@@ -60,32 +62,40 @@ export async function openTables(
   const root = imageRoot === undefined ? sourceFolder : resolve(imageRoot);
   const folders = { sourceFolder, root };
   const skipLog = listing?.skipLog.copy() ?? new SkipLog();
-  const contents = await readTables(tables, folders, columns, options, skipLog);
-  const { allRows, hasSplitColumn, description, warnings } = contents;
+  // Reading the tables and finding their files takes about half of the time, and checking the files takes the rest.
+  const onShare = (share: number): void => reportShare(options, share);
+  const contents = await readTables(tables, folders, columns, options, skipLog, (share) => onShare(share / 2));
+  const { rows, hasSplitColumn, description, warnings } = contents;
 
   const isUnknown = unknownLabelTest(options);
-  for (const { row } of allRows) if (isUnknown(row.label)) skipLog.add('unknownLabel', row.label);
-  const rows = allRows.filter(({ row }) => !isUnknown(row.label));
-  if (rows.length === 0) throw new NoImagesError(source, skipLog.lines.join('; ') || 'the table has no rows');
+  const kept = rows.where((index) => {
+    const label = rows.labelAt(index);
+    if (!isUnknown(label)) return true;
+    skipLog.add('unknownLabel', label);
+    return false;
+  });
+  if (kept.length === 0) throw new NoImagesError(source, skipLog.lines.join('; ') || 'the table has no rows');
 
   const isSplitDisabled = columns['split'] === '';
   // The folders are consulted unless the tables' names give at least two splits, as `train.csv` and `test.csv` do.
-  const needsSplits = !isSplitDisabled && !hasSplitColumn && partsOf(rows).size < 2;
-  const splitWarnings = needsSplits ? setPartsFromFolders(rows) : [];
-  const labelWarnings = mergeFloatLabels(rows);
-  const images = imagesOfRows(rows, root, options, skipLog);
-  logUnlisted(tables, allRows, folders, listing, skipLog);
+  const needsSplits = !isSplitDisabled && !hasSplitColumn && partsOf(rows, kept).size < 2;
+  const splitWarnings = needsSplits ? setPartsFromFolders(rows, kept) : [];
+  const labelWarnings = mergeFloatLabels(rows, kept);
 
   // Embedded images are read from the cache, whose path may contain symbolic links that leave the root.
-  const isEmbedded = rows.every(({ cachedFile }) => cachedFile !== undefined);
+  const isEmbedded = kept.every((index) => rows.cachedFileAt(index) !== undefined);
   const folder = dataFolder(root, { outsideLinks: outsideLinks || isEmbedded });
   const name = basename(resolve(source));
-  const dataset = listedDataset({ path: source, name, folder, images, skipLog, isLocated: true, readerVersion });
+  const list = new ImageList({ path: source, name, folder, skipLog, isLocated: true, readerVersion });
+  await forEachInTurns(kept, imageAdder(list, rows, kept, root, options, skipLog), (share) => onShare((1 + share) / 2));
+  await logUnlisted(tables, rows, folders, listing, skipLog);
+  const dataset = list.finish();
   const names = relativePaths(sourceFolder, tables).slice(0, 6);
   const layout = `table ${names.join(', ')} (${description})`;
   return {
     ...dataset,
     layout,
+    tables: tables.map((table) => resolve(table)),
     notes: [...dataset.notes, `labels: ${layout}`],
     caveats: [
       ...dataset.caveats,
@@ -106,72 +116,84 @@ async function readTables(
   columns: ColumnNames,
   options: TableOptions,
   skipLog: SkipLog,
-): Promise<{ allRows: LocatedRow[]; hasSplitColumn: boolean; description: string; warnings: string[] }> {
+  onShare: (share: number) => void,
+): Promise<{ rows: Rows; hasSplitColumn: boolean; description: string; warnings: string[] }> {
   const { outsideLinks = false, allowLooseImages = false } = options;
   const finder = new FileFinder(root);
-  const allRows: LocatedRow[] = [];
+  const rows = new Rows();
   const descriptions = new Set<string>();
   const allWarnings: string[] = [];
   let hasSplitColumn = false;
-  for (const table of tables) {
-    const opened = await openLabelTable(table, columns, options);
-    const { rows, description, warnings } = await readRows(opened, columns, skipLog, allowLooseImages);
+  for (const [tableIndex, table] of tables.entries()) {
+    const onHalf = (half: number) => (share: number) => onShare((tableIndex + (half + share) / 2) / tables.length);
+    // Nothing keeps the opened table, so that its text is freed once it has been read.
+    const read = async (): Promise<TableRows> =>
+      readRows(await openLabelTable(table, columns, options), columns, skipLog, allowLooseImages, rows, onHalf(0));
+    const { description, warnings, ...written } = await read();
     descriptions.add(description);
     allWarnings.push(...warnings);
-    hasSplitColumn ||= rows.some(({ part }) => part !== undefined);
     const tableName = relativePath(sourceFolder, resolve(table));
     const tablePart = partOfTable(tableName);
-    for (const row of rows) row.part ??= tablePart;
+    const rowsWithFiles = rows.where((index) => {
+      if (rows.partAt(index) === undefined) rows.setPart(index, tablePart);
+      else hasSplitColumn = true;
+      if (rows.cachedFileAt(index) === undefined) return true;
+      rows.setFile(index, `${tableName}#${rows.at(index).row}/${written.paths.at(index - written.begin)}`);
+      return false;
+    }, written.begin);
 
     const belowRoot = relativePath(root, dirname(resolve(table)));
     const tableFolder = leadsOutside(belowRoot) ? '' : belowRoot;
-    const rowsWithFiles = rows.filter(({ row: rowNumber }) => opened.embeddedFile?.(rowNumber) === undefined);
-    const files = locateRows(rowsWithFiles, { table, root, tableFolder, finder, outsideLinks });
-    let nextFile = 0; // `files` has no entries for the rows with embedded images.
-    for (const row of rows) {
-      const rowNumber = row.row;
-      const cachedFile = opened.embeddedFile?.(rowNumber);
-      const file = cachedFile === undefined ? (files[nextFile++] as string) : `${tableName}#${rowNumber}/${row.path}`;
-      allRows.push({ table, row, file, cachedFile });
-    }
+    const search = { table, root, tableFolder, finder, outsideLinks, onShare: onHalf(1) };
+    await locateRows(rows, written, rowsWithFiles, search);
   }
-  return { allRows, hasSplitColumn, description: [...descriptions].join('; '), warnings: allWarnings };
+  return { rows, hasSplitColumn, description: [...descriptions].join('; '), warnings: allWarnings };
 }
 
-function imagesOfRows(
-  rows: readonly LocatedRow[],
+/** Returns a function that adds a row's image to the list, unless it is a repeat or cannot be decoded. */
+function imageAdder(
+  list: ImageList,
+  rows: Rows,
+  kept: Int32Array,
   root: string,
-  options: TableOptions,
+  { sourcePattern, readerVersion = READER_VERSION }: TableOptions,
   skipLog: SkipLog,
-): ListedImage[] {
-  const { sourcePattern, readerVersion = READER_VERSION } = options;
+): (index: number) => void {
   // A split may stand in for a missing one. With queries but no gallery, `test` becomes the gallery.
-  const roleOf = resolveSplitRoles(partsOf(rows));
+  const roleOf = resolveSplitRoles(partsOf(rows, kept));
   // A pattern reader returns the pattern's group as `identity`, which here is the camera.
   const readCamera = sourcePattern === undefined ? null : patternReader('--camera-pattern', sourcePattern);
-  return withoutRepeats(rows, skipLog, readerVersion).map(({ row, file, cachedFile, id }) => {
-    const fileOnDisk = cachedFile === undefined ? file : relativePath(root, cachedFile);
-    const { label, part, box, landmarks } = row;
-    const camera = readCamera === null ? row.camera : readCamera(id)?.identity;
-    return { id, file: fileOnDisk, className: label, source: camera, part: part && roleOf(part), box, landmarks };
-  });
+  const idOf = idsWithoutRepeats(rows, skipLog, readerVersion);
+  // A row is visited again after a fault of the disk, and must not then count as its own repeat.
+  let last = { index: -1, id: null as string | null };
+  return (index) => {
+    const file = rows.fileAt(index);
+    if (last.index !== index) last = { index, id: idOf(index, file) };
+    const { id } = last;
+    if (id === null) return;
+    const cachedFile = rows.cachedFileAt(index);
+    const found = list.find({ id, file: cachedFile === undefined ? file : relativePath(root, cachedFile) });
+    const { label, part, camera, box, landmarks } = rows.at(index);
+    const source = readCamera === null ? camera : readCamera(id)?.identity;
+    list.add({ id, className: label, source, part: part && roleOf(part), box, landmarks }, found);
+  };
 }
 
 /** Logs the files that no row names, in the images' folder and in the `listing` of the tables' folder. */
-function logUnlisted(
+async function logUnlisted(
   tables: readonly string[],
-  rows: readonly LocatedRow[],
+  { files: used }: Rows,
   { sourceFolder, root }: Folders,
   listing: Listing<FoundFile> | undefined,
   skipLog: SkipLog,
-): void {
-  const used = relativePaths(root, tables).concat(rows.map(({ file }) => file));
+): Promise<void> {
+  for (const table of relativePaths(root, tables)) used.add(table);
   if (listing !== undefined && root === sourceFolder) {
     logUnusedFiles(listing.files, used, skipLog);
   } else {
-    logUnusedImages(root, used, skipLog);
+    await logUnusedImages(root, used, skipLog);
     const outsideRoot = listing?.files.filter(({ path }) => !resolve(sourceFolder, path).startsWith(root + sep)) ?? [];
-    logUnusedFiles(outsideRoot, relativePaths(sourceFolder, tables), skipLog);
+    logUnusedFiles(outsideRoot, new Set(relativePaths(sourceFolder, tables)), skipLog);
   }
 }
 

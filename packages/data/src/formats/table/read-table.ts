@@ -1,11 +1,10 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isRecord } from '@circlet/common';
 import { isParquetName } from '../../core/file-names.ts';
-import { readWholeFile } from '../../core/whole-file.ts';
 import { DataTableError } from '../../errors.ts';
-import { MAX_TABLE_BYTES } from '../../limits.ts';
 import { DELIMITERS, forEachRow } from './delimited.ts';
-import { decodeTable } from './encoding.ts';
 import { parquetTable } from './parquet-table.ts';
+import { readTableText, type TableText } from './table-text.ts';
 import { cellsOf, type ReadOptions, type Table } from './table.ts';
 
 /** Tells how well a row serves as the header: 0 not at all, 1 in part, and 2 if it has every column that is needed. */
@@ -38,32 +37,55 @@ export async function openTableFile(
   options: ReadOptions,
 ): Promise<Table> {
   if (isParquetName(path)) return await parquetTable(path, options);
-  const { text: decoded, encodingWarning } = decodeTable(
-    path,
-    readWholeFile(path, 'a table', MAX_TABLE_BYTES),
-    options,
-  );
-  const text = decoded.replace(/\r+\n?/g, '\n');
-  if (/\.(?:jsonl|ndjson)$/i.test(path) || /^\s*\{\s*"/.test(text))
-    return { ...jsonLinesTable(path, text), encodingWarning };
+  const text = await readTableText(path, options);
+  const { encodingWarning } = text;
+  const top = text.pieceAt(0);
+  if (/\.(?:jsonl|ndjson)$/i.test(path) || /^\s*\{\s*"/.test(top))
+    return { ...(await jsonLinesTable(path, text)), encodingWarning };
 
-  const { delimiter, header, lastHeaderRow } = findHeader(text, scoreHeader, makeUpHeader);
+  const { delimiter, header, lastHeaderRow } = findHeader(top, scoreHeader, makeUpHeader);
   return {
     path,
     header,
     encodingWarning,
-    read: (_, visit) =>
-      forEachRow(text, { delimiter }, (cells, row, problem) => {
+    read: (_, visit, _pathColumn, onShare) =>
+      forEachRowOfPieces(text, delimiter, onShare, (cells, row, problem) => {
         // Tables that were joined with `cat` repeat their header.
         if (row <= lastHeaderRow || cells.every((cell, index) => cell === header[index])) return;
         if (problem !== null) throw new DataTableError(path, `Row ${row} has ${problem}. Correct its quotes.`);
-        if (cells.slice(header.length).some((cell) => cell !== '')) {
+        if (cells.length > header.length && cells.slice(header.length).some((cell) => cell !== '')) {
           const counts = `${cells.length} cells, but the header has ${header.length}`;
           throw new DataTableError(path, `Row ${row} has ${counts}. Put values that contain "${delimiter}" in quotes.`);
         }
         visit(cells, row);
       }),
   };
+}
+
+type VisitRow = Parameters<typeof forEachRow>[2];
+
+/** A quoted cell may hold line breaks. If a piece ends within one, it is parsed together with up to this many more. */
+const MAX_JOINED_PIECES = 16;
+
+async function forEachRowOfPieces(
+  text: TableText,
+  delimiter: string,
+  onShare: ((share: number) => void) | undefined,
+  visit: VisitRow,
+): Promise<void> {
+  let [open, numOpen, rowsBefore] = ['', 0, 0];
+  for (let index = 0; index < text.numPieces; index++) {
+    const piece = open + text.pieceAt(index);
+    const mayContinue = index + 1 < text.numPieces && numOpen < MAX_JOINED_PIECES && piece.includes('"');
+    let endsInQuote = false;
+    if (mayContinue) forEachRow(piece, { delimiter }, (_cells, _row, problem) => (endsInQuote = problem !== null));
+    [open, numOpen] = endsInQuote ? [piece, numOpen + 1] : ['', 0];
+    if (endsInQuote) continue;
+    rowsBefore +=
+      forEachRow(piece, { delimiter }, (cells, row, problem) => visit(cells, rowsBefore + row, problem)) - 1;
+    onShare?.((index + 1) / text.numPieces);
+    await nextTurn();
+  }
 }
 
 /** Tries each delimiter with each row down to the first row of data. Of equal candidates, the first wins. */
@@ -110,19 +132,30 @@ function looksLikeHeader({ isMadeUp, header }: HeaderCandidate): boolean {
   return !isMadeUp && header.length > 1;
 }
 
-function jsonLinesTable(path: string, text: string): Table {
-  const lines = text.split('\n');
-  const forEachRecord = (visit: (record: Readonly<Record<string, unknown>>, row: number) => void): void =>
-    lines.forEach((line, index) => {
-      if (line.trim() !== '') visit(parseRecord(path, line, index + 1), index + 1);
-    });
+async function jsonLinesTable(path: string, text: TableText): Promise<Table> {
+  const forEachRecord = async (
+    visit: (record: Readonly<Record<string, unknown>>, row: number) => void,
+    onShare?: (share: number) => void,
+  ): Promise<void> => {
+    let firstRow = 1;
+    for (let index = 0; index < text.numPieces; index++) {
+      const lines = text.pieceAt(index).split('\n');
+      for (const [at, line] of lines.entries()) {
+        if (line.trim() !== '') visit(parseRecord(path, line, firstRow + at), firstRow + at);
+      }
+      firstRow += lines.length - 1;
+      onShare?.((index + 1) / text.numPieces);
+      await nextTurn();
+    }
+  };
   const keys = new Set<string>();
-  forEachRecord((record) => Object.keys(record).forEach((key) => keys.add(key)));
+  await forEachRecord((record) => Object.keys(record).forEach((key) => keys.add(key)));
   const header = [...keys];
   return {
     path,
     header,
-    read: (columns, visit) => forEachRecord((record, row) => visit(cellsOf(path, header, columns, record, row), row)),
+    read: (columns, visit, _pathColumn, onShare) =>
+      forEachRecord((record, row) => visit(cellsOf(path, header, columns, record, row), row), onShare),
   };
 }
 

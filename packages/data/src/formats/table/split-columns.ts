@@ -6,7 +6,8 @@ import type { Columns } from './columns.ts';
 
 /** Returns the current row's text in the column with a role (a meaning, such as `split`), or ''. */
 type Cell = (role: string) => string;
-type Rows = readonly { readonly row: number; readonly part: Part | undefined }[];
+/** The number of rows of each split, and the first of them. */
+type Tally = Map<Part | undefined, { count: number; readonly firstRow: number }>;
 
 const TRUE = /^(?:true|yes|1(?:[.,]0+)?)$/i;
 const FALSE = /^(?:|false|no|0(?:[.,]0+)?)$/i;
@@ -27,6 +28,7 @@ export class SplitColumns {
   readonly #columns: Columns;
   readonly #nameOf: (role: string) => string;
   readonly #flags: typeof SPLIT_FLAGS;
+  readonly #tally: Tally = new Map();
   #hasUsedFlags = false;
   /** This sentence names the first row whose split column holds no known split. */
   #unknownSplit: string | undefined;
@@ -39,7 +41,15 @@ export class SplitColumns {
   }
 
   partOf(cell: Cell, row: number): Part | undefined {
-    let part = partOfName(cell('split'));
+    const part = this.#readPart(cell, row);
+    const entry = this.#tally.get(part);
+    if (entry === undefined) this.#tally.set(part, { count: 1, firstRow: row });
+    else entry.count++;
+    return part;
+  }
+
+  #readPart(cell: Cell, row: number): Part | undefined {
+    let part = this.#columns.byRole.has('split') ? partOfName(cell('split')) : undefined;
     if (part === undefined) {
       if (this.#columns.byRole.has('split')) this.#unknownSplit ??= `Row ${row} has the split "${cell('split')}".`;
       if (this.#flags.length > 0) part = this.#partByFlags(cell, row);
@@ -64,10 +74,10 @@ export class SplitColumns {
   }
 
   /** Checks the splits of the whole table, and tells which columns gave them. @throws DataTableError */
-  finish(rows: Rows): { usedRoles: string[]; warnings: string[] } {
+  finish(numRows: number): { usedRoles: string[]; warnings: string[] } {
     const { byRole, isSplitTentative } = this.#columns;
     const theColumn = (role: string): string => `the column ${this.#nameOf(role)} of ${basename(this.#path)}`;
-    const hasSplits = rows.some(({ part }) => part !== undefined);
+    const hasSplits = [...this.#tally.keys()].some((part) => part !== undefined);
     const warnings: string[] = [];
     if (this.#unknownSplit !== undefined) {
       const problem = `${this.#unknownSplit} Use train, val, test, query or gallery, or ignore the column with --columns=split=`;
@@ -76,23 +86,23 @@ export class SplitColumns {
       warnings.push(`${theColumn('split')} is not used as the split. ${problem}`);
     }
     if (!hasSplits) return { usedRoles: [], warnings };
-    const isMostlyValidation = rows.filter(({ part }) => part === 'validation').length > rows.length / 2;
+    const isMostlyValidation = (this.#tally.get('validation')?.count ?? 0) > numRows / 2;
     if (this.#hasUsedFlags && byRole.has('isvalid') && isMostlyValidation) {
       const remedy = 'If it means something else, ignore it with --columns=isvalid=';
       warnings.push(`${theColumn('isvalid')} puts most rows into the validation split. ${remedy}`);
     }
-    if (byRole.has('isquery')) assertConsistentQueryRoles(this.#path, rows);
+    if (byRole.has('isquery')) assertConsistentQueryRoles(this.#path, this.#tally);
     return { usedRoles: this.#hasUsedFlags ? this.#flags.map(([role]) => role) : ['split'], warnings };
   }
 }
 
-function assertConsistentQueryRoles(path: string, rows: Rows): void {
+function assertConsistentQueryRoles(path: string, tally: Tally): void {
   // `partOf` leaves a row in the validation split only if its `is_query` and `is_gallery` are equal.
-  const bothOrNeither = rows.find(({ part }) => part === 'validation');
-  if (bothOrNeither === undefined || !rows.some(({ part }) => part === 'query' || part === 'gallery')) return;
+  const bothOrNeither = tally.get('validation');
+  if (bothOrNeither === undefined || !(tally.has('query') || tally.has('gallery'))) return;
   throw new DataTableError(
     path,
-    `Row ${bothOrNeither.row} is both query and gallery or neither, and other rows are only one. Give each image one role, ` +
+    `Row ${bothOrNeither.firstRow} is both query and gallery or neither, and other rows are only one. Give each image one role, ` +
       'or search every image among all others with --columns=is_query=,is_gallery=',
   );
 }

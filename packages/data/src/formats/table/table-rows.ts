@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import type { Part } from '../../contract.ts';
+import { TextColumn } from '../../core/columns.ts';
 import type { SkipLog } from '../../core/skipped-files.ts';
 import { DataTableError } from '../../errors.ts';
 import {
@@ -12,26 +12,11 @@ import {
 } from './columns.ts';
 import { ESCAPES_COLUMN, MISSING, unescapedLabel } from './label-cells.ts';
 import { openTableFile } from './read-table.ts';
+import type { Rows, TableRow, WrittenPaths } from './row-columns.ts';
 import { SplitColumns } from './split-columns.ts';
 import type { ReadOptions, Table } from './table.ts';
 
-/** One image as a table lists it. */
-export interface TableRow {
-  /** The row's number, for messages. */
-  readonly row: number;
-  /** The path as it is written. */
-  readonly path: string;
-  label: string;
-  /** The row's split, such as `train`. */
-  part: Part | undefined;
-  readonly camera: string | undefined;
-  /** Left, top, right and bottom in pixels. */
-  readonly box: readonly number[] | undefined;
-  readonly landmarks: readonly number[] | undefined;
-}
-
-export interface TableRows {
-  readonly rows: readonly TableRow[];
+export interface TableRows extends WrittenPaths {
   /** Tells the user which column has which role. */
   readonly description: string;
   readonly warnings: readonly string[];
@@ -39,6 +24,9 @@ export interface TableRows {
 
 /** A list with one entry, such as `['cat']`, is read as that label. */
 const LIST_OF_ONE = /^\['?([^\s,']*)'?\]$/;
+
+/** Programs write these characters for those that their encoding lacks. */
+const LOST_CHARACTERS = /\ufffd|\?\?|\p{L}\?\p{L}/u;
 
 /** Opens a table and finds its header. @throws DataTableError, DataMissingError, DataUnreadableError, FormatError */
 export function openLabelTable(path: string, names: ColumnNames, options: ReadOptions): Promise<Table> {
@@ -52,7 +40,7 @@ export function withImageColumn({ imageColumn }: Table, names: ColumnNames): Col
 }
 
 /**
- * Reads the images that a table lists. A column's role is its meaning, such as `path` or `label`. Rows without a path
+ * Appends the images that a table lists to `rows`. A column's role is its meaning, such as `path` or `label`. Rows without a path
  * or a label are skipped and logged.
  *
  * @param isLabelOptional - Whether rows without a label are kept, with '' as their label.
@@ -63,6 +51,8 @@ export async function readRows(
   names: ColumnNames,
   skipLog: SkipLog,
   isLabelOptional: boolean,
+  rows: Rows,
+  onShare: (share: number) => void,
 ): Promise<TableRows> {
   const { path, header } = table;
   const requiredRoles = isLabelOptional ? ['path'] : ['path', 'label'];
@@ -76,7 +66,9 @@ export async function readRows(
   const readCoordinates = coordinateReader(path, nameOf);
 
   const hasEscapes = header.some((name) => name.toLowerCase().replace(/\W/g, '_') === ESCAPES_COLUMN);
-  const rows: TableRow[] = [];
+  const [begin, paths] = [rows.length, new TextColumn()];
+  let damaged: Pick<TableRow, 'row' | 'label'> | undefined;
+  rows.beginTable(table);
   const readRow = (cells: readonly string[], row: number): void => {
     const cell = (role: string): string => cellText(cells, byRole.get(role));
     const literal = hasEscapes ? unescapedLabel(cell('label')) : undefined;
@@ -87,9 +79,10 @@ export async function readRows(
     if (rival !== undefined) throw ambiguousLabel(table, [byRole.get('label') as number, rival.column]);
     const part = splitColumns.partOf(cell, row);
     const box = readCoordinates(cell, row, boxRoles, 4);
+    if (damaged === undefined && LOST_CHARACTERS.test(label)) damaged = { row, label: label.normalize('NFC') };
+    paths.push(cell('path'));
     rows.push({
       row,
-      path: cell('path'),
       label: label.normalize('NFC'),
       part,
       camera: cell('camera') || undefined,
@@ -97,17 +90,18 @@ export async function readRows(
       landmarks: readCoordinates(cell, row, landmarkRoles, 10),
     });
   };
-  await table.read([...new Set([...byRole.values(), ...rivalLabels])], readRow, byRole.get('path') as number);
+  await table.read([...new Set([...byRole.values(), ...rivalLabels])], readRow, byRole.get('path') as number, onShare);
 
-  const splits = splitColumns.finish(rows);
+  const splits = splitColumns.finish(paths.length);
   const usedRoles = ['path', 'label', ...splits.usedRoles, 'camera'].filter((role) => byRole.has(role));
   const description = usedRoles.map((role) => `${role}=${nameOf(role)}`);
   if (boxRoles.length > 0) description.push('boxes');
   if (landmarkRoles.length > 0) description.push('landmarks');
   return {
-    rows,
+    begin,
+    paths,
     description: description.join(', '),
-    warnings: [...encodingWarnings(table, rows), ...splits.warnings],
+    warnings: [...encodingWarnings(table, damaged), ...splits.warnings],
   };
 }
 
@@ -116,10 +110,11 @@ function cellText(cells: readonly string[], column: number | undefined): string 
   return MISSING.test(text) ? '' : text;
 }
 
-function encodingWarnings({ path, encodingWarning }: Table, rows: readonly TableRow[]): string[] {
+function encodingWarnings(
+  { path, encodingWarning }: Table,
+  damaged: Pick<TableRow, 'row' | 'label'> | undefined,
+): string[] {
   const warnings = encodingWarning === undefined ? [] : [encodingWarning];
-  // Programs write these characters for those that their encoding lacks.
-  const damaged = rows.find(({ label }) => /\ufffd|\?\?|\p{L}\?\p{L}/u.test(label));
   if (damaged !== undefined) {
     warnings.push(
       `${basename(path)} has labels such as "${damaged.label}" (row ${damaged.row}) that seem to have lost characters when ` +
@@ -185,6 +180,7 @@ function coordinateReader(
 ): (cell: (role: string) => string, row: number, roles: readonly string[], count: number) => number[] | undefined {
   const numberOf = numberReader();
   return (cell, row, roles, count) => {
+    if (roles.length === 0) return undefined;
     const texts = roles.map(cell);
     if (texts.every((text) => text === '' || text === '[]' || text === 'NA')) return undefined;
     const values = texts.length === 1 ? numbersInList(texts[0] as string) : texts.map(numberOf);

@@ -1,7 +1,8 @@
 import type { ReaderOptions } from '../../core/reader-version.ts';
+import type { ProgressOptions } from '../../core/walk-progress.ts';
 import { DataTableError } from '../../errors.ts';
 
-export interface ReadOptions extends ReaderOptions {
+export interface ReadOptions extends ReaderOptions, ProgressOptions {
   /** Images inside a table are copied below this folder. Default: Circlet's cache. */
   readonly cacheDir?: string;
 }
@@ -24,9 +25,10 @@ export interface Table {
     columns: readonly number[],
     visit: (cells: readonly string[], row: number) => void,
     pathColumn: number,
-  ): void | Promise<void>;
+    onShare?: (share: number) => void,
+  ): Promise<void>;
   /** After `read`, returns the absolute path of the copy of a row's image, if the table embeds it. */
-  embeddedFile?(row: number): string | undefined;
+  readonly embeddedFile?: ((row: number) => string | undefined) | undefined;
 }
 
 /** Converts the wanted columns of a JSON or Parquet record to text. @throws DataTableError */

@@ -1,5 +1,5 @@
 import { basename } from 'node:path';
-import { column, textColumn } from '../../core/columns.ts';
+import { column, TextColumn } from '../../core/columns.ts';
 import type { LinkOptions } from '../../core/data-folder.ts';
 import { fingerprintOf, imageDataset, type ImageDataset } from '../../core/image-dataset.ts';
 import { itemTable, lazyItem } from '../../core/item-table.ts';
@@ -34,7 +34,7 @@ export async function openWebDataset(path: string, options: LinkOptions & Progre
   const offsets = column(Float64Array);
   const sizes = column(Uint32Array);
   const shardOf = column(Uint16Array);
-  const keys = textColumn();
+  const keys = new TextColumn();
   const labels = labelledClasses();
   const reportProgress = walkProgress(shards, options);
   const skipLog = new SkipLog();

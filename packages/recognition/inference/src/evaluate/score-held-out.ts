@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ImageDataset } from '@circlet/data';
 import type { DistinctImages } from '@circlet/data/copies';
 import { evaluateRetrieval, type RetrievalOptions, type RetrievalScores } from '@circlet/evaluation';
@@ -28,7 +29,12 @@ export async function scoreUnseen(
   dimension: number,
   options: Pick<RetrievalOptions, 'ks' | 'onShare'> = {},
 ): Promise<RetrievalScores> {
-  using similarityBlock = engineSimilarity();
+  using onEngine = engineSimilarity();
+  // The turn of the event loop lets heartbeats and a request to stop through.
+  const similarityBlock: NonNullable<RetrievalOptions['similarityBlock']> = async (...block) => {
+    await nextTurn();
+    return await onEngine(...block);
+  };
   const parts = queriesAndGallery(dataset, embedded, dimension);
   if (parts === null) {
     return await evaluateRetrieval({ ...labelled(dataset, embedded, dimension), similarityBlock, ...options });

@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { DataError, type ImageDataset, type Item, openDataset, subset } from '@circlet/data';
+import { throwIfStorageFault } from '@circlet/data/internal';
 import { findTrainedImages } from '@circlet/data/record';
 import { isPluginError } from '@circlet/plugins';
 import type { Recipe } from '@circlet/recipe';
@@ -24,6 +25,7 @@ export async function trainedImagesAtHand(
     try {
       datasets.push(await openDataset(data.source, datasetOptionsOf(data)));
     } catch (error) {
+      throwIfStorageFault(error);
       // The folder may hold something else by now.
       if (!(error instanceof DataError || isPluginError(error))) throw error;
     }

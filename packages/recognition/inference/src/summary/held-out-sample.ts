@@ -2,6 +2,7 @@ import { dirname } from 'node:path';
 import { evaluatedParts, type ImageDataset, splitDataset } from '@circlet/data';
 import { distinctImages } from '@circlet/data/copies';
 import type { Recipe } from '@circlet/recipe';
+import { MAX_SEARCHED_IMAGES } from '@circlet/training/loader';
 import { selectImages } from '../evaluate/evaluation-data.ts';
 import { measuredItems } from '../evaluate/measured-items.ts';
 import type { FoundModel } from '../open-model.ts';
@@ -71,7 +72,7 @@ async function withoutDuplicates(
   items: Int32Array,
   trained: readonly ImageDataset[],
 ): Promise<Int32Array> {
-  const { leftOut } = await distinctImages(dataset, { trained });
+  const { leftOut } = await distinctImages(dataset, { trained, maxTrained: MAX_SEARCHED_IMAGES });
   return items.filter((item) => !leftOut.has(item));
 }
 

@@ -1,0 +1,93 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { writeImageFolder } from '../support/images.ts';
+import { type Place, temporaryPlace } from '../support/place.ts';
+import type { RunningProgram } from '../support/program.ts';
+import { checkpointsOf, expectSameBits, launch, reportOf, stop, succeeded } from '../support/runs.ts';
+
+const canCompile = process.platform === 'linux' && spawnSync('gcc', ['--version']).status === 0;
+
+const STEPS = 150;
+const CLASS_LEVEL = '[{ kind: class-circle, gamma: 64, margin: 0.25 }]';
+const SHARDED = ['--workers=2', '--set=head.sharded=true'];
+
+function faultyDisk(place: Place) {
+  const library = join(place.path, 'disk.so');
+  spawnSync('gcc', ['-shared', '-fPIC', '-o', library, join(import.meta.dirname, '../support/faulty-disk.c')]);
+  return {
+    env: (retrySeconds: number) => ({
+      LD_PRELOAD: library,
+      DISK: place.path,
+      CIRCLET_DISK_RETRY_SECONDS: `${retrySeconds}`,
+    }),
+    begin: (state: 'failing' | 'stalled', paths: string) => writeFileSync(join(place.path, state), paths),
+    end: (state: 'failing' | 'stalled') => rmSync(join(place.path, state)),
+  };
+}
+
+const warningOf = (program: RunningProgram, pattern: RegExp) =>
+  program.logged(({ event, text }) => event === 'warning' && pattern.test(String(text)));
+const lastSavedStep = (place: Place): number => Number(checkpointsOf(place, 'run').at(-1)?.slice('step-'.length));
+
+describe.skipIf(!canCompile)('a disk that fails', () => {
+  it('costs a sharded run neither an image nor a step, whether it returns, stays down or stalls', async () => {
+    using place = temporaryPlace();
+    // The decoders keep what they have read, so the run must not get through its images.
+    const data = writeImageFolder(join(place.path, 'photos'), { classes: 24, imagesPerClass: 150 });
+    const recipe = place.recipe({ data, steps: STEPS, checkpointEvery: 1_000, losses: CLASS_LEVEL });
+    const flags = [...SHARDED, `--recipe=${recipe}`, '--set=validation.maxImages.test=24'];
+    const resume = ['--resume=run', '--run-dir=run'];
+    const disk = faultyDisk(place);
+    {
+      await using program = launch(place, [...flags, '--run-dir=run'], disk.env(8));
+      await program.logged({ event: 'step' });
+      disk.begin('failing', '/photos/');
+      await warningOf(program, /photos.*EIO/);
+      disk.end('failing');
+      await program.logged(({ event, step = 0 }) => event === 'step' && step > 30);
+      disk.begin('failing', '/photos/');
+      const { code, stderr } = await program.ended;
+      expect([code, stderr]).toEqual([1, expect.stringMatching(/photos\/.*EIO: i\/o error/)]);
+      const lastStep = program.log.findLast(({ event }) => event === 'step')?.step;
+      expect(lastSavedStep(place)).toBeGreaterThanOrEqual(lastStep!);
+      disk.end('failing');
+    }
+    {
+      await using program = launch(place, resume, disk.env(100_000));
+      await program.logged({ event: 'step' });
+      disk.begin('stalled', '/photos/');
+      await warningOf(program, /photos.*does not answer/);
+      expect(await stop(program)).toBe(lastSavedStep(place));
+      disk.end('stalled');
+    }
+    await using resumed = launch(place, resume);
+    await succeeded(resumed);
+    await using reference = launch(place, [...flags, '--run-dir=reference']);
+    await succeeded(reference);
+    expectSameBits(place, 'run', 'reference');
+    expect(readFileSync(join(place.path, 'run/ledger.jsonl'), 'utf8')).not.toContain('"kind":"replaced"');
+  });
+
+  it('saves when only a validation meets the fault, and the resumed run begins with that validation', async () => {
+    using place = temporaryPlace();
+    const data = writeImageFolder(join(place.path, 'photos'), { classes: 8, imagesPerClass: 4 });
+    const disk = faultyDisk(place);
+    const recipe = place.recipe({ data, steps: 61, checkpointEvery: 1_000 });
+    await using program = launch(
+      place,
+      [`--recipe=${recipe}`, '--validate-every=60', '--workers=1', '--run-dir=run'],
+      disk.env(1),
+    );
+    await program.logged({ event: 'step' });
+    // This class is held out.
+    disk.begin('failing', '/photos/class-01/');
+    expect((await program.ended).code).toBe(1);
+    expect(lastSavedStep(place)).toBe(60);
+    await using resumed = launch(place, ['--resume=run', '--run-dir=run']);
+    await succeeded(resumed);
+    expect(resumed.log).toContainEqual(expect.objectContaining({ event: 'evaluation', step: 60 }));
+    expect(reportOf(resumed)).toMatchObject({ complete: true });
+  });
+});
