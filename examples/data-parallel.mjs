@@ -17,7 +17,7 @@ const SEED = Number(process.argv[2] ?? 1);
 const WORLD_SIZE = 2;
 const BATCH_PER_RANK = 32;
 const NUM_STEPS = 150;
-const LEARNING_RATE = 0.01;
+const LEARNING_RATE = 0.005;
 const SIDE = 16; // The images and the network are this small because tfjs's wasm backend computes on one core.
 const DIMENSION = 64;
 
@@ -31,7 +31,7 @@ const { train, unseen } = splitClasses(await openDataset('emoji'), { kind: 'ever
 const globalBatch = WORLD_SIZE * BATCH_PER_RANK;
 const sampler = shuffledSampler(train, { seed: SEED, globalBatch, shardSize: BATCH_PER_RANK });
 const shape = { height: SIDE, width: SIDE, channels: 3 };
-const loader = imageLoader(train, { shape, seed: SEED, augment: { grey: 0.2 } });
+const loader = imageLoader(train, { shape, seed: SEED }); // For a longer training, add `augment: { flip: 0.5 }`.
 
 // The same seed gives every rank the same initial weights. The head has one weight vector for each training class.
 const inputShape = [SIDE, SIDE, 3];

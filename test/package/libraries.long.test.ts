@@ -144,7 +144,6 @@ describe('the example that joins the four libraries', () => {
       `console.warn = (text) => console.log('warning', text);\n${program}\n${ending}`,
     );
     const output = await run(project, 'node', ['train.mjs']);
-    console.log(output);
     expect(output).not.toContain('warning');
     const [first, ...others] = output.match(/^weights .*/gm) ?? [];
     expect(others).toEqual([first]);
