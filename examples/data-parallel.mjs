@@ -31,7 +31,7 @@ const { train, unseen } = splitClasses(await openDataset('emoji'), { kind: 'ever
 const globalBatch = WORLD_SIZE * BATCH_PER_RANK;
 const sampler = shuffledSampler(train, { seed: SEED, globalBatch, shardSize: BATCH_PER_RANK });
 const shape = { height: SIDE, width: SIDE, channels: 3 };
-const loader = imageLoader(train, { shape, seed: SEED }); // For a longer training, add `augment: { flip: 0.5 }`.
+const loader = imageLoader(train, { shape, seed: SEED }); // The option `augment` would add crops, flips and more.
 
 // The same seed gives every rank the same initial weights. The head has one weight vector for each training class.
 const inputShape = [SIDE, SIDE, 3];
