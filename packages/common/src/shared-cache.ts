@@ -59,6 +59,8 @@ export interface LockOptions {
   /** Is called once if another process has the lock, with a text such as `process 4711 on node1`. */
   readonly onWait?: ((holder: string) => void) | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** A holder that lives on this host keeps the lock for this long without touching it, as while it computes. Default: 60,000. */
+  readonly busyMs?: number | undefined;
 }
 
 /**
@@ -67,12 +69,15 @@ export interface LockOptions {
  *
  * @throws The file system's error.
  */
-export async function tryLock(path: string): Promise<AsyncDisposable | null> {
+export async function tryLock(
+  path: string,
+  { busyMs }: Pick<LockOptions, 'busyMs'> = {},
+): Promise<AsyncDisposable | null> {
   const text = `process ${process.pid} on ${hostname()}\n${ownerTag()}\n`;
   await mkdir(dirname(path), { recursive: true });
   while (!(await createFile(path, text))) {
     const lockText = await readLock(path);
-    if (!(await isAbandoned(path, lockText))) return null;
+    if (!(await isAbandoned(path, lockText, busyMs))) return null;
     // Another process may have replaced the abandoned lock already.
     if ((await readLock(path)) !== lockText) return null;
     await rm(path, { force: true });
@@ -87,10 +92,13 @@ export async function tryLock(path: string): Promise<AsyncDisposable | null> {
 }
 
 /** Repeats {@link tryLock} until it succeeds. @throws The file system's error, and an AbortError. */
-export async function acquireLock(path: string, { onWait, signal }: LockOptions = {}): Promise<AsyncDisposable> {
+export async function acquireLock(
+  path: string,
+  { onWait, signal, busyMs }: LockOptions = {},
+): Promise<AsyncDisposable> {
   let reportedLockText = '';
   for (;;) {
-    const lock = await tryLock(path);
+    const lock = await tryLock(path, { busyMs });
     if (lock !== null) return lock;
     // The lock's first line names its holder, and is reported once. A lock just created or removed reads as empty.
     if (reportedLockText === '') {
@@ -116,7 +124,8 @@ async function createFile(path: string, text: string): Promise<boolean> {
   }
 }
 
-async function isAbandoned(path: string, owner: string): Promise<boolean> {
+async function isAbandoned(path: string, owner: string, busyMs = STALE_MS): Promise<boolean> {
+  const limitMs = OWNER_TAG.exec(owner)?.[1] === pidNamespace() ? busyMs : STALE_MS;
   const stats = await stat(path).catch(() => null);
-  return stats !== null && (Date.now() - stats.mtimeMs > STALE_MS || hasOwnerEnded(owner));
+  return stats !== null && (Date.now() - stats.mtimeMs > limitMs || hasOwnerEnded(owner));
 }

@@ -25,7 +25,7 @@ const contentsOf = ({ items, locate }: Pick<ImageDataset, 'items' | 'locate'>) =
 
 /** The index of a file that has just been written is not kept. */
 function letFilesAge(): void {
-  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 60_000 });
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 120_000 });
   onTestFinished(() => void vi.useRealTimers());
 }
 
@@ -109,9 +109,8 @@ describe("a host's workers", () => {
     const { rec, idx } = insightFace(Array.from({ length: 100 }, () => Array.from({ length: 100 }, () => flatGrey(1))));
     const path = await folder.write('train.rec', rec);
     await folder.write('train.idx', idx);
-    // The lock must look fresh, so the clock moves only a little.
-    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 2_000 });
-    onTestFinished(() => void vi.useRealTimers());
+    // The lock then looks as old as that of a worker which is too busy to touch it.
+    letFilesAge();
     const workers = [vi.fn(), vi.fn(), vi.fn()];
     const cacheDir = join(folder.path, 'cache');
     const datasets = await Promise.all(workers.map((onProgress) => openRecordIO(path, { cacheDir, onProgress })));

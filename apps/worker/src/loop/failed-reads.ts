@@ -1,5 +1,6 @@
 // A disk may fail on some ranks only, but saving a checkpoint needs all of them. So a rank that cannot read its images
 // first tells the others, at the next point where they meet.
+import { hostname } from 'node:os';
 import type { Group } from '@circlet/collective';
 import { isStorageOutage } from '@circlet/common';
 import { currentDiskFault, watchDisk } from '@circlet/data/internal';
@@ -23,7 +24,7 @@ export class ReadsFailed extends Error {
 export function reportDiskWaits(link: ControlLink): Disposable {
   return watchDisk({
     onWait: (fault) => link.setWait(fault === null ? null : 'waiting for the disk'),
-    warn: (text) => link.send('note', { level: 'warn', text }),
+    warn: (text) => link.send('note', { level: 'warn', text: `${hostname()} (pid ${process.pid}): ${text}` }),
     isStopped: () => link.stopRequested,
   });
 }

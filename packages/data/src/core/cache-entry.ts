@@ -8,6 +8,8 @@ import { replaceFile } from '@circlet/common';
 import { acquireLock, tryLock } from '@circlet/common/shared-cache';
 
 const MAX_UNUSED_MS = 30 * 24 * 3_600_000;
+/** Sorting or hashing millions of entries blocks the builder's event loop, and with it the heartbeat of its lock. */
+const LOCK_OPTIONS = { busyMs: 15 * 60_000 };
 const DIGEST_BYTES = 20;
 const ARRAY_TYPES = [Buffer, Uint8Array, Uint16Array, Int32Array, Uint32Array, Float64Array] as const;
 
@@ -36,9 +38,10 @@ export async function cachedValue<T>({ path, build, isWorthKeeping, isUsable }: 
   const stored = await read();
   if (stored !== null) return stored.value;
 
-  await using lock = await tryLock(`${path}.lock`).catch(() => undefined);
+  await using lock = await tryLock(`${path}.lock`, LOCK_OPTIONS).catch(() => undefined);
   // A process that has waited releases the lock at once. If nothing was stored, all then build at the same time.
-  if (lock === null) await acquireLock(`${path}.lock`).then((free) => free[Symbol.asyncDispose](), ignore);
+  if (lock === null)
+    await acquireLock(`${path}.lock`, LOCK_OPTIONS).then((free) => free[Symbol.asyncDispose](), ignore);
   const builtMeanwhile = await read();
   if (builtMeanwhile !== null) return builtMeanwhile.value;
   const value = await build();

@@ -163,6 +163,7 @@ export async function retryRead<T>(path: string, read: Read<T>, faultOf: FaultOf
 
 /** Works like {@link retryRead} for a task of many reads, which may take any time, and starts over after a fault. */
 export async function retryScan<T>(path: string, scan: Read<T>): Promise<T> {
+  retrySeconds(); // This rejects a faulty setting before the first fault.
   using attempts = new Attempts(path);
   let numRecoveries = 0;
   // An attempt that runs for a while shows that the disk is back. The limit ends a scan that always fails late.

@@ -41,18 +41,18 @@ const MAX_TURN_MS = 100;
  */
 export async function forEachInTurns<T>(
   entries: ArrayLike<T>,
-  visit: (entry: T) => void,
+  visit: (entry: T, index: number) => void,
   onShare?: (share: number) => void,
 ): Promise<void> {
   let turnMs = performance.now();
   for (let index = 0; index < entries.length; index++) {
     const entry = entries[index] as T;
     try {
-      visit(entry);
+      visit(entry, index);
     } catch (error) {
       const fault = diskFaultOf(error);
       if (fault === null) throw error;
-      await retryScan(fault.path, () => visit(entry));
+      await retryScan(fault.path, () => visit(entry, index));
     }
     if (index % 16 !== 0 || performance.now() - turnMs < MAX_TURN_MS) continue;
     onShare?.(index / entries.length);

@@ -7,6 +7,7 @@ import { isLarge, isSettled, type Stamp, stampOf } from '../core/index-cache.ts'
 import { type PackedImages, packImages, unpackImages } from '../core/packed-images.ts';
 import { retryRead } from '../core/retry-read.ts';
 import type { RunCache } from '../core/run-cache.ts';
+import { forEachInTurns } from '../core/walk-progress.ts';
 import { DATASET_KINDS } from './kinds.ts';
 import { openDataset, type OpenDatasetOptions } from './open-dataset.ts';
 
@@ -62,7 +63,7 @@ async function maybeStored(dataset: ImageDataset, root: string, beginMs: number)
   const { kind } = locate(0);
   const isListedByScan = kind === 'zip' || kind === 'bytes' || kind === 'file';
   if (!isListedByScan || dataset.isBenchmark === true || (kind === 'file' && !isLarge(items.length))) return null;
-  const paths = [...new Set([root, ...(dataset.tables ?? []), ...holdersOf(dataset, root)])];
+  const paths = [...new Set([root, ...(dataset.tables ?? []), ...(await holdersOf(dataset, root))])];
   const stamp = await stampOf(paths);
   if (!isLarge(items.length, stamp)) return null;
   const isStampComplete = kind !== 'file' && isSettled(stamp, beginMs);
@@ -70,15 +71,15 @@ async function maybeStored(dataset: ImageDataset, root: string, beginMs: number)
 }
 
 /** Returns the containers of the images, or else their folders, with those between them and the root. */
-function holdersOf(dataset: ImageDataset, root: string): Set<string> {
+async function holdersOf(dataset: ImageDataset, root: string): Promise<Set<string>> {
   const holders = new Set<string>();
-  for (let index = 0; index < dataset.items.length; index++) {
+  await forEachInTurns({ length: dataset.items.length }, (_, index) => {
     const { kind, path } = dataset.locate(index);
     let holder = kind === 'file' ? dirname(path) : path;
     while (!holders.has(holder)) {
       holders.add(holder);
       if (holder.startsWith(root + sep)) holder = dirname(holder);
     }
-  }
+  });
   return holders;
 }

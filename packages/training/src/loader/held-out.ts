@@ -42,7 +42,7 @@ export interface EvaluationImages extends AsyncDisposable {
 const MAX_WHITENING_IMAGES = 20_000;
 
 /** All ranks wait while a run searches its training images for copies, so it decodes at most this many of them. */
-export const MAX_SEARCHED_IMAGES = 30_000;
+export const MAX_SEARCHED_IMAGES = 10_000;
 
 /** Returns a split's copies, from a search of `numImages` images or from an earlier one with the same `key`. */
 type RememberCopies = (

@@ -8,6 +8,7 @@ import { isSystemFile, nameOfBytes, parentOf, printablePath, systemPath } from '
 import { READER_VERSION } from '../../core/reader-version.ts';
 import { retryScan } from '../../core/retry-read.ts';
 import type { SkipLog } from '../../core/skipped-files.ts';
+import { forEachInTurns } from '../../core/walk-progress.ts';
 
 /** Logs every file of a data set's folder that its table of labels does not list. Paths are relative to the folder. */
 export function logUnusedFiles(files: readonly FoundFile[], used: Pick<TextSet, 'has'>, skipLog: SkipLog): void {
@@ -21,7 +22,7 @@ export function logUnusedFiles(files: readonly FoundFile[], used: Pick<TextSet, 
  */
 export async function logUnusedImages(root: string, used: TextSet, skipLog: SkipLog): Promise<void> {
   const usedFolders = new Set(['']);
-  for (let index = 0; index < used.size; index++) addFolder(usedFolders, parentOf(used.at(index)));
+  await forEachInTurns({ length: used.size }, (_, index) => addFolder(usedFolders, parentOf(used.at(index))));
   const visit = async (folder: string): Promise<void> => {
     const entries = await entriesOf(join(root, folder));
     // These two files mark the output folder of a training run.
