@@ -2,7 +2,7 @@ import { microBatchCount } from '@circlet/recipe';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { overriddenRecipe, readRecipe } from '../src/cluster/settings/effective-recipe.ts';
-import { idleGpusWarning, unevenBatchWarning } from '../src/operations/batch-advice.ts';
+import { batchNormWarning, idleGpusWarning, unevenBatchWarning } from '../src/operations/batch-advice.ts';
 
 const recipeOf = (name: string, batchSize: number | undefined, set: string[] = []) =>
   overriddenRecipe(readRecipe(name), { batchSize, set } as never, 'fp32');
@@ -37,5 +37,19 @@ it('names only batch sizes that the recipe accepts and that divide among the wor
       for (const batchSize of advised) expect(warningFor(Number(batchSize))).toBeNull();
     }),
     { numRuns: 20 },
+  );
+});
+
+it.each([
+  [8, ['batch.spreadClasses=true'], null],
+  [2, [], null],
+  [8, [], /only 4 classes .*spreadClasses=true/],
+  [16, ['batch.spreadClasses=true'], /only 8 images .*--batch-size/],
+  [16, ['data.sampler=shuffled', 'losses=[{ kind: softmax }]'], /only 8 images/],
+  [16, ['model.batchNorm=synchronised'], null],
+  [16, ['model.batchNorm=frozen'], null],
+])('tells whether %i micro-batches of 128 images cost accuracy with %j', (numShards, set, warning) => {
+  expect(batchNormWarning(recipeOf('emoji-quickstart', undefined, set), { numShards })).toEqual(
+    warning && expect.stringMatching(warning),
   );
 });

@@ -1,5 +1,7 @@
-// Advises on a batch size that does not suit the learning rate or the number of workers. It never changes the batch.
+// Advises on a batch size that does not suit the learning rate, the number of workers or batch norm. It never changes the batch.
+import { counted } from '@circlet/common/format';
 import { parseWrittenRecipe, type Recipe, type WrittenRecipe } from '@circlet/recipe';
+import { batchNormSize } from '../cluster/settings/resume-changes.ts';
 import type { ResolvedLaunch } from './resolve-launch.ts';
 
 export interface BatchAdvice {
@@ -50,6 +52,30 @@ export function unevenBatchWarning({ batch, data }: Recipe, { numWorkers, numSha
     `The batch of ${batch.global} images has ${numShards} micro-batches of ${size}, which do not divide among ${numWorkers} workers. ` +
     `The others wait for the workers that compute ${most}, which costs about ${lostPercent}% of the speed. ` +
     `${fitting.map((images) => `--batch-size=${images}`).join(' or ')} would keep all workers busy.`
+  );
+}
+
+/** Batch norm costs accuracy over fewer classes than this (docs/scale/scaling.md#more-workers-and-accuracy). */
+const ENOUGH_CLASSES = 16;
+
+/** Returns a warning if the micro-batches leave batch norm too few images or classes, and otherwise null. */
+export function batchNormWarning(recipe: Recipe, { numShards }: Pick<Division, 'numShards'>): string | null {
+  const { batch, data } = recipe;
+  const size = batchNormSize(recipe, batch.global / numShards);
+  if (size === null || size === batch.global) return null;
+  const adjacentImages = typeof data.sampler === 'string' || batch.spreadClasses === true ? 1 : data.sampler.K;
+  const numClasses = Math.ceil(size / adjacentImages);
+  if (numClasses >= ENOUGH_CLASSES) return null;
+  const [fewer, remedy] =
+    size < ENOUGH_CLASSES
+      ? [
+          counted(size, 'image'),
+          `Give each micro-batch at least ${ENOUGH_CLASSES} images, with a larger --batch-size or fewer workers`,
+        ]
+      : [counted(numClasses, 'class', 'classes'), 'Pass --set=batch.spreadClasses=true'];
+  return (
+    `Batch norm sees only ${fewer} in each of the ${numShards} micro-batches, which can cost accuracy. ` +
+    `${remedy}, or use SyncBatchNorm with --set=model.batchNorm=synchronised.`
   );
 }
 

@@ -6,7 +6,7 @@ import { hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import { formatJobRecipe, type JobOptions } from '../cluster/job/job-options.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
 import { accessWarning } from './access-flags.ts';
-import { type BatchAdvice, idleGpusWarning, unevenBatchWarning } from './batch-advice.ts';
+import { type BatchAdvice, batchNormWarning, idleGpusWarning, unevenBatchWarning } from './batch-advice.ts';
 import { launchLog, type ResolvedLaunch } from './resolve-launch.ts';
 
 /** On a host without a GPU, `--check` assumes that a job of this many workers is meant for other nodes' GPUs. */
@@ -28,7 +28,7 @@ export function printCheck(
   const idleGpus = usesGpus ? idleGpusWarning(beforeBatchFlag, recipe, options) : null;
   if (rateAdvice !== null) log('note', rateAdvice);
   if (recipe.data.source === null) log('note', 'The recipe names no data, so it cannot train without --data=PATH.');
-  for (const warning of [unevenBatchWarning(recipe, options), idleGpus])
+  for (const warning of [unevenBatchWarning(recipe, options), batchNormWarning(recipe, options), idleGpus])
     if (warning !== null) log('warn', `warning: ${warning}`);
   process.stdout.write(
     formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, workersChoosePrecision ? 'auto' : recipe.precision),
@@ -45,6 +45,7 @@ export function printStart(launch: ResolvedLaunch, options: JobOptions, { rateAd
     gpuWarning,
     weightsWarning,
     unevenBatchWarning(recipe, options),
+    batchNormWarning(recipe, options),
     accessWarning(options.access, options.bind),
     pageWarning(options.metrics),
   ]) {

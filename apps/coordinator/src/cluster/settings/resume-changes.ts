@@ -114,7 +114,7 @@ export function batchNormNote(saved: SavedRun, recipe: Recipe, numMicroBatches: 
 }
 
 /** Returns null if the network computes no batch statistics. */
-function batchNormSize({ model, batch }: Recipe, microBatchSize: number | null): number | null {
+export function batchNormSize({ model, batch }: Recipe, microBatchSize: number | null): number | null {
   if (model.batchNorm === 'frozen' || model.backbone === 'vit' || model.linearProbe === true) return null;
   return model.batchNorm === 'synchronised' ? batch.global : microBatchSize;
 }
