@@ -52,6 +52,8 @@ export const STUDIES: Readonly<Record<string, Study>> = {
       'model.embeddingDimension': 128,
       'batch.global': 128,
       epochs: 20,
+      'schedule.warmupSteps': 0,
+      'model.zeroInitResidual': false,
     },
     variants: {
       'clip-5': { 'optimizer.clipHead': true },

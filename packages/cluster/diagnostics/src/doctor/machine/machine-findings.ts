@@ -6,7 +6,7 @@ import type { MachineInfo } from './machine-info.ts';
 import type { FolderInfo } from './folder.ts';
 
 // Less than a MIN_ amount is an error, and less than an ENOUGH_ amount is a warning.
-/** A worker of the quick start needs up to 0.87 GB, and one with IResNet50 at batch 16 needs 2.5 GB. */
+/** A worker of the quick start needs less than 0.9 GB, and one with IResNet50 at batch 16 needs 2.5 GB. */
 const MIN_MEMORY_BYTES = 1e9;
 const ENOUGH_MEMORY_BYTES = 3e9;
 /** In the quick start, a worker has 65 open files and sockets, and the coordinator 38. Both grow with the cluster. */
@@ -16,7 +16,7 @@ const ENOUGH_FILES = 1_024;
 const MIN_CACHE_BYTES = 1.3e9;
 /** A checkpoint of IResNet100 with momentum has 0.5 GB, and up to five exist at once. */
 const ENOUGH_RUN_BYTES = 2.6e9;
-/** A checkpoint of the quick start has 50 MB. */
+/** This is enough for the quick start's checkpoints and report. */
 const MIN_RUN_BYTES = 0.25e9;
 /** Above this load, other programs slow the worker down, and all ranks wait for it. */
 const MAX_LOAD_PER_CORE = 0.5;

@@ -7,7 +7,7 @@ import type { Edge, Measured } from './try-edge.ts';
 const MAX_ROUND_TRIP_MS = 5;
 /** A link below this fraction of the fastest one's bandwidth is reported, because it limits the whole ring. */
 const MIN_BANDWIDTH_FRACTION = 0.5;
-/** This is half of 1 Gbit/s. At that rate the quick start's 24 MB of gradients take almost half a second. */
+/** This is half of 1 Gbit/s. At that rate IResNet100's 261 MB of gradients take over four seconds. */
 const MIN_BYTES_PER_SECOND = 60e6;
 /** With a larger clock offset, the logs of several hosts cannot be merged in order. */
 const MAX_SKEW_MS = 100;
