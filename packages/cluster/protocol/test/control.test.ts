@@ -226,6 +226,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     numShards: u32,
     withoutXla: fc.boolean(),
     xlaFailedOn: text,
+    resumePath: text,
     memoryPlans: fc.array(fc.record({ numShards: u32, checkpointing: fc.boolean() })),
     trace: fc.boolean(),
     memberToken: text,

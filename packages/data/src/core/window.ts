@@ -64,7 +64,7 @@ export async function* fileChunks(path: string, chunkBytes: number = 2 ** 20): A
 }
 
 /** Reads `length` bytes at an offset, or fewer at the end of the file. */
-export async function readAt(file: FileHandle, offset: number, length: number): Promise<Buffer> {
+async function readAt(file: FileHandle, offset: number, length: number): Promise<Buffer> {
   const buffer = Buffer.allocUnsafe(length);
   let filled = 0;
   while (filled < length) {
