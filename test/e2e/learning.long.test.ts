@@ -15,6 +15,8 @@ const recipe = `--recipe=${writeLearningRecipe(place)}`;
 const QUICK = ['--threads=1', '--skip-embeddings'];
 
 const read = (path: string): string => readFileSync(join(place.path, path), 'utf8');
+const reportIn = (folder: string) =>
+  JSON.parse(read(`${folder}/report.json`)) as { loss: number } & Record<'scores' | 'pretrained', { mapAtR: number }>;
 
 async function check(...flags: string[]): Promise<{ recipe: Recipe; stderr: string }> {
   await using program = circlet(['launch', '--check', ...flags], { cwd: place.path });
@@ -57,8 +59,7 @@ describe('a run that starts from another', () => {
   it('says that wrong labels have made the model worse, also after a resume', async () => {
     await run(place, ['launch', ...from, ...QUICK, shuffledData, '--lr=1', '--steps=10', '--workers=1', '--run-dir=a']);
     const output = await run(place, ['launch', '--resume=a', ...QUICK, '--steps=40', '--workers=2', '--run-dir=b']);
-    const [first, second] = ['first', 'b'].map((folder) => JSON.parse(read(`${folder}/report.json`)));
-    expect(second.pretrained.mapAtR).toBeCloseTo(first.scores.mapAtR, 3);
+    expect(reportIn('b').pretrained.mapAtR).toBeCloseTo(reportIn('first').scores.mapAtR, 3);
     expect(output).toMatch(/behind the model that it started from in Recall@1 .*keepPretrained/);
 
     rmSync(join(place.path, 'first'), { recursive: true });
@@ -89,7 +90,7 @@ describe('the order of a batch', () => {
     const more = ['--steps=2', '--workers=2', '--run-dir=plugin', RATE_OF_ZERO];
     await run(place, ['launch', recipe, data, ...QUICK, ...flags, ...alike, ...more]);
     expect(parseStoredRecipe(read('plugin/recipe.yaml')).batch.spreadClasses).toBe(true);
-    expect(JSON.parse(read('plugin/report.json')).loss).toBeCloseTo(1, 4);
+    expect(reportIn('plugin').loss).toBeCloseTo(1, 4);
   });
 
   it("keeps whole classes for a plugin's class-level loss", async () => {

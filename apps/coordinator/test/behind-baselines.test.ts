@@ -19,5 +19,7 @@ it.each<[string, object, RegExp[]]>([
   ['a start that has competed', { pretrained: scored(0.6, 0), candidates: [{ name: 'pretrained' }] }, [/chose it\.$/]],
   ['a run that kept its start', { pretrained: scored(0.6, 0), modelStep: 0 }, []],
 ])('remarks on %s', (_, fields, remarks) => {
-  expect(behindBaselines({ ...run, ...fields })).toEqual(remarks.map((remark) => expect.stringMatching(remark)));
+  expect(behindBaselines({ ...run, ...fields })).toEqual(
+    remarks.map((remark): unknown => expect.stringMatching(remark)),
+  );
 });

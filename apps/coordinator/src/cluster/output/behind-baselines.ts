@@ -1,8 +1,15 @@
-import type { Report } from './report.ts';
-
 const METRICS = { recallAt1: 'Recall@1', mapAtR: 'mAP@R' } as const;
 
-type Scored = Pick<Report, 'scores' | 'pretrained' | 'rawPixels' | 'modelStep' | 'candidates'>;
+type Scores = Readonly<Record<string, number>> | null;
+
+/** The keys of a run's report that compare its model with the baselines. */
+interface Scored {
+  readonly scores: Scores;
+  readonly pretrained?: Scores;
+  readonly rawPixels: Scores;
+  readonly modelStep: number;
+  readonly candidates?: readonly { readonly name: string }[];
+}
 
 /** Returns a remark for each baseline that beats the run's model: the model that it started from, and raw pixels. */
 export function behindBaselines({
@@ -12,7 +19,7 @@ export function behindBaselines({
   modelStep,
   candidates = [],
 }: Scored): string[] {
-  const behind = (baseline: Report['scores'], name: string, remedy: string): string[] => {
+  const behind = (baseline: Scores, name: string, remedy: string): string[] => {
     const lower = Object.entries(METRICS).flatMap(([key, metric]) => {
       const [own, other] = [scores?.[key], baseline?.[key]].map((score) => score?.toFixed(3));
       return Number(own) < Number(other) ? [`${metric} (${own} against ${other})`] : [];
