@@ -29,6 +29,7 @@ function finishing(runDirectory: string, log: FinishContext['log'], wantsToStop:
     recipe: { model: {}, validation: { bestCheckpoint: false } },
     progress: initialProgress(),
     memory: { features: new Map(), testScores: new Map() },
+    verification: { hasSets: false, scored: new Map() },
     signal: new AbortController().signal,
   } as unknown as FinishContext;
 }
