@@ -51,6 +51,7 @@ epochs: 1
       setPhase: () => void (link.stopRequested = ++numPasses >= stopAt),
     };
     const model = await finishTraining({
+      verification: { hasSets: false, scored: new Map() },
       trainer,
       data,
       recipe,

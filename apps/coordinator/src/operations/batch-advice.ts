@@ -62,7 +62,8 @@ const ENOUGH_CLASSES = 16;
 export function batchNormWarning(recipe: Recipe, { numShards }: Pick<Division, 'numShards'>): string | null {
   const { batch, data } = recipe;
   const size = batchNormSize(recipe, batch.global / numShards);
-  if (size === null || size === batch.global) return null;
+  // A tiny global batch is small for batch norm however it is divided.
+  if (size === null || size === batch.global || batch.global <= ENOUGH_CLASSES) return null;
   const adjacentImages = typeof data.sampler === 'string' || batch.spreadClasses === true ? 1 : data.sampler.K;
   const numClasses = Math.ceil(size / adjacentImages);
   if (numClasses >= ENOUGH_CLASSES) return null;
