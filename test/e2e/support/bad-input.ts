@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { expect } from 'vitest';
 import { type Place, TEMPORARY, temporaryPlace } from './place.ts';
 import { circlet, type ProgramOptions, type RunningProgram, untilAllGone } from './program.ts';
+import { complaintsIn } from './runs.ts';
 
 export type Start = () => RunningProgram;
 
@@ -42,7 +43,7 @@ export async function expectRefusal({ prepare, names, numLines = 1 }: BadInput):
   const { code, stderr } = await program.ended;
   for (const name of names) expect(stderr).toContain(name);
   // Commander's guess at what was meant is a line of its own.
-  expect(stderr.trimEnd().split('\n').length, stderr).toBeLessThanOrEqual(
+  expect(complaintsIn(stderr).trimEnd().split('\n').length, stderr).toBeLessThanOrEqual(
     stderr.includes('(Did you mean') ? 2 : numLines,
   );
   expect(code, stderr).toBe(2);
