@@ -1,7 +1,7 @@
 import { renameSync } from 'node:fs';
 import { readFile, readdir, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
 import { walkShard } from '../src/formats/prepared/walk-shard.ts';
 import { imageReader } from '../src/image/read-image.ts';
@@ -116,6 +116,9 @@ describe('prepareDataset', () => {
   }
 
   it('stops at an I/O error without marking images corrupt, and resumes afterwards', async () => {
+    // A folder that vanishes whole counts as a disk that was unmounted, for which a read waits.
+    vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '0');
+    onTestFinished(() => void vi.unstubAllEnvs());
     await using folder = await tempFolder();
     const dataset = await manyImages(folder);
     const [there, away] = [join(folder.path, 'set'), join(folder.path, 'away')];
@@ -123,7 +126,7 @@ describe('prepareDataset', () => {
       if (numDone === 64) renameSync(there, away);
     };
     await expect(prepare(dataset, folder, { onProgress })).rejects.toMatchObject({
-      code: 'CIRCLET_DATA_MISSING',
+      code: 'CIRCLET_DATA_UNREADABLE',
       path: join(there, 'a/064.pgm'),
     });
     renameSync(away, there);
