@@ -32,7 +32,7 @@ const NEEDS_MORE: Readonly<Record<string, RegExp>> = {
   'an index': /^(api|identify|index) /,
   'a tracking server': /--mlflow/,
   'a loop of the shell': /sweep\//,
-  'many minutes': /^(chaos|figures)/,
+  'many minutes': /^(chaos|figures)|--recipe=tools\/bench\//,
   'a machine that passes every check': /^doctor/,
 };
 
