@@ -1,7 +1,8 @@
 name: emoji-small
 description: A small IResNet10, trained with Circle loss on 32×32 emoji
 # A run takes about two minutes, so many seeds can be compared.
-model: { backbone: iresnet, depth: 10, width: 0.125, inputShape: [32, 32, 3], embeddingDimension: 128, embeddingBias: 1 }
+model:
+  { backbone: iresnet, depth: 10, width: 0.125, inputShape: [32, 32, 3], embeddingDimension: 128, embeddingBias: 1 }
 losses:
   - { kind: pair-circle, gamma: 80, margin: 0.4 }
 data:
