@@ -25,8 +25,9 @@ describe('circlet launch', () => {
     using place = temporaryPlace();
     const more = 'validation: { everySteps: 2, earlyStop: { patience: 2 } }\nmovingAverage: { decay: 0.9 }';
     const recipe = place.recipe({ steps: 200, checkpointEvery: 200, more });
-    // Of 24 unseen images the first validation finds 13 with this seed, the next two 7 and 6.
-    await using program = launch(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=mine', '--seed=6']);
+    // Of 24 unseen images the first validation finds 13 with this seed and order, the next two 7 and 6.
+    const draws = ['--seed=6', '--set=batch.spreadClasses=false'];
+    await using program = launch(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=mine', ...draws]);
     await succeeded(program);
 
     const validations = recallsOf(place, 'mine').slice(0, -1);
