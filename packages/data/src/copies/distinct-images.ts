@@ -31,7 +31,7 @@ export interface DistinctOptions extends DecodingOptions {
   readonly items?: Int32Array | undefined;
   /** The images that the model was trained on, or their fingerprints. */
   readonly trained?: readonly (Images | Uint8Array)[] | undefined;
-  /** Of each set in `trained`, an even sample of at most this many images is searched. Default: as many as fit. */
+  /** The search covers an even sample of at most this many images from each set in `trained`. Default: as many as fit. */
   readonly maxTrained?: number | undefined;
 }
 

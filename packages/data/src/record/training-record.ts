@@ -41,7 +41,7 @@ export interface TrainingRecord {
 export const HASH_DIGITS = 12;
 /** The trained and the held-out classes each keep about this many digests in all, or else one for each class. */
 const MAX_DIGESTS = 20_000;
-/** Of more classes than this, an even sample has a digest, because each costs a seek. The others have only their name. */
+/** At most this many classes, sampled evenly, get a digest, because each costs a seek. The others have only their name. */
 const MAX_CLASSES_READ = 100_000;
 const MAX_THUMBNAILS = 500;
 
