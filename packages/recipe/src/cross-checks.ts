@@ -3,7 +3,7 @@ import { BUILT_IN_BACKBONES, resnetFeatures, vitFeatures } from '@circlet/backbo
 import { builtInLoss, isPairLevel, isPluginLoss } from './loss-schema.ts';
 import type { MemoryRecipe } from './losses/shared-options.ts';
 import { DATA_KINDS, type ModelRecipe, type Recipe } from './recipe.ts';
-import { backboneKeys } from './schema.ts';
+import { backboneKeys, INITIAL_VALUE_KEYS } from './schema.ts';
 import { teacherProblems } from './teacher.ts';
 
 // Checks that the keys of a recipe fit together. A pair-level loss compares samples with each other. A class-level loss
@@ -210,6 +210,7 @@ function unsupportedKeyProblems(model: ModelRecipe): string[] {
   // ResNet's name is harmless. All backbone keys are checked, and those in `messages` are reported first.
   return (Object.keys({ ...messages, ...backboneKeys }) as (keyof typeof backboneKeys)[])
     .filter((key) => !(key in declared) && model[key] !== backboneKeys[key].parse(undefined))
+    .filter((key) => !INITIAL_VALUE_KEYS.some((initial) => initial === key))
     .filter((key) => key !== 'depth' || backbone !== `resnet${depth}`)
     .map((key) => `model.${key}: ${messages[key] ?? `${backbone} has no such option; remove the key`}`);
 }

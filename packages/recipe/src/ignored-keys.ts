@@ -1,6 +1,7 @@
 import { cachesFeatures } from './cached-features.ts';
 import { isPairLevel } from './loss-schema.ts';
 import type { Recipe } from './recipe.ts';
+import { INITIAL_VALUE_KEYS } from './schema.ts';
 import { DEFAULT_WARMUP_FROM } from './update-schema.ts';
 
 /** Lists the keys that are set to no effect, with what each needs. They are no errors, so that saved runs load. */
@@ -10,7 +11,7 @@ export function ignoredKeys(recipe: Recipe): { readonly key: string; readonly ne
   const hasClassWeights = !losses.every(isPairLevel);
   const keepsPretrained = validation.keepPretrained === true;
   const rules: readonly (readonly [key: string, isIgnored: boolean, needs: string])[] = [
-    ...(['zeroInitResidual', 'embeddingBias'] as const).map(
+    ...INITIAL_VALUE_KEYS.map(
       (key) =>
         [`model.${key}`, model[key] !== undefined && model.backbone !== 'iresnet', 'model.backbone: iresnet'] as const,
     ),

@@ -26,6 +26,12 @@ export const backboneKeys = Object.fromEntries(
   BUILT_IN_BACKBONES.flatMap(({ options }) => Object.entries(options)),
 ) as { readonly [Key in BackboneKey]: z.ZodType<ModelRecipe[Key]> };
 
+/** Built-in recipes set these keys of an IResNet. Another backbone ignores them, so that a flag can still choose it. */
+export const INITIAL_VALUE_KEYS: readonly ('zeroInitResidual' | 'embeddingBias')[] = [
+  'zeroInitResidual',
+  'embeddingBias',
+];
+
 // `vit` and `depth` are taken out to keep their place in `model`: key order is part of a saved recipe and its hash.
 const { vit, depth, ...otherBackboneKeys } = backboneKeys;
 

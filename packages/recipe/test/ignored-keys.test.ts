@@ -20,3 +20,11 @@ it.each([
   expect(ignoredKeys(recipe)).toMatchObject([{ key }]);
   expect(ignoredKeys(applyOverrides(recipe, needed))).toEqual([]);
 });
+
+it.each([
+  ['emoji-quickstart', 'model.embeddingBias'],
+  ['face-r100', 'model.zeroInitResidual'],
+])('lets a flag choose another backbone for %s, which then ignores %s', (name, key) => {
+  const resnet = { 'model.backbone': 'resnet50', 'model.depth': 50, 'model.width': 1 };
+  expect(ignoredKeys(applyOverrides(parseRecipe(presetText(name)), resnet))).toMatchObject([{ key }]);
+});
