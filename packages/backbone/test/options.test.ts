@@ -19,6 +19,7 @@ import {
   resnet34,
   resnet50,
   vit,
+  withProjection,
 } from '../src/index.ts';
 
 beforeAll(async () => {
@@ -37,6 +38,13 @@ describe('unknown options', () => {
     build();
     return warn.mock.calls.map(String);
   };
+
+  it('withProjection warns with the nearest name', () => {
+    const options = { trainable: true, trainible: false };
+    expect(warningsOf(() => withProjection(iresnet(tiny), options))).toEqual([
+      expect.stringMatching(/"trainible".*"trainable"/),
+    ]);
+  });
 
   it.each([abe, bier, bnInception, hdc, iresnet, mgn, mobileFaceNet, pcb, resnet18, resnet34, resnet50, vit])(
     '%o warns with the nearest name, and builds its default network',

@@ -45,6 +45,27 @@ it.each<[string, () => unknown]>([
   ],
   ['"evry".*"every"', () => data.splitClasses(dataset, { kind: 'every-nth', every: 2, by: 'class', evry: 3 } as never)],
   ['"shardSize" is ignored', () => data.prepareDataset(dataset, { folder: join(root, 'out'), shardSize: 1 } as never)],
+  [
+    '"classSide".*"classSides"',
+    () => data.splitDataset(dataset, { unseenEvery: 2, unseenBy: 'class', classSide: {} } as never),
+  ],
+  ['"item".*"items"', () => data.imageDigests(dataset, { item: [0] } as never)],
+  [
+    '"rows" is ignored',
+    () => data.pictureSheet(new Uint8Array(192), shape, { pictures: [0], columns: 1, mostPixels: 8, rows: 1 } as never),
+  ],
+  [
+    '"seed" is ignored',
+    () => data.writeSynthetic(join(root, 'made'), 'cub', { train: 1, unseen: 1, imagesPerClass: 1, seed: 1 } as never),
+  ],
+  [
+    '"augment.rank" is ignored',
+    async () => {
+      await using images = loader({})();
+      const request = { items: Int32Array.of(0), augment: { epoch: 0, step: 0, shard: 0, rank: 1 } };
+      await Promise.all([images.load(request), images.load(request)]);
+    },
+  ],
 ])('one warning says %s', async (pattern, call) => {
   expect(await warningsOf(call)).toEqual([expect.stringMatching(pattern)]);
 });

@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from '@circlet/common/internal';
 import type { Tensor2D } from '@tensorflow/tfjs-core';
 import { l2Normalize, parameterOf } from '../layers/layers.ts';
 import { networkTable } from '../network-table.ts';
@@ -32,6 +33,7 @@ export function withProjection(
   backbone: Network,
   options: { readonly trainable: boolean },
 ): Network & { readonly projection: LinearProbe } {
+  warnOfUnknownOptions('withProjection', options, { trainable: true });
   const dimension = backbone.embeddingDimension;
   const table = networkTable();
   const weight = table.parameter(`${PROBE_PREFIX}weight`, [dimension, dimension], 'weight', ZERO, options);

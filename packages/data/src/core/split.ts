@@ -34,6 +34,13 @@ export interface HoldOutRule {
   readonly readerVersion?: ReaderVersion;
 }
 
+const HOLD_OUT_RULE: Known<HoldOutRule> = {
+  unseenEvery: true,
+  unseenBy: ['class', 'name', 'folder', 'image'],
+  classSides: true,
+  readerVersion: true,
+};
+
 /** Training evaluates on `validation`, so that `test` has no part in choosing a checkpoint. */
 export type EvaluationSplit = 'validation' | 'test';
 
@@ -89,6 +96,8 @@ export function evaluatedParts(dataset: ImageDataset, preferred: EvaluationSplit
  * @throws TooFewClassesError
  */
 export function holdOut(dataset: ImageDataset, rule: HoldOutRule, side: HeldOutSide): DatasetSplit {
+  const isRecipeSection = 'sampler' in rule;
+  if (!isRecipeSection) warnOfUnknown('holdOut', rule, HOLD_OUT_RULE);
   const { unseenEvery: every, unseenBy: by, classSides: pinnedClasses } = rule;
   if (every === 0) return splitClasses(dataset, { kind: 'none' });
   if (by === 'name') return splitClasses(dataset, { kind: 'by-name', every, side, sides: pinnedClasses });

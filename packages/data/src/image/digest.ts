@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { throwIfStorageFault } from '../core/disk-faults.ts';
 import type { Images } from '../core/image-dataset.ts';
 import type { StoredImage } from '../formats/prepared/record.ts';
+import { type Known, warnOfUnknown } from '../known-options.ts';
 import { probesOf, storedReader } from './read-stored.ts';
 
 /** This many images are read at once, so that the waits for a disk or a network overlap. */
@@ -64,9 +65,15 @@ export function combineDigests(digests: readonly (string | null)[]): string {
  */
 export async function contentDigest(
   dataset: Images,
-  { items, signal, onProgress }: DigestOptions = {},
+  options: DigestOptions = {},
   onDigest?: (digest: string | null) => void,
 ): Promise<string> {
+  warnOfUnknown('contentDigest', options, {
+    items: true,
+    signal: true,
+    onProgress: true,
+  } satisfies Known<DigestOptions>);
+  const { items, signal, onProgress } = options;
   const numImages = items?.length ?? dataset.items.length;
   const hash = createHash('sha256');
   using reader = storedReader({ probes: probesOf(dataset) });

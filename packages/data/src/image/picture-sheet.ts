@@ -1,4 +1,5 @@
 import type { ImageShape } from '../contract.ts';
+import { type Known, warnOfUnknown } from '../known-options.ts';
 import { loadSharp } from './sharp.ts';
 
 export interface PictureSheetOptions {
@@ -22,8 +23,14 @@ export interface PictureSheet {
 export async function pictureSheet(
   images: Uint8Array,
   { height, width, channels }: ImageShape,
-  { pictures, columns, mostPixels }: PictureSheetOptions,
+  options: PictureSheetOptions,
 ): Promise<PictureSheet> {
+  const { pictures, columns, mostPixels } = options;
+  warnOfUnknown('pictureSheet', options, {
+    pictures: true,
+    columns: true,
+    mostPixels: true,
+  } satisfies Known<PictureSheetOptions>);
   const side = Math.max(height, width);
   const rows = Math.ceil(pictures.length / columns);
   const stride = columns * side * channels;

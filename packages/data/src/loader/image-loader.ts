@@ -47,6 +47,8 @@ export interface LoaderOptions {
   readonly cache?: boolean;
 }
 
+const LOAD_REQUEST: Known<LoadRequest> = { items: true, augment: { epoch: true, step: true, shard: true } };
+
 const LOADER_OPTIONS: Known<LoaderOptions> = {
   shape: SHAPE_KEYS,
   seed: true,
@@ -110,6 +112,7 @@ export function imageLoader(
   let byClass: ClassIndex | null = null;
   let numCorrupt = 0;
   let isClosed = false;
+  let hasLoaded = false;
 
   const itemAt = (itemIndex: number): Item => dataset.items.at(itemIndex) as Item;
 
@@ -181,7 +184,12 @@ export function imageLoader(
       return pool.processIds;
     },
     prefetch: (request) => queue.enqueue(request),
-    load: (request) => queue.take(request),
+    load(request) {
+      // A program makes all its requests alike, so one warning is enough.
+      if (!hasLoaded) warnOfUnknown('load', request, LOAD_REQUEST);
+      hasLoaded = true;
+      return queue.take(request);
+    },
     async [Symbol.asyncDispose]() {
       isClosed = true;
       await pool[Symbol.asyncDispose]();

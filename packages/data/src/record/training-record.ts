@@ -101,7 +101,7 @@ async function recordClasses(
     options.onProgress?.(numDone);
     options.onShare?.(numDone / toRead.length);
   };
-  const digests = await imageDigests(dataset, { ...options, items: toRead, onProgress });
+  const digests = await imageDigests(dataset, { items: toRead, signal: options.signal, onProgress });
   const [all, sampled]: [RecordedClass[], SampledClass[]] = [[], []];
   let nextDigestIndex = 0;
   for (const [index, key] of nameKeys(classes).entries()) {

@@ -1,10 +1,16 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { loadSharp } from '../../image/sharp.ts';
+import { type Known, warnOfUnknown } from '../../known-options.ts';
 import { LAYOUTS, type SyntheticImage, type SyntheticKind, type SyntheticSize } from './layouts.ts';
 
 /** Writes a synthetic data set in the layout of a published one, so that its recipe can be tried without the real data. */
 export async function writeSynthetic(folder: string, kind: SyntheticKind, size: SyntheticSize): Promise<void> {
+  warnOfUnknown('writeSynthetic', size, {
+    train: true,
+    unseen: true,
+    imagesPerClass: true,
+  } satisfies Known<SyntheticSize>);
   const files = await LAYOUTS[kind](size, drawPattern);
   for (const [path, contents] of Object.entries(files)) {
     await mkdir(dirname(join(folder, path)), { recursive: true });
