@@ -110,11 +110,16 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       return taken;
     },
     itemsFrom(position, range) {
-      const planned = new Set<number>();
-      for (let next = position; next < endPosition() && planned.size < train.items.length; next++) {
-        for (const { items } of requests(next, range)) items.forEach((item) => planned.add(item));
+      // A Set could hold only 2²⁴ images.
+      const [planned, isPlanned] = [new Int32Array(train.items.length), new Uint8Array(train.items.length)];
+      let count = 0;
+      for (let next = position; next < endPosition() && count < planned.length; next++) {
+        for (const item of requests(next, range).flatMap(({ items }) => [...items])) {
+          if (isPlanned[item] === 0) planned[count++] = item;
+          isPlanned[item] = 1;
+        }
       }
-      return Int32Array.from(planned);
+      return planned.slice(0, count);
     },
   };
 }
