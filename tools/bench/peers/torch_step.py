@@ -11,6 +11,8 @@ Prints one JSON line when ready; then does one step for each line on stdin and p
 running batch-norm statistics; channels_last, autocast to bf16 when asked, head and loss in fp32. As a rank of several it starts
 each step with a barrier that is not timed. Ends with its stdin.
 
+--compile: the network and the loss go through torch.compile, and the optimizer is fused. The first step compiles.
+
 --mode=embed: inference as PyTorch has it at its best: traced, frozen, batch norms folded and weights in oneDNN's layout
 (torch.jit.optimize_for_inference); checked against the module itself before it is timed. Its loss is the sum of the sizes of all
 values of the embeddings, and there is no gradient. The ViT runs eagerly, in batches of 8 on a CPU, as it is usually served.
@@ -39,6 +41,7 @@ parser.add_argument("--threads", type=int, required=True)
 parser.add_argument("--classes", type=int, required=True)
 parser.add_argument("--mode", choices=["train", "embed"], default="train")
 parser.add_argument("--openvino", action="store_true")
+parser.add_argument("--compile", action="store_true")
 parser.add_argument("--device", choices=["cpu", "cuda"], default="cpu")
 parser.add_argument("--rank", type=int, default=0)
 parser.add_argument("--size", type=int, default=1)
@@ -97,10 +100,13 @@ if args.size > 1:
     if args.power_sgd > 0:
         state = PowerSGDState(None, matrix_approximation_rank=args.power_sgd, start_powerSGD_iter=2)
         model.register_comm_hook(state, powerSGD_hook)
+if args.compile:
+    model = torch.compile(model)
+fused = {"fused": True} if args.compile else {}
 if args.net == "vit":
-    optimizer = torch.optim.AdamW(model.parameters(), lr=1e-5, weight_decay=0.01)
+    optimizer = torch.optim.AdamW(model.parameters(), lr=1e-5, weight_decay=0.01, **fused)
 else:
-    optimizer = torch.optim.SGD(model.parameters(), lr=0.01, momentum=0.9, weight_decay=5e-4)
+    optimizer = torch.optim.SGD(model.parameters(), lr=0.01, momentum=0.9, weight_decay=5e-4, **fused)
 height, width = {"reid50": (256, 128), "vit": (224, 224)}.get(args.net, (112, 112))
 mean, deviation = (
     (torch.tensor([123.675, 116.28, 103.53]), torch.tensor([58.395, 57.12, 57.375])) if args.net == "reid50" else (127.5, 127.5)
@@ -142,7 +148,8 @@ labels = (places // 4 if args.net in ("reid50", "vit") else places * 7919 % args
 if args.mode == "embed":
     frozen = folded(model.net)
 where = f" on {torch.cuda.get_device_name()}" if args.device == "cuda" else " with OpenVINO" if args.openvino else ""
-print(json.dumps({"version": f"torch {torch.__version__}{where}"}), flush=True)
+how = " with torch.compile" if args.compile else ""
+print(json.dumps({"version": f"torch {torch.__version__}{where}{how}"}), flush=True)
 for _ in sys.stdin:
     if args.size > 1:
         dist.barrier()

@@ -1,5 +1,6 @@
 import { processorHasBf16 } from '@circlet/tensorflow';
 import { runBench } from '../command-line.ts';
+import { describeFirstSteps } from '../report.ts';
 import { BF16_LEFT_OUT } from './configuration.ts';
 import { describeLimit } from './limit.ts';
 import { parseOptions, type StepOptions, USAGE } from './options.ts';
@@ -17,8 +18,10 @@ async function bench(options: StepOptions): Promise<void> {
     console.log(
       `median ${report.secondsPerStep.toFixed(3)} s, ${(report.batch / report.secondsPerStep).toFixed(2)} images/s, ` +
         `${report.peakMegabytes.toFixed(0)} MB at most, ` +
+        (report.peerPeakMegabytes === null ? '' : `the peer ${report.peerPeakMegabytes.toFixed(0)} MB, `) +
         `JavaScript ${(100 * report.javascriptShare).toFixed(2)} % of the time`,
     );
+    console.log(describeFirstSteps(report));
     console.log(describeLimit(report.limit));
   }
   if (report.geomean !== null) {

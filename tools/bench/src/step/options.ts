@@ -16,6 +16,8 @@ export interface StepOptions {
   readonly classes: number;
   /** A Python that has PyTorch, or null to time only Circlet. */
   readonly peerPython: string | null;
+  /** Whether the peer trains with `torch.compile`. */
+  readonly peerCompile?: boolean;
   /** Whether the peer compiles its network with OpenVINO. It needs one configuration and `--mode=embed`. */
   readonly openvino: boolean;
   /** Prints the results as one JSON object on the last line. */
@@ -41,6 +43,7 @@ export const USAGE: string = `Times training steps with Circle loss, or evaluati
   --pairs=N          timed steps of each side (default 5)
   --classes=N        classes of the head (default 1000)
   --peer-python=PATH Python that can import torch; without it only our figures
+  --peer-compile     the peer trains with torch.compile, which needs a C++ compiler
   --openvino         with --mode=embed and --net, the peer runs in OpenVINO, which that Python must have
   --json             one JSON object as the last line
   --help             this text`;
@@ -64,7 +67,7 @@ export function parseOptions(args: readonly string[]): StepOptions | null {
       'peer-python',
       'recompute',
     ],
-    switches: ['full', 'json', 'openvino'],
+    switches: ['full', 'json', 'openvino', 'peer-compile'],
     usage: USAGE,
   });
   if (flags === null) return null;
@@ -77,6 +80,9 @@ export function parseOptions(args: readonly string[]): StepOptions | null {
   if (flags.isSet('openvino') && (mode !== 'embed' || single === null || !flags.isSet('peer-python'))) {
     flags.problems.push('--openvino needs --mode=embed, --net and --peer-python');
   }
+  if (flags.isSet('peer-compile') && (mode === 'embed' || !flags.isSet('peer-python'))) {
+    flags.problems.push('--peer-compile needs --peer-python and --mode=train');
+  }
   const options: StepOptions = {
     mode: mode === 'embed' ? 'embed' : 'train',
     single,
@@ -85,6 +91,7 @@ export function parseOptions(args: readonly string[]): StepOptions | null {
     pairs: flags.count('pairs', 5),
     classes: flags.count('classes', 1000),
     peerPython: flags.text('peer-python') ?? null,
+    peerCompile: flags.isSet('peer-compile'),
     openvino: flags.isSet('openvino'),
     json: flags.isSet('json'),
   };

@@ -9,6 +9,8 @@ import type { StepOptions } from './options.ts';
 export interface Peer extends AsyncDisposable {
   /** A version such as `torch 2.13.0+cpu`. */
   readonly version: string;
+  /** The time from the start of the process until it was ready for its first step. */
+  readonly startSeconds: number;
   /** Runs one step, and resolves to its time and the process's peak resident memory. */
   step(): Promise<PeerStep>;
 }
@@ -24,21 +26,24 @@ export interface PeerStep extends Outcome {
 export async function startPeer(
   python: string,
   configuration: StepConfiguration,
-  { mode, threads, classes, openvino }: Pick<StepOptions, 'mode' | 'threads' | 'classes' | 'openvino'>,
+  { mode, threads, classes, openvino, peerCompile }: StepOptions,
   device: 'cpu' | 'cuda',
 ): Promise<Peer> {
   const { network, batch, precision } = configuration;
   await using weights = await firstWeights({ configuration, mode, classes });
   const script = fileURLToPath(new URL('../../peers/torch_step.py', import.meta.url));
   const values = { mode, net: network, batch, precision, threads, classes, device, weights: weights.folder };
+  const beginMs = performance.now();
   const peer = startLineProcess(`the peer at ${nameOf({ network, batch, precision })}`, python, [
     script,
     ...Object.entries(values).map(([name, value]) => `--${name}=${value}`),
     ...(openvino ? ['--openvino'] : []),
+    ...(peerCompile === true ? ['--compile'] : []),
   ]);
   const ready = await peer.next();
   return {
     version: String(ready['version']),
+    startSeconds: (performance.now() - beginMs) / 1000,
     async step() {
       peer.send('step');
       const answer = await peer.next();

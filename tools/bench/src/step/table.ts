@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { columns, geometricMean, row } from '../report.ts';
+import { columns, describeFirstSteps, geometricMean, row } from '../report.ts';
 import {
   computedHere,
   EMBED_TABLE,
@@ -14,7 +14,7 @@ import {
 import type { StepOptions } from './options.ts';
 import type { StepReport } from './time-steps.ts';
 
-export type TableOptions = Pick<StepOptions, 'mode' | 'threads' | 'pairs' | 'classes' | 'peerPython'>;
+export type TableOptions = Pick<StepOptions, 'mode' | 'threads' | 'pairs' | 'classes' | 'peerPython' | 'peerCompile'>;
 
 /** The results that `--json` prints. */
 export interface TableReport {
@@ -38,6 +38,7 @@ export async function timeTable(
     rows.push(report);
     console.log(tableRow(report));
   }
+  for (const report of rows) console.log(`${nameOf(report)}: ${describeFirstSteps(report)}`);
   const ratios = Object.fromEntries(
     rows.flatMap((report) => (report.geomean === null ? [] : [[nameOf(report), report.geomean]])),
   );
@@ -63,10 +64,11 @@ export function tableRow(report: StepReport): string {
 
 function inOwnProcess(configuration: StepConfiguration, options: TableOptions): Promise<StepReport> {
   const { network, precision, batch } = configuration;
-  const { mode, threads, pairs, classes, peerPython } = options;
+  const { mode, threads, pairs, classes, peerPython, peerCompile } = options;
   const flags = { mode, net: network, precision, 'batch-size': batch, threads, pairs, classes };
   const program = fileURLToPath(new URL('main.js', import.meta.url));
   const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
+  if (peerCompile === true) args.push('--peer-compile');
   const child = spawn(
     process.execPath,
     [program, ...args, ...(peerPython === null ? [] : [`--peer-python=${peerPython}`]), '--json'],

@@ -1,5 +1,5 @@
 import { gpusOf, locateRuntime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
-import { median, type Pair, row, type Summary, summarise } from '../report.ts';
+import { type FirstSteps, median, type Pair, row, type Summary, summarise } from '../report.ts';
 import { assertAgreement } from './agreement.ts';
 import { type Mode, nameOf, type StepConfiguration } from './configuration.ts';
 import { deviceIdle } from './device-idle.ts';
@@ -11,7 +11,7 @@ import { measureProductRates } from './product-rates.ts';
 import { trainingStep, WARM_UP_STEPS } from './training-step.ts';
 
 /** The result of one configuration, which is also the last line of `--json`. */
-export interface StepReport extends StepConfiguration, Summary {
+export interface StepReport extends StepConfiguration, Summary, FirstSteps {
   readonly mode: Mode;
   readonly threads: number;
   readonly classes: number;
@@ -31,6 +31,7 @@ export async function timeSteps(configuration: StepConfiguration, options: StepO
   const runtime = startRuntime({ directory, intraOpThreads: threads, interOpThreads: Math.max(2, threads) });
   const isGpu = gpusOf(runtime).length > 0;
   await using engine = tensorflowEngine(runtime);
+  const startSeconds = performance.now() / 1000;
   await using peer =
     options.peerPython === null
       ? null
@@ -39,18 +40,23 @@ export async function timeSteps(configuration: StepConfiguration, options: StepO
     `${nameOf(configuration)}, ${threads} threads: ${engine.description}${peer === null ? '' : ` beside ${peer.version}`}, ` +
       (mode === 'embed' ? 'batches of evaluation in turn, in seconds' : 'whole steps in turn, in seconds'),
   );
+  const buildsMs = performance.now();
   const counting = countingEngine(engine, mode === 'embed' ? 'embed' : 'gradients');
   await using step =
     mode === 'embed'
       ? await embeddingStep(counting.engine, configuration)
       : trainingStep(counting.engine, configuration, classes);
   using idle = isGpu ? deviceIdle(engine) : null;
-  for (let index = 0; index < WARM_UP_STEPS; index++) {
-    const outcome = await step.run();
+  const first = await step.run();
+  await idle?.wait();
+  const firstStepSeconds = startSeconds + (performance.now() - buildsMs) / 1000;
+  const peerFirst = await peer?.step();
+  // Only the first step is compared, because rounding errors grow quickly in an untrained network.
+  if (peerFirst !== undefined) assertAgreement(configuration, first, peerFirst);
+  for (let index = 1; index < WARM_UP_STEPS; index++) {
+    await step.run();
     await idle?.wait();
-    const answer = await peer?.step();
-    // Only the first step is compared, because rounding errors grow quickly in an untrained network.
-    if (index === 0 && answer !== undefined) assertAgreement(configuration, outcome, answer);
+    await peer?.step();
   }
   console.log('pair               circlet      peer     ratio');
   const pairs: Pair[] = [];
@@ -82,6 +88,8 @@ export async function timeSteps(configuration: StepConfiguration, options: StepO
     threads,
     classes,
     ...summary,
+    firstStepSeconds,
+    peerFirstStepSeconds: peer === null || peerFirst === undefined ? null : peer.startSeconds + peerFirst.seconds,
     peakMegabytes,
     peerPeakMegabytes: peerPeakBytes === null ? null : peerPeakBytes / 2 ** 20,
     javascriptShare: median(busyShares),

@@ -19,6 +19,8 @@ export interface TrainOptions {
   readonly classes: number;
   /** A Python that has PyTorch, or null to time only Circlet. */
   readonly peerPython: string | null;
+  /** Whether the peer trains with `torch.compile`. */
+  readonly peerCompile?: boolean;
   /** The file for rank 0's step profile, or null. It needs a single configuration. */
   readonly profile: string | null;
   /** Prints the results as one JSON object on the last line. */
@@ -45,6 +47,7 @@ Ratios are PyTorch's time over ours: above 1 is faster.
   --pairs=N          turns of each side (default 5)
   --classes=N        classes of the head (default 1000)
   --peer-python=PATH Python that can import torch; without it only our figures
+  --peer-compile     the peer trains with torch.compile, which needs a C++ compiler
   --profile=FILE     writes the measured step for coordinator:predict; of one network and precision
   --json             one JSON object as the last line
   --help             this text`;
@@ -78,7 +81,7 @@ export function parseOptions(args: readonly string[], hasBf16: boolean): TrainOp
       'link',
       'power-sgd',
     ],
-    switches: ['full', 'json', 'synchronised', 'pair-level', 'keep-activations'],
+    switches: ['full', 'json', 'synchronised', 'pair-level', 'keep-activations', 'peer-compile'],
     usage: USAGE,
   });
   if (flags === null) return null;
@@ -98,6 +101,8 @@ export function parseOptions(args: readonly string[], hasBf16: boolean): TrainOp
       flags.problems.push(`--${name} goes without --peer-python: ${why}`);
     }
   }
+  if (flags.isSet('peer-compile') && !flags.isSet('peer-python'))
+    flags.problems.push('--peer-compile needs --peer-python');
   const workers = flags.count('workers', 2);
   const shards = flags.isSet('shards') ? flags.count('shards', workers) : undefined;
   if (shards !== undefined && (shards < workers || (batch * workers) % shards !== 0)) {
@@ -127,6 +132,7 @@ export function parseOptions(args: readonly string[], hasBf16: boolean): TrainOp
     pairs: flags.count('pairs', 5),
     classes: flags.count('classes', 1000),
     peerPython: flags.text('peer-python') ?? null,
+    peerCompile: flags.isSet('peer-compile'),
     profile: flags.text('profile') ?? null,
     json: flags.isSet('json'),
   };

@@ -1,6 +1,16 @@
 import { type LinkedHosts, startLinkedHosts } from '../links/linked-hosts.ts';
 import { mostMegabytes, assertSameLoss, slowest } from '../rank-steps.ts';
-import { columns, geometricMean, median, type Pair, row, summarise, type Summary } from '../report.ts';
+import {
+  columns,
+  describeFirstSteps,
+  type FirstSteps,
+  geometricMean,
+  median,
+  type Pair,
+  row,
+  summarise,
+  type Summary,
+} from '../report.ts';
 import { assertAgreement, type Outcome } from '../step/agreement.ts';
 import { isPairLevel, nameOf, type StepConfiguration } from '../step/configuration.ts';
 import { WARM_UP_STEPS } from '../step/training-step.ts';
@@ -28,7 +38,7 @@ export interface TrainReport {
   /** PyTorch's time divided by Circlet's for each configuration. Above 1, Circlet is faster. */
   readonly ratios: Readonly<Record<string, number>>;
   readonly geomean: number | null;
-  readonly rows: readonly TrainRow[];
+  readonly rows: readonly (TrainRow & FirstSteps)[];
   readonly workers: number;
   readonly threads: number;
   readonly versions: { readonly node: string; readonly ours: string; readonly peer: string | null };
@@ -40,7 +50,7 @@ export async function timeTraining(options: TrainOptions): Promise<TrainReport> 
   await using hosts = linkMegabits === null ? null : await startLinkedHosts(workers);
   if (linkMegabits !== null) await hosts?.limit(linkMegabits);
   const where = linkMegabits === null ? 'of this host' : `on links of ${linkMegabits} Mb/s`;
-  const rows: TrainRow[] = [];
+  const rows: (TrainRow & FirstSteps)[] = [];
   let ours = '';
   let peer: string | null = null;
   console.log(`${workers} workers ${where}, ${threads} threads each; seconds per step of the slowest, in turn`);
@@ -51,6 +61,7 @@ export async function timeTraining(options: TrainOptions): Promise<TrainReport> 
     rows.push(timed.row);
     console.log(tableRow(timed.row));
   }
+  for (const each of rows) console.log(`${nameOf(each)}: ${describeFirstSteps(each)}`);
   const ratios = Object.fromEntries(
     rows.flatMap((each) => (each.geomean === null ? [] : [[nameOf(each), each.geomean]])),
   );
@@ -129,12 +140,14 @@ async function timeConfiguration(configuration: StepConfiguration, options: Trai
   await using peers = await startOthers(configuration, options, hosts);
   // Compression starts after the warm-up, and its first step sets up its buffers.
   const warmUpSteps = WARM_UP_STEPS + (configuration.powerSGD === undefined ? 0 : 1);
-  for (let step = 0; step < warmUpSteps; step++) {
-    const [own, theirs] = [await ours.step(), await peers?.step()];
-    // A pair-level loss is not compared, because PyTorch's ranks see only their own pairs.
-    if (step === 0 && theirs !== undefined && !isPairLevel(configuration)) {
-      assertAgreement(configuration, outcomeOf(own), outcomeOf(theirs));
-    }
+  const [own, theirs] = [await ours.step(), await peers?.step()];
+  // A pair-level loss is not compared, because PyTorch's ranks see only their own pairs.
+  if (theirs !== undefined && !isPairLevel(configuration)) {
+    assertAgreement(configuration, outcomeOf(own), outcomeOf(theirs));
+  }
+  for (let step = 1; step < warmUpSteps; step++) {
+    await ours.step();
+    await peers?.step();
   }
   const turns: (readonly RankStep[])[] = [];
   const peerTurns: (readonly RankStep[])[] = [];
@@ -147,7 +160,11 @@ async function timeConfiguration(configuration: StepConfiguration, options: Trai
   await ours.mustHaveEqualReplicas();
   if (options.profile !== null) writeProfile(options.profile, turns, configuration, options, ours.version);
   return {
-    row: trainRow(configuration, turns, peerTurns),
+    row: {
+      ...trainRow(configuration, turns, peerTurns),
+      firstStepSeconds: ours.startSeconds + (slowest(own) ?? NaN),
+      peerFirstStepSeconds: peers === null ? null : peers.startSeconds + (slowest(theirs) ?? NaN),
+    },
     versions: { ours: ours.version, peer: peers?.version ?? null },
   };
 }

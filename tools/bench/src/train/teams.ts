@@ -37,6 +37,8 @@ export interface RankStep extends RankAccount {
 /** The processes of one side, which are idle between their steps. */
 export interface TrainTeam extends AsyncDisposable {
   readonly version: string;
+  /** The time from the start of the processes until they were ready for their first step. */
+  readonly startSeconds: number;
   /** Runs one step on all ranks and returns their reports. */
   step(): Promise<readonly RankStep[]>;
 }
@@ -46,7 +48,7 @@ export interface OurTeam extends TrainTeam {
   mustHaveEqualReplicas(): Promise<void>;
 }
 
-type Sizes = Pick<TrainOptions, 'workers' | 'threads' | 'classes' | 'gpus'>;
+type Sizes = Pick<TrainOptions, 'workers' | 'threads' | 'classes' | 'gpus' | 'peerCompile'>;
 
 /** Starts Circlet's ranks, each on its simulated host, or all on this host if `hosts` is null. */
 export async function startOurs(
@@ -56,9 +58,11 @@ export async function startOurs(
 ): Promise<OurTeam> {
   const task = { configuration, threads, classes, onGpu: gpus !== undefined } satisfies Omit<RankTask, keyof RankPlace>;
   const environments = Array.from({ length: workers }, (_, rank) => gpuEnvironment(gpus?.[rank]));
+  const beginMs = performance.now();
   const ranks = await startRanks(new URL('./rank.js', import.meta.url), workers, task, hosts, environments);
   return {
     version: String(ranks.ready[0]?.['version']),
+    startSeconds: (performance.now() - beginMs) / 1000,
     step: async () => (await ranks.ask('step')) as unknown as RankStep[],
     mustHaveEqualReplicas: () => ranks.mustHaveEqualReplicas(),
     [Symbol.asyncDispose]: () => ranks[Symbol.asyncDispose](),
@@ -69,7 +73,7 @@ export async function startOurs(
 export async function startPeers(
   python: string,
   configuration: StepConfiguration,
-  { workers, threads, classes, gpus }: Sizes,
+  { workers, threads, classes, gpus, peerCompile }: Sizes,
   hosts: LinkedHosts | null = null,
 ): Promise<TrainTeam> {
   const { network, batch, precision } = configuration;
@@ -92,8 +96,10 @@ export async function startPeers(
   const link = hosts === null ? loopback : LINK_NAME;
   // Every rank sees all GPUs, as under torchrun, so that NCCL can copy between them.
   const environment = { GLOO_SOCKET_IFNAME: link, NCCL_SOCKET_IFNAME: link, ...gpuEnvironment(gpus?.join(',')) };
+  const beginMs = performance.now();
   const ranks = Array.from({ length: workers }, (_, rank) => {
     const own = [script, ...Object.entries({ ...values, rank }).map(([name, value]) => `--${name}=${value}`)];
+    if (peerCompile === true) own.push('--compile');
     const [command, ...args] = hosts?.on(rank, python, own) ?? [python, ...own];
     return startLineProcess(`the peer's rank ${rank}`, command, args, environment);
   });
@@ -101,6 +107,7 @@ export async function startPeers(
   const [first] = await answers();
   return {
     version: String(first?.['version']),
+    startSeconds: (performance.now() - beginMs) / 1000,
     async step() {
       ranks.forEach((rank) => rank.send('step'));
       return (await answers()).map(({ seconds, loss, gradientNorm, peakBytes }) => ({
