@@ -16,13 +16,15 @@ export type SimilarityBlock = (
 export interface BlockOptions {
   /** The matrix product to use, such as one on a GPU. Default: plain JavaScript, at about 1 GFLOP/s. */
   readonly similarityBlock?: SimilarityBlock;
-  /** The number of similarities in memory at a time, but at least one row. Default: 2^24, or 64 MiB. */
+  /** The number of similarities in memory at a time, but at least one row. Default: 256 rows, and at most 2^24 (64 MiB). */
   readonly blockValues?: number;
   /** This progress callback receives the fraction of the queries that are done, after each block. */
   readonly onShare?: ((fractionDone: number) => void) | undefined;
 }
 
-const DEFAULT_BLOCK_VALUES = 2 ** 24;
+/** More rows do not speed up the product. */
+const DEFAULT_BLOCK_ROWS = 256;
+const MAX_DEFAULT_BLOCK_VALUES = 2 ** 24;
 
 /**
  * The default matrix product, in plain JavaScript. It accumulates in double precision and rounds once, so equal rows tie exactly.
@@ -56,7 +58,8 @@ export async function forEachQuery(
   options: BlockOptions,
   visit: (query: number, row: Float32Array) => void,
 ): Promise<void> {
-  const { similarityBlock = plainSimilarityBlock, blockValues = DEFAULT_BLOCK_VALUES } = options;
+  const defaultValues = Math.min(DEFAULT_BLOCK_ROWS * Math.max(1, gallery.count), MAX_DEFAULT_BLOCK_VALUES);
+  const { similarityBlock = plainSimilarityBlock, blockValues = defaultValues } = options;
   if (!(blockValues >= 1)) throw new EvaluationInputError(`blockValues must be at least 1, got ${blockValues}`);
   assertSameDimension(queries, gallery);
   const rowsPerBlock = Math.max(1, Math.floor(blockValues / Math.max(1, gallery.count)));
