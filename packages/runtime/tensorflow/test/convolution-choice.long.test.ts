@@ -72,6 +72,18 @@ describe('the choice between Winograd and direct convolutions', () => {
     expect(alone.collectives.map(({ name }) => name)).toEqual(['convolved#0', 'chained#1']);
   });
 
+  it('does not move the cancellation points, whose edges that order has to respect', () => {
+    const body: ProgramDefinition['body'] = ({ inputs: { x, filter } }) => ({
+      y: Array.from({ length: 5 }).reduce<tf.Tensor>((y) => convolve(y, filter!), x!),
+    });
+    const numPoints = [[], ['2x8x8x64x64']].map((direct) => {
+      const { graph } = traceProgram(runtime, tfjs, { ...TWO_PORTS, body }, { directConvolutions: new Set(direct) });
+      graph.delete();
+      return graph.opTypes.filter((type) => type === 'QueueEnqueueV2').length;
+    });
+    expect(numPoints).toEqual([3, 3]);
+  });
+
   it('is always Winograd in deterministic mode', () => {
     vi.stubEnv('CIRCLET_CONVOLUTIONS', 'direct');
     const isDirect = [true, false].map((deterministic) => {

@@ -14,6 +14,14 @@ type Body = (inputs: Inputs) => tf.Tensor;
 const layer = ({ x, dense, bias }: Inputs, stride = 1): tf.Tensor4D =>
   biasAdd(conv2d(x, tf.mul<tf.Tensor4D>(dense, 4), { stride, padding: 1 }), bias);
 
+const wideLayer = ({ x, wide }: Inputs): tf.Tensor4D =>
+  tf.conv2d(
+    tf.tile(x, [1, 1, 1, 32]).slice(0, [-1, -1, -1, 64]),
+    tf.reshape<tf.Rank.R4>(wide, [3, 3, 64, 64]),
+    1,
+    'same',
+  );
+
 const BODIES: Readonly<Record<string, Body>> = {
   'a residual that is also the input': (all) => {
     const x = layer(all);
@@ -39,6 +47,7 @@ const BODIES: Readonly<Record<string, Body>> = {
     silu(conv2d(x, depthwise, { stride: 2, padding: 1, groups: 3 })),
   'a dilated convolution': ({ x, dense }) => tf.conv2d(x, dense, 1, 'same', 'NHWC', 2),
   'a filter that depends on the input': (all) => layer({ ...all, dense: tf.mul(all.dense, tf.max(all.x)) }),
+  'a Winograd convolution': wideLayer,
   'a large linear layer': ({ x, wide }) => relu(linear(tf.reshape(x, [16, 18]), wide, tf.mean(wide, 0), tf.scalar(2))),
   'ops with lists': (all) =>
     tf.mul(tf.concat(tf.split(layer(all), 3, 3).reverse(), 3), tf.stack(tf.unstack(all.bias).reverse())),
@@ -87,4 +96,13 @@ it.runIf(usesOneDnn(testRuntime()))('leaves one op for each layer', () => {
   });
   const { opTypes } = deleted.mock.contexts.at(-1) as Graph;
   expect(opTypes.filter((type) => type !== 'Const')).toEqual(['_MklNativeFusedConv2D', '_MklNativeFusedConv2D']);
+});
+
+it("does not store the filter that Winograd's algorithm has expanded", () => {
+  const deleted = vi.spyOn(Graph.prototype, 'delete');
+  onTestFinished(() => deleted.mockRestore());
+  using _program = frozen(wideLayer);
+  const { opTypes } = deleted.mock.contexts.at(-1) as Graph;
+  // These transform the input, the filter and the output.
+  expect(opTypes.filter((type) => type === 'MatMul')).toHaveLength(3);
 });

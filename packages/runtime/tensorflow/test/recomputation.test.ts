@@ -3,11 +3,11 @@ import * as tf from '@tensorflow/tfjs-core';
 import { expect, it } from 'vitest';
 import { numbers, runOnce, testEngine } from './support/engine.ts';
 
-// Convolutions of 32 channels go in tiles, in functions of their own.
+// Convolutions of 64 channels use Winograd's algorithm.
 it.each([
   ['fp32', 4],
   ['bf16', 4],
-  ['fp32', 32],
+  ['fp32', 64],
 ] as const)(
   'activation checkpointing keeps the bits of outputs, statistics and gradients in %s with %i channels',
   async (precision, channels) => {

@@ -49,7 +49,7 @@ describe('convolutions of 3 × 3 in a program', () => {
       { images: 2, height: 3, width: 3, channels: 64, outputs: 65 },
       { images: 2, height: 8, width: 8, channels: 64, outputs: 64 },
       { images: 1, height: 14, width: 5, channels: 72, outputs: 64 },
-      // As many weights as the first, with the numbers the other way round: loops are compiled for each shape once.
+      // As many weights as the first, with the numbers the other way round.
       { images: 3, height: 7, width: 9, channels: 80, outputs: 64 },
       // Tiles of 25 MB: two images at first, then one.
       { images: 3, height: 64, width: 64, channels: 96, outputs: 64 },

@@ -122,7 +122,7 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
     activeProgram: () => activeProgram,
   };
   const fusedFunctions = new FusedFunctions(runtime, tfjs);
-  registerKernels(runtime, tfjs, fusedFunctions);
+  registerKernels(runtime, tfjs);
   registered = { runtime, backend: tfjs };
   return tfjs;
 }

@@ -3,6 +3,7 @@ import { DT } from '../dtypes.ts';
 import { type Graph, type GraphNode, operationOf, type Predecessor } from './graph.ts';
 import { queueAttributes } from './host-queue.ts';
 import { PRODUCT_OPS } from './precision.ts';
+import type { AddedOp } from './recomputation.ts';
 
 /** With this spacing, a training step of IResNet100 on two cores checks for cancellation every 20 ms. */
 const HEAVY_OPS_PER_POINT = 2;
@@ -38,15 +39,15 @@ export class CancellationPoints {
     return this.#queue;
   }
 
-  /** Returns the ops for which a new op of this type must wait. */
-  before(op: string): readonly Predecessor[] {
+  /** Returns the ops for which a new op must wait. */
+  before(op: AddedOp): readonly Predecessor[] {
     const [olderPoint] = this.#lastPoints;
-    return PRODUCT_OPS.has(op) && this.#isPointDue() && olderPoint !== undefined ? [olderPoint] : [];
+    return isHeavy(op) && this.#isPointDue() && olderPoint !== undefined ? [olderPoint] : [];
   }
 
   /** Adds a point after a new op if one is due. `output` is the op's first output. */
-  after(op: string, output: GraphNode | undefined): void {
-    if (!this.#enabled || output === undefined || !PRODUCT_OPS.has(op)) return;
+  after(op: AddedOp, output: GraphNode | undefined): void {
+    if (!this.#enabled || output === undefined || !isHeavy(op)) return;
     if (this.#isPointDue()) this.#lastPoints = [...this.#lastPoints, this.#addPoint(output)].slice(-2);
     this.#numHeavy++;
   }
@@ -74,4 +75,12 @@ export class CancellationPoints {
   get last(): readonly Pointer[] {
     return this.#lastPoints.map(({ operation }) => operation);
   }
+}
+
+/**
+ * A product with a constant matrix, such as one of Winograd's transforms, does not count. A convolution thus has the same
+ * points with either algorithm, so workers that choose differently can start their collective ops in one order.
+ */
+function isHeavy({ type, inputs }: AddedOp): boolean {
+  return PRODUCT_OPS.has(type) && !(type === 'MatMul' && inputs.flat()[0]?.isConstant === true);
 }

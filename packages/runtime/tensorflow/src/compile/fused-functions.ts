@@ -17,7 +17,7 @@ interface FunctionSpec {
 }
 
 /**
- * Caches small functions for CPU graphs: a transformer's layers between its matrix products, and Winograd's transforms.
+ * Caches small functions for CPU graphs: the layers between a network's matrix products and convolutions.
  * XLA compiles each one when it first runs, so that a chain of ops takes few passes over memory. All blocks of a network
  * and all graphs of the process share a function, where XLA's own clusters would each be compiled separately.
  */

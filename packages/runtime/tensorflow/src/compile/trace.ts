@@ -13,7 +13,7 @@ import {
 import { Autocast } from './autocast.ts';
 import { CancellationPoints } from './cancellation-points.ts';
 import { generatedConstant } from './generated-constants.ts';
-import { Graph, type GraphNode, operationOf, type Predecessor, typeAttribute, xlaCallAttributes } from './graph.ts';
+import { Graph, type GraphNode, type Predecessor, typeAttribute, xlaCallAttributes } from './graph.ts';
 import { LOW_TYPE, needsInt64 } from './precision.ts';
 import { productFlops } from './product-flops.ts';
 import { type AddedOp, Recomputation } from './recomputation.ts';
@@ -182,10 +182,10 @@ export class Trace implements TensorBinding {
   /** `original` is the forward op that this one repeats for activation checkpointing. */
   #addOp(op: AddedOp, predecessors: readonly Predecessor[], original?: Pointer): GraphNode[] {
     const { type, inputs, numOutputs } = op;
-    const before = [...predecessors, ...this.cancellation.before(type)];
+    const before = [...predecessors, ...this.cancellation.before(op)];
     const add = (attributes: readonly OpAttribute[]) => this.graph.add(type, inputs, attributes, numOutputs, before);
     const outputs = this.xla.mark(op, add, original);
-    this.cancellation.after(type, outputs[0]);
+    this.cancellation.after(op, outputs[0]);
     if (type === 'Conv2D') this.convolutionTypes.add(outputs[0]?.dtype);
     return outputs;
   }
@@ -258,23 +258,13 @@ export class Trace implements TensorBinding {
 
   // The methods below call compiled functions, and measure the graph.
 
-  /**
-   * Calls a function that XLA compiles, without casting its inputs. A repeated call returns the cached results.
-   *
-   * @param awaited - The nodes that must be computed first (control dependencies). A call whose first one differs is
-   * not served from the cache, so a backward pass can recompute a forward result instead of keeping it in memory.
-   */
-  callFused(
-    { name, outputs }: FusedFunction,
-    inputs: readonly GraphNode[],
-    awaited: readonly GraphNode[] = [],
-  ): GraphNode[] {
-    const ids = [...inputs, ...awaited.slice(0, 1)].map(({ output }) => `${output.oper}:${output.index}`);
-    const key = [name, ...ids].join(' ');
+  /** Calls a function that XLA compiles, without casting its inputs. A repeated call returns the cached results. */
+  callFused({ name, outputs }: FusedFunction, inputs: readonly GraphNode[]): GraphNode[] {
+    const key = [name, ...inputs.map(({ output }) => `${output.oper}:${output.index}`)].join(' ');
     const cached = this.#fusedCallCache.get(key);
     if (cached !== undefined) return cached;
     const attributes = xlaCallAttributes(name, inputs, outputs);
-    const results = this.runUncast('PartitionedCall', attributes, inputs, outputs.length, awaited.map(operationOf));
+    const results = this.runUncast('PartitionedCall', attributes, inputs, outputs.length);
     const shaped = outputs.flatMap((output, index) => this.#withShape(results[index] as GraphNode, output));
     this.#fusedCallCache.set(key, shaped);
     return shaped;

@@ -70,12 +70,13 @@ export function expressionsOf(graph: Graph, frozen: ReadonlyMap<Pointer, Pointer
   const expressionOf = ({ output, shape, dtype }: GraphNode): Expression => {
     return { op: ops.get(output.oper) as Op, index: output.index, shape, dtype };
   };
-  for (const { operation, type, inputs: groups, attributes, values } of graph.recorded) {
+  for (const { operation, type, inputs: groups, attributes, values, predecessors } of graph.recorded) {
     const inputs = groups.flat().map(expressionOf);
     const handle = frozen.get(operation);
-    // A `PartitionedCall` runs a compiled function. It is never precomputed, because it may expand a 3×3 filter to
-    // 6×6 for a fast (Winograd) convolution, and storing that would take 4 times the memory.
-    const isFoldable = inputs.length > 0 && type !== 'PartitionedCall' && inputs.every(({ op }) => op.isConstant);
+    // An op that waits for another is never precomputed. Winograd's convolutions delay the expansion of a 3×3 filter
+    // to 6×6 in that way, and storing it would take 4 times the memory. Nor is the call of a compiled function.
+    const mayFold = inputs.length > 0 && predecessors.length === 0 && type !== 'PartitionedCall';
+    const isFoldable = mayFold && inputs.every(({ op }) => op.isConstant);
     const isConstant = isFoldable || values !== undefined || handle !== undefined;
     const numOutputs = graph.api.TF_OperationNumOutputs(operation);
     const listLengths = groups.map((group) => (Array.isArray(group) ? group.length : null));

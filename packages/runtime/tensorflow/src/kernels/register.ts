@@ -1,7 +1,6 @@
 import { conv2d, registerMissingGradients } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { BACKEND_NAME, type TfjsBackend } from '../backend/backend-contract.ts';
-import type { FusedFunctions } from '../compile/fused-functions.ts';
 import {
   boolAttribute,
   type GraphNode,
@@ -21,7 +20,7 @@ import { stridedPointwiseKernels } from './strided-pointwise.ts';
 import { winogradKernels } from './winograd.ts';
 
 /** Registers TensorFlow's fast kernels for @circlet/ops, and replaces tfjs-node's kernels that cannot be traced. */
-export function registerKernels(runtime: Runtime, tfjs: TfjsBackend, functions: FusedFunctions): void {
+export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   const kernels: Record<string, Kernel> = {
     ...batchNormKernels(tfjs),
     CircletBiasAdd: biasAdd,
@@ -60,7 +59,7 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend, functions: 
   overrideDepthwiseKernel();
   stridedPointwiseKernels();
   explicitPaddingKernels();
-  winogradKernels(runtime, tfjs, functions);
+  winogradKernels(runtime, tfjs);
   registerMissingGradients();
 }
 

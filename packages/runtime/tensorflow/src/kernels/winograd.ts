@@ -5,12 +5,13 @@
 // sizes for a benchmark. A second trace then gets the sizes at which Winograd lost as `trace.directConvolutions`.
 import * as tf from '@tensorflow/tfjs-core';
 import type { TfjsBackend } from '../backend/backend-contract.ts';
-import type { FusedFunctions } from '../compile/fused-functions.ts';
-import type { GraphNode } from '../compile/graph.ts';
+import { type GraphNode, operationOf, typeAttribute } from '../compile/graph.ts';
+import { keyOf } from '../compile/repeated-clusters.ts';
 import type { TileableConvolution, Trace } from '../compile/trace.ts';
 import { DT, numElements } from '../dtypes.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
-import { convolution, filterGradient, type Fused, imageGroups, inputGradient } from '../winograd/convolution.ts';
+import { convolution, filterGradient, inputGradient, type Tracer } from '../winograd/convolution.ts';
+import { imageGroups, type Memo } from '../winograd/tiles.ts';
 import { overrideKernel } from './kernel.ts';
 
 /** With fewer channels or smaller feature maps, Winograd's transforms cost more than they save. */
@@ -21,15 +22,22 @@ const MIN_SIDE = 3;
  * Makes CPU graphs compute float32 3 × 3 convolutions of stride 1 with Winograd's algorithm
  * (docs/contribute/design-notes.md#winograd-convolutions). Eager convolutions stay direct, and are the reference in tests.
  */
-export function winogradKernels(runtime: Runtime, tfjs: TfjsBackend, functions: FusedFunctions): void {
+export function winogradKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   if (gpusOf(runtime).length > 0) return;
   for (const [name, kernel] of Object.entries(KERNELS)) {
-    overrideKernel(name, (direct) => (call) => traceConvolution(tfjs, functions, kernel, call, direct) ?? direct(call));
+    overrideKernel(name, (direct) => (call) => traceConvolution(tfjs, kernel, call, direct) ?? direct(call));
   }
 }
 
 type Operands = readonly [tf.Tensor4D, tf.Tensor4D];
 type Algorithm = (operands: Operands) => tf.Tensor;
+
+interface KernelTracer extends Tracer {
+  /** Slices x to a group of images. */
+  images(x: tf.Tensor4D, group: readonly [begin: number, size: number]): tf.Tensor4D;
+  /** Makes the next transforms wait for this result. */
+  finish(result: tf.Tensor): tf.Tensor;
+}
 
 /** Describes how a convolution, its input gradient or its filter gradient is computed with Winograd's algorithm. */
 interface ConvolutionKernel {
@@ -41,10 +49,7 @@ interface ConvolutionKernel {
    * for the backward pass, both of which cost memory.
    */
   readonly awaited: 0 | 1;
-  /** `fused` compiles a group of elementwise ops into one loop. A large batch is computed in groups of images. */
-  compute(fused: Fused, operands: Operands): tf.Tensor;
-  /** Slices the operands to a range of images. */
-  sliceImages(operands: Operands, begin: number, size: number): Operands;
+  compute(this: void, tracer: Tracer, ...operands: Operands): tf.Tensor;
   /** Combines the results of the groups of images. */
   combine(results: tf.Tensor[]): tf.Tensor;
 }
@@ -54,37 +59,28 @@ const KERNELS: Readonly<Record<string, ConvolutionKernel>> = {
     operandNames: ['x', 'filter'],
     filterShape: ([, filter]) => filter.shape,
     awaited: 0,
-    compute: (fused, [x, filter]) => convolution(fused, x, filter),
-    sliceImages: ([x, filter], begin, size) => [imagesOf(x, begin, size), filter],
+    compute: convolution,
     combine: (results) => tf.concat(results),
   },
   [tf.Conv2DBackpropInput]: {
     operandNames: ['dy', 'filter'],
     filterShape: ([, filter]) => filter.shape,
     awaited: 0,
-    compute: (fused, [dy, filter]) => inputGradient(fused, dy, filter),
-    sliceImages: ([dy, filter], begin, size) => [imagesOf(dy, begin, size), filter],
+    compute: inputGradient,
     combine: (results) => tf.concat(results),
   },
   [tf.Conv2DBackpropFilter]: {
     operandNames: ['x', 'dy'],
     filterShape: (_, { filterShape }) => filterShape as number[],
     awaited: 1,
-    compute: (fused, [x, dy]) => filterGradient(fused, x, dy),
-    sliceImages: ([x, dy], begin, size) => [imagesOf(x, begin, size), imagesOf(dy, begin, size)],
+    compute: filterGradient,
     combine: (results) => tf.addN(results),
   },
 };
 
-/** A slice along the first axis is a view in TensorFlow, so this copies nothing. */
-function imagesOf(x: tf.Tensor4D, begin: number, size: number): tf.Tensor4D {
-  return tf.slice4d(x, [begin, 0, 0, 0], [size, -1, -1, -1]);
-}
-
 /** Adds a convolution that suits Winograd's algorithm to the graph, or returns null. `direct` is tfjs's kernel. */
 function traceConvolution(
   tfjs: TfjsBackend,
-  functions: FusedFunctions,
   kernel: ConvolutionKernel,
   { inputs, attrs = {} }: Parameters<tf.KernelFunc>[0],
   direct: tf.KernelFunc,
@@ -115,29 +111,26 @@ function traceConvolution(
       attrs: { ...attrs, inputShape: [first.shape[0], height, width, inChannels] },
       backend,
     }) as tf.Tensor;
-  const awaited = castNodes[kernel.awaited] as GraphNode;
-  const algorithm = isDirectFaster ? computeDirect : winogradAlgorithm(tfjs, trace, functions, kernel, awaited);
+  const tracer = tracerFor(tfjs, trace, castNodes[kernel.awaited] as GraphNode);
+  const algorithm: Algorithm = isDirectFaster
+    ? computeDirect
+    : (each) => tracer.finish(kernel.compute(tracer, ...each));
 
   const addOps = (): tf.Tensor => {
-    const castTensors = castNodes.map((node) =>
+    const [first, second] = castNodes.map((node) =>
       backend.createOutputTensor(trace.register(node)),
     ) as unknown as Operands;
-    return computeInGroups(kernel, algorithm, castTensors, imageGroups(mapShape, filterShape));
+    // A running graph can be aborted only between ops, so both algorithms split a large batch into the same groups.
+    const groups = imageGroups(mapShape, filterShape);
+    if (groups.length === 1) return algorithm([first, second]);
+    const isFilter = kernel.operandNames[1] === 'filter';
+    return kernel.combine(
+      groups.map((group) => algorithm([tracer.images(first, group), isFilter ? second : tracer.images(second, group)])),
+    );
   };
   // The ops are added with autocast off. The graph's FLOP count grows by that of a direct convolution in either case.
   const directFlops = 2 * images * height * width * numElements(filterShape);
   return tf.tidy(() => trace.countedAs(directFlops, () => trace.fp32Scope(addOps)));
-}
-
-/** A running graph can be aborted only between ops, so both algorithms split a large batch into the same groups. */
-function computeInGroups(
-  kernel: ConvolutionKernel,
-  algorithm: Algorithm,
-  operands: Operands,
-  groups: ReturnType<typeof imageGroups>,
-): tf.Tensor {
-  if (groups.length === 1) return algorithm(operands);
-  return kernel.combine(groups.map(([begin, count]) => algorithm(kernel.sliceImages(operands, begin, count))));
 }
 
 function listForBenchmark(trace: Trace, size: TileableConvolution['size'], kernel: ConvolutionKernel): void {
@@ -154,26 +147,38 @@ function listForBenchmark(trace: Trace, size: TileableConvolution['size'], kerne
  */
 const previousResults = new WeakMap<Trace, GraphNode>();
 
-/** Returns Winograd's algorithm, whose transforms XLA compiles. They wait for `awaited` and the previous result. */
-function winogradAlgorithm(
-  { backend }: TfjsBackend,
-  trace: Trace,
-  functions: FusedFunctions,
-  kernel: ConvolutionKernel,
-  awaited: GraphNode,
-): Algorithm {
+/** The results of `memo` in each graph that is being traced. They are nodes, because tfjs disposes of a kernel's tensors. */
+const memos = new WeakMap<Trace, Map<string, GraphNode>>();
+
+/** Returns the tracer of one convolution. Its transforms wait for `awaited` and for the previous result. */
+function tracerFor({ backend }: TfjsBackend, trace: Trace, awaited: GraphNode): KernelTracer {
   const nodeOf = (tensor: tf.Tensor): GraphNode => trace.node(backend.getInputTensorIds([tensor])[0] as number);
-  return (operands) => {
-    const previous = previousResults.get(trace);
-    const fused: Fused = (name, x, body) => {
-      const inputs = [nodeOf(x)];
-      const compiled = functions.get({ name, inputs, firstOutputType: DT.FLOAT, body: (input) => [body(input)] });
-      const [output] = trace.callFused(compiled, inputs, previous ? [awaited, previous] : [awaited]);
-      return backend.createOutputTensor(trace.register(output as GraphNode));
-    };
-    const result = kernel.compute(fused, operands);
-    previousResults.set(trace, nodeOf(result));
-    return result;
+  const tensorOf = (node: GraphNode): tf.Tensor => backend.createOutputTensor(trace.register(node));
+  const nodes = memos.get(trace) ?? new Map<string, GraphNode>();
+  memos.set(trace, nodes);
+  const memo: Memo = (key, make) => {
+    const node = nodes.get(key) ?? nodeOf(make());
+    nodes.set(key, node);
+    return tensorOf(node);
+  };
+  // A key includes `awaited`, so the backward pass computes a forward result again instead of keeping it in memory.
+  const shared = (name: string, x: tf.Tensor, make: () => tf.Tensor): tf.Tensor =>
+    memo(`${name} ${keyOf(nodeOf(x))} ${keyOf(awaited)}`, make);
+  return {
+    memo,
+    whenDue: (name, x, body) =>
+      shared(name, x, () => {
+        const predecessors = [awaited, previousResults.get(trace) ?? awaited].map(operationOf);
+        const [due] = trace.runUncast('Identity', [typeAttribute('T', DT.FLOAT)], [nodeOf(x)], 1, predecessors);
+        return body(tensorOf(due as GraphNode) as typeof x);
+      }),
+    // A slice along the first axis is a view in TensorFlow, so this copies nothing.
+    images: (x, [begin, size]) =>
+      shared(`images ${begin}`, x, () => tf.slice4d(x, [begin, 0, 0, 0], [size, -1, -1, -1])) as tf.Tensor4D,
+    finish(result) {
+      previousResults.set(trace, nodeOf(result));
+      return result;
+    },
   };
 }
 

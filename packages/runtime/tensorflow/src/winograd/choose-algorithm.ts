@@ -17,6 +17,9 @@ import { isDirectFaster } from './time-algorithms.ts';
 const MIN_PROGRAM_FLOPS = 50e9;
 const MIN_CONVOLUTION_FLOPS = 0.5e9;
 
+/** Raise this when an algorithm's speed changes, so that the stored choices are timed again. */
+const ALGORITHMS_VERSION = 2;
+
 /**
  * Traces a function into a graph with the faster algorithm, Winograd's or the direct one, for each 3×3 convolution,
  * like `cudnn.benchmark` (docs/contribute/design-notes.md#winograd-convolutions). The choice changes neither the
@@ -52,7 +55,8 @@ function modeOf({ options }: Runtime): string {
 
 /** Hosts may share a cache, so each CPU model, thread count and version of TensorFlow has a folder of its own. */
 function choicesFolder(runtime: Runtime): string {
-  const properties = [...arithmeticOf(runtime), runtime.options.intraOpThreads || availableParallelism()];
+  const threads = runtime.options.intraOpThreads || availableParallelism();
+  const properties = [...arithmeticOf(runtime), threads, ALGORITHMS_VERSION];
   const hash = createHash('sha256').update(properties.join('\n')).digest('hex').slice(0, 12);
   return join(cacheFolder(), 'tensorflow', `convolutions-${hash}`);
 }
