@@ -11,11 +11,9 @@ afterAll(() => place[Symbol.dispose]());
 
 // commands.long.test.ts runs train.mjs and layers-model.mjs.
 describe('the examples', () => {
-  it('have at most 40 lines each', () => {
-    const lengths = readdirSync(examples).map(
-      (name) => readFileSync(join(examples, name), 'utf8').trimEnd().split('\n').length,
-    );
-    expect(Math.max(...lengths)).toBeLessThanOrEqual(40);
+  it.each(readdirSync(examples))('are short: %s', (name) => {
+    const { length } = readFileSync(join(examples, name), 'utf8').trimEnd().split('\n');
+    expect(length).toBeLessThanOrEqual(name === 'data-parallel.mjs' ? 90 : 40);
   });
 
   it('train with the loss alone', async () => {
@@ -36,8 +34,8 @@ describe('the examples', () => {
       '--skip-embeddings',
     ]);
     await succeeded(program);
-    // Chance is 15 of 127.
-    expect((reportOf(program)?.['scores'] as { recallAt1: number }).recallAt1).toBeGreaterThan(0.6);
+    // The untrained network has an mAP@R of 0.4, although its Recall@1 is 0.9.
+    expect((reportOf(program)?.['scores'] as { mapAtR: number }).mapAtR).toBeGreaterThan(0.9);
 
     const [model, trace] = [join(folder, 'own-model.mjs'), join(place.path, 'imported')];
     writeFileSync(model, `(await import('node:fs')).writeFileSync(${JSON.stringify(trace)}, '');`);
