@@ -40,7 +40,7 @@ it.runIf(process.platform === 'linux')(
       expect(Math.abs(mean(losses) / mean(oneWorker.losses) - 1)).toBeLessThan(0.15);
       expect(Math.abs(recalls[1]!.recallAt1 - oneWorker.recalls[1]!.recallAt1)).toBeLessThan(0.2);
     }
-    // Training amplifies the rounding differences between one worker and four, so only the first steps are compared.
+    // Training amplifies the rounding differences between one worker and several, so only the first steps are compared.
     elastic.losses.slice(0, 5).forEach((loss, step) => expect(loss / oneWorker.losses[step]!).toBeCloseTo(1, 2));
     expect(formatComparison(comparison) + convergencePicture(comparison, 'A few steps')).not.toContain('NaN');
     // A second call reads the finished runs, so it needs no Python.

@@ -5,8 +5,8 @@ import { readFlags, runBench } from '../command-line.ts';
 import { compare, type ConvergenceOptions, convergenceRecipe, formatComparison } from './compare.ts';
 import { convergencePicture } from './picture.ts';
 
-const USAGE = `Trains a narrow IResNet100 on the quick start's emoji with PyTorch's DDP, with one Circlet worker, and with four Circlet
-workers of which one is killed and returns. It draws the loss and the held-out Recall@1 of all runs into one picture.
+const USAGE = `Trains a narrow IResNet100 on the quick start's emoji with PyTorch's DDP, with one Circlet worker, and with several Circlet
+workers, of which one is killed and returns. It draws the loss and the held-out Recall@1 of all runs into one picture.
 
   npx nx run bench:convergence --peer-python=PYTHON
 

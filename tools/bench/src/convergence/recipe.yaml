@@ -3,9 +3,9 @@ description: A narrow IResNet100, trained with Circle loss on 32×32 emoji
 model:
   backbone: iresnet
   depth: 100
-  width: 0.125
+  width: 0.25
   inputShape: [32, 32, 3]
-  embeddingDimension: 128
+  embeddingDimension: 512
   zeroInitResidual: true
   embeddingBias: 1
 losses:
@@ -15,10 +15,10 @@ data:
   unseenEvery: 2
   augmentation: { cropPadding: 1, cropFill: 255, flip: 0.5, grey: 0.3 }
   sampler: { P: 32, K: 4 }
-# Batch norm sees one micro-batch of 32 images in every run, whatever the number of workers.
-batch: { global: 128, microBatchSize: 32, keepActivations: true, spreadClasses: true }
+# Batch norm sees one micro-batch of 64 images in every run, whatever the number of workers.
+batch: { global: 128, microBatchSize: 64, keepActivations: true, spreadClasses: true }
 optimizer: { kind: sgd, learningRate: 0.1, momentum: 0.9, nesterov: true, weightDecay: 5.0e-4, clipNorm: 5 }
 schedule: { kind: cosine, warmupSteps: 30 }
-epochs: 16
+epochs: 20
 validation: { everySteps: 64, bestCheckpoint: false }
 precision: fp32
