@@ -12,7 +12,7 @@ const commands = handWritten.flatMap((page) =>
 );
 
 /** The guides mention these flags of other programs. */
-const FOREIGN_FLAGS = ['help', 'no-kill', 'mca', 'peer-python', 'delete-emptydir-data'];
+const FOREIGN_FLAGS = ['help', 'no-kill', 'mca', 'peer-python', 'peer-compile', 'delete-emptydir-data'];
 
 describe('the commands in the documentation', () => {
   it('are found behind launchers, and read as a shell reads them', () => {
