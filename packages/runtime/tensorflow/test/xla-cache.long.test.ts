@@ -46,10 +46,11 @@ describe('the cache folder in TF_XLA_FLAGS', () => {
 });
 
 describe('compiled kernels', () => {
-  let convolution: Program;
+  let activations: Program;
   beforeAll(async () => {
-    convolution = await program(`
+    activations = await program(`
       import '@tensorflow/tfjs';
+      import { prelu } from '@circlet/ops';
       import * as tf from '@tensorflow/tfjs-core';
       import { startRuntime } from './src/runtime.ts';
       import { locateRuntime } from './src/install/location.ts';
@@ -59,20 +60,22 @@ describe('compiled kernels', () => {
       process.env.XDG_CACHE_HOME = process.argv[2];
       const engine = tensorflowEngine(startRuntime({ directory, intraOpThreads: 1 }));
       const program = engine.compile({
-        name: 'convolution', precision: 'fp32', ports: false, variables: {},
-        inputs: { x: { shape: [1, 8, 8, 64], dtype: 'float32' }, w: { shape: [3, 3, 64, 64], dtype: 'float32' } },
-        body: ({ inputs: { x, w } }) => ({ y: tf.sum(tf.conv2d(x, w, 1, 'same')) }),
+        name: 'activations', precision: 'fp32', ports: false, variables: {},
+        inputs: { x: { shape: [65536], dtype: 'float32' } },
+        // Each shape has a kernel of its own.
+        body: ({ inputs: { x } }) => ({
+          y: tf.addN([2, 4, 8, 16, 32].map((size) => tf.sum(prelu(tf.reshape(x, [-1, size]), tf.fill([size], 0.5))))),
+        }),
       });
-      const outputs = await program.run({ x: new Float32Array(4096).fill(1), w: new Float32Array(36864).fill(1) });
+      const outputs = await program.run({ x: new Float32Array(65536).fill(-1) });
       console.log((await outputs.y.read())[0]);
       process.exit();
     `);
   });
-  afterAll(() => convolution[Symbol.dispose]());
+  afterAll(() => activations[Symbol.dispose]());
 
-  // 6² inner cells see 9 pixels, 4 · 6 at the edges 6, 4 corners 4; of 64 channels each, for 64 outputs. Fewer channels take no loops.
-  const sum = (36 * 9 + 24 * 6 + 4 * 4) * 64 * 64;
-  const run = (cache: string): Promise<Outcome> => convolution.start([cache]).ended;
+  const sum = 5 * 65536 * -0.5;
+  const run = (cache: string): Promise<Outcome> => activations.start([cache]).ended;
   const entries = (cache: string) => {
     const loops = join(cache, 'circlet/tensorflow');
     return readdirSync(loops).flatMap((name) => readdirSync(join(loops, name)).map((file) => join(loops, name, file)));
