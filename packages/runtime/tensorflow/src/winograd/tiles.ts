@@ -10,7 +10,7 @@ import * as tf from '@tensorflow/tfjs-core';
 // Shapes: B = batch size, H × W = feature map, C = channels, T = tiles of all images, S = pixels of a tile.
 
 /** The side of a tile. */
-export const M = 4;
+const M = 4;
 /** The side of a tile with its border, which a 3 × 3 filter reads too. */
 export const N: number = M + 2;
 
