@@ -72,6 +72,25 @@ describe('convolutions of 3 × 3 in a program', () => {
     tf.dispose(direct);
   });
 
+  it('keep their own groups of images when they share an input', () => {
+    const shapes: number[][] = [];
+    using _program = engine.compile({
+      name: 'branches',
+      precision: 'fp32',
+      ports: false,
+      variables: {},
+      inputs: { x: { shape: [4, 64, 64, 64], dtype: 'float32' } },
+      body({ inputs: { x } }) {
+        const branches = [128, 512].map((outputs) =>
+          tf.conv2d(x as tf.Tensor4D, tf.ones([3, 3, 64, outputs]), 1, 'same'),
+        );
+        shapes.push(...branches.map(({ shape }) => shape));
+        return { y: tf.concat(branches, 3) };
+      },
+    });
+    expect(shapes.map(([images]) => images)).toEqual([4, 4]);
+  });
+
   it('count the FLOPs of a direct convolution', () => {
     const inputs = operands({ images: 2, height: 8, width: 8, channels: 64, outputs: 96 });
     using program = engine.compile({

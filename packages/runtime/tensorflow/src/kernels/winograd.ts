@@ -174,7 +174,7 @@ function tracerFor({ backend }: TfjsBackend, trace: Trace, awaited: GraphNode): 
       }),
     // A slice along the first axis is a view in TensorFlow, so this copies nothing.
     images: (x, [begin, size]) =>
-      shared(`images ${begin}`, x, () => tf.slice4d(x, [begin, 0, 0, 0], [size, -1, -1, -1])) as tf.Tensor4D,
+      shared(`images ${begin} ${size}`, x, () => tf.slice4d(x, [begin, 0, 0, 0], [size, -1, -1, -1])) as tf.Tensor4D,
     finish(result) {
       previousResults.set(trace, nodeOf(result));
       return result;
