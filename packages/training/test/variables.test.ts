@@ -18,7 +18,7 @@ function arrayBytesAfterCollection(): number {
   return process.memoryUsage().arrayBuffers;
 }
 
-it('initial values live only on the device: JavaScript keeps no copy of the model', () => {
+it('initial values live only on the device: JavaScript keeps no copy of the model', async () => {
   const before = arrayBytesAfterCollection();
   const model = buildModel(
     iresnet({ depth: 18, widthMultiplier: 0.5 }),
@@ -26,8 +26,11 @@ it('initial values live only on the device: JavaScript keeps no copy of the mode
     planHead(tinyRecipe(), 100, 0, 1),
   );
   using variables = createVariables(tensorflowEngine(testRuntime()), model, tinyRecipe());
-  const numBytes = 4 * numValues(model.parameters);
-  expect(numBytes).toBeGreaterThan(30e6);
+  const numBytes = (): number => 4 * numValues(model.parameters);
+  expect(numBytes()).toBeGreaterThan(30e6);
   expect(variables.all().length).toBeGreaterThan(100);
-  expect(arrayBytesAfterCollection() - before).toBeLessThan(numBytes / 10);
+  // On a busy machine, V8's other threads may release the arrays later. A copy that is kept would never be released.
+  await expect
+    .poll(() => (arrayBytesAfterCollection() - before) / numBytes(), { timeout: 30_000 })
+    .toBeLessThan(1 / 10);
 });
