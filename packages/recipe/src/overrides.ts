@@ -1,3 +1,4 @@
+import { BUILT_IN_BACKBONES } from '@circlet/backbone/built-ins';
 import { assertSameValue, resolveAliasInKey } from './aliases.ts';
 import { RecipeInvalidError } from './errors.ts';
 import { isTextAt, keysAt } from './json-schema.ts';
@@ -21,7 +22,7 @@ interface OverrideRecord {
  * Returns a copy of a recipe with some values replaced, as `--set` does, and validates it again.
  *
  * @param overrides - Values by dotted key, with numbers for list entries. A mapping replaces the whole mapping, and a new `kind`
- *   drops the keys that only the old kind has.
+ *   drops the keys that only the old kind has. Another built-in backbone drops an IResNet's `depth`.
  * @param auto - The precision that `precision: auto` resolves to on this hardware.
  * @throws RecipeInvalidError (`CIRCLET_RECIPE_INVALID`) that lists all problems
  * @example
@@ -73,6 +74,8 @@ export function overrideWritten(
     if (replaced !== undefined && !overriddenKeys.has([...parent, replaced].join('.'))) container[replaced] = 0;
   }
   if (problems.length > 0) throw new RecipeInvalidError(problems);
+  if (recipe.model.backbone === 'iresnet' && overriddenKeys.has('model.backbone') && !overriddenKeys.has('model.depth'))
+    dropDepthOfIResNet(document['model'] as Record<string, unknown>);
   return checkSchema(document);
 }
 
@@ -126,6 +129,13 @@ function dropKeysOfOtherKinds(mapping: Record<string, unknown>, path: Path, over
     const isKept = keysOfNewKind.has(name) || overriddenKeys.has([...path, name].join('.'));
     if (!isKept) Reflect.deleteProperty(mapping, name);
   }
+}
+
+/** Only an IResNet has a choice of depths. A ResNet keeps a depth that repeats its name, as stored runs have it. */
+function dropDepthOfIResNet(model: Record<string, unknown>): void {
+  const chosen = BUILT_IN_BACKBONES.find(({ name }) => name === model['backbone']);
+  if (chosen === undefined || 'depth' in chosen.options || chosen.name === `resnet${String(model['depth'])}`) return;
+  delete model['depth'];
 }
 
 /** Suggests a key for an unknown path. If no part of it is misspelled, a list index must be too large. */

@@ -25,6 +25,13 @@ it.each([
   ['emoji-quickstart', 'model.embeddingBias'],
   ['face-r100', 'model.zeroInitResidual'],
 ])('lets a flag choose another backbone for %s, which then ignores %s', (name, key) => {
-  const resnet = { 'model.backbone': 'resnet50', 'model.depth': 50, 'model.width': 1 };
+  const resnet = { 'model.backbone': 'resnet18', 'model.width': 1 };
   expect(ignoredKeys(applyOverrides(parseRecipe(presetText(name)), resnet))).toMatchObject([{ key }]);
+});
+
+it('refuses a depth that a flag gives to a backbone without a choice of depths', () => {
+  const resnet = { 'model.backbone': 'resnet18', 'model.depth': 10, 'model.width': 1 };
+  expect(() => applyOverrides(parseRecipe(presetText('emoji-quickstart')), resnet)).toThrow(
+    'resnet18 cannot have depth 10',
+  );
 });
