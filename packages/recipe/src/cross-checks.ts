@@ -2,8 +2,8 @@ import { augmentingKeys } from './cached-features.ts';
 import { BUILT_IN_BACKBONES, resnetFeatures, vitFeatures } from '@circlet/backbone/built-ins';
 import { builtInLoss, isPairLevel, isPluginLoss } from './loss-schema.ts';
 import type { MemoryRecipe } from './losses/shared-options.ts';
+import { backboneKeys, INITIAL_VALUE_KEYS } from './model-schema.ts';
 import { DATA_KINDS, type ModelRecipe, type Recipe } from './recipe.ts';
-import { backboneKeys, INITIAL_VALUE_KEYS } from './schema.ts';
 import { teacherProblems } from './teacher.ts';
 
 // Checks that the keys of a recipe fit together. A pair-level loss compares samples with each other. A class-level loss

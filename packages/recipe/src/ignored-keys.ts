@@ -1,7 +1,7 @@
 import { cachesFeatures } from './cached-features.ts';
 import { isPairLevel } from './loss-schema.ts';
+import { INITIAL_VALUE_KEYS } from './model-schema.ts';
 import type { Recipe } from './recipe.ts';
-import { INITIAL_VALUE_KEYS } from './schema.ts';
 import { DEFAULT_WARMUP_FROM } from './update-schema.ts';
 
 /** Lists the keys that are set to no effect, with what each needs. They are no errors, so that saved runs load. */

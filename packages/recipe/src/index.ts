@@ -26,7 +26,7 @@ export {
 export type { PairLossInputs } from './losses/register.ts';
 export type { MemoryRecipe, MiningRecipe } from './losses/shared-options.ts';
 export { ignoredKeys } from './ignored-keys.ts';
-export { MAX_VERIFICATION_SETS } from './schema.ts';
+export { MAX_VERIFICATION_SETS } from './validation-schema.ts';
 export { missingWeights } from './missing-weights.ts';
 export { formatRecipe, parseRecipe, parseStoredRecipe, parseWrittenRecipe, withoutGraph } from './parse.ts';
 export { isBuiltIn, mustBeDefined, pretrainedTrunk, resolvePlugins } from './plugins.ts';

@@ -1,180 +1,14 @@
-import { BUILT_IN_BACKBONES } from '@circlet/backbone/built-ins';
 import * as z from 'zod';
 import { BF16_BUCKET_MEGABYTES } from './bf16-buckets.ts';
 import { dataSchema, dataSchemaWithPlugins } from './data-schema.ts';
 import { lossSchema } from './loss-schema.ts';
-import { optionsSchema, pluginLossSchema } from './plugin-schema.ts';
-import { DATA_KINDS, type ModelRecipe, type WrittenRecipe } from './recipe.ts';
+import { modelSchema, modelSchemaWithPlugins } from './model-schema.ts';
+import { pluginLossSchema } from './plugin-schema.ts';
+import type { WrittenRecipe } from './recipe.ts';
 import { teacherSchema } from './teacher.ts';
 import { optimizerSchema, scheduleSchema } from './update-schema.ts';
-import { count, nonNegative, nonNegativeInt, optionalCount, optionalText, positive } from './value-schemas.ts';
-
-type BackboneKey =
-  | 'vit'
-  | 'depth'
-  | 'dropout'
-  | 'firstStageStride'
-  | 'lastStride'
-  | 'stemPool'
-  | 'pooling'
-  | 'diversityWeight'
-  | 'zeroInitResidual'
-  | 'embeddingBias';
-
-/** The keys of `model` that the built-in backbones declare in their own files. */
-export const backboneKeys = Object.fromEntries(
-  BUILT_IN_BACKBONES.flatMap(({ options }) => Object.entries(options)),
-) as { readonly [Key in BackboneKey]: z.ZodType<ModelRecipe[Key]> };
-
-/** Built-in recipes set these keys of an IResNet. Another backbone ignores them, so that a flag can still choose it. */
-export const INITIAL_VALUE_KEYS: readonly ('zeroInitResidual' | 'embeddingBias')[] = [
-  'zeroInitResidual',
-  'embeddingBias',
-];
-
-// `vit` and `depth` are taken out to keep their place in `model`: key order is part of a saved recipe and its hash.
-const { vit, depth, ...otherBackboneKeys } = backboneKeys;
-
-const inputShape = z.tuple([count, count, z.union([z.literal(1), z.literal(3)])]);
-
-const model = z.strictObject({
-  backbone: z
-    .enum([...BUILT_IN_BACKBONES.map(({ name }) => name), 'onnx'])
-    .describe(
-      'Network architecture. iresnet suits faces and small images, mobilefacenet faces on small devices, and the ResNets suit re-ID and retrieval. bn-inception, abe, hdc and bier are for retrieval, and mgn and pcb for re-ID. vit is a Vision Transformer such as DINOv2. onnx is the network in the ONNX file of initialWeights.',
-    ),
-  options: optionsSchema.optional().describe('The options of a backbone that a plugin defines.'),
-  vit,
-  depth,
-  width: positive.default(1).describe('Width multiplier: it scales the number of channels.'),
-  inputShape: inputShape.describe('Input size as [height, width, channels].'),
-  embeddingDimension: count.default(512).describe('Number of dimensions of the embedding.'),
-  ...otherBackboneKeys,
-  batchNorm: z
-    .enum(['per-shard', 'synchronised', 'frozen'])
-    .default('per-shard')
-    .describe(
-      'Source of the batch norm statistics. per-shard uses each micro-batch, and synchronised the global batch (SyncBatchNorm). frozen keeps the pretrained statistics, or mean 0 and variance 1 without pretrained weights.',
-    ),
-  linearProbe: z
-    .boolean()
-    .optional()
-    .describe(
-      'Freezes the backbone and trains only a linear layer on its embeddings, which starts as the identity. Each image passes the backbone once, so there is no augmentation. Default: false.',
-    ),
-  whitening: z
-    .boolean()
-    .optional()
-    .describe(
-      'Adds a linear layer that whitens the variation within classes. It is computed from the training images in closed form, and used if it validates better. With validation.keepPretrained, a first model is saved before training. Default: false.',
-    ),
-  recompute: z
-    .array(z.int().min(1).max(4))
-    .default([])
-    .describe(
-      'Stages that use activation checkpointing, which saves memory and costs time. If it is empty, a run that does not fit into its GPUs uses all stages.',
-    ),
-  initialWeights: optionalText.describe(
-    'Pretrained weights: a safetensors, PyTorch or ONNX file, the folder of a run or of a Hugging Face model, or hf://OWNER/NAME[@REVISION]. A Hugging Face model fills the preprocessing keys that the recipe leaves out. null starts from random weights.',
-  ),
-  pretrainedOn: optionalText.describe(
-    'Dataset that the recipe expects initialWeights to be pretrained on. If it is set, a run from random weights prints a warning.',
-  ),
-  onnx: z
-    .strictObject({
-      output: z
-        .string()
-        .min(1)
-        .optional()
-        .describe(
-          "The output or inner tensor that is the embedding. Default: the file's output, before its classifier.",
-        ),
-      graph: z
-        .string()
-        .optional()
-        .describe('The graph without its weights, compressed, so that the model needs no ONNX file. Circlet sets it.'),
-    })
-    .optional()
-    .describe('The options of the backbone onnx.'),
-});
-
-/** Each verification set has a curve of its own in the dashboard, and a series in Prometheus. */
-export const MAX_VERIFICATION_SETS = 16;
-
-const validation = z.strictObject({
-  everySteps: nonNegativeInt
-    .default(0)
-    .describe('Validates every this many steps. With 0 here and in everyEpochs, validation runs only at the end.'),
-  everyEpochs: nonNegative.default(0).describe('Validates every this many epochs. 0 turns that off.'),
-  bestCheckpoint: z.boolean().default(true).describe('Keeps the checkpoint with the best validation result.'),
-  metric: z
-    .enum(['recallAt1', 'map', 'mapAtR'])
-    .optional()
-    .describe('The metric that picks the best checkpoint and decides an early stop. Default: recallAt1.'),
-  classEvery: z
-    .int()
-    .min(2)
-    .optional()
-    .describe(
-      'Validates on every n-th training class, which is then not trained, so that the reported held-out classes do not pick the best checkpoint. Default: validation uses the held-out classes.',
-    ),
-  by: z
-    .enum(['class', 'name', 'image'])
-    .optional()
-    .describe('What classEvery counts, as data.unseenBy does. Default: class.'),
-  keepPretrained: z
-    .boolean()
-    .optional()
-    .describe(
-      'Also evaluates the untouched initial weights on the held-out images, reports their metrics as pretrained, and keeps them if they validate better in validation.metric, or by more than 0.01 and one query in Recall@1. Default: false.',
-    ),
-  pretrainedInput: z
-    .strictObject({
-      inputShape: inputShape.describe('Input size as [height, width, channels].'),
-      fit: z.enum(['fill', 'cover']).describe('Replaces data.resize.fit.'),
-      cropFraction: z.number().min(0.5).max(1).optional().describe('Replaces data.resize.cropFraction.'),
-    })
-    .optional()
-    .describe(
-      'With keepPretrained, also tries the pretrained weights on this input. If they win, recipe.yaml describes that input, and the recipe that was trained is kept as recipe-as-trained.yaml.',
-    ),
-  interpolate: z
-    .boolean()
-    .optional()
-    .describe(
-      'With keepPretrained, also tries the mean of the trained and the pretrained weights (WiSE-FT). Default: false.',
-    ),
-  maxImages: z
-    .strictObject({
-      train: count.min(12).optional().describe('Training images from which whitening is computed. Default: 20,000.'),
-      validation: count.min(12).optional().describe('Validation images that are scored. Default: all.'),
-      test: count.min(12).optional().describe('Held-out images that are scored. Default: all.'),
-    })
-    .optional()
-    .describe('Embeds only a sample of a larger split, with fewer images of each class and then fewer classes.'),
-  verification: z
-    .array(
-      z.strictObject({
-        source: z.string().min(1).describe("Path of the images, such as InsightFace's lfw.bin or a folder."),
-        pairs: z
-          .string()
-          .min(1)
-          .optional()
-          .describe("List of pairs such as LFW's pairs.txt, if the images bring none."),
-        kind: z.enum(DATA_KINDS).optional().describe('Format of the images, such as cfp-fp. Default: auto.'),
-      }),
-    )
-    .max(MAX_VERIFICATION_SETS)
-    .optional()
-    .describe(
-      'Verification sets whose accuracy is reported at each validation, or else after each epoch, and after the last step. They never choose a checkpoint.',
-    ),
-  earlyStop: z
-    .strictObject({ patience: count.describe('Number of validations without improvement after which training stops.') })
-    .nullable()
-    .default(null)
-    .describe('Stops training when validation no longer improves. null turns early stopping off.'),
-});
+import { validationSchema } from './validation-schema.ts';
+import { count, nonNegative, nonNegativeInt, optionalCount, positive } from './value-schemas.ts';
 
 // Zod's `prefault({})` parses a missing section as `{}`, so that its keys get their own defaults.
 const recipe = z.strictObject({
@@ -187,7 +21,7 @@ const recipe = z.strictObject({
       'Files that define backbones, losses, data sets or transforms (docs/train/extending.md), relative to this file.',
     ),
   pluginsHash: z.string().optional().describe('Hash of the source of the plugins. Circlet sets it when a run starts.'),
-  model: model.describe('The network that maps an image to an embedding.'),
+  model: modelSchema.describe('The network that maps an image to an embedding.'),
   losses: z
     .array(lossSchema)
     .describe(
@@ -307,7 +141,7 @@ const recipe = z.strictObject({
     })
     .prefault({})
     .describe('Freezes the backbone at the start of training.'),
-  validation: validation.prefault({}).describe('Evaluation on held-out data during training.'),
+  validation: validationSchema.prefault({}).describe('Evaluation on held-out data during training.'),
   checkpoints: z
     .strictObject({
       everySteps: nonNegativeInt
@@ -397,10 +231,8 @@ export const recipeSchema: z.ZodType<WrittenRecipe> = recipe;
 
 /** Returns the schema of a recipe that has plugins. It takes any names; `resolvePlugins` checks them and their options. */
 export function recipeSchemaWithPlugins(): z.ZodType<WrittenRecipe> {
-  const name = z.string().min(1);
-  const options = optionsSchema.default({});
   return recipe.extend({
-    model: model.extend({ backbone: name, options }),
+    model: modelSchemaWithPlugins(),
     losses: z.array(pluginLossSchema),
     data: dataSchemaWithPlugins().prefault({}),
   });
