@@ -265,6 +265,11 @@ export function operationOf(node: GraphNode): Predecessor {
   return { operation: node.output.oper, depth: node.depth };
 }
 
+/** Returns a string that identifies the node within its graph. */
+export function keyOf({ output }: GraphNode): string {
+  return `${output.oper}:${output.index}`;
+}
+
 export function typeAttribute(name: string, dtype: number): OpAttribute {
   return { name, type: ATTRIBUTE.TYPE, value: dtype };
 }

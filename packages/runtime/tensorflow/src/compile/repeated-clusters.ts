@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import type { Pointer } from '../c-api/declarations.ts';
 import { DT } from '../dtypes.ts';
 import type { FunctionBody } from './add-function.ts';
-import type { GraphNode, RecordedOp } from './graph.ts';
+import { type GraphNode, keyOf, type RecordedOp } from './graph.ts';
 import { opScopes } from './op-scopes.ts';
 
 /** XLA is known to compile these ops. Only they may go into a shared function, which must be compiled whole. */
@@ -163,8 +163,4 @@ function uniqueBy(nodes: readonly GraphNode[], key: (node: GraphNode) => string)
 
 export function nonXlaAttributes({ attributes }: RecordedOp): RecordedOp['attributes'] {
   return attributes.filter(({ name }) => !name.startsWith('_Xla'));
-}
-
-export function keyOf({ output }: GraphNode): string {
-  return `${output.oper}:${output.index}`;
 }

@@ -5,15 +5,16 @@ import type { Pointer } from '../c-api/declarations.ts';
 import { numElements } from '../dtypes.ts';
 import type { Runtime } from '../runtime.ts';
 import { addFunction, type FunctionBody } from './add-function.ts';
-import { Graph, type GraphNode, intAttribute, type Predecessor, type RecordedOp, xlaCallAttributes } from './graph.ts';
 import {
-  type Cluster,
-  findClusters,
+  Graph,
+  type GraphNode,
+  intAttribute,
   keyOf,
-  nonXlaAttributes,
-  type Part,
-  repeatedClusters,
-} from './repeated-clusters.ts';
+  type Predecessor,
+  type RecordedOp,
+  xlaCallAttributes,
+} from './graph.ts';
+import { type Cluster, findClusters, nonXlaAttributes, type Part, repeatedClusters } from './repeated-clusters.ts';
 
 /** The graph is copied in units: a whole cluster, or any other op. */
 type Unit = RecordedOp | Cluster;

@@ -13,7 +13,7 @@ import {
 import { Autocast } from './autocast.ts';
 import { CancellationPoints } from './cancellation-points.ts';
 import { generatedConstant } from './generated-constants.ts';
-import { Graph, type GraphNode, type Predecessor, typeAttribute, xlaCallAttributes } from './graph.ts';
+import { Graph, type GraphNode, keyOf, type Predecessor, typeAttribute, xlaCallAttributes } from './graph.ts';
 import { LOW_TYPE, needsInt64 } from './precision.ts';
 import { productFlops } from './product-flops.ts';
 import { type AddedOp, Recomputation } from './recomputation.ts';
@@ -260,7 +260,7 @@ export class Trace implements TensorBinding {
 
   /** Calls a function that XLA compiles, without casting its inputs. A repeated call returns the cached results. */
   callFused({ name, outputs }: FusedFunction, inputs: readonly GraphNode[]): GraphNode[] {
-    const key = [name, ...inputs.map(({ output }) => `${output.oper}:${output.index}`)].join(' ');
+    const key = [name, ...inputs.map(keyOf)].join(' ');
     const cached = this.#fusedCallCache.get(key);
     if (cached !== undefined) return cached;
     const attributes = xlaCallAttributes(name, inputs, outputs);

@@ -5,8 +5,7 @@
 // sizes for a benchmark. A second trace then gets the sizes at which Winograd lost as `trace.directConvolutions`.
 import * as tf from '@tensorflow/tfjs-core';
 import type { TfjsBackend } from '../backend/backend-contract.ts';
-import { type GraphNode, operationOf, typeAttribute } from '../compile/graph.ts';
-import { keyOf } from '../compile/repeated-clusters.ts';
+import { type GraphNode, keyOf, operationOf, typeAttribute } from '../compile/graph.ts';
 import type { TileableConvolution, Trace } from '../compile/trace.ts';
 import { DT, numElements } from '../dtypes.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';

@@ -1,6 +1,6 @@
 import { matrixProduct } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
-import { type Matrix, minimalFiltering, transposed } from './cook-toom.ts';
+import { F4, type Matrix, transposed } from './cook-toom.ts';
 import { mapsOf, type Memo, N, tilesOf } from './tiles.ts';
 
 // This file computes 3 × 3 convolutions of stride 1 by Winograd's minimal filtering in tiles of 4 × 4 outputs. That takes
@@ -14,12 +14,6 @@ import { mapsOf, type Memo, N, tilesOf } from './tiles.ts';
 // filter's gradient runs the same steps backwards. Both gradients therefore use the same transformed tiles of dy.
 //
 // Shapes: B = batch size, H × W = feature map, T = tiles of all images, C or I = input channels, K or O = output channels.
-
-/**
- * With these interpolation points the rounding error is half that of Lavin's 0, ±1 and ±2
- * (docs/contribute/design-notes.md#winograd-convolutions).
- */
-const F4 = minimalFiltering([0, 3 / 4, -3 / 4, 3 / 2, -3 / 2]);
 
 /** Returns the matrix that transforms both axes of a flattened square, which is the Kronecker product. */
 function onBothAxes(matrix: Matrix): Matrix {

@@ -52,3 +52,9 @@ function polynomialWithRoots(roots: readonly number[]): number[] {
     [1],
   );
 }
+
+/**
+ * With these interpolation points the rounding error is half that of Lavin's 0, ±1 and ±2
+ * (docs/contribute/design-notes.md#winograd-convolutions).
+ */
+export const F4: MinimalFiltering = minimalFiltering([0, 3 / 4, -3 / 4, 3 / 2, -3 / 2]);

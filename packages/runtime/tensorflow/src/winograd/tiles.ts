@@ -1,4 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
+import { F4 } from './cook-toom.ts';
 
 // This file cuts feature maps into tiles, and puts them together again. Both are one `gather` of pixels, which copies
 // all channels of a pixel at once. A tile has M × M pixels. With its border, it has N × N and overlaps its neighbours:
@@ -10,7 +11,7 @@ import * as tf from '@tensorflow/tfjs-core';
 // Shapes: B = batch size, H × W = feature map, C = channels, T = tiles of all images, S = pixels of a tile.
 
 /** The side of a tile. */
-const M = 4;
+const M = F4.tile;
 /** The side of a tile with its border, which a 3 × 3 filter reads too. */
 export const N: number = M + 2;
 
