@@ -2,6 +2,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { applyOverrides, formatRecipe, parseRecipe, presetText } from '@circlet/recipe';
 import { runBench } from '../command-line.ts';
+import { meanOf, squaredErrorOfMean } from '../convergence/difference.ts';
 import { columns } from '../report.ts';
 import { launchOnOneCore } from '../run-circlet.ts';
 import { copyMarketSubset, copyTuningSubset } from './market-subset.ts';
@@ -11,9 +12,7 @@ import type { Overrides } from './studies.ts';
 type Scores = Readonly<Record<'recallAt1' | 'map', number>>;
 
 function meanAndStandardError(values: readonly number[]): string {
-  const mean = values.reduce((sum, value) => sum + value) / values.length;
-  const variance = values.reduce((sum, value) => sum + (value - mean) ** 2, 0) / (values.length - 1);
-  return `${mean.toFixed(3)} ± ${Math.sqrt(variance / values.length).toFixed(3)}`;
+  return `${meanOf(values).toFixed(3)} ± ${Math.sqrt(squaredErrorOfMean(values)).toFixed(3)}`;
 }
 
 await runBench(parseOptions, USAGE, ({ study, variants, data, out, seeds, launchFlags }) => {

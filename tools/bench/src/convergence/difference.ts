@@ -16,7 +16,7 @@ export function differenceOfMeans(first: readonly number[], second: readonly num
   return { value: meanOf(first) - meanOf(second), margin: studentQuantile(degreesOfFreedom) * Math.sqrt(a + b) };
 }
 
-function squaredErrorOfMean(values: readonly number[]): number {
+export function squaredErrorOfMean(values: readonly number[]): number {
   const mean = meanOf(values);
   return meanOf(values.map((value) => (value - mean) ** 2)) / (values.length - 1);
 }

@@ -116,9 +116,10 @@ function fillWithoutMetadata(
   if (!isOnnxFile(source)) {
     // A restart keeps what its first attempt has used, whatever has become of the weights.
     const normalization = resumedRecipe?.data.normalization ?? normalizationOfWeights(source);
+    const written = asWritten();
     const isForOtherChannels =
-      Math.max(normalization?.mean.length ?? 0, normalization?.deviation.length ?? 0) > asWritten().model.inputShape[2];
-    if (normalization === null || isForOtherChannels) return asWritten();
+      Math.max(normalization?.mean.length ?? 0, normalization?.deviation.length ?? 0) > written.model.inputShape[2];
+    if (normalization === null || isForOtherChannels) return written;
     const recipe = withNormalization(document, flags, normalization, resumed);
     if (resumedRecipe === null) warnOfContradictions(source, normalizationDifferences(recipe, normalization), log);
     return recipe;
