@@ -3,7 +3,7 @@ import { formatScore, formatSpeed } from '@circlet/common/format';
 import type { WorkerFacts } from '@circlet/dashboard';
 import { type ControlBodies, hasTrainedClasses } from '@circlet/protocol';
 import { describeEvent } from './event-text.ts';
-import { formatReport } from './report.ts';
+import { formatReport } from './report-text.ts';
 import { type Progress, type Rate, rateMeter, type Reporter, type RunShape } from './reporter.ts';
 import { isInLongPhase, phaseSummary, workerLines } from './worker-lines.ts';
 
