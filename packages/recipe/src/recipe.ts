@@ -261,7 +261,7 @@ export type OptimizerRecipe = CommonOptimizerKeys &
 interface Warmup {
   readonly warmupEpochs: number;
   readonly warmupSteps: number;
-  /** The first learning rate, as a fraction of the peak. The cosine schedule's `final` is the last one, likewise. */
+  /** The first learning rate, as a fraction of the peak. A schedule's `final` is the last one, likewise. */
   readonly warmupFrom: number;
 }
 
@@ -269,7 +269,7 @@ export type ScheduleRecipe = Warmup &
   (
     | { readonly kind: 'cosine'; readonly final: number }
     | { readonly kind: 'step'; readonly milestones: readonly number[]; readonly factor: number }
-    | { readonly kind: 'polynomial'; readonly power: number }
+    | { readonly kind: 'polynomial'; readonly power: number; readonly final?: number | undefined }
     | { readonly kind: 'constant' }
   );
 

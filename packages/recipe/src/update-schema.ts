@@ -97,7 +97,8 @@ export const scheduleSchema: z.ZodType<ScheduleRecipe> = z.discriminatedUnion('k
   }),
   z.strictObject({
     kind: z.literal('polynomial').describe('Polynomial decay, like PolynomialLR.'),
-    power: positive.default(2).describe('The learning rate is multiplied by (1 − progress)^power.'),
+    power: positive.default(2).describe('The learning rate falls as (1 − progress)^power. 1 gives a linear decay.'),
+    final: fraction.optional().describe('Learning rate at the end of training, as a fraction of the peak. Default: 0.'),
     ...warmup,
   }),
   z.strictObject({ kind: z.literal('constant').describe('A constant learning rate after the warm-up.'), ...warmup }),

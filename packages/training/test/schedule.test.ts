@@ -37,6 +37,11 @@ describe('edge cases', () => {
     expect(scheduleFactor(schedule, 25, length)).toBeCloseTo(0.25, 12);
   });
 
+  it('a linear decay falls to its final value, as LinearLR does to its end_factor', () => {
+    const { schedule } = tinyRecipe({ schedule: { kind: 'polynomial', power: 1, final: 0.25 } });
+    expect([0, 5, 10, 25].map((step) => scheduleFactor(schedule, step, length))).toEqual([1, 0.625, 0.25, 0.25]);
+  });
+
   it('a warm-up as long as the training causes no division by zero', () => {
     const { schedule } = tinyRecipe({ schedule: { kind: 'cosine', warmupSteps: 10 } });
     expect(scheduleFactor(schedule, 9, length)).toBeCloseTo(0.01 + 0.99 * 0.9, 12);

@@ -20,7 +20,7 @@ export function scheduleFactor(
   const step = appliedSteps + stepOffset;
   const warmupSteps =
     schedule.warmupSteps > 0 ? schedule.warmupSteps * warmupScale : Math.round(schedule.warmupEpochs * stepsPerEpoch);
-  // `warmupFrom` is LinearLR's `start_factor`, `final` the cosine's last factor, and `factor` MultiStepLR's `gamma`.
+  // `warmupFrom` is LinearLR's `start_factor`, `final` the last factor, and `factor` MultiStepLR's `gamma`.
   if (step < warmupSteps) return schedule.warmupFrom + (1 - schedule.warmupFrom) * (step / warmupSteps);
   const progress = Math.min(1, (step - warmupSteps) / Math.max(1, totalSteps - warmupSteps));
   switch (schedule.kind) {
@@ -28,8 +28,10 @@ export function scheduleFactor(
       return 1;
     case 'cosine':
       return schedule.final + ((1 - schedule.final) * (1 + Math.cos(Math.PI * progress))) / 2;
-    case 'polynomial':
-      return (1 - progress) ** schedule.power;
+    case 'polynomial': {
+      const { final = 0, power } = schedule;
+      return final + (1 - final) * (1 - progress) ** power;
+    }
     case 'step': {
       // Milestones are fractions of the whole run, including the warm-up.
       const passed = schedule.milestones.filter((fraction) => step >= Math.round(fraction * totalSteps)).length;
