@@ -15,7 +15,7 @@ losses:
 data:
   source: emoji
   unseenEvery: 2
-  augmentation: { cropPadding: 1, flip: 0.5, grey: 0.3 }
+  augmentation: { cropPadding: 1, flip: 0.5, grey: 0.5 }
   sampler: { P: 32, K: 4 }
 batch:
   global: 128
@@ -28,9 +28,10 @@ optimizer:
   weightDecay: 5.0e-4
   clipNorm: 5
 schedule:
-  kind: cosine
+  kind: polynomial
+  power: 1
   warmupEpochs: 1
-epochs: 20
+epochs: 15
 # So that one sees it learn. The model is that of the last step: the best of some would be chosen by the classes that score it.
 validation: { everyEpochs: 5, bestCheckpoint: false }
 precision: auto

@@ -94,7 +94,7 @@ describe('an invalid recipe', () => {
   const valid = presetText('emoji-quickstart');
 
   it('names every problem in one message, with path, expectation and value', () => {
-    const text = valid.replace('epochs: 20', 'epochs: -1').replace('precision: auto', 'precision: fp8\nsed: 3');
+    const text = valid.replace('epochs: 15', 'epochs: -1').replace('precision: auto', 'precision: fp8\nsed: 3');
     expect(problemsOf(text)).toEqual([
       naming('epochs', -1),
       naming('precision', 'fp8', /fp32.*fp32/),
@@ -126,14 +126,14 @@ describe('an invalid recipe', () => {
       naming('head.sampleRate', 'memory', 0.5),
     ],
     ['kind: pair-circle, gamma: 80, margin: 0.4', 'kind: n-pair, memory: { size: 9 }', naming('losses[0].memory')],
-    ['warmupEpochs: 1', 'warmupEpochs: 30', naming('schedule.warmupEpochs', 20, 30)],
+    ['warmupEpochs: 1', 'warmupEpochs: 30', naming('schedule.warmupEpochs', 15, 30)],
     ['depth: 10', 'depth: 19', naming('model.depth', 19)],
     ['depth: 10', 'depth: 10\n  lastStride: 2', naming('model.lastStride', 'resnet50', 2, 'iresnet')],
     ['depth: 10', 'depth: 10\n  diversityWeight: 1', naming('model.diversityWeight', 'bier', 1, 'iresnet')],
     ['depth: 10', 'depth: 10\n  stemPool: ceil', naming('model.stemPool', 'resnet50', 'ceil', 'iresnet')],
     ['depth: 10', 'depth: 10\n  pooling: gem', naming('model.pooling', 'iresnet', 'gem')],
     ['unseenEvery: 2', 'unseenEvery: 2\n  maxBroken: -1', naming('data.maxBroken', -1)],
-    ['epochs: 20', 'epochs: 20\nfreezeBackbone: { steps: 5 }', naming('freezeBackbone.steps', 5)],
+    ['epochs: 15', 'epochs: 15\nfreezeBackbone: { steps: 5 }', naming('freezeBackbone.steps', 5)],
   ])('%s → %s', (from, to, expected) => {
     expect(problemsOf(valid.replace(from, to))).toContainEqual(expected);
   });

@@ -84,11 +84,13 @@ def optimizer_of(network):
 
 
 def rate_factor(step):
-    """Returns the factor of a linear warm-up, which a cosine follows."""
-    warmup_steps, first = recipe["schedule"]["warmupSteps"], recipe["schedule"]["warmupFrom"]
+    """Returns the factor of a linear warm-up, which a cosine or a polynomial decay to 0 follows."""
+    schedule = recipe["schedule"]
+    warmup_steps, first = schedule["warmupSteps"], schedule["warmupFrom"]
     if step < warmup_steps:
         return first + (1 - first) * step / warmup_steps
-    return (1 + math.cos(math.pi * (step - warmup_steps) / max(1, recipe["numSteps"] - warmup_steps))) / 2
+    progress = (step - warmup_steps) / max(1, recipe["numSteps"] - warmup_steps)
+    return (1 - progress) ** schedule["power"] if schedule["kind"] == "polynomial" else (1 + math.cos(math.pi * progress)) / 2
 
 
 @torch.no_grad()

@@ -76,7 +76,7 @@ describe('the status of a run', () => {
 
   it('is an error for another recipe or other files, which stay untouched', async () => {
     const folder = await put('other', { recipe: formatRecipe(applyOverrides(recipe, { epochs: 5 })) });
-    expect(() => runStatusOf(folder, recipe)).toThrow(usageError('--out', folder, 'epochs', 5, 20));
+    expect(() => runStatusOf(folder, recipe)).toThrow(usageError('--out', folder, 'epochs', 5, recipe.epochs));
     writeFileSync(join(out, 'notes.txt'), '');
     expect(() => runStatusOf(out, recipe)).toThrow(usageError('--out', out));
   });
