@@ -12,7 +12,7 @@ workers, of which one is killed and returns. It draws the loss and the held-out 
 
   --peer-python=PATH Python that can import torch (default python3)
   --seeds=N          runs of DDP and of one Circlet worker, each with another seed (default 3)
-  --recipe=FILE      another recipe of an IResNet with pair-level Circle loss, such as small.yaml beside the default one
+  --recipe=FILE      another recipe of an IResNet with pair-level Circle loss, such as quick-start.yaml beside the default one
   --epochs=N         length of each run (default: the recipe's)
   --away=N           seconds for which the killed worker stays away (default 60)
   --out=FOLDER       folder for the runs; finished ones of the same code are not repeated (default runs/convergence)
