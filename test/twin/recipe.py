@@ -12,7 +12,7 @@ WITHOUT_EFFECT = (
 
 # These keys reach the twin through the random draws (draws.ts).
 DRAWN = (
-    "seed", "batch.shardSize", "batch.spreadClasses", "head.sampleRate", "data.sampler", "data.augmentation.flip",
+    "seed", "batch.shardSize", "batch.spreadClasses", "batch.shuffle", "head.sampleRate", "data.sampler", "data.augmentation.flip",
     "data.augmentation.erase", "data.augmentation.randomResizedCrop", "model.zeroInitResidual", "model.embeddingBias",
 )  # fmt: skip
 

@@ -28,6 +28,7 @@ export const randomUse = {
   resizedCrop: 12,
   colorJitter: 13,
   eachClass: 14,
+  batchOrder: 15,
 } as const;
 
 /**

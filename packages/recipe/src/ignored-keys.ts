@@ -45,6 +45,7 @@ export function ignoredKeys(recipe: Recipe): { readonly key: string; readonly ne
     ],
     ['batch.keepActivations', batch.keepActivations && deterministic, 'deterministic: false'],
     ['batch.spreadClasses', batch.spreadClasses === true && typeof data.sampler === 'string', 'a P×K sampler'],
+    ['batch.shuffle', batch.shuffle === true && typeof data.sampler === 'string', 'a P×K sampler'],
     ['batch.shardAnchors', batch.shardAnchors === true && !losses.some(isPairLevel), 'a pair-level loss'],
     [
       'optimizer.clipHead',

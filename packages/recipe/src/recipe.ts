@@ -31,6 +31,8 @@ export interface Recipe {
     readonly keepActivations: boolean;
     /** Whether a P×K batch deals each class's images to different micro-batches. If absent, they are side by side. */
     readonly spreadClasses?: boolean | undefined;
+    /** Whether a P×K batch's classes, and each class's images, are shuffled. */
+    readonly shuffle?: boolean | undefined;
     /** Whether each worker computes a loss on pairs only for its own samples as anchors. */
     readonly shardAnchors: boolean | null;
   };

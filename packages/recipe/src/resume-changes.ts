@@ -15,6 +15,7 @@ const IMPLICIT_VALUES: Readonly<Record<string, unknown>> = {
   'model.linearProbe': false,
   'model.whitening': false,
   'batch.spreadClasses': false,
+  'batch.shuffle': false,
   'data.faces': false,
   'data.weight': 1,
   'data.normalization.bgr': false,

@@ -263,7 +263,7 @@ export const RESUME_RULES: readonly ResumeRule[] = [
       ...['model.dropout', 'model.batchNorm', 'model.whitening', 'model.recompute', 'head.sharded', 'head.sampleRate'],
       ...['data.augmentation.*', 'data.transforms.*', 'data.cacheFeatures', 'data.maxBroken'],
       ...['batch.global', 'batch.shardSize', 'batch.keepActivations', 'batch.shardAnchors', 'batch.spreadClasses'],
-      ...['optimizer.*', 'movingAverage.*', 'collective.*', 'checkpoints.*'],
+      ...['batch.shuffle', 'optimizer.*', 'movingAverage.*', 'collective.*', 'checkpoints.*'],
       ...['validation.everySteps', 'validation.everyEpochs', 'validation.verification.*', 'validation.interpolate'],
       ...['validation.keepPretrained', 'validation.pretrainedInput.*', 'validation.maxImages.*'],
       ...['validation.metric', 'validation.bestCheckpoint'],

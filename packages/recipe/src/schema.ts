@@ -73,6 +73,12 @@ const recipe = z.strictObject({
         .describe(
           "Deals each class's K images to different micro-batches, so that batch norm sees as many classes as possible. false keeps them side by side. Default: true for a new run with a P×K sampler, unless it has a plugin's class-level loss. A resumed run keeps its order.",
         ),
+      shuffle: z
+        .boolean()
+        .optional()
+        .describe(
+          "Shuffles the classes of each P×K batch, and each class's images, so that every micro-batch is a fair sample of the batch. Default: true for a new run with sampler.cameras, sampler.everyImage or weighted data sets. Other batches are already in random order. A resumed run keeps its order.",
+        ),
       shardAnchors: z
         .boolean()
         .nullable()

@@ -13,6 +13,7 @@ it.each([
   ['validation.by', 'image', { 'validation.classEvery': 5 }],
   ['head.initImages', 2, { 'head.init': 'mean-embeddings' }],
   ['data.cacheFeatures', true, { 'data.augmentation.flip': 0 }],
+  ['batch.shuffle', true, { 'data.sampler': { P: 128, K: 4 } }],
   ['batch.spreadClasses', true, { 'data.sampler': { P: 128, K: 4 } }],
   ['schedule.warmupFrom', 0.5, { 'schedule.warmupSteps': 10 }],
 ] as const)('finds %s ignored until the recipe has what it needs', (key, value, needed) => {

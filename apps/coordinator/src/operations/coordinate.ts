@@ -19,6 +19,7 @@ import type { LocalWorkers } from '../cluster/processes/worker-processes.ts';
 import { autoBf16BucketMegabytes, threadsOf } from '../cluster/settings/defaults.ts';
 import { assertHasInitialWeights, microBatchesFor } from '../cluster/settings/effective-recipe.ts';
 import { flagValues, type KeyValues } from '../cluster/settings/recipe-overrides.ts';
+import { cameraOrderWarning } from '../cluster/settings/batch-order.ts';
 import { batchNormNote, chosenChanges, describeChanges, explainRefusal } from '../cluster/settings/resume-changes.ts';
 import { ensureTensorflow } from '../cluster/processes/ensure-tensorflow.ts';
 import {
@@ -110,7 +111,7 @@ export async function coordinate(
       if (text !== null) log('note', text);
   }
   const otherCode = check ? null : otherCodeWarning(resume?.run ?? earlierAttempt?.folder);
-  if (otherCode !== null) warn(otherCode);
+  for (const text of [otherCode, cameraOrderWarning(recipe, options.numShards, resume)]) if (text !== null) warn(text);
   settingWarnings(launch, options, userValues).forEach(warn);
   if (flags.check === true) {
     printCheck(launch, options, advice);

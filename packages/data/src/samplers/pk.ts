@@ -71,13 +71,18 @@ export function pkSampler(dataset: Pick<Dataset, 'name' | 'classes' | 'items'>, 
     const order = sources === null ? images : acrossSources(images, sources, imagesPerClass);
     return Int32Array.from({ length: imagesPerClass }, (_, k) => order[(from + k) % order.length] as number);
   };
+  // `acrossSources` puts the most frequent camera first, and `proportionalOrder` gives a class one place for an epoch.
+  const hasPattern = sources !== null || !hasEqualVisits;
+  const { shuffleBatch = hasPattern, ...otherOptions } = plan;
   const globalBatchOf = (epoch: number, step: number): Int32Array => {
     const batch = new Int32Array(globalBatch);
     const { classes: indicesInUsable, visits } = orderOf(epoch);
-    for (let p = 0; p < classesPerBatch; p++) {
-      const orderIndex = step * classesPerBatch + p;
+    const random = keyedRandom(seed, randomUse.batchOrder, epoch, step);
+    const arranged = (values: Int32Array): Int32Array => (shuffleBatch ? shuffle(values, random) : values);
+    for (const [p, column] of arranged(arange(classesPerBatch)).entries()) {
+      const orderIndex = step * classesPerBatch + column;
       const classIndex = usable[indicesInUsable[orderIndex] as number] as number;
-      imagesOfVisit(classIndex, visits[orderIndex] as number, epoch).forEach((image, k) => {
+      arranged(imagesOfVisit(classIndex, visits[orderIndex] as number, epoch)).forEach((image, k) => {
         batch[plan.spreadClasses === true ? k * classesPerBatch + p : p * imagesPerClass + k] = image;
       });
     }
@@ -88,7 +93,8 @@ export function pkSampler(dataset: Pick<Dataset, 'name' | 'classes' | 'items'>, 
     `P×K: an epoch has ${stepsPerEpoch} steps of ${classesPerBatch} classes × ${imagesPerClass} images${sources === null ? '' : ' of different sources'}` +
     (plan.everyImage === true ? '; classes are sampled in proportion to their size' : '') +
     (leftOut > 0 ? `; ${leftOut} classes with fewer than 2 images are left out` : '');
-  return plannedSampler({ kind: 'pk', ...plan, stepsPerEpoch }, globalBatch, stepsPerEpoch, [note], globalBatchOf);
+  const savedPlan = { ...otherOptions, stepsPerEpoch, ...((hasPattern || shuffleBatch) && { shuffleBatch }) };
+  return plannedSampler({ kind: 'pk', ...savedPlan }, globalBatch, stepsPerEpoch, [note], globalBatchOf);
 }
 
 function visitsPerPass(numImages: number, imagesPerClass: number): number {

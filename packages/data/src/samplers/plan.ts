@@ -66,6 +66,11 @@ export interface PkPlan extends WeightedPlan {
    * norm then sees as many classes as possible, but a pair-level loss needs the gathered batch. Default: false.
    */
   readonly spreadClasses?: boolean;
+  /**
+   * Whether each batch's classes, and each class's images, are shuffled, so that every micro-batch is a fair sample of the
+   * batch. Default: true with `acrossSources`, `everyImage` or `weights`. Without them, the order is already random.
+   */
+  readonly shuffleBatch?: boolean;
 }
 
 export const PK_PLAN: Known<WithKind<PkPlan>> = {
@@ -78,6 +83,7 @@ export const PK_PLAN: Known<WithKind<PkPlan>> = {
   acrossSources: true,
   everyImage: true,
   spreadClasses: true,
+  shuffleBatch: true,
   weights: true,
 };
 

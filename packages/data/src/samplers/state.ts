@@ -58,7 +58,9 @@ export function resumeSampler(dataset: Dataset, state: SamplerState): { sampler:
     throw new DataChangedError(dataset.name, String(fingerprint), dataset.fingerprint);
   }
   if (typeof plan !== 'object' || plan === null) throw new DataOptionsError(['plan: expected one in the saved state']);
-  return { sampler: createSampler(dataset, plan), step: state.step };
+  // A sampler that shuffles its batches says so in its saved plan.
+  const completePlan = plan.kind === 'pk' ? { shuffleBatch: false, ...plan } : plan;
+  return { sampler: createSampler(dataset, completePlan), step: state.step };
 }
 
 /** Converts a global step to its epoch and its step within that epoch. */

@@ -78,6 +78,7 @@ function samplerPlan(recipe: Recipe, shardSize: number, weights: SetWeight[]): S
     ...(sampler.cameras === true && { acrossSources: true }),
     ...(sampler.everyImage === true && { everyImage: true }),
     ...(recipe.batch.spreadClasses === true && { spreadClasses: true }),
+    shuffleBatch: recipe.batch.shuffle === true,
   };
 }
 
