@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../recipe.schema.json
 name: reid-r50
 description: Person re-identification with ResNet50, trained by the Circle loss of the paper's Table 4 plus a softmax loss.
-# paper/table4-market-r50-circle is the table's own row. Pass ImageNet's weights with --pretrained.
+# paper/table4-market-r50-circle is the table's own row. Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
 model:
   backbone: resnet50 # paper
   depth: 50 # paper

@@ -1,7 +1,8 @@
 # yaml-language-server: $schema=../recipe.schema.json
 name: retrieval
 description: Fine-grained retrieval with pair-level Circle loss, as in Table 5 of the paper.
-# Pass ImageNet's weights with --pretrained. From random weights this rate and frozen batch norms learn next to nothing.
+# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
+# From random weights this rate and frozen batch norms learn next to nothing.
 model:
   backbone: resnet50 # the paper has BN-Inception
   depth: 50

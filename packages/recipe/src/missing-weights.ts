@@ -1,4 +1,7 @@
+import { BUILT_IN_BACKBONES } from '@circlet/backbone/built-ins';
 import type { Recipe } from './recipe.ts';
+
+const INCEPTION_FILE = 'bn_inception-239d2248.pth';
 
 /** Returns a warning if a recipe is meant for pretrained weights but names none, and otherwise null. */
 export function missingWeights({ model }: Pick<Recipe, 'model'>): string | null {
@@ -12,5 +15,17 @@ export function missingWeights({ model }: Pick<Recipe, 'model'>): string | null 
     batchNorm === 'frozen'
       ? '; BatchNorm is frozen at mean 0 and variance 1, so the model will hardly learn; --set=model.batchNorm=per-shard uses batch statistics'
       : '';
-  return `training begins with random weights${meant}; --set=model.initialWeights=FILE loads pretrained weights (docs/train/weights-and-export.md)${frozen}`;
+  return `training begins with random weights${meant}; ${howToLoad(model)} (docs/train/weights-and-export.md)${frozen}`;
+}
+
+/** Names the ImageNet weights that the built-in recipes' learning rates are meant for, if they fit the network. */
+function howToLoad({ backbone, width, inputShape, pretrainedOn }: Recipe['model']): string {
+  const takesImageNet = pretrainedOn === 'ImageNet' && width === 1 && inputShape[2] === 3;
+  const weights = takesImageNet ? BUILT_IN_BACKBONES.find(({ name }) => name === backbone)?.weights : undefined;
+  // timm publishes torchvision's IMAGENET1K_V1 weights under the tag tv_in1k.
+  if (weights?.names === 'torchvision')
+    return `--pretrained=hf://timm/${weights.trunk ?? backbone}.tv_in1k loads those weights`;
+  if (weights?.names === 'pretrainedmodels')
+    return `download http://data.lip6.fr/cadene/pretrainedmodels/${INCEPTION_FILE} and pass --pretrained=${INCEPTION_FILE}`;
+  return '--set=model.initialWeights=FILE loads pretrained weights';
 }

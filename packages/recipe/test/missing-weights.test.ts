@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { applyOverrides, missingWeights, parseRecipe, presetText } from '../src/index.ts';
+import { applyOverrides, missingWeights, paperNames, parseRecipe, presetNames, presetText } from '../src/index.ts';
 
 const warningOf = (preset: string, overrides: Parameters<typeof applyOverrides>[1] = {}) =>
   missingWeights(applyOverrides(parseRecipe(presetText(preset)), overrides));
@@ -8,13 +8,24 @@ const warningOf = (preset: string, overrides: Parameters<typeof applyOverrides>[
 it('warns about missing pretrained weights, and about frozen batch norms without them', () => {
   const row = 'paper/table5-cub-circle';
   expect(warningOf('paper/table4-market-r50-circle')).toEqual(
-    naming('ImageNet', '--set=model.initialWeights=FILE', 'docs/train/weights-and-export.md'),
+    naming('ImageNet', '--pretrained=hf://timm/resnet50.tv_in1k ', 'docs/train/weights-and-export.md'),
   );
   expect(warningOf(row)).toEqual(naming('ImageNet', 'frozen', 'per-shard'));
   const frozen = warningOf('face-r34', { 'model.batchNorm': 'frozen' });
   expect(frozen).toEqual(naming('frozen'));
   expect(frozen).not.toContain('ImageNet');
   expect(warningOf(row, { 'model.initialWeights': 'bn_inception.pth' })).toBeNull();
+});
+
+it('names the same weights as the comment of each recipe that needs some', () => {
+  for (const name of [...presetNames, ...paperNames()].filter((each) => warningOf(each) !== null)) {
+    const [flag = 'a flag'] = /--pretrained=\S+/.exec(warningOf(name) as string) ?? [];
+    expect(presetText(name), name).toContain(`${flag}\n`);
+  }
+});
+
+it('names no published weights for a network that they do not fit', () => {
+  expect(warningOf('retrieval', { 'model.width': 0.25 })).toContain('--set=model.initialWeights=FILE');
 });
 
 it('does not warn if the recipe is meant for random weights', () => {

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table4-market-mgn-am-softmax
 description: Table 4, MGN, AM-Softmax. Market-1501 in the paper, R-1 / mAP, 95.3 / 86.6.
+# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
 model:
   backbone: mgn # paper: MGN, its parts side by side in one vector for one loss; necks are those of JDAI-CV/fast-reid
   depth: 50 # borrowed: seathiefwang/MGN-pytorch, model/mgn.py

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table4-market-pcb-softmax
 description: Table 4, PCB (softmax). Market-1501 in the paper, R-1 / mAP, 93.8 / 81.6.
+# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
 model:
   backbone: pcb # paper
   depth: 50 # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py

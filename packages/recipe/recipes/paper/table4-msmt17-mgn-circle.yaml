@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table4-msmt17-mgn-circle
 description: Table 4, MGN, Circle loss. MSMT17 in the paper, R-1 / mAP, 76.9 / 52.1.
+# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
 model:
   backbone: mgn # paper: MGN, its parts side by side in one vector for one loss; necks are those of JDAI-CV/fast-reid
   depth: 50 # borrowed: seathiefwang/MGN-pytorch, model/mgn.py

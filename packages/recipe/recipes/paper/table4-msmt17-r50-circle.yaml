@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table4-msmt17-r50-circle
 description: Table 4, ResNet50, Circle loss. MSMT17 in the paper, R-1 / mAP, 76.3 / 50.2.
+# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
 model:
   backbone: resnet50 # paper: ResNet50; last stride 1 and BNNeck are those of michuanhaohao/reid-strong-baseline
   depth: 50 # paper

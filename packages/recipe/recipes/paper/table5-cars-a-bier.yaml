@@ -1,6 +1,8 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table5-cars-a-bier
 description: Table 5, A-BIER (512). Cars196 in the paper, R@1 / 2 / 4 / 8, 82.0 / 89.0 / 93.2 / 96.1.
+# Pass ImageNet's weights with --pretrained=bn_inception-239d2248.pth
+# That file is at http://data.lip6.fr/cadene/pretrainedmodels/bn_inception-239d2248.pth
 model:
   backbone: bier # ours: on BN-Inception, in the place of GoogLeNet, which is not built here
   inputShape: [224, 224, 3] # borrowed: mop/bier, train_bier.py

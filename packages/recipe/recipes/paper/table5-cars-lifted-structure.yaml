@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table5-cars-lifted-structure
 description: Table 5, LiftedStruct (64). Cars196 in the paper, R@1 / 2 / 4 / 8, 53.0 / 65.7 / 76.0 / 84.3.
+# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
 model:
   backbone: resnet50 # ours: in place of GoogLeNet, which is not built here
   depth: 50 # ours: that of resnet50

@@ -1,6 +1,8 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table5-cub-hdc
 description: Table 5, HDC (384). CUB-200-2011 in the paper, R@1 / 2 / 4 / 8, 53.6 / 65.7 / 77.0 / 85.6.
+# Pass ImageNet's weights with --pretrained=bn_inception-239d2248.pth
+# That file is at http://data.lip6.fr/cadene/pretrainedmodels/bn_inception-239d2248.pth
 model:
   backbone: hdc # ours: on BN-Inception, in the place of GoogLeNet, which is not built here
   inputShape: [224, 224, 3] # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_train_deploy.prototxt

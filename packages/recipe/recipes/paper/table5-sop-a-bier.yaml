@@ -1,6 +1,8 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table5-sop-a-bier
 description: Table 5, A-BIER (512). Stanford Online Products in the paper, R@1 / 10 / 100 / 1000, 74.2 / 86.9 / 94.0 / 97.8.
+# Pass ImageNet's weights with --pretrained=bn_inception-239d2248.pth
+# That file is at http://data.lip6.fr/cadene/pretrainedmodels/bn_inception-239d2248.pth
 model:
   backbone: bier # ours: on BN-Inception, in the place of GoogLeNet, which is not built here
   inputShape: [224, 224, 3] # borrowed: mop/bier, train_bier.py

@@ -1,6 +1,8 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table5-sop-abe
 description: Table 5, ABE (512). Stanford Online Products in the paper, R@1 / 10 / 100 / 1000, 76.3 / 88.4 / 94.8 / 98.2.
+# Pass ImageNet's weights with --pretrained=bn_inception-239d2248.pth
+# That file is at http://data.lip6.fr/cadene/pretrainedmodels/bn_inception-239d2248.pth
 model:
   backbone: abe # ours: on BN-Inception, in the place of GoogLeNet, which is not built here
   inputShape: [224, 224, 3] # borrowed: arXiv:1804.00382, section 4

@@ -1,6 +1,7 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table5-sop-lifted-structure
 description: Table 5, LiftedStruct (64). Stanford Online Products in the paper, R@1 / 10 / 100 / 1000, 62.5 / 80.8 / 91.9 / 97.4.
+# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
 model:
   backbone: resnet50 # ours: in place of GoogLeNet, which is not built here
   depth: 50 # ours: that of resnet50

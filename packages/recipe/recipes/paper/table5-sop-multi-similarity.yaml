@@ -3,6 +3,8 @@ name: table5-sop-multi-similarity
 description: Table 5, Multi-Similarity (512). Stanford Online Products in the paper, R@1 / 10 / 100 / 1000, 78.2 / 90.5 / 96.0 / 98.7.
 # research-ms-loss reports the best of its tests every 200 steps. This recipe reports the last model; --validate-every=200 does as they do.
 # This is not that row's training: the Multi-Similarity paper used a batch of 1,000 on this set. --batch-size=1000 sets it.
+# Pass ImageNet's weights with --pretrained=bn_inception-239d2248.pth
+# That file is at http://data.lip6.fr/cadene/pretrainedmodels/bn_inception-239d2248.pth
 model:
   backbone: bn-inception # borrowed: msight-tech/research-ms-loss, configs/example.yaml
   inputShape: [227, 227, 3] # borrowed: msight-tech/research-ms-loss, ret_benchmark/config/defaults.py
