@@ -9,7 +9,8 @@ export type RecipeInput = Readonly<Record<string, unknown>>;
 
 export interface TrainOptions extends CallOptions, LabelOptions {
   /**
-   * The name of a built-in recipe, a YAML file or an object. The default is `emoji-quickstart`, or the resumed run's. With `'auto'`,
+   * The name of a built-in recipe, a YAML file or an object. The default is `emoji-quickstart`, `photos-quickstart`
+   * with your own data, or the resumed run's. With `'auto'`,
    * the recipe is chosen for `data` as `circlet train` does.
    */
   readonly recipe?: string | RecipeInput;

@@ -13,7 +13,18 @@ export const presetNames: readonly [
   'omniglot',
   'reid-r50',
   'retrieval',
-] = ['emoji-quickstart', 'face-r34', 'face-r100', 'face-small', 'market-r18', 'omniglot', 'reid-r50', 'retrieval'];
+  'photos-quickstart',
+] = [
+  'emoji-quickstart',
+  'face-r34',
+  'face-r100',
+  'face-small',
+  'market-r18',
+  'omniglot',
+  'reid-r50',
+  'retrieval',
+  'photos-quickstart',
+];
 
 export type PresetName = (typeof presetNames)[number];
 

@@ -6,6 +6,7 @@ import { hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import { formatJobRecipe, type JobOptions } from '../cluster/job/job-options.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
 import { accessWarning } from './access-flags.ts';
+import { augmentationNote } from './augmentation-note.ts';
 import { type BatchAdvice, batchNormWarning, idleGpusWarning, unevenBatchWarning } from './batch-advice.ts';
 import { launchLog, type ResolvedLaunch } from './resolve-launch.ts';
 
@@ -72,6 +73,7 @@ function printIntroduction(options: JobOptions, reporter: Reporter): void {
       `It trains with ${losses} in ${precision}, on batches of ${recipe.batch.global} images ` +
       `in ${numMicroBatches} micro-batch${numMicroBatches === 1 ? '' : 'es'}.`,
   );
+  reporter.note(augmentationNote(recipe));
   if (recipe.head.sharded && numWorkers > 1) reporter.note(headNote(recipe, numWorkers));
   if (local !== null) {
     const each = `${local.threads} thread${local.threads === 1 ? '' : 's'} each`;

@@ -6,6 +6,7 @@ import type { Recipe, WrittenRecipe } from '@circlet/recipe';
 import { chooseGpus, type DeviceChoice, type Gpu } from '@circlet/tensorflow/hardware';
 import { type SavedRun, savedRun } from '../cluster/settings/resume-changes.ts';
 import { withBatchOrder } from '../cluster/settings/batch-order.ts';
+import { defaultRecipe } from '../cluster/settings/built-in-recipe.ts';
 import { resumePoint } from '../cluster/settings/resume-point.ts';
 import { autoPrecision, numWorkersOf } from '../cluster/settings/defaults.ts';
 import { effectiveRecipe, readStoredRecipe, recipeText } from '../cluster/settings/effective-recipe.ts';
@@ -67,8 +68,6 @@ export type Planner = (earlier: EarlierAttempt | null) => Promise<{
   /** The flags from which the recipe was chosen, which a restart must repeat. */
   readonly chosenWith: string;
 }>;
-
-export const DEFAULT_RECIPE = 'emoji-quickstart';
 
 interface LaunchRequest {
   readonly userFlags: LaunchFlags;
@@ -197,16 +196,16 @@ async function findHardware({ flags, command, scheduled, earlier, plan, group, r
 async function loadRecipe(start: Start): Promise<LoadedRecipe> {
   const { flags, command, earlier, resume, storedRecipeFile } = start;
   const log = launchLog(start);
+  const stored = storedRecipeFile === undefined ? null : readStoredRecipe(storedRecipeFile);
   // Only --resume defaults to the stored recipe. A restart builds its own again, which is then compared with that.
-  const defaultRecipe = flags.resume !== undefined && resume !== null ? resume.recipe : DEFAULT_RECIPE;
-  const text = flags.recipeText ?? recipeText(flags.recipe ?? defaultRecipe);
+  const resumedFile = flags.resume === undefined ? undefined : resume?.recipe;
+  const text = flags.recipeText ?? recipeText(flags.recipe ?? resumedFile ?? defaultRecipe(flags, stored));
   let draft = await recipeWithPretrained(text, flags, {
     resumed: storedRecipeFile,
     // Rank 0 loads the weights, and downloads them itself if it runs on another host.
     withWeights: command === 'launch' && flags.check !== true,
     log,
   });
-  const stored = storedRecipeFile === undefined ? null : readStoredRecipe(storedRecipeFile);
   draft = await withTeacher(draft, 'teacher.model' in flagValues(flags), stored?.teacher?.sha256, log);
   const { model, teacher, data } = draft;
   // A face detector may be stored with any of the runs, models and data sets that this run starts from.

@@ -8,7 +8,8 @@ import { rememberedLabels } from '@circlet/training/loader';
 import { type GraphTraits, graphTraits } from './auto-recipe/graph-traits.ts';
 import type { Situation } from './auto-recipe/situation.ts';
 import { framingOf, modeOf, positive } from './auto-recipe/user-choices.ts';
-import { DEFAULT_RECIPE, type LaunchFlags } from './resolve-launch.ts';
+import { EMOJI_RECIPE } from '../cluster/settings/built-in-recipe.ts';
+import type { LaunchFlags } from './resolve-launch.ts';
 import type { LAUNCH_DEFAULTS } from './coordinate.ts';
 import { flagValues, imageSizeOf, type KeyValues, overridesOf } from '../cluster/settings/recipe-overrides.ts';
 import { writtenRecipe } from '../cluster/settings/effective-recipe.ts';
@@ -62,7 +63,7 @@ export function readerKeysOf(flags: TrainOptions): DataRecipe {
   const labelFlags = { layout, classLevel, unknownLabels, namePattern, cameraPattern, columns, imageRoot };
   const { plugin = [], outsideLinks = false, unlabeled = false } = flags;
   const set = (flags.set ?? []).filter((setting) => READER_KEYS.test(setting));
-  return writtenRecipe(DEFAULT_RECIPE, { ...labelFlags, plugin, outsideLinks, unlabeled, set }).data;
+  return writtenRecipe(EMOJI_RECIPE, { ...labelFlags, plugin, outsideLinks, unlabeled, set }).data;
 }
 
 /** The pretrained model that training starts from. */

@@ -1,7 +1,7 @@
 import { commandLine, type Style, styleFor } from '@circlet/common';
 import { chooseGpus, type DeviceChoice, type GpuSelection } from '@circlet/tensorflow/hardware';
 import type { Command } from '../command.ts';
-import { DEFAULT_RECIPE } from '../../operations/resolve-launch.ts';
+import { defaultRecipe } from '../../cluster/settings/built-in-recipe.ts';
 import { autoPrecision, numWorkersOf, threadsOf } from '../../cluster/settings/defaults.ts';
 import { overriddenRecipe, readRecipe } from '../../cluster/settings/effective-recipe.ts';
 import type { RecipeFlags } from '../../cluster/settings/recipe-overrides.ts';
@@ -49,7 +49,7 @@ export async function explainEnv(flags: ExplainEnvFlags): Promise<number> {
   const { value: autoDtype, because: whyAuto } = autoPrecision(resume, gpus.slice(0, workers.value));
   // Both the recipe file and the flags may say `precision: auto`.
   const recipe = overriddenRecipe(
-    readRecipe(flags.recipe ?? resume?.recipe ?? DEFAULT_RECIPE, autoDtype),
+    readRecipe(flags.recipe ?? resume?.recipe ?? defaultRecipe(flags), autoDtype),
     flags,
     autoDtype,
   );

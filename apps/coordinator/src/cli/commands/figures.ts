@@ -5,7 +5,7 @@ import { applyOverrides } from '@circlet/recipe';
 import { claims, composeFigures, type FigureFacts, type RunFacts } from '@circlet/report';
 import { chooseGpus, type DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { Command } from '../command.ts';
-import { DEFAULT_RECIPE } from '../../operations/resolve-launch.ts';
+import { defaultRecipe } from '../../cluster/settings/built-in-recipe.ts';
 import { autoPrecision, numWorkersOf } from '../../cluster/settings/defaults.ts';
 import { effectiveRecipe, microBatchesFor, readRecipe } from '../../cluster/settings/effective-recipe.ts';
 import type { RecipeFlags } from '../../cluster/settings/recipe-overrides.ts';
@@ -16,7 +16,7 @@ import { runTask } from '../../operations/use-model.ts';
 import { figureFacts } from '../../operations/figures/figure-data.ts';
 import { GRADIENTS_FILE, readGradients } from '../../operations/figures/gradients-file.ts';
 import { type FigurePlan, type Level, planFigures, type PlannedRun } from '../../operations/figures/plan.ts';
-import { type RunStatus, runStatusOf } from '../../operations/figures/run-status.ts';
+import { type RunStatus, recipeOfAnyRun, runStatusOf } from '../../operations/figures/run-status.ts';
 import { trainRun } from '../../operations/figures/train-run.ts';
 import { readRun } from '../../cluster/report/read-run.ts';
 import { assertReplaceable, pageStyle, writePage } from '../../cluster/report/write-report.ts';
@@ -45,7 +45,11 @@ export const command: Command<FigureFlags> = {
       help: 'Folder that receives the runs and report/index.html',
       default: 'runs/figures',
     },
-    { name: 'recipe', value: 'NAME|FILE', help: 'Recipe whose loss is varied; default: emoji-quickstart' },
+    {
+      name: 'recipe',
+      value: 'NAME|FILE',
+      help: 'Recipe whose loss is varied; default: emoji-quickstart, or photos-quickstart with --data',
+    },
     { name: 'data', value: 'PATH', help: 'Training images; default: the recipe’s' },
     { name: 'epochs', value: 'N', help: 'Number of epochs of each run' },
     SET,
@@ -122,13 +126,14 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
   const workers = flags.workers === undefined ? undefined : wholeNumber('--workers', flags.workers, 1, MAX_WORKERS);
   const { value: numWorkers } = numWorkersOf(workers, null, gpus);
   const { value: autoDtype } = autoPrecision(null, gpus.slice(0, numWorkers));
-  const baseRecipe = effectiveRecipe(readRecipe(flags.recipe ?? DEFAULT_RECIPE, autoDtype), flags, autoDtype);
+  const out = resolve(flags.out);
+  const recipeName = flags.recipe ?? defaultRecipe(flags, recipeOfAnyRun(out));
+  const baseRecipe = effectiveRecipe(readRecipe(recipeName, autoDtype), flags, autoDtype);
   // A fixed micro-batch size gives all runs the same BatchNorm statistics with any number of workers.
   const recipe = applyOverrides(baseRecipe, {
     'batch.shardSize': baseRecipe.batch.global / microBatchesFor(baseRecipe, numWorkers),
   });
   const plan = planFigures({ recipe, level, gammas, margins });
-  const out = resolve(flags.out);
   assertReplaceable(join(out, 'report'));
   const statuses = new Map(plan.runs.map((run) => [run.name, runStatusOf(join(out, run.name), run.recipe)]));
   const training = plan.runs.find(({ name }) => statuses.get(name) === 'training');

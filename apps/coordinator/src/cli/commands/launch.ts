@@ -42,7 +42,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'recipe',
         value: 'NAME|FILE',
-        help: 'Built-in recipe or YAML file; default: emoji-quickstart, or the resumed run’s',
+        help: 'Built-in recipe or YAML file; default: emoji-quickstart, photos-quickstart with --data, or the resumed run’s',
       },
       {
         name: 'data',

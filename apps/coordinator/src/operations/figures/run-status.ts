@@ -1,13 +1,14 @@
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { CIRCLET_VERSION, readTextFile, UsageError } from '@circlet/common';
-import { applyOverrides, MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
+import { CIRCLET_VERSION, UsageError } from '@circlet/common';
+import { applyOverrides, type Recipe } from '@circlet/recipe';
 import { recipeDifference } from '@circlet/report';
 import { readState } from '../../cluster/failover/state-file.ts';
 import { hostProcessTree } from '../../cluster/processes/process-tree.ts';
 import { readStoredReport } from '../../cluster/report/run-files-format.ts';
 import { STATE_FILE_NAME } from '../../cluster/run-folder/file-names.ts';
 import { withBatchOrder } from '../../cluster/settings/batch-order.ts';
+import { readStoredRecipe } from '../../cluster/settings/effective-recipe.ts';
 
 /**
  * The status of a run that `circlet figures` trains to redraw the paper's plots. `kept` means finished. An unfinished
@@ -26,7 +27,7 @@ export function runStatusOf(folder: string, recipe: Recipe): RunStatus {
   if (!existsSync(path)) {
     throw new UsageError(`--out: ${folder} holds other files than a run's. Choose another folder.`);
   }
-  const stored = parseStoredRecipe(readTextFile('a recipe', path, MAX_RECIPE_BYTES));
+  const stored = readStoredRecipe(path);
   // `launch` gives a new run the value range `auto` if its recipe names none.
   const isFilledIn = recipe.data.resize.valueRange === undefined && stored.data.resize.valueRange === 'auto';
   const asked = isFilledIn ? applyOverrides(recipe, { 'data.resize.valueRange': 'auto' }) : recipe;
@@ -40,6 +41,13 @@ export function runStatusOf(folder: string, recipe: Recipe): RunStatus {
   }
   if (readStoredReport(join(folder, 'report.json'))?.complete === true) return 'kept';
   return isTraining(folder) ? 'training' : 'begun';
+}
+
+/** Returns the recipe of one of the runs that an earlier command has left in `out`. */
+export function recipeOfAnyRun(out: string): Recipe | null {
+  const names = existsSync(out) && statSync(out).isDirectory() ? readdirSync(out) : [];
+  const path = names.map((name) => join(out, name, 'recipe.yaml')).find(existsSync);
+  return path === undefined ? null : readStoredRecipe(path);
 }
 
 /** Returns whether the run's workers are alive, using the state file that its coordinator keeps until the end. */

@@ -1,0 +1,30 @@
+import { applyOverrides } from '@circlet/recipe';
+import { expect, it } from 'vitest';
+import { naming } from '../../../vitest.matchers.ts';
+import { defaultRecipe } from '../src/cluster/settings/built-in-recipe.ts';
+import { readRecipe } from '../src/cluster/settings/effective-recipe.ts';
+import { augmentationNote } from '../src/operations/augmentation-note.ts';
+
+const emoji = readRecipe('emoji-quickstart');
+
+it.each([
+  [{}, 0.5],
+  [{ data: 'emoji' }, 0.5],
+  [{ data: 'photos' }, 0],
+  [{ set: ['data.source=photos'] }, 0],
+  [{ data: 'emoji', set: ['data.more=[{ source: photos }]'] }, 0],
+])('with %o, the default recipe turns a share of %f of the images grey', (flags, grey) => {
+  expect(readRecipe(defaultRecipe(flags)).data.augmentation.grey).toBe(grey);
+  expect(defaultRecipe(flags, emoji)).toBe(emoji.name);
+});
+
+it('names every augmentation that is on, and no other', () => {
+  const amounts = { rotation: 10, scale: 0.1, flip: 0.5, cropPadding: 2, grey: 0.2, erase: 0.3 };
+  const all = { ...amounts, randomResizedCrop: {}, colorJitter: { hue: 0.1 } };
+  const noteOf = (augmentation: object) =>
+    augmentationNote(applyOverrides(emoji, { 'data.augmentation': { ...augmentation } }));
+  const keys = Object.keys({ ...emoji.data.augmentation, ...all }).filter((key) => key !== 'cropFill');
+  expect(noteOf(all)).toEqual(naming(...keys));
+  expect(noteOf({ grey: 0.2 })).toMatch(/with grey \(20% of the images\)\.$/);
+  expect(noteOf({})).toContain('not augmented');
+});
