@@ -1,13 +1,13 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { applyOverrides, formatRecipe, parseRecipe, presetText } from '@circlet/recipe';
+import { applyOverrides, formatRecipe, type Recipe } from '@circlet/recipe';
 import { runBench } from '../command-line.ts';
 import { meanOf, squaredErrorOfMean } from '../convergence/difference.ts';
 import { columns } from '../report.ts';
-import { launchOnOneCore } from '../run-circlet.ts';
+import { launchOnOneCore, runCirclet } from '../run-circlet.ts';
 import { copyMarketSubset, copyTuningSubset } from './market-subset.ts';
 import { parseOptions, USAGE } from './options.ts';
-import type { Overrides } from './studies.ts';
+import { controlOf, type Overrides, type Variant } from './study.ts';
 
 type Scores = Readonly<Record<'recallAt1' | 'map', number>>;
 
@@ -15,48 +15,68 @@ function meanAndStandardError(values: readonly number[]): string {
   return `${meanOf(values).toFixed(3)} ± ${Math.sqrt(squaredErrorOfMean(values)).toFixed(3)}`;
 }
 
-await runBench(parseOptions, USAGE, ({ study, variants, data, out, seeds, launchFlags }) => {
-  const [tuningImages, reportedImages] = [join(out, 'market-tuning'), join(out, 'market-reported')];
-  copyTuningSubset(data, tuningImages, 200, 100);
+await runBench(parseOptions, USAGE, ({ study, variants, data, out, seeds, pretrained }) => {
+  const { numIdentities } = study;
+  const folderFor = (use: string): string => join(out, `market-${numIdentities}-${use}`);
+  const [tuningImages, testImages] = [folderFor('tuning'), folderFor('reported')];
+  copyTuningSubset(data, tuningImages, numIdentities, 100);
   // The rate and the pretrained weights of market-r18 were chosen on the first 100 test identities.
-  copyMarketSubset(data, reportedImages, 200, 200, 100);
+  copyMarketSubset(data, testImages, numIdentities, 200, 100);
+  const reportedImages = study.isTuning === true ? tuningImages : testImages;
 
   /** Trains one run, unless an interrupted study has finished it with the same recipe. */
-  function train(name: string, images: string, overrides: Overrides): Scores {
+  function train(name: string, images: string, recipe: Recipe, weights?: string): Scores {
     const run = join(out, name);
     const [recipeFile, reportFile] = [`${run}.yaml`, join(run, 'report.json')];
-    const changed = applyOverrides(parseRecipe(presetText(study.recipe)), { ...study.shared, ...overrides });
-    const recipe = `# ${launchFlags.join(' ')}\n${formatRecipe(changed)}`;
+    const flags = weights === undefined ? [] : [`--pretrained=${weights}`];
+    const text = `# ${flags.join(' ')}\n${formatRecipe(recipe)}`;
     let minutes = null;
-    if (!existsSync(reportFile) || readFileSync(recipeFile, 'utf8') !== recipe) {
+    if (!existsSync(reportFile) || readFileSync(recipeFile, 'utf8') !== text) {
       rmSync(run, { recursive: true, force: true });
-      writeFileSync(recipeFile, recipe);
-      const flags = [`--recipe=${recipeFile}`, `--data=${images}`, `--run-dir=${run}`, ...launchFlags];
-      minutes = launchOnOneCore(flags, `${run}.log`);
+      writeFileSync(recipeFile, text);
+      minutes = launchOnOneCore(
+        [`--recipe=${recipeFile}`, `--data=${images}`, `--run-dir=${run}`, ...flags],
+        `${run}.log`,
+      );
     }
     const { scores } = JSON.parse(readFileSync(reportFile, 'utf8')) as { readonly scores: Scores };
     console.log(`${name.padEnd(36)}${columns([scores.recallAt1, scores.map, minutes])}`);
     return scores;
   }
 
+  /** Trains on identities that no other run uses, and returns a file that has the names of published weights. */
+  function pretrain(recipe: Recipe): string {
+    const [images, run] = [folderFor('pretraining'), join(out, recipe.name)];
+    const weights = join(run, 'exported.safetensors');
+    copyTuningSubset(data, images, 300, 20, numIdentities + 100);
+    train(recipe.name, images, recipe);
+    if (!existsSync(weights))
+      runCirclet(['export', `--model=${run}`, '--format=safetensors', `--out=${weights}`], `${weights}.log`);
+    return weights;
+  }
+
   /** Tries each change in turn on the tuning identities, and keeps those that raise the mAP. */
-  function tune(name: string, start: Overrides): Overrides {
+  function tune(name: string, recipe: Recipe, weights: string | undefined): Recipe {
     const trials = Object.entries(study.trials?.(name) ?? {});
-    if (trials.length === 0) return start;
-    let best = { overrides: start, map: train(`${name}-untuned`, tuningImages, start).map };
+    if (trials.length === 0) return recipe;
+    let best = { overrides: {} as Overrides, map: train(`${name}-untuned`, tuningImages, recipe, weights).map };
     for (const [trial, change] of trials) {
       const overrides = { ...best.overrides, ...change };
-      const { map } = train(`${name}-${trial}`, tuningImages, overrides);
+      const { map } = train(`${name}-${trial}`, tuningImages, applyOverrides(recipe, overrides), weights);
       if (map > best.map) best = { overrides, map };
     }
-    console.log(`${name} trains with ${JSON.stringify(best.overrides)}`);
-    return best.overrides;
+    console.log(`${name} keeps the changes ${JSON.stringify(best.overrides)}`);
+    return applyOverrides(recipe, best.overrides);
   }
 
   console.log(`${'run'.padEnd(36)}    rank-1       mAP   CPU min`);
   for (const name of variants) {
-    const tuned = tune(name, study.variants[name] as Overrides);
-    const runs = seeds.map((seed) => train(`${name}-seed${seed}`, reportedImages, { ...tuned, seed }));
+    const { recipe, pretraining } = study.variants[name] as Variant;
+    const weights = pretraining === undefined ? pretrained : pretrain(pretraining);
+    const tuned = tune(name, recipe, weights);
+    const seeded = seeds.map((seed) => applyOverrides(tuned, { seed }));
+    if (study.hasControls === true) train(`${name}-control`, reportedImages, controlOf(seeded[0] as Recipe), weights);
+    const runs = seeded.map((each) => train(`${name}-seed${each.seed}`, reportedImages, each, weights));
     if (runs.length < 2) continue;
     const summary = (metric: keyof Scores): string => meanAndStandardError(runs.map((scores) => scores[metric]));
     console.log(`${name}, mean ± standard error: rank-1 ${summary('recallAt1')}, mAP ${summary('map')}`);

@@ -38,9 +38,15 @@ export function copyMarketSubset(
 }
 
 /** Makes a set for tuning, whose held-out identities are further training identities. Each has one query for each camera. */
-export function copyTuningSubset(market: string, into: string, numTrained: number, numHeldOut: number): void {
+export function copyTuningSubset(
+  market: string,
+  into: string,
+  numTrained: number,
+  numHeldOut: number,
+  numSkipped: number = 0,
+): void {
   const from = join(market, TRAIN);
-  const identities = identitiesOf(from);
+  const identities = identitiesOf(from).slice(numSkipped);
   const heldOut = imagesOf(from, identities.slice(numTrained, numTrained + numHeldOut)).sort();
   // A name begins with the identity and the camera, as in 0002_c1.
   const queries = new Map(heldOut.map((name) => [name.slice(0, 7), name]));

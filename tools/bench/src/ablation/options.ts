@@ -1,5 +1,6 @@
 import { readFlags } from '../command-line.ts';
-import { STUDIES, type Study } from './studies.ts';
+import { STUDIES } from './studies.ts';
+import type { Study } from './study.ts';
 
 export interface AblationOptions {
   readonly study: Study;
@@ -7,16 +8,18 @@ export interface AblationOptions {
   readonly data: string;
   readonly out: string;
   readonly seeds: readonly number[];
-  /** Further flags of every launch. */
-  readonly launchFlags: readonly string[];
+  readonly pretrained: string | undefined;
 }
 
-export const USAGE: string = `Trains variants of a recipe on 200 identities of Market-1501, and evaluates each on 200 others.
+export const USAGE: string = `Trains variants of recipes on up to 200 identities of Market-1501, and evaluates each on other identities.
 The study of the losses first tunes each variant on 100 further identities. A repeated command keeps the finished runs.
 
   npx nx run bench:ablation --study=losses --data=Market-1501
 
-  --study=NAME       losses: Circle loss, softmax and AM-Softmax; clipping: the face recipes with and without gradient clipping
+  --study=NAME       losses: Circle loss, softmax and AM-Softmax
+                     clipping: the face recipes with and without gradient clipping
+                     batches: Table 4's Circle recipe with 4 or 16 identities in a batch, in short and long runs
+                     methods: a miniature of each method of Tables 4 and 5, beside its control at a rate of 0
   --data=FOLDER      Market-1501, with bounding_box_train, query and bounding_box_test
   --variants=A,B     Train only these variants (default: all)
   --pretrained=PATH  Use these weights in place of the recipe's
@@ -42,13 +45,12 @@ export function parseOptions(args: readonly string[]): AblationOptions | null {
   }
   const seeds = flags.counts('seed', [1, 2, 3]);
   flags.mustBeRight();
-  const launchFlags = pretrained === undefined ? [] : [`--pretrained=${pretrained}`];
   return {
     study: study as Study,
     variants,
     data: data as string,
     out: flags.text('out') ?? 'runs/ablation',
     seeds,
-    launchFlags,
+    pretrained,
   };
 }
