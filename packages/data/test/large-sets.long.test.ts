@@ -1,4 +1,4 @@
-import { appendFileSync, linkSync, mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, linkSync, mkdirSync, readdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -155,8 +155,25 @@ describe("a host's workers", () => {
     await workers[0]!.cache.adopt();
     expect([await scans(run), await scans(resume)]).toEqual([false, false]);
     expect(await scans({ job: 'a new run in the same folder', runDirectory: run.runDirectory })).toBe(true);
+    expect(await scans(resume)).toBe(false);
+
+    // A refused resume or another run scans an edited image. The backup is then copied over it, which no stamp shows.
+    const edited = join(folder.path, 'data/real/7.pgm');
+    for (const other of [resume, { job: 'other', runDirectory: join('/runs', 'c') }]) {
+      renameSync(await folder.write('edited.pgm', 'of another size'), edited);
+      const meanwhile = await openIn(table, cacheDir, other);
+      expect(meanwhile.dataset.fingerprint).not.toBe(workers[0]!.dataset.fingerprint);
+      if (other !== resume) await meanwhile.cache.adopt();
+      writeFileSync(edited, flatGrey(1));
+      const restored = await openIn(table, cacheDir, resume);
+      expect(restored.dataset.fingerprint).toBe(workers[0]!.dataset.fingerprint);
+      await restored.cache.adopt();
+    }
+
     appendFileSync(table, 'real/0.pgm,new,c0\n');
-    expect([await scans(resume), await scans(resume)]).toEqual([true, false]);
+    const longer = await openIn(table, cacheDir, resume);
+    await longer.cache.adopt();
+    expect([longer.hasScanned, await scans(resume)]).toEqual([true, false]);
     writeFileSync(join(folder.path, 'data/real/new.pgm'), flatGrey(2));
     expect(await scans(resume)).toBe(true);
   });

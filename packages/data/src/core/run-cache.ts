@@ -1,5 +1,6 @@
 // What a run derives from loose image files cannot be checked without visiting each file again. So the workers of a
 // host share it, and a later process takes it only if it continues a run that has trained with it.
+import { createHash } from 'node:crypto';
 import { appendFile, readFile, utimes } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { sep } from 'node:path';
@@ -32,7 +33,8 @@ export class RunCache {
   readonly #run: RunIdentity;
   readonly #folder: string;
   readonly #startMs: number;
-  readonly #paths = new Set<string>();
+  /** The checksums of the values that are not marked as this run's yet, by the entry's path. */
+  readonly #checksums = new Map<string, string>();
   #isAdopted = false;
 
   /** @param startMs - A value that was stored after this time, as by another worker of the same start, is fresh. */
@@ -44,16 +46,19 @@ export class RunCache {
 
   async get<T>({ format, key, build, isWorthKeeping, isUsable }: RunEntry<T>): Promise<T> {
     const path = entryPath(this.#folder, format, [CIRCLET_VERSION, hostname(), key]);
-    const { value } = await cachedValue({
+    const { value, checksum } = await cachedValue({
       path,
-      build: async () => ({ value: await build(), builtMs: Date.now() }),
+      build: async () => {
+        const built = await build();
+        return { value: built, checksum: checksumOf(built), builtMs: Date.now() };
+      },
       isWorthKeeping: (entry) => isWorthKeeping(entry.value),
       isUsable: async (entry) => {
-        const isOfRun = entry.builtMs >= this.#startMs || (await this.#isListed(path));
+        const isOfRun = entry.builtMs >= this.#startMs || (await this.#isListed(path, entry.checksum));
         return (await isUsable?.(entry.value, isOfRun)) ?? isOfRun;
       },
     });
-    if (isWorthKeeping(value)) this.#paths.add(path);
+    if (isWorthKeeping(value)) this.#checksums.set(path, checksum);
     if (this.#isAdopted) await this.adopt();
     return value;
   }
@@ -61,25 +66,43 @@ export class RunCache {
   /** Marks the values as this run's, now and from now on. Call it once the workers have agreed on their data. */
   async adopt(): Promise<void> {
     this.#isAdopted = true;
-    const lines = `${this.#run.job}\n${this.#run.runDirectory}\n`;
-    for (const path of this.#paths) {
+    for (const [path, checksum] of this.#checksums) {
+      const lines = `${checksum} ${this.#run.job}\n${checksum} ${this.#run.runDirectory}\n`;
       const list = `${path}.runs`;
       const marking = (await readList(list)).includes(lines)
         ? utimes(list, new Date(), new Date())
         : appendFile(list, lines);
       await marking.catch(() => undefined);
     }
-    this.#paths.clear();
+    this.#checksums.clear();
   }
 
-  /** An entry is only ever replaced by a fresher one, so the runs that it lists stay. */
-  async #isListed(path: string): Promise<boolean> {
+  /** Another run or a refused resume may replace an entry, so a run is listed with the value that it has trained with. */
+  async #isListed(path: string, checksum: string): Promise<boolean> {
     const { job, resumePath = '' } = this.#run;
-    const lines = (await readList(`${path}.runs`)).split('\n').filter((line) => line !== '');
-    return lines.some((line) => line === job || resumePath.startsWith(line + sep));
+    const prefix = `${checksum} `;
+    const lines = (await readList(`${path}.runs`)).split('\n').filter((line) => line.startsWith(prefix));
+    const owners = lines.map((line) => line.slice(prefix.length)).filter((owner) => owner !== '');
+    return owners.some((owner) => owner === job || resumePath.startsWith(owner + sep));
   }
 }
 
 function readList(path: string): Promise<string> {
   return readFile(path, 'utf8').catch(() => '');
+}
+
+/** Hashes plain data. The stored bytes would not do, because V8 may serialize equal values differently. */
+function checksumOf(value: unknown): string {
+  const hash = createHash('sha1');
+  const add = (part: unknown): void => {
+    if (typeof part !== 'object' || part === null) hash.update(`${JSON.stringify(part)},`);
+    else if (ArrayBuffer.isView(part)) hash.update(`${part.byteLength}:`).update(part as NodeJS.TypedArray);
+    else {
+      hash.update('[');
+      for (const child of Symbol.iterator in part ? (part as Iterable<unknown>) : Object.entries(part)) add(child);
+      hash.update(']');
+    }
+  };
+  add(value);
+  return hash.digest('hex');
 }
