@@ -7,7 +7,7 @@ import { evenIndices, pickEvenly } from './core/pick-evenly.ts';
 import { decodePixels } from './image/decode.ts';
 import { pictureSheet } from './image/picture-sheet.ts';
 import { imageReader } from './image/read-image.ts';
-import { probesOf } from './image/read-stored.ts';
+import { probesOf } from './image/probes.ts';
 import { cropRegion } from './transforms/crop-region.ts';
 
 /** Returns the split of an item, or undefined for an item that is in none. */

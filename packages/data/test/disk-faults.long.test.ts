@@ -15,11 +15,19 @@ import { tar } from './support/tar.ts';
 import { zip } from './support/zip.ts';
 
 const disk = vi.hoisted(() => {
-  const state = { root: '\0', numCalls: 0, fails: (_call: number) => false, code: 'EIO', errno: -5 };
+  const state = {
+    isBad: (_path: string, _offset: unknown) => false,
+    root: '\0',
+    numCalls: 0,
+    fails: (_call: number) => false,
+    code: 'EIO',
+    errno: -5,
+  };
   /** Counts a call that concerns the data, and throws if it is to fail. A number is a file descriptor. */
-  const call = (syscall: string, target: unknown) => {
+  const call = (syscall: string, target: unknown, offset?: unknown) => {
     const path = typeof target === 'number' ? undefined : String(target);
-    if (state.root === '\0' || path?.startsWith(state.root) === false || !state.fails(state.numCalls++)) return;
+    if (state.root === '\0' || path?.startsWith(state.root) === false) return;
+    if (!state.fails(state.numCalls++) && !state.isBad(path ?? '', offset)) return;
     const { code, errno } = state;
     const message = `${code}: ${code === 'EIO' ? 'i/o error' : code}, ${syscall}${path ? ` '${path}'` : ''}`;
     throw Object.assign(new Error(message), { code, errno, syscall }, path && { path });
@@ -32,7 +40,7 @@ type Call = (...args: unknown[]) => unknown;
 vi.mock('node:fs', async (original) => {
   const fs = await original<Record<string, Call>>();
   const faulty = (name: string): Call => {
-    const wrapper: Call = (...args) => (disk.call(name.replace('Sync', ''), args[0]), fs[name]!(...args));
+    const wrapper: Call = (...args) => (disk.call(name.replace('Sync', ''), args[0], args[4]), fs[name]!(...args));
     // The symbols tell `promisify` how to name the results.
     for (const key of Object.getOwnPropertySymbols(fs[name])) Reflect.set(wrapper, key, Reflect.get(fs[name]!, key));
     return wrapper;
@@ -56,7 +64,7 @@ vi.mock('node:fs/promises', async (original) => {
   const fs = await original<Record<string, Call>>();
   const faulty =
     (name: string, real: Call, path?: unknown): Call =>
-    async (...args) => (disk.call(name, path ?? args[0]), await real(...args));
+    async (...args) => (disk.call(name, path ?? args[0], args[3]), await real(...args));
   const open: Call = async (...args) => {
     const file = (await faulty('open', fs['open']!)(...args)) as Record<string, Call>;
     for (const name of ['read', 'stat']) file[name] = faulty(name, file[name]!.bind(file), args[0]);
@@ -70,7 +78,7 @@ vi.mock('node:fs/promises', async (original) => {
 });
 
 afterEach(() => {
-  Object.assign(disk, { root: '\0', fails: () => false, code: 'EIO', errno: -5 });
+  Object.assign(disk, { root: '\0', fails: () => false, isBad: () => false, code: 'EIO', errno: -5 });
   vi.unstubAllEnvs();
 });
 
@@ -146,4 +154,34 @@ it('names a stale NFS handle, for which Node has only a number', async () => {
   Object.assign(disk, { root: folder.path, fails: () => true, code: `Unknown system error ${errno}`, errno });
   vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '0');
   await expect(openDataset(folder.path)).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE', 'ESTALE'));
+});
+
+describe('a lasting fault in a part of the data', () => {
+  const images = Array.from({ length: 32 }, (_, at) => ({ name: `c${at >> 2}/${at % 4}.pgm`, data: flatGrey(at) }));
+
+  async function unreadableIn(source: string, isBad: typeof disk.isBad): Promise<number[]> {
+    await using folder = await tempFolder();
+    for (const { name, data } of images) await folder.write(`loose/${name}`, data);
+    await folder.write('set.zip', zip(images));
+    const dataset = await openDataset(join(folder.path, source));
+    vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '0');
+    Object.assign(disk, { root: folder.path, isBad });
+    return (await imageDigests(dataset)).flatMap((digest, at) => (digest === null ? [at] : []));
+  }
+
+  it('costs only the files that have it', async () => {
+    expect(await unreadableIn('loose', (path) => /c0.[01]\.pgm|c7.3\.pgm/.test(path))).toEqual([0, 1, 31]);
+  });
+
+  it("costs only the image on a container's bad sector", async () => {
+    expect(await unreadableIn('set.zip', (_, offset) => offset === 0)).toEqual([0]);
+  });
+
+  it.each([
+    ['a whole folder', 'loose', /c3.\d\.pgm/],
+    ['most files', 'loose', /[123]\.pgm/],
+    ['a whole container', 'set.zip', /set\.zip/],
+  ])("is the disk's if it covers %s", async (_, source, bad) => {
+    await expect(unreadableIn(source, (path) => bad.test(path))).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE'));
+  });
 });

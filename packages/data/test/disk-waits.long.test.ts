@@ -1,9 +1,13 @@
 // Real decoder processes meet a disk that is unmounted (its folder is renamed) or stalls (an image is a named pipe).
 import { execFileSync } from 'node:child_process';
+import { once } from 'node:events';
 import { closeSync, constants, openSync, renameSync, rmSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { usePlugins } from '@circlet/plugins';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
+import { failure, naming } from '../../../vitest.matchers.ts';
 import { currentDiskFault, watchDisk } from '../src/core/retry-read.ts';
 import { type ImageDataset, imageDigests, imageLoader, openDataset, prepareDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
@@ -84,4 +88,33 @@ it('gives up at once after a request to stop', async () => {
   let isStopped = false;
   using _watcher = watchDisk({ warn: () => (isStopped = true), isStopped: () => isStopped });
   await expect(READERS.loader(disk.dataset)).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE', 'set.zip'));
+});
+
+it("skips a plugin's dead link, but neither a link that recovers nor those of a server that is down", async () => {
+  let numResetsLeft = 3;
+  let isDown = false;
+  await using server = createServer(({ url = '', socket }, response) => {
+    if (isDown || url === '/0' || (url === '/2' && numResetsLeft-- > 0)) socket.resetAndDestroy();
+    else response.end(flatGrey(Number(url.slice(1))));
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  await using folder = await tempFolder();
+  // This is what `defineDataset` returns. A plugin cannot import that from the sources.
+  const plugin = `export default {
+      defines: 'dataset',
+      name: 'links',
+      open: () => Array.from({ length: 8 }, (_, id) => ({ id, label: id >> 1 })),
+      async read(id) {
+        const response = await fetch('http://127.0.0.1:${(server.address() as AddressInfo).port}/' + id);
+        return new Uint8Array(await response.arrayBuffer());
+      },
+    };`;
+  await usePlugins([await folder.write('links.mjs', plugin)]);
+  const dataset = await openDataset(folder.path, { kind: 'links' });
+  using _watcher = watchDisk({ warn: () => undefined });
+  expect(await READERS.loader(dataset)).toEqual([[1, 1, 2, 3], [{ id: '0', reason: naming('ECONNRESET') }]]);
+
+  isDown = true;
+  vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '1');
+  await expect(READERS.loader(dataset)).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE'));
 });

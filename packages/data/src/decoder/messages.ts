@@ -2,6 +2,7 @@ import type { ImageShape } from '../contract.ts';
 import type { DiskFault } from '../core/disk-faults.ts';
 import type { ImageLocation } from '../core/image-dataset.ts';
 import type { TransformEntry } from '../custom/plugin-transforms.ts';
+import type { Probe } from '../image/probes.ts';
 import type { ResizeOptions } from '../image/resize.ts';
 import type { AugmentOptions } from '../transforms/augment.ts';
 
@@ -19,8 +20,8 @@ export interface DecoderSettings {
   readonly threads: number;
   /** Whether decoded images are cached for the next epoch. */
   readonly cachesImages: boolean;
-  /** These image files show whether a missing file means that its disk is gone. */
-  readonly probes?: readonly string[];
+  /** These images show whether a failed read is the image's fault or the disk's. */
+  readonly probes?: readonly Probe[];
 }
 
 /** A job is one image to decode. A task is the group of jobs in one message from the loader to a decoder process. */

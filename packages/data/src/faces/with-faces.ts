@@ -9,7 +9,7 @@ import { HeicDecoderMissingError, NoFaceError } from '../errors.ts';
 import { defaultCacheDir } from '../core/cache-dir.ts';
 import { imageDigest } from '../image/digest.ts';
 import { type ImageReader, imageReader, photoOf } from '../image/read-image.ts';
-import { probesOf } from '../image/read-stored.ts';
+import { probesOf } from '../image/probes.ts';
 import type { RangeOptions } from '../image/value-range.ts';
 import { type Detection, type FaceCache, faceCache } from './face-cache.ts';
 import { type Detector, findFaces } from './find-faces.ts';

@@ -3,7 +3,8 @@ import { throwIfStorageFault } from '../core/disk-faults.ts';
 import type { Images } from '../core/image-dataset.ts';
 import type { StoredImage } from '../formats/prepared/record.ts';
 import { type Known, warnOfUnknown } from '../known-options.ts';
-import { probesOf, storedReader } from './read-stored.ts';
+import { probesOf } from './probes.ts';
+import { storedReader } from './read-stored.ts';
 
 /** This many images are read at once, so that the waits for a disk or a network overlap. */
 const CONCURRENT_READS = 16;

@@ -61,7 +61,7 @@ function readWholeSync(path: string): Buffer {
   }
 }
 
-async function readWhole(path: string): Promise<Buffer> {
+export async function readWhole(path: string): Promise<Buffer> {
   const descriptor = await openAsync(systemPath(path), 'r');
   try {
     const { size } = await fstatAsync(descriptor);

@@ -1,34 +1,25 @@
-import { access, constants } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { crc32, inflateRaw } from 'node:zlib';
 import { describeSystemError, type DiskFault, diskFaultOf } from '../core/disk-faults.ts';
-import { systemPath } from '../core/file-names.ts';
-import type { ImageLocation, Images } from '../core/image-dataset.ts';
-import { evenIndices } from '../core/pick-evenly.ts';
-import { retryRead } from '../core/retry-read.ts';
+import type { ImageLocation } from '../core/image-dataset.ts';
+import { retryRead, retrySeconds } from '../core/retry-read.ts';
 import { readPluginImage } from '../custom/plugin-dataset.ts';
 import { preparedImage, type StoredImage } from '../formats/prepared/record.ts';
 import { readRecord } from '../formats/recordio/framing.ts';
 import { imageOf } from '../formats/recordio/image-record.ts';
+import { isDiskGone, isRestReadable, type Probe } from './probes.ts';
 import { assertImageSize, Containers, imageFileReader, type ReadRange, type RunBlocking } from './read-file.ts';
 
 const ZIP_HEADER_BYTES = 30;
 const inflate = promisify(inflateRaw);
-const NUM_PROBES = 8;
+/** An image is at fault once it has failed for this long while the rest of its source could be read. */
+const FAILS_ALONE_SECONDS = 10;
 
 export interface DiskOptions {
-  /** Returns other image files of the data set. If a file is gone and so are all of these, the disk is gone, not the file. */
-  readonly probes?: (() => readonly string[]) | undefined;
+  /** Returns other images of the data set, which show whether a failed read is the image's fault or the disk's. */
+  readonly probes?: (() => readonly Probe[]) | undefined;
   /** A decoder process reads synchronously, which takes a tenth of the CPU time, and delays nothing else there. */
   readonly runBlocking?: RunBlocking | undefined;
-}
-
-/** Returns the {@link DiskOptions.probes} of a data set, which are spread evenly over it. */
-export function probesOf(images: Images): () => string[] {
-  return () => {
-    const locations = evenIndices(images.items.length, NUM_PROBES).map((index) => images.locate(index));
-    return locations.filter(({ kind }) => kind === 'file').map(({ path }) => path);
-  };
 }
 
 export interface StoredReader extends Disposable {
@@ -47,13 +38,6 @@ export function storedReader({ probes = () => [], runBlocking }: DiskOptions): S
   /** An unmounted disk makes its files seem missing, and an expired login makes them seem forbidden. */
   const mayBeDiskFault = ({ code, syscall }: NodeJS.ErrnoException): boolean =>
     syscall !== undefined && (code === 'ENOENT' || (hasRead && (code === 'EACCES' || code === 'EPERM')));
-  const isDiskGone = async ({ kind, path }: ImageLocation): Promise<boolean> => {
-    // The images of a container that cannot be opened are not at fault.
-    if (kind !== 'file') return kind !== 'plugin';
-    const others = probes().filter((probe) => probe !== path);
-    const results = await Promise.allSettled(others.map((probe) => access(systemPath(probe), constants.R_OK)));
-    return results.length > 0 && results.every(({ status }) => status === 'rejected');
-  };
 
   async function readOnce(location: ImageLocation): Promise<StoredImage> {
     const { path } = location;
@@ -75,12 +59,16 @@ export function storedReader({ probes = () => [], runBlocking }: DiskOptions): S
       const record = location.kind === 'prepared' ? (location.record ?? (await location.fetch?.())) : undefined;
       if (record !== undefined) return preparedImage(record);
       const missing = new Set<unknown>();
+      const hasFailedAlone = loneFailureCheck(() => isRestReadable(location, probes()));
+      // The disk may have returned between the read and the probes, so only a second read can blame the image.
       const read = (): Promise<StoredImage> =>
         readOnce(location).catch(async (error: NodeJS.ErrnoException) => {
-          if (!mayBeDiskFault(error)) throw error;
-          // The disk may have returned between the read and the probes, so only a second read can blame the file.
-          if (!(await isDiskGone(location))) return await readOnce(location);
-          missing.add(error);
+          if (mayBeDiskFault(error)) {
+            if (!(await isDiskGone(location, probes()))) return await readOnce(location);
+            missing.add(error);
+          } else if (diskFaultOf(error) !== null && (await hasFailedAlone())) {
+            return await readOnce(location).catch(blameImage);
+          }
           throw error;
         });
       const faultOf = (error: unknown, path: string): DiskFault | null =>
@@ -91,6 +79,27 @@ export function storedReader({ probes = () => [], runBlocking }: DiskOptions): S
     },
     [Symbol.dispose]: () => containers[Symbol.dispose](),
   };
+}
+
+/** Returns a function to call after each failed read of one image. It is true after two good `probe`s in a row. */
+function loneFailureCheck(probe: () => Promise<boolean>): () => Promise<boolean> {
+  let [probedMs, wasReadable] = [-Infinity, false];
+  return async () => {
+    // The verdict must come well before the wait for the disk ends.
+    const intervalMs = 1000 * Math.min(FAILS_ALONE_SECONDS, retrySeconds() / 4);
+    if (performance.now() - probedMs < intervalMs) return false;
+    probedMs = performance.now();
+    const isReadable = await probe();
+    if (isReadable && (wasReadable || intervalMs === 0)) return true;
+    wasReadable = isReadable;
+    return false;
+  };
+}
+
+/** The new error has no `cause`, in which callers would find a fault of the disk. */
+function blameImage(error: unknown): never {
+  const fault = diskFaultOf(error);
+  throw fault === null ? error : new Error(`${fault.reason} in every attempt, while other images can be read`);
 }
 
 function nameOf(location: ImageLocation): string {

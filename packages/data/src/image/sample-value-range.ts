@@ -3,7 +3,7 @@ import type { ImageDataset } from '../core/image-dataset.ts';
 import { evenIndices } from '../core/pick-evenly.ts';
 import { maybeReadDeepImage } from './deep-image.ts';
 import { imageReader } from './read-image.ts';
-import { probesOf } from './read-stored.ts';
+import { probesOf } from './probes.ts';
 import { extentOf, hasContrast, usualRange, type ValueRange } from './value-range.ts';
 
 const NUM_SAMPLES = 64;

@@ -7,7 +7,7 @@ import type { TransformEntry } from '../custom/plugin-transforms.ts';
 import { decoderPool, type PoolJob } from '../decoder/pool.ts';
 import { LoaderClosedError, NO_FACE, TooManyBrokenImagesError } from '../errors.ts';
 import { RESIZE_OPTIONS, type ResizeOptions } from '../image/resize.ts';
-import { probesOf } from '../image/read-stored.ts';
+import { probesOf } from '../image/probes.ts';
 import { fitsInCache } from '../image/image-cache.ts';
 import { type Known, SHAPE_KEYS, warnOfUnknown } from '../known-options.ts';
 import { checkOptions } from '../options.ts';

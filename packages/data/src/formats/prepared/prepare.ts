@@ -5,7 +5,7 @@ import { throwIfStorageFault } from '../../core/disk-faults.ts';
 import type { ImageDataset, ImageLocation } from '../../core/image-dataset.ts';
 import { HeicDecoderMissingError, PrepareError } from '../../errors.ts';
 import { decodeImage, decodePixels } from '../../image/decode.ts';
-import { probesOf } from '../../image/read-stored.ts';
+import { probesOf } from '../../image/probes.ts';
 import { fitPixels } from '../../image/resize.ts';
 import { contentDigest, imageDigest } from '../../image/digest.ts';
 import { type ImageReader, imageReader } from '../../image/read-image.ts';
