@@ -29,9 +29,11 @@ it('trains on through a shutdown of the launcher’s machine, and says when a st
   await first.logged({ event: 'checkpoint saved' });
   expect(first.output).toContain('which is one of the hosts');
 
-  // This is how systemd ends the processes of a login.
+  // This is how systemd ends the processes of a login at a shutdown.
+  writeFileSync(join(place.path, 'systemctl'), '#!/bin/sh\necho stopping\n');
   for (const signal of ['SIGTERM', 'SIGCONT', 'SIGHUP'] as const) first.child.kill(signal);
   expect(await first.ended).toMatchObject({ code: 75, stdout: naming('does not stop the job') });
+  writeFileSync(join(place.path, 'systemctl'), '#!/bin/sh\necho running\n');
   const { step } = await untilStatus(shell, 'runs/one', 'training', ({ detail }) =>
     detail.includes('nothing restarts'),
   );

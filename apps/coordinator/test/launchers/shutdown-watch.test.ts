@@ -5,12 +5,14 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { watchForShutdown } from '../../src/cluster/launchers/ssh/shutdown-watch.ts';
 
-/** These are the answers of `systemctl is-system-running`. */
+/** These are the answers of `systemctl`. */
 const SYSTEMCTL = {
   running: 'echo running',
   degraded: 'echo degraded; exit 1',
   stopping: 'echo stopping; exit 1',
   'without D-Bus': 'echo "Failed to connect to bus: No such file or directory" >&2; exit 1',
+  offline: 'echo offline; exit 1',
+  'ending this login': '[ "$*" = "is-active session-7.scope" ] && echo deactivating || echo running',
   missing: null,
 };
 
@@ -20,13 +22,19 @@ it.each([
   [['SIGTERM'], 'missing', false],
   [['SIGTERM'], 'stopping', true],
   [['SIGTERM', 'SIGHUP'], 'without D-Bus', true],
-  [['SIGHUP', 'SIGTERM'], 'running', true],
+  [['SIGHUP', 'SIGTERM'], 'without D-Bus', true],
+  [['SIGTERM'], 'without D-Bus', false],
+  [['SIGTERM', 'SIGHUP'], 'ending this login', true],
+  [['SIGHUP', 'SIGTERM'], 'running', false],
+  [['SIGTERM', 'SIGHUP'], 'degraded', false],
+  [['SIGTERM', 'SIGHUP'], 'offline', false],
+  [['SIGTERM', 'SIGHUP'], 'missing', false],
   [['SIGINT', 'SIGTERM'], 'stopping', false],
 ] as const)('tells whether %j is a shutdown while systemd is %s', async (signals, state, expected) => {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-systemd-'));
   const script = SYSTEMCTL[state];
   if (script !== null) writeFileSync(join(folder, 'systemctl'), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
-  vi.stubEnv('PATH', folder);
+  vi.stubEnv('PATH', folder).stubEnv('XDG_SESSION_ID', '7');
   // With a frozen clock, a busy machine cannot separate the signals.
   vi.useFakeTimers({ toFake: ['performance'] });
   onTestFinished(() => {

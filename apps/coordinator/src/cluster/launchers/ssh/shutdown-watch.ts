@@ -12,9 +12,9 @@ export interface ShutdownWatch extends Disposable {
 }
 
 /**
- * Recognises a shutdown by either of two signs. `systemctl is-system-running` prints `stopping`, if it still reaches
- * systemd. And logind gives each login `SendSIGHUP=yes`, so that its processes get a SIGHUP together with the SIGTERM.
- * See systemctl(1) and systemd.kill(5).
+ * Recognises a shutdown by asking systemd whether it is stopping the machine or this login. Late in a shutdown,
+ * `systemctl` may no longer reach systemd. Only then does a SIGHUP with the SIGTERM decide: logind gives each login
+ * `SendSIGHUP=yes`, but a terminal whose first process exits sends SIGHUP too. See systemctl(1) and systemd.kill(5).
  */
 export function watchForShutdown(emitter: Pick<NodeJS.Process, 'on' | 'off'> = process): ShutdownWatch {
   const lastMs = { SIGINT: -Infinity, SIGHUP: -Infinity, SIGTERM: -Infinity };
@@ -25,16 +25,25 @@ export function watchForShutdown(emitter: Pick<NodeJS.Process, 'on' | 'off'> = p
     async isShutdown() {
       // Only a person presses Ctrl-C. Nx passes it on as SIGTERM too.
       if (performance.now() - lastMs.SIGINT < SAME_KILL_MS) return false;
-      const [state] = await Promise.all([systemState(), sleep(SAME_KILL_MS)]);
-      return state === 'stopping' || Math.abs(lastMs.SIGHUP - lastMs.SIGTERM) < SAME_KILL_MS;
+      const session = process.env['XDG_SESSION_ID'];
+      const [system, login] = await Promise.all([
+        systemctl('is-system-running'),
+        session === undefined ? null : systemctl('is-active', `session-${session}.scope`),
+        sleep(SAME_KILL_MS),
+      ]);
+      if (system === 'stopping' || login === 'deactivating') return true;
+      const isUnreachable = system === '' || system === 'unknown';
+      return isUnreachable && Math.abs(lastMs.SIGHUP - lastMs.SIGTERM) < SAME_KILL_MS;
     },
     [Symbol.dispose]: () => signals.forEach((signal) => emitter.off(signal, note)),
   };
 }
 
-/** Returns an empty text without systemd. The command's exit code is not 0 in any state but `running`. */
-function systemState(): Promise<string> {
+/** Returns the state that `systemctl` prints, or null if it is not installed. Its exit code is not 0 in most states. */
+function systemctl(...args: string[]): Promise<string | null> {
   return new Promise((resolve) =>
-    execFile('systemctl', ['is-system-running'], { timeout: SYSTEMCTL_MS }, (_error, stdout) => resolve(stdout.trim())),
+    execFile('systemctl', args, { timeout: SYSTEMCTL_MS }, (error, stdout) =>
+      resolve(error?.code === 'ENOENT' ? null : stdout.trim()),
+    ),
   );
 }
