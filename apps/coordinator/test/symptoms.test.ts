@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { collapseDetector, noGradientDetector, type SymptomDetector } from '../src/cluster/health/symptoms.ts';
 import { watchLearning } from '../src/cluster/job/watch-learning.ts';
@@ -20,6 +21,8 @@ describe('collapse', () => {
     ['class weights opposite all embeddings', [[50, -0.99, -0.99, 0.98]], [true]],
     ['class weights unrelated to the one embedding', [[50, 0.15, 0.1, 0.9998]], [true]],
     ['ArcFace, whose positives stay level with its negatives', [[40, 0.01, 0, 0], [100, -0.03, -0.03, 0.93]], [true]],
+    ['a cone that forms in the first steps', [[2, 0, 0, 0], [100, 0.02, 0, 0.9]], [true]],
+    ['a pair-level loss that learns in a cone', [[40, 0.4, 0.3], [100, 0.93, 0.9]], []],
     ['a cone that is soon left', [[40, 0, 0, 0], [50, 0, 0, 0.9], [50, 0.4, 0.1, 0.5]], []],
     ['a pretrained cone beside random class weights', [[500, 0, 0, 0.9]], []],
     ['a recovery from a cone', [[40, 0, 0, 0], [100, 0, 0, 0.9], [30, 0.2, 0, 0.9]], [true, false]],
@@ -30,6 +33,31 @@ describe('collapse', () => {
       [length, { meanPositive, meanNegative, meanBatchCosine }] as const);
     expect(verdicts(collapseDetector(), steps)).toEqual(expected);
   }); // prettier-ignore
+});
+
+// tools/bench/README.md#the-collapse-warning describes these runs.
+describe('collapse in recorded runs on Omniglot', () => {
+  interface RecordedRun {
+    readonly seed: number;
+    readonly loss: string;
+    readonly fails: boolean;
+    /** Each step's mean cosines, in thousandths. */
+    readonly cosines: readonly [positive: number, negative: number, batch: number][];
+  }
+  const lines = readFileSync(new URL('support/recorded-cosines.jsonl', import.meta.url), 'utf8')
+    .trim()
+    .split('\n');
+
+  it.each(lines.map((line) => JSON.parse(line) as RecordedRun))(
+    'is $fails for $loss with seed $seed',
+    ({ fails, cosines }) => {
+      const steps = cosines.map(
+        ([positive, negative, batch]) =>
+          [1, { meanPositive: positive / 1000, meanNegative: negative / 1000, meanBatchCosine: batch / 1000 }] as const,
+      );
+      expect(verdicts(collapseDetector(), steps)).toEqual(fails ? [true] : []);
+    },
+  );
 });
 
 describe('no gradient', () => {

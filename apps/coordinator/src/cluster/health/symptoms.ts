@@ -6,10 +6,12 @@ const WINDOW_STEPS = 20;
 /**
  * Embeddings count as collapsed if their mean cosine with each other is above `batch`. They also do if the mean s_p − s_n
  * is below `gap`, while the mean |s_n| is above `negative` or they lie in a cone whose mean cosine is above `cone`.
+ * In a cone, s_p − s_n must also reach the share `relativeGap` of 1 − s_n. That asks more of a class-level loss, whose s_n
+ * stays near 0, than of a pair-level one, whose cosines all rise with the cone (tools/bench/README.md#the-collapse-warning).
  */
-const COLLAPSED = { batch: 0.99, negative: 0.95, cone: 0.8, gap: 0.01 };
+const COLLAPSED = { batch: 0.99, negative: 0.95, cone: 0.5, gap: 0.01, relativeGap: 0.05 };
 /** They count as collapsed until these wider limits are left, so that noise does not repeat the warning. */
-const STILL_COLLAPSED = { batch: 0.98, negative: 0.9, cone: 0.7, gap: 0.03 };
+const STILL_COLLAPSED = { batch: 0.98, negative: 0.9, cone: 0.4, gap: 0.03, relativeGap: 0.08 };
 /**
  * A pretrained network's embeddings may begin in a cone, beside class weights that are still random. So a cone counts only
  * after the mean cosine has risen this far, and has stayed there for this many steps.
@@ -47,6 +49,8 @@ export function collapseDetector(wasCollapsed = false): SymptomDetector {
   let [lowestBatch, stepsInCone] = [Infinity, 0];
   const meanOf = (key: keyof Step): number => window.reduce((sum, step) => sum + (step[key] ?? 0), 0) / window.length;
   return (step) => {
+    // A fast collapse has raised even the first window's mean, so the first step counts by itself.
+    if (window.length === 0) lowestBatch = step.meanBatchCosine ?? 0;
     window.push(step);
     if (window.length > WINDOW_STEPS) window.shift();
     if (window.length < WINDOW_STEPS) return null;
@@ -54,7 +58,8 @@ export function collapseDetector(wasCollapsed = false): SymptomDetector {
     const limits = wasCollapsed ? STILL_COLLAPSED : COLLAPSED;
     const hasNoGap = positive - negative < limits.gap;
     lowestBatch = Math.min(lowestBatch, batch);
-    stepsInCone = hasNoGap && batch > limits.cone ? stepsInCone + 1 : 0;
+    const hasSmallGap = hasNoGap || positive - negative < limits.relativeGap * (1 - negative);
+    stepsInCone = hasSmallGap && batch > limits.cone ? stepsInCone + 1 : 0;
     const hasNarrowed = wasCollapsed ? stepsInCone > 0 : stepsInCone >= CONE.steps && batch > lowestBatch + CONE.rise;
     const isCollapsed = batch > limits.batch || (hasNoGap && Math.abs(negative) > limits.negative) || hasNarrowed;
     if (isCollapsed === wasCollapsed) return null;

@@ -97,7 +97,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
   );
   const collapsed = gauge(
     'circlet_embeddings_collapsed',
-    '1 while the embeddings have collapsed, otherwise 0. Collapse means that over 20 steps the mean cosine between the images of a batch is above 0.99, or that the mean positive cosine is less than 0.01 above the negative one, while that is beyond ±0.95 or the cosine between the images has risen above 0.8 for 50 steps.',
+    '1 while the embeddings have collapsed, otherwise 0. Collapse means that over 20 steps the mean cosine between the images of a batch is above 0.99, or that the mean positive cosine is less than 0.01 above the negative one, while that is beyond ±0.95. It also means that the cosine between the images has risen above 0.5 for 50 steps, in which s_p − s_n was below 0.01 or below 5% of 1 − s_n.',
   );
   const hangSeconds = gauge(
     'circlet_hang_seconds',
