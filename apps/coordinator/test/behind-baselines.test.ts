@@ -3,6 +3,7 @@ import { behindBaselines } from '../src/cluster/output/behind-baselines.ts';
 
 const scored = (recallAt1: number, mapAtR: number) => ({ recallAt1, mapAtR });
 const run = { scores: scored(0.5, 0.3), rawPixels: scored(0.3, 0.1), modelStep: 100 };
+const margins = { scores: scored(0.04, 0.01), pretrained: scored(0.05, 0.01), rawPixels: scored(0.1, 0.01) };
 
 it.each<[string, object, RegExp[]]>([
   ['a good model', { pretrained: scored(0.4, 0.2) }, []],
@@ -14,6 +15,12 @@ it.each<[string, object, RegExp[]]>([
     'a better start',
     { pretrained: scored(0.4, 0.4) },
     [/started from in mAP@R \(0.300 against 0.400\).*keepPretrained/],
+  ],
+  ['leads within the intervals', { margins, pretrained: scored(0.53, 0.31), rawPixels: scored(0.6, 0.1) }, []],
+  [
+    'a lead beyond them',
+    { margins, pretrained: scored(0.6, 0.31) },
+    [/in Recall@1 \(0.50 ± 0.04 against 0.60 ± 0.05\)\./],
   ],
   ['both', { pretrained: scored(0.7, 0.4), rawPixels: scored(0.6, 0.4) }, [/started from/, /raw pixels/]],
   ['a start that has competed', { pretrained: scored(0.6, 0), candidates: [{ name: 'pretrained' }] }, [/chose it\.$/]],
