@@ -1,7 +1,7 @@
 import { microBatchCount } from '@circlet/recipe';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { overriddenRecipe, readRecipe } from '../src/cluster/settings/effective-recipe.ts';
+import { microBatchesFor, overriddenRecipe, readRecipe } from '../src/cluster/settings/effective-recipe.ts';
 import { batchNormWarning, idleGpusWarning, unevenBatchWarning } from '../src/operations/batch-advice.ts';
 
 const recipeOf = (name: string, batchSize: number | undefined, set: string[] = []) =>
@@ -48,8 +48,30 @@ it.each([
   [16, ['data.sampler=shuffled', 'losses=[{ kind: softmax }]'], /only 8 images/],
   [16, ['model.batchNorm=synchronised'], null],
   [16, ['model.batchNorm=frozen'], null],
-])('tells whether %i micro-batches of 128 images cost accuracy with %j', (numShards, set, warning) => {
-  expect(batchNormWarning(recipeOf('emoji-quickstart', undefined, set), { numShards })).toEqual(
-    warning && expect.stringMatching(warning),
-  );
+])('tells whether %i micro-batches of 128 images cost accuracy with %j', async (numShards, set, warning) => {
+  expect(
+    await batchNormWarning(recipeOf('emoji-quickstart', undefined, set), { numWorkers: numShards, numShards }),
+  ).toEqual(warning && expect.stringMatching(warning));
 });
+
+it.each<[batchSize: number, numWorkers: number, set: string[]]>([
+  [128, 2, ['deterministic=true', 'threads=1', 'batch.microBatchSize=8']],
+  [128, 16, ['deterministic=true', 'threads=1', 'batch.microBatchSize=8']],
+  [128, 2, ['deterministic=true', 'threads=1', 'batch.microBatchSize=16']],
+  [72, 1, ['batch.microBatchSize=4', 'batch.spreadClasses=true']],
+  [72, 9, []],
+])(
+  'ends the batch norm warning by each of its remedies, for %i images on %i workers with %j',
+  async (batchSize, numWorkers, set) => {
+    const warningWith = (more: string[], images: number, workers: number) => {
+      const recipe = recipeOf('emoji-quickstart', images, [...set, ...more]);
+      return batchNormWarning(recipe, { numWorkers: workers, numShards: microBatchesFor(recipe, workers) });
+    };
+    for (const remedy of (await warningWith([], batchSize, numWorkers))!.split(', or ')) {
+      const more = remedy.match(/(?<=--set=)[\w.]+=\w+/g) ?? [];
+      const [, larger = batchSize, fewer = numWorkers] = /--batch-size=(\d+) or at most (\d+)/.exec(remedy) ?? [];
+      expect(await warningWith(more, Number(larger), numWorkers), remedy).toBeNull();
+      expect(await warningWith(more, batchSize, Number(fewer)), remedy).toBeNull();
+    }
+  },
+);

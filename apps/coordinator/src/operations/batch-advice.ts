@@ -1,6 +1,6 @@
 // Advises on a batch size that does not suit the learning rate, the number of workers or batch norm. It never changes the batch.
 import { counted } from '@circlet/common/format';
-import { parseWrittenRecipe, type Recipe, type WrittenRecipe } from '@circlet/recipe';
+import { isBuiltIn, parseWrittenRecipe, type Recipe, type WrittenRecipe } from '@circlet/recipe';
 import { batchNormSize } from '../cluster/settings/resume-changes.ts';
 import type { ResolvedLaunch } from './resolve-launch.ts';
 
@@ -59,25 +59,49 @@ export function unevenBatchWarning({ batch, data }: Recipe, { numWorkers, numSha
 const ENOUGH_CLASSES = 16;
 
 /** Returns a warning if the micro-batches leave batch norm too few images or classes, and otherwise null. */
-export function batchNormWarning(recipe: Recipe, { numShards }: Pick<Division, 'numShards'>): string | null {
+export async function batchNormWarning(recipe: Recipe, { numWorkers, numShards }: Division): Promise<string | null> {
   const { batch, data } = recipe;
   const size = batchNormSize(recipe, batch.global / numShards);
   // A tiny global batch is small for batch norm however it is divided.
   if (size === null || size === batch.global || batch.global <= ENOUGH_CLASSES) return null;
   const adjacentImages = typeof data.sampler === 'string' || batch.spreadClasses === true ? 1 : data.sampler.K;
   const numClasses = Math.ceil(size / adjacentImages);
-  if (numClasses >= ENOUGH_CLASSES) return null;
-  const [fewer, remedy] =
-    size < ENOUGH_CLASSES
-      ? [
-          counted(size, 'image'),
-          `Give each micro-batch at least ${ENOUGH_CLASSES} images, with a larger --batch-size or fewer workers`,
-        ]
-      : [counted(numClasses, 'class', 'classes'), 'Pass --set=batch.spreadClasses=true'];
+  if (numClasses >= ENOUGH_CLASSES || !(await hasBatchNorm(recipe))) return null;
+  const isSmall = size < ENOUGH_CLASSES;
+  const fewer = isSmall ? counted(size, 'image') : counted(numClasses, 'class', 'classes');
+  const flags = [
+    ...(adjacentImages > 1 ? ['--set=batch.spreadClasses=true'] : []),
+    ...(isSmall ? [largerMicroBatches(recipe, numWorkers)] : []),
+  ];
+  const synchronise = recipe.deterministic ? '' : ', or use SyncBatchNorm with --set=model.batchNorm=synchronised';
   return (
     `Batch norm sees only ${fewer} in each of the ${numShards} micro-batches, which can cost accuracy. ` +
-    `${remedy}, or use SyncBatchNorm with --set=model.batchNorm=synchronised.`
+    `Pass ${flags.join(' ')}${synchronise}.`
   );
+}
+
+/** Returns the flags that give each micro-batch enough images, and each worker a micro-batch. */
+function largerMicroBatches({ batch, data }: Recipe, numWorkers: number): string {
+  let size = ENOUGH_CLASSES;
+  while (batch.global % size !== 0) size += 1;
+  const flag = `--set=batch.microBatchSize=${size}`;
+  if (size * numWorkers <= batch.global) return flag;
+  const imagesPerClass = typeof data.sampler === 'string' ? 1 : data.sampler.K;
+  let larger = size * numWorkers;
+  while (larger % imagesPerClass !== 0) larger += size * numWorkers;
+  return `${flag} with either --batch-size=${larger} or at most ${counted(batch.global / size, 'worker')}`;
+}
+
+/** Tells whether the network has a batch norm. That of a plugin or an ONNX file is built to find out, so ask this last. */
+export async function hasBatchNorm({ model, seed }: Recipe): Promise<boolean> {
+  if (model.onnx === undefined && isBuiltIn('backbone', model.backbone)) return model.backbone !== 'vit';
+  const { buildNetwork } = await import('@circlet/training/network');
+  try {
+    return buildNetwork(model, seed).buffers.length > 0;
+  } catch {
+    // The workers report a network that cannot be built.
+    return true;
+  }
 }
 
 /** Returns a warning if the batch is so small that more GPUs only add communication, and otherwise null. */

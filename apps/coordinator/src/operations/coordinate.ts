@@ -41,7 +41,7 @@ import { currentResumeCommand } from '../cluster/output/resume-command.ts';
 import { accessOptions } from './access-flags.ts';
 import { mlflowTarget } from '../cluster/telemetry/mlflow/client.ts';
 import type { TraceOptions } from '../cluster/telemetry/timeline/run-timeline.ts';
-import { batchAdvice } from './batch-advice.ts';
+import { batchAdvice, hasBatchNorm } from './batch-advice.ts';
 import { printCheck, printStart } from './launch-messages.ts';
 import { type LaunchFlags, launchLog, type Planner, type ResolvedLaunch, resolveLaunch } from './resolve-launch.ts';
 
@@ -107,18 +107,19 @@ export async function coordinate(
     }
     // In a run the workers compare the fingerprints, because only they know the images.
     const newBest = check ? whyIncomparable(recipeFingerprint(resume.trainedRecipe), recipeFingerprint(recipe)) : null;
-    for (const text of [batchNormNote(resume, recipe, options.numShards), newBest])
-      if (text !== null) log('note', text);
+    const newStatistics = batchNormNote(resume, recipe, options.numShards);
+    if (newStatistics !== null && (await hasBatchNorm(recipe))) log('note', newStatistics);
+    if (newBest !== null) log('note', newBest);
   }
   const otherCode = check ? null : otherCodeWarning(resume?.run ?? earlierAttempt?.folder);
   for (const text of [otherCode, cameraOrderWarning(recipe, options.numShards, resume)]) if (text !== null) warn(text);
   settingWarnings(launch, options, userValues).forEach(warn);
   if (flags.check === true) {
-    printCheck(launch, options, advice);
+    await printCheck(launch, options, advice);
     return 0;
   }
   await ensureTensorflow(launch.device, caller);
-  printStart(launch, options, advice);
+  await printStart(launch, options, advice);
   const explain = resume === null ? undefined : explainRefusal.bind(null, changes, resume);
   return await runJob({ ...options, folderLock, explainRefusal: explain }, reporter, null, caller);
 }

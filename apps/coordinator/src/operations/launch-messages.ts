@@ -18,18 +18,18 @@ const EMULATED_BF16_WARNING =
   '--precision=fp32 is faster here.';
 
 /** Prints the result of --check: the advice, and the recipe that would be trained. */
-export function printCheck(
+export async function printCheck(
   launch: ResolvedLaunch,
   options: JobOptions,
   { beforeBatchFlag, rateAdvice }: BatchAdvice,
-): void {
+): Promise<void> {
   const { recipe, device, gpus, numWorkers, isPrecisionOpen: workersChoosePrecision } = launch;
   const log = launchLog(launch);
   const usesGpus = device === 'gpu' || gpus.length > 0 || (device === 'auto' && numWorkers >= MIN_GPU_JOB_WORKERS);
   const idleGpus = usesGpus ? idleGpusWarning(beforeBatchFlag, recipe, options) : null;
   if (rateAdvice !== null) log('note', rateAdvice);
   if (recipe.data.source === null) log('note', 'The recipe names no data, so it cannot train without --data=PATH.');
-  for (const warning of [unevenBatchWarning(recipe, options), batchNormWarning(recipe, options), idleGpus])
+  for (const warning of [unevenBatchWarning(recipe, options), await batchNormWarning(recipe, options), idleGpus])
     if (warning !== null) log('warn', `warning: ${warning}`);
   process.stdout.write(
     formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, workersChoosePrecision ? 'auto' : recipe.precision),
@@ -37,7 +37,11 @@ export function printCheck(
 }
 
 /** Describes the run that is about to train, and prints its warnings. */
-export function printStart(launch: ResolvedLaunch, options: JobOptions, { rateAdvice }: BatchAdvice): void {
+export async function printStart(
+  launch: ResolvedLaunch,
+  options: JobOptions,
+  { rateAdvice }: BatchAdvice,
+): Promise<void> {
   const { reporter, recipe, resume, gpus, gpuWarning, numWorkers } = launch;
   printIntroduction(options, reporter);
   if (rateAdvice !== null) reporter.note(rateAdvice);
@@ -46,7 +50,7 @@ export function printStart(launch: ResolvedLaunch, options: JobOptions, { rateAd
     gpuWarning,
     weightsWarning,
     unevenBatchWarning(recipe, options),
-    batchNormWarning(recipe, options),
+    await batchNormWarning(recipe, options),
     accessWarning(options.access, options.bind),
     pageWarning(options.metrics),
   ]) {
