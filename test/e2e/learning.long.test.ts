@@ -33,6 +33,21 @@ it.each([
   expect(model).toBeLessThan(pixels + CLEAR_LEAD / 2);
 });
 
+it.each([
+  ['nn.relu()', false],
+  ['nn.batchNorm(3)', true],
+])("tells whether small micro-batches harm a plugin's backbone with %s", async (layer, isWarned) => {
+  const plugin = `import { defineBackbone, nn } from 'circlet';
+    export default defineBackbone({ name: 'own', build: () => nn.sequential(${layer}, nn.globalPool(), nn.linear(3, 8)) });`;
+  const model = 'model: { backbone: own, inputShape: [16, 16, 3], embeddingDimension: 8 }';
+  writeFileSync(join(place.path, 'own.mjs'), plugin);
+  writeFileSync(join(place.path, 'own.yaml'), read('learning.yaml').replace(/^model: .*/m, model));
+  const flags = ['--recipe=own.yaml', '--plugin=own.mjs', '--workers=1', '--set=batch.microBatchSize=4'];
+  await using program = circlet(['launch', '--check', ...flags], { cwd: place.path });
+  const { code, stderr } = await program.ended;
+  expect([code, stderr.includes('Batch norm sees')], stderr).toEqual([0, isWarned]);
+});
+
 describe('a run that starts from another', () => {
   const NORMALIZATION = { mean: [102, 127.5, 153], deviation: [51, 76.5, 102], bgr: true };
   const from = [recipe, '--pretrained=first'];
@@ -49,6 +64,15 @@ describe('a run that starts from another', () => {
       expect(checked.stderr).not.toContain('contradicts');
     },
   );
+
+  it.each(['first', 'first/checkpoints/step-000060'])('names the recipe that fits %s', async (weights) => {
+    const command = ['launch', data, `--pretrained=${weights}`, ...QUICK, '--workers=1', '--steps=1'];
+    await using refused = circlet([...command, recipe, '--embedding-dim=5'], { cwd: place.path });
+    const { stderr } = await refused.ended;
+    const [remedy = ''] = /--recipe=\S+first.recipe\.yaml/.exec(stderr) ?? [];
+    expect(remedy, stderr).not.toBe('');
+    await run(place, [...command, remedy]);
+  });
 
   it("keeps the user's normalization, and warns of the difference", async () => {
     const checked = await check(...from, data, '--mean=0.5');

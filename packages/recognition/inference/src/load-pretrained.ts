@@ -1,9 +1,12 @@
 import { createHash } from 'node:crypto';
+import { basename, dirname } from 'node:path';
 import { fileOrder, type TensorMap } from '@circlet/checkpoint';
+import { locateModel } from '@circlet/checkpoint/internal';
+import { quotedPath } from '@circlet/common';
 import type { Recipe } from '@circlet/recipe';
 import { HubModel, isHubUrl } from '@circlet/storage';
 import { buildNetwork, type Trainer } from '@circlet/training';
-import { describeMatch, matchWeights, readWeights } from '@circlet/weights';
+import { describeMatch, matchWeights, readWeights, WeightsMismatchError } from '@circlet/weights';
 import { tryPictures } from './try-pictures.ts';
 
 type Logger = (level: 'note' | 'warn', text: string) => void;
@@ -36,10 +39,26 @@ export async function readInitialWeights(
   log: Logger,
 ): Promise<{ readonly tensors: TensorMap; readonly isForeign: boolean }> {
   const file = await readWeights(isHubUrl(source) ? new HubModel(source, { log }) : source);
-  const matched = await matchWeights(file, buildNetwork(model, seed), 'auto', seed);
+  const isForeign = file.metadata['format'] !== 'circlet';
+  const matched = await matchWeights(file, buildNetwork(model, seed), 'auto', seed).catch((error: unknown) => {
+    throw error instanceof WeightsMismatchError && !isForeign ? withRecipeOfRun(error, source) : error;
+  });
   // `numMerged` counts batch norms that an ONNX export folded away. They load as biases, unfit for fine-tuning.
   log(matched.numMerged === 0 ? 'note' : 'warn', describeMatch(file, matched));
-  return { tensors: matched.tensors, isForeign: file.metadata['format'] !== 'circlet' };
+  return { tensors: matched.tensors, isForeign };
+}
+
+/** If the weights are those of a run or of its checkpoint, the error begins with the recipe that they fit. */
+function withRecipeOfRun(error: WeightsMismatchError, source: string): WeightsMismatchError {
+  const { path, checkpoint, recipeFile } = locateModel(source);
+  // A run's recipe says nothing of another file that lies in or below its folder.
+  if (recipeFile === null || basename(path) !== 'model.safetensors') return error;
+  if (checkpoint === null && dirname(recipeFile) !== dirname(path)) return error;
+  const message =
+    'The pretrained weights come from a run with another network. ' +
+    `To use that network, pass --recipe=${quotedPath(recipeFile)} and no flag that changes the model, ` +
+    `or copy the model section of that file into your recipe. ${error.message}`;
+  return Object.assign(error, { message });
 }
 
 /** Returns the hash by which a run's checkpoints know its initial weights, whatever the format of their file. */
