@@ -1,28 +1,32 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readSafetensors, writeSafetensors } from '@circlet/checkpoint';
 import { applyOverrides, formatRecipe, type Recipe } from '@circlet/recipe';
 import { runBench } from '../command-line.ts';
 import { meanOf, squaredErrorOfMean } from '../convergence/difference.ts';
 import { columns } from '../report.ts';
 import { launchOnOneCore, runCirclet } from '../run-circlet.ts';
+import { copyGrocerySubset } from './grocery-subset.ts';
 import { copyMarketSubset, copyTuningSubset } from './market-subset.ts';
 import { parseOptions, USAGE } from './options.ts';
 import { controlOf, type Overrides, type Variant } from './study.ts';
 
 type Scores = Readonly<Record<'recallAt1' | 'map', number>>;
 
+const EMBEDDING_LAYERS = /^(fc|bottleneck)\./;
+
 function meanAndStandardError(values: readonly number[]): string {
   return `${meanOf(values).toFixed(3)} ± ${Math.sqrt(squaredErrorOfMean(values)).toFixed(3)}`;
 }
 
-await runBench(parseOptions, USAGE, ({ study, variants, data, out, seeds, pretrained }) => {
+await runBench(parseOptions, USAGE, async ({ study, variants, data, groceries, isTuning, out, seeds, pretrained }) => {
   const { numIdentities } = study;
   const folderFor = (use: string): string => join(out, `market-${numIdentities}-${use}`);
-  const [tuningImages, testImages] = [folderFor('tuning'), folderFor('reported')];
+  const tuningImages = folderFor('tuning');
   copyTuningSubset(data, tuningImages, numIdentities, 100);
   // The rate and the pretrained weights of market-r18 were chosen on the first 100 test identities.
-  copyMarketSubset(data, testImages, numIdentities, 200, 100);
-  const reportedImages = study.isTuning === true ? tuningImages : testImages;
+  copyMarketSubset(data, folderFor('reported'), numIdentities, 200, 100);
+  const use = isTuning ? 'tuning' : 'reported';
 
   /** Trains one run, unless an interrupted study has finished it with the same recipe. */
   function train(name: string, images: string, recipe: Recipe, weights?: string): Scores {
@@ -44,14 +48,16 @@ await runBench(parseOptions, USAGE, ({ study, variants, data, out, seeds, pretra
     return scores;
   }
 
-  /** Trains on identities that no other run uses, and returns a file that has the names of published weights. */
-  function pretrain(recipe: Recipe): string {
+  /** Trains on identities that no other run uses, and returns a file that is laid out like ImageNet's weights. */
+  async function pretrain(recipe: Recipe): Promise<string> {
     const [images, run] = [folderFor('pretraining'), join(out, recipe.name)];
-    const weights = join(run, 'exported.safetensors');
+    const [exported, weights] = [join(run, 'exported.safetensors'), join(run, 'trunk.safetensors')];
     copyTuningSubset(data, images, 300, 20, numIdentities + 100);
     train(recipe.name, images, recipe);
-    if (!existsSync(weights))
-      runCirclet(['export', `--model=${run}`, '--format=safetensors', `--out=${weights}`], `${weights}.log`);
+    if (existsSync(weights)) return weights;
+    runCirclet(['export', `--model=${run}`, '--format=safetensors', `--out=${exported}`], `${exported}.log`);
+    const { tensors } = await readSafetensors(exported, undefined, (name) => !EMBEDDING_LAYERS.test(name));
+    await writeSafetensors(weights, tensors);
     return weights;
   }
 
@@ -71,15 +77,17 @@ await runBench(parseOptions, USAGE, ({ study, variants, data, out, seeds, pretra
 
   console.log(`${'run'.padEnd(36)}    rank-1       mAP   CPU min`);
   for (const name of variants) {
-    const { recipe, pretraining } = study.variants[name] as Variant;
-    const weights = pretraining === undefined ? pretrained : pretrain(pretraining);
+    const { recipe, pretraining, usesGroceries = false } = study.variants[name] as Variant;
+    const images = usesGroceries ? join(out, `grocery-${use}`) : folderFor(use);
+    if (usesGroceries) await copyGrocerySubset(groceries as string, images, isTuning);
+    const weights = pretraining === undefined ? pretrained : await pretrain(pretraining);
     const tuned = tune(name, recipe, weights);
     const seeded = seeds.map((seed) => applyOverrides(tuned, { seed }));
-    if (study.hasControls === true) train(`${name}-control`, reportedImages, controlOf(seeded[0] as Recipe), weights);
-    const runs = seeded.map((each) => train(`${name}-seed${each.seed}`, reportedImages, each, weights));
+    const prefix = isTuning ? `${name}-tuning` : name;
+    if (study.hasControls === true) train(`${prefix}-control`, images, controlOf(seeded[0] as Recipe), weights);
+    const runs = seeded.map((each) => train(`${prefix}-seed${each.seed}`, images, each, weights));
     if (runs.length < 2) continue;
     const summary = (metric: keyof Scores): string => meanAndStandardError(runs.map((scores) => scores[metric]));
     console.log(`${name}, mean ± standard error: rank-1 ${summary('recallAt1')}, mAP ${summary('map')}`);
   }
-  return Promise.resolve();
 });

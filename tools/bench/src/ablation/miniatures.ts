@@ -2,30 +2,24 @@
 import { applyOverrides, type Recipe } from '@circlet/recipe';
 import { builtIn, type Overrides, type Study, type Variant } from './study.ts';
 
-const MARKET_IDENTITIES = 751;
-const WIDTH = 32;
-
 interface Size {
-  readonly numIdentities: number;
   readonly epochs: number;
   readonly height?: number;
+  readonly width?: number;
 }
 
-/** Keeps a recipe's loss, batches, optimizer and rate. Its warm-up, frozen steps and padding keep their proportions. */
-function miniature(name: string, { numIdentities, epochs, height = 64 }: Size, network: Overrides): Recipe {
+/** Keeps a recipe's loss, batches, optimizer and rate. Its warm-up and padding keep their proportions. */
+function miniature(name: string, { epochs, height = 64, width = 32 }: Size, network: Overrides): Recipe {
   const recipe = builtIn(name);
-  const { model, data, schedule, freezeBackbone } = recipe;
+  const { model, data, schedule } = recipe;
   const shareOfEpochs = epochs / recipe.epochs;
   return applyOverrides(recipe, {
     epochs,
     'schedule.warmupEpochs': schedule.warmupEpochs * shareOfEpochs,
-    'freezeBackbone.steps': Math.round((freezeBackbone.steps * shareOfEpochs * numIdentities) / MARKET_IDENTITIES),
-    'model.inputShape': [height, WIDTH, 3],
+    'model.inputShape': [height, width, 3],
     // With one micro-batch, plain batch norm has SyncBatchNorm's statistics, and is faster.
     ...(model.batchNorm === 'synchronised' && { 'model.batchNorm': 'per-shard' }),
-    'data.augmentation.cropPadding': Math.floor((data.augmentation.cropPadding * WIDTH) / model.inputShape[1]),
-    // Market-1501's images are half as wide as they are high.
-    ...(data.augmentation.randomResizedCrop && { 'data.augmentation.randomResizedCrop.ratio': [3 / 8, 2 / 3] }),
+    'data.augmentation.cropPadding': Math.floor((data.augmentation.cropPadding * width) / model.inputShape[1]),
     checkpoints: { everySteps: 1e6, everyMinutes: 0 },
     ...network,
   });
@@ -49,7 +43,6 @@ function pretraining(name: string, like: Recipe): Recipe {
     name,
     'model.batchNorm': 'per-shard',
     'model.pretrainedOn': null,
-    'freezeBackbone.steps': 0,
     losses: [{ kind: 'softmax', labelSmoothing: 0.1 }],
     'data.sampler': 'shuffled',
     'data.augmentation': { flip: 0.5 },
@@ -61,48 +54,61 @@ function pretraining(name: string, like: Recipe): Recipe {
 }
 
 const CIRCLE = 'paper/table4-market-r50-circle';
-const METHOD_SIZE: Size = { numIdentities: 200, epochs: 6 };
-const SHORT: Size = { ...METHOD_SIZE, epochs: 3 };
+const PEOPLE: Size = { epochs: 6 };
+const GROCERIES: Size = { epochs: 15, width: 64 };
 
+/** No ImageNet weights fit a narrow network. It is pretrained on people instead, and meets another domain in the groceries. */
 function onNarrowResNet(name: string): Variant {
   const narrow = (each: string): Recipe =>
     miniature(
       each,
-      { ...METHOD_SIZE, height: 96 },
+      { ...GROCERIES, height: 96, width: 32 },
       { 'model.width': 1 / 8, 'model.embeddingDimension': builtIn(each).model.embeddingDimension / 8 },
     );
-  return { recipe: narrow(name), pretraining: pretraining('narrow-resnet50', narrow(CIRCLE)) };
+  return { recipe: narrow(name), pretraining: pretraining('narrow-resnet50', narrow(CIRCLE)), usesGroceries: true };
 }
 
-function onNarrowInception(name: string): Variant {
-  const narrow = (each: string): Recipe => miniature(each, METHOD_SIZE, { 'model.width': 1 / 4 });
-  return { recipe: narrow(name), pretraining: pretraining('narrow-bn-inception', narrow('paper/table5-cub-circle')) };
+function onNarrowInception(name: string, size: Size = GROCERIES): Variant {
+  const narrow = { 'model.width': 1 / 4 };
+  const onPeople = miniature('paper/table5-cub-circle', PEOPLE, narrow);
+  return {
+    recipe: miniature(name, size, narrow),
+    pretraining: pretraining('narrow-bn-inception', onPeople),
+    usesGroceries: true,
+  };
 }
 
-function withBatches(P: number, K: number, epochs: number): Variant {
-  return onResNet18(CIRCLE, { numIdentities: 100, epochs }, { 'data.sampler.P': P, 'data.sampler.K': K });
+function withBatches(P: number, K: number, epochs: number, frozenSteps: number): Variant {
+  return onResNet18(
+    CIRCLE,
+    { epochs },
+    { 'data.sampler.P': P, 'data.sampler.K': K, 'freezeBackbone.steps': frozenSteps },
+  );
 }
 
 export const MINIATURES: Readonly<Record<string, Study>> = {
+  // The frozen steps are fast-reid's 2,000, in proportion to the identities and the epochs.
   batches: {
     numIdentities: 100,
     isTuning: true,
     variants: {
-      '4x16': withBatches(4, 16, 8),
-      '16x4': withBatches(16, 4, 8),
-      '4x16-long': withBatches(4, 16, 40),
-      '16x4-long': withBatches(16, 4, 40),
+      '4x16': withBatches(4, 16, 8, 18),
+      '16x4': withBatches(16, 4, 8, 18),
+      '16x4-unfrozen': withBatches(16, 4, 8, 0),
+      '4x16-long': withBatches(4, 16, 40, 89),
+      '16x4-long': withBatches(16, 4, 40, 89),
     },
   },
   methods: {
-    numIdentities: METHOD_SIZE.numIdentities,
+    numIdentities: 200,
     hasControls: true,
     variants: {
-      'r50-circle': onResNet18(CIRCLE, METHOD_SIZE),
-      'r50-am-softmax': onResNet18('paper/table4-market-r50-am-softmax', METHOD_SIZE),
-      'reid-r50': onResNet18('reid-r50', SHORT),
-      retrieval: onResNet18('retrieval', SHORT),
-      'lifted-structure': onResNet18('paper/table5-cub-lifted-structure', SHORT),
+      'r50-circle': onResNet18(CIRCLE, PEOPLE),
+      'r50-am-softmax': onResNet18('paper/table4-market-r50-am-softmax', PEOPLE),
+      'reid-r50': onResNet18('reid-r50', { epochs: 3 }),
+      retrieval: { ...onResNet18('retrieval', { ...GROCERIES, epochs: 10 }), usesGroceries: true },
+      // Its batches have more classes than the groceries have for training.
+      'lifted-structure': onResNet18('paper/table5-cub-lifted-structure', { epochs: 3 }),
       'pcb-softmax': onNarrowResNet('paper/table4-market-pcb-softmax'),
       'mgn-softmax-triplet': onNarrowResNet('paper/table4-market-mgn-softmax-triplet'),
       'mgn-am-softmax': onNarrowResNet('paper/table4-market-mgn-am-softmax'),
@@ -110,8 +116,9 @@ export const MINIATURES: Readonly<Record<string, Study>> = {
       'pair-circle': onNarrowInception('paper/table5-cub-circle'),
       'multi-similarity': onNarrowInception('paper/table5-cub-multi-similarity'),
       hdc: onNarrowInception('paper/table5-cub-hdc'),
-      'a-bier': onNarrowInception('paper/table5-cub-a-bier'),
-      abe: onNarrowInception('paper/table5-cub-abe'),
+      // Its rate is meant for 20,000 steps.
+      'a-bier': onNarrowInception('paper/table5-cub-a-bier', { ...GROCERIES, epochs: 60 }),
+      abe: onNarrowInception('paper/table5-cub-abe', { ...GROCERIES, epochs: 10 }),
     },
   },
 };

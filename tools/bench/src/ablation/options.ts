@@ -6,6 +6,9 @@ export interface AblationOptions {
   readonly study: Study;
   readonly variants: readonly string[];
   readonly data: string;
+  readonly groceries: string | undefined;
+  /** Whether the runs are scored on the classes for tuning, and not on the reported ones. */
+  readonly isTuning: boolean;
   readonly out: string;
   readonly seeds: readonly number[];
   readonly pretrained: string | undefined;
@@ -21,6 +24,8 @@ The study of the losses first tunes each variant on 100 further identities. A re
                      batches: Table 4's Circle recipe with 4 or 16 identities in a batch, in short and long runs
                      methods: a miniature of each method of Tables 4 and 5, beside its control at a rate of 0
   --data=FOLDER      Market-1501, with bounding_box_train, query and bounding_box_test
+  --grocery=FOLDER   The Grocery Store data set, with train and test, for the retrieval methods
+  --tuning           Score on training classes, to choose a setting without seeing the reported classes
   --variants=A,B     Train only these variants (default: all)
   --pretrained=PATH  Use these weights in place of the recipe's
   --seed=N,…         Seeds of the reported runs (default 1,2,3)
@@ -32,8 +37,8 @@ The study of the losses first tunes each variant on 100 further identities. A re
  * @throws BenchUsageError
  */
 export function parseOptions(args: readonly string[]): AblationOptions | null {
-  const texts = ['study', 'data', 'variants', 'pretrained', 'seed', 'out'];
-  const flags = readFlags(args, { texts, switches: [], usage: USAGE });
+  const texts = ['study', 'data', 'grocery', 'variants', 'pretrained', 'seed', 'out'];
+  const flags = readFlags(args, { texts, switches: ['tuning'], usage: USAGE });
   if (flags === null) return null;
   const [study, data, pretrained] = [STUDIES[flags.text('study') ?? ''], flags.text('data'), flags.text('pretrained')];
   if (study === undefined) flags.problems.push(`--study must be one of ${Object.keys(STUDIES).join(', ')}`);
@@ -43,12 +48,18 @@ export function parseOptions(args: readonly string[]): AblationOptions | null {
   if (study !== undefined && variants.some((name) => !known.includes(name))) {
     flags.problems.push(`--variants must be among ${known.join(', ')}`);
   }
+  const groceries = flags.text('grocery');
+  if (groceries === undefined && variants.some((name) => study?.variants[name]?.usesGroceries === true)) {
+    flags.problems.push('--grocery must name the folder of the Grocery Store data set');
+  }
   const seeds = flags.counts('seed', [1, 2, 3]);
   flags.mustBeRight();
   return {
     study: study as Study,
     variants,
     data: data as string,
+    groceries,
+    isTuning: flags.isSet('tuning') || study?.isTuning === true,
     out: flags.text('out') ?? 'runs/ablation',
     seeds,
     pretrained,

@@ -6,12 +6,14 @@ export interface Variant {
   readonly recipe: Recipe;
   /** The variant starts from the network that this recipe trains on other identities. */
   readonly pretraining?: Recipe;
+  /** Whether the variant trains on the Grocery Store data set, and not on Market-1501. */
+  readonly usesGroceries?: boolean;
 }
 
-/** Variants of built-in recipes that train on the same images. */
+/** Variants of built-in recipes that are compared with each other, or with their controls. */
 export interface Study {
   readonly variants: Readonly<Record<string, Variant>>;
-  /** The number of identities that every variant trains on. */
+  /** The number of Market-1501's identities that a variant trains on. */
   readonly numIdentities: number;
   /** Whether the study chooses a setting. It is then scored on further training identities, and not on test identities. */
   readonly isTuning?: boolean;
