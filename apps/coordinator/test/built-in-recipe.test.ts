@@ -1,8 +1,8 @@
 import { applyOverrides } from '@circlet/recipe';
 import { expect, it } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
-import { defaultRecipe } from '../src/cluster/settings/built-in-recipe.ts';
-import { readRecipe } from '../src/cluster/settings/effective-recipe.ts';
+import { defaultRecipe, withStoredValues } from '../src/cluster/settings/built-in-recipe.ts';
+import { overriddenRecipe, readRecipe } from '../src/cluster/settings/effective-recipe.ts';
 import { augmentationNote } from '../src/operations/augmentation-note.ts';
 
 const emoji = readRecipe('emoji-quickstart');
@@ -16,6 +16,21 @@ it.each([
 ])('with %o, the default recipe turns a share of %f of the images grey', (flags, grey) => {
   expect(readRecipe(defaultRecipe(flags)).data.augmentation.grey).toBe(grey);
   expect(defaultRecipe(flags, emoji)).toBe(emoji.name);
+});
+
+it.each([
+  ['paper/table4-market-r50-circle', { 'data.sampler.P': 4, 'data.sampler.K': 16 }],
+  ['paper/table4-msmt17-mgn-circle', { 'freezeBackbone.steps': 2000 }],
+  ['paper/table5-cars-hdc', { 'losses.0.negativeWeight': 10, 'optimizer.learningRate': 0.01 }],
+  ['paper/table5-cub-abe', { 'optimizer.rateFactors': [], 'optimizer.learningRate': 0.001 }],
+])('restarts a run of %s that began with %o, and still follows a flag', (name, earlierValues) => {
+  const recipe = readRecipe(name);
+  const flags = { batchSize: 128 };
+  const stored = overriddenRecipe(applyOverrides(recipe, earlierValues), flags, 'fp32');
+  const restarted = (more: object) =>
+    overriddenRecipe(recipe, withStoredValues({ ...flags, ...more }, name, stored), 'fp32');
+  expect(restarted({})).toEqual(stored);
+  expect(restarted({ lr: 0.5 }).optimizer.learningRate).toBe(0.5);
 });
 
 it('names every augmentation that is on, and no other', () => {

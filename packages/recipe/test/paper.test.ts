@@ -54,10 +54,10 @@ describe.each(paperNames().map((name) => [name, presetText(name)] as const))('%s
 
   it('clips, samples and starts as the reference for its table does', () => {
     const { optimizer, data, freezeBackbone } = parseRecipe(text);
-    const isReidCircle = /table4-.*-circle/.test(name);
+    const isComparedReid = /table4-.*-(circle|am-softmax)/.test(name);
     expect(optimizer.clipHead).toBe(/table[123]/.test(name) ? true : undefined);
-    expect(freezeBackbone.steps).toBe(isReidCircle ? 2000 : 0);
-    expect(typeof data.sampler === 'object' && data.sampler.P === 4).toBe(isReidCircle);
+    expect(freezeBackbone.steps).toBe(0);
+    if (isComparedReid) expect(data.sampler).toMatchObject({ P: 16, K: 4 });
   });
 
   it('has the loss that its name and the paper say', () => {
@@ -82,3 +82,14 @@ describe.each(paperNames().map((name) => [name, presetText(name)] as const))('%s
     );
   });
 });
+
+// The other rows of Tables 4 and 5 quote other papers' results, so their recipes follow those papers.
+it.each(paperNames().filter((name) => /table[123].*(?<!-circle)$|-am-softmax$|-multi-similarity$/.test(name)))(
+  '%s differs from its row for Circle loss only in the loss',
+  (name) => {
+    const circle = name.replace(/(am-softmax|softmax|normface|arcface|multi-similarity)$/, 'circle');
+    const settingsOf = (each: string) => ({ ...parseRecipe(presetText(each)), name: '', description: '', losses: [] });
+    expect(circle).not.toBe(name);
+    expect(settingsOf(name)).toEqual(settingsOf(circle));
+  },
+);

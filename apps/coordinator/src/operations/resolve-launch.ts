@@ -6,7 +6,7 @@ import type { Recipe, WrittenRecipe } from '@circlet/recipe';
 import { chooseGpus, type DeviceChoice, type Gpu } from '@circlet/tensorflow/hardware';
 import { type SavedRun, savedRun } from '../cluster/settings/resume-changes.ts';
 import { withBatchOrder } from '../cluster/settings/batch-order.ts';
-import { defaultRecipe } from '../cluster/settings/built-in-recipe.ts';
+import { defaultRecipe, withStoredValues } from '../cluster/settings/built-in-recipe.ts';
 import { resumePoint } from '../cluster/settings/resume-point.ts';
 import { autoPrecision, numWorkersOf } from '../cluster/settings/defaults.ts';
 import { effectiveRecipe, readStoredRecipe, recipeText } from '../cluster/settings/effective-recipe.ts';
@@ -199,8 +199,10 @@ async function loadRecipe(start: Start): Promise<LoadedRecipe> {
   const stored = storedRecipeFile === undefined ? null : readStoredRecipe(storedRecipeFile);
   // Only --resume defaults to the stored recipe. A restart builds its own again, which is then compared with that.
   const resumedFile = flags.resume === undefined ? undefined : resume?.recipe;
-  const text = flags.recipeText ?? recipeText(flags.recipe ?? resumedFile ?? defaultRecipe(flags, stored));
-  let draft = await recipeWithPretrained(text, flags, {
+  const name = flags.recipe ?? resumedFile ?? defaultRecipe(flags, stored);
+  const text = flags.recipeText ?? recipeText(name);
+  const isRestart = stored !== null && storedRecipeFile === earlier?.recipe;
+  let draft = await recipeWithPretrained(text, isRestart ? withStoredValues(flags, name, stored) : flags, {
     resumed: storedRecipeFile,
     // Rank 0 loads the weights, and downloads them itself if it runs on another host.
     withWeights: command === 'launch' && flags.check !== true,

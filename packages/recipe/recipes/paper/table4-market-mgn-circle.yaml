@@ -25,8 +25,8 @@ data:
     cropPadding: 10 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
     erase: 0.5 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
   sampler:
-    P: 4 # borrowed: JDAI-CV/fast-reid, the reproduction in issue 41, and configs/Base-SBS.yml
-    K: 16 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml, which has this batch size and Adam rate; issue 41 has 4, with SGD
+    P: 16 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
+    K: 4 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
     everyImage: true # borrowed: michuanhaohao/reid-strong-baseline, data/samplers/triplet_sampler.py
 batch:
   global: 64 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
@@ -42,7 +42,5 @@ schedule:
   factor: 0.1 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
   warmupEpochs: 10 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
   warmupFrom: 0.01 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-freezeBackbone:
-  steps: 2000 # borrowed: JDAI-CV/fast-reid, the reproduction in issue 41
 epochs: 120 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
 precision: auto # ours: of the hardware; the paper does not say

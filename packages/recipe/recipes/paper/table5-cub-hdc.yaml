@@ -13,7 +13,7 @@ losses:
   - kind: hdc # paper
     hardShares: [1, 0.5, 0.2] # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_train_deploy.prototxt
     margin: 1 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_train_deploy.prototxt
-    negativeWeight: 10 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, README.md
+    negativeWeight: 1 # ours: its program has 10, with which a miniature does not beat the network that it starts from
 data:
   resize:
     kernel: pil-bilinear # ours: as for the other rows on BN-Inception
@@ -31,7 +31,7 @@ batch:
   global: 96 # ours: the nearest below its program's 100 that eight workers can share
 optimizer:
   kind: sgd # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt
-  learningRate: 1.0e-4 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt; its biases have twice that
+  learningRate: 1.0e-3 # ours: chosen in that miniature; its program has 1.0e-4, for GoogLeNet
   rateFactors: [{ layer: fc, factor: 10 }] # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_train_deploy.prototxt
   momentum: 0.9 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt
   weightDecay: 2.0e-4 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt

@@ -1,5 +1,5 @@
 // Chooses among the built-in recipes, so that a change to them reaches only new runs.
-import type { Recipe } from '@circlet/recipe';
+import { type Recipe, valuesByKey } from '@circlet/recipe';
 import { flagValues, type RecipeFlags } from './recipe-overrides.ts';
 
 export const EMOJI_RECIPE = 'emoji-quickstart';
@@ -13,4 +13,23 @@ export function defaultRecipe(flags: RecipeFlags, stored: Recipe | null = null):
   const { 'data.source': source = 'emoji', 'data.more': more = [] } = flagValues(flags);
   const hasOnlyEmoji = source === 'emoji' && Array.isArray(more) && more.length === 0;
   return hasOnlyEmoji || stored?.name === EMOJI_RECIPE ? EMOJI_RECIPE : PHOTOS_RECIPE;
+}
+
+/** These keys of built-in recipes have other values in an earlier release. */
+const REVISED_KEYS: readonly (readonly [recipes: RegExp, keys: readonly string[]])[] = [
+  [/^paper\/table4-.*-circle$/, ['data.sampler', 'freezeBackbone.steps']],
+  [/^paper\/table5-.*-(abe|hdc)$/, ['losses', 'optimizer.learningRate', 'optimizer.rateFactors']],
+];
+
+/**
+ * Adds the stored values of a built-in recipe's revised keys to the flags of a restarted command, which would otherwise
+ * be refused for having another recipe than its run.
+ */
+export function withStoredValues<F extends RecipeFlags>(flags: F, name: string, stored: Recipe): F {
+  const [, keys] = REVISED_KEYS.find(([recipes]) => recipes.test(name)) ?? [];
+  if (keys === undefined || name !== `paper/${stored.name}`) return flags;
+  const { data, freezeBackbone, losses, optimizer } = stored;
+  const [values, given] = [valuesByKey({ data, freezeBackbone, losses, optimizer }), flagValues(flags)];
+  const kept = keys.filter((key) => !(key in given)).map((key) => `${key}=${JSON.stringify(values[key])}`);
+  return { ...flags, set: [...kept, ...(flags.set ?? [])] };
 }
