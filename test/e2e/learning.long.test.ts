@@ -1,5 +1,6 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readCheckpointState } from '@circlet/checkpoint';
 import { parseRecipe, parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CLEAR_LEAD, RATE_OF_ZERO, recallAfter, writeHiddenPatterns, writeLearningRecipe } from './support/learning.ts';
@@ -115,6 +116,13 @@ describe('the order of a batch', () => {
     await run(place, ['launch', recipe, data, ...QUICK, ...flags, ...alike, ...more]);
     expect(parseStoredRecipe(read('plugin/recipe.yaml')).batch.spreadClasses).toBe(true);
     expect(reportIn('plugin').loss).toBeCloseTo(1, 4);
+  });
+
+  it('is shuffled in a new run whose sampler draws in a pattern', async () => {
+    const flags = ['--set=data.sampler.everyImage=true', '--steps=1', '--workers=1', '--run-dir=mixed'];
+    await run(place, ['launch', recipe, data, ...QUICK, ...flags]);
+    const { sampler } = await readCheckpointState(join(place.path, 'mixed/checkpoints/step-000001'));
+    expect(sampler).toMatchObject({ plan: { shuffleBatch: true } });
   });
 
   it("keeps whole classes for a plugin's class-level loss", async () => {

@@ -112,7 +112,9 @@ export async function coordinate(
     if (newBest !== null) log('note', newBest);
   }
   const otherCode = check ? null : otherCodeWarning(resume?.run ?? earlierAttempt?.folder);
-  for (const text of [otherCode, cameraOrderWarning(recipe, options.numShards, resume)]) if (text !== null) warn(text);
+  if (otherCode !== null) warn(otherCode);
+  const cameraOrder = cameraOrderWarning(recipe, options.numShards, resume);
+  if (cameraOrder !== null && (await hasBatchNorm(recipe))) warn(cameraOrder);
   settingWarnings(launch, options, userValues).forEach(warn);
   if (flags.check === true) {
     await printCheck(launch, options, advice);
