@@ -10,12 +10,13 @@ const emoji = readRecipe('emoji-quickstart');
 it.each([
   [{}, 0.5],
   [{ data: 'emoji' }, 0.5],
+  [{ set: ['data.more=[{ source: photos }]'] }, 0.5],
   [{ data: 'photos' }, 0],
   [{ set: ['data.source=photos'] }, 0],
   [{ data: 'emoji', set: ['data.more=[{ source: photos }]'] }, 0],
 ])('with %o, the default recipe turns a share of %f of the images grey', (flags, grey) => {
   expect(readRecipe(defaultRecipe(flags)).data.augmentation.grey).toBe(grey);
-  expect(defaultRecipe(flags, emoji)).toBe(emoji.name);
+  expect(defaultRecipe(flags, { ...emoji, name: 'mine' })).toBe(emoji.name);
 });
 
 it.each([
@@ -25,7 +26,7 @@ it.each([
   ['paper/table5-cub-abe', { 'optimizer.rateFactors': [], 'optimizer.learningRate': 0.001 }],
 ])('restarts a run of %s that began with %o, and still follows a flag', (name, earlierValues) => {
   const recipe = readRecipe(name);
-  const flags = { batchSize: 128 };
+  const flags = { batchSize: 128, set: ['name=mine'] };
   const stored = overriddenRecipe(applyOverrides(recipe, earlierValues), flags, 'fp32');
   const restarted = (more: object) =>
     overriddenRecipe(recipe, withStoredValues({ ...flags, ...more }, name, stored), 'fp32');

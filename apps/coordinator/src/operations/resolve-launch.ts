@@ -201,7 +201,7 @@ async function loadRecipe(start: Start): Promise<LoadedRecipe> {
   const resumedFile = flags.resume === undefined ? undefined : resume?.recipe;
   const name = flags.recipe ?? resumedFile ?? defaultRecipe(flags, stored);
   const text = flags.recipeText ?? recipeText(name);
-  const isRestart = stored !== null && storedRecipeFile === earlier?.recipe;
+  const isRestart = stored !== null && earlier !== null && resume?.run === earlier.resume?.run;
   let draft = await recipeWithPretrained(text, isRestart ? withStoredValues(flags, name, stored) : flags, {
     resumed: storedRecipeFile,
     // Rank 0 loads the weights, and downloads them itself if it runs on another host.

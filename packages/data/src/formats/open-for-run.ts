@@ -43,7 +43,7 @@ export async function openForRun(source: string, options: OpenDatasetOptions, ca
     return stored;
   };
   const stored = await cache.get({
-    format: 'dataset-1',
+    format: 'dataset-2',
     key: [source, root, inode, options],
     build,
     isWorthKeeping: (value) => value !== null,

@@ -1,5 +1,6 @@
 // Chooses among the built-in recipes, so that a change to them reaches only new runs.
 import { type Recipe, valuesByKey } from '@circlet/recipe';
+import { readRecipe } from './effective-recipe.ts';
 import { flagValues, type RecipeFlags } from './recipe-overrides.ts';
 
 export const EMOJI_RECIPE = 'emoji-quickstart';
@@ -10,9 +11,12 @@ const PHOTOS_RECIPE = 'photos-quickstart';
  * @param stored - The recipe of the run that the command continues.
  */
 export function defaultRecipe(flags: RecipeFlags, stored: Recipe | null = null): string {
-  const { 'data.source': source = 'emoji', 'data.more': more = [] } = flagValues(flags);
+  const { 'data.source': source, 'data.more': more = [] } = flagValues(flags);
   const hasOnlyEmoji = source === 'emoji' && Array.isArray(more) && more.length === 0;
-  return hasOnlyEmoji || stored?.name === EMOJI_RECIPE ? EMOJI_RECIPE : PHOTOS_RECIPE;
+  // A flag may have renamed the stored recipe.
+  const beganWithEmoji =
+    stored !== null && (stored.name === EMOJI_RECIPE || stored.description === readRecipe(EMOJI_RECIPE).description);
+  return source === undefined || hasOnlyEmoji || beganWithEmoji ? EMOJI_RECIPE : PHOTOS_RECIPE;
 }
 
 /** These keys of built-in recipes have other values in an earlier release. */
@@ -27,9 +31,10 @@ const REVISED_KEYS: readonly (readonly [recipes: RegExp, keys: readonly string[]
  */
 export function withStoredValues<F extends RecipeFlags>(flags: F, name: string, stored: Recipe): F {
   const [, keys] = REVISED_KEYS.find(([recipes]) => recipes.test(name)) ?? [];
-  if (keys === undefined || name !== `paper/${stored.name}`) return flags;
+  const given = flagValues(flags);
+  if (keys === undefined || stored.name !== (given['name'] ?? readRecipe(name).name)) return flags;
   const { data, freezeBackbone, losses, optimizer } = stored;
-  const [values, given] = [valuesByKey({ data, freezeBackbone, losses, optimizer }), flagValues(flags)];
+  const values = valuesByKey({ data, freezeBackbone, losses, optimizer });
   const kept = keys.filter((key) => !(key in given)).map((key) => `${key}=${JSON.stringify(values[key])}`);
   return { ...flags, set: [...kept, ...(flags.set ?? [])] };
 }

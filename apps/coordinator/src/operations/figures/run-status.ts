@@ -43,10 +43,13 @@ export function runStatusOf(folder: string, recipe: Recipe): RunStatus {
   return isTraining(folder) ? 'training' : 'begun';
 }
 
-/** Returns the recipe of one of the runs that an earlier command has left in `out`. */
+/** Returns the recipe of a run with Circle loss that an earlier command has left in `out`. */
 export function recipeOfAnyRun(out: string): Recipe | null {
   const names = existsSync(out) && statSync(out).isDirectory() ? readdirSync(out) : [];
-  const path = names.map((name) => join(out, name, 'recipe.yaml')).find(existsSync);
+  const path = names
+    .filter((name) => /^(pair|class)-circle-gamma/.test(name))
+    .map((name) => join(out, name, 'recipe.yaml'))
+    .find(existsSync);
   return path === undefined ? null : readStoredRecipe(path);
 }
 
