@@ -32,7 +32,8 @@ batch:
   global: 64 # borrowed: arXiv:1804.00382, section 4
 optimizer:
   kind: sgd # borrowed: arXiv:1804.00382, section 4
-  learningRate: 1.0e-4 # ours: at 1e-3, each learner of a miniature collapses to one point; not tuned on this set
+  learningRate: 1.0e-3 # ours: chosen in a miniature, not tuned on this set
+  clipNorm: 5 # ours: without it, the divergence loss's first gradients collapse each learner of that miniature to one point
   rateFactors: [{ layer: fc, factor: 10 }, { layer: masks, factor: 10 }] # ours: the new layers learn faster, as in HDC and A-BIER
   momentum: 0.9 # borrowed: arXiv:1804.00382, section 4
   weightDecay: 5.0e-4 # ours: as for the other rows on BN-Inception

@@ -20,6 +20,8 @@ function miniature(name: string, { epochs, height = 64, width = 32 }: Size, netw
     // With one micro-batch, plain batch norm has SyncBatchNorm's statistics, and is faster.
     ...(model.batchNorm === 'synchronised' && { 'model.batchNorm': 'per-shard' }),
     'data.augmentation.cropPadding': Math.floor((data.augmentation.cropPadding * width) / model.inputShape[1]),
+    // The order within one micro-batch does not matter.
+    'batch.shuffle': false,
     checkpoints: { everySteps: 1e6, everyMinutes: 0 },
     ...network,
   });

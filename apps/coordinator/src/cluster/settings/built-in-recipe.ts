@@ -22,7 +22,7 @@ export function defaultRecipe(flags: RecipeFlags, stored: Recipe | null = null):
 /** These keys of built-in recipes have other values in an earlier release. */
 const REVISED_KEYS: readonly (readonly [recipes: RegExp, keys: readonly string[]])[] = [
   [/^paper\/table4-.*-circle$/, ['data.sampler', 'freezeBackbone.steps']],
-  [/^paper\/table5-.*-(abe|hdc)$/, ['losses', 'optimizer.learningRate', 'optimizer.rateFactors']],
+  [/^paper\/table5-.*-(abe|hdc)$/, ['losses', 'optimizer.learningRate', 'optimizer.rateFactors', 'optimizer.clipNorm']],
 ];
 
 /**
