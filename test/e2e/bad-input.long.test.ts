@@ -102,10 +102,11 @@ const images: readonly BadInput[] = [
     prepare: withData(
       (folder) => {
         writeImageFolder(folder, { classes: 8, imagesPerClass: 4 });
-        // All of a class that is trained: every batch asks for two of them.
+        // The limit is for each worker. With enough steps, one of them meets two of these in any order of the batches.
         for (const image of [0, 1, 2, 3]) writeFileSync(join(folder, `class-02/${image}.pgm`), 'no image');
       },
       '--workers=2',
+      '--steps=30',
       '--set=data.maxBroken=1',
     ),
     names: ['class-02/', 'maxBroken'],

@@ -24,7 +24,7 @@ describe('--device', () => {
     const recipe = place.recipe({ steps: 2, more: 'precision: auto' });
     await using program = circlet(['launch', `--recipe=${recipe}`], { ...options, env });
     const { code, stdout, stderr } = await program.ended;
-    expect(stdout).toMatch(/bf16.*\n.*1 worker on GPU 97/);
+    expect(stdout).toMatch(/bf16.*\nTraining augments.*\n.*1 worker on GPU 97/);
     expect(stderr).toMatch(/GPU 97 \(Stand-in\).*--device=cpu/);
     expect(code).toBe(2);
     expect(existsSync(join(place.path, 'runs'))).toBe(false);
