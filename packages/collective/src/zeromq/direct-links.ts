@@ -1,4 +1,3 @@
-import { messageOf } from '@circlet/common';
 import type { FrameHeader } from '@circlet/protocol';
 import type { Edge } from '../edge.ts';
 import { ConnectError } from '../errors.ts';
@@ -8,7 +7,7 @@ import { type BoundLanes, KEY_INDEX, type Lane, LANES } from './lane-sockets.ts'
 import type { Liveness } from './liveness.ts';
 import type { PendingSends } from './pending-sends.ts';
 import { readLane } from './pull-lane.ts';
-import { type PushLane, pushLane } from './push-lane.ts';
+import { type Dial, type PushLane, pushLane } from './push-lane.ts';
 
 export interface DirectLinksOptions {
   readonly rank: number;
@@ -20,6 +19,7 @@ export interface DirectLinksOptions {
   readonly peers: readonly number[];
   readonly endpoints: readonly (readonly string[])[];
   readonly sends: PendingSends;
+  readonly dial: Dial;
   /** The first message on each connection (HELLO), which identifies this rank. */
   readonly hello: FrameHeader;
   /** Authenticates or encrypts each message (frame), whereas `bound.guard` decides who may connect at all. */
@@ -74,12 +74,10 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
     linkOf.set(`${lane} ${peer}`, { push, inbox: new Inbox() });
     awaitingHello.add(`${lane} ${peer}`);
     push.onDisconnect(() => onDisconnect(peer));
-    try {
-      push.connect(endpoints[peer]?.[endpointIndex] ?? '');
-      await push.send(hello, new Uint8Array(0));
-    } catch (cause) {
-      throw new ConnectError(rank, peer, messageOf(cause));
-    }
+    await options.dial(peer, endpoints[peer]?.[endpointIndex] ?? '', (address) => {
+      push.connect(address);
+      return push.send(hello, new Uint8Array(0));
+    });
   }
 
   /** Routes a lane's frames to the peers' inboxes from here on, and resolves when every peer's HELLO has arrived. */

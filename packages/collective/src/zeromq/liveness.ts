@@ -1,9 +1,8 @@
-import { messageOf } from '@circlet/common';
 import { isIPv6Address } from '@circlet/protocol';
 import { heartbeat } from '@circlet/security';
 import { type Pull, Push } from 'zeromq';
-import { ConnectError } from '../errors.ts';
 import { HEARTBEAT_MS } from './lane-sockets.ts';
+import type { Dial } from './push-lane.ts';
 
 // ZeroMQ's heartbeats on a data connection are not authenticated, so an attacker on its path could answer them for a
 // dead link. In the security mode `encrypted`, linked ranks therefore also have a connection with ZeroMQ's own
@@ -27,6 +26,7 @@ export interface LivenessOptions {
   readonly pull: Pull;
   /** The ranks that this one exchanges frames with, the addresses of their CURVE sockets, and the keys to connect with. */
   readonly peers: readonly { readonly rank: number; readonly address: string; readonly keys: object }[];
+  readonly dial: Dial;
   readonly peerTimeoutMs: number;
   /** The peer has closed its connection, or has answered no heartbeat within the timeout. */
   readonly onDisconnect: (peer: number) => void;
@@ -76,13 +76,11 @@ export function watchLiveness(options: LivenessOptions): Liveness {
   async function connect({ rank: peer, address }: LivenessOptions['peers'][number]): Promise<void> {
     const push = links.get(peer)?.push as Push;
     push.events.on('disconnect', () => onDisconnect(peer));
-    try {
+    await options.dial(peer, address, () => {
       push.ipv6 = isIPv6Address(address);
       push.connect(address);
-      await sendReport(peer);
-    } catch (cause) {
-      throw new ConnectError(rank, peer, messageOf(cause));
-    }
+      return sendReport(peer);
+    });
   }
 
   async function readReports(): Promise<void> {

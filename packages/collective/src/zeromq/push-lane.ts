@@ -12,6 +12,9 @@ export interface PushLane extends Disposable {
   send(header: FrameHeader, payload: Uint8Array): Promise<void>;
 }
 
+/** Opens a connection with `connect`, which resolves once the peer has accepted it. @throws ConnectError */
+export type Dial = (peer: number, address: string, connect: (address: string) => Promise<void>) => Promise<void>;
+
 export interface PushLaneOptions {
   /** Queued frames are still sent for this long after the socket is closed. */
   readonly lingerMs: number;

@@ -1,7 +1,6 @@
 // On the ring, each rank sends messages (frames) to its successor and receives from its predecessor. There are two
 // ordered streams (lanes): `bulk` carries gradients, and `urgent` the small ops that must not wait for them.
 // A connection opens with a HELLO frame, which identifies the sender. An ABORT frame says that the group has failed.
-import { messageOf } from '@circlet/common';
 import type { FrameHeader } from '@circlet/protocol';
 import type { Edge } from '../edge.ts';
 import { ConnectError, GroupAbortedError } from '../errors.ts';
@@ -122,16 +121,14 @@ export class RingLinks {
 
   /** Connects to the successor and identifies this rank. */
   async #sendHello({ push, endpointIndex }: RingConnection): Promise<void> {
-    const { rank, size, endpoints, hello, onDisconnect } = this.#options;
+    const { size, endpoints, hello, dial, onDisconnect } = this.#options;
     // With two ranks the successor is also the predecessor, so its ABORT arrives directly.
     const graceMs = size === 2 ? ABORT_GRACE_MS.predecessor : ABORT_GRACE_MS.successor;
     push.onDisconnect(() => onDisconnect(this.successor, graceMs));
-    try {
-      push.connect(endpoints[this.successor]?.[endpointIndex] ?? '');
-      await push.send(hello, EMPTY);
-    } catch (cause) {
-      throw new ConnectError(rank, this.successor, messageOf(cause));
-    }
+    await dial(this.successor, endpoints[this.successor]?.[endpointIndex] ?? '', (address) => {
+      push.connect(address);
+      return push.send(hello, EMPTY);
+    });
   }
 
   /** Starts reading a connection, and resolves when the predecessor has identified itself. */

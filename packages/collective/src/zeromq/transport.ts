@@ -3,6 +3,7 @@
 // - Direct links reach the further peers that some all-reduce algorithms need.
 // - In the security mode `encrypted`, liveness links detect a peer whose frames do not arrive.
 // A rank that fails sends an ABORT frame around the ring, so that all ranks fail at once instead of timing out.
+import { messageOf } from '@circlet/common';
 import { FRAME, type FrameHeader } from '@circlet/protocol';
 import { isPublicKey } from '@circlet/security';
 import type { Transport } from '../edge.ts';
@@ -12,6 +13,7 @@ import type { GroupGuard } from './lane-guard.ts';
 import { type BoundLanes, KEY_INDEX, LIVENESS_INDEX } from './lane-sockets.ts';
 import { type Liveness, watchLiveness } from './liveness.ts';
 import { PendingSends } from './pending-sends.ts';
+import type { Dial } from './push-lane.ts';
 import { ABORT_GRACE_MS, RingLinks } from './ring-links.ts';
 
 export interface ZeromqTransportOptions {
@@ -24,7 +26,7 @@ export interface ZeromqTransportOptions {
   readonly endpoints: readonly (readonly string[])[];
   /** The ranks to connect to besides the ring's neighbors, by default none. Each must list this rank too. */
   readonly peers?: readonly number[];
-  /** The neighbors must connect within this time. The default is 30 s. */
+  /** The neighbors must accept this rank's connections within this time (default 30 s), and open theirs within 1.5 times that. */
   readonly connectTimeoutMs?: number;
 }
 
@@ -80,6 +82,8 @@ class GroupLinks {
   readonly #options: ZeromqTransportOptions;
   readonly #sends = new PendingSends();
   readonly #graceTimers: NodeJS.Timeout[] = [];
+  /** The addresses that have not accepted this rank's connection yet, with their ranks. */
+  readonly #unreached = new Map<string, number>();
   readonly failure = new AbortController();
   onPeerLost: (peer: number) => void = () => undefined;
   #isClosed = false;
@@ -90,7 +94,26 @@ class GroupLinks {
     const keys = endpoints.map((rankEndpoints) => rankEndpoints[KEY_INDEX] ?? '');
     const groupGuard = admitMembers(bound, { job, generation, rank, keys });
     const hello = this.#controlHeader(FRAME.HELLO, rank, job);
-    const shared = { rank, size: endpoints.length, job, generation, endpoints, sends: this.#sends, groupGuard, hello };
+    const dial: Dial = async (peer, address, connect) => {
+      this.#unreached.set(address, peer);
+      try {
+        await connect(address);
+      } catch (cause) {
+        throw new ConnectError(rank, peer, messageOf(cause));
+      }
+      this.#unreached.delete(address);
+    };
+    const shared = {
+      rank,
+      size: endpoints.length,
+      job,
+      generation,
+      endpoints,
+      sends: this.#sends,
+      groupGuard,
+      hello,
+      dial,
+    };
 
     this.ring = new RingLinks(bound, {
       ...shared,
@@ -113,6 +136,7 @@ class GroupLinks {
           address: endpoints[peer]?.[LIVENESS_INDEX] ?? '',
           keys: bound.guard.curve?.pushOptions(keys[peer] ?? '') ?? {},
         })),
+        dial,
         peerTimeoutMs: bound.peerTimeoutMs,
         onDisconnect,
         // The peer reports that it has sent frames, but they have not arrived.
@@ -125,13 +149,23 @@ class GroupLinks {
     this.direct = directLinks(bound, { ...shared, peers, liveness: this.#liveness, onDisconnect, onFailed });
   }
 
-  /** Waits for all connections. A timeout blames the predecessor, unless the ring is up and a direct peer is not. */
-  connect(timeoutMs: number): Promise<unknown> {
+  /**
+   * Waits for all connections. Only the connecting end of a link knows which address is blocked, so a rank that has
+   * reached all its peers waits half as long again, and lets that end fail first.
+   */
+  async connect(timeoutMs: number): Promise<void> {
     const { ring, direct } = this;
-    return withTimeout(Promise.all([ring.connect(), direct.connected, this.#liveness?.connected]), timeoutMs, () => {
-      const absent = ring.isConnected ? (direct.missing()[0] ?? ring.predecessor) : ring.predecessor;
-      return new ConnectError(this.#options.rank, absent, `it did not appear within ${timeoutMs} ms`);
-    });
+    const { rank } = this.#options;
+    const connected = Promise.all([ring.connect(), direct.connected, this.#liveness?.connected]);
+    if (await resolvesWithin(connected, timeoutMs)) return;
+    const [unreached] = this.#unreached;
+    if (unreached !== undefined) {
+      const [address, peer] = unreached;
+      throw new ConnectError(rank, peer, `it accepted no connection at ${address} within ${timeoutMs} ms`);
+    }
+    if (await resolvesWithin(connected, timeoutMs / 2)) return;
+    const absent = ring.isConnected ? (direct.missing()[0] ?? ring.predecessor) : ring.predecessor;
+    throw new ConnectError(rank, absent, `it did not appear within ${timeoutMs} ms`);
   }
 
   /** Rejects all sends and receives, and tells the successor. A forwarded ABORT keeps its origin and reason. */
@@ -178,13 +212,13 @@ function admitMembers({ guard }: BoundLanes, identity: Parameters<BoundLanes['gu
   );
 }
 
-async function withTimeout<T>(promise: Promise<T>, ms: number, error: () => Error): Promise<T> {
+async function resolvesWithin(promise: Promise<unknown>, ms: number): Promise<boolean> {
   let timer: NodeJS.Timeout | undefined;
-  const timeout = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => reject(error()), ms);
+  const timeout = new Promise<boolean>((resolve) => {
+    timer = setTimeout(() => resolve(false), ms);
   });
   try {
-    return await Promise.race([promise, timeout]);
+    return await Promise.race([promise.then(() => true), timeout]);
   } finally {
     clearTimeout(timer);
   }

@@ -7,6 +7,7 @@ import { parseThreshold, type Threshold, thresholdMetadata } from '@circlet/comm
 import { parseStoredRecipe } from '@circlet/recipe';
 import { StorageError } from '@circlet/storage';
 import { isNodeFault, NodeFaultError, RunFailedError } from '../../errors.ts';
+import { withResumeHint } from '../membership/describe.ts';
 import type { Outcome } from '../membership/state.ts';
 import { buildReport } from '../output/report.ts';
 import { TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
@@ -48,13 +49,22 @@ export async function conclude(job: Job, outcome: Outcome, { waitForWorkers, sto
       if (observer.first !== null) throw new UsageError(outcome.message);
       throw new UsageError(options.explainRefusal?.(outcome.code, outcome.message) ?? outcome.message);
     case 'cancelled':
-      reporter.note(`The run was stopped before the first step, so nothing was trained${whatIsKept(job)}.`);
+      if (job.membership.state.hasTrained) await recordStopWithoutWeights(job);
+      else reporter.note(`The run was stopped before the first step, so nothing was trained${whatIsKept(job)}.`);
       return EXIT.OK;
     case 'complete':
     case 'stopped':
       await publishReport(job, outcome, { waitForWorkers, stop });
       return EXIT.OK;
   }
+}
+
+async function recordStopWithoutWeights(job: Job): Promise<void> {
+  const { state } = job.membership;
+  const text = `The run was stopped in step ${state.step}. It has saved no new checkpoint, because it was waiting to replace a worker whose weights no other has`;
+  job.reporter.warn(withResumeHint(text, state));
+  job.directory.log('ended', { complete: false, steps: state.step });
+  await Promise.all([uploadRunFolder(job), job.mlflow?.close('KILLED')]);
 }
 
 function whatIsKept({ options, directory }: Job): string {

@@ -13,7 +13,8 @@ import {
   thisProcess,
 } from '../run-folder/status-file.ts';
 import { isInContact } from '../status/run-facts.ts';
-import { awaitsGrowth } from '../telemetry/run-state.ts';
+import { countByHost } from '../telemetry/host-metrics.ts';
+import { isWorking } from '../telemetry/run-state.ts';
 import type { Job } from './job.ts';
 
 const DISK_INTERVAL_MS = 1_000;
@@ -138,7 +139,7 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
   // Until this job has figures of its own, those of the job that it continues are the latest.
   const earlier = readStatus(job.predecessor === null ? (options.resumedRun ?? directory.path) : directory.path);
   const scores = new Map(earlier?.scores.map((score) => [score.on, score]));
-  const hostNames = new Set<string>();
+  const hostNames = new Set(membership.state.settings.absentWorkers);
   const rateOf = rateMeter();
   return (end) => {
     const { members, ended, stopping, cause, hasTrained, step, settings } = membership.state;
@@ -148,17 +149,8 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
       const values = Object.fromEntries(evaluation.scores.map(({ name, value }) => [name, value]));
       if (on !== undefined) scores.set(on, { on, step: evaluation.step, values });
     }
-    const numWorkers = new Map<string, number>();
-    for (const member of members) {
-      const {
-        join: { host },
-        isDisconnected,
-        finished,
-      } = member;
-      hostNames.add(host);
-      if (awaitsGrowth(membership.state, member)) continue;
-      if (!isDisconnected || finished !== null) numWorkers.set(host, (numWorkers.get(host) ?? 0) + 1);
-    }
+    for (const member of members) hostNames.add(member.join.host);
+    const numWorkers = countByHost(membership.state, (member) => isWorking(membership.state, member));
     const rate = last === null || shape === null ? null : rateOf(last, shape, lastMs);
     const phase = end?.failure === undefined ? metrics.run.state() : 'failed';
     const stopReason = ended?.outcome.kind === 'cancelled' ? ended.reason : stopping ? cause : null;

@@ -6,6 +6,7 @@ import type { Caller } from '../../caller.ts';
 import { pageToken } from '../dashboard/page-token.ts';
 import { exitCodeOf, SupersededError } from '../../errors.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
+import { hasNothingToSave } from '../membership/ending.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { seizeLock } from '../run-folder/run-lock.ts';
 import { keepTokenFile, type TokenFile } from '../security/token-file.ts';
@@ -133,7 +134,10 @@ function startTicking(job: Job): NodeJS.Timeout {
   let numTicks = 0;
   return setInterval(() => {
     sendHeartbeats(job, numTicks);
-    membership.dispatch({ kind: 'tick', nowMs: job.timeMs() });
+    const lostSlots = membership.state.restarts
+      .map(({ slot }) => slot)
+      .filter((slot) => job.workers?.placeOf(slot).isLost === true);
+    membership.dispatch({ kind: 'tick', lostSlots, nowMs: job.timeMs() });
     job.ledger.tick();
     // This saves the state, and tells the workers which messages they need not resend after a failover.
     job.failover.acknowledge(membership.state);
@@ -153,9 +157,9 @@ function beginStop(job: Job, reporting: AbortController, reason: string, hint = 
   const { membership, reporter } = job;
   if (membership.state.phase === 'ended') return reporting.abort(reason);
   if (isHangup(reason) && !membership.state.stopping) countUnaskedStopAs(job, 'failed');
-  const what = membership.state.hasTrained
-    ? 'The run finishes this step and saves a checkpoint.'
-    : 'Nothing is trained yet.';
+  let what = 'The run finishes this step and saves a checkpoint.';
+  if (!membership.state.hasTrained) what = 'Nothing is trained yet.';
+  else if (hasNothingToSave(membership.state)) what = 'The run has nothing to save.';
   reporter.note(`Stopping (${reason}). ${what}${hint}`);
   membership.dispatch({ kind: 'stop', reason, nowMs: job.timeMs() });
 }

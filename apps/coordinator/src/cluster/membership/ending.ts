@@ -1,4 +1,5 @@
 import { withResumeHint } from './describe.ts';
+import { hasCurrentWeights } from './disconnected.ts';
 import {
   type Decision,
   type Effect,
@@ -39,12 +40,21 @@ export function failureWith({ lastFailure }: MembershipState, more: string): Fai
 export function onStop(state: MembershipState, reason: string): Decision {
   if (!state.hasTrained) return end(state, { kind: 'cancelled', reason }, reason);
   if (state.stopping) return { state, effects: [] };
+  if (hasNothingToSave(state)) return end(state, { kind: 'cancelled', reason }, reason);
   const stopping = { ...state, stopping: true, cause: reason };
   return {
     state: stopping,
     // The members of a generation that is still forming get the request when it starts.
     effects: [...(isTraining(state) ? stopMessages(stopping) : []), log('stopping after this step', { reason })],
   };
+}
+
+/** Tells whether the run waits for workers after the loss of weights, so that its last checkpoint is all that it has. */
+export function hasNothingToSave({ phase, members, settings, givenUp }: MembershipState): boolean {
+  if (phase !== 'forming' || givenUp !== null || members.some(({ finished }) => finished !== null)) return false;
+  const ranks = members.filter(({ rank }) => rank >= 0);
+  if (!settings.hasFixedSize) return ranks.length === 0 && !members.some(hasCurrentWeights);
+  return ranks.filter(({ quarantinedUntilMs }) => quarantinedUntilMs === 0).length < settings.numWorkers;
 }
 
 export function stopMessages({ members, cause }: MembershipState): Effect[] {

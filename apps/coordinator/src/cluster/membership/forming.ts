@@ -6,7 +6,7 @@
 // weights (the head) are sharded over the ranks, so that every rank is needed.
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
-import { concludeIfFinished, fail, failureWith, onStop } from './ending.ts';
+import { concludeIfFinished, end, fail, failureWith, onStop } from './ending.ts';
 import { resizeHead } from './growing.ts';
 import { quarantinedUntilMs, placeOf } from './quarantine.ts';
 import { assignRanks } from './sharded-head.ts';
@@ -24,17 +24,36 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   if (state.members.some(({ finished }) => finished !== null)) return concludeIfFinished(state);
   const resized = state.settings.hasFixedSize
     ? resizeHead(state, candidatesOf(state, nowMs), nowMs)
-    : { state, effects: [] };
+    : { state: withLastWeightsAdmitted(state, nowMs), effects: [] };
   return resized === null ? { state, effects: [] } : andThen(resized, (next) => formFromCandidates(next, nowMs));
+}
+
+/** Ends the quarantine of workers that have the last copy of the weights, because the other copies were lost since. */
+function withLastWeightsAdmitted(state: MembershipState, nowMs: number): MembershipState {
+  const holders = state.members.filter(hasWeights);
+  if (holders.length === 0 || holders.some(({ quarantinedUntilMs }) => quarantinedUntilMs <= nowMs)) return state;
+  const members = state.members.map((member) => (hasWeights(member) ? { ...member, quarantinedUntilMs: 0 } : member));
+  return { ...state, members };
+}
+
+function hasWeights({ waitingReport }: MemberState): boolean {
+  return waitingReport?.hasState === true;
 }
 
 function formFromCandidates(state: MembershipState, nowMs: number): Decision {
   const chosen = candidatesOf(state, nowMs).slice(0, state.settings.maxWorkers);
   const leaving = state.members.filter(({ isLeaving, waitingReport }) => isLeaving && waitingReport !== null);
-  const hasEnough = chosen.length >= numRequiredWorkers(state);
+  const usableLeavers = leaving.filter(({ quarantinedUntilMs }) => quarantinedUntilMs <= nowMs);
+  // A worker that a broken link has kept from passing the last weights on saves them before it leaves.
+  const mustSave =
+    !state.settings.hasFixedSize &&
+    state.failedGroups !== undefined &&
+    usableLeavers.some(hasWeights) &&
+    !chosen.some(hasWeights);
+  const hasEnough = chosen.length >= numRequiredWorkers(state) && !mustSave;
   if (hasEnough) return andThen(release(state, leaving), (next) => prepare(next, nowMs, chosen));
   if (!state.hasTrained) return onTooFewToStart(state, leaving);
-  return onTooFewToContinue(state, nowMs, [...chosen, ...leaving].filter(isCandidate));
+  return onTooFewToContinue(state, nowMs, [...(mustSave ? [] : chosen), ...usableLeavers].filter(isCandidate));
 }
 
 /** The first generation waits for all of the run's workers, and later ones only for the minimum. */
@@ -56,9 +75,15 @@ function onTooFewToStart(state: MembershipState, leaving: readonly MemberState[]
 function onTooFewToContinue(state: MembershipState, nowMs: number, present: readonly Candidate[]): Decision {
   const leaverHasWeights = present.some(({ isLeaving, waitingReport }) => isLeaving && waitingReport.hasState);
   const lacksHeadShard = state.settings.hasFixedSize && present.length < state.settings.numWorkers;
-  if (lacksHeadShard && (leaverHasWeights || state.stopping)) {
-    const failure = failureWith(state, 'a worker was asked to stop before another had received its class weights');
-    return fail(state, failure);
+  if (lacksHeadShard && state.stopping) {
+    return fail(
+      state,
+      failureWith(state, 'the run has stopped without a new checkpoint, which needs all shards of the head'),
+    );
+  }
+  if (lacksHeadShard && leaverHasWeights) {
+    const reason = 'a worker was asked to leave';
+    return end(state, { kind: 'cancelled', reason }, reason);
   }
   if (!leaverHasWeights) return { state: { ...state, phase: 'forming' }, effects: [] };
   return prepare({ ...state, stopping: true, cause: 'too few workers would stay' }, nowMs, present);

@@ -3,14 +3,7 @@ import { describe, describeStep, withResumeHint } from './describe.ts';
 import { CUT_OFF, hasCurrentWeights } from './disconnected.ts';
 import { concludeIfFinished, end, fail } from './ending.ts';
 import { countWorkers, formIfPossible } from './forming.ts';
-import {
-  quarantinedUntilMs,
-  QUARANTINE_MS,
-  DEFAULT_MAX_FAILURES,
-  placeOf,
-  restartMs,
-  withFailure,
-} from './quarantine.ts';
+import { quarantinedUntilMs, DEFAULT_MAX_FAILURES, placeOf, restartMs, withFailure } from './quarantine.ts';
 import {
   andThen,
   type Decision,
@@ -35,12 +28,8 @@ import {
 
 /** A silent worker whose process still exists has this long to return before it is replaced. */
 export const RETURN_MS = 30_000;
-/** A worker is quarantined after the others have failed to connect to it this many times in a row. */
-const MAX_BLAMES = 2;
 /** Ends the message about a worker that is lost again after a restart. */
 const AGAIN = ', for the second time';
-
-const LOCAL_ENDPOINT = /^(ipc:|tcp:\/\/127\.)/;
 
 type SlotAndHost = Parameters<typeof placeOf>[0];
 
@@ -100,7 +89,8 @@ export function lose(state: MembershipState, member: MemberState, nowMs: number,
   }
   const penalised = countAndScheduleRestart(remaining, member, nowMs, loss, reason);
   const removed: Decision = {
-    state: { ...penalised, lastFailure: failure },
+    // The loss of a rank explains why its group has failed.
+    state: { ...penalised, lastFailure: failure, ...(wasInGeneration && { failedGroups: undefined }) },
     effects: [
       log('worker lost', { rank, host: join.host, pid: join.pid, code, reason }),
       ...logQuarantine(state, penalised, placeOf(join), nowMs, code),
@@ -165,34 +155,6 @@ function onNonMemberExited(state: MembershipState, slot: number, how: string, no
       ...logQuarantine(state, next, place, nowMs),
     ],
   };
-}
-
-/** Abandons at once a group that a member reports as failed. A rank that stays unreachable is quarantined. */
-export function onSuspect(
-  state: MembershipState,
-  member: MemberState,
-  nowMs: number,
-  { generation, rank, reason }: ControlBodies['suspect'],
-): Decision {
-  const isAboutCurrentGroup = generation === state.generation && isInGeneration(member);
-  if (!isAboutCurrentGroup || state.phase === 'forming') return { state, effects: [] };
-  const text = `${describe(member)} reports: ${reason}`;
-  const culprit = state.members.find((other) => isInGeneration(other) && other.rank === rank);
-  // A rank is blamed only while the members connect to each other.
-  if (state.phase !== 'preparing' || culprit === undefined) return abandon(state, nowMs, text);
-  const times = state.blamed?.id === culprit.id ? state.blamed.times + 1 : 1;
-  if (times < MAX_BLAMES) return abandon({ ...state, blamed: { id: culprit.id, times } }, nowMs, text);
-  const seconds = Math.round(QUARANTINE_MS / 1000);
-  const endpoints = state.prepared?.members.find((other) => other.rank === rank)?.endpoints ?? [];
-  const isLocalOnly = culprit.join.host !== member.join.host && endpoints.some((one) => LOCAL_ENDPOINT.test(one));
-  const why = isLocalOnly
-    ? 'it listens on its own host only, because it reached the coordinator through the loopback; start it with --host=ADDRESS'
-    : 'the other workers have repeatedly failed to reach it';
-  const quarantined: Decision = {
-    state: withMember({ ...state, blamed: null }, { ...culprit, quarantinedUntilMs: nowMs + QUARANTINE_MS }),
-    effects: [log('set aside', { place: describe(culprit), seconds, reason: why })],
-  };
-  return andThen(quarantined, (next) => abandon(next, nowMs, text));
 }
 
 /** Handles a worker's error. One that would affect all workers ends the run, and any other loses only that worker. */

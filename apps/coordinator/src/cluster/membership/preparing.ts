@@ -48,14 +48,14 @@ export function onReady(
 function commit(state: MembershipState, nowMs: number, groupMembers: readonly MemberState[]): Decision {
   const { generation, hasTrained: hasRunTrainedBefore } = state;
   const members = state.members.map((member) =>
-    isInGeneration(member) ? { ...member, hasTrained: true } : markOutdated(member),
+    isInGeneration(member) ? { ...member, hasTrained: true, quarantinedUntilMs: 0 } : markOutdated(member),
   );
   // The step goes backwards if all workers have restored a checkpoint.
   const step = groupMembers[0]?.ready?.firstStep ?? state.step;
-  // The group has connected, so no worker is `blamed` any longer for being unreachable.
   const running: MembershipState = {
     ...state,
-    ...{ phase: 'running', members, step, hasTrained: true, sinceMs: nowMs, blamed: null },
+    ...{ phase: 'running', members, step, hasTrained: true, sinceMs: nowMs },
+    failedGroups: hasRunTrainedBefore ? state.failedGroups : undefined,
     data: withCheckedCopies(state, groupMembers),
   };
   const reason = 'all workers are ready and agree';

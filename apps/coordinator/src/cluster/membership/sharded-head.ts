@@ -7,7 +7,11 @@ import { type Decision, log, type MembershipSettings, type MembershipState, type
  * becomes `maxReshardWorkers`.
  */
 export function withFixedSize(settings: MembershipSettings, numWorkers: number): MembershipSettings {
-  const { minWorkers, minReshardWorkers = minWorkers, maxReshardWorkers = numWorkers } = settings;
+  const {
+    minWorkers,
+    minReshardWorkers = minWorkers,
+    maxReshardWorkers = fullSize({ ...settings, numWorkers }),
+  } = settings;
   return {
     ...settings,
     hasFixedSize: true,
@@ -19,14 +23,14 @@ export function withFixedSize(settings: MembershipSettings, numWorkers: number):
   };
 }
 
-/** Returns the number of workers that the run began with, even while its head is sharded over fewer. */
-export function fullSize({ numWorkers, maxReshardWorkers = numWorkers }: MembershipSettings): number {
-  return maxReshardWorkers;
+/** Returns the number of workers that the run began with, even while hosts are absent or its head is sharded over fewer. */
+export function fullSize({ numWorkers, maxReshardWorkers, absentWorkers = [] }: MembershipSettings): number {
+  return maxReshardWorkers ?? numWorkers + absentWorkers.length;
 }
 
 /** Tells whether the head is sharded over fewer workers than the run began with. */
 export function isShrunk(settings: MembershipSettings): boolean {
-  return settings.numWorkers < fullSize(settings);
+  return settings.hasFixedSize && settings.numWorkers < fullSize(settings);
 }
 
 /** Tells whether the head can be split over the remaining workers, once no replacement has come. */

@@ -23,7 +23,7 @@ export interface MemberState {
   readonly hasTrained: boolean;
   /** Whether training has continued without the worker. Its weights then count as stale until it joins a generation. */
   readonly isOutdated: boolean;
-  /** The end of the worker's quarantine, which it gets when the others cannot reach it. */
+  /** The end of the worker's quarantine, which it gets for a broken link. It returns to 0 when the worker trains. */
   readonly quarantinedUntilMs: number;
   /** Whether the worker was asked to leave. */
   readonly isLeaving: boolean;
@@ -88,8 +88,8 @@ export interface MembershipState {
   readonly spares: readonly string[];
   /** The slots of workers that were asked to leave, and whose processes have not exited yet. */
   readonly dismissedSlots: readonly number[];
-  /** The worker that the others could not reach while forming a generation, and how many times in a row. */
-  readonly blamed: { readonly id: string; readonly times: number } | null;
+  /** It is present from the failure of a process group until the next step. */
+  readonly failedGroups?: FailedGroups | undefined;
   /** The furthest step that has hung, and the number of hangs in a row between which the run has gained nothing. */
   readonly standstill: {
     readonly step: number;
@@ -97,8 +97,10 @@ export interface MembershipState {
     /** The checkpoint that the last hang sent the run back to, or null for the beginning. Absent if it kept its weights. */
     readonly checkpoint?: string | null;
   } | null;
-  /** Since when there have been too few workers, counting those being restarted. It is null while there are enough. */
+  /** Since when there have been too few workers. It is null while there are enough. */
   readonly tooFewSinceMs: number | null;
+  /** Whether the log has announced that wait, which it does unless restarts are about to end it. */
+  readonly isWaitLogged?: boolean;
   /** The attempts to give a sharded head its workers back. It is absent until the first, and after a lasting success. */
   readonly growth?: Growth | undefined;
   /** The run's outcome, and the reason that its workers are sent. */
@@ -107,6 +109,14 @@ export interface MembershipState {
   readonly arithmetic: Arithmetic | null;
   /** The hash of the images that the run trains on, and the copies of them that have been compared. */
   readonly data?: ControlBodies['prepare']['data'];
+}
+
+export interface FailedGroups {
+  /** The number of groups that have failed without a step since `sinceMs`. */
+  readonly times: number;
+  readonly sinceMs: number;
+  /** The ids of the workers that have stayed when the other end of their broken link was quarantined. */
+  readonly spared: readonly string[];
 }
 
 export interface Growth {
@@ -147,6 +157,8 @@ export interface Restart {
 export interface MembershipSettings {
   /** The number of workers that the first generation waits for. */
   readonly numWorkers: number;
+  /** The host of each further worker that belongs to the job, but was absent when it restarted. */
+  readonly absentWorkers?: readonly string[];
   /** The minimum size of later generations. */
   readonly minWorkers: number;
   /** Workers beyond these wait as spares. */
@@ -259,7 +271,8 @@ export type MembershipEvent =
       readonly nowMs: number;
     }
   | { readonly kind: 'stop'; readonly reason: string; readonly nowMs: number }
-  | { readonly kind: 'tick'; readonly nowMs: number };
+  /** `lostSlots` cannot be restarted at present, because the task that runs them is gone. */
+  | { readonly kind: 'tick'; readonly lostSlots?: readonly number[]; readonly nowMs: number };
 
 /** The cause of a hang: the rank that the others wait for, all workers, or null if a message was lost. */
 export type StuckRanks = number | 'all' | null;
@@ -337,7 +350,7 @@ export type Outcome =
   | { readonly kind: 'complete'; readonly finished: ControlBodies['finished'] }
   /** Stopped on request, with a checkpoint. */
   | { readonly kind: 'stopped'; readonly finished: ControlBodies['finished'] }
-  /** Stopped on request before there was anything to save. */
+  /** Stopped on request with nothing to save: before the first step, or after weights were lost with a worker. */
   | { readonly kind: 'cancelled'; readonly reason: string }
   | (Failure & { readonly kind: 'failed'; readonly userError: boolean });
 
@@ -368,7 +381,6 @@ export function initialState(settings: MembershipSettings): MembershipState {
     lostAtStart: [],
     spares: [],
     dismissedSlots: [],
-    blamed: null,
     standstill: null,
     tooFewSinceMs: null,
     ended: null,

@@ -1,8 +1,9 @@
 import type { ControlBodies } from '@circlet/protocol';
+import { onSuspect } from './broken-links.ts';
 import { concludeIfFinished, onStop } from './ending.ts';
 import { withCheckpointOutcome } from './growing.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
-import { onDisconnected, onExited, onFailed, onSuspect } from './losing.ts';
+import { onDisconnected, onExited, onFailed } from './losing.ts';
 import { retryWithLessMemory, withFinalMemoryPlan } from './memory-plan.ts';
 import { onReady } from './preparing.ts';
 import { onEventAfterEnd, onReconnected, onJoinedAgain, onTakenOver } from './reconnecting.ts';
@@ -44,7 +45,7 @@ export function step(state: MembershipState, event: MembershipEvent): Decision {
     case 'stop':
       return onStop(state, event.reason);
     case 'tick':
-      return onTick(state, event.nowMs);
+      return onTick(state, event.nowMs, event.lostSlots);
   }
 }
 
@@ -84,7 +85,11 @@ function onMessage(
     case 'progress':
       return {
         // The message has the optimizer step's zero-based index, and the state counts the applied steps.
-        state: { ...afterStep(withFinalMemoryPlan(updated)), step: Math.max(updated.step, message.body.step + 1) },
+        state: {
+          ...afterStep(withFinalMemoryPlan(updated)),
+          step: Math.max(updated.step, message.body.step + 1),
+          failedGroups: undefined,
+        },
         effects: [],
       };
     case 'settled':

@@ -25,17 +25,17 @@ import { isEvaluating } from './timeouts.ts';
 const ABANDON_MS = 30_000;
 
 /** Handles a tick of the timer: it drops dead workers, restarts and admits others, and checks that enough are left. */
-export function onTick(state: MembershipState, nowMs: number): Decision {
+export function onTick(state: MembershipState, nowMs: number, lostSlots: readonly number[] = []): Decision {
   for (const member of state.members) {
     const loss = whyLost(state, member, nowMs);
     // Losing a worker changes the members, so the tick starts again with the new state.
-    if (loss !== null) return andThen(lose(state, member, nowMs, loss), (next) => onTick(next, nowMs));
+    if (loss !== null) return andThen(lose(state, member, nowMs, loss), (next) => onTick(next, nowMs, lostSlots));
   }
   let decision: Decision = { state, effects: [] };
-  for (const decide of [restart, formIfPossible, drainForNewcomers, keepSpares, checkMinWorkers]) {
+  for (const decide of [restart, formIfPossible, drainForNewcomers, keepSpares]) {
     decision = andThen(decision, (next) => decide(next, nowMs));
   }
-  return decision;
+  return andThen(decision, (next) => checkMinWorkers(next, nowMs, lostSlots));
 }
 
 /** Returns why a worker counts as dead, or null. A timeout sets `isGone: false`, because the process may still run. */
@@ -74,16 +74,22 @@ export function restart(state: MembershipState, nowMs: number): Decision {
   };
 }
 
-/** Gives a run with too few workers `waitMs` to get more. Workers that are starting or will be restarted count. */
-function checkMinWorkers(state: MembershipState, nowMs: number): Decision {
+/** Gives a run with too few workers `waitMs` to get more. A worker that is restarted has that time from its start. */
+function checkMinWorkers(state: MembershipState, nowMs: number, lostSlots: readonly number[]): Decision {
   const { settings, hasTrained, tooFewSinceMs } = state;
-  const { numHere, isEnough } = countWorkers(state, nowMs);
-  if (!hasTrained || isEnough) return { state: { ...state, tooFewSinceMs: null }, effects: [] };
-  const sinceMs = tooFewSinceMs ?? nowMs;
-  const waiting = { ...state, tooFewSinceMs: sinceMs };
-  if (nowMs - sinceMs < settings.waitMs) {
-    const wait = { alive: numHere, required: settings.minWorkers, seconds: Math.round(settings.waitMs / 1000) };
-    return { state: waiting, effects: tooFewSinceMs === null ? [log('waiting for workers', wait)] : [] };
+  const restarts = state.restarts.filter(({ slot }) => !lostSlots.includes(slot));
+  const { numHere, isEnough: isEnoughWithRestarts } = countWorkers({ ...state, restarts }, nowMs);
+  if (!hasTrained || numHere >= settings.minWorkers) return { state: { ...state, tooFewSinceMs: null }, effects: [] };
+  const isWaitLogged = tooFewSinceMs !== null && state.isWaitLogged === true;
+  const waiting = { ...state, tooFewSinceMs: tooFewSinceMs ?? nowMs, isWaitLogged };
+  if (isEnoughWithRestarts) return { state: waiting, effects: [] };
+  const leftMs = waiting.tooFewSinceMs + settings.waitMs - nowMs;
+  if (leftMs > 0) {
+    const wait = { alive: numHere, required: settings.minWorkers, seconds: Math.round(leftMs / 1000) };
+    return {
+      state: { ...waiting, isWaitLogged: true },
+      effects: isWaitLogged ? [] : [log('waiting for workers', wait)],
+    };
   }
   // A run whose class weights are sharded over the ranks may continue by splitting them over fewer workers.
   if (canReshard(state, numHere))

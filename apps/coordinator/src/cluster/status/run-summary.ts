@@ -145,7 +145,8 @@ function verdictOfLiveJob(view: RunView, { phase, step, workers }: JobStatus): V
   const unknown = `The job reports the state '${phase}', which this release of Circlet does not know.`;
   const [state, detail] = LIVE_PHASES[phase] ?? ['waiting', unknown];
   const { wanted = 0, missing = 0 } = workers ?? {};
-  const isShort = missing > 0 && step !== null && phase !== 'stopping' && phase !== 'finishing';
+  const isShort =
+    missing > 0 && (step !== null || phase === 'starting') && phase !== 'stopping' && phase !== 'finishing';
   const sentences = [
     detail,
     isShort ? `${missing} of the run’s ${wanted} workers ${missing === 1 ? 'is' : 'are'} missing.` : '',

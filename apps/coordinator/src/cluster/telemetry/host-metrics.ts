@@ -1,14 +1,12 @@
 import { Gauge, type Registry } from 'prom-client';
-import { type MembershipState, removedMembers } from '../membership/state.ts';
-import { awaitsGrowth } from './run-state.ts';
+import { type MembershipState, type MemberState, removedMembers } from '../membership/state.ts';
+import { isKeptOut, isWorking } from './run-state.ts';
 
-/** Registers the metrics by which an alert names the hosts of lost workers, and returns the function that updates them. */
+/** Registers the metrics by which an alert names the hosts of missing workers, and returns the function that updates them. */
 export function hostMetrics(registry: Registry): (before: MembershipState, after: MembershipState) => void {
   let latest: MembershipState | null = null;
   /** The number of workers that each host should have, for the hosts that have lost one. */
   const numWanted = new Map<string, number>();
-  const numOn = (host: string, state: MembershipState | null): number =>
-    state?.members.filter((member) => member.join.host === host && !awaitsGrowth(state, member)).length ?? 0;
   const lostAt = new Gauge({
     name: 'circlet_host_worker_lost_timestamp_seconds',
     help: 'Unix time at which a host last lost a worker that had trained. Other hosts have no series.',
@@ -17,23 +15,45 @@ export function hostMetrics(registry: Registry): (before: MembershipState, after
   });
   new Gauge({
     name: 'circlet_host_workers_missing',
-    help: 'Number of lost workers of a host that have not been replaced there. Hosts that never lost one have no series.',
+    help: 'Number of workers of a host that do not train and have not been replaced there. Hosts that never lacked one have no series.',
     labelNames: ['host'],
     registers: [registry],
     collect() {
-      for (const [host, count] of numWanted) this.set({ host }, Math.max(0, count - numOn(host, latest)));
+      if (latest === null) return;
+      const state = latest;
+      const working = countByHost(state, (member) => isWorking(state, member));
+      const expected = countByHost(state, (member) => member.rank >= 0 || isKeptOut(state, member));
+      for (const [host, count] of expected)
+        if (count > (working.get(host) ?? 0) && !numWanted.has(host)) numWanted.set(host, 0);
+      for (const [host, count] of numWanted) {
+        this.set({ host }, Math.max(0, Math.max(count, expected.get(host) ?? 0) - (working.get(host) ?? 0)));
+      }
     },
   });
   return (before, after) => {
+    if (latest === null)
+      for (const host of after.settings.absentWorkers ?? []) numWanted.set(host, (numWanted.get(host) ?? 0) + 1);
     latest = after;
     for (const { join, isLeaving, hasTrained } of removedMembers(before, after)) {
       const count = numWanted.get(join.host);
       if (hasTrained && !isLeaving) {
         lostAt.set({ host: join.host }, Date.now() / 1000);
-        numWanted.set(join.host, Math.max(count ?? 0, numOn(join.host, before)));
+        numWanted.set(
+          join.host,
+          Math.max(count ?? 0, countByHost(before, (member) => member.hasTrained).get(join.host) ?? 0),
+        );
       } else if (isLeaving && count !== undefined) {
         numWanted.set(join.host, count - 1);
       }
     }
   };
+}
+
+export function countByHost(
+  { members }: MembershipState,
+  counts: (member: MemberState) => boolean,
+): Map<string, number> {
+  const numbers = new Map<string, number>();
+  for (const { join } of members.filter(counts)) numbers.set(join.host, (numbers.get(join.host) ?? 0) + 1);
+  return numbers;
 }

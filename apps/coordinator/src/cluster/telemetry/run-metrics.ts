@@ -1,10 +1,18 @@
 import type { Recipe } from '@circlet/recipe';
 import { hostname } from 'node:os';
 import { Gauge, type Registry } from 'prom-client';
-import { isShrunk } from '../membership/sharded-head.ts';
+import { fullSize } from '../membership/sharded-head.ts';
 import { type MembershipState, type MemberState, removedMembers } from '../membership/state.ts';
 import { hostMetrics } from './host-metrics.ts';
-import { minWanted, nextNumWanted, numConnected, numRequired, type RunState, runStateOf } from './run-state.ts';
+import {
+  isKeptOut,
+  isWorking,
+  minWanted,
+  nextNumWanted,
+  numConnected,
+  type RunState,
+  runStateOf,
+} from './run-state.ts';
 
 /** The Prometheus metrics that say which run this is, and whether it is well. */
 export interface RunMetrics {
@@ -36,9 +44,13 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
   };
   const workers: RunMetrics['workers'] = () => {
     if (latest === null) return { wanted: 0, missing: 0 };
-    const wanted = Math.max(numWanted, minWanted(latest));
-    const usable = Math.min(numConnected(latest), isShrunk(latest.settings) ? latest.settings.numWorkers : Infinity);
-    return { wanted, missing: Math.max(0, wanted - usable) };
+    const state = latest;
+    const numWorking = state.members.filter((member) => isWorking(state, member)).length;
+    // A further worker is wanted from its first step, or from the quarantine that keeps it from one.
+    const numKeptOut = state.members.filter((member) => isKeptOut(state, member)).length;
+    const numOffered = state.hasTrained ? Math.min(numWorking + numKeptOut, state.settings.maxWorkers) : 0;
+    const wanted = Math.max(numWanted, minWanted(state), numOffered);
+    return { wanted, missing: Math.max(0, wanted - numWorking) };
   };
   const info = new Gauge({
     name: 'circlet_run_info',
@@ -69,7 +81,7 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
   });
   new Gauge({
     name: 'circlet_workers_missing',
-    help: 'Number of wanted workers that are not connected, or that wait for a sharded head to be re-sharded over them.',
+    help: 'Number of wanted workers that do not train, because they are lost, quarantined, unable to connect to each other, or not admitted yet. While a job starts, a worker that has joined is not missing.',
     registers,
     collect() {
       this.set(workers().missing);
@@ -93,8 +105,10 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
   return {
     began(state, { name, losses }, resumedFrom) {
       latest = state;
-      // After a failover, the workers of that moment are all that is known.
-      numWanted = state.hasTrained ? state.members.filter(({ hasTrained }) => hasTrained).length : numRequired(state);
+      // After a failover, the workers and restarts of that moment are all that is known.
+      numWanted = state.hasTrained
+        ? state.members.filter(({ hasTrained }) => hasTrained).length + state.restarts.length
+        : fullSize(state.settings);
       const valuesOf = (key: string): string =>
         losses
           .flatMap((loss) => Object.entries(loss).flatMap(([at, value]) => (at === key ? [String(value)] : [])))

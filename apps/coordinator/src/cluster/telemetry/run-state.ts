@@ -1,4 +1,5 @@
-import { fullSize, isShrunk } from '../membership/sharded-head.ts';
+import { isQuarantined } from '../membership/forming.ts';
+import { fullSize } from '../membership/sharded-head.ts';
 import {
   isInGeneration,
   isTraining,
@@ -29,7 +30,8 @@ export function runStateOf(state: MembershipState, isHung: boolean): RunState {
   if (ended !== null) return ended.outcome.kind === 'cancelled' ? 'stopped' : ended.outcome.kind;
   // A run that gives up also stops to save a checkpoint, but nobody asked it to.
   if (stopping && givenUp === null) return 'stopping';
-  if (numConnected(state) < numRequired(state)) return 'waiting';
+  const admitted = members.filter((member) => !isQuarantined(state, member, member.lastHeartbeatMs));
+  if (numConnected({ ...state, members: admitted }) < numRequired(state)) return 'waiting';
   if (isHung) return 'stalled';
   if (!isTraining(state)) return 'starting';
   const activities = members.filter(isInGeneration).map(({ activity }) => activity);
@@ -47,9 +49,19 @@ export function minWanted(state: MembershipState): number {
   return state.settings.hasFixedSize ? fullSize(state.settings) : numRequired(state);
 }
 
-/** Tells whether a worker has joined a run with too few shards, and so is still missing until the run has grown. */
-export function awaitsGrowth({ settings }: MembershipState, { rank }: MemberState): boolean {
-  return rank < 0 && isShrunk(settings);
+/**
+ * Tells whether a worker does its share of the run, and so is not missing. Being connected is enough only during the
+ * job's start. Between two process groups, those count that have trained in the last one, until a new one fails.
+ */
+export function isWorking(state: MembershipState, member: MemberState): boolean {
+  if (member.finished !== null) return true;
+  if (member.isDisconnected || isKeptOut(state, member) || (state.failedGroups?.times ?? 0) > 0) return false;
+  return !state.hasTrained || (member.hasTrained && member.rank >= 0);
+}
+
+/** Tells whether a worker is quarantined, or has not trained since a broken link got it quarantined. */
+export function isKeptOut(state: MembershipState, member: MemberState): boolean {
+  return member.quarantinedUntilMs > 0 || isQuarantined(state, member, member.lastHeartbeatMs);
 }
 
 /** Returns the number of workers without which the run cannot train. */
