@@ -235,12 +235,15 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     const { membership: inherited } = predecessor.state;
     return { ...inherited, settings: { ...inherited.settings, ...timeouts } };
   }
-  const { numWorkers, local, membership, circletVersion, resumePath, numShards, trace } = options;
+  const { absentWorkers = [] } = options.scheduled?.group ?? {};
+  const numWorkers = options.numWorkers - absentWorkers.length;
+  const { local, membership, circletVersion, resumePath, numShards, trace } = options;
   const { device = 'auto', isPrecisionOpen = false, memoryPlans = [] } = options;
   const { xla, deterministic } = options.recipe;
   const recipeIn = (precision: 'bf16' | 'fp32'): string => formatJobRecipe(options, precision);
   const settings: MembershipSettings = {
     numWorkers,
+    absentWorkers,
     ...membership,
     restartsWorkers: local !== null,
     circletVersion,

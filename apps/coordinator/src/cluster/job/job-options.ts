@@ -2,6 +2,7 @@ import { formatRecipe, type MemoryPlan, type Recipe, type WrittenRecipe, withBf1
 import type { PageAccess } from '@circlet/security';
 import type { PrefixLock } from '@circlet/storage';
 import type { DeviceChoice } from '@circlet/tensorflow/hardware';
+import type { TaskShare } from '../launchers/placement.ts';
 import type { MembershipSettings, XlaFailure } from '../membership/state.ts';
 import type { Timeouts } from '../membership/timeouts.ts';
 import type { RunLock } from '../run-folder/run-lock.ts';
@@ -120,6 +121,9 @@ export interface JobProgress {
   readonly hasTrained?: boolean;
   /** About the step of the newest checkpoint in that folder. */
   readonly savedStep?: number;
+  /** These decide whether a job of several tasks can restart without some of its hosts. */
+  readonly shares?: readonly TaskShare[] | undefined;
+  readonly limits?: Pick<MembershipOptions, 'minWorkers' | 'waitMs'>;
 }
 
 /** The tasks of a job: the processes that a launcher such as Slurm started, each of which runs some workers. */
@@ -130,6 +134,10 @@ export interface TaskGroup {
   readonly numNodes: number;
   readonly numWorkers: number;
   readonly numGpus: number;
+  /** What each connected task contributes. */
+  readonly shares: readonly TaskShare[];
+  /** The host of each worker whose task is absent. `numWorkers` includes them, and they have the last slots. */
+  readonly absentWorkers: readonly string[];
   /** The workers of this task. */
   readonly own: { readonly numWorkers: number; readonly gpus: readonly string[]; readonly threads: number };
   /** Returns the same tasks with at most this many workers. */

@@ -87,7 +87,12 @@ export async function runJob(
     // An S3 bucket that cannot be written to is reported now, not at the first checkpoint.
     if (predecessor === null) await job.mirror?.saveAll();
     await status.open();
-    options.scheduled?.overSsh?.record({ runDir: job.directory.path });
+    const { minWorkers, waitMs } = options.membership;
+    options.scheduled?.overSsh?.record({
+      runDir: job.directory.path,
+      shares: options.scheduled.group?.shares,
+      limits: { minWorkers, waitMs },
+    });
     if (predecessor === null) withdrawCancel = await cancelEarlierJob(job);
     reporter.note(`The dashboard is at ${page.origin}/, with Prometheus metrics at ${page.origin}/metrics`);
     // If this process starts no workers itself, the user starts them on other hosts.

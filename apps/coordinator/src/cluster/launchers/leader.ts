@@ -5,7 +5,7 @@ import type { TaskGroup } from '../job/job-options.ts';
 import { otherCode } from '../membership/describe.ts';
 import { type Channel, listenForTasks, type TaskMessage } from './channel.ts';
 import type { Leader } from './follower.ts';
-import type { Offer } from './placement.ts';
+import type { Absence, Offer } from './placement.ts';
 import { SECRET_VARIABLE } from './secret.ts';
 import { LOOPBACK, type Task } from './task.ts';
 import { type ConnectedTasks, type Follower, taskGroup } from './task-group.ts';
@@ -46,7 +46,7 @@ export async function acceptFollowers(
   stop: TaskStop,
   lastCallMs: number = LAST_CALL_MS,
 ): Promise<Followers> {
-  const rendezvous = new Rendezvous(leaderOffer, stop);
+  const rendezvous = new Rendezvous(leaderOffer, task.absence, stop);
   const address = { host: task.host === LOOPBACK ? LOOPBACK : undefined, port: task.port };
   const stopListening = await listenForTasks(
     address,
@@ -57,10 +57,7 @@ export async function acceptFollowers(
   const { present } = rendezvous;
   return {
     gather: (timeoutMs) => rendezvous.gather(task, timeoutMs, Math.min(lastCallMs, timeoutMs / 2)),
-    addressOf(rank) {
-      const host = present.get(rank)?.channel.remoteHost ?? LOOPBACK;
-      return isLoopback(host) ? rendezvous.leaderAddress() : host;
-    },
+    addressOf: (rank) => rendezvous.addressOf(rank),
     group: (totalWorkers) => taskGroup(rendezvous, totalWorkers),
     async close(last) {
       rendezvous.isClosed = true;
@@ -73,6 +70,7 @@ export async function acceptFollowers(
 
 class Rendezvous implements ConnectedTasks {
   readonly leaderOffer: Offer;
+  readonly absence: Absence | undefined;
   /** The connected followers, by rank. */
   readonly present = new Map<number, Follower>();
   /** The addresses from which a task has connected with another secret. */
@@ -87,8 +85,9 @@ class Rendezvous implements ConnectedTasks {
   #onArrival: (() => void) | null = null;
   readonly #stop: TaskStop;
 
-  constructor(leaderOffer: Offer, stop: TaskStop) {
+  constructor(leaderOffer: Offer, absence: Absence | undefined, stop: TaskStop) {
     this.leaderOffer = leaderOffer;
+    this.absence = absence;
     this.#stop = stop;
   }
 
@@ -133,6 +132,7 @@ class Rendezvous implements ConnectedTasks {
   gather(task: Task, timeoutMs: number, lastCallMs: number): Promise<Offer[] | null> {
     const { leaderOffer, present } = this;
     const { signal } = this.#stop;
+    const numExpected = task.size - (this.absence?.offers.length ?? 0);
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => reject(missingTasks(task, this, timeoutMs)), timeoutMs).unref();
       let lastCall: NodeJS.Timeout | undefined;
@@ -147,7 +147,7 @@ class Rendezvous implements ConnectedTasks {
 
         // Errors wait until all tasks have connected, unless the tasks disagree on how many they are.
         const disagreesOnTaskCount = others.some(({ size }) => size !== task.size);
-        const isWaitOver = all.length === task.size || (hasMinTasks && isLastCallOver) || disagreesOnTaskCount;
+        const isWaitOver = all.length === numExpected || (hasMinTasks && isLastCallOver) || disagreesOnTaskCount;
         if (!isWaitOver && !signal.aborted) return;
 
         clearTimeout(timer);
@@ -164,10 +164,15 @@ class Rendezvous implements ConnectedTasks {
     });
   }
 
+  addressOf(rank: number): string {
+    const host = this.present.get(rank)?.channel.remoteHost ?? LOOPBACK;
+    return isLoopback(host) ? this.leaderAddress() : host;
+  }
+
   /** A node may resolve its own name to 127.0.1.1, so its address is learnt from the connection of another node. */
   leaderAddress(): string {
     const ownAddresses = [...this.present.values()].map(({ channel }) => channel.localHost);
-    return ownAddresses.find((host) => !isLoopback(host)) ?? LOOPBACK;
+    return ownAddresses.find((host) => !isLoopback(host)) ?? this.absence?.ownAddress ?? LOOPBACK;
   }
 }
 

@@ -41,6 +41,21 @@ export interface Placement {
   readonly threads: number;
 }
 
+/** What a task has contributed to a job, and the address at which the other tasks have reached its node. */
+export interface TaskShare {
+  readonly offer: Offer;
+  readonly numWorkers: number;
+  readonly address: string;
+}
+
+/** Lets a job on `--hosts` start without some of its tasks, and keep their slots. */
+export interface Absence {
+  /** The last offers of the absent tasks. */
+  readonly offers: readonly Offer[];
+  /** The address at which they have reached this node before. */
+  readonly ownAddress: string | undefined;
+}
+
 /** Returns the first task whose node has the newest checkpoint. That task runs the coordinator. */
 export function electLeader(offers: readonly Offer[]): Offer {
   const hasSaved = offers.some(({ savedStep }) => savedStep >= 0);

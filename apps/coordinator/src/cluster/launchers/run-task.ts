@@ -128,7 +128,12 @@ interface LeadOptions {
 async function lead(options: LeadOptions, coordinate: Coordinate): Promise<number | Leader> {
   const { task, flags, offer, secret, stop, timeoutMs, reporter, detached } = options;
   await using metrics = await serveRendezvousMetrics(flags);
-  const followers = await acceptFollowers(task, offer, secret.read() as string, stop).catch((error: unknown) => {
+  const followers = await acceptFollowers(
+    { ...task, absence: detached?.place.absence },
+    offer,
+    secret.read() as string,
+    stop,
+  ).catch((error: unknown) => {
     throw asTaskError(error, task);
   });
   try {

@@ -11,7 +11,7 @@ import {
 } from '../processes/worker-processes.ts';
 import type { Channel, RemoteWorkers, TaskMessage } from './channel.ts';
 import { overruledFlagsWarning } from './overruled-flags.ts';
-import { type Offer, type Placement, placeWorkers } from './placement.ts';
+import { type Absence, type Offer, type Placement, placeWorkers } from './placement.ts';
 
 const LEAVE_POLL_MS = 250;
 
@@ -24,6 +24,7 @@ export interface ConnectedTasks {
   readonly leaderOffer: Offer;
   /** The GPUs and cores of the tasks that the job began with. The leader's come first. */
   readonly offers: readonly Offer[];
+  readonly absence: Absence | undefined;
   /** The connected followers, by rank. */
   readonly present: ReadonlyMap<number, Follower>;
   /** The callbacks for the followers' events. They are null until the workers start. */
@@ -33,22 +34,37 @@ export interface ConnectedTasks {
     lost(follower: Follower): void;
   } | null;
   leaderAddress(): string;
+  addressOf(rank: number): string;
 }
 
 /** Divides the workers among the tasks. @throws UsageError */
 export function taskGroup(tasks: ConnectedTasks, totalWorkers: number | undefined, maxWorkers?: number): TaskGroup {
-  const { offers } = tasks;
+  const offers = allOffers(tasks);
   const placements = placeWorkers(offers, totalWorkers, maxWorkers);
+  const numWorkersOf = ({ rank }: Offer): number => placements.find((one) => one.rank === rank)?.numWorkers ?? 0;
   return {
     address: tasks.leaderAddress(),
     numTasks: offers.length,
     numNodes: new Set(offers.map(({ host }) => host)).size,
     numWorkers: placements.reduce((sum, { numWorkers }) => sum + numWorkers, 0),
     numGpus: placements.reduce((sum, { gpus }) => sum + gpus.length, 0),
+    // A task's flags may hold credentials, and the shares are written to a file.
+    shares: tasks.offers.map(({ options: _options, ...offer }) => ({
+      offer,
+      numWorkers: numWorkersOf(offer),
+      address: tasks.addressOf(offer.rank),
+    })),
+    absentWorkers: (tasks.absence?.offers ?? []).flatMap((offer) =>
+      new Array<string>(numWorkersOf(offer)).fill(offer.host),
+    ),
     own: placements[0] as Placement,
     limitedTo: (limit) => taskGroup(tasks, totalWorkers, limit),
     startWorkers: (options, handlers, run) => startOnAllTasks(tasks, placements, options, handlers, run),
   };
+}
+
+function allOffers({ offers, absence }: ConnectedTasks): Offer[] {
+  return [...offers, ...(absence?.offers ?? [])];
 }
 
 function startOnAllTasks(
@@ -58,7 +74,8 @@ function startOnAllTasks(
   handlers: WorkerProcessesHandlers,
   run: GroupRun,
 ): WorkerProcesses {
-  const { leaderOffer, offers, present } = tasks;
+  const { leaderOffer, present } = tasks;
+  const offers = allOffers(tasks);
   const slots = Array.from({ length: options.numWorkers }, (_, slot) => slot);
   const taskOfSlot = (slot: number): number => placements.findLast(({ firstSlot }) => firstSlot <= slot)?.rank ?? 0;
   const reportLost = (slot: number): void =>
@@ -94,8 +111,8 @@ function startOnAllTasks(
   };
 
   present.forEach(startOnFollower);
-  for (const slot of slots) {
-    if (taskOfSlot(slot) !== leaderOffer.rank && !present.has(taskOfSlot(slot))) reportLost(slot);
+  for (const { rank } of tasks.offers) {
+    if (rank !== leaderOffer.rank && !present.has(rank)) slotsOf(rank).forEach(reportLost);
   }
   const local = startWorkers({ ...options, ...optionsForTask(options, placements[0] as Placement, run) }, handlers);
   return {

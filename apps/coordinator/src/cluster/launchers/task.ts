@@ -3,6 +3,7 @@ import { closeSync, openSync } from 'node:fs';
 import { UsageError } from '@circlet/common';
 import { MAX_WORKERS, wholeNumber } from '../settings/parse-values.ts';
 import { type LauncherHint, launcherHints } from './launchers.ts';
+import type { Absence } from './placement.ts';
 import { signOfSeveralNodes } from './platforms.ts';
 
 /** The flags that set or override this process's rank in a multi-node job. */
@@ -21,6 +22,7 @@ export interface Task {
   readonly size: number;
   /** An elastic job starts with as few tasks as this, if the others are late. */
   readonly minSize?: number | undefined;
+  readonly absence?: Absence | undefined;
   /** The host of task 0, where the tasks meet. It is 127.0.0.1 when all of them are on this host. */
   readonly host: string;
   readonly port: number;

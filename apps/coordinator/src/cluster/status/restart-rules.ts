@@ -34,6 +34,11 @@ export function cancelsEarlierJob(facts: RunFacts, typedAt: string): boolean {
   return !isLive(facts) || isLeaving || isRestartedSince;
 }
 
+/** Tells whether a host finds a job's run without a live coordinator. A copy that lacks `savedStep` does not count. */
+export function isIdleRunOf(job: string, facts: RunFacts | null, savedStep = -1): boolean {
+  return facts?.status?.job === job && !isLive(facts) && (facts.checkpoint?.step ?? -1) >= savedStep;
+}
+
 export function hasWhatItNeeds(needs: RunNeeds, found: RunNeeds): boolean {
   return needs === 'nothing' || found === 'checkpoint' || found === needs;
 }

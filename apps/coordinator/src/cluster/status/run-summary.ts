@@ -218,7 +218,7 @@ function restartOutlook(view: RunView): string {
   if (launcher == null && view.launcher === undefined) return '';
   const name = launcher == null ? 'The launcher' : `The launcher (${processName(launcher)})`;
   const isThere = hasLauncher(view);
-  if (isThere === true) return `${name} restarts the job once all hosts report that it has ended.`;
+  if (isThere === true) return `${name} restarts the job once its tasks have ended.`;
   if (view.launcher?.exit != null) return `${name} has exited, so nothing restarts the job.`;
   if (isThere === false) return `${name} is gone, asleep or disconnected, so nothing restarts the job or its tasks.`;
   return `${name} restarts the job if it still runs, which cannot be told from this machine.`;

@@ -1,6 +1,8 @@
 // The launcher's decisions. Nothing starts on the word of a silent host, because that host may still be training. A
-// task starts again only after its own host has reported its end, and the job only after all hosts have.
-import { duration, EXIT } from '@circlet/common';
+// task starts again only after its own host has reported its end, and the job only after all hosts have, or under
+// the conditions of absent-hosts.ts.
+import { duration, EXIT, listSome } from '@circlet/common';
+import { hostsToLeaveOut, isCoordinatorGone, whyAllAreNeeded } from './absent-hosts.ts';
 import type { Disconnection } from './connection.ts';
 import {
   type HostState,
@@ -10,9 +12,10 @@ import {
   type LauncherState,
   leaderOf,
   leaderRank,
+  tasksOf,
 } from './launcher-state.ts';
 import { describeEnd, describeOutage, howItEnded } from './launcher-text.ts';
-import { FORCE, type Order, type TaskState } from './messages.ts';
+import { FORCE, type Order, type TaskRole, type TaskState } from './messages.ts';
 
 /** The job is restarted this often without a new checkpoint. The delays between these restarts add up to 16 minutes. */
 export const MAX_RETRIES = 20;
@@ -47,6 +50,7 @@ export function decide(before: LauncherState, event: LauncherEvent): LauncherDec
   if (event.kind === 'connected') onConnected(next, state.hosts[event.rank] as HostState);
   if (event.kind === 'disconnected') onDisconnected(next, state.hosts[event.rank] as HostState, event.why, nowMs);
   if (event.kind === 'reported') onReported(next, event.rank, event.number, event.task, nowMs);
+  if (event.kind === 'looked') (state.hosts[event.rank] as HostState).seesIdleRun = event.seesIdleRun;
   if (event.kind === 'stop') onStop(next, event.reason, nowMs, event.isSignal);
   if (event.kind === 'force') {
     onStop(next, 'interrupted', nowMs, /* isSignal */ true);
@@ -78,6 +82,8 @@ function onConnected(next: LauncherDecision, host: HostState): void {
 function onDisconnected(next: LauncherDecision, host: HostState, why: Disconnection, nowMs: number): void {
   const { sinceMs = nowMs, numFailures = 0, numRemoteErrors = 0 } = host.outage ?? {};
   if (why.cause !== host.outage?.why.cause) log(next, 'warn', describeOutage(host, why));
+  // The host may have trained since the others last looked at the run.
+  if (host.link === 'up') for (const other of next.state.hosts) other.seesIdleRun = false;
   host.link = 'down';
   host.outage = {
     sinceMs,
@@ -92,9 +98,16 @@ function onReported(next: LauncherDecision, rank: number, number: number, task: 
   const { state } = next;
   const host = state.hosts[rank] as HostState;
   if (number !== host.number) return;
+  if (task.stopReason !== undefined) onStop(next, task.stopReason, nowMs);
+  if (host.isLeftOut) {
+    host.task = task;
+    return;
+  }
   if (task.runDir !== undefined && host.task.runDir === undefined) {
     if (state.run?.rank !== rank) next.effects.push({ kind: 'announce', rank });
     state.run = { folder: task.runDir, rank };
+    state.limits = task.limits ?? null;
+    for (const share of task.shares ?? []) (state.hosts[share.offer.rank] as HostState).share = share;
     // This coordinator has found what was needed.
     if (state.needs === 'folder') state.needs = 'nothing';
   }
@@ -105,7 +118,6 @@ function onReported(next: LauncherDecision, rank: number, number: number, task: 
   const mayHaveSaved = task.isIncomplete === true && task.end !== undefined && rank === leaderRank(state);
   if (state.savedStep >= 0) state.needs = 'checkpoint';
   else if (mayHaveSaved) state.needs = 'folder';
-  if (task.stopReason !== undefined) onStop(next, task.stopReason, nowMs);
 }
 
 function onStop(next: LauncherDecision, reason: string, nowMs: number, isSignal = false): void {
@@ -122,8 +134,8 @@ function onStop(next: LauncherDecision, reason: string, nowMs: number, isSignal 
 /** Returns the exit code of the attempt's coordinator: null if it was killed, and undefined if it may still run. */
 function coordinatorCode(state: LauncherState): number | null | undefined {
   // Another task exits with 0 only when the coordinator has told it that the run is over.
-  if (state.hosts.some(({ task }) => task.end?.code === EXIT.OK)) return EXIT.OK;
-  const told = state.hosts.find(({ task }) => task.coordinatorCode !== undefined)?.task.coordinatorCode;
+  if (tasksOf(state).some(({ end }) => end?.code === EXIT.OK)) return EXIT.OK;
+  const told = tasksOf(state).find((task) => task.coordinatorCode !== undefined)?.coordinatorCode;
   return told ?? leaderOf(state).task.end?.code;
 }
 
@@ -134,17 +146,17 @@ function isSuperseded({ hosts }: LauncherState): boolean {
 function noticeEnd(next: LauncherDecision, nowMs: number): void {
   const { state } = next;
   const code = coordinatorCode(state);
-  if (state.overMs !== null || (code === undefined && !isSuperseded(state))) return;
+  if (state.overMs !== null || (code === undefined && !isSuperseded(state) && !isCoordinatorGone(state, nowMs))) return;
   state.overMs = nowMs;
   if (verdictOf(state) !== null) return;
   const delay = duration(delayMs(state.numRetries) / 1000);
-  const when = `once all hosts have reported that their tasks have ended, and in ${delay} at the earliest`;
+  const when = `once its tasks have ended, and in ${delay} at the earliest`;
   log(next, 'warn', `${describeEnd(state, code)}. The job restarts ${when}.`);
 }
 
 /** Returns how the launcher ends after an attempt, or null if it restarts the job. */
 function verdictOf(state: LauncherState): { readonly code: number; readonly reason: string } | null {
-  const { hosts, stop, attempt } = state;
+  const { stop, attempt } = state;
   if (attempt === 0)
     return (
       stop && { code: stop.isSignal ? EXIT.INTERRUPTED : EXIT.OK, reason: 'The job was stopped before it had started.' }
@@ -167,7 +179,7 @@ function verdictOf(state: LauncherState): { readonly code: number; readonly reas
   const { task } = leaderOf(state);
   const isRefused = state.hasTrained
     ? task.end?.code === EXIT.USAGE && task.hasTrained === true
-    : hosts.some((host) => host.task.end?.code === EXIT.USAGE);
+    : tasksOf(state).some(({ end }) => end?.code === EXIT.USAGE);
   if (isRefused)
     return { code: EXIT.USAGE, reason: `${ended}. The job is not restarted, because a task has exited with code 2.` };
   if (state.needs === 'folder' && state.run === null && !state.isRunNamed) {
@@ -191,7 +203,7 @@ function sendOrders({ state, effects }: LauncherDecision, nowMs: number): void {
     if (forcedMs !== null) return { kind: 'stop', reason: FORCE };
     // The coordinator may still be closing its files after it has dismissed the others.
     const isOverdue = overMs !== null && nowMs - overMs >= EXIT_GRACE_MS && host !== leaderOf(state) && !isIdle(host);
-    if (isOverdue) return { kind: 'kill' };
+    if (isOverdue || (host.isLeftOut && !isIdle(host))) return { kind: 'kill' };
     return stopReason === undefined ? null : { kind: 'stop', reason: stopReason };
   };
   state.hosts.forEach((host, rank) => {
@@ -224,7 +236,8 @@ function exitIfDone(next: LauncherDecision, nowMs: number): void {
     return exit(EXIT.FAILURE, unconfirmed);
   }
   // While the job trains, it needs no host but the coordinator's.
-  const broken = (overMs === null ? [leader] : hosts).find(
+  const awaited = whyAllAreNeeded(state) === null ? [] : hosts;
+  const broken = (overMs === null ? [leader] : awaited).find(
     ({ outage }) => (outage?.numRemoteErrors ?? 0) > MAX_RETRIES,
   );
   if (broken !== undefined) {
@@ -250,6 +263,8 @@ function restartTasks(next: LauncherDecision, nowMs: number): void {
   const leader = leaderOf(state);
   state.hosts.forEach((host, rank) => {
     if (host.task.end === undefined || (host.task.end.code === EXIT.USAGE && !state.hasTrained)) return;
+    // The first step waits for exactly the hosts that the attempt has begun with.
+    if (host.isLeftOut && leader.task.hasTrained !== true) return;
     if (host.restartAtMs === null) {
       if (nowMs - host.startedMs >= RECOVERED_MS) host.numRetries = 0;
       host.restartAtMs = nowMs + delayMs(host.numRetries++);
@@ -257,7 +272,7 @@ function restartTasks(next: LauncherDecision, nowMs: number): void {
     if (nowMs < host.restartAtMs || host.link !== 'up' || leader.link !== 'up') return;
     log(next, 'warn', `Task ${rank} on ${host.target} ${howItEnded(host.task)}. Restarting it.`);
     // Task 0 redirects the others to the coordinator, so its own record of that task has more than theirs.
-    const records = [host, ...state.hosts].map(({ task }) => task.leader);
+    const records = [...(host.isLeftOut ? [] : [host.task]), ...tasksOf(state)].map((task) => task.leader);
     startTask(
       next,
       rank,
@@ -269,7 +284,8 @@ function restartTasks(next: LauncherDecision, nowMs: number): void {
 
 function beginAttempt(next: LauncherDecision, overMs: number, nowMs: number): void {
   const { state, effects } = next;
-  if (verdictOf(state) !== null || !state.hosts.every((host) => host.link === 'up' && isIdle(host))) return;
+  const absent = hostsToLeaveOut(state, nowMs);
+  if (verdictOf(state) !== null || absent === null) return;
   if (state.attempt > 0) {
     if (nowMs - overMs < delayMs(state.numRetries)) return;
     state.numRetries++;
@@ -279,12 +295,24 @@ function beginAttempt(next: LauncherDecision, overMs: number, nowMs: number): vo
       `Restarting the job (${state.numRetries} of at most ${MAX_RETRIES} times without a new checkpoint).`,
     );
   }
+  if (absent.length > 0) {
+    const names = listSome(absent.map(({ target }) => target));
+    log(
+      next,
+      'warn',
+      `The job trains without ${names}, because --worker-wait has passed. A host joins when it is back.`,
+    );
+  }
   state.attempt++;
   state.overMs = null;
   effects.push({ kind: 'attempt', runDir: state.run?.folder });
+  for (const host of state.hosts) [host.numRetries, host.isLeftOut] = [0, absent.includes(host)];
+  // Without task 0, the tasks meet at the first one that is there.
+  const first = state.hosts.findIndex(({ isLeftOut }) => !isLeftOut);
+  const { share, target } = state.hosts[first] as HostState;
+  const leader = first === 0 ? undefined : { rank: first, host: share?.address ?? target };
   state.hosts.forEach((host, rank) => {
-    host.numRetries = 0;
-    startTask(next, rank, undefined, nowMs);
+    if (!host.isLeftOut) startTask(next, rank, leader, nowMs);
   });
 }
 
@@ -297,6 +325,10 @@ function startTask(
   const host = state.hosts[rank] as HostState;
   host.number++;
   [host.task, host.startedMs, host.restartAtMs, host.ordered] = [{ leader }, nowMs, null, null];
-  const role = { leader, needs: state.needs, hadRun: state.run?.rank === rank };
+  const hadRun = state.run?.rank === rank || host.seesIdleRun;
+  [host.isLeftOut, host.seesIdleRun] = [false, false];
+  const offers = state.hosts.flatMap(({ isLeftOut, share }) => (isLeftOut && share !== null ? [share.offer] : []));
+  const absence = offers.length === 0 ? undefined : { offers, ownAddress: host.share?.address };
+  const role: TaskRole = { leader, absence, needs: state.needs, hadRun };
   effects.push({ kind: 'start', rank, number: host.number, role });
 }

@@ -7,12 +7,14 @@ import type { Reporter } from '../../output/reporter.ts';
 import { onStopRequests } from '../../processes/stop-requests.ts';
 import { makeFolder } from '../../run-folder/run-directory.ts';
 import { readStatus } from '../../run-folder/status-file.ts';
+import { isIdleRunOf } from '../../status/restart-rules.ts';
+import { accessOf } from '../../status/run-access.ts';
 import { ownInstallation } from './connection.ts';
 import { decide } from './decide.ts';
 import { readStopFile } from './detached-task.ts';
 import { type HostLink, hostLink, PING_MS } from './host-link.ts';
 import { LAUNCHER_LOG, type LauncherRecord, writeRecord } from './launcher-record.ts';
-import { initialLauncher, type LauncherEffect, type LauncherEvent } from './launcher-state.ts';
+import { initialLauncher, type LauncherEffect, type LauncherEvent, leaderOf } from './launcher-state.ts';
 import { describeWait } from './launcher-text.ts';
 import { FORCE, type TaskRole, type TaskStart } from './messages.ts';
 import type { RecipeFlags } from './recipe-schemes.ts';
@@ -136,6 +138,20 @@ export async function driveLauncher(plan: LaunchPlan, reporter: Reporter): Promi
     decision.effects.forEach(perform);
   };
 
+  const isInBucket = record.run?.startsWith('s3://') === true;
+  const isRunHostAway = (): boolean =>
+    state.run !== null && [leaderOf(state), state.hosts[state.run.rank]].some((host) => host?.link !== 'up');
+  let isLooking = false;
+  /** A relay has no credentials, so the launcher looks into a bucket for all hosts. */
+  const lookIntoBucket = async (): Promise<void> => {
+    isLooking = true;
+    const facts = await accessOf(record.run as string)
+      .then((access) => access.read())
+      .catch(() => null);
+    isLooking = false;
+    targets.forEach((_target, rank) => dispatch({ kind: 'looked', rank, seesIdleRun: isIdleRunOf(record.job, facts) }));
+  };
+
   const links: readonly HostLink[] = targets.map((target, rank) =>
     hostLink(
       target,
@@ -149,7 +165,12 @@ export async function driveLauncher(plan: LaunchPlan, reporter: Reporter): Promi
           recordExit(EXIT.USAGE, error.message);
           settle.reject(error);
         },
-        facts: (facts) => void (rank === state.run?.rank && update({ heard: { facts, atMs: Date.now() } })),
+        facts(facts) {
+          if (rank === state.run?.rank) update({ heard: { facts, atMs: Date.now() } });
+          if (isInBucket || !isRunHostAway()) return;
+          const seesIdleRun = isIdleRunOf(record.job, facts, record.heard?.facts?.checkpoint?.step);
+          dispatch({ kind: 'looked', rank, seesIdleRun });
+        },
         log: plan.printTaskLog,
         note: (text) => log('note', `${target}: ${text}`),
       },
@@ -162,7 +183,9 @@ export async function driveLauncher(plan: LaunchPlan, reporter: Reporter): Promi
     else dispatch(request === FORCE ? { kind: 'force' } : { kind: 'stop', reason: request });
   };
   const ping = (): void => {
-    links.forEach((link, rank) => link.ping(rank === state.run?.rank ? state.run.folder : undefined));
+    const asksAll = isRunHostAway();
+    links.forEach((link, rank) => link.ping(asksAll || rank === state.run?.rank ? state.run?.folder : undefined));
+    if (asksAll && isInBucket && !isLooking) void lookIntoBucket();
     update({});
   };
   const timers = [setInterval(tick, TICK_MS), setInterval(ping, PING_MS)];

@@ -1,4 +1,5 @@
 import type { RunNeeds } from '../../status/restart-rules.ts';
+import type { TaskShare } from '../placement.ts';
 import type { Disconnection } from './connection.ts';
 import type { Order, TaskRole, TaskState } from './messages.ts';
 
@@ -26,11 +27,17 @@ export interface HostState {
   restartAtMs: number | null;
   /** The last order that the current connection has carried to the current task. */
   ordered: Order | null;
+  /** What the host has contributed to the last attempt that it began. */
+  share: TaskShare | null;
+  /** Whether the attempt has begun without this host, so that `task` is of an earlier one. */
+  isLeftOut: boolean;
+  /** Whether the host finds the run with its newest checkpoint, and without a live coordinator. */
+  seesIdleRun: boolean;
 }
 
 /**
- * The state of the launcher of `--hosts`. A job is a sequence of attempts. An attempt starts a task on every host, and
- * lasts as long as its coordinator.
+ * The state of the launcher of `--hosts`. A job is a sequence of attempts. An attempt starts a task on every host that
+ * answers, and lasts as long as its coordinator.
  */
 export interface LauncherState {
   hosts: readonly HostState[];
@@ -48,6 +55,8 @@ export interface LauncherState {
   /** The step of the newest checkpoint that is known, or −1. */
   savedStep: number;
   needs: RunNeeds;
+  /** The job's `--min-workers` and `--worker-wait`, once a coordinator has reported them. */
+  limits: NonNullable<TaskState['limits']> | null;
   /** A person's request to stop. `wasIdle` says that it came between two attempts, when there was nothing to save. */
   stop: {
     readonly reason: string;
@@ -65,6 +74,7 @@ export type LauncherEvent = { readonly nowMs: number } & (
   | { readonly kind: 'disconnected'; readonly rank: number; readonly why: Disconnection }
   | { readonly kind: 'reported'; readonly rank: number; readonly number: number; readonly task: TaskState }
   | { readonly kind: 'stop'; readonly reason: string; readonly isSignal?: boolean }
+  | { readonly kind: 'looked'; readonly rank: number; readonly seesIdleRun: boolean }
   | { readonly kind: 'force' }
   | { readonly kind: 'tick' }
 );
@@ -98,6 +108,9 @@ export function initialLauncher(targets: readonly string[], isRunNamed: boolean)
     numRetries: 0,
     restartAtMs: null,
     ordered: null,
+    share: null,
+    isLeftOut: false,
+    seesIdleRun: false,
   });
   return {
     hosts: targets.map(hostNamed),
@@ -109,6 +122,7 @@ export function initialLauncher(targets: readonly string[], isRunNamed: boolean)
     hasTrained: false,
     savedStep: -1,
     needs: 'nothing',
+    limits: null,
     stop: null,
     forcedMs: null,
     hasExited: false,
@@ -116,8 +130,13 @@ export function initialLauncher(targets: readonly string[], isRunNamed: boolean)
 }
 
 /** Returns the rank of the coordinator's task. Task 0 hands that role to the task whose host has the newest checkpoint. */
-export function leaderRank({ hosts }: LauncherState): number {
-  return Math.max(0, ...hosts.map(({ task }) => task.leader?.rank ?? 0));
+export function leaderRank(state: LauncherState): number {
+  return Math.max(0, ...tasksOf(state).map(({ leader }) => leader?.rank ?? 0));
+}
+
+/** Returns the tasks of the current or last attempt. */
+export function tasksOf({ hosts }: LauncherState): TaskState[] {
+  return hosts.filter(({ isLeftOut }) => !isLeftOut).map(({ task }) => task);
 }
 
 export function leaderOf(state: LauncherState): HostState {

@@ -7,6 +7,7 @@ import type { HostProcess, StopRequest } from '../../run-folder/status-file.ts';
 import type { RunNeeds } from '../../status/restart-rules.ts';
 import type { RunFacts } from '../../status/run-facts.ts';
 import type { Leader } from '../follower.ts';
+import type { Absence } from '../placement.ts';
 import type { RecipeFlags } from './recipe-schemes.ts';
 
 /** This variable has the value `relay` in a relay. */
@@ -31,6 +32,7 @@ export interface TaskPlace extends TaskRole {
 export interface TaskRole {
   /** The task that runs the coordinator, if that is known. */
   readonly leader?: Leader | undefined;
+  readonly absence?: Absence | undefined;
   readonly needs: RunNeeds;
   /** Whether this host has had the run's folder. Its task then checks that no other job has resumed the run. */
   readonly hadRun: boolean;
