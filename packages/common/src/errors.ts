@@ -39,13 +39,13 @@ export class PortInUseError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_PORT_IN_USE';
   readonly address: string;
 
-  constructor(what: string, address: string, options: ErrorOptions) {
+  constructor(what: string, address: string, options: ErrorOptions & { readonly reason?: string }) {
     const { code = '', message = '' } = (options.cause ?? {}) as { code?: string; message?: string };
     const reason =
       code === 'EADDRINUSE'
         ? 'the port is in use; choose another port or stop the program that uses it'
         : `${message || code}; choose an address of this host, for example 127.0.0.1`;
-    super(`${what} cannot listen on ${address}: ${reason}`, options);
+    super(`${what} cannot listen on ${address}: ${options.reason ?? reason}`, options);
     this.address = address;
   }
 }

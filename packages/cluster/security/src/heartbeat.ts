@@ -1,3 +1,6 @@
+import { HAS_TCP_TIMEOUTS, retransmitPromptly } from '@circlet/common/system';
+import type { Socket } from 'zeromq';
+
 /**
  * Returns the ZeroMQ socket options that close the connection to a stopped or unreachable peer. ZeroMQ's I/O thread
  * sends the heartbeats, so a busy event loop does not delay them.
@@ -11,6 +14,14 @@
  */
 export function heartbeat(intervalMs: number, timeoutMs: number): HeartbeatOptions {
   return { heartbeatInterval: intervalMs, heartbeatTimeout: timeoutMs, receiveHighWaterMark: 0 };
+}
+
+/** Lets a socket's TCP connections last as long as its heartbeat timeout, and resume soon after an outage. Call it before it connects. */
+export function surviveOutages(socket: Socket): void {
+  if (!HAS_TCP_TIMEOUTS) return;
+  // The heartbeats must be the first to give up.
+  socket.tcpMaxRetransmitTimeout = Math.min(2 * socket.heartbeatTimeout, 2 ** 31 - 1);
+  socket.events.on('handshake', retransmitPromptly);
 }
 
 export interface HeartbeatOptions {

@@ -1,2 +1,3 @@
 // Helpers for Circlet's other packages. Nothing here is promised to users.
 export { bearerCheck } from './http/bearer-token.ts';
+export { surviveOutages } from './heartbeat.ts';

@@ -1,9 +1,11 @@
 import { randomBytes } from 'node:crypto';
+import { isIPv6 } from 'node:net';
 import { availableParallelism } from 'node:os';
-import { warnOfUnknownOptions } from '@circlet/common/internal';
+import { listenOnFreePort, warnOfUnknownOptions } from '@circlet/common/internal';
 import { HAS_ABSTRACT_SOCKETS } from '@circlet/common/system';
-import { isIPv6Address, tcpAddress } from '@circlet/protocol';
+import { tcpAddress } from '@circlet/protocol';
 import { type ConnectionWatch, heartbeat, watchConnections } from '@circlet/security';
+import { surviveOutages } from '@circlet/security/internal';
 import { context, Pull } from 'zeromq';
 import { MAX_FRAME_BYTES } from '../limits.ts';
 import { createRegion, type Region } from '../shared-memory/region.ts';
@@ -58,6 +60,8 @@ export const STREAMS_FROM: number = LIVENESS_INDEX + 1;
 export interface BindOptions {
   /** The network interface's address, for ranks on several hosts. Without it, only this host's ranks can connect. */
   readonly host?: string;
+  /** With `host`, the TCP ports to choose from, of which a rank takes up to eight. By default, the system chooses. */
+  readonly ports?: readonly number[] | undefined;
   /** The size of the largest message from another rank that is accepted. The default is 16 MiB. */
   readonly maxFrameBytes?: number;
   /** Whether ranks of one host reduce through shared memory where they can. Default true. */
@@ -80,9 +84,10 @@ export interface BindOptions {
 export async function bindLanes(options: BindOptions = {}): Promise<BoundLanes> {
   const { host, maxFrameBytes = MAX_FRAME_BYTES, sharedMemory = true, peerTimeoutMs = PEER_TIMEOUT_MS } = options;
   const { maxStreams = Math.min(4, Math.max(1, Math.floor(availableParallelism() / 4))) } = options;
-  const { security } = options;
+  const { security, ports } = options;
   warnOfUnknownOptions('bindLanes', options, {
     host,
+    ports,
     maxFrameBytes,
     sharedMemory,
     maxStreams,
@@ -94,17 +99,26 @@ export async function bindLanes(options: BindOptions = {}): Promise<BoundLanes> 
   // Each connection runs on one of these threads. The setting has no effect once the process has opened a socket.
   if (context.ioThreads < maxStreams) context.ioThreads = maxStreams;
   const guard = await laneGuard(security ?? { mode: 'plain', onStranger: () => undefined });
+  const pulls: Pull[] = [];
   const open = async (lane: string, keys: object = guard.pullOptions): Promise<LaneSocket> => {
-    const bindAddress = freshAddress(lane, host);
     const pull = new Pull({
       linger: 0,
-      ipv6: isIPv6Address(bindAddress),
+      ipv6: isIPv6(host ?? ''),
       maxMessageSize: maxFrameBytes,
       ...heartbeat(HEARTBEAT_MS, peerTimeoutMs),
       ...keys,
     });
     const watch = watchConnections(pull, guard.onStranger);
-    await pull.bind(bindAddress);
+    surviveOutages(pull);
+    pulls.push(pull);
+    try {
+      if (host === undefined) await pull.bind(localAddress(lane));
+      else await listenOnFreePort('a worker', ports, (port) => pull.bind(tcpAddress(host, port || '*')));
+    } catch (error) {
+      pulls.forEach((each) => each.close());
+      guard[Symbol.dispose]();
+      throw error;
+    }
     return { pull, watch };
   };
   const bulk = await open('bulk');
@@ -133,16 +147,14 @@ export async function bindLanes(options: BindOptions = {}): Promise<BoundLanes> 
     peerTimeoutMs,
     region,
     [Symbol.dispose]() {
-      [bulk, urgent, direct.bulk, direct.urgent, ...streams].forEach(({ pull }) => pull.close());
-      liveness?.close();
+      pulls.forEach((pull) => pull.close());
       guard[Symbol.dispose]();
       region?.[Symbol.dispose]();
     },
   };
 }
 
-function freshAddress(lane: string, host: string | undefined): string {
-  if (host !== undefined) return tcpAddress(host, '*');
+function localAddress(lane: string): string {
   return HAS_ABSTRACT_SOCKETS
     ? `ipc://@circlet-${process.pid}-${randomBytes(8).toString('hex')}-${lane}`
     : 'tcp://127.0.0.1:*';

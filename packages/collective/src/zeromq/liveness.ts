@@ -1,5 +1,6 @@
 import { isIPv6Address } from '@circlet/protocol';
 import { heartbeat } from '@circlet/security';
+import { surviveOutages } from '@circlet/security/internal';
 import { type Pull, Push } from 'zeromq';
 import { HEARTBEAT_MS } from './lane-sockets.ts';
 import type { Dial } from './push-lane.ts';
@@ -60,6 +61,7 @@ export function watchLiveness(options: LivenessOptions): Liveness {
   const links = new Map(
     peers.map((peer) => {
       const push = new Push({ ...socketOptions, heartbeatInterval, heartbeatTimeout, ...peer.keys });
+      surviveOutages(push);
       return [peer.rank, { push, sent: new Map<number, number>(), isSending: false }];
     }),
   );

@@ -1,4 +1,5 @@
 import { encodeFrame, type FrameHeader, isIPv6Address } from '@circlet/protocol';
+import { surviveOutages } from '@circlet/security/internal';
 import { Push } from 'zeromq';
 import type { ProtectFrame } from './frame-cipher.ts';
 import { SEND_QUEUE_FRAMES } from './frame-memory.ts';
@@ -47,6 +48,7 @@ export function pushLane({ lingerMs, peerTimeoutMs, keys, protect, onQueued, pro
     heartbeatTimeout: peerTimeoutMs,
     ...keys,
   });
+  surviveOutages(socket);
   let previousSend: Promise<void> = Promise.resolve();
   const send: PushLane['send'] = (header, payload) => {
     // A ZeroMQ socket takes one pending send at a time; a second call would throw EBUSY.

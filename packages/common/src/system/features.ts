@@ -15,3 +15,6 @@ export const HAS_SIGNALS: boolean = !isWindows;
 
 /** Windows hands variables to native libraries in a code page, which they take for UTF-8. */
 export const HAS_UTF8_ENVIRONMENT: boolean = !isWindows;
+
+/** On Linux, each connection can set how long and how often TCP retransmits. */
+export const HAS_TCP_TIMEOUTS: boolean = process.platform === 'linux';

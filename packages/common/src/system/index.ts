@@ -4,6 +4,7 @@ export {
   HAS_FILE_MODES,
   HAS_PROC,
   HAS_SIGNALS,
+  HAS_TCP_TIMEOUTS,
   HAS_UTF8_ENVIRONMENT,
   isWindows,
 } from './features.ts';
@@ -29,3 +30,4 @@ export {
   OWN_GROUP,
 } from './processes.ts';
 export { PIP_CONFIG_NAME, pipConfigFolders, PYTHON_PROGRAM } from './python.ts';
+export { closeAfterSilence, retransmitPromptly } from './tcp.ts';
