@@ -31,6 +31,10 @@ const GROUPS = {
       'tools/nx-plugin/*.js',
     ],
   },
+  absences: {
+    tests: ['test/cluster/absent-hosts.*'],
+    code: ['apps/coordinator/src/cluster/launchers', 'apps/coordinator/src/cluster/membership'],
+  },
   endurance: {
     tests: [
       'test/cluster/preemption.*',

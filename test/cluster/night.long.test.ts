@@ -176,6 +176,7 @@ it.for([
       '--hosts=hosta,hostb',
       '--metrics-port=9464',
       '--min-dwell=0',
+      '--worker-wait=900',
     ]);
     const trainsWith = async (workers: number): Promise<void> => {
       await launcher.logged(beginsWith(workers));

@@ -17,6 +17,7 @@ export {
 } from './cluster/membership/state.ts';
 export { withFixedSize } from './cluster/membership/sharded-head.ts';
 export { isQuarantined } from './cluster/membership/forming.ts';
+export { countMissing, nextNumWanted } from './cluster/telemetry/run-state.ts';
 
 // Released programs use these names.
 export { ledgerEventHandlers as tellLedger } from './cluster/job/run-ledger.ts';

@@ -3,7 +3,7 @@ import { withFixedSize } from '../src/cluster/membership/sharded-head.ts';
 import { initialState, type MembershipEvent } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
 import { type CoordinatorMetrics, coordinatorMetrics } from '../src/cluster/telemetry/metrics.ts';
-import { emptyProgress, settingsOf, untilTraining } from './support/scenario.ts';
+import { emptyProgress, eventOf, settingsOf, untilTraining } from './support/scenario.ts';
 
 /** The series of a metric that are not 0, by one of their labels. */
 async function seriesOf({ registry }: CoordinatorMetrics, name: string, label: string): Promise<unknown[][]> {
@@ -82,4 +82,25 @@ it('counts the workers of a sharded head as missing until it is re-sharded over 
   expect(state.members).toHaveLength(2);
   expect(metrics.run.workers()).toEqual({ wanted: 2, missing: 1 });
   expect(await seriesOf(metrics, 'circlet_host_workers_missing', 'host')).toEqual([['host-b', 1]]);
+});
+
+it('counts a quarantined worker as missing, also while it tries again', async () => {
+  const metrics = coordinatorMetrics();
+  let state = initialState(settingsOf(2));
+  const feed = (nowMs: number, ...lines: string[]): void => {
+    for (const [verb = '', ...words] of lines.map((line) => line.split(' '))) {
+      const before = state;
+      state = step(before, eventOf(verb, words, nowMs, state.generation)).state;
+      metrics.run.changed(before, state);
+    }
+  };
+  const failure = ['suspect a 1 unreachable', 'available a at=2', 'available b at=2'];
+  feed(0, 'join a', 'join b', 'available a', 'available b', 'ready a', 'ready b', ...failure, ...failure);
+  expect(metrics.run.workers()).toEqual({ wanted: 2, missing: 2 });
+  feed(0, ...failure, 'ready a at=2', 'progress a 2');
+  expect(await seriesOf(metrics, 'circlet_host_workers_missing', 'host')).toEqual([['host-b', 1]]);
+  feed(400_000, 'beat a', 'beat b', 'tick', 'available a at=9');
+  expect([state.prepared?.members.length, metrics.run.workers().missing]).toEqual([2, 1]);
+  feed(400_000, 'ready a at=9', 'ready b at=9');
+  expect(metrics.run.workers().missing).toBe(0);
 });

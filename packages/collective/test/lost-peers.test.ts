@@ -63,6 +63,15 @@ describe.each(ALGORITHMS)('a connected rank that stays silent in an all-reduce (
 });
 
 describe('forming the ring', () => {
+  it('names the address that accepts no connection', async () => {
+    const [own, closed] = [await bindLanes(), await bindLanes()];
+    const endpoints = [own.endpoints, closed.endpoints.with(1, `${closed.endpoints[1]}-closed`)];
+    const connecting = connectGroup(own, { job: 'a', generation: 1, rank: 0, endpoints, connectTimeoutMs: 2_000 });
+    // The coordinator looks for the address among the words of the message.
+    await expect(connecting).rejects.toThrow(` ${closed.endpoints[1]}-closed `);
+    closed[Symbol.dispose]();
+  });
+
   it('names the neighbour that does not appear', async () => {
     const [own, absent] = [await bindLanes(), await bindLanes()];
     const endpoints = [own.endpoints, absent.endpoints];

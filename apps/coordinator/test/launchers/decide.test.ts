@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
+import type { Offer } from '../../src/cluster/launchers/placement.ts';
 import type { Disconnection } from '../../src/cluster/launchers/ssh/connection.ts';
 import { decide, MAX_RETRIES } from '../../src/cluster/launchers/ssh/decide.ts';
 import {
@@ -167,5 +168,43 @@ describe('the launcher', () => {
     const [beforeLast, last] = all('connect').slice(-2);
     expect((last?.atMs ?? 0) - (beforeLast?.atMs ?? 0)).toBe(1000 * seconds);
     expect([all('log'), all('exit')]).toMatchObject([[{ text: naming('what it printed') }], exits]);
+  });
+});
+
+describe('a host that stays away', () => {
+  function trainingJob(minWorkers: number) {
+    const job = launcher();
+    const shares = [0, 1].map((rank) => ({ offer: { rank } as Offer, numWorkers: 1, address: `10.0.0.${rank}` }));
+    job.report(0, { ...TRAINED, shares, limits: { minWorkers, waitMs: 60_000 } });
+    return job;
+  }
+
+  it.each([
+    [1, [{ rank: 0, atMs: 60_000, role: { absence: { offers: [{ rank: 1 }] } } }]],
+    [2, []],
+  ])('is left out after --worker-wait if --min-workers=%i allows it', (minWorkers, starts) => {
+    const { report, cut, wait, all } = trainingJob(minWorkers);
+    cut(1);
+    report(0, exited(75, TRAINED));
+    wait(600);
+    expect(all('start')).toMatchObject(starts);
+  });
+
+  it('loses the lead only when another host sees the run idle, and then rejoins as a follower', () => {
+    const { send, report, cut, wait, all } = trainingJob(1);
+    cut(0);
+    report(1, exited(75));
+    wait(600);
+    expect(all('start')).toEqual([]);
+    send({ kind: 'looked', rank: 1, seesIdleRun: true });
+    wait(10);
+    const leader = { rank: 1, host: '10.0.0.1' };
+    report(1, { ...TRAINED, leader });
+    send({ kind: 'connected', rank: 0 });
+    expect(all('order')).toMatchObject([{ rank: 0, order: { kind: 'kill' } }]);
+    report(0, exited(0, TRAINED));
+    wait(10);
+    expect(all('start')).toMatchObject([1, 0].map((rank) => ({ rank, role: { leader } })));
+    expect(all('exit')).toEqual([]);
   });
 });

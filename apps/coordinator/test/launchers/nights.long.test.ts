@@ -93,6 +93,8 @@ it('keeps one job on a run through any night, and trains again once the faults h
         for (let second = 1; second <= SPELL_S + CALM_S; second++) {
           for (const due of faults) if (due.atS === second) inject(cluster, due, spellEndS);
           cluster.advance();
+          if (cluster.training[0]?.launcher.hosts.some(({ isLeftOut }) => isLeftOut) === true)
+            seen.add('a host left out');
           if (cluster.training.length > 1) expect.fail(`Two jobs train at ${cluster.nowS} s.`);
         }
         expect(
@@ -124,6 +126,13 @@ it('keeps one job on a run through any night, and trains again once the faults h
     { numRuns: 2_000 },
   );
   expect([...seen]).toEqual(
-    expect.arrayContaining(['exit code 0', 'exit code 1', 'exit code 2', 'many attempts', 'a resume by hand']),
+    expect.arrayContaining([
+      'exit code 0',
+      'exit code 1',
+      'exit code 2',
+      'many attempts',
+      'a resume by hand',
+      'a host left out',
+    ]),
   );
 });

@@ -111,7 +111,7 @@ export function untilTraining(
   ];
 }
 
-function eventOf(verb: string, words: readonly string[], nowMs: number, current: number): MembershipEvent {
+export function eventOf(verb: string, words: readonly string[], nowMs: number, current: number): MembershipEvent {
   const [id = '', ...rest] = words;
   const message = (content: WorkerMessage): MembershipEvent => ({ kind: 'message', id, nowMs, message: content });
   const named = namedWords(rest);
@@ -151,7 +151,7 @@ function eventOf(verb: string, words: readonly string[], nowMs: number, current:
             loss: NaN,
             gradientNorm: NaN,
           })),
-          endpoints: [`at-${id}`],
+          endpoints: [named['endpoint'] ?? `at-${id}`],
           arithmetic: (named['arithmetic'] ?? '')
             .split(',')
             .flatMap((fact) => (fact === '' ? [] : [`${fact.replace(':', ': ')}`])),
@@ -236,7 +236,8 @@ function eventOf(verb: string, words: readonly string[], nowMs: number, current:
     case 'stop':
       return { kind: 'stop', reason: words.join(' '), nowMs };
     case 'tick':
-      return { kind: 'tick', nowMs };
+      // `tick 1`: the task of slot 1 is gone.
+      return { kind: 'tick', lostSlots: words.map(Number), nowMs };
     default:
       throw new Error(`no scenario event is called ${verb}`);
   }

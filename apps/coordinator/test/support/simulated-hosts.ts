@@ -1,5 +1,6 @@
 // Hosts, tasks and ssh connections for the launcher's decisions, one second at a time. The launchers and the rules for
 // restarts are the real ones. A task does what test/cluster sees real tasks do.
+import type { Offer } from '../../src/cluster/launchers/placement.ts';
 import { decide } from '../../src/cluster/launchers/ssh/decide.ts';
 import {
   initialLauncher,
@@ -67,7 +68,7 @@ export interface Job {
 
 export interface ClusterShape {
   readonly numHosts: number;
-  /** Whether the job cannot train without any of its hosts, as with a sharded head. */
+  /** Whether the job cannot train without any of its hosts, because of --min-workers. */
   readonly needsAll: boolean;
   readonly totalSteps: number;
 }
@@ -213,13 +214,13 @@ export class SimulatedCluster {
       if (job.hasStopFile[rank]) return exit(task, rank === 0 ? 0 : 75);
       if (ageOf(task) === 1) this.#checkClaim(job, rank);
       if (ageOf(task) > RENDEZVOUS_TIMEOUT_S) return exit(task, 1);
-      if (!isAlive(task) || ageOf(task) < START_S || job.coordinator === null) return;
+      if (!isAlive(task) || ageOf(task) < START_S || job.coordinator === null || !ranksOf(job).includes(rank)) return;
       if (this.#lacksData(rank)) exit(task, 1);
       else task.hasJoined = true;
     });
     const isWaiting = (task: Task | undefined): boolean => isAlive(task) && !task.hasJoined && ageOf(task) >= START_S;
     if (job.coordinator !== null) this.#train(job, job.coordinator);
-    else if (job.tasks.every(isWaiting)) this.#openRun(job);
+    else if (ranksOf(job).every((rank) => isWaiting(job.tasks[rank]))) this.#openRun(job);
   }
 
   #lacksData(rank: number): boolean {
@@ -248,13 +249,14 @@ export class SimulatedCluster {
   #openRun(job: Job): void {
     const [own, resumed] = [this.folders.get(job.runDir ?? ''), this.folders.get(job.resume ?? '')];
     const source = [own, resumed].find((folder) => folder !== undefined && folder.savedStep >= 0);
-    const rank = source?.rank ?? 0;
+    const ranks = ranksOf(job);
+    const tasks = ranks.map((at) => job.tasks[at] as Task);
+    const rank = source?.rank ?? (ranks[0] as number);
     const leader = job.tasks[rank] as Task;
-    const failAll = (code: number): void => job.tasks.forEach((task) => exit(task, code));
-    for (const task of job.tasks as Task[])
-      [task.state, task.hasJoined] = [{ ...task.state, leader: { rank, host: '' } }, true];
+    const failAll = (code: number): void => tasks.forEach((task) => exit(task, code));
+    for (const task of tasks) [task.state, task.hasJoined] = [{ ...task.state, leader: { rank, host: '' } }, true];
     if (own !== undefined && source === own) leader.state = { ...leader.state, savedStep: own.savedStep };
-    if (this.hosts.some((_, at) => this.#lacksData(at))) return failAll(this.#lacksData(rank) ? 2 : 1);
+    if (ranks.some((at) => this.#lacksData(at))) return failAll(this.#lacksData(rank) ? 2 : 1);
     if (!this.#checkClaim(job, rank)) return;
     const isLocked = this.jobs.some(({ coordinator }) => coordinator?.folder === job.runDir);
     if (isLocked) return failAll(2);
@@ -269,7 +271,9 @@ export class SimulatedCluster {
     this.folders.set(name, { rank, savedStep: source?.savedStep ?? -1, status, stopRequest: own?.stopRequest ?? null });
     if (resumed !== undefined && source !== own) this.#cancelEarlierJob(job, resumed, name);
     job.coordinator = { rank, folder: name, step, stalledS: 0 };
-    leader.state = { ...leader.state, runDir: name, hasTrained: true };
+    const shares = ranks.map((at) => ({ offer: { rank: at } as Offer, numWorkers: 1, address: '' }));
+    const limits = { minWorkers: this.#shape.needsAll ? this.hosts.length : 1, waitMs: 1_000 * WORKER_WAIT_S };
+    leader.state = { ...leader.state, runDir: name, hasTrained: true, shares, limits };
     job.hasOpened = job.hasTrained = true;
     job.hadCheckpoint ||= step > 0;
   }
@@ -319,6 +323,11 @@ export class SimulatedCluster {
       exit(task, code);
     });
   }
+}
+
+/** Returns the ranks whose tasks have the secret of the current attempt. */
+function ranksOf({ launcher }: Job): number[] {
+  return launcher.hosts.flatMap(({ isLeftOut }, rank) => (isLeftOut ? [] : [rank]));
 }
 
 export function isAlive(task: Task | undefined): task is Task {

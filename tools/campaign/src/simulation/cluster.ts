@@ -8,6 +8,7 @@ import {
 import type { ControlBodies } from '@circlet/protocol';
 import { parseRecipe, type Recipe } from '@circlet/recipe';
 import { randomOf } from '../random.ts';
+import { watchAlerts } from './alerts.ts';
 import { type Clock, virtualClock } from './clock.ts';
 import { type SimulatedCoordinator, startCoordinator } from './coordinator.ts';
 import { simulatedDisk } from './disk.ts';
@@ -210,6 +211,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     tell(() => `run ${tally.runs} begins${resumePath === '' ? '' : ` from ${resumePath}`}`);
     const found = resumePath === '' ? null : disk.newest(resumePath);
     invariants.begins(found?.replica ?? history.fresh);
+    const checkAlerts = watchAlerts(clock, fail);
     coordinator = startCoordinator({
       ...{ clock, network, random, recipe, ledger, plant },
       settings: settings.isSharded === true ? withFixedSize(membership, numWorkers) : membership,
@@ -218,6 +220,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
         decided(event, before, after, numEffects) {
           if (own.isOver) return;
           invariants.decided(event, before, after, numEffects);
+          checkAlerts(before, after, event.kind === 'tick');
           if (after.generation > before.generation) tally.generations++;
           if (after.settings.numWorkers > before.settings.numWorkers) tally.growths++;
           if (event.kind === 'tick') liveness.tick();
@@ -271,6 +274,8 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
   function assertAllowed({ message, code }: Extract<Outcome, { kind: 'failed' }>): void {
     const { hasTrained } = coordinator.state;
     if (!hasTrained || code === 'CIRCLET_TENSORFLOW_FAILED') return;
+    // A sharded head that loses a rank while it stops cannot be saved.
+    if (message.includes('needs all shards')) return;
     if (!/of at least \d+ for \d+ s/.test(message) || liveness.hasHadEnoughFor(settings.waitMs)) {
       fail('no needless end', message);
     }

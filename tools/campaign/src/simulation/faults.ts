@@ -78,6 +78,10 @@ function apply(cluster: Cluster, fault: Fault, tell: (text: () => string) => voi
       cut(process.place, other.process.place, fault);
       return true;
     }
+    case 'firewall':
+      network.setFirewall(process.place, fault.other % 3 === 0 ? 'outgoing' : 'incoming');
+      clock.after(forMs, () => network.setFirewall(process.place, null));
+      return true;
     case 'drain':
       one.leave();
       return true;

@@ -101,6 +101,14 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
     }
   };
 
+  /** No generation may go back to a checkpoint while a quarantined worker has the weights. */
+  const keepsLastCopy = ({ prepared, members, settings, generation }: MembershipState): void => {
+    const holder = members.find(({ waitingReport }) => waitingReport?.hasState === true);
+    if (prepared?.source === -1 && holder !== undefined && !settings.hasFixedSize) {
+      fail('last copy', `generation ${generation} begins without the weights that process ${holder.join.pid} has`);
+    }
+  };
+
   const countsUp = (before: MembershipState, after: MembershipState): void => {
     if (after.generation < before.generation || after.generation > before.generation + 1) {
       fail('counters', `generation ${before.generation} was followed by ${after.generation}`);
@@ -149,6 +157,7 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
       }
       if (after.settings.numWorkers > before.settings.numWorkers) grownAtStep = before.step;
       if (after.settings.hasFixedSize && after.prepared !== before.prepared) keepsShards(before, after);
+      if (after.prepared !== before.prepared) keepsLastCopy(after);
       if (hasCommitted(before, after)) onCommit(after);
     },
     applied(worker, replica, before) {

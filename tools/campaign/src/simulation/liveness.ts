@@ -79,6 +79,13 @@ export function watchLiveness(dependencies: {
       const { settings, hasTrained, phase } = now;
       const required = hasTrained ? cluster.minWorkers : settings.numWorkers;
       const numWell = workers().filter((worker) => isWell(worker, now)).length;
+      // A sharded head waits for a broken link rather than lose a shard. `watchAlerts` bounds that wait.
+      if (
+        settings.hasFixedSize &&
+        now.failedGroups !== undefined &&
+        workers().some(({ process }) => network.isTouched(process.place))
+      )
+        progressMs = clock.nowMs;
       checkIdleWorkers(now, numWell);
       if (phase === 'ended' || numWell < required) {
         enoughSinceMs = null;
@@ -89,8 +96,8 @@ export function watchLiveness(dependencies: {
         numDisturbed = 0;
       }
       const sinceMs = Math.max(enoughSinceMs, progressMs);
-      // A sharded head waits for a restart and then for any replacement, before it shrinks.
-      const waitMs = settings.hasFixedSize ? 2 * settings.waitMs : 0;
+      // A sharded head waits for a replacement before it shrinks.
+      const waitMs = settings.hasFixedSize ? settings.waitMs : 0;
       const allowedMs = CALM_MS + waitMs + 10 * stepMs + numDisturbed * (EACH_MS + 4 * stepMs);
       if (clock.nowMs - sinceMs > allowedMs) {
         fail(

@@ -6,10 +6,13 @@ export interface Network {
   isCut(from: string, to: string): boolean;
   /** Returns whether two hosts are cut off from each other in either direction. */
   isApart(a: string, b: string): boolean;
-  /** Returns whether any partition involves a host. */
+  /** Returns whether any partition or firewall involves a host. */
   isTouched(place: string): boolean;
   cut(from: string, to: string): void;
   heal(from: string, to: string): void;
+  /** Returns whether a firewall drops new connections from one worker's host to another's. Those that exist go on. */
+  isBlocked(from: string, to: string): boolean;
+  setFirewall(place: string, drops: 'incoming' | 'outgoing' | null): void;
   healAll(): void;
   /** Adds a listener for every change of the partitions. */
   onChange(listener: () => void): void;
@@ -19,13 +22,14 @@ export const COORDINATOR = 'coordinator';
 
 export function simulatedNetwork(): Network {
   const cuts = new Map<string, readonly [string, string]>();
+  const firewalls = new Map<string, 'incoming' | 'outgoing' | null>();
   const listeners: (() => void)[] = [];
   const changed = (): void => listeners.forEach((listener) => listener());
   const isCut = (from: string, to: string): boolean => cuts.size > 0 && cuts.has(`${from} ${to}`);
   return {
     isCut,
     isApart: (a, b) => isCut(a, b) || isCut(b, a),
-    isTouched: (place) => [...cuts.values()].some((pair) => pair.includes(place)),
+    isTouched: (place) => firewalls.get(place) != null || [...cuts.values()].some((pair) => pair.includes(place)),
     cut(from, to) {
       cuts.set(`${from} ${to}`, [from, to]);
       changed();
@@ -33,7 +37,13 @@ export function simulatedNetwork(): Network {
     heal(from, to) {
       if (cuts.delete(`${from} ${to}`)) changed();
     },
+    isBlocked: (from, to) => firewalls.get(from) === 'outgoing' || firewalls.get(to) === 'incoming',
+    setFirewall(place, drops) {
+      firewalls.set(place, drops);
+      changed();
+    },
     healAll() {
+      firewalls.clear();
       cuts.clear();
       changed();
     },

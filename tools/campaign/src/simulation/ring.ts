@@ -57,6 +57,8 @@ export function ring(size: number, { clock, network, random, onMismatch }: RingD
   const successorOf = (rank: number): number => (rank + 1) % size;
   const isEdgeOpen = (from: End | null | undefined, to: End | null | undefined): boolean =>
     from != null && to != null && !network.isCut(from.process.place, to.process.place);
+  const isBlocked = (from: End | null | undefined, to: End | null | undefined): boolean =>
+    from != null && to != null && from !== to && network.isBlocked(from.process.place, to.process.place);
   /** Caches what blocks the ring. It is reset whenever a process or the network changes. */
   let obstacles: { readonly isBroken: boolean; readonly stopped: readonly End[] } | null = null;
   const isClear = (at: End | null | undefined): boolean => {
@@ -74,6 +76,7 @@ export function ring(size: number, { clock, network, random, onMismatch }: RingD
   const formIfPossible = (): void => {
     if (isFormed || ends.some((end) => end === null || !end.process.isAlive || end.process.isStopped)) return;
     if (size > 1 && !ends.every((end, rank) => isEdgeOpen(end, ends[successorOf(rank)]))) return;
+    if (ends.some((end, rank) => isBlocked(end, ends[successorOf(rank)]))) return;
     isFormed = true;
     ends.forEach((end, rank) => end?.process.after(soon(), () => joining.get(rank)?.resolve(end)));
   };
@@ -178,7 +181,10 @@ export function ring(size: number, { clock, network, random, onMismatch }: RingD
         process.after(CONNECT_MS, () => {
           if (isFormed) return;
           const before = (rank + size - 1) % size;
-          const absent = isEdgeOpen(ends[before], own) ? -1 : before;
+          const absent = isEdgeOpen(ends[before], own) && !isBlocked(ends[before], own) ? -1 : before;
+          // Either end of a blocked link may be the first to report it.
+          if (isBlocked(own, ends[successorOf(rank)]))
+            own.fail(new ConnectError(rank, successorOf(rank), 'it accepted no connection'));
           // Only a rank with a missing neighbor fails. The others keep waiting.
           if (absent >= 0) own.fail(new ConnectError(rank, absent, 'it did not appear'));
         });

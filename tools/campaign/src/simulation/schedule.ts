@@ -43,6 +43,7 @@ export const FAULT_KINDS = [
   'out of memory',
   'end the run',
   'power loss',
+  'firewall',
 ] as const;
 
 export interface Fault {
@@ -137,12 +138,32 @@ export function drawOutages(seed: number, size?: number): Schedule {
   return { seed, cluster, faults: faults.sort((a, b) => a.atMs - b.atMs) };
 }
 
+const LINK_KINDS = ['firewall', 'partition', 'kill', 'kill', 'join', 'join', 'drain', 'end the run'] as const;
+
+/** Draws links that work in only one direction for up to a quarter of an hour, and faults that make the group form again. */
+export function drawOneWayLinks(seed: number, size?: number): Schedule {
+  const random = randomOf(seed, 'one-way links', 0);
+  const cluster: ClusterSettings = {
+    ...drawSchedule(seed, size ?? 2 + random.below(3)).cluster,
+    isSharded: random.isTrue(0.3),
+    totalSteps: 100,
+    checkpointEvery: random.pick([5, 1_000]),
+    computeMs: 5_000,
+  };
+  const faults = Array.from({ length: 2 + random.below(4) }, (_, index): Fault => {
+    const withinMs = index === 0 && random.isTrue(0.2) ? 1 : 120_000;
+    const fault = drawFault(random, index === 0 ? ['firewall'] : LINK_KINDS, 0, withinMs);
+    return { ...fault, forMs: 30_000 + random.below(870_000), isOneWay: true };
+  });
+  return { seed, cluster, faults: faults.sort((a, b) => a.atMs - b.atMs) };
+}
+
 /**
  * Picks a weighted subset of the fault kinds, because mixing all kinds in every schedule would let some hide the
  * effects of others.
  */
 function kindsOf(random: Random, isLaunched: boolean): readonly Fault['kind'][] {
-  const common = FAULT_KINDS.filter((kind) => kind !== 'kill all' && kind !== 'end the run' && kind !== 'power loss');
+  const common = FAULT_KINDS.filter((kind) => !['kill all', 'end the run', 'power loss', 'firewall'].includes(kind));
   const possible = common.filter((kind) => (isLaunched ? kind !== 'flap' : true));
   const favourites = Array.from({ length: 6 }, () => random.pick(possible));
   const rare = [

@@ -3,19 +3,20 @@ import { basename, dirname, join } from 'node:path';
 import type { Campaign } from '../campaign.ts';
 import { watchCoverage } from '../coverage.ts';
 import type { ScheduleResult } from './run-schedule.ts';
-import { describeSchedule, drawOutages, drawSchedule, type Schedule } from './schedule.ts';
+import { describeSchedule, drawOneWayLinks, drawOutages, drawSchedule, type Schedule } from './schedule.ts';
 import { simulationTally } from './tally.ts';
 
 /** A full campaign simulates this many schedules. */
 const SCHEDULES = 10_000;
 /** The campaign stops after this many failures, because more rarely add information. */
 const MAX_FAILURES = 10;
-/** One in this many schedules is a long one with power losses. */
+/** One in this many schedules is a long one with power losses, and one has one-way links. */
 const OUTAGES_ONE_IN = 20;
 const PROGRESS_INTERVAL = 1_000;
 
 /** Coverage is reported for the membership logic of the coordinator and the workers, which the simulation tests. */
-const MEMBERSHIP = 'draining ending forming growing health joining losing preparing settling step ticking'.split(' ');
+const MEMBERSHIP =
+  'broken-links draining ending forming growing health joining losing preparing settling step ticking'.split(' ');
 const SOURCES: readonly string[] = [
   ...MEMBERSHIP.map((name) => `/coordinator/dist/cluster/membership/${name}.js`),
   '/worker/dist/elastic/state-machine.js',
@@ -39,7 +40,7 @@ export const simulation: Campaign = {
     const numSchedules = Math.max(1, Math.round(SCHEDULES * size));
     let numFailures = 0;
     for (let number = 0; number < numSchedules && numFailures < MAX_FAILURES; number++) {
-      const draw = (seed + number) % OUTAGES_ONE_IN === 0 ? drawOutages : drawSchedule;
+      const draw = [drawOutages, drawOneWayLinks][(seed + number) % OUTAGES_ONE_IN] ?? drawSchedule;
       const schedule = draw(seed + number, workers);
       const result = await runSchedule(schedule);
       tally.add(schedule, result);

@@ -4,15 +4,7 @@ import { Gauge, type Registry } from 'prom-client';
 import { fullSize } from '../membership/sharded-head.ts';
 import { type MembershipState, type MemberState, removedMembers } from '../membership/state.ts';
 import { hostMetrics } from './host-metrics.ts';
-import {
-  isKeptOut,
-  isWorking,
-  minWanted,
-  nextNumWanted,
-  numConnected,
-  type RunState,
-  runStateOf,
-} from './run-state.ts';
+import { countMissing, nextNumWanted, numConnected, type RunState, runStateOf } from './run-state.ts';
 
 /** The Prometheus metrics that say which run this is, and whether it is well. */
 export interface RunMetrics {
@@ -42,16 +34,8 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
     const state = overridden ?? (latest === null ? null : runStateOf(latest, isHung()));
     return state === 'stopped' ? stoppedState() : state;
   };
-  const workers: RunMetrics['workers'] = () => {
-    if (latest === null) return { wanted: 0, missing: 0 };
-    const state = latest;
-    const numWorking = state.members.filter((member) => isWorking(state, member)).length;
-    // A further worker is wanted from its first step, or from the quarantine that keeps it from one.
-    const numKeptOut = state.members.filter((member) => isKeptOut(state, member)).length;
-    const numOffered = state.hasTrained ? Math.min(numWorking + numKeptOut, state.settings.maxWorkers) : 0;
-    const wanted = Math.max(numWanted, minWanted(state), numOffered);
-    return { wanted, missing: Math.max(0, wanted - numWorking) };
-  };
+  const workers: RunMetrics['workers'] = () =>
+    latest === null ? { wanted: 0, missing: 0 } : countMissing(latest, numWanted);
   const info = new Gauge({
     name: 'circlet_run_info',
     help: 'Always 1. The labels describe the run, and the values of several losses are separated by commas. "resumed_from" names the run that this one continues.',

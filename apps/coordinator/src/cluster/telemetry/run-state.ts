@@ -44,8 +44,18 @@ export function numConnected({ members }: MembershipState): number {
   return members.filter(({ isDisconnected, finished }) => !isDisconnected || finished !== null).length;
 }
 
+/** Returns how many workers the run should have, and how many of them do not train. `numWanted` is from `nextNumWanted`. */
+export function countMissing(state: MembershipState, numWanted: number): { wanted: number; missing: number } {
+  const numWorking = state.members.filter((member) => isWorking(state, member)).length;
+  // A further worker is wanted from its first step, or from the quarantine that keeps it from one.
+  const numKeptOut = state.members.filter((member) => isKeptOut(state, member)).length;
+  const numOffered = state.hasTrained ? Math.min(numWorking + numKeptOut, state.settings.maxWorkers) : 0;
+  const wanted = Math.max(numWanted, minWanted(state), numOffered);
+  return { wanted, missing: Math.max(0, wanted - numWorking) };
+}
+
 /** Returns the number of workers that a sharded head should have, and that any other run cannot train without. */
-export function minWanted(state: MembershipState): number {
+function minWanted(state: MembershipState): number {
   return state.settings.hasFixedSize ? fullSize(state.settings) : numRequired(state);
 }
 
