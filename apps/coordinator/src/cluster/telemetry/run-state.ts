@@ -75,7 +75,7 @@ export function isKeptOut(state: MembershipState, member: MemberState): boolean 
 }
 
 /** Returns the number of workers without which the run cannot train. */
-export function numRequired({ hasTrained, settings }: MembershipState): number {
+function numRequired({ hasTrained, settings }: MembershipState): number {
   return hasTrained ? settings.minWorkers : settings.numWorkers;
 }
 
