@@ -22,6 +22,10 @@ const GROUPS = {
     tests: ['test/cluster/kubernetes.*'],
     code: ['apps/coordinator/src/cluster/launchers', 'tools/deploy/kubernetes', 'tools/deploy/prometheus'],
   },
+  firewall: {
+    tests: ['test/cluster/firewall.*'],
+    code: ['apps/coordinator/src/cluster/launchers', 'apps/worker/src/control', 'packages/collective/src/zeromq'],
+  },
   night: {
     tests: ['test/cluster/night.*', 'test/e2e/status.*', 'test/e2e/hosts.*'],
     code: [

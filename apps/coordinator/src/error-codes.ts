@@ -141,11 +141,12 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   },
   CIRCLET_COORDINATOR_PORT_IN_USE: {
     cause: 'Another program is listening on the address.',
-    remedy: 'Choose another port, or stop that program.',
+    remedy: 'Choose another port, widen `--port-range`, or stop that program.',
   },
   CIRCLET_COORDINATOR_RENDEZVOUS: {
     cause: 'The tasks of a multi-node job did not find each other within `--rendezvous-timeout`.',
-    remedy: 'Check the address, the firewall and the secret that the message names.',
+    remedy:
+      'Check the address and the secret that the message names. Behind a firewall, set `--port-range`. If tasks start minutes apart, raise the timeout.',
   },
   CIRCLET_COORDINATOR_RUN_FAILED: {
     cause: 'Training ended early. The message names the worker and the last checkpoint.',
@@ -651,7 +652,7 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   },
   CIRCLET_WORKER_COORDINATOR_UNREACHABLE: {
     cause: 'No coordinator answered in time.',
-    remedy: 'Check the address, and that the coordinator is running.',
+    remedy: 'Check the address, and that the coordinator is running. Behind a firewall, set `--port-range`.',
   },
   CIRCLET_WORKER_EMBEDDINGS_DAMAGED: {
     cause: 'An embeddings file or one of its sidecar files has changed since `circlet embed` wrote it.',

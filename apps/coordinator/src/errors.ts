@@ -8,6 +8,8 @@ export class RunFailedError extends CircletError {
 /** The processes that a launcher such as Slurm started for a multi-node job have not found each other in time. */
 export class RendezvousError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_RENDEZVOUS';
+  /** Whether a restart would fail in the same way. The exit code is then the one that launchers do not retry. */
+  isFinal = false;
 
   constructor(message: string) {
     super(message);
@@ -104,6 +106,7 @@ export function isNodeFault(error: unknown): boolean {
 
 /** Returns the exit code for an error: USAGE if the user can correct it, and otherwise FAILURE. */
 export function exitCodeOf(error: unknown): number {
+  if (error instanceof RendezvousError && error.isFinal) return EXIT.USAGE;
   const { code } = error as { code?: unknown };
   // An alternative that ends in `_` matches a whole family of codes, and one that ends in `$` matches exact codes.
   const isUserError =

@@ -1,13 +1,14 @@
 import { basename } from 'node:path';
 import { DETECTOR_FILE, type RunFolder, runFolderClient } from '@circlet/checkpoint';
 import { CircletError, WorkerUsageError } from '@circlet/common';
+import { listenOnFreePort, portsFor } from '@circlet/common/internal';
 import { DetectorError, type ImageDataset } from '@circlet/data';
 import { RunCache } from '@circlet/data/internal';
 import { faceDetector, openVerificationSets, type VerificationSet } from '@circlet/inference';
 import { activePlugins, mustMatchPlugins } from '@circlet/plugins';
 import type { ControlBodies } from '@circlet/protocol';
 import { parseStoredRecipe, type Recipe, scheduledSteps, shardedIfLarge, withMemoryPlan } from '@circlet/recipe';
-import { type Page, type PageAccess, registryPage, SecurityError, servePage } from '@circlet/security';
+import { isLoopback, type Page, type PageAccess, registryPage, SecurityError, servePage } from '@circlet/security';
 import {
   arithmeticOf,
   compilationNote,
@@ -123,7 +124,7 @@ export async function buildWorker(
   const xla = xlaFallback(gpuRuntime, recipe, welcome);
   await xla.assertNoKnownFailure();
   const decoders = options.decoders ?? recipe.data.decoders ?? defaultDecoders(device);
-  const metricsServer = await serveMetrics(metrics, options.metrics);
+  const metricsServer = await serveMetrics(metrics, options.metrics, welcome.portRange);
   const stopServerAndThrow = async (error: unknown): Promise<never> => {
     await metricsServer[Symbol.asyncDispose]();
     throw error;
@@ -243,11 +244,18 @@ export async function buildWorker(
   };
 }
 
-async function serveMetrics({ registry, countRejection }: WorkerMetrics, access: PageAccess): Promise<Page> {
+async function serveMetrics(
+  { registry, countRejection }: WorkerMetrics,
+  access: PageAccess,
+  portRange: string | undefined,
+): Promise<Page> {
+  const ports = access.port === 0 && !isLoopback(access.host) ? portsFor('worker', portRange) : undefined;
   try {
-    return await servePage(
-      { '/metrics': registryPage(registry) },
-      { ...access, onRefused: () => countRejection('http') },
+    return await listenOnFreePort('a worker', ports, (port) =>
+      servePage(
+        { '/metrics': registryPage(registry) },
+        { ...access, port: access.port || port, onRefused: () => countRejection('http') },
+      ),
     );
   } catch (cause) {
     if (cause instanceof SecurityError) throw cause;

@@ -1,4 +1,6 @@
+import { hostname } from 'node:os';
 import { CircletError, isStorageOutage } from '@circlet/common';
+import { FIREWALL_ADVICE } from '@circlet/common/internal';
 import type { Recipe } from '@circlet/recipe';
 
 /** The coordinator does not answer. */
@@ -7,7 +9,7 @@ export class CoordinatorUnreachableError extends CircletError {
 
   constructor(address: string, reason: string, options?: ErrorOptions) {
     super(
-      `there is no coordinator at ${address}: ${reason}. Check the address, and that 'circlet serve' runs there.`,
+      `${hostname()} finds no coordinator at ${address}: ${reason}. Check the address, and that the coordinator runs. ${FIREWALL_ADVICE}.`,
       options,
     );
   }

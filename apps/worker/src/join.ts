@@ -17,6 +17,8 @@ import { sendTotals } from './telemetry/send-totals.ts';
 
 export interface JoinOptions extends Omit<ParticipateOptions, keyof PeerSecurity>, BuildOptions {
   readonly coordinator: string;
+  /** This host's own `--port-range`, which replaces the run's. */
+  readonly portRange?: string | undefined;
   /** The index of this worker among those that its coordinator started, or −1 if a user started it. */
   readonly slot: number;
   /** The join token, or null if the coordinator needs none. */
@@ -62,7 +64,8 @@ export async function joinRun(options: JoinOptions): Promise<number> {
       options.print(`joining ${options.coordinator}`);
       const joined = await join(options, instance, token, isRejoining);
       if (joined === null) return 0;
-      const { link, welcome } = joined;
+      const { link } = joined;
+      const welcome = { ...joined.welcome, ...(options.portRange !== undefined && { portRange: options.portRange }) };
       // The join token may have expired by the time that this worker must join again.
       if (welcome.memberToken !== '') token = decodeJoinToken(welcome.memberToken);
       const isStartedByUser = options.slot < 0;

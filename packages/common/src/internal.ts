@@ -6,4 +6,4 @@ export { flattenRecipe } from './flatten-recipe.ts';
 export { type CrashOutput, crashOutput } from './crash-output.ts';
 export { distinctWarnings, warnOfUnknownOptions } from './unknown-options.ts';
 export { openNameless } from './crash-record.ts';
-export { checkPortRange, listenOnFreePort, portsFor } from './port-range.ts';
+export { checkPortRange, FIREWALL_ADVICE, listenOnFreePort, portsFor } from './port-range.ts';

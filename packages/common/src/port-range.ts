@@ -8,7 +8,13 @@ const MIN_PORTS = 10;
 const MIN_RESERVED = 3;
 /** ZeroMQ frees a closed socket's port a moment later, so the ports are tried several times. */
 const [NUM_ROUNDS, ROUND_MS] = [10, 200];
+/** ZeroMQ tells a socket's monitor of a failed bind, which often overwrites the error with EAGAIN. */
+const IN_USE = ['EADDRINUSE', 'EAGAIN'];
 const HOW_MANY = 'A host needs 10 ports for each of its workers, and 10 more';
+
+/** The remedy for a port that another host cannot reach. */
+export const FIREWALL_ADVICE =
+  'If a firewall blocks that port, have a range of TCP ports opened between all hosts, and name it with --port-range=FIRST-LAST';
 
 /** Checks a flag's value of the form `FIRST-LAST`. @throws UsageError */
 export function checkPortRange(flag: string, value: unknown): string {
@@ -55,7 +61,7 @@ export async function listenOnFreePort<T>(
         return await listen(port);
       } catch (error) {
         const cause = error instanceof PortInUseError ? error.cause : error;
-        if ((cause as NodeJS.ErrnoException | undefined)?.code !== 'EADDRINUSE') throw error;
+        if (!IN_USE.includes((cause as NodeJS.ErrnoException | undefined)?.code ?? '')) throw error;
       }
     }
     await sleep(ROUND_MS);

@@ -51,7 +51,7 @@ it('raised timeouts reach remote workers, survive a take-over, and can be lowere
 
   kill(second.pid);
   await second.ended;
-  await using _third = circlet(['take-over', '--heartbeat-timeout=6', '--hang-timeout=1', 'run'], options);
+  await using _third = circlet(['take-over', '--heartbeat-timeout=15', '--hang-timeout=1', 'run'], options);
   await until('worker came back', 4);
   // A deadline is three times the longest of the last 64 steps, so the step that waited for this coordinator must leave that window.
   await until('checkpoint saved', count('checkpoint saved') + 65);

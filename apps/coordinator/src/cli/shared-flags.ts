@@ -1,5 +1,6 @@
 // These flags belong to more than one command.
 import { type Flag, UsageError } from '@circlet/common';
+import { checkPortRange } from '@circlet/common/internal';
 import { METRICS_ACCESS_FLAGS } from '@circlet/worker/tasks';
 import { timeoutSeconds } from '../operations/timeout-flags.ts';
 import { wholeNumber } from '../cluster/settings/parse-values.ts';
@@ -51,11 +52,18 @@ export const SKIP_EMBEDDINGS: Flag = {
   help: 'Write the report without the plots of held-out embeddings, which take seconds to minutes',
 };
 
+export const PORT_RANGE: Flag = {
+  name: 'port-range',
+  value: 'FIRST-LAST',
+  help: 'TCP ports that a firewall leaves open between the hosts: 10 for each worker of a host, and 10 more; default: any free ports',
+  parse: checkPortRange,
+};
+
 export const TIMEOUT_FLAGS: readonly Flag[] = [
   {
     name: 'heartbeat-timeout',
     value: 'SECONDS',
-    help: 'Time without a heartbeat after which a worker is lost; default: $CIRCLET_HEARTBEAT_TIMEOUT, or 2',
+    help: 'Longest stall or network outage that loses no worker; default: $CIRCLET_HEARTBEAT_TIMEOUT, or 2',
     parse: timeoutSeconds,
   },
   {

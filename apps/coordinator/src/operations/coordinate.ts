@@ -47,7 +47,7 @@ import { type LaunchFlags, launchLog, type Planner, type ResolvedLaunch, resolve
 
 /** The default flags of `launch`, `serve` and `train`. Times without a unit are in seconds. */
 export const LAUNCH_DEFAULTS = {
-  rendezvousTimeout: 600,
+  rendezvousTimeout: 150,
   minDwell: 10,
   workerWait: 60,
   coordinatorWait: 60,
@@ -282,6 +282,7 @@ function membershipOptions(
     waitMs: 1000 * flags.workerWait,
     coordinatorWaitMs: 1000 * flags.coordinatorWait,
     maxFailures: flags.maxFailures,
+    portRange: flags.portRange,
     hasFixedSize: recipe.head.sharded,
     ...(flags.check !== true && { codeHash: codeHash() }),
     allowsChangedImages: flags.allowChangedImages === true,

@@ -55,7 +55,7 @@ describe('deadlines', () => {
 });
 
 describe('hangWatch', () => {
-  function watched() {
+  function watched(outageSeconds = 0) {
     const told: string[] = [];
     const listeners: HangListeners = {
       began: (hang) => told.push(summaryOf(hang)),
@@ -65,11 +65,11 @@ describe('hangWatch', () => {
       compiles: (rank) => told.push(`${rank} compiles`),
     };
     const cpu = cpuWatch();
-    const watch = hangWatch(4, listeners, 5, cpu);
+    const watch = hangWatch(4, listeners, 5, cpu, () => outageSeconds);
     let cpuSeconds = 0;
     const training = [
       { id: 'a', rank: 0 },
-      { id: 'b', rank: 1 },
+      { id: 'b', rank: 1, activity: '' },
     ];
     let nowMs = 0;
     watch.tick(training, nowMs);
@@ -93,7 +93,7 @@ describe('hangWatch', () => {
         { phase: 'gradients', seconds: 1 },
       ],
     });
-    return { second, watch, told };
+    return { second, watch, told, training };
   }
 
   const stuck = (idleSeconds: number) => ({ phase: 'waiting for data', idleSeconds });
@@ -204,6 +204,44 @@ describe('hangWatch', () => {
     expect(compiling(1_200)).toEqual(['busy 1 compiling, 1200 s', '1200']);
     expect(compiling(3_599)).toEqual(['3599']);
     expect(compiling(3_600)).toEqual(['in vain: busy 1 compiling, 3600 s', '3600']);
+  });
+
+  const atBarrier = (seconds: number) => ({
+    idleSeconds: seconds,
+    waiting: [
+      { name: 'bucket1#2', lane: 'bulk', kind: 'everybody', sequence: 7, phase: '', chunk: 0, peer: -1, seconds },
+    ],
+  });
+  const firstSecondWith = (text: string, tell: (second: number) => string[]): number =>
+    Array.from({ length: 1_300 }, (_, at) => tell(at).join()).findIndex((told) => told.includes(text));
+
+  it('sees no lost message when a slow rank has just reached a barrier', () => {
+    expect(watched().second(atBarrier(130), atBarrier(0.2))).toEqual([]);
+  });
+
+  it.each([
+    ['computes', 0.5, false, 45],
+    ['gets no CPU on a busy host', 0.01, true, 45],
+    ['idles on an idle host', 0.01, false, 5],
+  ])('times the pause of a rank that %s', (_what, cores, isHostBusy, expected) => {
+    const { second } = watched();
+    expect(firstSecondWith('busy', (at) => second(atBarrier(at), { idleSeconds: at, isHostBusy }, cores))).toBe(
+      expected,
+    );
+  });
+
+  it('repeats no step while the network may still come back', () => {
+    const { second } = watched(124);
+    expect(firstSecondWith('in vain', (at) => second(atBarrier(at), atBarrier(at)))).toBe(124);
+  });
+
+  it('counts the limit of a stuck worker from the end of its wait for the disk', () => {
+    const { second, training } = watched();
+    const tell = (at: number): string[] => {
+      training[1] = { id: 'b', rank: 1, activity: at <= 900 ? 'waiting for the disk' : '' };
+      return second(atBarrier(at), stuck(at));
+    };
+    expect(firstSecondWith('in vain', tell)).toBe(1_200);
   });
 
   it('reports again when the cause changes', () => {

@@ -3,12 +3,14 @@ import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { failure, usageError } from '../../../../vitest.matchers.ts';
 import { follow } from '../../src/cluster/launchers/follower.ts';
 import { acceptFollowers, type Followers, redirectLatecomers } from '../../src/cluster/launchers/leader.ts';
 import type { Offer } from '../../src/cluster/launchers/placement.ts';
 import { fixedSecret, sharedSecret, takeSecret } from '../../src/cluster/launchers/secret.ts';
+import { announceSetup } from '../../src/cluster/launchers/slow-setup.ts';
 import { watchForStop } from '../../src/cluster/launchers/task-stop.ts';
 import { eventReporter } from '../../src/cluster/output/json-reporter.ts';
 import { offerOf } from '../support/offer.ts';
@@ -59,6 +61,18 @@ describe('the rendezvous', () => {
     expect((await followers.gather(PATIENCE_MS))?.map(({ rank }) => rank)).toEqual([0, 1, 2]);
     await followers.close({ ...END, code: 75 });
     expect([await early, await late]).toEqual([75, 75]);
+  });
+
+  it.each([0, 1])('waits beyond its timeout while task %i sets up', async (rank) => {
+    const [port, host, timeoutMs] = [await freePort(), '127.0.0.1', 3_000];
+    const task = { launcher: 'test', rank, size: 2, host, port };
+    const setup = announceSetup(sleep(timeoutMs + 1_000), task, { rank: 0, host }, fixedSecret(SECRET), 100);
+    const following = (rank === 1 ? setup : Promise.resolve()).then(() => follower(port, {}, { timeoutMs }));
+    if (rank === 0) await setup;
+    const followers = await leader(port);
+    expect(await followers.gather(timeoutMs)).toHaveLength(2);
+    await followers.close(END);
+    expect(await following).toBe(0);
   });
 
   it('redirects a restarted task to the leader', async () => {

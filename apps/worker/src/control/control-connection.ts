@@ -1,6 +1,7 @@
 import { WorkerUsageError } from '@circlet/common';
 import { isIPv6Address, MAX_CONTROL_BYTES } from '@circlet/protocol';
 import { heartbeat, type JoinToken } from '@circlet/security';
+import { surviveOutages } from '@circlet/security/internal';
 import { Dealer, type EventType } from 'zeromq';
 import { joinKeys } from './join-keys.ts';
 
@@ -24,6 +25,8 @@ export interface ConnectionHandlers {
 
 /** A peer that refuses a handshake does so at once. One that fails later than this has timed out. */
 const MAX_REFUSAL_MS = 5_000;
+/** An attempt to connect starts over after this time, because TCP's own retries soon lie a minute apart. */
+const CONNECT_MS = 4_000;
 
 /**
  * Connects to the coordinator, and retries until it answers.
@@ -39,9 +42,10 @@ export function connectToCoordinator(
   peerTimeoutMs: number,
   handlers: ConnectionHandlers,
 ): ControlConnection {
-  const limits = { linger: 1_000, immediate: true, maxMessageSize: MAX_CONTROL_BYTES };
+  const limits = { linger: 1_000, immediate: true, maxMessageSize: MAX_CONTROL_BYTES, connectTimeout: CONNECT_MS };
   // ZeroMQ's own heartbeats are answered by its I/O thread, however busy the coordinator is.
   const socket = new Dealer({ routingId: id, ...limits, ...heartbeat(1_000, peerTimeoutMs), ...joinKeys(token) });
+  surviveOutages(socket);
   let isOpen = false;
   let isClosed = false;
   let connectedMs = Infinity;

@@ -1,4 +1,5 @@
 import type { FlightRecord } from '../telemetry/flight-record.ts';
+import { isHostBusy } from '../telemetry/step-timing/host-load.ts';
 import type { ControlLink } from './control-link.ts';
 
 /** This interval lets the coordinator locate a hang within seconds. */
@@ -15,7 +16,7 @@ export function sendHeartbeatStatus(
   const sendFlightRecord = (): void => link.send('flightRecord', flight.entries());
   link.onFlightWanted(sendFlightRecord);
   link.ended.addEventListener('abort', sendFlightRecord, { once: true });
-  const timer = setInterval(() => link.send('whereabouts', flight.whereabouts()), INTERVAL_MS);
+  const timer = setInterval(() => sendWhereabouts(link, flight), INTERVAL_MS);
   return {
     [Symbol.dispose]() {
       clearInterval(timer);
@@ -28,7 +29,7 @@ export function sendHeartbeatStatus(
 export function announceCompiling(link: Pick<ControlLink, 'send' | 'sendHeartbeat'>, flight: FlightRecord): Disposable {
   // The coordinator's hang detection reads the phase from `whereabouts`, and its silence limit from the last heartbeat.
   const reportPhase = (): void => {
-    link.send('whereabouts', flight.whereabouts());
+    sendWhereabouts(link, flight);
     link.sendHeartbeat();
   };
   const compiling = flight.overridePhase('compiling');
@@ -40,4 +41,8 @@ export function announceCompiling(link: Pick<ControlLink, 'send' | 'sendHeartbea
       reportPhase();
     },
   };
+}
+
+function sendWhereabouts(link: Pick<ControlLink, 'send'>, flight: FlightRecord): void {
+  link.send('whereabouts', { ...flight.whereabouts(), isHostBusy: isHostBusy() });
 }

@@ -9,6 +9,7 @@
 // If messages 7 to 9 are unacknowledged and `welcomeBack` names 7, the channel resends 8 and 9, and is open again.
 import { randomBytes } from 'node:crypto';
 import { type ControlBodies, type ControlKind, decodeEnvelope, encodeControl } from '@circlet/protocol';
+import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import { decodeJoinToken, type JoinToken } from '@circlet/security';
 import { CoordinatorGoneError, CoordinatorUnreachableError, TurnedAwayError } from '../errors.ts';
 import { type ControlConnection, connectToCoordinator } from './control-connection.ts';
@@ -64,6 +65,8 @@ export class ReliableChannel {
   #connection: ControlConnection | null = null;
   #oldConnection: ControlConnection | null = null;
   #hasEverConnected = false;
+  #holdsShard = false;
+  #lastMessageMs = 0;
   /** This timer ends the channel if the coordinator does not answer in time. */
   #giveUpTimer: NodeJS.Timeout | undefined;
   #reconnectTimer: NodeJS.Timeout | undefined;
@@ -93,6 +96,7 @@ export class ReliableChannel {
   }
 
   send<K extends ControlKind>(kind: K, body: ControlBodies[K]): void {
+    if (kind === 'available') this.#holdsShard = (body as ControlBodies['available']).shardedHead === true;
     const message = RELIABLE_KINDS.includes(kind)
       ? this.#unacknowledged.add((sequence) => this.#encode(kind, body, sequence))
       : { sequence: NO_SEQUENCE, bytes: this.#encode(kind, body) };
@@ -149,14 +153,19 @@ export class ReliableChannel {
     // A coordinator that was replaced may still send messages, which are ignored.
     if (head.incarnation < this.#incarnation) return;
     this.#incarnation = head.incarnation;
+    this.#lastMessageMs = performance.now();
     this.inbox.receive(message);
   }
 
   #onClosed(): void {
     if (this.inbox.ended.aborted) return;
     this.#connection?.close();
+    // A killed coordinator closes the connection at once. One that is only out of reach waits for a shard of the head.
+    const wasSilent = performance.now() - this.#lastMessageMs >= this.peerTimeoutMs / 2;
+    const minWaitMs = this.#holdsShard && wasSilent ? SHARD_PATIENCE_MS : 0;
     // If a connection opens and closes repeatedly, the timeout counts from the first loss.
-    if (this.admission !== null && this.#giveUpTimer === undefined) this.#startGiveUpTimer(this.admission.waitMs);
+    if (this.admission !== null && this.#giveUpTimer === undefined)
+      this.#startGiveUpTimer(Math.max(minWaitMs, this.admission.waitMs));
     this.#closeOldConnection();
     if (this.admission !== null) this.#stage = 'away';
     if (!this.inbox.ended.aborted) this.#reconnectTimer = setTimeout(() => this.#connect(), RECONNECT_MS);

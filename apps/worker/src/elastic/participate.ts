@@ -2,6 +2,8 @@ import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { runFolderClient } from '@circlet/checkpoint';
 import { bindLanes, type BoundLanes } from '@circlet/collective';
+import { PortInUseError, WorkerUsageError } from '@circlet/common';
+import { portsFor } from '@circlet/common/internal';
 import { type ClockReading, clockReading, type ControlBodies } from '@circlet/protocol';
 import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import type { SecurityMode } from '@circlet/security';
@@ -103,14 +105,22 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
   /** The sockets that are bound for the next generation's process group. */
   let nextSockets: BoundLanes | null = null;
   let isOver = false;
+  let hasBound = false;
 
   /** Binds new sockets, and returns the message that tells the coordinator that this worker can join a generation. */
   async function prepareAvailable(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
     // A leaving worker first finishes writing its checkpoint, because another rank takes over the folder.
     if (leave.aborted) await saves.settled();
     // The coordinator must be the first to give up on a silent rank, and it waits longer for one that holds a shard.
-    const peerTimeoutMs = link.peerTimeoutMs + (worker.recipe.head.sharded ? SHARD_PATIENCE_MS : 0);
-    const bound = await bindLanes({ ...(host !== undefined && { host }), security, peerTimeoutMs });
+    // That time counts twice, because TCP may take as long again to resume after an outage.
+    const peerTimeoutMs = link.peerTimeoutMs + (worker.recipe.head.sharded ? 2 * SHARD_PATIENCE_MS : 0);
+    const ports = portsFor('worker', self.welcome.portRange);
+    const binding = bindLanes({ ...(host !== undefined && { host }), ports, security, peerTimeoutMs });
+    const bound = await binding.catch((error: unknown) => {
+      // No restart widens a range that is too small from the start.
+      throw error instanceof PortInUseError && !hasBound ? new WorkerUsageError(error.message) : error;
+    });
+    hasBound = true;
     if (isOver) {
       // The control connection ended during the bind, so no generation will close these sockets.
       bound[Symbol.dispose]();

@@ -1,4 +1,5 @@
 import type { Flag } from '@circlet/common';
+import { checkPortRange } from '@circlet/common/internal';
 import { DEVICE, integer, PLUGIN } from '@circlet/inference/flags';
 
 export const METRICS_ACCESS_FLAGS: readonly Flag[] = [
@@ -24,6 +25,12 @@ export const JOIN_FLAGS: readonly Flag[] = [
     name: 'host',
     value: 'ADDRESS',
     help: 'Address at which other workers reach this host; default: that of its route to the coordinator',
+  },
+  {
+    name: 'port-range',
+    value: 'FIRST-LAST',
+    help: 'TCP ports on which this host’s workers listen; default: the range that serve was given',
+    parse: checkPortRange,
   },
   { name: 'data', value: 'PATH', help: 'Location of the data on this host; default: the recipe’s' },
   {

@@ -21,6 +21,7 @@ export interface JoinTaskOptions extends PageFlags {
   readonly coordinator: string;
   readonly tokenFile?: string;
   readonly host?: string;
+  readonly portRange?: string;
   readonly data?: string;
   readonly threads?: number | undefined;
   readonly decoders?: number;

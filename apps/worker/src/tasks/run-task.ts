@@ -66,7 +66,7 @@ export function endWithParent(): void {
 
 /** Joins a coordinator's run as one worker, and returns the exit code when the worker has left it. */
 async function join(options: TaskOptions<'join'>): Promise<number> {
-  const { coordinator, tokenFile, host, data, threads, decoders, slot = -1, peerTimeoutMs } = options;
+  const { coordinator, tokenFile, host, portRange, data, threads, decoders, slot = -1, peerTimeoutMs } = options;
   // Only a worker that a coordinator started has a slot, which is its index among those workers.
   // Who started the worker decides how it logs, and which signals make it leave.
   let starter: Starter = 'user';
@@ -88,7 +88,7 @@ async function join(options: TaskOptions<'join'>): Promise<number> {
   await selectDevice(options.device ?? 'auto', { training: { threads }, warn: printWarning });
   const { joinRun } = await import('../join.ts');
   const token = readJoinToken({ file: tokenFile, environment: process.env, warn: printWarning });
-  const settings = { coordinator, host, data, threads, decoders, slot, peerTimeoutMs, metrics, patienceMs };
+  const settings = { coordinator, host, portRange, data, threads, decoders, slot, peerTimeoutMs, metrics, patienceMs };
   const code = { circletVersion: CIRCLET_VERSION, codeHash: codeHash() };
   return joinRun({ ...settings, ...code, token, leave, print: printLine, printWarning });
 }

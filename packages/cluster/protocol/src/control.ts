@@ -63,7 +63,7 @@ export interface ControlBodies {
   readonly settled: Fields<circlet.control.Settled>;
   readonly checkpointMissed: Fields<circlet.control.CheckpointMissed>;
   readonly replicasDiffered: Fields<circlet.control.ReplicasDiffered>;
-  readonly whereabouts: Fields<circlet.control.Whereabouts>;
+  readonly whereabouts: FieldsWithOptional<circlet.control.Whereabouts, 'isHostBusy'>;
   readonly flightRecord: Fields<circlet.control.FlightRecord>;
   readonly comeBack: Fields<circlet.control.ComeBack>;
   readonly pace: Fields<circlet.control.Pace>;
@@ -74,7 +74,7 @@ export interface ControlBodies {
   readonly fileAnswer: FieldsWithId<circlet.control.FileAnswer>;
   readonly welcome: FieldsWithOptional<
     circlet.control.Welcome,
-    'memoryPlans' | 'isHeadOpen' | 'withoutXla' | 'xlaFailedOn' | 'resumePath'
+    'memoryPlans' | 'isHeadOpen' | 'withoutXla' | 'xlaFailedOn' | 'resumePath' | 'portRange'
   >;
   readonly prepare: FieldsWithOptional<circlet.control.Prepare, 'data' | 'allowsChangedImages'>;
   readonly commit: Fields<circlet.control.Commit>;

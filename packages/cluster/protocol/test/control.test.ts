@@ -142,6 +142,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     step: u32,
     phase: text,
     idleSeconds: double,
+    isHostBusy: fc.boolean(),
     waiting: fc.array(
       fc.record({
         name: text,
@@ -226,6 +227,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     numShards: u32,
     withoutXla: fc.boolean(),
     xlaFailedOn: text,
+    portRange: text,
     resumePath: text,
     memoryPlans: fc.array(fc.record({ numShards: u32, checkpointing: fc.boolean() })),
     trace: fc.boolean(),

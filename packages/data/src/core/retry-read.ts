@@ -4,8 +4,8 @@ import { DataOptionsError, DiskFaultError } from '../errors.ts';
 import { type DiskFault, diskFaultOf, NO_ANSWER } from './disk-faults.ts';
 
 const RETRY_VARIABLE = 'CIRCLET_DISK_RETRY_SECONDS';
-/** This outlasts the 90 s in which a restarted NFS server refuses clients, and ends before a run counts as hung for good. */
-const DEFAULT_RETRY_SECONDS = 120;
+/** This outlasts a file server's restart. */
+const DEFAULT_RETRY_SECONDS = 600;
 const [FIRST_DELAY_MS, LONGEST_DELAY_MS] = [10, 1_000];
 /** A read that takes this long is shown as a wait for the disk. */
 export const STALL_SECONDS = 5;
@@ -13,9 +13,9 @@ const NOTE_INTERVAL_MS = 60_000;
 const MAX_RECOVERIES = 3;
 
 /** Returns how long a read may fail or stall. @throws DataOptionsError */
-export function retrySeconds(): number {
+export function retrySeconds(byDefault: number = DEFAULT_RETRY_SECONDS): number {
   const text = process.env[RETRY_VARIABLE] ?? '';
-  const seconds = text === '' ? DEFAULT_RETRY_SECONDS : Number(text);
+  const seconds = text === '' ? byDefault : Number(text);
   if (seconds >= 0 && Number.isFinite(seconds)) return seconds;
   throw new DataOptionsError([`${RETRY_VARIABLE} must be a number of at least 0, got '${text}'`]);
 }

@@ -40,7 +40,7 @@ export interface LoaderOptions {
   readonly maxBroken?: number;
   /**
    * A decoder process that does not answer for this long is killed, and its images are retried. A wait for the disk does
-   * not count. Default: 60,000, or half of `CIRCLET_DISK_RETRY_SECONDS` if that is more.
+   * not count. Default: 60,000, or half of `CIRCLET_DISK_RETRY_SECONDS` if you set it to more.
    */
   readonly decodeTimeoutMs?: number;
   /** Whether a data set of at most 128 MiB of resized pixels is kept in memory after its first epoch. Default: true. */
@@ -80,7 +80,7 @@ export interface ImageLoader extends Loader {
  * images were loaded, so an evaluation must drop the rows that were replaced. The same holds for a photo without a face
  * (see `withFaces`), which does not count towards `maxBroken`.
  *
- * A disk that fails or stalls replaces no image. The loader waits for it, and after `CIRCLET_DISK_RETRY_SECONDS` (120) all
+ * A disk that fails or stalls replaces no image. The loader waits for it, and after `CIRCLET_DISK_RETRY_SECONDS` (600) all
  * further loads reject with DiskFaultError.
  *
  * `load` also rejects with DataStorageError, TooManyBrokenImagesError, DecoderCrashedError, DecoderStartError or LoaderClosedError.
@@ -98,7 +98,7 @@ export function imageLoader(
 ): ImageLoader {
   warnOfUnknown('imageLoader', options, LOADER_OPTIONS);
   const { shape, seed, resize = {}, augment = {}, processes = 1, threads = 4, prefetch = 4, maxBroken = 100 } = options;
-  const { decodeTimeoutMs = Math.max(60_000, 500 * retrySeconds()) } = options;
+  const { decodeTimeoutMs = Math.max(60_000, 500 * retrySeconds(/* byDefault */ 0)) } = options;
   validateOptions(options);
   const { decoderEntry: entry } = dependencies;
   const cachesImages = options.cache !== false && fitsInCache(dataset, shape);

@@ -20,7 +20,7 @@ import {
 import { type Comparison, formatVariants, variantsFinding } from '@circlet/diagnostics/internal';
 import { type Gpu, listGpus } from '@circlet/tensorflow/hardware';
 import type { Command } from '../command.ts';
-import { PLUGIN, SET } from '../shared-flags.ts';
+import { PLUGIN, PORT_RANGE, SET } from '../shared-flags.ts';
 import { checkedRecipe, type RecipeTrial, tryVariants, writeDoctorReport } from '../../operations/try-recipe.ts';
 import { listenAddress, wholeNumber } from '../../cluster/settings/parse-values.ts';
 
@@ -31,6 +31,7 @@ export interface DoctorFlags {
   readonly hosts?: string;
   readonly peer?: string;
   readonly host?: string;
+  readonly portRange?: string;
   readonly patience: string;
   readonly runs: string;
   readonly gpus?: boolean;
@@ -65,6 +66,7 @@ export const command: Command<DoctorFlags> = {
       value: 'ADDRESS',
       help: 'With --peer, the address at which others reach this host; default: that of its route to them',
     },
+    { ...PORT_RANGE, help: 'With --bind or --peer, the TCP ports on which this host is tested; default: any free one' },
     {
       name: 'gpus',
       help: 'Train a tiny network on all GPUs, compare it with the CPU, and print a block for bug reports',
@@ -191,12 +193,12 @@ async function tryGpus(print: (text: string) => void): Promise<TriedGpus> {
   return { gpus, trial, finding };
 }
 
-type Network = { readonly patienceMs: number } & (
+type Network = { readonly patienceMs: number; readonly portRange: string | undefined } & (
   { readonly bind: string; readonly numHosts: number } | { readonly peer: string; readonly host: string | undefined }
 );
 
 /** Returns the settings of a check between hosts, or null to check only this machine. @throws UsageError */
-function parseNetworkFlags({ bind, nodes, hosts, peer, host, patience }: DoctorFlags): Network | null {
+function parseNetworkFlags({ bind, nodes, hosts, peer, host, patience, portRange }: DoctorFlags): Network | null {
   const patienceMs = 1_000 * wholeNumber('--patience', patience, 1, 86_400);
   const numHosts = wholeNumber(hosts === undefined ? '--nodes' : '--hosts', hosts ?? nodes ?? '2', 2, MAX_HOSTS);
   if (bind !== undefined && peer !== undefined) {
@@ -211,10 +213,10 @@ function parseNetworkFlags({ bind, nodes, hosts, peer, host, patience }: DoctorF
         : `--host: expected an address of this host, as 10.0.0.2, got '${host}'`,
     );
   }
-  if (bind !== undefined) return { bind: listenAddress('--bind', bind), numHosts, patienceMs };
+  if (bind !== undefined) return { bind: listenAddress('--bind', bind), numHosts, patienceMs, portRange };
   if (peer === undefined) return null;
   const port = Number(/^tcp:\/\/.+:(\d+)$/.exec(peer)?.[1]);
-  if (port >= 1 && port <= 65_535) return { peer, host, patienceMs };
+  if (port >= 1 && port <= 65_535) return { peer, host, patienceMs, portRange };
   throw new UsageError(
     `--peer: expected the address that the first doctor prints, as tcp://10.0.0.1:7000, got '${peer}'`,
   );

@@ -22,7 +22,7 @@ export interface ExplainEnvFlags extends Pick<RecipeFlags, 'precision' | 'thread
   readonly json?: boolean;
 }
 
-const NODE_FLAGS = ['standalone', 'nodes', 'node-rank', 'rendezvous'];
+const NODE_FLAGS = ['standalone', 'nodes', 'node-rank', 'rendezvous', 'port-range'];
 
 export const command: Command<ExplainEnvFlags> = {
   group: 'Prepare and examine',

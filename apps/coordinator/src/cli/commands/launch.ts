@@ -9,6 +9,7 @@ import {
   OUTPUT_FLAGS,
   OUTSIDE_LINKS,
   PLUGIN,
+  PORT_RANGE,
   PRETRAINED_FLAGS,
   SET,
   THREADS,
@@ -162,10 +163,11 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'rendezvous-timeout',
         value: 'SECONDS',
-        help: 'Time to wait for all tasks to start',
+        help: 'Time to wait for all tasks to start and connect',
         default: String(LAUNCH_DEFAULTS.rendezvousTimeout),
         parse: integer(1, 86_400),
       },
+      PORT_RANGE,
     ]),
     ...section('Elastic training', [
       {

@@ -1,6 +1,7 @@
 import type { Command } from '../command.ts';
 import type { LaunchFlags } from '../../operations/resolve-launch.ts';
 import { launch } from '../../operations/launch.ts';
+import { PORT_RANGE } from '../shared-flags.ts';
 import { command as launchCommand, MULTI_NODE } from './launch.ts';
 
 /** These flags of `launch` mean something else here, because `serve` starts no workers and ignores its host's GPUs. */
@@ -27,6 +28,7 @@ export const command: Command<LaunchFlags> = {
       value: 'FILE',
       help: 'File that holds the join token during the run; default: a file in ~/.circlet',
     },
+    PORT_RANGE,
     ...launchCommand.flags
       .filter(({ section }) => section !== MULTI_NODE)
       .map((flag) => ({ ...flag, help: OWN_HELP[flag.name] ?? flag.help })),

@@ -11,7 +11,7 @@ const FLAGS_OF_LAUNCH: readonly string[] = [
   ...['lr', 'weight-decay', 'image-size', 'precision', 'epochs', 'steps', 'seed', 'set', 'plugin'],
   ...['teacher', 'unlabeled', 'validate-every', 'validate-on'],
   ...['threads', 'device', 'decoders', 'resume', 'runs', 'run-dir'],
-  ...['hosts', 'hostfile', 'standalone', 'nodes', 'node-rank', 'rendezvous', 'rendezvous-timeout'],
+  ...['hosts', 'hostfile', 'standalone', 'nodes', 'node-rank', 'rendezvous', 'rendezvous-timeout', 'port-range'],
   ...[...PRETRAINED_FLAGS, ...FACE_FLAGS, ...LABEL_FLAGS, ...TIMEOUT_FLAGS, ...OUTPUT_FLAGS].map(({ name }) => name),
 ];
 

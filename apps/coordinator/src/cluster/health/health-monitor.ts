@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import type { ControlMessage } from '@circlet/protocol';
+import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import {
   isInGeneration,
   isTraining,
@@ -7,7 +8,7 @@ import {
   type MemberState,
   type StuckRanks,
 } from '../membership/state.ts';
-import { DEFAULT_TIMEOUTS } from '../membership/timeouts.ts';
+import { DEFAULT_TIMEOUTS, peerTimeoutMs } from '../membership/timeouts.ts';
 import type { Reporter } from '../output/reporter.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { WORKER_LOSS_CODES } from '../telemetry/cluster-metrics.ts';
@@ -63,7 +64,13 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
   // `flights` and `trainingWatch` need each other. This callback runs only after both exist.
   const recordAll = (cause: string): void => void flights.collect(cause, toFlightMembers(state().members));
   const cpu = cpuWatch();
-  const trainingWatch = hangWatch(numMicroBatches, hangHandlers(dependencies, recordAll), hangTimeoutMs / 1000, cpu);
+  const trainingWatch = hangWatch(
+    numMicroBatches,
+    hangHandlers(dependencies, recordAll),
+    hangTimeoutMs / 1000,
+    cpu,
+    () => outageSeconds(state()),
+  );
   const startup = startupWatch(startupHandlers(dependencies), hangTimeoutMs / 1000, cpu);
   const flights = flightRecords({
     request: requestFlightRecord,
@@ -118,6 +125,13 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
     },
     failed: (cause) => flights.write(cause, lastTrainingMembers ?? toFlightMembers(state().members)),
   };
+}
+
+/** Returns how long the workers' connections wait for a network that is down, or 0 if they use none. */
+function outageSeconds({ prepared, settings }: MembershipState): number {
+  const usesNetwork = prepared?.members.some(({ endpoints: [first = ''] }) => /^tcp:\/\/(?!127\.)/.test(first));
+  if (usesNetwork !== true) return 0;
+  return (peerTimeoutMs(settings) + (settings.hasFixedSize ? SHARD_PATIENCE_MS : 0)) / 1000;
 }
 
 /** Returns the callbacks that report each stage of a hang. `recordAll` saves a flight record of all workers. */

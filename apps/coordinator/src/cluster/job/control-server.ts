@@ -11,6 +11,7 @@ import {
   ProtocolMessageError,
 } from '@circlet/protocol';
 import { heartbeat, type OnStranger, watchConnections } from '@circlet/security';
+import { surviveOutages } from '@circlet/security/internal';
 import { Router } from 'zeromq';
 import { DEFAULT_TIMEOUTS, pingIntervalMs } from '../membership/timeouts.ts';
 
@@ -64,6 +65,7 @@ export async function controlServer(
     ...heartbeat(pingMs, heartbeatTimeoutMs),
     ...keys,
   });
+  surviveOutages(socket);
   watchConnections(socket, handlers.unauthorized);
   try {
     await socket.bind(bind);

@@ -1,14 +1,15 @@
 // The coordinator's two servers and their keys. They open before the job exists, so their callbacks look it up with
 // `jobOf`. They report unauthorized peers to `onStranger`.
-import { reportIntervalMs } from '@circlet/protocol';
-import { type Page, type PageAccess, type PageRoutes, SecurityError, servePage } from '@circlet/security';
+import { listenOnFreePort, portsFor } from '@circlet/common/internal';
+import { hostAndPort, reportIntervalMs, tcpAddress } from '@circlet/protocol';
+import { isLoopback, type Page, type PageAccess, type PageRoutes, SecurityError, servePage } from '@circlet/security';
 import { PortInUseError } from '@circlet/common';
 import { actionRoutes } from '../dashboard/actions.ts';
 import { livePageRoutes } from '../dashboard/page-routes.ts';
 import type { PageToken } from '../dashboard/page-token.ts';
 import { writeKeys } from '../failover/keys-file.ts';
 import { outageWindowMs } from '../membership/disconnected.ts';
-import { pingIntervalMs } from '../membership/timeouts.ts';
+import { linkTimeoutMs, pingIntervalMs } from '../membership/timeouts.ts';
 import { type JobSecurity, jobSecurity } from '../security/job-security.ts';
 import { metricsRoutes } from '../telemetry/metrics-routes.ts';
 import { type ControlHandlers, type ControlServer, controlServer } from './control-server.ts';
@@ -52,7 +53,12 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
   };
   const note = (text: string): void => reporter.note(text);
   const predecessorPage = predecessor === null ? null : { port: predecessor.state.job.pagePort, note };
-  return serveRun(routes, options.metrics, () => onStranger('http'), predecessorPage);
+  // After a failover, the dashboard must not take the port at which the workers look for their coordinator.
+  const inRange = portsFor('coordinator', options.membership.portRange)?.filter(
+    (port) => port !== hostAndPort(options.bind).port,
+  );
+  const ports = isLoopback(options.metrics.host) ? undefined : inRange;
+  return serveRun(routes, options.metrics, () => onStranger('http'), predecessorPage, ports);
 }
 
 /**
@@ -81,7 +87,13 @@ export function openControl(context: JobContext, { socketOptions }: JobSecurity)
     },
     disconnected: workerProbe(context),
   };
-  return controlServer(options.bind, socketOptions, handlers, incarnation, options.timeouts.heartbeatTimeoutMs, pingMs);
+  const { bind, timeouts, membership } = options;
+  const { host, port } = hostAndPort(bind);
+  const timeoutMs = isLoopback(host) ? timeouts.heartbeatTimeoutMs : linkTimeoutMs(timeouts);
+  const ports = port > 0 ? undefined : portsFor('coordinator', membership.portRange);
+  return listenOnFreePort('the coordinator', ports, (free) =>
+    controlServer(free === 0 ? bind : tcpAddress(host, free), socketOptions, handlers, incarnation, timeoutMs, pingMs),
+  );
 }
 
 /** Connections that close together are handled at this interval, since handling each would visit every worker. */
@@ -147,6 +159,7 @@ interface FormerPage {
  *
  * @param former - After a failover, its port is reused unless another is requested, so that open tabs and Prometheus
  * reconnect.
+ * @param ports - The ports to choose from if none is requested.
  * @throws PortInUseError, PageOptionsError
  */
 export async function serveRun(
@@ -154,17 +167,20 @@ export async function serveRun(
   access: PageAccess,
   onRefused: () => void,
   former: FormerPage | null = null,
+  ports?: readonly number[],
 ): Promise<Page> {
   const port = access.port === 0 && former !== null ? former.port : access.port;
   try {
-    return await servePage(routes, { ...access, port, onRefused });
+    return await listenOnFreePort('/metrics', port === 0 ? ports : undefined, (free) =>
+      servePage(routes, { ...access, port: port || free, onRefused }),
+    );
   } catch (cause) {
-    if (cause instanceof SecurityError) throw cause;
+    if (cause instanceof SecurityError || cause instanceof PortInUseError) throw cause;
     // A busy port is an error if the user asked for it. If it was the previous coordinator's, a free one is used.
     if (port === access.port) throw new PortInUseError('/metrics', `${access.host}:${port}`, { cause });
     former?.note(
       `The dashboard's previous port ${port} is in use, so open browser tabs will not reconnect by themselves.`,
     );
-    return await serveRun(routes, access, onRefused);
+    return await serveRun(routes, access, onRefused, null, ports);
   }
 }

@@ -153,6 +153,8 @@ export interface GroupRun {
   /** A join token that lasts as long as the run, or null if workers need none. */
   readonly token: string | null;
   hasTrained(): boolean;
+  /** Returns how long two tasks may be cut off from each other. It grows once the head is sharded. */
+  taskTimeoutMs(): number;
   /**
    * Lets the workers of these slots leave after their step, and returns whether all have. If the others cannot go on
    * without them, the run saves a checkpoint and ends instead.
@@ -163,7 +165,7 @@ export interface GroupRun {
 /** Who may train in the run, and the limits and delays of elastic training. */
 export interface MembershipOptions extends Pick<
   MembershipSettings,
-  'codeHash' | 'isHeadOpen' | 'allowsChangedImages' | 'resumeCommand'
+  'codeHash' | 'isHeadOpen' | 'allowsChangedImages' | 'resumeCommand' | 'portRange'
 > {
   readonly minWorkers: number;
   readonly maxWorkers: number;

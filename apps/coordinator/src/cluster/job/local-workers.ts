@@ -1,5 +1,5 @@
 import { NOTE_PREFIX } from '@circlet/common';
-import { peerTimeoutMs } from '../membership/timeouts.ts';
+import { joinTimeoutMs, peerTimeoutMs, taskTimeoutMs } from '../membership/timeouts.ts';
 import type { Reporter } from '../output/reporter.ts';
 import type { JobSecurity } from '../security/job-security.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
@@ -45,7 +45,7 @@ export interface LocalWorkersDependencies {
  * @param adopted - The running workers of a killed coordinator that this one replaces. No new ones are started then.
  */
 export function startLocalWorkers(
-  { recipe, numWorkers, plugins, scheduled, timeouts, membership: { coordinatorWaitMs: patienceMs } }: JobOptions,
+  { recipe, numWorkers, plugins, scheduled, timeouts, membership: { coordinatorWaitMs } }: JobOptions,
   { threads, gpus, verbose }: LocalWorkers,
   {
     address,
@@ -59,6 +59,8 @@ export function startLocalWorkers(
   }: LocalWorkersDependencies,
   adopted: readonly StartedProcess[] | undefined,
 ): WorkerProcesses {
+  // A task's workers end with their coordinator, so they never wait for a successor.
+  const patienceMs = scheduled?.group == null ? coordinatorWaitMs : joinTimeoutMs(timeouts);
   const workerOptions = { threads, gpus, plugins, verbose, environment: process.env, joinToken, patienceMs, tree };
   const connection = { coordinatorAddress: address, peerTimeoutMs: peerTimeoutMs(timeouts) };
   // In a multi-node job, `taskGroup` starts the workers on all tasks. The token is empty with --security=plain.
@@ -76,7 +78,12 @@ export function startLocalWorkers(
     }
     return own.length === 0;
   };
-  const groupRun = { threads: recipe.threads, hasTrained: () => membership.state.hasTrained, release };
+  const groupRun = {
+    threads: recipe.threads,
+    hasTrained: () => membership.state.hasTrained,
+    taskTimeoutMs: () => taskTimeoutMs(timeouts, membership.state.settings.hasFixedSize),
+    release,
+  };
   const start: typeof startWorkers =
     taskGroup === null
       ? startWorkers

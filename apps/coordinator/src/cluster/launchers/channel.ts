@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { connect, createServer } from 'node:tls';
 import { PortInUseError } from '@circlet/common';
+import { closeAfterSilence } from '@circlet/common/system';
 import type { ControlBodies } from '@circlet/protocol';
 import type { WorkerProcessesOptions } from '../processes/worker-processes.ts';
 import type { Offer } from './placement.ts';
@@ -13,6 +14,8 @@ import type { Offer } from './placement.ts';
  * The leader is the task that coordinates training. A slot is a worker's index, which it keeps across restarts.
  */
 export type TaskMessage =
+  // A task that is not ready for the rendezvous yet sends this, and disconnects.
+  | { readonly kind: 'setting up' }
   // Every other task sends its GPUs and cores, stop requests, and its workers' output lines, crashes and exits.
   | { readonly kind: 'offer'; readonly offer: Offer }
   | { readonly kind: 'stop'; readonly reason: string; readonly isAsked?: boolean }
@@ -31,6 +34,7 @@ export type TaskMessage =
   // The leader starts and restarts workers, and ends the job. `redirect` tells a task where the leader is.
   | { readonly kind: 'redirect'; readonly rank: number; readonly host: string }
   | { readonly kind: 'start'; readonly workers: RemoteWorkers; readonly token: string | null }
+  | { readonly kind: 'timeout'; readonly timeoutMs: number }
   | { readonly kind: 'warning'; readonly text: string }
   | { readonly kind: 'restart'; readonly slot: number }
   | { readonly kind: 'end'; readonly code: number; readonly error: string | null; readonly report: object | null };
@@ -42,6 +46,8 @@ export interface Channel extends AsyncIterable<TaskMessage> {
   readonly localHost: string;
   readonly remoteHost: string;
   send(message: TaskMessage): void;
+  /** Sets how long the peer's host may be out of reach before the connection ends. */
+  setTimeout(timeoutMs: number): void;
   /** Sends what is still queued and closes the connection, which then no longer keeps the process alive. */
   close(): Promise<void>;
 }
@@ -49,8 +55,9 @@ export interface Channel extends AsyncIterable<TaskMessage> {
 /** This cipher suite has no certificates, so a peer can finish the handshake only with the pre-shared key. */
 const TLS = { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' } as const;
 const HANDSHAKE_TIMEOUT_MS = 30_000;
-/** The kernel probes an idle connection after this time, which finds a node that has lost its power. */
-const KEEP_ALIVE_MS = 20_000;
+const CONNECT_TIMEOUT_MS = 10_000;
+/** A connection has this timeout until the run sets its own. */
+const FIRST_TIMEOUT_MS = 600_000;
 const CLOSE_TIMEOUT_MS = 2_000;
 
 /** Accepts tasks at a port, on all addresses unless `host` is given. Returns a function that stops it. @throws PortInUseError */
@@ -82,7 +89,8 @@ export async function connectToTask(host: string, port: number, secret: string, 
   const psk = keyOf(secret, port);
   const pskCallback = () => ({ psk, identity: 'circlet' });
   const socket = connect({ ...TLS, host, port, pskCallback, checkServerIdentity: () => undefined });
-  socket.setTimeout(HANDSHAKE_TIMEOUT_MS, () => socket.destroy(new Error('the connection timed out')));
+  socket.setTimeout(CONNECT_TIMEOUT_MS, () => socket.destroy(new Error('the connection timed out')));
+  socket.once('connect', () => socket.setTimeout(HANDSHAKE_TIMEOUT_MS));
   try {
     await once(socket, 'secureConnect', { signal });
   } catch (error) {
@@ -106,7 +114,7 @@ function keyOf(secret: string, port: number): Buffer {
 }
 
 function channelOf(socket: Socket): Channel {
-  socket.setKeepAlive(true, KEEP_ALIVE_MS).setNoDelay(true);
+  closeAfterSilence(socket.setNoDelay(true), FIRST_TIMEOUT_MS);
   const lines = createInterface({ input: socket });
   // The iterator is created at once, so that it buffers the lines that arrive before anyone reads.
   const received = lines[Symbol.asyncIterator]();
@@ -118,6 +126,7 @@ function channelOf(socket: Socket): Channel {
     localHost: withoutIPv6Prefix(socket.localAddress),
     remoteHost: withoutIPv6Prefix(socket.remoteAddress),
     send: (message) => void (socket.writable && socket.write(`${JSON.stringify(message)}\n`)),
+    setTimeout: (timeoutMs) => closeAfterSilence(socket, timeoutMs),
     async close() {
       const timer = setTimeout(() => socket.destroy(), CLOSE_TIMEOUT_MS);
       // The socket closes only after its remaining input has been read.

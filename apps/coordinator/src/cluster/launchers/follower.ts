@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT, UsageError } from '@circlet/common';
+import { FIREWALL_ADVICE } from '@circlet/common/internal';
 import { RendezvousError, RunFailedError } from '../../errors.ts';
 import { waitForExit } from '../job/local-workers.ts';
 import { hostProcessTree } from '../processes/process-tree.ts';
@@ -34,6 +35,7 @@ export interface FollowOptions {
   readonly onReport: (report: object) => void;
 }
 
+const SETTING_UP = 'it is still setting up';
 const RETRY_MS = 250;
 /** A follower logs why it is still waiting after this time. */
 const WARN_AFTER_MS = 15_000;
@@ -48,15 +50,18 @@ const WARN_AFTER_MS = 15_000;
 export async function follow(leader: Leader, options: FollowOptions): Promise<number | Leader> {
   const { port, timeoutMs, stop, reporter } = options;
   const where = `task ${leader.rank} at ${leader.host}:${port}`;
-  const startMs = performance.now();
+  let startMs = performance.now();
   let hasWarned = false;
   while (!stop.aborted) {
     const attempt = await tryToFollow(leader, where, options);
     if ('result' in attempt) return attempt.result;
     const { obstacle } = attempt;
+    if (obstacle === SETTING_UP) startMs = performance.now();
     const waitedMs = performance.now() - startMs;
     if (waitedMs > timeoutMs)
-      throw new RendezvousError(`This task has not reached ${where} within ${timeoutMs / 1000} s: ${obstacle}.`);
+      throw new RendezvousError(
+        `Task ${options.offer.rank} on ${hostname()} has not reached ${where} within ${timeoutMs / 1000} s: ${obstacle}.`,
+      );
     if (waitedMs > WARN_AFTER_MS && !hasWarned) reporter.warn(`Still waiting for ${where}: ${obstacle}.`);
     hasWarned ||= waitedMs > WARN_AFTER_MS;
     await sleep(RETRY_MS);
@@ -87,9 +92,12 @@ async function tryToFollow(
         `The secret of this task was rejected by ${where}. Set the same ${SECRET_VARIABLE} on all nodes. If another job uses that port, choose one with --rendezvous=HOST:PORT.`,
       );
     }
-    return { obstacle: `${message.trim() || code}. Check that it runs, or name its host with --rendezvous=HOST` };
+    return {
+      obstacle: `${message.trim() || code}. Check that it runs, or name its host with --rendezvous=HOST. ${FIREWALL_ADVICE}`,
+    };
   }
   const result = await serveLeader(leader, channel, options).finally(() => channel.close());
+  if (result === SETTING_UP) return { obstacle: result };
   return result === null ? { obstacle: 'it closed the connection before the job began. Read its output' } : { result };
 }
 
@@ -98,7 +106,7 @@ async function serveLeader(
   leader: Leader,
   channel: Channel,
   { offer, stop, reporter, onReport, plugins, overSsh }: FollowOptions,
-): Promise<number | Leader | null> {
+): Promise<number | Leader | typeof SETTING_UP | null> {
   const self = `task ${offer.rank} of ${offer.size} on ${hostname()}`;
   const forwardStop = (): void => {
     const [rank, reason] = [offer.rank, `task ${offer.rank} ${String(stop.reason)}`];
@@ -113,6 +121,8 @@ async function serveLeader(
   try {
     for await (const message of channel) {
       if (message.kind === 'redirect') return { rank: message.rank, host: message.host };
+      if (message.kind === 'setting up') return SETTING_UP;
+      if (message.kind === 'timeout') channel.setTimeout(message.timeoutMs);
       if (message.kind === 'warning') reporter.warn(message.text);
       if (message.kind === 'restart') workers?.restart(message.slot);
       if (message.kind === 'start') {

@@ -1,4 +1,6 @@
+import { hostname } from 'node:os';
 import { listSome, UsageError } from '@circlet/common';
+import { FIREWALL_ADVICE } from '@circlet/common/internal';
 import { isLoopback } from '@circlet/security';
 import { exitCodeOf, NodeFaultError, RendezvousError } from '../../errors.ts';
 import type { TaskGroup } from '../job/job-options.ts';
@@ -31,7 +33,7 @@ export interface Followers {
 }
 
 /** An elastic job with its minimum of tasks waits this long for more, like torchrun's `last_call_timeout`. */
-const LAST_CALL_MS = 30_000;
+export const LAST_CALL_MS = 30_000;
 
 /**
  * Opens the rendezvous of a job. Tasks connect and send their offers, `gather` fixes the list of offers, and `group`
@@ -83,6 +85,7 @@ class Rendezvous implements ConnectedTasks {
   #hasGathered = false;
   /** `gather` sets this callback, to learn of each new follower. */
   #onArrival: (() => void) | null = null;
+  #gatherTimer: NodeJS.Timeout | undefined;
   readonly #stop: TaskStop;
 
   constructor(leaderOffer: Offer, absence: Absence | undefined, stop: TaskStop) {
@@ -95,6 +98,7 @@ class Rendezvous implements ConnectedTasks {
   async serve(channel: Channel): Promise<void> {
     let follower: Follower | null = null;
     for await (const message of channel) {
+      if (message.kind === 'setting up') this.#gatherTimer?.refresh();
       if (message.kind === 'stop' && message.isAsked === true) this.#stop.isAsked = true;
       // Until the workers have started, the job cannot do without any task.
       const endsJob = message.kind === 'stop' || (message.kind === 'leave' && this.listeners === null);
@@ -135,6 +139,7 @@ class Rendezvous implements ConnectedTasks {
     const numExpected = task.size - (this.absence?.offers.length ?? 0);
     return new Promise((resolve, reject) => {
       const timer = setTimeout(() => reject(missingTasks(task, this, timeoutMs)), timeoutMs).unref();
+      this.#gatherTimer = timer;
       let lastCall: NodeJS.Timeout | undefined;
       const finishIfGathered = (isLastCallOver = false): void => {
         if (this.#hasGathered) return;
@@ -222,9 +227,9 @@ function missingTasks({ rank, size, port }: Task, { present, rejectedHosts }: Re
   const missing = [...Array(size).keys()].filter((other) => other !== rank && !present.has(other));
   const remedy =
     rejectedHosts.size === 0
-      ? 'Read their output, and check the firewall. To train in this process alone, pass --standalone.'
+      ? `Read their output. ${FIREWALL_ADVICE}. If they start later, raise --rendezvous-timeout. To train in this process alone, pass --standalone.`
       : `Connections from ${listSome([...rejectedHosts])} had another secret. Set the same ${SECRET_VARIABLE} on all nodes.`;
   return new RendezvousError(
-    `Of ${size} tasks, these have not joined at port ${port} of this node within ${timeoutMs / 1000} s: ${missing.join(', ')}. ${remedy}`,
+    `Of ${size} tasks, these have not joined at port ${port} of ${hostname()} within ${timeoutMs / 1000} s: ${missing.join(', ')}. ${remedy}`,
   );
 }

@@ -9,7 +9,7 @@ import type { Caller } from '../../caller.ts';
 import { allocatedCores } from '../settings/defaults.ts';
 import { deviceChoice } from '../settings/parse-values.ts';
 import { namedPlugins } from '../settings/recipe-plugins.ts';
-import { exitCodeOf, isNodeFault, NodeFaultError } from '../../errors.ts';
+import { exitCodeOf, isNodeFault, NodeFaultError, RendezvousError } from '../../errors.ts';
 import type { ScheduledJob } from '../job/job-options.ts';
 import { type RendezvousMetricsFlags, serveRendezvousMetrics } from '../job/rendezvous-metrics.ts';
 import type { Reporter } from '../output/reporter.ts';
@@ -22,6 +22,7 @@ import { electLeader, type Offer } from './placement.ts';
 import { keepRendezvousStatus } from './rendezvous-status.ts';
 import { stepsOnThisNode } from './restart.ts';
 import { fixedSecret, type JobSecret, sharedSecret, takeSecret } from './secret.ts';
+import { announceSetup } from './slow-setup.ts';
 import type { DetachedTask } from './ssh/detached-task.ts';
 import { isEviction, isScheduled, type Task } from './task.ts';
 import { type TaskStop, watchForStop } from './task-stop.ts';
@@ -66,25 +67,35 @@ export async function runTask(
   await detached?.checkClaim(flags.runDir, stop);
   using _slurmJob = watchSlurmJob(task, process.env, stop);
   const environmentSecret = takeSecret(process.env);
-  const offer = await offerOf(task, flags, stop.signal);
+  using secret = task.size === 1 ? null : (environmentSecret ?? defaultSecret(task, flags));
+  const { host, port } = task;
+  let leader: Leader = detached?.place.leader ?? { rank: 0, host };
+  const setup = offerOf(task, flags, stop.signal);
+  const offer = await (secret === null ? setup : announceSetup(setup, task, leader, secret));
   // A host's working folder for a run in S3 may be that of an earlier run.
   if (offer.savedStep >= 0 && flags.runDir?.includes('://') === false) detached?.record({ savedStep: offer.savedStep });
-  if (task.size === 1) {
+  const isAlone = secret === null;
+  if (isAlone) {
     if (offer.isNodeFault === true && !stop.signal.aborted) throw new NodeFaultError(`${offer.host}: ${offer.problem}`);
     const { code } = await runCoordinator(coordinate, task, { stop, group: null, overSsh: detached });
     // A single task without --run-dir would not resume after a restart, so it exits as finished, not as preempted.
     return code === EXIT.PREEMPTED && flags.runDir === undefined && detached === null ? EXIT.OK : code;
   }
   const timeoutMs = 1000 * flags.rendezvousTimeout;
-  using secret = environmentSecret ?? defaultSecret(task, flags);
   const plugins = namedPlugins(flags);
   const onReport = (report: object): void => caller?.emit('report', report);
   const overSsh =
     detached === null
       ? undefined
       : { isAsked: () => stop.isAsked, onJobEnd: (coordinatorCode: number) => detached.record({ coordinatorCode }) };
-  const { host, port } = task;
-  let leader: Leader = detached?.place.leader ?? { rank: 0, host };
+  // These launchers start all tasks at once, so a new run whose tasks do not meet would fail again. The launcher of
+  // `--hosts` knows by itself whether the job has trained.
+  const isNewUnderSlurm = task.launcher === 'Slurm' && offer.savedStep < 0 && !process.env['SLURM_RESTART_COUNT'];
+  const markIfFinal = (error: unknown): never => {
+    if (error instanceof RendezvousError)
+      error.isFinal = detached !== null || (isNewUnderSlurm && leader.rank !== task.rank);
+    throw error;
+  };
   // Task 0 leads first. Each round ends with the job's exit code, or names the task that leads the next round.
   for (;;) {
     detached?.record({ leader });
@@ -94,10 +105,10 @@ export async function runTask(
       task.rank === 0 && leader.isOnOtherNode === true
         ? await redirectLatecomers(task, leader, secret.read() as string)
         : null;
-    const result =
+    const round =
       leader.rank === task.rank
-        ? await lead({ task, flags, offer, secret, stop, timeoutMs, reporter, detached }, coordinate)
-        : await follow(leader, {
+        ? lead({ task, flags, offer, secret, stop, timeoutMs, reporter, detached }, coordinate)
+        : follow(leader, {
             port,
             offer,
             secret,
@@ -108,6 +119,7 @@ export async function runTask(
             onReport,
             overSsh,
           });
+    const result = await round.catch(markIfFinal);
     if (typeof result === 'number') return result;
     leader = result;
   }

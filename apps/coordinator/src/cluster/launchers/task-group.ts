@@ -14,6 +14,7 @@ import { overruledFlagsWarning } from './overruled-flags.ts';
 import { type Absence, type Offer, type Placement, placeWorkers } from './placement.ts';
 
 const LEAVE_POLL_MS = 250;
+const TIMEOUT_POLL_MS = 1_000;
 
 export interface Follower {
   readonly offer: Offer;
@@ -80,10 +81,23 @@ function startOnAllTasks(
   const taskOfSlot = (slot: number): number => placements.findLast(({ firstSlot }) => firstSlot <= slot)?.rank ?? 0;
   const reportLost = (slot: number): void =>
     handlers.exited(slot, `was lost with task ${taskOfSlot(slot)}`, /* bySignal */ true, /* lastLines */ []);
+  let timeoutMs = run.taskTimeoutMs();
+  const shareTimeout = (channel: Channel): void => {
+    channel.setTimeout(timeoutMs);
+    channel.send({ kind: 'timeout', timeoutMs });
+  };
+  // The workers decide whether the head is sharded before their first step.
+  const polling = setInterval(() => {
+    if (run.hasTrained()) clearInterval(polling);
+    if (run.taskTimeoutMs() === timeoutMs) return;
+    timeoutMs = run.taskTimeoutMs();
+    present.forEach(({ channel }) => shareTimeout(channel));
+  }, TIMEOUT_POLL_MS).unref();
   const startOnFollower = ({ offer, channel }: Follower): void => {
     const workers = optionsForTask(options, placementOf(offer, offers, placements), run);
     const warning = overruledFlagsWarning(offer, leaderOffer);
     if (warning !== null) channel.send({ kind: 'warning', text: warning });
+    shareTimeout(channel);
     channel.send({ kind: 'start', workers, token: run.token });
   };
   const slotsOf = (rank: number): number[] => slots.filter((slot) => taskOfSlot(slot) === rank);

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { closeSync, openSync } from 'node:fs';
 import { UsageError } from '@circlet/common';
+import { portsFor } from '@circlet/common/internal';
 import { MAX_WORKERS, wholeNumber } from '../settings/parse-values.ts';
 import { type LauncherHint, launcherHints } from './launchers.ts';
 import type { Absence } from './placement.ts';
@@ -12,6 +13,7 @@ export interface TaskFlags {
   readonly nodes?: number;
   readonly nodeRank?: number;
   readonly rendezvous?: string;
+  readonly portRange?: string;
 }
 
 /** One of the processes that a launcher, such as Slurm or torchrun, started. A task runs one or more workers. */
@@ -82,7 +84,9 @@ export function resolveTask(
   }
   const size = wholeNumber('--nodes', sizeText, 1, MAX_WORKERS);
   const rank = wholeNumber(`The rank from ${launcher}`, flags.nodeRank ?? String(launcherHint?.rank), 0, size - 1);
-  const port = portOfJob(launcherHint, environment);
+  const usualPort = portOfJob(launcherHint, environment);
+  const inRange = portsFor('rendezvous', flags.portRange);
+  const port = inRange?.[(usualPort - BASE_PORT) % inRange.length] ?? usualPort;
   const minSize = flags.nodes === undefined ? launcherHint?.minWorldSize : undefined;
   const task = { launcher, rank, size, minSize, port };
 

@@ -21,6 +21,7 @@ const MIN_FAILURES = 2;
 /** The first step needs all workers, so a new job ends when they have tried to connect for this long. */
 const FIRST_CONNECT_MS = 60_000;
 const CODE = 'CIRCLET_COLLECTIVE_CONNECT';
+const UNREACHABLE = /^error CIRCLET_WORKER_COORDINATOR_UNREACHABLE: (.*?(tcp:\S+).*)/m;
 const LOCAL_ENDPOINT = /^(ipc:|tcp:\/\/127\.)/;
 
 /** Abandons at once a group that a member reports as failed, and acts on a link that keeps failing. */
@@ -44,6 +45,13 @@ export function onSuspect(
     return end(state, { kind: 'failed', code: CODE, userError: diagnosis !== null, message }, message);
   if (peer === undefined || peer.id === reporter.id) return abandon(counted, nowMs, message);
   return andThen(quarantineOneEnd(counted, reporter, peer, nowMs, message), (next) => abandon(next, nowMs, message));
+}
+
+/** Ends a new job if a worker has exited because it cannot reach the coordinator. Returns null after any other exit. */
+export function endIfCoordinatorIsBlocked(state: MembershipState, lastLines: readonly string[] = []): Decision | null {
+  const [, message = '', address] = UNREACHABLE.exec(lastLines.join('\n')) ?? [];
+  if (state.hasTrained || address === undefined || LOCAL_ENDPOINT.test(address)) return null;
+  return end(state, { kind: 'failed', code: CODE, userError: true, message }, message);
 }
 
 function countFailure({ failedGroups, phase, sinceMs }: MembershipState, nowMs: number): FailedGroups {

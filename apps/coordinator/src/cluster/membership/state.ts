@@ -202,6 +202,8 @@ export interface MembershipSettings {
   readonly runUrl?: string;
   /** How long a worker tries to reconnect to a lost coordinator. */
   readonly coordinatorWaitMs: number;
+  /** The value of `--port-range`. */
+  readonly portRange?: string | undefined;
   /** The checkpoint folder to resume from, or empty. */
   readonly resumePath: string;
   /** The number of micro-batches in a global batch. */

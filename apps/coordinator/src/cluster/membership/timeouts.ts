@@ -1,6 +1,8 @@
+import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
+
 /** How long a stall may last before the coordinator acts on it. Users set both; the other timeouts of a run follow from them. */
 export interface Timeouts {
-  /** A worker is lost when its ZeroMQ thread has not answered a heartbeat for this long. */
+  /** A worker whose process is stopped, or whose network is down, is not lost before this time. */
   readonly heartbeatTimeoutMs: number;
   /** A pause in training that is shorter than this is never a hang, however fast the steps are. */
   readonly hangTimeoutMs: number;
@@ -14,20 +16,38 @@ export function pingIntervalMs(maxWorkers: number): number {
 }
 
 /**
- * How long a worker's own sockets wait for a silent peer or coordinator. It is longer than the heartbeat timeout, so that the
+ * How long the coordinator waits for a silent connection between hosts. TCP doubles the pause between its retransmissions,
+ * up to two minutes, so a connection may stay silent after an outage for as long again.
+ */
+export function linkTimeoutMs({ heartbeatTimeoutMs = DEFAULT_TIMEOUTS.heartbeatTimeoutMs }: Partial<Timeouts>): number {
+  return heartbeatTimeoutMs + Math.min(heartbeatTimeoutMs, 120_000) + 1_000;
+}
+
+/**
+ * How long a worker's own sockets wait for a silent peer or coordinator. It is longer than the link timeout, so that the
  * coordinator, which sees all workers, is the first to decide who is lost.
  */
-export function peerTimeoutMs({ heartbeatTimeoutMs = DEFAULT_TIMEOUTS.heartbeatTimeoutMs }: Partial<Timeouts>): number {
-  return Math.max(5_000, heartbeatTimeoutMs + 3_000);
+export function peerTimeoutMs(timeouts: Partial<Timeouts>): number {
+  return linkTimeoutMs(timeouts) + 3_000;
+}
+
+/** How long two tasks may be cut off from each other. A task's workers end with it, so it outlasts their own timeouts. */
+export function taskTimeoutMs(timeouts: Timeouts, isHeadSharded: boolean): number {
+  return Math.max(30_000, peerTimeoutMs(timeouts), isHeadSharded ? SHARD_PATIENCE_MS + 10_000 : 0);
+}
+
+/** How long a task's worker tries to reach the coordinator. The upper bound reports a firewall within three minutes. */
+export function joinTimeoutMs(timeouts: Timeouts): number {
+  return Math.min(120_000, Math.max(60_000, peerTimeoutMs(timeouts)));
 }
 
 /**
  * How long a connected worker's event loop may send nothing before the worker is lost. It sends a status every second
- * while it trains, but cannot while it traces its graphs or evaluates.
+ * while it trains, but cannot while it traces its graphs, evaluates, or opens its data on a disk that stalls for ten minutes.
  */
 export function silenceTimeouts(timeouts: Timeouts): { silenceMs: number; buildingSilenceMs: number } {
-  const silenceMs = Math.max(30_000, 2 * timeouts.heartbeatTimeoutMs, 2 * timeouts.hangTimeoutMs);
-  return { silenceMs, buildingSilenceMs: Math.max(300_000, silenceMs) };
+  const silenceMs = Math.max(30_000, peerTimeoutMs(timeouts), 2 * timeouts.hangTimeoutMs);
+  return { silenceMs, buildingSilenceMs: Math.max(660_000, silenceMs) };
 }
 
 /** Returns whether a phase computes metrics on the worker's event loop, which then sends no heartbeats. */

@@ -12,6 +12,9 @@ export interface HostLoad {
   readonly cpuSteal: number;
 }
 
+/** The average over ten seconds reaches this value about three seconds after the CPUs have become overloaded. */
+const BUSY_PRESSURE = 0.25;
+
 /** Returns a function that reads the load. Its steal time covers the interval since the previous call. */
 export function hostLoad(): () => HostLoad {
   let last = cpuTimes();
@@ -22,6 +25,12 @@ export function hostLoad(): () => HostLoad {
     last = now;
     return { load: loadavg()[0] ?? 0, cores: availableParallelism(), cpuPressure: cpuPressure(), cpuSteal };
   };
+}
+
+/** Tells whether this host's processes queue for its CPUs, so that any work may take much longer than usual. */
+export function isHostBusy(): boolean {
+  const pressure = cpuPressure();
+  return pressure < 0 ? (loadavg()[0] ?? 0) > availableParallelism() : pressure >= BUSY_PRESSURE;
 }
 
 /** Parses the percentage in a line such as `some avg10=1.52 avg60=…`. */

@@ -27,6 +27,8 @@ export const IDLE_FIRST_RUN = 'idle first run';
 export const IDLE_STEP = 'idle step';
 /** The deadline of those phases and of an idle start. It leaves time to report a hung GPU within two minutes. */
 export const IDLE_SECONDS = 100;
+/** A pause is no hang before this time while its rank computes or its host is busy. The alert needs 60 s in any case. */
+export const SLOW_SECONDS = 45;
 /** A phase counts as hung after this multiple of its median duration in the last `WINDOW` steps. */
 const DEADLINE_FACTOR = 3;
 const WINDOW = 9;

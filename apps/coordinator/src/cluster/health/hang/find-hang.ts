@@ -127,7 +127,11 @@ function traceFrom(start: RankStatus, statuses: readonly RankStatus[], byRank: R
     const wait = blockingWait(whereabouts, incoming?.wait);
     if (wait === undefined) return { cause: { kind: 'busy', rank, phase, step }, seconds: idleSeconds, chain };
     const to = wait.peer >= 0 ? byRank.get(wait.peer) : missingFrom(wait, at, statuses);
-    if (to === undefined) return { cause: { kind: 'lost', from: rank, to: wait.peer }, seconds: wait.seconds, chain };
+    if (to === undefined) {
+      // The op could not end before its last rank arrived, so only the time since then counts.
+      const pauses = statuses.map((status) => status.whereabouts.idleSeconds);
+      return { cause: { kind: 'lost', from: rank, to: wait.peer }, seconds: Math.min(wait.seconds, ...pauses), chain };
+    }
     chain.push({ from: rank, to: to.rank, wait });
     at = to;
   }

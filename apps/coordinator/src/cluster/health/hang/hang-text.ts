@@ -1,5 +1,8 @@
 import type { Hang, WaitEdge } from './find-hang.ts';
 
+/** The waits alone do not tell these causes apart. */
+const NOTHING_ARRIVES = 'nothing arrives, as on a broken link or an overloaded host';
+
 /** Describes a hang: the late rank, what it does, and who waits for it. A `circle` is a cycle of waiting ranks. */
 export function hangText({ cause, seconds, chain }: Hang): string {
   const since = `for ${seconds.toFixed(0)} s`;
@@ -17,12 +20,12 @@ export function hangText({ cause, seconds, chain }: Hang): string {
     case 'circle':
       return (
         `ranks ${cause.ranks.join(', ')} have waited for each other${where} ${since}: ` +
-        `a frame was lost between them${chainText(chain)}`
+        `${NOTHING_ARRIVES}${chainText(chain)}`
       );
     case 'lost': {
       // `to` is negative if the rank waits for all others, as in a barrier.
       const whom = cause.to < 0 ? 'the other ranks, which have arrived' : `rank ${cause.to}, which has done its part`;
-      return `rank ${cause.from} has waited${where} ${since} for ${whom}: data was lost between them${chainText(chain)}`;
+      return `rank ${cause.from} has waited${where} ${since} for ${whom}: ${NOTHING_ARRIVES}${chainText(chain)}`;
     }
   }
 }

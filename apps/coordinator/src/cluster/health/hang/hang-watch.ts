@@ -8,6 +8,7 @@ import {
   IDLE_STEP,
   type PhaseDeadlines,
   phaseDeadlines,
+  SLOW_SECONDS,
 } from './deadline.ts';
 import { findHang, type Hang, isMessageLost, type RankStatus, sameCause, SILENT_SECONDS } from './find-hang.ts';
 
@@ -22,9 +23,16 @@ export interface HangWatch {
   /** Learns how long phases take from a finished step, which also shows that a hang is over. */
   applied(progress: ControlBodies['progress']): void;
   /** Checks for a hang among the workers in `training`, which is empty while the process group is formed again. */
-  tick(training: readonly { readonly id: string; readonly rank: number }[], nowMs: number): void;
+  tick(training: readonly TrainingWorker[], nowMs: number): void;
   /** Returns a worker's last status and its age. */
   latest(id: string, nowMs: number): { whereabouts: ControlBodies['whereabouts']; secondsAgo: number } | null;
+}
+
+interface TrainingWorker {
+  readonly id: string;
+  readonly rank: number;
+  /** The phase in the worker's last heartbeat. */
+  readonly activity?: string;
 }
 
 export interface HangListeners {
@@ -43,12 +51,17 @@ export interface HangListeners {
 /** A hang from a lost message is permanent after this multiple of the time that it took to detect. */
 const LOST_MESSAGE_FACTOR = 2;
 
-/** Watches a run with `numMicroBatches` micro-batches in a step. A pause shorter than `floorSeconds` is never a hang. */
+/**
+ * Watches a run with `numMicroBatches` micro-batches in a step. A pause shorter than `floorSeconds` is never a hang.
+ *
+ * @param outageSeconds - Returns how long a network outage may hold a message up. No hang is ended before that.
+ */
 export function hangWatch(
   numMicroBatches: number,
   { began, becamePermanent, lasts, resumed, compiles }: HangListeners,
   floorSeconds: number = FLOOR_SECONDS,
   cpu?: CpuWatch,
+  outageSeconds: () => number = () => 0,
 ): HangWatch {
   const deadlines = phaseDeadlines(numMicroBatches, floorSeconds);
   /** The IDs of the workers that trained last, which reveal a new process group. */
@@ -61,6 +74,7 @@ export function hangWatch(
   let permanentAtSeconds = 0;
   let isCompilationReported = false;
   let lastTickMs = 0;
+  let lastDiskWaitMs = -Infinity;
   /** When training paused, from the time that a hang is reported until the next step. */
   let pausedAtMs: number | null = null;
   /** Returns the seconds after which a hang counts as permanent. */
@@ -69,6 +83,16 @@ export function hangWatch(
     // The heartbeat timeout drops a silent rank.
     return hang.cause.kind === 'busy' ? deadlines.limitSeconds(hang.cause.phase) : Infinity;
   };
+
+  /** Returns whether a pause may be nothing but a slow step. */
+  function mayBeSlow({ cause, seconds }: Hang, training: readonly TrainingWorker[]): boolean {
+    // A hang timeout below the default shortens this time too.
+    if (seconds >= SLOW_SECONDS * Math.min(1, floorSeconds / FLOOR_SECONDS)) return false;
+    const suspects = training.filter(({ rank }) => !('rank' in cause) || rank === cause.rank);
+    // The CPU time of a silent rank is out of date.
+    const computes = (id: string): boolean => cause.kind !== 'silent' && cpu?.idleSeconds(id) === 0;
+    return suspects.some(({ id }) => computes(id) || statuses.get(id)?.whereabouts.isHostBusy === true);
+  }
 
   /** Tells the listener once, until no rank is compiling any more. */
   function reportSlowCompilation(ranks: readonly RankStatus[]): void {
@@ -95,7 +119,9 @@ export function hangWatch(
       pausedAtMs ??= lastTickMs - 1000 * hang.seconds;
       began(hang);
     }
-    if (hang.seconds >= Math.max(limitOf(hang), 2 * permanentAtSeconds)) {
+    // A worker that waits for its disk has a limit of its own, after which the run saves a checkpoint.
+    const isExcused = lastTickMs - lastDiskWaitMs < 1000 * limitOf(hang);
+    if (!isExcused && hang.seconds >= Math.max(limitOf(hang), outageSeconds(), 2 * permanentAtSeconds)) {
       permanentAtSeconds = hang.seconds;
       becamePermanent(hang);
     }
@@ -111,6 +137,7 @@ export function hangWatch(
     },
     tick(training, nowMs) {
       lastTickMs = nowMs;
+      if (training.some(({ activity }) => activity === 'waiting for the disk')) lastDiskWaitMs = nowMs;
       const ids = training.map(({ id }) => id).join();
       if (ids !== '' && ids !== groupIds) {
         groupIds = ids;
@@ -124,7 +151,8 @@ export function hangWatch(
         return [withCpuUse(status, cpu?.idleSeconds(id) ?? null, deadlines)];
       });
       reportSlowCompilation(ranks);
-      update(findHang(ranks, (phase) => deadlines.seconds(phase), floorSeconds));
+      const hang = findHang(ranks, (phase) => deadlines.seconds(phase), floorSeconds);
+      update(current === null && hang !== null && mayBeSlow(hang, training) ? null : hang);
     },
     latest(id, nowMs) {
       const latest = statuses.get(id);

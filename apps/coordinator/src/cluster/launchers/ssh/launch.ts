@@ -1,20 +1,22 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { basename, posix, resolve } from 'node:path';
 import { commandLine, expandArgument, quotedPath, UsageError } from '@circlet/common';
+import { portsFor } from '@circlet/common/internal';
 import type { Reporter } from '../../output/reporter.ts';
 import { STOP_FILE } from '../../run-folder/file-names.ts';
 import { timeStamp } from '../../run-folder/run-directory.ts';
 import { thisProcess } from '../../run-folder/status-file.ts';
 import { runNamed } from '../../status/run-access.ts';
 import { newSecret, SECRET_VARIABLE } from '../secret.ts';
-import { parseRendezvous, type TaskFlags } from '../task.ts';
-import { hostNameOf, shellQuoted } from './connection.ts';
+import type { TaskFlags } from '../task.ts';
+import { shellQuoted } from './connection.ts';
 import { driveLauncher, type LaunchPlan } from './drive-launcher.ts';
 import { type HostFlags, hostsOf } from './host-list.ts';
 import { JOBS_FOLDER, type LauncherRecord } from './launcher-record.ts';
+import { meetingPoint } from './meeting-point.ts';
 import { logName } from './messages.ts';
 
-/** The rendezvous port is drawn from this range, above those used under Slurm and below Linux's ephemeral ports. */
+/** Without `--port-range`, the rendezvous port is drawn from this range, above those used under Slurm and below Linux's ephemeral ports. */
 const PORTS = [30_000, 32_000] as const;
 
 export interface SshFlags extends TaskFlags, HostFlags {
@@ -82,7 +84,8 @@ async function attemptStarter(
   targets: readonly string[],
   { job, process: own, startedAt }: LauncherRecord,
 ): Promise<LaunchPlan['beginAttempt']> {
-  const { host, port } = parseRendezvous(flags.rendezvous ?? (await hostNameOf(targets[0] as string)));
+  const { host, port } = await meetingPoint(targets, flags.rendezvous);
+  const inRange = portsFor('rendezvous', flags.portRange);
   // The tasks parse the words that were typed. Only `~` is expanded here, because another login has another home.
   const [name = command, ...typed] = process.argv.slice(2).map(expandArgument);
   // `train` defaults to a Hugging Face model. The placeholder 'hf://' makes `forwardedVariables` include HF_TOKEN.
@@ -94,7 +97,7 @@ async function attemptStarter(
     const args = [name, ...(isLatest ? [`--run-dir=${runDir}`] : []), ...typed];
     // With a secret of its own, an attempt admits no task of an earlier one.
     const variables = { ...forwarded, [SECRET_VARIABLE]: newSecret() };
-    const rendezvous = `${host.includes(':') ? `[${host}]` : host}:${port ?? randomInt(...PORTS)}`;
+    const rendezvous = `${host.includes(':') ? `[${host}]` : host}:${port ?? inRange?.[randomInt(inRange.length)] ?? randomInt(...PORTS)}`;
     return (nodeRank, role) => ({
       args,
       variables,

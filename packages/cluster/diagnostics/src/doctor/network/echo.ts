@@ -1,4 +1,5 @@
 import { PortInUseError } from '@circlet/common';
+import { listenOnFreePort, portsFor } from '@circlet/common/internal';
 import { isIPv6Address, tcpAddress } from '@circlet/protocol';
 import { Router } from 'zeromq';
 import { MAX_ECHO_BYTES } from '../limits.ts';
@@ -18,15 +19,17 @@ export interface Echo extends Disposable {
  * @param host - An address of this host, or * for all of them.
  * @throws PortInUseError if it cannot listen there.
  */
-export async function startEcho(host: string, wallMs: () => number): Promise<Echo> {
+export async function startEcho(host: string, wallMs: () => number, portRange?: string): Promise<Echo> {
   const bind = tcpAddress(host, '*');
   const ipv6 = isIPv6Address(bind);
   const socket = new Router({ linger: 0, ipv6, maxMessageSize: MAX_ECHO_BYTES, sendTimeout: 0 });
   try {
-    await socket.bind(bind);
+    await listenOnFreePort('the doctor', portsFor('worker', portRange), (port) =>
+      socket.bind(tcpAddress(host, port || '*')),
+    );
   } catch (cause) {
     socket.close();
-    throw new PortInUseError('the doctor', bind, { cause });
+    throw cause instanceof PortInUseError ? cause : new PortInUseError('the doctor', bind, { cause });
   }
   let isClosed = false;
   const answer = async (): Promise<void> => {

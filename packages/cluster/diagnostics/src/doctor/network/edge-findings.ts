@@ -56,7 +56,7 @@ const unreachable =
 
 const FINDINGS: Readonly<Record<Failure, (from: string, to: string) => Finding>> = {
   silent: unreachable(
-    'nothing answers; open all TCP ports between the hosts (a firewall drops them), or give an address that is reached with --host',
+    'nothing answers; have the firewall open a range of TCP ports between the hosts and name it with --port-range, or give an address that is reached with --host',
   ),
   refused: unreachable(
     'the connection is refused; let the firewall accept TCP between the hosts, or give an address that is reached with --host',

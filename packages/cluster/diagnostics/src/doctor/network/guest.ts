@@ -18,6 +18,8 @@ export interface GuestOptions {
   readonly host: string | undefined;
   /** How long to keep trying to reach the first host. */
   readonly patienceMs: number;
+  /** The value of `--port-range`. */
+  readonly portRange?: string | undefined;
   /** This host's name, versions, devices and local findings, which the leader compares between hosts. */
   readonly card: Omit<HostCard, keyof OwnAddress | 'isGiven'>;
 }
@@ -32,11 +34,11 @@ const RESOLVE_AGAIN_MS = 1_000;
  *
  * @throws PeerUnreachableError, or PortInUseError if `host` is not an address of this host.
  */
-export async function beGuest({ peer, host, patienceMs, card }: GuestOptions): Promise<readonly Finding[]> {
+export async function beGuest({ peer, host, patienceMs, portRange, card }: GuestOptions): Promise<readonly Finding[]> {
   const deadlineMs = performance.now() + patienceMs;
   const { host: dialled, port } = hostAndPort(peer);
   const address = host ?? (await retryLookup(() => routeTo(dialled, port), peer, deadlineMs));
-  using echo = await startEcho(address, () => Date.now());
+  using echo = await startEcho(address, () => Date.now(), portRange);
   // ZeroMQ's I/O threads answer heartbeats, so a lost leader is noticed while this host waits for its turn.
   const heartbeatOptions = heartbeat(1_000, 5_000);
   const limits = { linger: 1_000, immediate: true, maxMessageSize: MAX_VERDICT_BYTES };

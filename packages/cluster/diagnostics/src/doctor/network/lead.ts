@@ -1,4 +1,5 @@
 import { commandLine, hostForOthers, PortInUseError } from '@circlet/common';
+import { listenOnFreePort, portsFor } from '@circlet/common/internal';
 import { hostAndPort, isIPv6Address, readable, tcpAddress } from '@circlet/protocol';
 import { Router } from 'zeromq';
 import type { Finding } from '../finding.ts';
@@ -18,6 +19,8 @@ export interface LeadOptions {
   readonly numHosts: number;
   /** How long to wait for the other hosts to join. */
   readonly patienceMs: number;
+  /** The value of `--port-range`. */
+  readonly portRange?: string | undefined;
   /** This host's name, versions, devices and local findings, which are compared. `leaderAsHost` adds the rest. */
   readonly card: Omit<HostCard, keyof OwnAddress | 'isGiven'>;
   /** Prints a line for the user. */
@@ -36,9 +39,12 @@ const ACKNOWLEDGE_MS = 5_000;
  */
 export async function leadExamination(options: LeadOptions): Promise<readonly Finding[]> {
   const { bind, numHosts, patienceMs, card, say } = options;
-  const socket = await listen(bind);
+  const ports = bind.endsWith('*') ? portsFor('coordinator', options.portRange) : undefined;
+  const socket = await listenOnFreePort('the doctor', ports, (free) =>
+    listen(bind.replace(/\*$/, String(free || '*'))),
+  );
   const { host, port } = hostAndPort(socket.lastEndpoint ?? bind);
-  using echo = await startEcho(host, () => Date.now());
+  using echo = await startEcho(host, () => Date.now(), options.portRange);
   const advertisedHost = hostForOthers(host);
   const self = leaderAsHost(card, host, advertisedHost, echo.port);
   const guests = new Map<string, Guest>();

@@ -1,0 +1,34 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { checkPortRange, listenOnFreePort, portsFor } from '../src/port-range.ts';
+
+it.each(['', '20000', '20099-20000', '20000-20008', '80-200', '65000-66000', '20000:20099'])(
+  'refuses the range %j',
+  (text) => {
+    expect(() => checkPortRange('--port-range', text)).toThrow('--port-range: expected FIRST-LAST');
+  },
+);
+
+it.each([1, 2, 3, 8, 64])(
+  'leaves nine of the guide’s ports to each of %i workers, apart from the servers’',
+  (numWorkers) => {
+    const last = 20_000 + 10 * numWorkers + 9;
+    const portsOf = (server: Parameters<typeof portsFor>[0]): number[] => portsFor(server, `20000-${last}`) ?? [];
+    const all = [...portsOf('rendezvous'), ...portsOf('coordinator').slice(0, 2), ...portsOf('worker')];
+    expect(portsOf('worker').length).toBeGreaterThanOrEqual(9 * numWorkers);
+    expect([new Set(all).size, Math.min(...all), Math.max(...all)]).toEqual([all.length, 20_000, last]);
+  },
+);
+
+it('passes over a port that is in use, and names the flag when all are', async () => {
+  const listen = async (port: number): Promise<number> => {
+    const server = createServer().listen(port, '127.0.0.1');
+    await once(server, 'listening');
+    onTestFinished(() => void server.close());
+    return (server.address() as AddressInfo).port;
+  };
+  const taken = await listen(0);
+  expect(await listenOnFreePort('a worker', [taken, 0], listen)).not.toBe(taken);
+  await expect(listenOnFreePort('a worker', [taken], listen)).rejects.toThrow('widen --port-range');
+});
