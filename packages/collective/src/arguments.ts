@@ -1,7 +1,7 @@
 import { types } from 'node:util';
 import { distinctWarnings, warnOfUnknownOptions } from '@circlet/common/internal';
 import { CollectiveArgumentError } from './errors.ts';
-import type { AllReduceOptions, CollectiveOptions, TreeOptions } from './group.ts';
+import type { AllGatherOptions, AllReduceOptions, CollectiveOptions, TreeOptions } from './group.ts';
 import { type Leaves, subtreesOf } from './tree/subtree.ts';
 
 /** Returns the buffers of an op that adds, as a list. JavaScript callers can pass anything. */
@@ -21,6 +21,15 @@ export function assertTypedArray(operation: string, buffer: unknown): void {
   if (!types.isTypedArray(buffer)) throw wrongArray(operation, 'a typed array', buffer);
 }
 
+/** Checks that an all-gather's `out` has the type of `local`, and room for the `total` elements of all ranks. */
+export function assertOut(out: ArrayLike<number>, local: ArrayLike<number>, total: number): void {
+  assertTypedArray('allGather', out);
+  if (out.constructor.name === local.constructor.name && out.length === total) return;
+  throw new CollectiveArgumentError(
+    `allGather: expected out to be ${local.constructor.name}(${total}), got ${out.constructor.name}(${out.length})`,
+  );
+}
+
 function wrongArray(operation: string, expected: string, buffer: unknown): CollectiveArgumentError {
   const type = typeof buffer === 'object' && buffer !== null ? buffer.constructor?.name : String(buffer);
   const conversion = type === 'Tensor' ? 'pass await tensor.data()' : 'convert it with Float32Array.from(values)';
@@ -31,6 +40,7 @@ function wrongArray(operation: string, expected: string, buffer: unknown): Colle
 export type Known<Options> = Readonly<Record<keyof Options, true>>;
 
 export const OP_OPTIONS: Known<CollectiveOptions> = { name: true, lane: true, signal: true };
+export const ALL_GATHER_OPTIONS: Known<AllGatherOptions<unknown>> = { ...OP_OPTIONS, out: true };
 export const TREE_OPTIONS: Known<TreeOptions> = { ...OP_OPTIONS, leaves: true };
 export const ALL_REDUCE_OPTIONS: Known<AllReduceOptions> = {
   ...OP_OPTIONS,

@@ -1,4 +1,4 @@
-import type { Codec, GatherCodec } from './codec.ts';
+import { type Codec, type GatherCodec, merge } from './codec.ts';
 import type { RingContext } from './frames.ts';
 import { linksOf } from './links.ts';
 import { type Segment, wrap } from './segments.ts';
@@ -7,15 +7,16 @@ import type { TensorList } from './tensor-list.ts';
 // These ops send as many bytes as the ring's, in ⌈log₂ N⌉ steps instead of N − 1, for any number N of members (Bruck et
 // al. 1997; Träff 2024). The tensors `parts` count as one buffer, of which member i owns `segments[i]`.
 // In an all-gather of 4, member 3 first receives segment 2 from member 2, and then segments 0 and 1 from member 1.
+// If N is a power of two, the members exchange in pairs (recursive doubling), so that each step is one range.
 
 /** One step of a member's schedule. */
 interface Exchange {
   /** `ahead` and `behind` are the ranks at this step's distance after and before this member. */
   readonly ahead: number;
   readonly behind: number;
-  /** The consecutive segments that end with this member's own. The all-gather sends them to `ahead`. */
+  /** The consecutive segments that include this member's own. The all-gather sends them to `ahead`. */
   readonly near: readonly Segment[];
-  /** The consecutive segments that end with that of `behind`, from which the all-gather receives them. */
+  /** The consecutive segments that include that of `behind`, from which the all-gather receives them. */
   readonly far: readonly Segment[];
 }
 
@@ -26,7 +27,8 @@ export function distancesOf(size: number): number[] {
 
 /**
  * Gives all members every segment. Before the step at distance d, a member has the d segments that end with its own,
- * and it sends them d places ahead. They travel as copies, so the caller may overwrite the buffer at once.
+ * and it sends them d places ahead. They travel as copies, which encryption makes anyway, so the caller may overwrite
+ * the buffer at once.
  */
 export async function bruckAllGather(
   context: RingContext,
@@ -36,13 +38,22 @@ export async function bruckAllGather(
   codec: GatherCodec,
 ): Promise<void> {
   const links = linksOf(context, parts);
+  const borrowed: Uint8Array[] = [];
+  const encode = (chunk: Segment): Uint8Array => {
+    if (!context.copiesPayloads) return codec.roundAndEncodeCopy(parts.at(chunk));
+    const payload = codec.roundAndEncode(parts.at(chunk));
+    borrowed.push(payload);
+    return payload;
+  };
   context.setPhase('all-gather');
   for (const [step, { ahead, behind, near, far }] of exchangesOf(members, context.self, segments).entries()) {
-    for (const range of near) links.to(ahead).send(step, range, (chunk) => codec.roundAndEncodeCopy(parts.at(chunk)));
-    const store = (chunk: Segment, payload: Uint8Array): void => codec.decodeInto(parts.at(chunk), payload);
+    for (const range of near) links.to(ahead).send(step, range, encode);
+    const store = (chunk: Segment, payload: Uint8Array): Promise<void> =>
+      merge(codec, 'decodeInto', parts.at(chunk), payload);
     for (const range of far) await links.to(behind).receive(step, range, codec.bytesPerElement, store);
   }
   await links.drained();
+  codec.release(borrowed);
 }
 
 /**
@@ -60,7 +71,8 @@ export async function bruckReduceScatter(
   context.setPhase('reduce-scatter');
   for (const [step, { ahead, behind, near, far }] of exchangesOf(members, context.self, segments).reverse().entries()) {
     for (const range of far) links.to(behind).send(step, range, (chunk) => codec.encodeInPlace(parts.at(chunk)));
-    const add = (chunk: Segment, payload: Uint8Array): void => codec.addInto(parts.at(chunk), payload);
+    const add = (chunk: Segment, payload: Uint8Array): Promise<void> =>
+      merge(codec, 'addInto', parts.at(chunk), payload);
     for (const range of near) await links.to(ahead).receive(step, range, codec.bytesPerElement, add);
   }
   await links.drained();
@@ -79,7 +91,12 @@ function exchangesOf(members: readonly number[], self: number, segments: readonl
     return first <= last ? [span(first, last)] : [span(first, size - 1), span(0, last)];
   };
   return distancesOf(size).map((distance) => {
-    // If the size is not a power of two, fewer than `distance` segments are missing in the last step.
+    if (Number.isInteger(Math.log2(size))) {
+      const partner = members[position ^ distance] as number;
+      const [near, far] = [position, position ^ distance].map((each) => endingWith(each | (distance - 1), distance));
+      return { ahead: partner, behind: partner, near: near as Segment[], far: far as Segment[] };
+    }
+    // Fewer than `distance` segments are missing in the last step.
     const count = Math.min(distance, size - distance);
     const behind = wrap(position - distance, size);
     return {

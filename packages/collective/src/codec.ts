@@ -1,5 +1,7 @@
+import { BufferPool } from './buffer-pool.ts';
 import { copyOf } from './frames.ts';
-import type { Reducer } from './reducer.ts';
+import { bfloat16PairReducer, maxReducer, type Reducer } from './reducer.ts';
+import type { SumKernel } from './wasm-module.ts';
 
 /** Converts floats to and from a message's bytes, for ops that only copy values, such as an all-gather. */
 export interface GatherCodec {
@@ -15,15 +17,46 @@ export interface GatherCodec {
   /** After `decodeInto`, returns the payload in memory that outlives it: a view of `values`, or a pooled copy. */
   keep(values: Float32Array, payload: Uint8Array): Uint8Array;
   release(buffers: readonly Uint8Array[]): void;
+  /** Runs one of this codec's methods on another thread, if the rank has one for it. */
+  readonly onThread?: (method: Merge, values: Float32Array, payload: Uint8Array) => Promise<unknown>;
 }
+
+/** A codec's method that writes a received payload into the values. */
+export type Merge = 'decodeInto' | 'addInto' | 'addAndEncode';
 
 /** Also converts the partial sums of an all-reduce. Its `Reducer` does the arithmetic, always in float32. */
 export interface Codec extends GatherCodec {
   /** Encodes values that this rank no longer needs, and overwrites them with the result. */
   encodeInPlace(values: Float32Array): Uint8Array;
   addInto(values: Float32Array, payload: Uint8Array): void;
-  /** Does `addInto` and then `encodeInPlace` in one pass. */
-  addAndEncode(values: Float32Array, payload: Uint8Array): Uint8Array;
+  /** Does `addInto` and then `encodeInPlace` in one pass. The encoded sums are the first bytes of `values`. */
+  addAndEncode(values: Float32Array, payload: Uint8Array): void;
+}
+
+/** `bf16` sends float32 values as bfloat16. The others send words unchanged, and combine them like that kernel. */
+export type CodecName = SumKernel | 'bf16';
+
+export function codecsOf(reducer: Reducer): Record<CodecName, Codec> {
+  return {
+    sumFloats: float32Codec(reducer),
+    sumPairs: float32Codec(bfloat16PairReducer(reducer)),
+    maxFloats: float32Codec(maxReducer(reducer)),
+    bf16: bfloat16Codec(reducer),
+  };
+}
+
+/** A smaller payload takes less time than handing it to a thread. */
+const ON_THREAD_FROM_BYTES = 262_144;
+
+/** Adds or stores a received payload. Neither array may be changed or freed until the promise settles. */
+export async function merge<M extends Merge>(
+  codec: GatherCodec & Record<M, Codec['addInto']>,
+  method: M,
+  values: Float32Array,
+  payload: Uint8Array,
+): Promise<void> {
+  if (codec.onThread === undefined || payload.length < ON_THREAD_FROM_BYTES) codec[method](values, payload);
+  else await codec.onThread(method, values, payload);
 }
 
 /** Returns a codec that copies elements of any type unchanged, for collective ops that do not add. */
@@ -38,20 +71,17 @@ export function bytesCodec(bytesPerElement: number): GatherCodec {
   };
 }
 
-export function float32Codec(reducer: Reducer): Codec {
+function float32Codec(reducer: Reducer): Codec {
   const addInto = (values: Float32Array, payload: Uint8Array) => reducer.add(values, floatsOf(payload));
   return {
     ...bytesCodec(Float32Array.BYTES_PER_ELEMENT),
     encodeInPlace: bytesOf,
     addInto,
-    addAndEncode(values, payload) {
-      addInto(values, payload);
-      return bytesOf(values);
-    },
+    addAndEncode: addInto,
   };
 }
 
-export function bfloat16Codec(reducer: Reducer): Codec {
+function bfloat16Codec(reducer: Reducer): Codec {
   const pool = new BufferPool();
   const asUint16 = ({ buffer, byteOffset, byteLength }: Uint8Array) =>
     new Uint16Array(buffer, byteOffset, byteLength / 2);
@@ -78,11 +108,7 @@ export function bfloat16Codec(reducer: Reducer): Codec {
       return bytes;
     },
     addInto: (values, payload) => reducer.addPacked(values, asUint16(payload)),
-    addAndEncode(values, payload) {
-      const bytes = firstHalf(values);
-      reducer.addAndPack(asUint16(bytes), asUint16(payload), values);
-      return bytes;
-    },
+    addAndEncode: (values, payload) => reducer.addAndPack(asUint16(firstHalf(values)), asUint16(payload), values),
   };
 }
 
@@ -94,29 +120,4 @@ export function floatsOf(payload: Uint8Array): Float32Array {
 /** Returns floats as bytes, without copying. */
 export function bytesOf(values: Float32Array): Uint8Array {
   return new Uint8Array(values.buffer, values.byteOffset, values.byteLength);
-}
-
-/**
- * Reuses the buffers of outgoing messages. Fresh memory costs more in page faults than packing values into it does, and
- * makes V8 run a full collection every few dozen megabytes (docs/contribute/design-notes.md#shared-memory-and-frames). For each
- * power of two, the pool keeps as many buffers as were ever in use at once. A buffer that is never released is left to
- * the garbage collector.
- */
-class BufferPool {
-  readonly #idle = new Map<number, ArrayBufferLike[]>();
-
-  /** Returns a buffer that is aligned for any element type, and not zeroed. */
-  acquire(bytes: number): Uint8Array {
-    const size = 2 ** Math.ceil(Math.log2(Math.max(1, bytes)));
-    const buffer = this.#idle.get(size)?.pop() ?? Buffer.allocUnsafeSlow(size).buffer;
-    return new Uint8Array(buffer, 0, bytes);
-  }
-
-  release(buffers: readonly Uint8Array[]): void {
-    for (const { buffer } of buffers) {
-      const idle = this.#idle.get(buffer.byteLength) ?? [];
-      idle.push(buffer);
-      this.#idle.set(buffer.byteLength, idle);
-    }
-  }
 }

@@ -19,14 +19,20 @@ export interface Edge {
    * unchanged until the algorithm's data flow proves that the receiver has it. It rejects if the group has failed.
    */
   send(header: FrameHeader, payload: Uint8Array): Promise<void>;
-  /** Returns the next frame. It rejects if the group has failed. */
-  receive(): Promise<Frame>;
+  /**
+   * Returns the next frame. It rejects if the group has failed.
+   *
+   * @param sequence - Ops that share a direct connection at the same time pass their number, and get only their frames.
+   */
+  receive(sequence?: number): Promise<Frame>;
 }
 
 /** A rank's connections to its two neighbors on the ring, and to the peers that the other algorithms need. */
 export interface Transport extends AsyncDisposable {
   readonly rank: number;
   readonly size: number;
+  /** Whether a payload may be overwritten once its `send` has resolved, because it was encrypted into other memory. */
+  readonly copiesPayloads: boolean;
   /** The ring's connections. `bulk` carries gradient buckets, and `urgent` small ops that must not wait for them. */
   readonly lanes: Readonly<Record<'bulk' | 'urgent', Edge>>;
   /** Returns the two-way connection to a rank that the halving-doubling or two-level all-reduce pairs with this one. */

@@ -24,6 +24,8 @@ export interface RingContext {
   readonly total: number;
   /** The maximum number of elements in a frame. */
   readonly chunkLength: number;
+  /** Whether a payload may be overwritten once it is sent. It is the same on all ranks. */
+  readonly copiesPayloads: boolean;
   /** Records the algorithm's current phase, for errors and metrics. */
   setPhase(phase: string): void;
   /** Records the ring step and chunk offset that this rank waits for. A later step gets a longer timeout. */
@@ -51,6 +53,15 @@ export function subRing(context: RingContext, members: readonly number[], stepsB
     receive: () => predecessor.receive(),
   };
   return { ...context, rank, size, edge, setPosition: (step, chunk) => context.setPosition(stepsBefore + step, chunk) };
+}
+
+/** Returns the context of an op whose direct connections also carry the frames of other ops. */
+export function interleaved(context: RingContext): RingContext {
+  const direct = (peer: number): Edge => {
+    const edge = context.direct(peer);
+    return { send: (header, payload) => edge.send(header, payload), receive: () => edge.receive(context.sequence) };
+  };
+  return { ...context, direct };
 }
 
 /** A chunk to send. Its payload is computed when its turn comes. */

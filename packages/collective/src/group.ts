@@ -21,7 +21,7 @@ export interface Group extends AsyncDisposable {
    * Sums or averages a buffer over all ranks, or takes its maximum, in place. The lengths, operation and wire type must be equal on all
    * ranks, and the buffer may be empty. A list of buffers is reduced as their concatenation.
    *
-   * Start several without awaiting them, so that one can cross the network while others are summed within the hosts.
+   * Start several without awaiting them, so that some can cross the network while others are summed within the hosts.
    */
   allReduce(buffer: Float32Array | readonly Float32Array[], options: AllReduceOptions): Promise<void>;
   /**
@@ -37,7 +37,7 @@ export interface Group extends AsyncDisposable {
   allGather<T extends Float32Array | Int32Array | Uint8Array>(
     local: T,
     counts: readonly number[],
-    options: CollectiveOptions,
+    options: AllGatherOptions<T>,
   ): Promise<T>;
   /** Returns to rank r the sum of segment r over all ranks. The segments' lengths, `counts`, add up to the buffer's. */
   reduceScatter(buffer: Float32Array, counts: readonly number[], options: CollectiveOptions): Promise<Float32Array>;
@@ -60,6 +60,11 @@ export interface CollectiveOptions {
   /** The ordered stream to run on. `urgent` never waits behind `bulk`. The default is `bulk`, and `urgent` for a barrier. */
   readonly lane?: 'bulk' | 'urgent';
   readonly signal?: AbortSignal;
+}
+
+export interface AllGatherOptions<T> extends CollectiveOptions {
+  /** This array receives the result, as in `all_gather_into_tensor`. Reusing it saves an allocation in each step. */
+  readonly out?: T;
 }
 
 export interface TreeOptions extends CollectiveOptions {

@@ -1,9 +1,15 @@
 import type { Frame } from './edge.ts';
 
-/** An asynchronous queue of the messages (frames) received from another rank, with one consumer. */
+interface Taker {
+  resolve(frame: Frame): void;
+  reject(error: Error): void;
+}
+
+/** An asynchronous queue of the messages (frames) received from another rank. */
 export class Inbox {
   readonly #frames: Frame[] = [];
-  #waiting: { resolve(frame: Frame): void; reject(error: Error): void } | undefined;
+  /** The pending calls of `take`, by their argument. */
+  readonly #takers = new Map<number | undefined, Taker>();
   #failure: Error | undefined;
 
   get length(): number {
@@ -11,26 +17,26 @@ export class Inbox {
   }
 
   put(frame: Frame): void {
-    if (this.#waiting === undefined) this.#frames.push(frame);
-    else this.#waiting.resolve(frame);
-    this.#waiting = undefined;
+    const sequence = this.#takers.has(undefined) ? undefined : frame.header.sequence;
+    const taker = this.#takers.get(sequence);
+    this.#takers.delete(sequence);
+    if (taker === undefined) this.#frames.push(frame);
+    else taker.resolve(frame);
   }
 
-  /** Returns the next frame. At most one call may be pending. */
-  take(): Promise<Frame> {
+  /** Returns the next frame, or the next one of the op with this number. Each op may have one call pending. */
+  take(sequence?: number): Promise<Frame> {
     if (this.#failure !== undefined) return Promise.reject(this.#failure);
-    const frame = this.#frames.shift();
-    if (frame !== undefined) return Promise.resolve(frame);
-    return new Promise((resolve, reject) => {
-      this.#waiting = { resolve, reject };
-    });
+    const index = this.#frames.findIndex(({ header }) => sequence === undefined || header.sequence === sequence);
+    if (index >= 0) return Promise.resolve(this.#frames.splice(index, 1)[0] as Frame);
+    return new Promise((resolve, reject) => this.#takers.set(sequence, { resolve, reject }));
   }
 
   /** Rejects the pending and all later calls. Queued frames are dropped, because their op cannot finish. */
   fail(error: Error): void {
-    this.#failure ??= error;
+    const failure = (this.#failure ??= error);
     this.#frames.length = 0;
-    this.#waiting?.reject(this.#failure);
-    this.#waiting = undefined;
+    this.#takers.forEach((taker) => taker.reject(failure));
+    this.#takers.clear();
   }
 }

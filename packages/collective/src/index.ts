@@ -16,7 +16,7 @@ export {
 } from './errors.ts';
 export type { CollectiveActivity, Wait } from './activity.ts';
 export { forkGroup } from './fork-group.ts';
-export type { AllReduceOptions, CollectiveOptions, Group, TreeOptions } from './group.ts';
+export type { AllGatherOptions, AllReduceOptions, CollectiveOptions, Group, TreeOptions } from './group.ts';
 export { memoryGroups } from './memory-transport.ts';
 export { type Reducer, scalarReducer } from './reducer.ts';
 export type { CollectiveAlgorithm, CollectiveReport } from './scheduler.ts';

@@ -9,7 +9,7 @@ interface Link {
     step: number,
     segment: Segment,
     bytesPerElement: number,
-    use: (chunk: Segment, payload: Uint8Array) => void,
+    use: (chunk: Segment, payload: Uint8Array) => Promise<void>,
   ): Promise<void>;
 }
 
@@ -41,7 +41,7 @@ export function linksOf(context: RingContext, parts: TensorList): Links {
         async receive(step, segment, bytesPerElement, use) {
           for (const chunk of parts.chunksOf(segment, context.chunkLength)) {
             const { payload, free } = await expectFrame(pair, step, chunk, bytesPerElement);
-            use(chunk, payload);
+            await use(chunk, payload);
             free();
           }
         },

@@ -60,7 +60,7 @@ export function memoryTransports(size: number): MemoryTransport[] {
       });
       return Promise.resolve();
     },
-    receive: () => inboxOf(rank, ownInbox).take(),
+    receive: (sequence) => inboxOf(rank, ownInbox).take(sequence),
   });
   // A ring's inbox is named after its lane on both ends. A direct link's inbox also names the rank that sends to it.
   const onRing = (rank: number, lane: Lane): Edge => edge(rank, wrap(rank + 1, size), lane, lane);
@@ -68,6 +68,7 @@ export function memoryTransports(size: number): MemoryTransport[] {
   return Array.from({ length: size }, (_, rank) => ({
     rank,
     size,
+    copiesPayloads: false,
     lanes: { bulk: onRing(rank, 'bulk'), urgent: onRing(rank, 'urgent') },
     direct: (lane, peer) => edge(rank, peer, `${lane} of ${rank}`, `${lane} of ${peer}`),
     signal: signalOf(rank),

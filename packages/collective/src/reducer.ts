@@ -7,6 +7,8 @@ export interface Reducer {
   readonly name: string;
   /** target ← ((sources[0] + sources[1]) + …) + target, each sum rounded to float32; equal lengths. */
   add(target: Float32Array, ...sources: Float32Array[]): void;
+  /** target ← source + target, where each word holds two bfloat16 values. Without it, they are unpacked first. */
+  addPairs?(target: Float32Array, source: Float32Array): void;
   /** packed ← values, rounded to nearest even; `packed` may be the first half of the values' own memory. */
   pack(packed: Uint16Array, values: Float32Array): void;
   /** target ← packed */
@@ -96,6 +98,7 @@ export function bfloat16PairReducer(reducer: Reducer): Reducer {
     ...reducer,
     add(target, first, ...others) {
       if (first === undefined) return;
+      if (others.length === 0 && reducer.addPairs !== undefined) return reducer.addPairs(target, first);
       // `begin` counts bfloat16 values. There are 2 in each word of `target`, and each takes 2 bytes.
       for (let begin = 0; begin < 2 * target.length; begin += BLOCK_LENGTH) {
         const sums = block.subarray(0, Math.min(BLOCK_LENGTH, 2 * target.length - begin));

@@ -2,11 +2,13 @@ import type { CollectiveActivity, Wait } from './activity.ts';
 import { allReduceBy } from './all-reduce/dispatch.ts';
 import { localPhasesInFrames, localPhasesInMemory } from './all-reduce/two-level.ts';
 import {
+  ALL_GATHER_OPTIONS,
   ALL_REDUCE_OPTIONS,
   assertCounts,
   assertCountsSumTo,
   assertFloats,
   assertLeaves,
+  assertOut,
   assertRank,
   assertTypedArray,
   floatBuffers,
@@ -15,15 +17,17 @@ import {
   optionChecker,
   TREE_OPTIONS,
 } from './arguments.ts';
-import { bfloat16Codec, bytesCodec, float32Codec, type GatherCodec } from './codec.ts';
+import { BufferPool } from './buffer-pool.ts';
+import { bytesCodec, codecsOf, type GatherCodec } from './codec.ts';
 import type { Transport } from './edge.ts';
 import { CollectiveArgumentError, GroupAbortedError } from './errors.ts';
 import type { RingContext } from './frames.ts';
 import type { AllReduceOptions, CollectiveOptions, Group, TreeOptions } from './group.ts';
+import type { MergeThread } from './merge-thread.ts';
 import { type CollectiveReport, Scheduler } from './scheduler.ts';
 import { TensorList } from './tensor-list.ts';
 import { choiceFor, type CollectivePlan, fixedPlan, type PlanOverrides } from './plan/plan.ts';
-import { bfloat16PairReducer, maxReducer, type Reducer } from './reducer.ts';
+import type { Reducer } from './reducer.ts';
 import { OPERATION, ringAllGather, ringBarrier, ringBroadcast, ringReduceScatter } from './ring.ts';
 import { segmentsOf } from './segments.ts';
 import { sendToRoot } from './send-to-root.ts';
@@ -91,7 +95,11 @@ const ALL_REDUCE = { sum: OPERATION.ALL_REDUCE_SUM, mean: OPERATION.ALL_REDUCE_M
  * Implements the collective ops over a transport, which carries frames between ranks. Each op is queued on a lane, an
  * ordered stream like CUDA's. A group of one rank only checks its arguments.
  */
-export function ringGroup(transport: Transport, groupOptions: RingGroupOptions): Group {
+export function ringGroup(
+  transport: Transport,
+  groupOptions: RingGroupOptions,
+  mergeThread: MergeThread | null = null,
+): Group {
   const { rank, size } = transport;
   const { generation, reducer = defaultReducer(), silenceMs, onCollective, onWait, onBegin } = groupOptions;
   const { hosts = oneHost(size), sharedMemory = () => null } = groupOptions;
@@ -99,13 +107,13 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
     groupOptions;
   const defaultPlan = fixedPlan(hosts, groupOptions);
   const { plan = () => defaultPlan } = groupOptions;
-  const codecs = { fp32: float32Codec(reducer), bf16: bfloat16Codec(reducer) };
-  const combiners = { sumFloats: reducer, sumPairs: bfloat16PairReducer(reducer), maxFloats: maxReducer(reducer) };
+  const codecs = codecsOf(reducer);
   // An op's `busFraction` is the multiple of its buffer that each rank sends, as in NCCL's bus bandwidth.
   const peerFraction = (size - 1) / size;
   const { deadlockWarningMs = 5_000 } = groupOptions;
   const listeners = { onCollective, onWait, onBegin };
   const scheduler = new Scheduler(transport, { generation, silenceMs, deadlockWarningMs, ...listeners });
+  const pool = new BufferPool();
   const checkOptions = optionChecker();
 
   const memoryFor = (bytes: number, lane: 'bulk' | 'urgent'): SharedMemory | null => {
@@ -128,8 +136,8 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
     const usesFlatRing = hosts.length === 1 ? memory === null : isRingOnly || !gathersInTwoLevels(hosts);
     if (usesFlatRing) return null;
     const phases =
-      memory === null ? localPhasesInFrames(codecs.fp32, codec) : localPhasesInMemory(memory, 'sumFloats', lane);
-    return { hosts, phases, codec };
+      memory === null ? localPhasesInFrames(codecs.sumFloats, codec) : localPhasesInMemory(memory, 'sumFloats', lane);
+    return { hosts, phases, codec, pool };
   };
 
   return {
@@ -153,13 +161,14 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
       }
       let kernel: SumKernel = bf16Pairs ? 'sumPairs' : 'sumFloats';
       if (operation === 'max') kernel = 'maxFloats';
-      const combiner = combiners[kernel];
-      // Only a float32 sum or mean keeps the plain `reducer` and may be rounded. Pairs and maxima travel unchanged.
-      const codec = combiner === reducer ? codecs[wire] : float32Codec(combiner);
+      // Only a float32 sum or mean may be rounded. Pairs and maxima travel unchanged.
+      const codecName = kernel === 'sumFloats' && wire === 'bf16' ? 'bf16' : kernel;
+      // An urgent op must not wait for the thread to finish the frames of a bucket.
+      const codec = (lane === 'bulk' ? mergeThread?.attach(codecName, codecs[codecName]) : null) ?? codecs[codecName];
       const bytes = FLOAT_BYTES * parts.length;
       const { algorithm: chosen, chunkBytes } = choiceFor(plan(), parts.length * codec.bytesPerElement);
       const memory = memoryFor(bytes, lane);
-      const { algorithm, stages } = allReduceBy(chosen, { hosts, lane, kernel, reducer: combiner, memory });
+      const { algorithm, stages } = allReduceBy(chosen, { hosts, lane, kernel, localCodec: codecs[kernel], memory });
       const stageOptions = { codec, factor: operation === 'mean' ? 1 / size : 1 };
       await scheduler.run({
         method: 'allReduce',
@@ -187,22 +196,23 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
         options,
         operation: OPERATION.ALL_REDUCE_TREE,
         total,
-        bytesPerElement: codecs.fp32.bytesPerElement,
+        bytesPerElement: codecs.sumFloats.bytesPerElement,
         bytes: FLOAT_BYTES * total,
         algorithm: 'tree',
         busFraction: 2 * peerFraction,
         chunkBytes: choiceFor(plan(), FLOAT_BYTES * total).chunkBytes,
-        stages: [(context) => treeAllReduce(context, { leaves, localSums }, codecs.fp32)],
+        stages: [(context) => treeAllReduce(context, { leaves, localSums }, codecs.sumFloats)],
       });
     },
 
     async allGather(local, counts, options) {
       assertTypedArray('allGather', local);
-      checkOptions('allGather', options, OP_OPTIONS);
+      checkOptions('allGather', options, ALL_GATHER_OPTIONS);
       assertCounts('allGather', counts, size, { rank, length: local.length });
       const segments = segmentsOf(counts);
       const total = segments.at(-1)?.end ?? 0;
-      const gathered = new (local.constructor as new (length: number) => typeof local)(total);
+      if (options.out !== undefined) assertOut(options.out, local, total);
+      const gathered = options.out ?? new (local.constructor as new (length: number) => typeof local)(total);
       gathered.set(local, segments[rank]?.begin ?? 0);
       const codec = bytesCodec(local.BYTES_PER_ELEMENT);
       const setting = twoLevelSetting(gathered.byteLength, codec, options);
@@ -234,13 +244,13 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
       assertCounts('reduceScatter', counts, size);
       assertCountsSumTo('reduceScatter', counts, buffer.length);
       const segments = segmentsOf(counts);
-      const setting = twoLevelSetting(buffer.byteLength, codecs.fp32, options);
+      const setting = twoLevelSetting(buffer.byteLength, codecs.sumFloats, options);
       let sums: Float32Array | undefined;
       const reduce = async (context: RingContext): Promise<Float32Array> => {
         if (setting !== null) return twoLevelReduceScatter(context, buffer, segments, setting);
         // The ring adds in place, and the caller's buffer must not change.
         const work = buffer.slice();
-        await ringReduceScatter(context, new TensorList([work]), segments, codecs.fp32);
+        await ringReduceScatter(context, new TensorList([work]), segments, codecs.sumFloats);
         return work.slice(segments[rank]?.begin, segments[rank]?.end);
       };
       await scheduler.run({
@@ -248,7 +258,7 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
         options,
         operation: OPERATION.REDUCE_SCATTER,
         total: buffer.length,
-        bytesPerElement: codecs.fp32.bytesPerElement,
+        bytesPerElement: codecs.sumFloats.bytesPerElement,
         bytes: buffer.byteLength,
         algorithm: 'reduce-scatter',
         busFraction: peerFraction,
@@ -305,7 +315,7 @@ export function ringGroup(transport: Transport, groupOptions: RingGroupOptions):
         defaultLane: 'urgent',
         operation: OPERATION.BARRIER,
         total: 0,
-        bytesPerElement: codecs.fp32.bytesPerElement,
+        bytesPerElement: codecs.sumFloats.bytesPerElement,
         bytes: 0,
         algorithm: 'barrier',
         busFraction: 0,

@@ -1,4 +1,4 @@
-import type { Codec, GatherCodec } from './codec.ts';
+import { bytesOf, type Codec, type GatherCodec, merge } from './codec.ts';
 import type { Frame } from './edge.ts';
 import { copyOf, expectFrame, type RingContext, Sender } from './frames.ts';
 import type { TensorList } from './tensor-list.ts';
@@ -52,15 +52,21 @@ export async function ringReduceScatter(
       const frame = await expectFrame(context, step, chunk, codec.bytesPerElement);
       const isForwarded = step < size - 2;
       if (isForwarded) {
-        const payload = codec.addAndEncode(parts.at(chunk), frame.payload);
+        const payload = await addToForward(codec, parts.at(chunk), frame.payload);
         outgoing.push({ step: step + 1, chunk, payload: () => payload });
       } else {
-        codec.addInto(parts.at(chunk), frame.payload);
+        await merge(codec, 'addInto', parts.at(chunk), frame.payload);
       }
       frame.free();
     }
   }
   await outgoing.drained();
+}
+
+/** Adds a payload to the values, and returns the encoded sums, which replace them. */
+export async function addToForward(codec: Codec, values: Float32Array, payload: Uint8Array): Promise<Uint8Array> {
+  await merge(codec, 'addAndEncode', values, payload);
+  return bytesOf(values).subarray(0, payload.length);
 }
 
 /**
@@ -82,7 +88,7 @@ export async function ringAllGather(
   for (let step = 0; step < size - 1; step++) {
     for (const chunk of chunksAt(rank - step - 1)) {
       const frame = await expectFrame(context, firstStep + step, chunk, codec.bytesPerElement);
-      gather.receive(frame, chunk, step < size - 2 ? firstStep + step + 1 : null);
+      await gather.receive(frame, chunk, step < size - 2 ? firstStep + step + 1 : null);
     }
   }
   await gather.finish();
@@ -93,14 +99,14 @@ interface AllGatherPhase {
   /** Sends a chunk that this rank has finished. */
   send(step: number, chunk: Segment): void;
   /** Stores a received chunk, and forwards it in `nextStep` unless that is null. */
-  receive(frame: Frame, chunk: Segment, nextStep: number | null): void;
+  receive(frame: Frame, chunk: Segment, nextStep: number | null): Promise<void>;
   /** Resolves when the caller may overwrite the buffer. */
   finish(): Promise<void>;
 }
 
 /**
  * Sending is asynchronous, yet the caller may overwrite its buffer as soon as the op ends. An all-gather must therefore
- * either send copies, or end with a barrier. This returns whichever is cheaper.
+ * either send copies, or end with a barrier. This returns whichever is cheaper. Encrypted frames are copies already.
  */
 export function allGatherPhase(
   context: RingContext,
@@ -112,7 +118,9 @@ export function allGatherPhase(
   // A segment is large if copying it takes longer than a barrier's size − 1 hops. The mean size decides, because all
   // ranks agree on it.
   const isLarge = (parts.length * codec.bytesPerElement) / size > (size - 1) * BYTES_COPIED_IN_A_HOP;
-  return isLarge ? gatherWithBarrier(context, outgoing, parts, codec) : gatherWithCopies(outgoing, parts, codec);
+  return isLarge || context.copiesPayloads
+    ? gatherInPlace(context, outgoing, parts, codec)
+    : gatherWithCopies(outgoing, parts, codec);
 }
 
 /** Sends copies of this rank's chunks and forwards received frames as they are, so no send reads the buffer late. */
@@ -122,8 +130,8 @@ function gatherWithCopies(outgoing: Sender, parts: TensorList, codec: GatherCode
       const values = parts.at(chunk);
       outgoing.push({ step, chunk, payload: () => codec.roundAndEncodeCopy(values) });
     },
-    receive({ payload, free }, chunk, nextStep) {
-      codec.decodeInto(parts.at(chunk), payload);
+    async receive({ payload, free }, chunk, nextStep) {
+      await merge(codec, 'decodeInto', parts.at(chunk), payload);
       if (nextStep === null) free();
       else outgoing.push({ step: nextStep, chunk, payload: () => payload });
     },
@@ -132,14 +140,9 @@ function gatherWithCopies(outgoing: Sender, parts: TensorList, codec: GatherCode
 }
 
 /** Sends from borrowed memory, which is the caller's buffer for float32 and the codec's pool for bfloat16. */
-function gatherWithBarrier(
-  context: RingContext,
-  outgoing: Sender,
-  parts: TensorList,
-  codec: GatherCodec,
-): AllGatherPhase {
+function gatherInPlace(context: RingContext, outgoing: Sender, parts: TensorList, codec: GatherCodec): AllGatherPhase {
   const borrowed: Uint8Array[] = [];
-  const holdUntilBarrier = (payload: Uint8Array): Uint8Array => {
+  const holdUntilSent = (payload: Uint8Array): Uint8Array => {
     borrowed.push(payload);
     return payload;
   };
@@ -147,21 +150,21 @@ function gatherWithBarrier(
     send(step, chunk) {
       const values = parts.at(chunk);
       // Encoding to bfloat16 also rounds `values` in place, so that this rank holds the same bits as the receivers.
-      outgoing.push({ step, chunk, payload: () => holdUntilBarrier(codec.roundAndEncode(values)) });
+      outgoing.push({ step, chunk, payload: () => holdUntilSent(codec.roundAndEncode(values)) });
     },
-    receive({ payload, free }, chunk, nextStep) {
+    async receive({ payload, free }, chunk, nextStep) {
       const values = parts.at(chunk);
-      codec.decodeInto(values, payload);
+      await merge(codec, 'decodeInto', values, payload);
       if (nextStep !== null) {
         // `keep` returns the payload's bytes as a view of `values` or a pooled copy, so the frame can be freed at once.
-        const kept = holdUntilBarrier(codec.keep(values, payload));
+        const kept = holdUntilSent(codec.keep(values, payload));
         outgoing.push({ step: nextStep, chunk, payload: () => kept });
       }
       free();
     },
     async finish() {
       await outgoing.drained();
-      await ringBarrier(context);
+      if (!context.copiesPayloads) await ringBarrier(context);
       codec.release(borrowed);
     },
   };

@@ -64,8 +64,9 @@ export interface QueuedOp {
   /** The maximum size of a frame's payload. */
   readonly chunkBytes: number;
   /**
-   * The op's work, in order. Consecutive ops of several stages form a pipeline, in which a stage waits only for the
-   * same stage of the op before. Different stages must therefore share no connection. An op of one stage runs alone.
+   * The op's work, in order. Consecutive ops of several stages form a pipeline. Their first stages run in turn, and so
+   * do their last ones, while any number of ops may be in the stages between. Different stages must therefore share no
+   * connection. An op of one stage runs alone.
    */
   readonly stages: readonly ((context: RingContext) => Promise<void>)[];
 }
@@ -114,7 +115,7 @@ export class Scheduler {
 
   /**
    * Queues an op on its lane. If it and the previous op have the same number of stages, and more than one, they are
-   * pipelined: each stage waits for the same stage of the previous op. Otherwise it waits for that whole op.
+   * pipelined. Otherwise it waits for that whole op.
    */
   async run(op: QueuedOp): Promise<void> {
     const laneName = op.options.lane ?? op.defaultLane ?? 'bulk';
@@ -126,7 +127,7 @@ export class Scheduler {
     lane.stagesEnded = op.stages.map(() => new Promise<void>((resolve) => stageResolvers.push(resolve)));
     const runStages = async (context: RingContext): Promise<void> => {
       for (const [index, stage] of op.stages.entries()) {
-        if (isPipelined && index > 0) {
+        if (isPipelined && index === op.stages.length - 1) {
           await previousStagesEnded[index];
           context.signal.throwIfAborted();
         }
@@ -201,6 +202,7 @@ export class Scheduler {
       name,
       total,
       chunkLength: Math.max(1, Math.floor(chunkBytes / bytesPerElement)),
+      copiesPayloads: this.#transport.copiesPayloads,
       setPhase: (phase) => (activity.phase = phase),
       setPosition(step, chunk) {
         activity.step = step;
@@ -230,14 +232,14 @@ export class Scheduler {
   #monitored(edge: Edge, from: number, to: number, activity: CollectiveActivity): Edge {
     const { silenceMs } = this.#options;
     const { rank, size } = this.#transport;
-    const receive = async (): Promise<Frame> => {
-      if (silenceMs === undefined) return edge.receive();
+    const receive = async (sequence?: number): Promise<Frame> => {
+      if (silenceMs === undefined) return edge.receive(sequence);
       const timeoutMs = silenceMs * (1 + activity.step / (2 * size));
       const { name, phase } = activity;
       const onTimeout = (): void => this.fail(new PeerSilentError(from, timeoutMs, { rank, name, phase }));
       const timer = setTimeout(onTimeout, timeoutMs);
       try {
-        return await edge.receive();
+        return await edge.receive(sequence);
       } finally {
         clearTimeout(timer);
       }
@@ -252,7 +254,7 @@ export class Scheduler {
     };
     return {
       send: (header, payload) => recordWait('send', to, () => edge.send(header, payload)),
-      receive: () => recordWait('receive', from, receive),
+      receive: (sequence) => recordWait('receive', from, () => receive(sequence)),
     };
   }
 }

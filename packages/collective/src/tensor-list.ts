@@ -32,8 +32,8 @@ export class TensorList {
 
   /** Returns a view of a chunk from `chunksOf`. */
   at(chunk: Segment): Float32Array {
-    const [first = EMPTY] = this.slices(chunk);
-    return first;
+    const tensor = this.tensors.find(({ end }) => chunk.begin < end);
+    return tensor?.values.subarray(chunk.begin - tensor.begin, chunk.end - tensor.begin) ?? EMPTY;
   }
 
   #overlaps(segment: Segment): (Segment & { readonly values: Float32Array })[] {

@@ -33,8 +33,8 @@ export async function countTraffic(
       arrivals.set(header, (clocks[rank] as number) + Number(isRemote));
       return edge.send(header, payload);
     },
-    async receive() {
-      const frame = await edge.receive();
+    async receive(sequence) {
+      const frame = await edge.receive(sequence);
       // Yielding lets the rank's queued sends go out before its clock advances, as they do not depend on this frame.
       await new Promise((resolve) => setImmediate(resolve));
       clocks[rank] = Math.max(clocks[rank] as number, arrivals.get(frame.header) ?? 0);

@@ -1,5 +1,6 @@
 import type { LocalPhases } from './all-reduce/two-level.ts';
 import { bruckAllGather, bruckReduceScatter } from './bruck.ts';
+import type { BufferPool } from './buffer-pool.ts';
 import type { Codec, GatherCodec } from './codec.ts';
 import { type RingContext, subRing } from './frames.ts';
 import { ringAllGather } from './ring.ts';
@@ -26,6 +27,8 @@ export interface TwoLevelSetting<C extends GatherCodec> {
   /** The all-gather and reduce-scatter within a host, over shared memory or sockets. */
   readonly phases: LocalPhases;
   readonly codec: C;
+  /** This has the memory for copies of columns. */
+  readonly pool: BufferPool;
 }
 
 interface Table {
@@ -65,6 +68,7 @@ export async function twoLevelAllGather(
     await bruckAllGather(context, across, new TensorList(ownColumn.tensors), ownColumn.cells, codec);
   if (local.length > 1) await phases.allGather(hostRing(context, local), allColumns, ownedRanges);
   for (const column of columns) if (column.isCopy) copyBackToViews(column);
+  releaseCopies(context, columns, setting.pool);
 }
 
 /** Returns the sum of this rank's block over all ranks, and leaves `buffer` unchanged. */
@@ -77,27 +81,28 @@ export async function twoLevelReduceScatter(
   const { hosts, phases, codec } = setting;
   const { local, across } = ringsOf(hosts, context.self);
   const blockOf = (rank: number): Float32Array => buffer.subarray(blocks[rank]?.begin, blocks[rank]?.end);
-  const { ownColumn, allColumns, ownedRanges } = tableOf(context.self, blockOf, setting);
+  const { columns, ownColumn, allColumns, ownedRanges } = tableOf(context.self, blockOf, setting);
   const numColumns = numColumnsOf(hosts);
   const localRank = local.indexOf(context.self);
 
   // 1. Each owner gets its column, summed over the ranks of its host.
   if (local.length > 1) await phases.reduceScatter(hostRing(context, local), allColumns, ownedRanges);
 
-  // 2. Each owner gets its host's cell of that column, summed over all hosts. A surplus rank's entry is empty.
-  const sumsByLocalRank = local.map((_, owner) => {
-    const ownedBlocks = ranksInColumn(local, owner, numColumns).map(blockOf);
-    return new Float32Array(lengthOf(ownedBlocks));
-  });
+  // 2. Each owner gets its host's cell of that column, summed over all hosts. A surplus rank has no sums.
+  let ownSums: Float32Array = new Float32Array(0);
   if (ownColumn !== undefined) {
     const column = new TensorList(ownColumn.tensors);
     await bruckReduceScatter(context, across, column, ownColumn.cells, codec);
-    const ownCell = ownColumn.cells[across.indexOf(context.self)] as Segment;
-    sumsByLocalRank[localRank]?.set(column.at(ownCell));
+    ownSums = column.at(ownColumn.cells[across.indexOf(context.self)] as Segment).slice();
   }
+  releaseCopies(context, columns, setting.pool);
+  if (local.length === numColumns) return ownSums;
 
   // 3. The owners share their sums with the surplus ranks.
-  if (local.length > numColumns) await gatherWithinHost(context, local, sumsByLocalRank, codec);
+  const sumsByLocalRank = local.map((_, owner) =>
+    owner === localRank ? ownSums : new Float32Array(lengthOf(ranksInColumn(local, owner, numColumns).map(blockOf))),
+  );
+  await gatherWithinHost(context, local, sumsByLocalRank, codec);
 
   // 4. Each rank cuts its block out of its cell. In the example, rank 2 takes what follows block 0 in rank 0's sums.
   const cellOwner = localRank % numColumns;
@@ -114,7 +119,7 @@ export async function twoLevelReduceScatter(
 function tableOf(
   self: number,
   blockOf: (rank: number) => Float32Array,
-  { hosts, phases }: TwoLevelSetting<GatherCodec>,
+  { hosts, phases, pool }: TwoLevelSetting<GatherCodec>,
 ): Table {
   const { local } = ringsOf(hosts, self);
   const numColumns = numColumnsOf(hosts);
@@ -123,7 +128,7 @@ function tableOf(
     const views = blocksByHost.flat();
     const goesToOtherHosts = owner === self;
     const usesSockets = !phases.isInMemory || goesToOtherHosts;
-    const tensors = usesSockets ? [concatenated(views)] : views;
+    const tensors = usesSockets ? [concatenated(views, pool)] : views;
     return { views, tensors, isCopy: usesSockets, cells: segmentsOf(blocksByHost.map(lengthOf)) };
   });
   return {
@@ -161,15 +166,22 @@ function lengthOf(tensors: readonly Float32Array[]): number {
   return tensors.reduce((sum, { length }) => sum + length, 0);
 }
 
-/** Copies one or more typed arrays into a new one of their type. */
-function concatenated(views: readonly Float32Array[]): Float32Array {
-  const all = new ((views[0] as Float32Array).constructor as Float32ArrayConstructor)(lengthOf(views));
+/** Copies one or more typed arrays into one of their type. */
+function concatenated(views: readonly Float32Array[], pool: BufferPool): Float32Array {
+  const [first, length] = [views[0] as Float32Array, lengthOf(views)];
+  const { buffer } = pool.acquire(first.BYTES_PER_ELEMENT * length);
+  const all = new (first.constructor as Float32ArrayConstructor)(buffer, 0, length);
   let offset = 0;
   for (const view of views) {
     all.set(view, offset);
     offset += view.length;
   }
   return all;
+}
+
+/** Gives back the columns' copies, unless a frame that has not left yet may still read them. */
+function releaseCopies({ copiesPayloads }: RingContext, columns: readonly Column[], pool: BufferPool): void {
+  if (copiesPayloads) for (const { isCopy, tensors } of columns) if (isCopy) pool.release(tensors);
 }
 
 function copyBackToViews({ views, tensors: [copy] }: Column): void {

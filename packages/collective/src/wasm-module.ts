@@ -33,6 +33,8 @@ export const TERMS: number = FLOATS + Float32Array.BYTES_PER_ELEMENT * PAGE_LENG
 export interface ReducerExports {
   /** floats ← floats + terms */
   add(bytes: number): void;
+  /** floats ← terms + floats, where each word holds two bfloat16 values */
+  addPairs(bytes: number): void;
   /** packed terms ← floats, rounded to nearest even; NaN keeps its sign and upper bits and becomes quiet */
   pack(bytes: number): void;
   /** floats ← packed terms */
@@ -125,9 +127,26 @@ const packEight: Code = [
   ...[...i16x8NarrowI32x4U, ...v128Store(TERMS)],
 ];
 
+const accumulate = (sum: number, value: Code, isFirst: boolean): Code => [
+  ...(isFirst ? value : [...localGet(sum), ...value, ...f32x4Add]),
+  ...localSet(sum),
+];
+
+// A bfloat16 is the upper half of a float32, so a word's low value is `word << 16` and its high `word & HIGH_MASK`.
+const pairSum = (terms: readonly number[], offset: number): Code => [
+  ...terms.flatMap((term, index) => [
+    ...[...load(term + offset), ...localSet(WORDS)],
+    ...accumulate(LOW_SUM, [...localGet(WORDS), ...i32Const(16), ...i32x4Shl], index === 0),
+    ...accumulate(HIGH_SUM, [...localGet(WORDS), ...localGet(HIGH_MASK), ...v128And], index === 0),
+  ]),
+  ...roundToLowerHalf(localGet(LOW_SUM)),
+  ...[...roundToUpperHalf(localGet(HIGH_SUM)), ...localGet(HIGH_MASK), ...v128And, ...v128Or],
+];
+
 /** The kernels of `wasmReducer`. Its two pages of values start at byte FLOATS, so they reach into a third page. */
 export const REDUCER_MODULE: Uint8Array = assemble(/* numPages */ 3, {
   add: storeLoop(FLOATS, 32, (offset) => [...load(FLOATS + offset), ...load(TERMS + offset), ...f32x4Add]),
+  addPairs: [...setConstants, ...storeLoop(FLOATS, 32, (offset) => pairSum([TERMS, FLOATS], offset))],
   pack: [...setConstants, ...loop(32, packEight)],
   unpack: storeLoop(FLOATS, 32, unpacked),
   addPacked: storeLoop(FLOATS, 32, (offset) => [...unpacked(offset), ...load(FLOATS + offset), ...f32x4Add]),
@@ -141,24 +160,10 @@ export const REDUCER_MODULE: Uint8Array = assemble(/* numPages */ 3, {
 export function sumModule(terms: readonly number[], numPages: number): Uint8Array {
   const combined = (instruction: Code, offset: number): Code =>
     terms.flatMap((term, index) => [...load(term + offset), ...(index === 0 ? [] : instruction)]);
-  const accumulate = (sum: number, value: Code, isFirst: boolean): Code => [
-    ...(isFirst ? value : [...localGet(sum), ...value, ...f32x4Add]),
-    ...localSet(sum),
-  ];
-  // A bfloat16 is the upper half of a float32, so a word's low value is `word << 16` and its high `word & HIGH_MASK`.
-  const pairSum = (offset: number): Code => [
-    ...terms.flatMap((term, index) => [
-      ...[...load(term + offset), ...localSet(WORDS)],
-      ...accumulate(LOW_SUM, [...localGet(WORDS), ...i32Const(16), ...i32x4Shl], index === 0),
-      ...accumulate(HIGH_SUM, [...localGet(WORDS), ...localGet(HIGH_MASK), ...v128And], index === 0),
-    ]),
-    ...roundToLowerHalf(localGet(LOW_SUM)),
-    ...[...roundToUpperHalf(localGet(HIGH_SUM)), ...localGet(HIGH_MASK), ...v128And, ...v128Or],
-  ];
   const target = terms.at(-1) ?? 0;
   return assemble(numPages, {
     sumFloats: storeLoop(target, SUM_BLOCK_BYTES, (offset) => combined(f32x4Add, offset)),
     maxFloats: storeLoop(target, SUM_BLOCK_BYTES, (offset) => combined(f32x4Max, offset)),
-    sumPairs: [...setConstants, ...storeLoop(target, SUM_BLOCK_BYTES, pairSum)],
+    sumPairs: [...setConstants, ...storeLoop(target, SUM_BLOCK_BYTES, (offset) => pairSum(terms, offset))],
   });
 }

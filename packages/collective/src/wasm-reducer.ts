@@ -9,7 +9,7 @@ import { FLOATS, PAGE_LENGTH, REDUCER_MODULE, type ReducerExports, TERMS } from 
  */
 function wasmReducer(): Reducer | null {
   if (wasm?.validate(REDUCER_MODULE) !== true) return null;
-  const { add, pack, unpack, addPacked, mem } = new wasm.Instance(new wasm.Module(REDUCER_MODULE))
+  const { add, addPairs, pack, unpack, addPacked, mem } = new wasm.Instance(new wasm.Module(REDUCER_MODULE))
     .exports as ReducerExports;
   const floats = new Float32Array(mem.buffer, FLOATS, PAGE_LENGTH);
   const terms = new Float32Array(mem.buffer, TERMS, PAGE_LENGTH);
@@ -24,6 +24,14 @@ function wasmReducer(): Reducer | null {
           terms.set(values.subarray(begin, end));
           add(4 * (end - begin));
         }
+        target.set(floats.subarray(0, end - begin), begin);
+      });
+    },
+    addPairs(target, source) {
+      forEachPage(target.length, (begin, end) => {
+        terms.set(source.subarray(begin, end));
+        floats.set(target.subarray(begin, end));
+        addPairs(4 * (end - begin));
         target.set(floats.subarray(0, end - begin), begin);
       });
     },

@@ -27,6 +27,18 @@ it.each([scalarReducer, defaultReducer()])(
   },
 );
 
+it('adds every bfloat16 in one kernel as plain JavaScript does', () => {
+  const every = Uint16Array.from({ length: 65_538 }, (_, index) => index);
+  for (const other of [0, 0x8000, 1, 0x3f81, 0x7f7f, 0x7f80, 0xff80, 0x7fc0]) {
+    const [fused, plain] = [defaultReducer(), scalarReducer].map((reducer) => {
+      const target = new Float32Array(every.slice().buffer);
+      bfloat16PairReducer(reducer).add(target, new Float32Array(every.map(() => other).buffer));
+      return valuesOf(target);
+    }) as [Float32Array, Float32Array];
+    expect(fused.findIndex((sum, index) => !Object.is(sum, plain[index]))).toBe(-1);
+  }
+});
+
 it.each([
   { way: 'a ring', groups: () => memoryGroups(3, { generation: 1, algorithm: 'ring' }) },
   { way: 'halving and doubling', groups: () => memoryGroups(3, { generation: 1, algorithm: 'halving-doubling' }) },

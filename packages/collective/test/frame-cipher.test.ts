@@ -1,10 +1,10 @@
 import { createDecipheriv, hkdfSync } from 'node:crypto';
 import { FRAME } from '@circlet/protocol';
 import { newKeyPair } from '@circlet/security';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Pull } from 'zeromq';
 import { failure } from '../../../vitest.matchers.ts';
-import { CIPHERS, nodeAead, POOLED_FROM_BYTES, runAead } from '../src/zeromq/aead.ts';
+import { CIPHERS, DIRECT_FROM_BYTES, nodeAead, POOLED_FROM_BYTES, runAead } from '../src/zeromq/aead.ts';
 import { frameDecryptor, frameEncryptor, FRAMES_PER_KEY, senderOf } from '../src/zeromq/frame-cipher.ts';
 import { laneGuard } from '../src/zeromq/lane-guard.ts';
 import { pushLane } from '../src/zeromq/push-lane.ts';
@@ -59,7 +59,33 @@ it('never overwrites a frame that still waits for a slow receiver', async () => 
   }
 });
 
-const FRAMES = CIPHERS.flatMap((cipher) => [0, 100, POOLED_FROM_BYTES + 4].map((length) => ({ cipher, length })));
+it('reads no payload that was still queued when its group failed', async () => {
+  const protect = vi.fn(frameEncryptor(SECRET, 0));
+  const push = pushLane({ lingerMs: 0, peerTimeoutMs: 60_000, keys: {}, protect, onQueued: () => undefined });
+  const header = {
+    kind: FRAME.DATA,
+    generation: 1,
+    rank: 0,
+    sequence: 0,
+    operation: 0,
+    step: 0,
+    offset: 0,
+    total: 0,
+    name: '',
+  };
+  const group = new AbortController();
+  // Without a peer, the first frame blocks the second.
+  const sends = Promise.allSettled([1, 2].map((length) => push.send(header, bytesOf(length), group.signal)));
+  await expect.poll(() => protect.mock.calls.length).toBe(1);
+  group.abort();
+  push[Symbol.dispose]();
+  await sends;
+  expect(protect).toHaveBeenCalledTimes(1);
+});
+
+const FRAMES = CIPHERS.flatMap((cipher) =>
+  [0, 100, DIRECT_FROM_BYTES + 4, POOLED_FROM_BYTES + 4].map((length) => ({ cipher, length })),
+);
 
 describe.each(FRAMES)('a frame of $length bytes that is encrypted with $cipher', ({ cipher, length }) => {
   const payload = bytesOf(length);

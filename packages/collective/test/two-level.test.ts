@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { countTraffic, type Group } from '../src/index.ts';
 import { hostsOf } from '../src/topology.ts';
-import { bitsOf, onAllRanks, transports } from './support/groups.ts';
+import { bitsOf, cutAt, onAllRanks, transports } from './support/groups.ts';
 import { expectExactOps } from './support/two-level.ts';
 
 const evenHosts = (numHosts: number, perHost: number): number[][] =>
@@ -45,6 +45,29 @@ describe('ops in two levels', () => {
   ])('take %s across six hosts in %i hops, with the fewest bytes', async (_name, hops, passes, op) => {
     const bytesByHost = hosts.map(() => (passes * 5 * 960) / 6);
     expect(await countTraffic({ hosts, algorithm: 'two-level' }, op)).toEqual({ hops, bytesByHost });
+  });
+
+  it('take a small urgent all-reduce across six hosts in three hops, with equal bits on all ranks', async () => {
+    const bits = new Set<string>();
+    const { hops } = await countTraffic({ hosts, algorithm: 'two-level' }, async (group) => {
+      const buffer = Float32Array.from({ length: 101 }, (_, index) => Math.sin(index) * (1 + group.rank));
+      await group.allReduce(cutAt(buffer, [7, 60]), { ...options, lane: 'urgent', operation: 'mean' });
+      expect(Math.max(...buffer.map((mean, index) => Math.abs(mean - 12.5 * Math.sin(index))))).toBeLessThan(1e-5);
+      bits.add(bitsOf(buffer));
+    });
+    expect([hops, bits.size]).toEqual([3, 1]);
+  });
+
+  it('gather into the array `out`, if it has the right type and length', async () => {
+    await countTraffic({ hosts: evenHosts(2, 2), algorithm: 'two-level' }, async (group) => {
+      const gather = (out: Int32Array | Float32Array) =>
+        group.allGather(Int32Array.of(group.rank), [1, 1, 1, 1], { ...options, out });
+      const out = new Int32Array(6).fill(9);
+      await gather(out.subarray(1, 5));
+      expect([...out]).toEqual([9, 0, 1, 2, 3, 9]);
+      await expect(gather(out)).rejects.toThrow('Int32Array(4), got Int32Array(6)');
+      await expect(gather(new Float32Array(4))).rejects.toThrow('got Float32Array(4)');
+    });
   });
 
   it('give way to one ring if the user asks for it', async () => {

@@ -8,7 +8,7 @@ import { MAX_FRAME_NAME_BYTES } from './limits.ts';
 export const FRAME: { readonly HELLO: 1; readonly DATA: 2; readonly ABORT: 3 } = { HELLO: 1, DATA: 2, ABORT: 3 };
 
 /** Increment this when the header's layout or the schedule of the collective ops changes. */
-export const FRAME_VERSION = 2;
+export const FRAME_VERSION = 3;
 
 /** The header of a frame between two ranks. The payload is a separate ZeroMQ part, because protobuf would copy it. */
 export interface FrameHeader {

@@ -1,5 +1,4 @@
-import { float32Codec } from '../codec.ts';
-import type { Reducer } from '../reducer.ts';
+import type { Codec } from '../codec.ts';
 import { evenSegments } from '../segments.ts';
 import type { SharedMemory } from '../shared-memory/shared-memory.ts';
 import { hasTwoLevels, type Hosts } from '../topology.ts';
@@ -16,9 +15,9 @@ interface AllReduceSetting {
   readonly memory: SharedMemory | null;
   /** The op's stream, which has its own queue in the shared memory. */
   readonly lane: 'bulk' | 'urgent';
-  /** Adds two buffers elementwise. */
-  readonly reducer: Reducer;
-  /** Does the same as `reducer`, in shared memory. */
+  /** Sends and combines values within a host, without rounding them. */
+  readonly localCodec: Codec;
+  /** Combines them like `localCodec`, in shared memory. */
   readonly kernel: SumKernel;
 }
 
@@ -30,18 +29,20 @@ interface AllReduceSetting {
  */
 export function allReduceBy(
   algorithm: Algorithm,
-  { hosts, memory, lane, reducer, kernel }: AllReduceSetting,
+  { hosts, memory, lane, localCodec, kernel }: AllReduceSetting,
 ): { readonly algorithm: Algorithm | 'shared-memory'; readonly stages: readonly AllReduce[] } {
   if (algorithm === 'halving-doubling') return { algorithm, stages: [halvingDoublingAllReduce] };
   if (algorithm === 'two-level' && hasTwoLevels(hosts)) {
     if (memory !== null && lane === 'bulk') {
-      return { algorithm, stages: twoLevelAllReduce(hosts, localPhasesInMemory(memory, kernel, lane, 'gather')) };
+      return {
+        algorithm,
+        stages: twoLevelAllReduce(hosts, localPhasesInMemory(memory, kernel, lane, 'gather'), false),
+      };
     }
     // Both local phases use the same sockets or the same queue here, so they cannot overlap.
-    const phases =
-      memory === null ? localPhasesInFrames(float32Codec(reducer)) : localPhasesInMemory(memory, kernel, lane);
+    const phases = memory === null ? localPhasesInFrames(localCodec) : localPhasesInMemory(memory, kernel, lane, lane);
     const inTurn: AllReduce = async (...args) => {
-      for (const stage of twoLevelAllReduce(hosts, phases)) await stage(...args);
+      for (const stage of twoLevelAllReduce(hosts, phases, lane === 'urgent')) await stage(...args);
     };
     return { algorithm, stages: [inTurn] };
   }

@@ -1,3 +1,4 @@
+import { merge } from '../codec.ts';
 import { linksOf } from '../links.ts';
 import { scale } from '../reducer.ts';
 import type { Segment } from '../segments.ts';
@@ -76,11 +77,11 @@ export const halvingDoublingAllReduce: AllReduce = async (context, buffer, { cod
     linkTo(peer).send(step, segment, (chunk) => codec.roundAndEncodeCopy(buffer.at(chunk)));
   const add = (peer: number, step: number, segment: Segment): Promise<void> =>
     linkTo(peer).receive(step, segment, codec.bytesPerElement, (chunk, payload) =>
-      codec.addInto(buffer.at(chunk), payload),
+      merge(codec, 'addInto', buffer.at(chunk), payload),
     );
   const receiveResult = (peer: number, step: number, segment: Segment): Promise<void> =>
     linkTo(peer).receive(step, segment, codec.bytesPerElement, (chunk, payload) =>
-      codec.decodeInto(buffer.at(chunk), payload),
+      merge(codec, 'decodeInto', buffer.at(chunk), payload),
     );
 
   context.setPhase('halving');

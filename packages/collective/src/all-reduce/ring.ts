@@ -1,6 +1,7 @@
+import { merge } from '../codec.ts';
 import { expectFrame, Sender } from '../frames.ts';
 import { scale } from '../reducer.ts';
-import { allGatherPhase } from '../ring.ts';
+import { addToForward, allGatherPhase } from '../ring.ts';
 import { evenSegments, type Segment, wrap } from '../segments.ts';
 import type { AllReduce } from './algorithm.ts';
 
@@ -49,11 +50,11 @@ export const ringAllReduce: AllReduce = async (context, buffer, { codec, factor 
       for (const chunk of incoming) {
         const frame = await expectFrame(context, step, chunk, codec.bytesPerElement);
         if (step < lastSumStep) {
-          const payload = codec.addAndEncode(buffer.at(chunk), frame.payload);
+          const payload = await addToForward(codec, buffer.at(chunk), frame.payload);
           outgoing.push({ step: step + 1, chunk, payload: () => payload });
           frame.free();
         } else if (step === lastSumStep) {
-          codec.addInto(buffer.at(chunk), frame.payload);
+          await merge(codec, 'addInto', buffer.at(chunk), frame.payload);
           frame.free();
           if (factor !== 1) scale(buffer.at(chunk), factor);
           gather.send(step + 1, chunk);
@@ -61,7 +62,7 @@ export const ringAllReduce: AllReduce = async (context, buffer, { codec, factor 
           // Each chunk of the last step starts one chunk of the next window, so that the link never idles.
           if (step === lastStep) nextWindow.splice(0, 1).forEach(start);
           const forwardStep = step < lastStep ? step + 1 : null;
-          gather.receive(frame, chunk, forwardStep);
+          await gather.receive(frame, chunk, forwardStep);
         }
       }
     }

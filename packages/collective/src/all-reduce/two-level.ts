@@ -1,6 +1,6 @@
 import { bruckAllGather, bruckReduceScatter } from '../bruck.ts';
-import type { Codec, GatherCodec } from '../codec.ts';
-import { type RingContext, subRing } from '../frames.ts';
+import { bytesOf, type Codec, type GatherCodec } from '../codec.ts';
+import { interleaved, type RingContext, subRing } from '../frames.ts';
 import { scale } from '../reducer.ts';
 import { TensorList } from '../tensor-list.ts';
 import { ringAllGather, ringReduceScatter } from '../ring.ts';
@@ -23,12 +23,16 @@ export interface LocalPhases {
   allGather(context: RingContext, parts: TensorList, segments: readonly Segment[]): Promise<void>;
 }
 
-/** Runs the phases in shared memory, where a queue is a set of threads. */
+/**
+ * Runs the phases in shared memory, where a queue is a set of threads.
+ *
+ * @param gatherQueue - An all-reduce names the queue of its all-gather, which needs no second check of the ranks' ops.
+ */
 export function localPhasesInMemory(
   memory: SharedMemory,
   kernel: SumKernel,
   queue: Queue,
-  gatherQueue: Queue = queue,
+  gatherQueue?: Queue,
 ): LocalPhases {
   const defaults = { reduceScatter: false, allGather: false, kernel, factor: 1 };
   return {
@@ -39,7 +43,13 @@ export function localPhasesInMemory(
     },
     allGather(context, parts, segments) {
       context.setPhase('shared-memory all-gather');
-      return memory.run(context, parts, segments, { ...defaults, allGather: true, queue: gatherQueue });
+      const isChecked = gatherQueue !== undefined;
+      return memory.run(context, parts, segments, {
+        ...defaults,
+        allGather: true,
+        queue: gatherQueue ?? queue,
+        isChecked,
+      });
     },
   };
 }
@@ -53,10 +63,13 @@ export function localPhasesInFrames(float32: Codec, gatherCodec: GatherCodec = f
   };
 }
 
-/** Eight ranks that each send this much keep a link of 100 Gb/s busy for longer than a hop takes. */
-const MIN_RING_STEP_BYTES = 262_144;
+/** Each frame has a fixed cost, so a ring's many steps pay off only if they fill whole frames. */
+const MIN_RING_STEP_BYTES = 2_097_152;
 
-/** Whether the ranks that all-reduce `bytes` between the hosts form a ring. Small steps would leave its links idle. */
+/** Sending and adding this many bytes costs less than the hops of a reduce-scatter. */
+const MAX_GATHERED_BYTES = 131_072;
+
+/** Whether the ranks that all-reduce `bytes` between the hosts form a ring. */
 export function isRingAcross(numHosts: number, bytes: number): boolean {
   return numHosts <= MAX_RING_HOSTS || bytes / numHosts >= MIN_RING_STEP_BYTES;
 }
@@ -70,8 +83,9 @@ export function isRingAcross(numHosts: number, bytes: number): boolean {
  * [0, 1] and [2, 3, 4], ranks 0 and 2 all-reduce the first half, ranks 1 and 3 the second, and rank 4 is surplus.
  *
  * @param hosts - There must be at least two, because sums are scaled and rounded between them.
+ * @param isUrgent - Whether a small buffer may send more bytes to save half of its hops.
  */
-export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): readonly AllReduce[] {
+export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases, isUrgent: boolean): readonly AllReduce[] {
   const numSegments = Math.min(...hosts.map((ranks) => ranks.length));
   // Steps are numbered as on the largest host, so that a higher step means more progress on hosts of any size.
   const stepsWithin = Math.max(...hosts.map((ranks) => ranks.length)) - 1;
@@ -94,7 +108,11 @@ export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): readonly A
     const ownSegment = segmentsFor(local, parts)[local.indexOf(context.self)] as Segment;
     const ownValues = new TensorList(parts.slices(ownSegment));
     // `ring.rank` is this rank's position in `across`, whereas `context.self` is its global rank.
-    const ring = subRing(context, across, stepsWithin);
+    const ring = subRing(interleaved(context), across, stepsWithin);
+    // All ranks must add the same terms, so none of them may be rounded on its way.
+    if (isUrgent && codec.bytesPerElement === 4 && 4 * ownValues.length * hosts.length <= MAX_GATHERED_BYTES) {
+      return gatherAndAdd(ring, across, ownValues, { codec, factor });
+    }
     if (isRingAcross(hosts.length, ownValues.length * codec.bytesPerElement)) {
       return ringAllReduce(ring, ownValues, { codec, factor });
     }
@@ -105,4 +123,21 @@ export function twoLevelAllReduce(hosts: Hosts, phases: LocalPhases): readonly A
     await bruckAllGather(ring, across, ownValues, segments, codec);
   };
   return [withinHost('reduceScatter', 0), betweenHosts, withinHost('allGather', stepsWithin + stepsAcross)];
+}
+
+/** All-reduces by gathering the values of all members, which each of them then adds in the same order. */
+async function gatherAndAdd(
+  ring: RingContext,
+  members: readonly number[],
+  { tensors, length }: TensorList,
+  { codec, factor }: Parameters<AllReduce>[2],
+): Promise<void> {
+  const terms = new Float32Array(members.length * length);
+  const segments = evenSegments(terms.length, members.length);
+  for (const { values, begin } of tensors) terms.set(values, ring.rank * length + begin);
+  await bruckAllGather(ring, members, new TensorList([terms]), segments, codec);
+  const sums = terms.subarray(0, length);
+  for (const { begin, end } of segments.slice(1)) codec.addInto(sums, bytesOf(terms.subarray(begin, end)));
+  if (factor !== 1) scale(sums, factor);
+  for (const { values, begin, end } of tensors) values.set(sums.subarray(begin, end));
 }

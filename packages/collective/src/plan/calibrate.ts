@@ -14,6 +14,8 @@ export interface CalibrationDependencies {
   readonly useStreams: (count: number) => void;
   /** The numbers of parallel connections to try, in ascending order. */
   readonly streams: readonly number[];
+  /** Whether the ranks of every host share memory. */
+  readonly sharesMemory?: boolean;
   readonly nowMs: () => number;
 }
 
@@ -46,7 +48,7 @@ const SUMMED_LENGTH = 262_144;
  * takes the slowest rank's time, so all ranks return the same result.
  */
 export async function calibrate(dependencies: CalibrationDependencies): Promise<Calibration> {
-  const { group, hosts, reducer, usePlan } = dependencies;
+  const { group, hosts, reducer, usePlan, sharesMemory } = dependencies;
   const { size } = group;
   // A barrier takes size − 1 hops around the ring. `bulk` is the queue that also carries the gradients.
   const barrier = (): Promise<unknown> => group.barrier({ ...OPTIONS, lane: 'bulk' });
@@ -67,7 +69,7 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
   const secondsPerSummedByte = (await fastestOf(dependencies, NUM_TRIALS + 1, sum)) / target.byteLength;
 
   const rates = { secondsPerByte, secondsPerFrame, secondsPerSummedByte, localSecondsPerByte: 0 };
-  const measured: Calibration = { latencySeconds, ...rates, streams };
+  const measured: Calibration = { latencySeconds, ...rates, streams, ...(sharesMemory === true && { sharesMemory }) };
   // A two-level all-reduce sums within hosts, then between them. The time beyond the network's is the local cost.
   if (!hasTwoLevels(hosts)) return measured;
   usePlan(fixedPlan(hosts, { algorithm: 'two-level' }));

@@ -60,8 +60,8 @@ const DEPTH = 3;
 
 /** The barrier states begin at byte `from`, and take `bytes` each. Their three fields lie in separate cache lines. */
 const BARRIER = { from: 128, bytes: 384, arrived: 0, isAsleep: 128, semaphore: 256 };
-/** Two queues have up to MAX_THREADS channels each, and the third has one. */
-const MAX_BARRIERS = 2 * MAX_THREADS + 1;
+/** Each of the three queues has up to MAX_THREADS channels. */
+const MAX_BARRIERS = 3 * MAX_THREADS;
 const BARRIERS_END = BARRIER.from + MAX_BARRIERS * BARRIER.bytes;
 /** The slots begin mid-page, because copies from a multiple of 4 KiB can be slow (see wasm-module.ts). */
 const SLOTS_FROM = 4096 * Math.ceil(BARRIERS_END / 4096) + 2048;

@@ -1,13 +1,11 @@
-import { Worker } from 'node:worker_threads';
-import koffi from 'koffi';
 import type { RingContext } from '../frames.ts';
 import type { TensorList } from '../tensor-list.ts';
 import { ringBarrier } from '../ring.ts';
 import type { Segment } from '../segments.ts';
-import type { ChannelReply, ChannelRequest } from './channel-thread.ts';
 import { type ChannelJob, maxSlotLength } from './channel.ts';
 import { cpuShare } from './cpu-share.ts';
 import { MAX_THREADS, ownerOf } from './region.ts';
+import { addressOf, arraysInUse, type ChannelThread, returnThread, takeThread } from './threads.ts';
 
 // The ranks of one host run collective ops through shared memory. The tensors are cut into one segment for each rank,
 // and the segments into pieces. Every rank copies a piece into a fixed-size buffer in shared memory (a slot). After a
@@ -27,8 +25,11 @@ export type Queue = 'bulk' | 'gather' | 'urgent';
 /** Thread i of a queue synchronizes with the same thread of the other ranks at barrier `FIRST_BARRIER[queue] + i`. */
 const FIRST_BARRIER: Readonly<Record<Queue, number>> = { bulk: 0, gather: MAX_THREADS, urgent: 2 * MAX_THREADS };
 
-/** Threads of closed groups wait here for the next group, because starting one takes tens of milliseconds. */
-const idleThreads: ChannelThread[] = [];
+interface MemoryOp extends Pick<ChannelJob, 'reduceScatter' | 'allGather' | 'kernel' | 'factor'> {
+  readonly queue: Queue;
+  /** Whether an earlier stage has checked that the host's ranks are in the same op. */
+  readonly isChecked?: boolean;
+}
 
 /**
  * Owns one rank's threads. They use the caller's tensors by address, so even a failed op waits until all have stopped.
@@ -38,13 +39,14 @@ export class SharedMemory implements AsyncDisposable {
   /** How many threads share an op. It must be the same on all ranks of the host, so they lower it to their minimum. */
   numThreads: number;
   readonly #threads: Map<Queue, ChannelThread[]>;
+  readonly #hasOtherHosts: boolean;
   readonly #cancelled = new Int32Array(new SharedArrayBuffer(4));
   readonly #cancel = (): void => void Atomics.store(this.#cancelled, 0, 1);
 
   private constructor(numThreads: number, queues: readonly Queue[]) {
     this.numThreads = numThreads;
-    const threadsFor = (queue: Queue): ChannelThread[] =>
-      Array.from({ length: this.#numThreadsOf(queue) }, () => idleThreads.pop() ?? new ChannelThread());
+    this.#hasOtherHosts = queues.includes('gather');
+    const threadsFor = (queue: Queue): ChannelThread[] => Array.from({ length: this.#numThreadsOf(queue) }, takeThread);
     this.#threads = new Map(queues.map((queue) => [queue, threadsFor(queue)]));
   }
 
@@ -84,7 +86,10 @@ export class SharedMemory implements AsyncDisposable {
   }
 
   #numThreadsOf(queue: Queue): number {
-    return queue === 'urgent' ? 1 : this.numThreads;
+    // Gathering takes half as long as summing.
+    if (queue === 'gather') return Math.ceil(this.numThreads / 2);
+    // The embeddings of the global batch are large only if several hosts contribute to them.
+    return queue === 'urgent' && !this.#hasOtherHosts ? 1 : this.numThreads;
   }
 
   /**
@@ -95,12 +100,11 @@ export class SharedMemory implements AsyncDisposable {
     context: RingContext,
     parts: TensorList,
     segments: readonly Segment[],
-    { queue, ...op }: Pick<ChannelJob, 'reduceScatter' | 'allGather' | 'kernel' | 'factor'> & { readonly queue: Queue },
+    { queue, isChecked = false, ...op }: MemoryOp,
   ): Promise<void> {
     const { signal } = context;
     // Each rank checks that its predecessor is in the same op. On a mismatch it throws before it adds anything.
-    // An op that reaches `gather` has passed that check in its first stage.
-    if (queue !== 'gather') await ringBarrier(context, /* numSteps */ 1);
+    if (!isChecked) await ringBarrier(context, /* numSteps */ 1);
     const tensors = parts.tensors
       .filter(({ begin, end }) => begin < end)
       .map(({ begin, end, values }) => ({ begin, end, address: addressOf(values) }));
@@ -110,8 +114,7 @@ export class SharedMemory implements AsyncDisposable {
     // A signal registers the same function only once, so each of several overlapping ops needs its own wrapper.
     const cancel = (): void => this.#cancel();
     signal.addEventListener('abort', cancel);
-    // The threads hold only addresses, so this module-level set keeps the tensors from being garbage-collected.
-    tensorsInUse.add(parts);
+    arraysInUse.add(parts);
     try {
       // The longest wait of any thread goes into the metrics.
       await context.trackLocalWait(async () => {
@@ -119,7 +122,7 @@ export class SharedMemory implements AsyncDisposable {
         return Math.max(0, ...waitedMs);
       });
     } finally {
-      tensorsInUse.delete(parts);
+      arraysInUse.delete(parts);
       signal.removeEventListener('abort', cancel);
     }
   }
@@ -141,7 +144,9 @@ export class SharedMemory implements AsyncDisposable {
     const pieceLength = Math.min(chunkLength, slotLength);
     const longestSegment = Math.max(...segments.map(({ begin, end }) => end - begin));
     const numPieces = Math.ceil(longestSegment / pieceLength);
-    const numChannels = Math.max(1, Math.min(this.#numThreadsOf(queue), numPieces));
+    // A further thread is worth waking only for about a chunk's worth of the buffer.
+    const numChunks = Math.ceil((size * longestSegment) / chunkLength);
+    const numChannels = Math.max(1, Math.min(this.#numThreadsOf(queue), numPieces, numChunks));
     return { slotLength, pieceLength, numChannels, channelsBefore };
   }
 
@@ -160,48 +165,6 @@ export class SharedMemory implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#cancel();
     const threads = [...this.#threads.values()].flatMap((ofQueue) => ofQueue.splice(0));
-    const closing = threads.map(async (thread) => {
-      await thread.request({ close: true });
-      idleThreads.push(thread);
-    });
-    await Promise.allSettled(closing);
-  }
-}
-
-const tensorsInUse = new Set<TensorList>();
-
-/** V8 keeps small typed arrays on its heap, where they move. Reading `buffer` gives them a fixed address. */
-function addressOf({ buffer, byteOffset }: Float32Array): bigint {
-  return koffi.address(new Uint8Array(buffer)) + BigInt(byteOffset);
-}
-
-/** A worker thread that runs channel-thread.ts. It keeps the process alive only while a request is unanswered. */
-class ChannelThread {
-  readonly #worker: Worker;
-  readonly #pending: ((reply: ChannelReply) => void)[] = [];
-  #exitError: Error | undefined;
-
-  constructor() {
-    // Node 20 cannot run TypeScript, so the sources use the build too.
-    const folder = import.meta.url.endsWith('.ts') ? '../../dist/shared-memory' : '.';
-    this.#worker = new Worker(new URL(`${folder}/channel-thread.js`, import.meta.url), { execArgv: [] });
-    let cause: unknown;
-    this.#worker.on('message', (reply: ChannelReply) => this.#pending.shift()?.(reply));
-    this.#worker.on('error', (error) => (cause = error));
-    this.#worker.on('exit', () => {
-      const error = new Error('a thread of the shared-memory all-reduce has exited', { cause });
-      this.#exitError = error;
-      for (const settle of this.#pending.splice(0)) settle(error);
-    });
-  }
-
-  async request(request: ChannelRequest): Promise<number> {
-    if (this.#exitError !== undefined) throw this.#exitError;
-    this.#worker.ref();
-    this.#worker.postMessage(request);
-    const reply = await new Promise<ChannelReply>((resolve) => this.#pending.push(resolve));
-    if (this.#pending.length === 0) this.#worker.unref();
-    if (typeof reply !== 'number') throw reply;
-    return reply;
+    await Promise.allSettled(threads.map(returnThread));
   }
 }

@@ -7,8 +7,11 @@ export type Cipher = (typeof CIPHERS)[number];
 
 export const TAG_BYTES = 16;
 const BLOCK_BYTES = 16;
-/** From this size on, a payload is processed in Node's thread pool, which is then worth the handover. */
-export const POOLED_FROM_BYTES = 131_072;
+/** From this size on, a payload goes straight to OpenSSL, which allocates no output. */
+export const DIRECT_FROM_BYTES = 32_768;
+/** From this size on, it is processed in Node's thread pool, which is then worth the handover. */
+export const POOLED_FROM_BYTES = 393_216;
+const TRIAL_BYTES = 131_072;
 
 /** One message to encrypt or decrypt. The cipher processes the payload first, and then the header. */
 export interface AeadMessage {
@@ -36,8 +39,8 @@ export interface AeadResult {
  * @param output - Returns the memory that a large payload is written to. It may be the payload's own.
  */
 export function runAead(message: AeadMessage, output: () => Buffer): AeadResult | null | Promise<AeadResult | null> {
-  const openSsl = message.payload.length >= POOLED_FROM_BYTES ? loadOpenSsl() : null;
-  return openSsl === null ? nodeAead(message) : threadPoolAead(openSsl, message, output());
+  const openSsl = message.payload.length >= DIRECT_FROM_BYTES ? loadOpenSsl() : null;
+  return openSsl === null ? nodeAead(message) : openSslAead(openSsl, message, output());
 }
 
 /** Works like `runAead` through `node:crypto`, which blocks the event loop and allocates its output. */
@@ -70,7 +73,7 @@ export function fastestCipher(): Cipher {
   if (fastest !== undefined) return fastest;
   const openSsl = loadOpenSsl();
   if (openSsl === null || !getCiphers().includes('aes-256-ocb')) return (fastest = 'aes-256-gcm');
-  const [text, written] = [Buffer.alloc(POOLED_FROM_BYTES), new Int32Array(1)];
+  const [text, written] = [Buffer.alloc(TRIAL_BYTES), new Int32Array(1)];
   const bestTrialMs = (cipher: Cipher): number => {
     const context = openSsl.create();
     try {
@@ -98,8 +101,8 @@ const DIRECTION = { decrypt: 0, encrypt: 1 };
 const GET_TAG = 0x10;
 const SET_TAG = 0x11;
 
-/** Encrypts a message with OpenSSL on a pool thread, or decrypts it if it has an authentication tag. */
-async function threadPoolAead(openSsl: OpenSsl, message: AeadMessage, output: Buffer): Promise<AeadResult | null> {
+/** Encrypts a message with OpenSSL, or decrypts it if it has an authentication tag. */
+async function openSslAead(openSsl: OpenSsl, message: AeadMessage, output: Buffer): Promise<AeadResult | null> {
   const { cipher, key, nonce, associatedData, header, payload, tag } = message;
   const { init, update, control, final } = openSsl;
   // OCB holds back an incomplete block, so the pool thread gets whole blocks and the last bytes go with the header.
@@ -115,7 +118,8 @@ async function threadPoolAead(openSsl: OpenSsl, message: AeadMessage, output: Bu
     check(update(context, null, written, associatedData, associatedData.length));
     const status = await new Promise((resolve) => {
       const done = (error: unknown, returned: unknown): void => resolve(error ?? returned);
-      update.async(context, output, written, payload, bulkBytes, done);
+      if (bulkBytes < POOLED_FROM_BYTES) resolve(update(context, output, written, payload, bulkBytes));
+      else update.async(context, output, written, payload, bulkBytes, done);
     });
     check(written[0] === bulkBytes ? status : STATUS.failed);
     written[0] = 0; // `final` writes at this offset, which must be 0 if the next update is skipped.

@@ -1,8 +1,10 @@
+import { availableParallelism } from 'node:os';
 import { warnOfUnknownOptions } from '@circlet/common/internal';
 import { ALGORITHMS } from '../all-reduce/algorithm.ts';
 import type { Known } from '../arguments.ts';
 import { CollectiveArgumentError } from '../errors.ts';
 import type { Group } from '../group.ts';
+import { MergeThread } from '../merge-thread.ts';
 import { calibrate } from '../plan/calibrate.ts';
 import { choosePlan, type CollectivePlan, fixedPlan, assertOverrides, type PlanOverrides } from '../plan/plan.ts';
 import { GROUP_OPTIONS, ringGroup, type RingGroupOptions } from '../ring-group.ts';
@@ -18,6 +20,7 @@ export type ConnectGroupOptions = Omit<ZeromqTransportOptions, 'peers'> &
     /**
      * The number of threads, from 1 to 4, that share this rank's part of an all-reduce in shared memory. The ranks of a host use the
      * smallest of their numbers. The default is half of this rank's CPUs, divided by the number of ranks that share them.
+     * From 2 on, a further thread adds the values that arrive from other hosts.
      */
     readonly sharedMemoryThreads?: number;
   };
@@ -84,7 +87,10 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
     const hasChoice = hosts.length > 1 || memory === null;
     if (algorithm === 'auto' && size > 1 && hasChoice) {
       const measuring = { group: setupGroup, hosts, reducer, usePlan, useStreams, streams: [...new Set(streamCounts)] };
-      const calibration = await calibrate({ ...measuring, nowMs: () => performance.now() });
+      const sharesMemory = hosts.every(
+        (ranks) => ranks.length === 1 || ranks.every((each) => threadCounts[each] !== 0),
+      );
+      const calibration = await calibrate({ ...measuring, sharesMemory, nowMs: () => performance.now() });
       plan = choosePlan(calibration, hosts, options);
     } else {
       plan = { ...plan, streams: streamCounts[0] ?? 1 };
@@ -95,14 +101,17 @@ export async function connectGroup(bound: BoundLanes, options: ConnectGroupOptio
     await openedMemory?.[Symbol.asyncDispose]();
     throw error;
   }
-  const group = ringGroup(transport, { ...options, ...commonOptions });
+  // A thread only adds handovers where the ranks lack cores, and it cannot run the caller's own reducer.
+  const hasCores = (threads ?? openedMemory?.numThreads ?? availableParallelism() / (2 * ranksOnHost.length)) >= 2;
+  const mergeThread = hosts.length > 1 && hasCores && options.reducer === undefined ? await MergeThread.start() : null;
+  const group = ringGroup(transport, { ...options, ...commonOptions }, mergeThread);
   return {
     ...group,
     plan,
     sharesMemory: memory !== null,
     async [Symbol.asyncDispose]() {
       await group[Symbol.asyncDispose]();
-      await memory?.[Symbol.asyncDispose]();
+      await Promise.all([memory?.[Symbol.asyncDispose](), mergeThread?.[Symbol.asyncDispose]()]);
     },
   };
 }
@@ -134,9 +143,7 @@ async function exchangeSettings(group: Group, overrides: PlanOverrides, numThrea
   const { algorithm = 'auto', chunkBytes, streams } = overrides;
   // An automatic choice travels as the algorithm −1, or as 0 bytes or streams.
   const algorithmIndex = algorithm === 'auto' ? -1 : ALGORITHMS.indexOf(algorithm);
-  // The thread count is negated, because earlier versions send a positive number and use shared memory differently. Each
-  // version then concludes that the other has no shared memory.
-  const settings = Int32Array.of(-numThreads, algorithmIndex, chunkBytes ?? 0, streams ?? 0);
+  const settings = Int32Array.of(numThreads, algorithmIndex, chunkBytes ?? 0, streams ?? 0);
   const lengthsByRank = new Array<number>(size).fill(settings.length);
   const all = await group.allGather(settings, lengthsByRank, { name: 'agreement', lane: 'urgent' });
   const settingsOf = (member: number): Int32Array =>
@@ -150,7 +157,7 @@ async function exchangeSettings(group: Group, overrides: PlanOverrides, numThrea
       `rank ${rank} was given algorithm, chunkBytes and streams ${describe(settings)}, rank ${differingRank} ${describe(settingsOf(differingRank))}; give all ranks the same`,
     );
   }
-  return lengthsByRank.map((_, member) => Math.max(0, -(settingsOf(member)[0] ?? 0)));
+  return lengthsByRank.map((_, member) => settingsOf(member)[0] ?? 0);
 }
 
 function describe([, algorithm = -1, chunkBytes, streams]: Int32Array): string {

@@ -120,7 +120,10 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
     missing: () => peers.filter((peer) => LANES.some((lane) => awaitingHello.has(`${lane} ${peer}`))),
     edge: (lane, peer) => {
       const { push, inbox } = find(lane, peer);
-      return { send: (header, payload) => sends.send(push, header, payload), receive: () => inbox.take() };
+      return {
+        send: (header, payload) => sends.send(push, header, payload),
+        receive: (sequence) => inbox.take(sequence),
+      };
     },
     fail: (error) => linkOf.forEach(({ inbox }) => inbox.fail(error)),
     [Symbol.dispose]: () => linkOf.forEach(({ push }) => push[Symbol.dispose]()),

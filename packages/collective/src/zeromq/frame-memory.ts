@@ -36,7 +36,9 @@ export function sendBuffers(): (bytes: number) => Buffer {
   return (bytes) => {
     const index = count++ % (SEND_QUEUE_FRAMES + 2);
     let buffer = buffers[index];
-    if (buffer === undefined || buffer.length < bytes) buffer = buffers[index] = Buffer.allocUnsafeSlow(bytes);
+    // Rounding up spares most later allocations, and pages that are never written take no memory.
+    if (buffer === undefined || buffer.length < bytes)
+      buffer = buffers[index] = Buffer.allocUnsafeSlow(2 ** Math.ceil(Math.log2(bytes)));
     return buffer.subarray(0, bytes);
   };
 }

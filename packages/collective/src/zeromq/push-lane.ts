@@ -9,8 +9,11 @@ import { HEARTBEAT_MS } from './lane-sockets.ts';
 export interface PushLane extends Disposable {
   connect(endpoint: string): void;
   onDisconnect(listener: () => void): void;
-  /** Resolves when the frame is queued, NOT when it has left. Calls are sent in order. */
-  send(header: FrameHeader, payload: Uint8Array): Promise<void>;
+  /**
+   * Resolves when the frame is queued, NOT when it has left. Calls are sent in order. If `signal` aborts before the
+   * frame's turn, its payload is never read.
+   */
+  send(header: FrameHeader, payload: Uint8Array, signal?: AbortSignal): Promise<void>;
 }
 
 /** Opens a connection with `connect`, which resolves once the peer has accepted it. @throws ConnectError */
@@ -50,9 +53,10 @@ export function pushLane({ lingerMs, peerTimeoutMs, keys, protect, onQueued, pro
   });
   surviveOutages(socket);
   let previousSend: Promise<void> = Promise.resolve();
-  const send: PushLane['send'] = (header, payload) => {
+  const send: PushLane['send'] = (header, payload, signal) => {
     // A ZeroMQ socket takes one pending send at a time; a second call would throw EBUSY.
     const sent = previousSend.then(() => {
+      signal?.throwIfAborted();
       const parts = protect(encodeFrame(header), payload);
       // A small frame is queued at once, so that a failing rank's ABORT message leaves before the socket closes.
       return parts instanceof Promise ? parts.then((ready) => socket.send(ready)) : socket.send(parts);
@@ -75,9 +79,9 @@ export function pushLane({ lingerMs, peerTimeoutMs, keys, protect, onQueued, pro
       socket.connect(endpoint);
     },
     onDisconnect: (listener) => void socket.events.on('disconnect', listener),
-    send(header, payload) {
+    send(header, payload, signal) {
       if (probe !== undefined) probeWhenIdle(probe);
-      return send(header, payload);
+      return send(header, payload, signal);
     },
     [Symbol.dispose]() {
       clearTimeout(probeTimer);

@@ -50,6 +50,7 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
   const transport: ZeromqTransport = {
     rank,
     size: endpoints.length,
+    copiesPayloads: bound.guard.mode === 'encrypted',
     lanes: ring.lanes,
     direct: (lane, peer) => direct.edge(lane, peer),
     maxStreams: ring.maxStreams,

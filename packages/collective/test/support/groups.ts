@@ -61,10 +61,11 @@ interface Wiring {
   readonly sharedMemory: boolean;
   readonly maxStreams?: number;
   readonly isInPairs?: boolean;
+  readonly peerTimeoutMs?: number;
   readonly mode?: SecurityMode;
 }
 
-async function connected(
+export async function connected(
   size: number,
   options: Partial<ConnectGroupOptions>,
   { isInPairs = false, mode = 'plain', ...wiring }: Wiring,

@@ -31,8 +31,8 @@ export interface CollectiveServer extends Disposable {
   drain(): void;
 }
 
-/** One bucket can cross the network while the next is summed within its host and the one before is gathered there. */
-const MAX_IN_FLIGHT = { bulk: 3, urgent: 1 };
+/** Four buckets can cross the network while the next is summed within its host and the one before is gathered there. */
+const MAX_IN_FLIGHT = { bulk: 6, urgent: 1 };
 
 const QUEUE_CAPACITY = 1;
 
