@@ -11,6 +11,7 @@ export {
   syncRankState,
   trainingPosition,
 } from './elastic/rank-state.ts';
-export { train, type TrainingLoop } from './loop/train.ts';
+export { train } from './loop/train.ts';
+export type { TrainingLoop } from './loop/training-loop.ts';
 export { unlessAborted } from './loop/unless-aborted.ts';
 export { untilRecorded } from './control/until-recorded.ts';

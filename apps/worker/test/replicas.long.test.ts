@@ -14,7 +14,8 @@ import { initialRankState } from '../src/elastic/rank-state.ts';
 import { replicaCheck, replicaEvidence, type ReplicaEvidence } from '../src/elastic/replica-check.ts';
 import { stepPhases } from '../src/loop/phases.ts';
 import { initialProgress } from '../src/loop/progress.ts';
-import { type LoopExit, train } from '../src/loop/train.ts';
+import { train } from '../src/loop/train.ts';
+import type { LoopExit } from '../src/loop/training-loop.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 import * as tf from '@tensorflow/tfjs-core';
 

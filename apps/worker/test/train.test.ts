@@ -5,7 +5,8 @@ import { NotFiniteError } from '../src/errors.ts';
 import { stepPhases } from '../src/loop/phases.ts';
 import { decodeProgress, encodeProgress, initialProgress } from '../src/loop/progress.ts';
 import { ValidationStopped } from '../src/loop/validation.ts';
-import { train, type TrainingLoop } from '../src/loop/train.ts';
+import { train } from '../src/loop/train.ts';
+import type { TrainingLoop } from '../src/loop/training-loop.ts';
 import { type FakeTrainer, fakeTrainer } from './support/fake-trainer.ts';
 
 interface Script {

@@ -36,7 +36,8 @@ import {
 import { shareInterruption } from './failed-reads.ts';
 import { finishTraining } from './finish.ts';
 import { stepPhases } from './phases.ts';
-import { type LoopExit, train, type TrainingLoop } from './train.ts';
+import { train } from './train.ts';
+import type { LoopExit, TrainingLoop } from './training-loop.ts';
 import { periodicValidation, type Validation } from './validation.ts';
 import { type Verifier, verifier, withVerification } from './verification.ts';
 

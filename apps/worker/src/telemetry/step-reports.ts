@@ -7,7 +7,7 @@ import type { TrainingData } from '@circlet/training/loader';
 import type { ControlLink } from '../control/control-link.ts';
 import { scoresMessage } from '../loop/evaluation.ts';
 import type { StepResult } from '../loop/step-result.ts';
-import type { TrainingLoop } from '../loop/train.ts';
+import type { TrainingLoop } from '../loop/training-loop.ts';
 import type { FlightRecord } from './flight-record.ts';
 import type { WorkerMetrics } from './metrics.ts';
 import type { StepTimeline } from './step-timeline.ts';

@@ -1,0 +1,68 @@
+import type { SaveReason } from '../checkpoint/checkpoints.ts';
+import { ReadsFailed } from './failed-reads.ts';
+import type { TrainingLoop } from './training-loop.ts';
+import { unlessStopped } from './validation.ts';
+
+/** Runs the validation and saves the checkpoint if they are due at this step. Returns null if training goes on. */
+export async function validateAndSave(
+  loop: TrainingLoop,
+  { stop, save }: { readonly stop: boolean; readonly save: boolean },
+): Promise<'complete' | 'stopped' | null> {
+  const { trainer, data, progress, phases, validation, checkpoints, replicas } = loop;
+  // `step` counts the applied steps, so the phases below belong to the step numbered `step - 1`.
+  const { step } = trainer;
+  const needsFollowUp = progress.lastFollowedUpStep < step;
+  const needsValidation = needsFollowUp && validation.isDue(step) && progress.lastValidatedStep < step;
+  // A scheduler kills a job soon after its request to stop, which leaves time only for the checkpoint.
+  progress.isValidationPostponed = needsValidation && (stop || !(await validate(loop)));
+  // A stalled validation score stops training early.
+  const isDone = validation.hasStalled || step === data.totalSteps;
+  let exit: 'complete' | 'stopped' | null = isDone ? 'complete' : null;
+  if (stop || progress.isValidationPostponed) exit = 'stopped';
+  const isBest = validation.isBestAt(step);
+  if (exit === 'stopped' || (needsFollowUp && (isDone || isBest || save || checkpoints.isDue(step)))) {
+    // The replicas are compared first, so that diverged weights are never saved.
+    await phases.run('replica audit', step - 1, () => replicas.settle());
+    let reason: SaveReason = 'due';
+    if (exit !== null) reason = exit;
+    else if (isBest) reason = 'best';
+    else if (save) reason = 'asked';
+    await phases.run('checkpoint', step - 1, () => checkpoints.save(reason));
+  }
+  if (!progress.isValidationPostponed) progress.lastFollowedUpStep = step;
+  return exit;
+}
+
+/** Validates the present step. Returns false if a request to stop has interrupted that. */
+async function validate({ trainer: { step }, progress, phases, validation }: TrainingLoop): Promise<boolean> {
+  const { best, validationsSinceBest } = progress;
+  try {
+    if (!(await unlessStopped(phases.run('validation', step - 1, () => validation.run())))) return false;
+  } catch (error) {
+    // The validation will be repeated, so the part of it that is done must not count.
+    if (error instanceof ReadsFailed)
+      Object.assign(progress, { best, validationsSinceBest, isValidationPostponed: true });
+    throw error;
+  }
+  progress.lastValidatedStep = step;
+  // A restored checkpoint lacks this validation, so it is written again if that has made it the best or the last one.
+  if (validation.isBestAt(step) || validation.hasStalled) progress.restoredStep = null;
+  return true;
+}
+
+/** Saves a checkpoint before the ranks leave because one of them cannot read its images. */
+export async function saveAfterFailedReads(loop: TrainingLoop, { fault }: ReadsFailed): Promise<void> {
+  const { trainer, phases, replicas, checkpoints, barrier } = loop;
+  if (trainer.step === 0) return;
+  try {
+    await phases.run('replica audit', trainer.step - 1, () => replicas.settle());
+    await phases.run('checkpoint', trainer.step - 1, async () => {
+      await checkpoints.save('asked');
+      await checkpoints.finish();
+      await barrier();
+    });
+  } catch (failure) {
+    // The disk's fault is the error to report, also if it makes the checkpoint fail.
+    if (fault === null) throw failure;
+  }
+}
