@@ -152,8 +152,8 @@ export interface Collectives {
    * them back when the promise resolves.
    */
   allReduce(port: Port, buffers: readonly Float32Array[], signal: AbortSignal): Promise<void>;
-  /** Concatenates the values of all ranks in rank order. */
-  allGather(port: Port, local: Float32Array, signal: AbortSignal): Promise<Float32Array>;
+  /** Concatenates the values of all ranks in rank order. Filling and returning `out` saves a copy, but nothing may keep it. */
+  allGather(port: Port, local: Float32Array, signal: AbortSignal, out?: Float32Array): Promise<Float32Array>;
   /** Returns this rank's segment of the sum over all ranks. Only a graph with such an op needs it. */
   reduceScatter?(port: Port, all: Float32Array, signal: AbortSignal): Promise<Float32Array>;
 }

@@ -1,8 +1,5 @@
 import type { Group } from '@circlet/collective';
-import type { Collectives, Port } from '@circlet/tensorflow';
-
-/** The graph copies an all-gather's result, so each of its ops gathers into the same array in every step. */
-const gathered = new WeakMap<Port, Float32Array>();
+import type { Collectives } from '@circlet/tensorflow';
 
 /**
  * Connects a compiled graph's collective ops to a process group. Each op names its `lane`, the connection that carries
@@ -22,15 +19,8 @@ export function groupCollectives(group: Group, wire: 'fp32' | 'bf16'): Collectiv
         operation: operation ?? 'sum',
         wire: name.startsWith('bucket') ? wire : 'fp32',
       }),
-    async allGather(port, local, signal) {
-      const { name, lane, counts = [local.length] } = port;
-      const out = gathered.get(port);
-      // A failed op may still write to its array while the step is repeated, so only a success gives it back.
-      gathered.delete(port);
-      const all = await group.allGather(local, counts, { name, lane, signal, ...(out && { out }) });
-      gathered.set(port, all);
-      return all;
-    },
+    allGather: ({ name, lane, counts }, local, signal, out) =>
+      group.allGather(local, counts ?? [local.length], { name, lane, signal, ...(out && { out }) }),
     reduceScatter: ({ name, lane, counts }, all, signal) =>
       group.reduceScatter(all, counts ?? [all.length], { name, lane, signal }),
   };

@@ -1,11 +1,9 @@
 import type { Pointer } from '../c-api/declarations.ts';
 import { RecurringViews } from '../c-api/foreign-memory.ts';
-import { DT } from '../dtypes.ts';
-import { newHandle } from '../eager/eager-binding.ts';
 import type { Collectives, Port, PortTimes } from '../engine.ts';
 import type { Runtime } from '../runtime.ts';
 import { type HostQueue, hostQueue } from './host-queue.ts';
-import { type HostView, hostView } from './host-view.ts';
+import { emptyHostView, type HostView, hostView } from './host-view.ts';
 import { floats as float32TypesFor, type CollectiveNode } from './collective-graph.ts';
 
 /**
@@ -191,12 +189,17 @@ async function runCollective(
     await collectives.allReduce(op, buffers, signal);
     return views.map((view) => view.toHandle());
   }
-  const result = await collectives[op.kind]?.(op, buffers[0] as Float32Array, signal);
   const [length = 0] = op.node.resultLengths;
+  using view = emptyHostView(runtime, op.views, length);
+  const [input, out] = [buffers[0], view.pieces[0]] as [Float32Array, Float32Array];
+  const result = await (op.kind === 'allGather'
+    ? collectives.allGather(op, input, signal, out)
+    : collectives.reduceScatter?.(op, input, signal));
   if (result?.length !== length) {
     throw new RangeError(`collective op '${op.name}' expected ${length} values, got ${result?.length ?? 'none'}`);
   }
-  return [newHandle(runtime, [length], DT.FLOAT, result)];
+  if (result !== out) out.set(result);
+  return [view.toHandle()];
 }
 
 /** Settles like the promise, or rejects with the signal's reason as soon as the signal is aborted. */

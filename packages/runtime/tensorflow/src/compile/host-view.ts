@@ -1,6 +1,6 @@
 import type { Pointer } from '../c-api/declarations.ts';
 import { flushView, type RecurringViews } from '../c-api/foreign-memory.ts';
-import { DT } from '../dtypes.ts';
+import { DT, toDims } from '../dtypes.ts';
 import { newHostTensor, readHostTensor } from '../eager/host-tensor.ts';
 import type { Runtime } from '../runtime.ts';
 import { checked } from '../status.ts';
@@ -34,6 +34,17 @@ export function hostView(
     api.TF_DeleteTensor(tensor);
     tensor = newHostTensor(api, [values.length], DT.FLOAT, values);
   }
+  return viewOf(api, tensor, views, lengths);
+}
+
+/** Opens a view of a new tensor, in one piece whose values are not initialized. */
+export function emptyHostView({ api }: Runtime, views: RecurringViews, length: number): HostView {
+  const tensor = api.TF_AllocateTensor(DT.FLOAT, toDims([length]), 1, Float32Array.BYTES_PER_ELEMENT * length);
+  return viewOf(api, tensor, views, [length]);
+}
+
+/** The view owns the tensor. */
+function viewOf(api: Runtime['api'], tensor: Pointer, views: RecurringViews, lengths: readonly number[]): HostView {
   let next = api.TF_TensorData(tensor);
   const opened = lengths.map((length) => {
     const address = next;
