@@ -66,6 +66,7 @@ const mayImport = {
   // The coordinator starts on machines without TensorFlow: it takes ./network of training, ./hardware of tensorflow and ./tasks of worker.
   coordinator: [
     'worker',
+    'collective',
     'protocol',
     'recipe',
     'prediction',

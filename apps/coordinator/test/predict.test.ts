@@ -127,11 +127,22 @@ describe('circlet predict', () => {
     expect(text).toMatch(/^ +8 +(.*, )?(bf16 on the wire|accumulating \d+ micro-batches) ×\d/m);
   });
 
+  it('simulates the algorithm that a run would choose for each number of workers', () => {
+    const { scenarios } = scenariosOf({
+      ...flags,
+      workers: '8,24,64',
+      workersPerHost: '8',
+      link: '100Gbps',
+    });
+    expect(scenarios.map(({ strategy }) => strategy.algorithm)).toEqual(['ring', 'two-level', 'two-level']);
+  });
+
   it('applies the flags', () => {
     const { scenarios } = scenariosOf({
       ...flags,
       workers: '16',
       workersPerHost: '8',
+      algorithm: 'ring',
       lanes: '2',
       wire: 'bf16',
       spread: '5%',

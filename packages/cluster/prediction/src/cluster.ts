@@ -19,6 +19,8 @@ export interface Cluster {
   readonly laneBytesPerSecond: number;
   /** The rate at which a worker adds received gradients. */
   readonly addBytesPerSecond: number;
+  /** The time of a worker's main thread for each message to another host, which all streams share. Default: 0. */
+  readonly secondsPerFrame?: number;
 }
 
 /** The settings of the gradient all-reduce. */

@@ -12,8 +12,16 @@ export interface Move {
   readonly isPipelined: boolean;
 }
 
-/** Returns the steps of an all-reduce of `bytes` by the given algorithm. */
-export function allReduceMoves(bytes: number, cluster: Cluster, algorithm: Strategy['algorithm']): readonly Move[] {
+/** A two-level all-reduce of @circlet/collective chooses its steps between the hosts by these limits. */
+const [MAX_RING_HOSTS, MIN_RING_STEP_BYTES, MAX_GATHERED_BYTES] = [3, 2_097_152, 131_072];
+
+/** Returns the steps of an all-reduce of `bytes` by the given algorithm. An urgent one blocks the passes. */
+export function allReduceMoves(
+  bytes: number,
+  cluster: Cluster,
+  algorithm: Strategy['algorithm'],
+  isUrgent: boolean = false,
+): readonly Move[] {
   const { workers } = cluster;
   const { numHosts, perHost } = hostsOf(cluster);
   switch (algorithm) {
@@ -31,10 +39,17 @@ export function allReduceMoves(bytes: number, cluster: Cluster, algorithm: Strat
       const toNextHost = (rank: number) => (rank + perHost) % workers;
       // Between hosts, each rank all-reduces its own segment of its host's sum.
       const segment = bytes / perHost;
+      const share = segment / numHosts;
+      const ring = [
+        ...ringPass(toNextHost, share, numHosts, 'reduce-scatter'),
+        ...ringPass(toNextHost, share, numHosts, 'all-gather', { continues: true }),
+      ];
+      let betweenHosts = [...reversed(gatherBetweenHosts(share, cluster)), ...gatherBetweenHosts(share, cluster)];
+      if (numHosts <= MAX_RING_HOSTS || share >= MIN_RING_STEP_BYTES) betweenHosts = ring;
+      if (isUrgent && segment * numHosts <= MAX_GATHERED_BYTES) betweenHosts = gatherBetweenHosts(segment, cluster);
       return [
         ...ringPass(withinHost, segment, perHost, 'reduce-scatter'),
-        ...ringPass(toNextHost, segment / numHosts, numHosts, 'reduce-scatter'),
-        ...ringPass(toNextHost, segment / numHosts, numHosts, 'all-gather', { continues: true }),
+        ...betweenHosts,
         ...ringPass(withinHost, segment, perHost, 'all-gather'),
       ];
     }
@@ -47,23 +62,35 @@ export function allReduceMoves(bytes: number, cluster: Cluster, algorithm: Strat
  */
 export function allGatherMoves(bytes: number, cluster: Cluster): readonly Move[] {
   const { numHosts, perHost } = hostsOf(cluster);
-  const betweenHosts = Array.from({ length: Math.ceil(Math.log2(numHosts)) }, (_, round): Move => ({
+  return [
+    ...gatherBetweenHosts(bytes, cluster),
+    ...ringPass(nextWithinHost(perHost), bytes * numHosts, perHost, 'all-gather'),
+  ];
+}
+
+function gatherBetweenHosts(bytes: number, cluster: Cluster): Move[] {
+  const { numHosts, perHost } = hostsOf(cluster);
+  return Array.from({ length: Math.ceil(Math.log2(numHosts)) }, (_, round): Move => ({
     to: (rank) => (rank + 2 ** round * perHost) % cluster.workers,
     // A rank has the data of 2^round hosts by this round, and sends no more than its peer still lacks.
     bytes: bytes * Math.min(2 ** round, numHosts - 2 ** round),
     adds: false,
     isPipelined: false,
   }));
-  return [...betweenHosts, ...ringPass(nextWithinHost(perHost), bytes * numHosts, perHost, 'all-gather')];
 }
 
 /** Returns the steps of a reduce-scatter of `bytes`, which are those of the all-gather in reverse. */
 export function reduceScatterMoves(bytes: number, cluster: Cluster): readonly Move[] {
-  const moves = allGatherMoves(bytes / cluster.workers, cluster);
-  const numMovesWithinHost = hostsOf(cluster).perHost - 1;
-  const betweenHosts = moves.slice(0, moves.length - numMovesWithinHost);
-  const withinHost = moves.slice(betweenHosts.length);
-  return [...withinHost, ...betweenHosts.reverse()].map((move) => ({ ...move, adds: true }));
+  const { perHost } = hostsOf(cluster);
+  return [
+    ...ringPass(nextWithinHost(perHost), bytes / perHost, perHost, 'reduce-scatter'),
+    ...reversed(gatherBetweenHosts(bytes / cluster.workers, cluster)),
+  ];
+}
+
+/** Turns the steps of an all-gather into those of a reduce-scatter. */
+function reversed(moves: readonly Move[]): Move[] {
+  return moves.map((move) => ({ ...move, adds: true })).reverse();
 }
 
 function nextWithinHost(perHost: number): Move['to'] {

@@ -67,7 +67,9 @@ function movesOf({ name, kind, lane, bytes }: Exchange, cluster: Cluster, strate
   if (kind === 'reduceScatter') return reduceScatterMoves(bytes, cluster);
   if (lane === 'urgent') {
     // Like @circlet/collective, small buffers use the algorithm with the fewest hops between hosts.
-    return allReduceMoves(bytes, cluster, hostsOf(cluster).numHosts > 1 ? 'halving-doubling' : 'ring');
+    const { numHosts, perHost } = hostsOf(cluster);
+    if (numHosts === 1) return allReduceMoves(bytes, cluster, 'ring');
+    return allReduceMoves(bytes, cluster, perHost > 1 ? 'two-level' : 'halving-doubling', /* isUrgent */ true);
   }
   // Only gradients travel in bf16.
   return allReduceMoves(wire === 'bf16' && !isFactor({ name }) ? bytes / 2 : bytes, cluster, algorithm);

@@ -48,7 +48,7 @@ export interface NetworkOptions {
  * the pass) does not queue behind a gradient bucket, because their packets interleave, but its bytes still count.
  */
 export function network({ cluster, numRanks, numLanes, perHost, events, onArrival }: NetworkOptions): Network {
-  const { link, localLink, laneBytesPerSecond } = cluster;
+  const { link, localLink, laneBytesPerSecond, secondsPerFrame = 0 } = cluster;
   const lanes: Lane[] = Array.from({ length: numRanks * numLanes }, () => ({
     waiting: [],
     freeAt: 0,
@@ -59,6 +59,7 @@ export function network({ cluster, numRanks, numLanes, perHost, events, onArriva
   const uplinkFreeAt = new Float64Array(numHosts);
   const downlinkFreeAt = new Float64Array(numHosts);
   const memoryFreeAt = new Float64Array(numRanks);
+  const mainThreadFreeAt = new Float64Array(numRanks);
 
   /** Reserves both hosts' links for a message, and returns when its last byte has passed them, without the latency. */
   const reserveLinks = ({ from, to, bytes, isUrgent }: Message): number => {
@@ -84,11 +85,14 @@ export function network({ cluster, numRanks, numLanes, perHost, events, onArriva
     return end;
   };
 
+  const reserveMainThread = ({ from }: Message): number =>
+    (mainThreadFreeAt[from] = Math.max(events.nowSeconds, mainThreadFreeAt[from] as number) + secondsPerFrame);
+
   const transmit = (lane: Lane, message: Message): void => {
     const { isLocal, bytes } = message;
     const end = isLocal
       ? reserveMemory(message)
-      : Math.max(reserveLinks(message), events.nowSeconds + bytes / laneBytesPerSecond);
+      : Math.max(reserveLinks(message), reserveMainThread(message) + bytes / laneBytesPerSecond);
     lane.freeAt = end;
     const { latencySeconds } = isLocal ? localLink : link;
     events.at(end + latencySeconds, () => onArrival(message));

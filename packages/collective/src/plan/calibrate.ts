@@ -69,7 +69,7 @@ export async function calibrate(dependencies: CalibrationDependencies): Promise<
   const secondsPerSummedByte = (await fastestOf(dependencies, NUM_TRIALS + 1, sum)) / target.byteLength;
 
   const rates = { secondsPerByte, secondsPerFrame, secondsPerSummedByte, localSecondsPerByte: 0 };
-  const measured: Calibration = { latencySeconds, ...rates, streams, ...(sharesMemory === true && { sharesMemory }) };
+  const measured: Calibration = { latencySeconds, ...rates, streams, ...(sharesMemory === true && { localHops: 1 }) };
   // A two-level all-reduce sums within hosts, then between them. The time beyond the network's is the local cost.
   if (!hasTwoLevels(hosts)) return measured;
   usePlan(fixedPlan(hosts, { algorithm: 'two-level' }));

@@ -17,8 +17,8 @@ export interface Calibration {
   readonly localSecondsPerByte: number;
   /** The number of parallel connections with which `secondsPerByte` was measured. */
   readonly streams: number;
-  /** Whether the ranks of every host share memory. Default: false. */
-  readonly sharesMemory?: boolean;
+  /** The hops of a phase within a host, which are 1 in shared memory. The default is one for each of its ranks. */
+  readonly localHops?: number;
 }
 
 /**
@@ -93,9 +93,8 @@ function twoLevelSeconds(bytes: number, chunkBytes: number, calibration: Calibra
   const sharedLink = { ...calibration, secondsPerByte: calibration.secondsPerByte * numSegments };
   const allReduceSeconds = isRingAcross(hosts.length, bytes / numSegments) ? ringSeconds : bruckSeconds;
   const acrossHosts = allReduceSeconds(hosts.length, bytes / numSegments, chunkBytes, sharedLink);
-  // Each of the two local phases takes about `perHost` hops around the host's ring, or one in shared memory.
-  const localHops = calibration.sharesMemory === true ? 2 : 2 * perHost;
-  return acrossHosts + localHops * calibration.latencySeconds + bytes * calibration.localSecondsPerByte;
+  const { localHops = perHost } = calibration;
+  return acrossHosts + 2 * localHops * calibration.latencySeconds + bytes * calibration.localSecondsPerByte;
 }
 
 /** Bruck's reduce-scatter and all-gather each take one step at each of the distances 1, 2, 4, … between ranks. */

@@ -13,6 +13,7 @@ import {
 } from '@circlet/prediction';
 import type { Command } from '../command.ts';
 import { oneOf, wholeNumber } from '../../cluster/settings/parse-values.ts';
+import { plannedAlgorithm } from '../../operations/planned-algorithm.ts';
 import { link, rate, share } from '../quantity.ts';
 import { formatPredictions } from '../output/prediction-table.ts';
 
@@ -55,8 +56,8 @@ export const command: Command<PredictFlags> = {
     {
       name: 'algorithm',
       value: 'NAME',
-      help: 'All-reduce algorithm: ring, halving-doubling or two-level',
-      default: 'ring',
+      help: 'All-reduce algorithm: ring, halving-doubling, two-level, or auto for the one that a run would choose',
+      default: 'auto',
     },
     { name: 'wire', value: 'fp32|bf16', help: 'Data type of gradients on the network; default: the run’s' },
     {
@@ -93,7 +94,7 @@ const MAX_PREDICTED_WORKERS = 4096;
 /** Predicts how long a measured step would take with other workers and links. Returns the exit code. */
 export function predict(flags: PredictFlags): Promise<number> {
   const { scenarios, profile } = scenariosOf(flags);
-  const predictions = scenarios.map(predictStep);
+  const predictions = scenarios.map((each) => ({ ...predictStep(each), algorithm: each.strategy.algorithm }));
   process.stdout.write(
     flags.json === true
       ? `${JSON.stringify({ profile: { name: profile.name, measured: profile.measured }, cluster: scenarios[0]?.cluster, strategy: scenarios[0]?.strategy, predictions })}\n`
@@ -116,8 +117,8 @@ export function scenariosOf(flags: PredictFlags): { scenarios: readonly Scenario
   const profile = readProfile(flags);
   const wire = flags.wire ?? profile.wire;
   if (wire !== 'fp32' && wire !== 'bf16') throw new UsageError(`--wire: expected fp32 or bf16, got '${wire}'`);
+  const named = oneOf('--algorithm', flags.algorithm, [...ALGORITHMS, 'auto']);
   const strategy = {
-    algorithm: oneOf('--algorithm', flags.algorithm, ALGORITHMS),
     wire,
     lanes: wholeNumber('--lanes', flags.lanes, 1, 64),
     accumulation: wholeNumber('--accumulate', flags.accumulate, 1, 1024),
@@ -127,7 +128,9 @@ export function scenariosOf(flags: PredictFlags): { scenarios: readonly Scenario
   const spread = flags.spread === undefined ? profile.computeSpread : share('--spread', flags.spread);
   const scenarios = flags.workers.split(',').map((text) => {
     const workers = wholeNumber('--workers', text, 1, MAX_PREDICTED_WORKERS);
-    return { profile, strategy, spread, cluster: { ...hosts, workers } };
+    const cluster = { ...hosts, workers };
+    const algorithm = named === 'auto' ? plannedAlgorithm(profile, cluster, wire) : named;
+    return { profile, strategy: { algorithm, ...strategy }, spread, cluster };
   });
   return { scenarios, profile };
 }

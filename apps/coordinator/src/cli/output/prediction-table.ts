@@ -16,7 +16,7 @@ export function formatPredictions(
 ): string {
   const [scenario] = scenarios;
   return [
-    ...(scenario === undefined ? [] : introduction(scenario)),
+    ...(scenario === undefined ? [] : introduction(scenario, algorithmsOf(scenarios))),
     '',
     style.dim(row(['workers', 'step', 'images/s', 'efficiency', 'all-reduce', 'overlapped'], 'bottleneck')),
     ...predictions.map((prediction) => style.accent(predictionRow(prediction))),
@@ -27,7 +27,7 @@ export function formatPredictions(
 }
 
 /** Lists the prediction's inputs. `spread` is the relative standard deviation of a rank's compute time. */
-function introduction({ profile, cluster, strategy, spread }: Scenario): string[] {
+function introduction({ profile, cluster, strategy, spread }: Scenario, algorithms: string): string[] {
   const { measured } = profile;
   const { link, laneBytesPerSecond, workersPerHost, localLink } = cluster;
   const lane = Number.isFinite(laneBytesPerSecond) ? ` of at most ${perSecond(laneBytesPerSecond)}` : '';
@@ -39,11 +39,21 @@ function introduction({ profile, cluster, strategy, spread }: Scenario): string[
     `profile     ${profile.name}`,
     `measured    ${measured.when.slice(0, 10)}, ${measured.workers} workers, ${measured.machine}, ${measured.steps} steps`,
     `link        ${perSecond(link.bytesPerSecond)} of payload, ${seconds(link.latencySeconds)}${local}`,
-    `all-reduce  ${strategy.algorithm}, ${strategy.wire}, ${strategy.lanes} lane${strategy.lanes === 1 ? '' : 's'}${lane}${accumulationText}; compute time varies by ${percent(spread, 1)}`,
+    `all-reduce  ${algorithms}, ${strategy.wire}, ${strategy.lanes} lane${strategy.lanes === 1 ? '' : 's'}${lane}${accumulationText}; compute time varies by ${percent(spread, 1)}`,
     ...(strategy.powerSGDRank === undefined
       ? []
       : [`PowerSGD    rank ${strategy.powerSGDRank}; the time to compress is not included`]),
   ];
+}
+
+/** Names the all-reduce algorithm, with the numbers of workers if it differs between them. */
+function algorithmsOf(scenarios: readonly Scenario[]): string {
+  const names = [...new Set(scenarios.map(({ strategy }) => strategy.algorithm))];
+  const workersWith = (name: string): number[] =>
+    scenarios.filter(({ strategy }) => strategy.algorithm === name).map(({ cluster }) => cluster.workers);
+  return names
+    .map((name) => (names.length === 1 ? name : `${name} (${workersWith(name).join(', ')} workers)`))
+    .join(', ');
 }
 
 function predictionRow(prediction: Prediction): string {

@@ -29,5 +29,6 @@ export function twoLevelSeconds(bytes: number, cluster: Cluster): number {
   const g = Math.min(cluster.workers, cluster.workersPerHost);
   const h = cluster.workers / g;
   const within = ((g - 1) / g) * bytes * (2 / cluster.localLink.bytesPerSecond + gamma);
-  return within + 2 * (h - 1) * alpha + ((h - 1) / h) * bytes * (2 * beta + gamma / g);
+  const hops = bytes / cluster.workers < 2 ** 21 ? Math.ceil(Math.log2(h)) : h - 1;
+  return within + 2 * hops * alpha + ((h - 1) / h) * bytes * (2 * beta + gamma / g);
 }
