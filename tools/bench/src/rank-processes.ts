@@ -31,7 +31,7 @@ export async function startRanks(
   program: URL,
   size: number,
   task: object,
-  hosts: LinkedHosts | null = null,
+  hosts: Pick<LinkedHosts, 'addresses' | 'on'> | null = null,
   environments: readonly Readonly<Record<string, string>>[] = [],
 ): Promise<RankProcesses> {
   const ranks = Array.from({ length: size }, (_, rank) => {

@@ -1,7 +1,18 @@
 import { expect, it } from 'vitest';
+import { measureStep } from '../../dist/scale/measure.js';
 import { countStep, cpuSecondsOfNode, predictStep } from '../../src/scale/table.ts';
 
-const SPEEDS = { deviceSeconds: 0.07, networkBytesPerSecond: 4e8, memoryBytesPerSecond: 2e9, roundTripSeconds: 1e-3 };
+const SPEEDS = {
+  deviceSeconds: 0.07,
+  networkBytesPerSecond: 4e8,
+  memoryBytesPerSecond: 2e9,
+  roundTripSeconds: 1e-3,
+  images: 64,
+  threads: 1,
+  pipelineBytesPerSecond: 1e9,
+  copyBytesPerSecond: Infinity,
+  frameSeconds: 0,
+};
 
 it('a sharded head on 64 nodes of 8 takes under 100 hops, and sends what Partial FC must', async () => {
   const { hops, statisticsBytes, embeddingBytes, gradientBytes } = await countStep(512, SPEEDS);
@@ -32,3 +43,20 @@ it('the device waits for the host and the bus however fast the all-reduce is', (
   expect(headWaitSeconds).toBeCloseTo(4 * SPEEDS.roundTripSeconds, 3);
   expect(tailWaitSeconds).toBeCloseTo(130e6 / 25e9 + SPEEDS.roundTripSeconds, 3);
 });
+
+it('threads shorten a step, but all its frames pass through the one main thread', () => {
+  const threaded = { ...SPEEDS, threads: 4 };
+  expect(predictStep(64, threaded).stepSeconds).toBeLessThan(0.7 * predictStep(64, SPEEDS).stepSeconds);
+  // Eight buckets take six frames each, and the five small ops three.
+  expect(predictStep(64, { ...threaded, frameSeconds: 1 }).stepSeconds).toBeCloseTo(8 * 6 + 5 * 3, 0);
+});
+
+it.runIf(process.platform === 'linux')(
+  'real ranks sum the buckets, and every kind of thread is found at work',
+  async () => {
+    const { buckets } = await measureStep({ numNodes: 2, perNode: 2, images: 8, threads: 2 }, 1);
+    const { all, main, sums, cipher, ZeroMQ, V8 } = buckets;
+    expect(Math.min(main, sums, cipher, ZeroMQ)).toBeGreaterThan(0);
+    expect(main + sums + cipher + ZeroMQ + V8).toBeCloseTo(all, 6);
+  },
+);
