@@ -9,7 +9,10 @@ import { join } from 'node:path';
 const SEVERE = ['high', 'critical'];
 
 const [folder] = process.argv.slice(2);
-const { stdout, stderr } = spawnSync('npm', ['audit', '--omit=dev', '--json'], { encoding: 'utf8', timeout: 120_000 });
+const { stdout, stderr } = spawnSync('npm', ['audit', '--omit=dev', '--include=prod', '--json'], {
+  encoding: 'utf8',
+  timeout: 120_000,
+});
 const { status, detail } = verdict(parsed(stdout));
 const test = { status, fullName: `no dependency has a known vulnerability${detail}` };
 writeFileSync(
@@ -26,7 +29,7 @@ function verdict(answer) {
   if (found.length === 0) return { status: 'passed', detail: '' };
   const names = found.map(([name, { severity }]) => `${name} (${severity})`).join(', ');
   const isSevere = found.some(([, { severity }]) => SEVERE.includes(severity));
-  return { status: isSevere ? 'failed' : 'pending', detail: `, but ${names}: see npm audit --omit=dev` };
+  return { status: isSevere ? 'failed' : 'pending', detail: `, but ${names}: see npm audit --omit=dev --include=prod` };
 }
 
 function parsed(text) {

@@ -57,6 +57,14 @@ const GROUPS = {
     tests: ['test/e2e/faults/failing-disk.*', 'packages/data/test/disk-*.long.*', 'packages/data/test/large-sets.*'],
     code: ['packages/data/src', 'packages/training/src/loader', 'apps/worker/src/loop'],
   },
+  account: {
+    tests: ['test/e2e/shared-account.*'],
+    code: [
+      'packages/common/src',
+      'packages/runtime/tensorflow/src/xla-cache.ts',
+      'apps/coordinator/src/cluster/processes',
+    ],
+  },
   resumes: {
     tests: ['test/e2e/lives/*.long.*'],
     code: [

@@ -27,6 +27,7 @@ jobs:
           - kubernetes
           - night
           - endurance
+          - account
           - disks
           - resumes
           - install

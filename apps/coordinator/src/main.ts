@@ -1,17 +1,24 @@
 #!/usr/bin/env node
 import { CIRCLET_VERSION, errorText, EXIT, resetSignals } from '@circlet/common';
+import { fitAddressSpace, withLimits } from '@circlet/common/system';
 import { parseOptions, parserOf } from './cli/command.ts';
 import { recordResumeCommand } from './cli/record-resume-command.ts';
 import { loadCommand } from './cli/commands.ts';
 import { OVER_SSH } from './cluster/launchers/ssh/messages.ts';
 import { exitCodeOf } from './errors.ts';
+import { acceptCaches } from './cluster/processes/moved-caches.ts';
 
 const TRAINING_COMMANDS = ['train', 'launch', 'serve'];
 
+fitAddressSpace();
 resetSignals();
 // The reader of the output may be gone (npx was killed, or a pipe closed). The run still reaches its orderly end.
 process.stdout.on('error', () => undefined);
 process.stderr.on('error', () => undefined);
+process.on('uncaughtExceptionMonitor', (error) => {
+  const explained = withLimits(String(error));
+  if (explained !== String(error)) process.stderr.write(`${explained}\n`);
+});
 
 async function main([name = 'help', ...args]: readonly string[]): Promise<number> {
   if (process.env[OVER_SSH] === 'relay') return (await import('./cluster/launchers/ssh/relay.ts')).runRelay();
@@ -25,6 +32,7 @@ async function main([name = 'help', ...args]: readonly string[]): Promise<number
     await printHelp((name === 'help' ? args : [name]).filter((arg) => !arg.startsWith('-')));
     return EXIT.OK;
   }
+  for (const note of acceptCaches(process.env)) process.stderr.write(`${note}\n`);
   const command = await loadCommand(name);
   const parser = parserOf(name, command);
   const options = parseOptions<never>(parser, command, args);
@@ -35,6 +43,6 @@ async function main([name = 'help', ...args]: readonly string[]): Promise<number
 try {
   process.exitCode = await main(process.argv.slice(2));
 } catch (error) {
-  process.stderr.write(`${errorText(error)}\n`);
+  process.stderr.write(`${withLimits(errorText(error))}\n`);
   process.exitCode = exitCodeOf(error);
 }

@@ -2,6 +2,7 @@
 // This entry point runs one task, such as training or evaluating, which argv or the parent process names.
 import { once } from 'node:events';
 import { errorText, EXIT, resetSignals, startCrashRecord } from '@circlet/common';
+import { fitAddressSpace, withLimits } from '@circlet/common/system';
 import { enlargeNativeStacks } from '@circlet/tensorflow/hardware';
 import { CommanderError } from 'commander';
 import { isUserError } from './errors.ts';
@@ -13,6 +14,7 @@ import { hasLargePool, runWithLargePool } from './thread-pool.ts';
 resetSignals();
 startCrashRecord();
 enlargeNativeStacks();
+fitAddressSpace();
 process.on('disconnect', endWithParent);
 // A closed terminal or pipe must not end the worker.
 process.stdout.on('error', () => undefined);
@@ -53,7 +55,7 @@ try {
   if (error instanceof CommanderError) {
     process.exitCode = error.exitCode === 0 ? EXIT.OK : EXIT.USAGE;
   } else {
-    process.stderr.write(`${errorText(error)}\n`);
+    process.stderr.write(`${withLimits(errorText(error))}\n`);
     process.exitCode = exitCodeOf(error);
   }
 }

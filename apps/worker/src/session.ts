@@ -1,8 +1,9 @@
 import { errorText, EXIT } from '@circlet/common';
+import { onFolderWarning } from '@circlet/common/internal/folders';
 import type { ControlBodies } from '@circlet/protocol';
 import { selectedDevice } from '@circlet/tensorflow/hardware';
 import type { ControlLink } from './control/control-link.ts';
-import { failureOf, gpuFailureOf, proposesRetry } from './control/failure.ts';
+import { failureOf, gpuFailureOf, isKernelCacheFault, proposesRetry } from './control/failure.ts';
 import { LeftBehindError } from './errors.ts';
 import { killSelf } from './kill-self.ts';
 import { type ClockReadings, readClocks } from './telemetry/clock-readings.ts';
@@ -40,12 +41,21 @@ export class Session {
     link.ended.addEventListener('abort', () => {
       if (!(link.ended.reason instanceof LeftBehindError)) setTimeout(() => killSelf('SIGKILL'), LEAVE_MS).unref();
     });
+    using _folderWarnings = onFolderWarning((text) => link.send('note', { level: 'warn', text }));
     let failure: ReturnType<typeof failureOf>;
     try {
       await work();
       return { kind: 'exit', code: EXIT.OK };
     } catch (error) {
       if (link.ended.aborted) return this.#rejoinOrExit(link.ended.reason, EXIT.FAILURE);
+      if (isKernelCacheFault(error)) {
+        // A reported failure could end the run, whereas a worker that exits is restarted.
+        const text =
+          'The cache of compiled kernels has failed while a worker used it, so that worker must start again.';
+        link.send('note', { level: 'warn', text });
+        this.#warn(text);
+        return { kind: 'exit', code: EXIT.PREEMPTED };
+      }
       failure = selectedDevice()?.gpu == null ? failureOf(error) : gpuFailureOf(error, this.welcome);
       this.#timeline?.flush();
       link.send('failed', { ...failure, step: 0 });

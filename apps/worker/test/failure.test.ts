@@ -41,6 +41,12 @@ describe('the failure that a worker reports', () => {
     });
   });
 
+  it('does not take a full disk for a lack of memory', () => {
+    const code = 'CIRCLET_TENSORFLOW_OPERATION';
+    const error = Object.assign(new Error('/cache/a.pb; Disk quota exceeded'), { code, status: 8 });
+    expect(failureOf(error)).toMatchObject({ code });
+  });
+
   it('is the stack trace for a bug, and the message for a known error', () => {
     expect(failureOf(new TypeError('x is undefined'))).toMatchObject({
       code: 'CIRCLET_WORKER_BUG',

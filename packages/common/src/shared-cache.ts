@@ -3,11 +3,12 @@
 // duplicate work.
 import { createHash, randomBytes } from 'node:crypto';
 import { readFileSync, readlinkSync } from 'node:fs';
-import { mkdir, readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isAlive } from './programs.ts';
+import { makeFolder, tryRemove } from './writable-folders.ts';
 
 /** A lock or draft that its owner has not touched for this long counts as abandoned. */
 const STALE_MS = 60_000;
@@ -74,7 +75,7 @@ export async function tryLock(
   { busyMs }: Pick<LockOptions, 'busyMs'> = {},
 ): Promise<AsyncDisposable | null> {
   const text = `process ${process.pid} on ${hostname()}\n${ownerTag()}\n`;
-  await mkdir(dirname(path), { recursive: true });
+  makeFolder(dirname(path));
   while (!(await createFile(path, text))) {
     const lockText = await readLock(path);
     if (!(await isAbandoned(path, lockText, busyMs))) return null;
@@ -86,7 +87,7 @@ export async function tryLock(
   return {
     async [Symbol.asyncDispose]() {
       heartbeat[Symbol.dispose]();
-      if ((await readLock(path)) === text) await rm(path, { force: true });
+      if ((await readLock(path)) === text) tryRemove(path);
     },
   };
 }
@@ -119,7 +120,10 @@ async function createFile(path: string, text: string): Promise<boolean> {
     await writeFile(path, text, { flag: 'wx' });
     return true;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
+    const { code, syscall } = error as NodeJS.ErrnoException;
+    if (code === 'EEXIST') return false;
+    // A full disk leaves an empty lock, for which the next process would wait.
+    if (syscall !== 'open') tryRemove(path);
     throw error;
   }
 }

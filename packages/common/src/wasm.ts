@@ -48,7 +48,8 @@ export function assemble(numPages: number, functions: Readonly<Record<string, Co
     // All functions have type 0, which is (i32, i32, i32, i32) → (). An omitted argument is 0.
     ...section(SECTION.type, [[0x60, 4, 0x7f, 0x7f, 0x7f, 0x7f, 0]]),
     ...section(SECTION.function, types),
-    ...section(SECTION.memory, [[0, ...leb(numPages)]]),
+    // The memory has a maximum, because V8 reserves addresses for all that it could grow to.
+    ...section(SECTION.memory, [[1, ...leb(numPages), ...leb(numPages)]]),
     ...section(SECTION.export, [...functionExports, exported('mem', EXPORT_KIND.memory, 0)]),
     ...section(SECTION.code, bodies),
   ]);

@@ -20,6 +20,7 @@ export const ENVIRONMENT_VARIABLES: Readonly<Record<string, string | null>> = {
   CIRCLET_JOB_ID: null,
   CIRCLET_NX_PASSES_HANGUP: null,
   CIRCLET_OVER_SSH: null,
+  CIRCLET_OFFERED_CACHES: null,
   CIRCLET_S3_CACHE_GB: 'The size limit of the local cache of `s3://` datasets, in GB. The default is 10.',
   CIRCLET_S3_RETRY_SECONDS: 'How long a failing S3 request is retried. The default is 60.',
   CIRCLET_SECRET: 'The shared secret with which the tasks of a multi-node job authenticate each other.',

@@ -1,5 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { errorText, EXIT, onStopSignals, STOP_SIGNALS } from '@circlet/common';
+import { withLimits } from '@circlet/common/system';
 import { TensorFlowError } from '@circlet/tensorflow/hardware';
 import { exitWithRunner } from '../cluster/processes/stop-requests.ts';
 import { type TaskContext, TaskError } from '../cluster/processes/worker-program.ts';
@@ -21,7 +22,7 @@ export async function taskCommand(operation: (context: TaskContext) => Promise<o
     // Ctrl-C signals both processes, and the worker may die first. The error's `cause` is then the signal's name.
     if (stop.signal.aborted || STOP_SIGNALS.some((name) => name === (error as Error).cause)) return EXIT.INTERRUPTED;
     if (!(error instanceof TaskError || error instanceof TensorFlowError)) throw error;
-    process.stderr.write(`${errorText(error)}\n`);
+    process.stderr.write(`${withLimits(errorText(error))}\n`);
     // A failed installation of TensorFlow is the user's to correct.
     return error instanceof TaskError ? error.exitCode : EXIT.USAGE;
   } finally {

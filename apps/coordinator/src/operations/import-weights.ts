@@ -7,12 +7,13 @@ import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { DETECTOR_FILE } from '@circlet/checkpoint';
 import { locateModel } from '@circlet/checkpoint/internal';
-import { CIRCLET_VERSION, commandLine, messageOf, UsageError } from '@circlet/common';
+import { cacheFolder, CIRCLET_VERSION, commandLine, messageOf, UsageError } from '@circlet/common';
 import { rename } from '@circlet/common/system';
 import { PUBLISHED_THRESHOLD_KEY } from '@circlet/common/internal';
+import { inWritableCache, makeFolder, probeFolder } from '@circlet/common/internal/folders';
 import { thresholdMetadata } from '@circlet/common/threshold';
 import { formatRecipe, type ModelRecipe, type Recipe, resnetFeatures, type WrittenRecipe } from '@circlet/recipe';
-import { HubModel, type HubOptions, isHubUrl, s3CacheFolder } from '@circlet/storage';
+import { HubModel, type HubOptions, isHubUrl } from '@circlet/storage';
 import { installForDevice } from '@circlet/tensorflow/install';
 import { runInWorker } from '../cluster/processes/worker-program.ts';
 import {
@@ -174,14 +175,29 @@ async function fetchCircletFiles(hub: HubModel): Promise<boolean> {
  * Converts weights into the cache folder that `key` names, unless it exists, and returns that folder.
  * @param loggedWarnings - The warnings that have been logged already.
  */
-async function convertOnce(
+function convertOnce(
   weights: string,
   key: Hash,
   log: HubOptions['log'],
   loggedWarnings: readonly string[] = [],
 ): Promise<string> {
-  const folder = join(dirname(s3CacheFolder()), 'models', key.digest('hex').slice(0, 32));
+  const cached = join(cacheFolder(), 'models', key.digest('hex').slice(0, 32));
+  return inWritableCache(cached, (folder) => convertInto(folder, weights, log, loggedWarnings));
+}
+
+async function convertInto(
+  folder: string,
+  weights: string,
+  log: HubOptions['log'],
+  loggedWarnings: readonly string[],
+): Promise<string> {
   if (!existsSync(folder)) {
+    makeFolder(dirname(folder));
+    const fault = probeFolder(dirname(folder));
+    if (fault !== null)
+      throw new UsageError(`${folder} cannot be written (${fault.message}). Set XDG_CACHE_HOME to a writable folder.`, {
+        cause: fault,
+      });
     log(
       'note',
       `Converting ${weights} once, as this does: ${commandLine('import')} --weights=${weights} --out=${folder}`,

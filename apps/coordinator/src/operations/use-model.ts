@@ -1,10 +1,10 @@
 // These operations use a trained model in a worker process. The commands and the library both call them.
 import { addAbortListener, setMaxListeners } from 'node:events';
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { commandLine, EXIT, messageOf, UsageError } from '@circlet/common';
 import { OWN_GROUP } from '@circlet/common/system';
+import { writableTmpdir } from '@circlet/common/internal/folders';
 import { type HubOptions, isHubUrl, isS3Url } from '@circlet/storage';
 import { chooseGpus, gpuEnvironment } from '@circlet/tensorflow/hardware';
 import { installForDevice } from '@circlet/tensorflow/install';
@@ -71,7 +71,7 @@ export async function evaluate(
   if (workers === 1) return runTask('evaluate', options, context);
   assertSplittable(options);
   const local = await withDownloads(options, context);
-  const folder = mkdtempSync(join(tmpdir(), 'circlet-counts-'));
+  const folder = mkdtempSync(join(writableTmpdir(), 'circlet-counts-'));
   try {
     const files = Array.from({ length: workers }, (_, index) => join(folder, `${index + 1}.counts`));
     const threads = options.threads ?? threadsOf(/* configured */ null, /* flag */ undefined, workers).value;

@@ -169,7 +169,7 @@ describe('pretrainedSections', () => {
 });
 
 it('forwards the token to other hosts only when a flag names the hub', () => {
-  const environment = { HF_TOKEN: 't', HF_HOME: '/here' };
+  const environment = { HF_TOKEN: 't', HF_TOKEN_PATH: '/here' };
   expect(forwardedVariables(environment, { pretrained: 'hf://a/b' })).toEqual({ HF_TOKEN: 't' });
   expect(forwardedVariables(environment, { pretrained: 'b.pth' })).toEqual({});
 });

@@ -1,3 +1,6 @@
+import { join } from 'node:path';
+import { cacheFolder, messageOf } from '@circlet/common';
+import { withLimits } from '@circlet/common/system';
 import type { ControlBodies } from '@circlet/protocol';
 import { gpuMemoryAdvice, LESS_MEMORY, parseStoredRecipe } from '@circlet/recipe';
 import { describeOutOfMemory, isUserError, OutOfMemoryError } from '../errors.ts';
@@ -11,7 +14,7 @@ export function failureOf(thrown: unknown, memoryAdvice: string = LESS_MEMORY): 
   const error = isOutOfMemory(thrown) ? new OutOfMemoryError(thrown, memoryAdvice) : thrown;
   const { code = 'CIRCLET_WORKER_BUG', message, stack } = error as Error & { code?: string };
   const isKnown = code.startsWith('CIRCLET_') && code !== 'CIRCLET_WORKER_BUG';
-  return { code, message: isKnown ? message : (stack ?? message), userError: isUserError(error) };
+  return { code, message: withLimits(isKnown ? message : (stack ?? message)), userError: isUserError(error) };
 }
 
 /** Describes a GPU worker's error. If it ran out of memory, `nextMemoryPlan` is the index of the plan to try next. */
@@ -29,6 +32,11 @@ export function gpuFailureOf(
   return memoryPlans.length > 1 ? { ...failure, nextMemoryPlan: 1, summary: describeOutOfMemory(thrown) } : failure;
 }
 
+/** Returns whether XLA has failed on a file of Circlet's cache of kernels. Only a new process can do without that cache. */
+export function isKernelCacheFault(error: unknown): boolean {
+  return messageOf(error).includes(join(cacheFolder(), 'tensorflow', 'loops-'));
+}
+
 /** Returns whether the run may go on with other settings: with less memory, or without XLA. */
 export function proposesRetry({ nextMemoryPlan, xlaPlatform }: Failure): boolean {
   return nextMemoryPlan !== undefined || xlaPlatform !== undefined;
@@ -42,6 +50,8 @@ export function proposesRetry({ nextMemoryPlan, xlaPlatform }: Failure): boolean
 function isOutOfMemory(error: unknown): error is Error {
   const { code, status, message } = error as Error & { readonly code?: string; readonly status?: number };
   if (code !== 'CIRCLET_TENSORFLOW_OPERATION') return message === 'Array buffer allocation failed';
+  // TensorFlow has the same status for a full disk and for other resources of the system.
+  if (/No space left|quota exceeded|File too large|Too many (?:open files|links)/i.test(message)) return false;
   return (
     status === 8 || (status === 10 && /\bStatus: 1,/.test(message)) || /out of memory|OUT_OF_MEMORY/i.test(message)
   );

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { describeCrash, EXIT, type RecordedProcess } from '@circlet/common';
+import { withLimits } from '@circlet/common/system';
 
 /** A worker that a user started sends this to its parent when it has joined. A join token may expire, but this one does not. */
 export interface Joined {
@@ -21,7 +22,7 @@ export async function superviseWorker(child: RecordedProcess): Promise<number> {
   const [code] = (await once(child, 'exit')) as [number | null];
   const { crash } = child;
   if (crash !== null) {
-    process.stderr.write(`The worker (pid ${crash.pid}) ${describeCrash(crash)}.\n`);
+    process.stderr.write(`The worker (pid ${crash.pid}) ${withLimits(describeCrash(crash))}.\n`);
     if (joined !== null) {
       const { sendCrash } = await import('../control/send-crash.ts');
       await sendCrash(joined.coordinator, joined.memberToken, crash);

@@ -1,14 +1,15 @@
-import { mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { writePartial } from '@circlet/common';
 import { HAS_FILE_MODES, renameSync } from '@circlet/common/system';
+import { makeFolder } from '@circlet/common/internal/folders';
 
 /** The kubelet keeps a Secret's files in a folder of such a name. Only their pod sees them, and it cannot change their mode. */
 const KUBELET_FOLDER = /\/\.\.\d{4}(_\d\d){5}\.\d+\//;
 
 /** Atomically writes a file that only its owner can read, even while it is being written. */
 export function writePrivateFile(path: string, text: string): void {
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  makeFolder(dirname(path), 0o700);
   renameSync(writePartial(path, Buffer.from(text), 0o600), path);
 }
 

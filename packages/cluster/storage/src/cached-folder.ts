@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, readdir, rm, stat, utimes } from 'node:fs/promises';
+import { readdir, rm, stat, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
 import { cacheFolder } from '@circlet/common';
+import { inWritableCache, makeFolder } from '@circlet/common/internal/folders';
 import { StorageLocalDiskError } from './errors.ts';
 import { type RangePlan, rangeReader, type ReadRange } from './range-reader.ts';
 import { numberFromEnvironment } from './s3-client.ts';
@@ -51,18 +52,19 @@ export async function openCachedFolder(url: string, options: CachedFolderOptions
   const cachedBytes = Math.min(totalBytes(ranged), Math.max(0, limitBytes - totalBytes(copied)));
   const contents = JSON.stringify([folder.url, copied, ranged]);
   const key = createHash('sha256').update(contents).digest('hex').slice(0, 32);
-  const root = join(s3CacheFolder(), 'data');
   // The name carries the size that the folder may grow to, so other processes can account for it.
   const name = `${key}-${totalBytes(copied) + cachedBytes}`;
-  const path = join(root, name);
-  if (copied.length + ranged.length > 0) {
-    await evictOldest(root, name, limitBytes).catch((cause: Error) => {
-      throw new StorageLocalDiskError(`cache ${folder.url}`, cause.message, { cause });
-    });
-  }
-  for (const object of copied) {
-    if (!existsSync(join(path, object.name))) await folder.download(object.name, join(path, object.name));
-  }
+  const path = await inWritableCache(join(s3CacheFolder(), 'data'), async (root) => {
+    if (copied.length + ranged.length > 0) {
+      await evictOldest(root, name, limitBytes).catch((cause: Error) => {
+        throw new StorageLocalDiskError(`cache ${folder.url}`, cause.message, { cause });
+      });
+    }
+    for (const object of copied) {
+      if (!existsSync(join(root, name, object.name))) await folder.download(object.name, join(root, name, object.name));
+    }
+    return join(root, name);
+  });
   const plan: RangePlan = { url: folder.url, objects: ranged, blockFolder: join(path, 'blocks'), cachedBytes };
   let readBlocking: CachedFolder['readSync'] | undefined;
   return {
@@ -83,7 +85,7 @@ function totalBytes(objects: readonly S3Object[]): number {
 async function evictOldest(root: string, currentName: string, limitBytes: number): Promise<void> {
   // A cache folder's name ends in its reserved bytes. Any other name gives NaN, and that entry is left alone.
   const reservedBy = (name: string): number => Number(/^[0-9a-f]{32}-(\d+)$/.exec(name)?.[1] ?? NaN);
-  await mkdir(join(root, currentName), { recursive: true });
+  makeFolder(join(root, currentName));
   await utimes(join(root, currentName), new Date(), new Date());
   const others = [];
   for (const name of await readdir(root)) {

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, open, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { rename } from '@circlet/common/system';
+import { warnOfCache } from '@circlet/common/internal/folders';
 import type { S3Folder, S3Object } from './s3-folder.ts';
 
 /** The S3 objects to read by byte ranges, and their cache on disk. It is plain data, so a thread can receive it. */
@@ -45,8 +46,9 @@ export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, fo
       await mkdir(blockFolder, { recursive: true });
       await writeFile(partial, block);
       await rename(partial, path);
-    } catch {
+    } catch (error) {
       // A full disk makes reading slower, and must not end the training.
+      warnOfCache(error);
       await rm(partial, { force: true }).catch(() => undefined);
     }
     return block;

@@ -1,11 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { createWriteStream } from 'node:fs';
-import { mkdir, open, rm } from 'node:fs/promises';
+import { open, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { rename } from '@circlet/common/system';
+import { makeFolder } from '@circlet/common/internal/folders';
 import { s3Client, type S3Request } from './s3-client.ts';
 import { isPlainName, parseS3Url } from './s3-url.ts';
 
@@ -89,7 +90,7 @@ export function s3Folder(text: string, signal?: AbortSignal): S3Folder {
     download: (name, path) =>
       request(`download ${url}/${name}`, async ({ client, commands }) => {
         const partial = `${path}.${randomBytes(4).readUInt32LE()}.partial`;
-        await mkdir(dirname(path), { recursive: true });
+        makeFolder(dirname(path));
         try {
           const { Body } = await client.send(new commands.GetObjectCommand({ Bucket, Key: root + name }));
           await pipeline(Body as Readable, createWriteStream(partial, { flush: true }));

@@ -14,7 +14,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ownerTag } from '@circlet/common/shared-cache';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hubSettings } from '../src/hub/settings.ts';
 import { HubModel, hubUrlOf, parseHubUrl } from '../src/index.ts';
 import { etagOf, type MockHub, originOf, startMockHub } from './mock-hub.ts';
@@ -204,12 +204,29 @@ describe('HubModel', () => {
     ['hf://acme/net', { HF_HUB_OFFLINE: '1' }, 'CIRCLET_HUB_OFFLINE', 'models--acme--net'],
     ['hf://acme/other', {}, 'CIRCLET_HUB_NOT_FOUND', 'HF_TOKEN'],
     ['hf://acme/net@v2', {}, 'CIRCLET_HUB_NOT_FOUND', 'RevisionNotFound'],
-    ['hf://acme/net', { HF_HUB_CACHE: join(import.meta.filename, 'cache') }, 'CIRCLET_HUB_CACHE', 'HF_HUB_CACHE'],
   ])('refuses %s with %j', async (url, env, code, named) => {
     await expect(open(url, env).fetchWeights()).rejects.toMatchObject({
       code,
       message: expect.stringContaining(named) as string,
     });
+  });
+
+  it('downloads into a temporary folder what its cache cannot take, beside the files that the cache has', async () => {
+    vi.stubEnv('TMPDIR', home);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    await open().fetchFile('config.json');
+    rmSync(join(home, 'hub/.locks'), { recursive: true });
+    writeFileSync(join(home, 'hub/.locks'), '');
+    const path = await open().fetchWeights();
+    expectWeights(path);
+    expect(readFileSync(join(path, '../config.json'))).toEqual(CONFIG);
+    expect(await open().fetchWeights()).toBe(path);
+    expect(downloads()).toHaveLength(1);
+
+    const spare = path.slice(0, path.indexOf('models--') - 1);
+    rmSync(spare, { recursive: true });
+    writeFileSync(spare, '');
+    await expect(open().fetchWeights()).rejects.toMatchObject({ code: 'CIRCLET_HUB_CACHE' });
   });
 
   it('goes through the proxy, except for the hosts of NO_PROXY', async () => {

@@ -1,5 +1,5 @@
 // The HTTP server behind the metrics, the dashboard and the API. `@circlet/security` decides who may call it.
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { createServer as createTlsServer, Server as TlsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
 
@@ -52,7 +52,8 @@ export function createHttpServer(handler: RequestHandler, { tls, limits, onRefus
   };
   const server =
     tls === null
-      ? createServer(options, handler)
+      ? // On Node 22, an import of this module starts WebAssembly, which ends a caller's process under `ulimit -v`.
+        process.getBuiltinModule('node:http').createServer(options, handler)
       : createTlsServer({ ...options, ...tls, minVersion: 'TLSv1.2', handshakeTimeout: limits.headerMs }, handler);
   server.maxConnections = limits.connections;
   // This closes the connection of a client that does not read its response.

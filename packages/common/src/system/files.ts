@@ -1,6 +1,7 @@
 import fs from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { homedir } from 'node:os';
 import { isWindows } from './features.ts';
 
 /** Spells a path of this system with `/`, as names are stored and compared. */
@@ -82,14 +83,27 @@ export function linkFolder(folder: string, link: string): void {
       return false;
     }
   };
-  if (!tryLink(basename(folder), 'dir') && !tryLink(resolve(folder), 'junction')) {
-    fs.writeFileSync(temporaryLink, basename(folder));
+  try {
+    if (!tryLink(basename(folder), 'dir') && !tryLink(resolve(folder), 'junction')) {
+      fs.writeFileSync(temporaryLink, basename(folder));
+    }
+    // Two things would block the final rename. On Windows an old link does, so it is removed. A real folder, which a
+    // copy between systems may have made of the link, is moved aside.
+    if (isWindows && isLink(link)) fs.unlinkSync(link);
+    else if (!isLink(link) && isFolder(link)) renameSync(link, `${link}-copy-${Date.now()}`);
+    renameSync(temporaryLink, link);
+  } finally {
+    fs.rmSync(temporaryLink, { force: true, recursive: true });
   }
-  // Two things would block the final rename. On Windows an old link does, so it is removed. A real folder, which a
-  // copy between systems may have made of the link, is moved aside.
-  if (isWindows && isLink(link)) fs.unlinkSync(link);
-  else if (!isLink(link) && isFolder(link)) renameSync(link, `${link}-copy-${Date.now()}`);
-  renameSync(temporaryLink, link);
+}
+
+/** Returns the user's home folder. In a container, a user may have neither HOME nor an entry in /etc/passwd. */
+export function homeFolder(): string {
+  try {
+    return homedir();
+  } catch {
+    return '/nonexistent';
+  }
 }
 
 const MAX_NAME_BYTES = 255;

@@ -11,6 +11,7 @@ export {
 export {
   flushPath,
   followLatest,
+  homeFolder,
   isOnNetworkDisk,
   linkFolder,
   relativePath,
@@ -31,3 +32,5 @@ export {
 } from './processes.ts';
 export { PIP_CONFIG_NAME, pipConfigFolders, PYTHON_PROGRAM } from './python.ts';
 export { closeAfterSilence, retransmitPromptly } from './tcp.ts';
+export { fitAddressSpace, fittingNodeOptions } from './address-space.ts';
+export { abortIfOutOfThreads, RAISE_LIMIT, type ResourceLimit, resourceLimits, withLimits } from './resource-limits.ts';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { isWindows } from './features.ts';
+import { homeFolder } from './files.ts';
 
 export const PYTHON_PROGRAM: string = isWindows ? 'python' : 'python3';
 export const PIP_CONFIG_NAME: string = isWindows ? 'pip.ini' : 'pip.conf';
@@ -10,8 +10,8 @@ export const PIP_CONFIG_NAME: string = isWindows ? 'pip.ini' : 'pip.conf';
 export function pipConfigFolders(env: NodeJS.ProcessEnv): { system: string[]; user: string[] } {
   const below = (...parents: (string | undefined)[]): string[] =>
     parents.flatMap((one) => (one ? join(one, 'pip') : []));
-  if (isWindows) return { system: below(env['ProgramData']), user: below(homedir(), env['APPDATA']) };
-  const home = env['HOME'] || homedir();
+  if (isWindows) return { system: below(env['ProgramData']), user: below(homeFolder(), env['APPDATA']) };
+  const home = env['HOME'] || homeFolder();
   const isMac = process.platform === 'darwin';
   const system = isMac
     ? below('/Library/Application Support')

@@ -1,11 +1,12 @@
 // A cache entry is a structured clone whose typed arrays lie apart from the rest, so that they are neither copied nor
 // limited to the size of one buffer. The file has the length of the rest, the rest, the arrays, and a checksum.
 import { createHash } from 'node:crypto';
-import { mkdir, open, readdir, rm, stat, utimes, writeFile } from 'node:fs/promises';
+import { open, readdir, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { DefaultDeserializer, DefaultSerializer } from 'node:v8';
 import { replaceFile } from '@circlet/common';
 import { acquireLock, tryLock } from '@circlet/common/shared-cache';
+import { makeFolder, warnOfCache } from '@circlet/common/internal/folders';
 
 const MAX_UNUSED_MS = 30 * 24 * 3_600_000;
 /** Sorting or hashing millions of entries blocks the builder's event loop, and with it the heartbeat of its lock. */
@@ -48,7 +49,7 @@ export async function cachedValue<T>({ path, build, isWorthKeeping, isUsable }: 
   await rm(path, { force: true }).catch(ignore);
   if (isWorthKeeping(value)) {
     await removeUnused(dirname(path)).catch(ignore);
-    await writeEntry(path, value).catch(ignore);
+    await writeEntry(path, value).catch(warnOfCache);
   }
   return value;
 }
@@ -77,7 +78,7 @@ async function writeEntry(path: string, value: unknown): Promise<void> {
   const length = Buffer.alloc(4);
   length.writeUInt32LE(rest.length);
   const parts = [length, rest, digestOf([rest]), ...arrays, digestOf([rest, ...arrays])];
-  await mkdir(dirname(path), { recursive: true });
+  makeFolder(dirname(path));
   await replaceFile(path, (partial) => writeFile(partial, parts));
 }
 

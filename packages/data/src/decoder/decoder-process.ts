@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { createInterface } from 'node:readline';
 import { NOTE_PREFIX } from '@circlet/common';
 import { crashOutput, openNameless } from '@circlet/common/internal';
-import { NODE_ENVIRONMENT } from '@circlet/common/system';
+import { abortIfOutOfThreads, fittingNodeOptions, NODE_ENVIRONMENT } from '@circlet/common/system';
 import type { DiskFault } from '../core/disk-faults.ts';
 import { DecoderStartError } from '../errors.ts';
 import { type BlockingRead, blockingReadOf } from './blocking-read.ts';
@@ -59,11 +59,17 @@ export function startDecoder(
       ...process.env,
       ...NODE_ENVIRONMENT,
       UV_THREADPOOL_SIZE: String(settings.threads),
+      NODE_OPTIONS: fittingNodeOptions(process.env['NODE_OPTIONS']),
       NODE_EXTRA_CA_CERTS: undefined,
     },
   });
   const output = crashOutput();
-  if (child.stderr !== null) createInterface({ input: child.stderr }).on('line', (text) => output.add(text));
+  if (child.stderr != null) {
+    createInterface({ input: child.stderr }).on('line', (text) => {
+      output.add(text);
+      abortIfOutOfThreads(child, text);
+    });
+  }
   child.on('message', (received) => {
     const message = received as FromDecoder;
     if (message.kind === 'ready') return events.ready();

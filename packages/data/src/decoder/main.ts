@@ -1,5 +1,6 @@
 import { writeSync } from 'node:fs';
 import { messageOf, onStopSignals, resetSignals } from '@circlet/common';
+import { fitAddressSpace } from '@circlet/common/system';
 import { isPluginError, mustMatchPlugins, usePlugins } from '@circlet/plugins';
 import { watchDisk } from '../core/retry-read.ts';
 import { applyTransforms } from '../custom/plugin-transforms.ts';
@@ -18,6 +19,7 @@ import { CHILD_DESCRIPTOR, pixelSender } from './shared-memory.ts';
  * compete with blocking TensorFlow calls in the training worker.
  */
 function main(): void {
+  fitAddressSpace();
   resetSignals();
   setSharpLoader((load) => {
     try {

@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto';
-import { accessSync, appendFileSync, constants, mkdirSync, readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeFolder, probeFolder } from '@circlet/common/internal/folders';
 import { tryUnderLock } from '../formats/emoji/build-once.ts';
+import { DataCacheError } from '../errors.ts';
 
 /** Any change that moves landmarks needs a new version. */
 const CACHE_VERSION = 2;
@@ -27,14 +29,15 @@ export interface FaceCache {
 export function faceCache(cacheDir: string, detectorSha256: string): FaceCache & { readonly isWritable: boolean } {
   const folder = join(cacheDir, `faces-${CACHE_VERSION}-${detectorSha256.slice(0, 16)}`);
   const fileOf = (key: string): string => join(folder, key.slice(0, 3));
-  const isWritable =
+  let isWritable =
     attempt(() => {
-      mkdirSync(folder, { recursive: true });
-      accessSync(folder, constants.W_OK);
-      return true;
+      makeFolder(folder);
+      return probeFolder(folder) === null;
     }) ?? false;
   return {
-    isWritable,
+    get isWritable() {
+      return isWritable;
+    },
     get(key) {
       const lines = attempt(() => readFileSync(fileOf(key), 'latin1')) ?? '';
       // A line is `KEY 0;`, or `KEY NUM_FACES` with ten coordinates and `;`. The semicolon shows that it is complete.
@@ -43,12 +46,23 @@ export function faceCache(cacheDir: string, detectorSha256: string): FaceCache &
       return { numFaces: Number(entry[1] ?? 0), landmarks: entry[2]?.trim().split(' ').map(Number) ?? [] };
     },
     set(key, { numFaces, landmarks }) {
-      attempt(() => appendFileSync(fileOf(key), `\n${[key, numFaces, ...landmarks].join(' ')};`));
+      try {
+        appendFileSync(fileOf(key), `\n${[key, numFaces, ...landmarks].join(' ')};`);
+      } catch {
+        isWritable = false;
+      }
     },
-    claim(keys, work) {
-      if (!isWritable) return work().then(() => true);
-      // This is a general file lock, which the emoji cache uses too. Its name is a hash of the keys.
-      return tryUnderLock(join(folder, createHash('sha256').update(keys.join()).digest('hex')), work);
+    async claim(keys, work) {
+      try {
+        // This is a general file lock, which the emoji cache uses too. Its name is a hash of the keys.
+        if (isWritable)
+          return await tryUnderLock(join(folder, createHash('sha256').update(keys.join()).digest('hex')), work);
+      } catch (error) {
+        if (!(error instanceof DataCacheError)) throw error;
+        isWritable = false;
+      }
+      await work();
+      return true;
     },
   };
 }

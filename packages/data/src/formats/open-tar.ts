@@ -4,6 +4,7 @@ import { realpath, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
+import { inWritableCache } from '@circlet/common/internal/folders';
 import { addFolder, buildIndex, type FoundFile, type IndexOptions } from '../core/build-index.ts';
 import type { LinkOptions } from '../core/data-folder.ts';
 import { cleanArchivePath, nameOfBytes, parentOf, printablePath } from '../core/file-names.ts';
@@ -106,8 +107,8 @@ async function uncompressedPathOf(
   const { size, mtimeMs, ctimeMs } = await stat(path);
   const key = createHash('sha256').update(`${await realpath(path)}\0${size}\0${mtimeMs}\0${ctimeMs}`);
   const name = `${basename(path).replace(/\.(?:tgz|tar\.gz|tar)$/i, '')}.tar`;
-  const copy = join(cacheDir, `tar-${key.digest('hex').slice(0, 16)}`, name);
-  await buildFileOnce(copy, async function* () {
+  const cached = join(cacheDir, `tar-${key.digest('hex').slice(0, 16)}`, name);
+  async function* expand(): AsyncGenerator<Buffer> {
     const source = createReadStream(path);
     try {
       // The loop receives the pipeline's errors.
@@ -119,6 +120,6 @@ async function uncompressedPathOf(
       if ('syscall' in (cause as Error)) throw asDataError(path, cause);
       throw new FormatError(path, 'a complete gzip file', (cause as Error).message, { cause });
     }
-  });
-  return copy;
+  }
+  return await inWritableCache(cached, (copy) => buildFileOnce(copy, expand).then(() => copy));
 }

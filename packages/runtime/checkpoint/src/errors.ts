@@ -42,9 +42,12 @@ export class CheckpointWriteError extends CheckpointError {
     const space = isOutOfSpace(cause)
       ? 'the disk or its quota is full: free some space'
       : 'check the folder and its permissions';
+    const remedy = reason.includes('EFBIG')
+      ? 'the file is larger than ulimit -f or the file system allows: raise that limit'
+      : space;
     const message =
       target === 'disk'
-        ? `could not write the checkpoint ${path} (${reason}); earlier checkpoints are intact; ${space}`
+        ? `could not write the checkpoint ${path} (${reason}); earlier checkpoints are intact; ${remedy}`
         : `${path} is only on the coordinator's disk: ${reason}`;
     super(path, message, { cause });
   }

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto';
-import { mkdirSync, readdirSync, readFileSync, rmSync, statfsSync, statSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statfsSync, statSync } from 'node:fs';
 import { cpus } from 'node:os';
 import { join } from 'node:path';
 import { cacheFolder } from '@circlet/common';
 import { HAS_UTF8_ENVIRONMENT } from '@circlet/common/system';
+import { makeFolder, probeFolder, warnOfCache } from '@circlet/common/internal/folders';
 import protobuf from 'protobufjs/minimal.js';
 import { processorFlags } from './hardware/cpu-flags.ts';
 import type { Gpu } from './hardware/nvidia-smi.ts';
@@ -38,11 +39,19 @@ export function enableXlaCache(version: string, cache: string = cacheFolder(), g
   const hash = createHash('sha256').update(description).digest('hex').slice(0, 12);
   // The folder is named after the fused loops that XLA compiles.
   const directory = join(cache, 'tensorflow', `loops-${version}-${process.arch}-${hash}`);
-  const isUsable = createAndPrune(directory);
-  if (isUsable) {
-    const devices = `--tf_xla_persistent_cache_device_types=${gpu === undefined ? 'CPU' : 'CPU,GPU'}`;
-    process.env['TF_XLA_FLAGS'] = `${flags} ${devices} --tf_xla_persistent_cache_directory=${directory}`.trim();
-  }
+  // TF_XLA_FLAGS is split at whitespace. If environment variables are not UTF-8, only printable ASCII is safe.
+  const unsafeCharacter = HAS_UTF8_ENVIRONMENT ? /\s/ : /[^!-~]/;
+  if (unsafeCharacter.test(directory)) return;
+  const fault = writeFault(directory);
+  if (fault !== null) warnOfCache(fault);
+  if (!prune(directory)) return;
+  const own = [
+    // The kernels of earlier runs still save time.
+    ...(fault === null ? [] : ['--tf_xla_persistent_cache_read_only=true']),
+    `--tf_xla_persistent_cache_device_types=${gpu === undefined ? 'CPU' : 'CPU,GPU'}`,
+    `--tf_xla_persistent_cache_directory=${directory}`,
+  ];
+  process.env['TF_XLA_FLAGS'] = [flags, ...own].join(' ').trim();
 }
 
 function describeGpu({ name, capability, tf32, directory }: GpuTarget): string {
@@ -53,18 +62,25 @@ function describeGpu({ name, capability, tf32, directory }: GpuTarget): string {
   return JSON.stringify([name, capability, tf32, directory, driver, settings]);
 }
 
-/** Creates the folder, and removes old and truncated entries. It returns false if the folder cannot be used. */
-function createAndPrune(directory: string): boolean {
-  // TF_XLA_FLAGS is split at whitespace. If environment variables are not UTF-8, only printable ASCII is safe.
-  const unsafeCharacter = HAS_UTF8_ENVIRONMENT ? /\s/ : /[^!-~]/;
-  if (unsafeCharacter.test(directory)) return false;
+/** Creates the folder, and returns why XLA could not write to it, or null. */
+function writeFault(directory: string): Error | null {
   try {
-    mkdirSync(directory, { recursive: true });
+    makeFolder(directory);
     const { bavail, bsize } = statfsSync(directory);
-    if (bavail * bsize < MIN_FREE_BYTES) return false;
+    return probeFolder(directory) ?? (bavail * bsize < MIN_FREE_BYTES ? new Error('its disk is nearly full') : null);
+  } catch (error) {
+    return error as Error;
+  }
+}
+
+/** Removes old and truncated entries. It returns false if the folder cannot be used. */
+function prune(directory: string): boolean {
+  try {
     const entries = readdirSync(directory).map((name) => {
       const file = join(directory, name);
-      return { file, isWritten: name.endsWith('.pb'), modifiedMs: statSync(file).mtimeMs };
+      // The temporary files of other processes come and go.
+      const modifiedMs = statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+      return { file, isWritten: name.endsWith('.pb'), modifiedMs };
     });
     const written = entries.filter(({ isWritten }) => isWritten).sort((a, b) => b.modifiedMs - a.modifiedMs);
     const stale = [
@@ -75,7 +91,7 @@ function createAndPrune(directory: string): boolean {
     stale.forEach(({ file }) => rmSync(file, { force: true }));
     return true;
   } catch {
-    // The folder is read-only, or another process has just removed a file. XLA then compiles without the cache.
+    // An entry cannot be read or removed. XLA then compiles without the cache.
     return false;
   }
 }

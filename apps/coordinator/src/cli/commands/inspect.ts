@@ -1,7 +1,8 @@
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { UsageError } from '@circlet/common';
 import { phaseProgress } from '@circlet/common/progress';
+import { inWritableCache, makeFolder } from '@circlet/common/internal/folders';
 import {
   contactSheet,
   countTrainedClasses,
@@ -108,8 +109,8 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
   const detector = await chooseDetector(flags, [model], (_level, text) => process.stderr.write(`${text}\n`));
   const faces = detector && (await findFacesInWorker(dataset, detector, { device, threads }));
   const { jpeg, ...sheet } = await contactSheet(faces?.dataset ?? dataset, splitOf);
-  const sheetPath = resolve(flags.sheet ?? join(defaultCacheDir(), 'contact-sheets', `${dataset.fingerprint}.jpg`));
-  writeSheet(sheetPath, jpeg);
+  const wantedPath = resolve(flags.sheet ?? join(defaultCacheDir(), 'contact-sheets', `${dataset.fingerprint}.jpg`));
+  const sheetPath = await inWritableCache(wantedPath, (path) => writeSheet(path, jpeg));
   const copyIndexGroups = (flags.skipCopies ?? flags.skipDuplicates) === true ? null : await findCopyGroups(dataset);
   const copies = copyIndexGroups?.map((group) => group.map((index) => describeImage(dataset, index, splitOf)));
   const countPairs = (same: 0 | 1): number => dataset.pairs?.same.filter((flag) => flag === same).length ?? 0;
@@ -213,10 +214,11 @@ function splitsOf(dataset: ImageDataset, every: number | undefined): Splits {
   }
 }
 
-function writeSheet(path: string, jpeg: Buffer): void {
+function writeSheet(path: string, jpeg: Buffer): string {
   try {
-    mkdirSync(dirname(path), { recursive: true });
+    makeFolder(dirname(path));
     writeFileSync(path, jpeg);
+    return path;
   } catch (cause) {
     const { message } = cause as Error;
     throw new UsageError(`The contact sheet cannot be written (${message}). Choose a file with --sheet.`, { cause });

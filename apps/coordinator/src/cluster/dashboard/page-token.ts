@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { lstatSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
-import { homedir, hostname } from 'node:os';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { homeFolder } from '@circlet/common/system';
+import { tryRemove } from '@circlet/common/internal/folders';
 import { type PageAccess, writePrivateFile } from '@circlet/security';
 import { hostProcessTree } from '../processes/process-tree.ts';
 
@@ -19,11 +21,11 @@ export interface PageToken extends Disposable {
 export function pageToken({ token }: Pick<PageAccess, 'token'>, warn: (text: string) => void): PageToken {
   if (token !== null) return { token, file: '', [Symbol.dispose]: () => undefined };
   const generated = randomBytes(32).toString('hex');
-  const folder = join(homedir(), '.circlet');
+  const folder = join(homeFolder(), '.circlet');
   const prefix = `page-${hostname()}-${pidNamespace()}-`;
   removeAbandoned(folder, prefix);
   const path = join(folder, `${prefix}${process.pid}.token`);
-  const remove = (): void => rmSync(path, { force: true });
+  const remove = (): void => tryRemove(path);
   try {
     writePrivateFile(path, `${generated}\n`);
   } catch (error) {

@@ -109,7 +109,7 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
   job.mlflow?.finish(report);
   directory.write('report.json', `${JSON.stringify(report, null, 2)}\n`);
   // This points `runs/latest` to the run.
-  directory.publish();
+  directory.publish(job.warn);
   directory.log('ended', { complete: report.complete, steps: report.steps });
   const folder = directory.path;
   const page = await writeFinalReport(report, options, { folder, reporter, waitForWorkers, stop });

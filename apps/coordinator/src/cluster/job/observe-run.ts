@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { describeCrash, readTextFile } from '@circlet/common';
 import { parameterCount } from '@circlet/common/internal/rounded';
+import { repeatsFolderWarning } from '@circlet/common/internal/folders';
 import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, type ControlMessage, REFUSED_FILE } from '@circlet/protocol';
 import { type StrangerReason, strangerSentence } from '@circlet/security';
@@ -241,6 +242,7 @@ export function observeRun(
           break;
         }
         case 'note':
+          if (repeatsFolderWarning(message.body.text)) break;
           directory.log('note', { ...message.body });
           if (message.body.level === 'warn') reporter.warn(message.body.text);
           else reporter.note(message.body.text);
@@ -296,7 +298,8 @@ export function observeRun(
       }
       if (hasCommitted(before, after)) onGenerationStart(after);
       // A run can be resumed from its first checkpoint on, so `runs/latest` now points to it.
-      if (before.lastCheckpoint === null && after.lastCheckpoint !== null) directory.publish();
+      if (before.lastCheckpoint === null && after.lastCheckpoint !== null)
+        directory.publish((text) => reporter.warn(text));
     },
     failed(error) {
       directory.log('failed', { name: error.name, message: error.message });

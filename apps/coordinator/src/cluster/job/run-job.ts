@@ -1,5 +1,6 @@
 import { addAbortListener } from 'node:events';
 import { commandLine, counted, EXIT, hostForOthers, messageOf } from '@circlet/common';
+import { RAISE_LIMIT, resourceLimits } from '@circlet/common/system';
 import { hostAndPort, tcpAddress } from '@circlet/protocol';
 import { lockPrefix } from '@circlet/storage';
 import type { Caller } from '../../caller.ts';
@@ -40,6 +41,10 @@ export async function runJob(
   caller?: Caller,
 ): Promise<number> {
   const context = createJobContext(options, reporter, predecessor);
+  // A limit can end this process in native code, where it could no longer be named.
+  for (const { isTight, text } of resourceLimits()) {
+    if (isTight) context.warn(`${text}. If the run fails, ${RAISE_LIMIT}.`);
+  }
   using security = await openSecurity(context);
   using dashboardToken = pageToken(options.metrics, context.warn);
   await options.scheduled?.releaseMetricsPort?.();

@@ -1,12 +1,12 @@
 import type { ChildProcess } from 'node:child_process';
 import { hostname } from 'node:os';
 import { createInterface } from 'node:readline';
-import { describeCrash, WORKER_PIPES } from '@circlet/common';
+import { describeCrash, formatBytes, WORKER_PIPES } from '@circlet/common';
 import { type CrashOutput, crashOutput } from '@circlet/common/internal';
-import { killGroup, OWN_GROUP } from '@circlet/common/system';
+import { abortIfOutOfThreads, killGroup, OWN_GROUP, withLimits } from '@circlet/common/system';
 import type { ControlBodies } from '@circlet/protocol';
 import { LESS_MEMORY } from '@circlet/recipe';
-import { gpuEnvironment } from '@circlet/tensorflow/hardware';
+import { cgroupLimits, gpuEnvironment } from '@circlet/tensorflow/hardware';
 import type { ProcessTree } from './process-tree.ts';
 import { startWorker } from './worker-program.ts';
 
@@ -124,9 +124,9 @@ export function startWorkers(options: WorkerProcessesOptions, handlers: WorkerPr
       crashed(crash) {
         if (!isKilledHere) handlers.crashed?.(crash);
       },
-      exited(...exit) {
+      exited(_slot, how, bySignal, lastLines) {
         const isReplaced = workers.get(slot) !== worker;
-        if (!isReplaced) handlers.exited(...exit);
+        if (!isReplaced) handlers.exited(slot, isKilledHere ? how : withLimits(how, lastLines), bySignal, lastLines);
       },
     });
     const pid = child.pid ?? 0;
@@ -211,6 +211,8 @@ function watchWorker(child: WorkerChild, slot: number, system: ProcessTree, hand
   // After a crash, `child.crash` holds the signal, the worker's phase and its last native calls.
   const killedBy = (signal: NodeJS.Signals): string =>
     child.crash === null ? `was killed by ${signal}` : describeCrash(child.crash);
+  // A process that cannot be started reports only this error and 'close'.
+  child.on('error', ({ message }) => output.kept.add(message));
   // A worker that exited or aborted has printed why, so it is reported on 'close', when its output is complete. Any
   // other signal is reported at once, on 'exit'.
   child.on('exit', (_code, signal) => {
@@ -218,7 +220,9 @@ function watchWorker(child: WorkerChild, slot: number, system: ProcessTree, hand
     if (signal === null || ABORT_SIGNALS.includes(signal)) return;
     const maybeOomKilled = signal === 'SIGKILL' && system.numOomKills() > oomKillsBefore;
     const lines = maybeOomKilled ? [...output.kept.lastLines, OOM_KILL_HINT] : output.kept.lastLines;
-    handlers.exited(slot, killedBy(signal), /* bySignal */ true, lines);
+    const limit = maybeOomKilled ? cgroupLimits().memoryBytes : null;
+    const underLimit = limit === null ? '' : ` under its job's or container's memory limit of ${formatBytes(limit)}`;
+    handlers.exited(slot, killedBy(signal) + underLimit, /* bySignal */ true, lines);
   });
   child.on('close', (code, signal) => {
     const { kept, outOfMemory } = output;
@@ -249,9 +253,10 @@ function watchLines(child: ChildProcess, onLine: (text: string) => void): Worker
   const output = { kept: crashOutput(), outOfMemory: null as string | null };
   let linesSinceOom = 0;
   for (const stream of [child.stdout, child.stderr]) {
-    if (stream !== null) {
+    if (stream != null) {
       createInterface({ input: stream }).on('line', (text) => {
         output.kept.add(text);
+        abortIfOutOfThreads(child, text);
         if (OUT_OF_MEMORY.test(text)) [output.outOfMemory, linesSinceOom] = [text, 0];
         else if (++linesSinceOom > OOM_WINDOW_LINES) output.outOfMemory = null;
         onLine(text);

@@ -12,7 +12,13 @@ import {
   spawnRecorded,
 } from '@circlet/common';
 import { type CrashOutput, crashOutput } from '@circlet/common/internal';
-import { forwardSignal, NODE_ENVIRONMENT } from '@circlet/common/system';
+import {
+  abortIfOutOfThreads,
+  fittingNodeOptions,
+  forwardSignal,
+  NODE_ENVIRONMENT,
+  withLimits,
+} from '@circlet/common/system';
 import {
   AWAIT_REQUEST,
   type TaskName,
@@ -64,7 +70,7 @@ export function startWorker<Name extends TaskName>(
       ...env,
       ...NODE_ENVIRONMENT,
       UV_THREADPOOL_SIZE: String(POOL_THREADS),
-      NODE_OPTIONS: env['NODE_OPTIONS']?.replace(MAIN_PROGRAM_OPTIONS, ''),
+      NODE_OPTIONS: fittingNodeOptions(env['NODE_OPTIONS']?.replace(MAIN_PROGRAM_OPTIONS, '')),
       // Under `node --watch`, this would make Node report every import over the IPC channel.
       WATCH_REPORT_DEPENDENCIES: undefined,
     },
@@ -105,15 +111,17 @@ export async function runInWorker<Name extends TaskName>(
   if (reply?.kind === 'result') return reply.result;
   if (reply?.kind === 'error') throw Object.assign(new TaskError(), reply.error);
   signal.throwIfAborted();
-  const message = `the worker process of ${name} ${howItEnded(child, output)}`;
+  const message = withLimits(`the worker process of ${name} ${howItEnded(child, output)}`, output.lastLines);
   throw Object.assign(new TaskCrashedError(message, { cause: child.signalCode }), { lastLines: output.lastLines });
 }
 
 /** Collects a process's standard error. `onLine` gets the lines that are neither indented nor part of a stack trace. */
-export function watchStderr({ stderr }: ChildProcess, onLine?: (text: string) => void): CrashOutput {
+export function watchStderr(child: ChildProcess, onLine?: (text: string) => void): CrashOutput {
+  const { stderr } = child;
   const output = crashOutput();
   if (stderr != null) {
     createInterface({ input: stderr }).on('line', (text) => {
+      abortIfOutOfThreads(child, text);
       if (output.add(text) && isUnindented(text)) onLine?.(text);
     });
   }

@@ -6,10 +6,9 @@ import {
   readFileSync,
   rmdirSync,
   rmSync,
-  statSync,
   writeFileSync,
 } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import {
   checkpointFolder,
   DETECTOR_FILE,
@@ -19,6 +18,7 @@ import {
 } from '@circlet/checkpoint';
 import { replaceFileSync, UsageError } from '@circlet/common';
 import { linkFolder } from '@circlet/common/system';
+import { makeFolder } from '@circlet/common/internal/folders';
 import { LEDGER_FILE } from '@circlet/ledger';
 import {
   EVENT_FILE_NAME,
@@ -35,6 +35,8 @@ import {
   STOP_FILE,
 } from './file-names.ts';
 
+export { makeFolder };
+
 /** These files may be written before the run begins, so they do not count as content. */
 const JOB_FILES = [LOCK_FILE, SECRET_FILE, RENDEZVOUS_FILE, STOP_FILE];
 
@@ -45,8 +47,8 @@ export interface RunDirectory {
   write(name: string, contents: string | Uint8Array): void;
   /** Appends a line to events.jsonl. It never throws, because a full disk must not hide the error being logged. */
   log(event: string, fields?: Readonly<Record<string, unknown>>): void;
-  /** Points the `latest` link beside the folder to this run. */
-  publish(): void;
+  /** Points the `latest` link beside the folder to this run. If that fails, it warns once. */
+  publish(warn?: (text: string) => void): void;
   /** Removes the folder if it holds no results. Hang dumps count unless the run was `stopped`. */
   discardIfEmpty(ending?: 'ended' | 'stopped'): void;
 }
@@ -91,6 +93,7 @@ export function runDirectoryAt(
   now: () => Date,
   resumedRun: string | null = null,
 ): RunDirectory {
+  let hasWarnedOfLink = false;
   return {
     path: directory,
     write(name, contents) {
@@ -112,8 +115,18 @@ export function runDirectoryAt(
         // The event is printed on the terminal too.
       }
     },
-    publish() {
-      if (runs !== null) linkFolder(directory, join(runs.root, 'latest'));
+    publish(warn) {
+      if (runs === null) return;
+      const link = join(runs.root, 'latest');
+      try {
+        linkFolder(directory, link);
+      } catch (error) {
+        if (hasWarnedOfLink) return;
+        hasWarnedOfLink = true;
+        warn?.(
+          `The link ${link} cannot be written (${(error as Error).message}), so it does not point to this run. Give other commands the folder ${directory} instead.`,
+        );
+      }
     },
     discardIfEmpty(ending = 'ended') {
       if (holdsResults(directory, ending, resumedRun)) return;
@@ -159,18 +172,6 @@ function createNamedFolder(path: string): string {
   }
   makeFolder(path);
   return path;
-}
-
-/** Creates a folder and its parents. Node's `recursive` option loops forever where mkdir gives ENOENT, as in /proc. */
-export function makeFolder(path: string): void {
-  if (existsSync(path) && statSync(path).isDirectory()) return;
-  if (dirname(path) !== path) makeFolder(dirname(path));
-  try {
-    mkdirSync(path);
-  } catch (error) {
-    // Another run may have made it in the meantime.
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST' || !statSync(path).isDirectory()) throw error;
-  }
 }
 
 /** Returns whether the folder holds more than every run's bookkeeping files, such as a checkpoint, model or report. */

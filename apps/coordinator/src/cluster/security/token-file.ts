@@ -1,7 +1,7 @@
-import { rmSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '@circlet/common';
+import { homeFolder } from '@circlet/common/system';
+import { privateTmpdir, tryRemove } from '@circlet/common/internal/folders';
 import { writePrivateFile } from '@circlet/security';
 
 /** The file from which `circlet join` reads the join token. It exists while the run lasts. */
@@ -22,29 +22,25 @@ export interface TokenFileOptions {
 
 /** Writes the token to a file that only its owner can read, and replaces it on each renewal. @throws UsageError */
 export function keepTokenFile(options: TokenFileOptions): TokenFile {
-  const { address, token, everyMs, warn } = options;
-  const path =
-    options.path ??
-    join(homedir(), '.circlet', `join-${address.replace(/^tcp:\/\//, '').replaceAll(/[^\w.]+/g, '-')}.token`);
+  const { token, everyMs, warn } = options;
   let written = token();
-  try {
-    writePrivateFile(path, `${written}\n`);
-  } catch (cause) {
-    const problem = `cannot write the join token to ${path}: ${(cause as Error).message}`;
-    throw new UsageError(`${problem}; choose another file with --token-file`, { cause });
-  }
+  const path = writeFirstToken(options, `${written}\n`);
+  let isFailing = false;
   const renewing = setInterval(() => {
     if (token() === written) return;
     try {
       writePrivateFile(path, `${token()}\n`);
       written = token();
+      isFailing = false;
     } catch (error) {
+      if (isFailing) return;
+      isFailing = true;
       warn(
         `cannot write the new join token to ${path}: ${(error as Error).message}. The token in that file will expire.`,
       );
     }
   }, everyMs).unref();
-  const remove = (): void => rmSync(path, { force: true });
+  const remove = (): void => tryRemove(path);
   // A forced stop calls process.exit, which skips disposal.
   process.on('exit', remove);
   return {
@@ -55,4 +51,28 @@ export function keepTokenFile(options: TokenFileOptions): TokenFile {
       remove();
     },
   };
+}
+
+/** Returns the file's path. A temporary folder stands in for the home folder, but not for a file that the user named. */
+function writeFirstToken({ path: named, address, warn }: TokenFileOptions, text: string): string {
+  const name = `join-${address.replace(/^tcp:\/\//, '').replaceAll(/[^\w.]+/g, '-')}.token`;
+  const path = named ?? join(homeFolder(), '.circlet', name);
+  try {
+    writePrivateFile(path, text);
+    return path;
+  } catch (cause) {
+    const problem = `cannot write the join token to ${path}: ${(cause as Error).message}`;
+    const refusal = new UsageError(`${problem}; choose another file with --token-file`, { cause });
+    if (named !== undefined) throw refusal;
+    try {
+      const spare = join(privateTmpdir(), name);
+      writePrivateFile(spare, text);
+      warn(
+        `${problem}. It is in ${spare} instead. Copy that file to the other hosts, or name a shared one with --token-file.`,
+      );
+      return spare;
+    } catch {
+      throw refusal;
+    }
+  }
 }

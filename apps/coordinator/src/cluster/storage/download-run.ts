@@ -6,6 +6,7 @@ import { DETECTOR_FILE, PRETRAINED_FOLDER, TRAINING_RECORD_FILE } from '@circlet
 import { UsageError, writeWhole } from '@circlet/common';
 import { abandonedDrafts, keepAlive, ownerTag } from '@circlet/common/shared-cache';
 import { followLatest, rename } from '@circlet/common/system';
+import { inWritableCache } from '@circlet/common/internal/folders';
 import { LEDGER_FILE } from '@circlet/ledger';
 import { isS3Url, parseS3Url, PREFIX_LOCK, s3CacheFolder, s3Folder, type S3Folder } from '@circlet/storage';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
@@ -108,9 +109,12 @@ function isPretrained(name: string): boolean {
 }
 
 /** Keeps the wanted files in the user's cache, and downloads only those whose ETag has changed. */
-async function cachedRun(url: string, isWanted: (name: string) => boolean): Promise<string> {
+function cachedRun(url: string, isWanted: (name: string) => boolean): Promise<string> {
+  return inWritableCache(join(s3CacheFolder(), 'runs'), (root) => updateCopy(url, localFolder(root, url), isWanted));
+}
+
+async function updateCopy(url: string, folder: string, isWanted: (name: string) => boolean): Promise<string> {
   const bucket = s3Folder(url);
-  const folder = localFolder(join(s3CacheFolder(), 'runs'), url);
   const etagsFile = join(folder, '.etags.json');
   const cachedEtags = await readFile(etagsFile, 'utf8')
     .then((text) => new Map(JSON.parse(text) as [string, string][]))

@@ -1,8 +1,8 @@
 // The trial is a short benchmark of the pretrained model, from which `circlet train` sizes its run. It also compares
 // two framings of the images: the whole image, and the model's own centre crop.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { writableTmpdir } from '@circlet/common/internal/folders';
 import { imageLoader, type Item, sampleClasses } from '@circlet/data';
 import type { DataRecipe, Recipe } from '@circlet/recipe';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
@@ -97,7 +97,7 @@ export async function runTrial(
     optimizer: { kind: 'adamw', ...chooseRates(mode, model, freezesLowerLayers, batchSize, situation.graph) },
     epochs: 1,
   };
-  const folder = mkdtempSync(join(tmpdir(), 'circlet-trial-'));
+  const folder = mkdtempSync(join(writableTmpdir(), 'circlet-trial-'));
   try {
     const pixels = join(folder, 'pixels');
     writeFileSync(pixels, Buffer.concat([whole, ...crop].map(({ images }) => images)));

@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import { createReadStream, existsSync, readFileSync } from 'node:fs';
-import { copyFile, mkdir, open, rm, stat, symlink, writeFile } from 'node:fs/promises';
-import { basename, dirname, join, relative } from 'node:path';
+import { copyFile, open, readdir, rm, stat, symlink, writeFile } from 'node:fs/promises';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { replaceFile } from '@circlet/common';
+import { isFile, replaceFile } from '@circlet/common';
 import { abandonedDrafts, keepAlive, ownerTag } from '@circlet/common/shared-cache';
 import { rename, tryFileLock } from '@circlet/common/system';
+import { makeFolder } from '@circlet/common/internal/folders';
 import { isCommitHash } from './name.ts';
 
 const LOCK_POLL_MS = 100;
@@ -67,7 +68,7 @@ export class ModelCache {
   ): Promise<string> {
     const [blob, link] = [join(this.folder, 'blobs', etag), this.snapshotPath(commit, file)];
     const lock = join(dirname(this.folder), '.locks', basename(this.folder), `${etag}.lock`);
-    for (const path of [blob, link, lock]) await mkdir(dirname(path), { recursive: true });
+    for (const path of [blob, link, lock]) makeFolder(dirname(path));
     await using handle = await open(lock, 'a+', 0o664);
     await lockFile(handle.fd, onWait);
     if (existsSync(link)) return link;
@@ -81,12 +82,25 @@ export class ModelCache {
     return link;
   }
 
+  /** Links the files that another cache has of a commit into this one, so that all of them lie in one folder. */
+  async borrow(other: ModelCache, commit: string): Promise<void> {
+    for (const file of await readdir(other.snapshotPath(commit, ''), { recursive: true }).catch(() => [])) {
+      const [target, link] = [resolve(other.snapshotPath(commit, file)), this.snapshotPath(commit, file)];
+      if (existsSync(link) || !isFile(target)) continue;
+      makeFolder(dirname(link));
+      await replaceFile(link, (draft) => symlink(target, draft).catch(() => copyFile(target, draft)));
+    }
+  }
+
   /** Records a ref or a missing file. That only saves a later request, so a failure to write is ignored. */
   async #writeHint(name: string, text: string): Promise<void> {
     const path = join(this.folder, name);
-    await mkdir(dirname(path), { recursive: true })
-      .then(() => replaceFile(path, (partial) => writeFile(partial, text)))
-      .catch(() => undefined);
+    try {
+      makeFolder(dirname(path));
+      await replaceFile(path, (partial) => writeFile(partial, text));
+    } catch {
+      // The Hub is asked again.
+    }
   }
 }
 

@@ -1,7 +1,8 @@
 import { rm } from 'node:fs/promises';
-import { posix } from 'node:path';
+import { basename, posix } from 'node:path';
 import { formatBytes } from '@circlet/common';
 import { isShardIndex, readShardIndex } from '@circlet/common/shard-index';
+import { inWritableCache } from '@circlet/common/internal/folders';
 import { checksumOf, ModelCache } from './cache.ts';
 import {
   HubCacheError,
@@ -45,6 +46,8 @@ export class HubModel {
   readonly #settings: HubSettings;
   /** Its `find` returns a path, null for a file that is known to be missing, or undefined if only the Hub can tell. */
   readonly #cache: ModelCache;
+  /** It stands in for the cache, once a file could not be added to that. */
+  #spare: ModelCache | null = null;
   readonly #log: HubOptions['log'];
   /** The commit that the revision is pinned to, or null while it is unknown. */
   #commit: string | null;
@@ -73,7 +76,9 @@ export class HubModel {
       if ((await this.fetchFile(shard)) !== null) continue;
       throw new HubNotFoundError(`${this.url} lacks ${shard}, which its index lists. Choose another revision.`);
     }
-    return path;
+    if (this.#spare === null || this.#commit === null) return path;
+    await this.#spare.borrow(this.#cache, this.#commit);
+    return this.#spare.snapshotPath(this.#commit, this.#name.file ?? basename(path));
   }
 
   async #fetchWeightsFile(): Promise<string> {
@@ -158,14 +163,20 @@ export class HubModel {
   };
 
   #addToCache(file: string, metadata: FileMetadata): Promise<string> {
-    return this.#cache.add(
-      { ...metadata, file },
-      (partial) => this.#download(file, metadata, partial),
-      () => this.#log('note', `Another process is downloading ${file} of ${this.#name.repo}. Waiting for it.`),
-    );
+    const { cache: root } = this.#settings;
+    const add = (folder: string): Promise<string> => {
+      const cache = new ModelCache(folder, this.#name.repo);
+      if (folder !== root) this.#spare = cache;
+      return cache.add(
+        { ...metadata, file },
+        (partial) => this.#download(file, metadata, partial, folder),
+        () => this.#log('note', `Another process is downloading ${file} of ${this.#name.repo}. Waiting for it.`),
+      );
+    };
+    return inWritableCache(root, add, { root, variable: 'HF_HUB_CACHE' });
   }
 
-  async #download(file: string, { etag, size }: FileMetadata, path: string): Promise<void> {
+  async #download(file: string, { etag, size }: FileMetadata, path: string, cache: string): Promise<void> {
     const isAnnounced = this.#settings.showsProgress && size !== null && size >= MIN_ANNOUNCED_BYTES;
     const announce = (text: string): void => (isAnnounced ? this.#log('note', text) : undefined);
     const total = formatBytes(size ?? 0);
@@ -176,7 +187,7 @@ export class HubModel {
       announcedAt = Date.now();
       announce(`Downloaded ${formatBytes(received)} of ${total} (${Math.floor((100 * received) / (size ?? 1))}%).`);
     };
-    announce(`Downloading ${file} of ${this.#name.repo} (${total}) to ${this.#settings.cache}.`);
+    announce(`Downloading ${file} of ${this.#name.repo} (${total}) to ${cache}.`);
     let actual = '';
     // The first attempt may have continued a damaged partial file. The second one starts from nothing.
     for (let attempt = 0; attempt < 2; attempt += 1) {

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expandHome, proxySettings, type ProxySettings, UsageError } from '@circlet/common';
+import { homeFolder } from '@circlet/common/system';
 
 export interface HubSettings {
   /** The URL of the Hugging Face hub without a final slash. */
@@ -37,7 +37,9 @@ export function hubSettings(env: NodeJS.ProcessEnv): HubSettings {
   if (!/^https?:\/\//.test(endpoint) || !URL.canParse(endpoint)) {
     throw new UsageError(`HF_ENDPOINT must be a URL that begins with https:// or http://, but it is "${endpoint}".`);
   }
-  const home = expanded(first('HF_HOME') ?? join(first('XDG_CACHE_HOME') ?? join(homedir(), '.cache'), 'huggingface'));
+  const home = expanded(
+    first('HF_HOME') ?? join(first('XDG_CACHE_HOME') ?? join(homeFolder(), '.cache'), 'huggingface'),
+  );
   const token =
     first('HF_TOKEN', 'HUGGING_FACE_HUB_TOKEN') ?? readToken(expanded(first('HF_TOKEN_PATH') ?? join(home, 'token')));
   return {

@@ -1,3 +1,4 @@
+import { inWritableCache } from '@circlet/common/internal/folders';
 import { fingerprintOf, imageDataset, type ImageDataset } from '../../core/image-dataset.ts';
 import type { ProgressOptions } from '../../core/walk-progress.ts';
 import { readCatalogue } from './catalogue.ts';
@@ -24,8 +25,8 @@ export const EMOJI_OPTIONS: Known<EmojiOptions> = { cacheDir: true, onProgress: 
 export async function openEmoji(options: EmojiOptions = {}): Promise<ImageDataset> {
   warnOfUnknown('openEmoji', options, EMOJI_OPTIONS);
   const { classes, items, drawings } = await readCatalogue();
-  const path = await cachedPixels(drawings, options.cacheDir ?? defaultCacheDir(), (numDone) =>
-    options.onProgress?.(numDone, drawings.length),
+  const path = await inWritableCache(options.cacheDir ?? defaultCacheDir(), (folder) =>
+    cachedPixels(drawings, folder, (numDone) => options.onProgress?.(numDone, drawings.length)),
   );
   return imageDataset({
     name: 'emoji',

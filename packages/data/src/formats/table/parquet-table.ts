@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isRecord, replaceFile } from '@circlet/common';
+import { inWritableCache } from '@circlet/common/internal/folders';
 import type { FileMetaData, SchemaTree } from 'hyparquet';
 import { READER_VERSION } from '../../core/reader-version.ts';
 import { DataCacheError, DataError, DataTableError } from '../../errors.ts';
@@ -56,7 +57,9 @@ export async function parquetTable(path: string, options: ReadOptions): Promise<
     const pathSchema = schemas[pathColumn] as SchemaTree;
     if (isImageStruct(pathSchema) || isBinary(pathSchema)) {
       const name = header[pathColumn] as string;
-      images = await extractImages(cacheFolderOf(path, name, cacheDir), name, rowGroups([name], { utf8: false }));
+      images = await inWritableCache(cacheFolderOf(path, name, cacheDir), (folder) =>
+        extractImages(folder, name, rowGroups([name], { utf8: false })),
+      );
     }
     const textColumns = columns.filter((column) => images === undefined || column !== pathColumn);
     const textHeader = textColumns.map((column) => header[column] as string);

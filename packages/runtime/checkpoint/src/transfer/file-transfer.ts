@@ -1,8 +1,8 @@
 // Moves files between a worker's temporary folder and the coordinator, in chunks.
 import { randomInt } from 'node:crypto';
 import { mkdir, open, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { writableTmpdir } from '@circlet/common/internal/folders';
 import { fileDigest } from '../file-digest.ts';
 import { CHECKPOINT_FILES, CHUNK_BYTES, type FileAnswer, type FileOperation, type FileRequest } from './messages.ts';
 
@@ -50,7 +50,7 @@ export function randomId(): number {
 
 /** Makes a temporary folder that disposal removes. If it cannot be created, the first write into it reports why. */
 export async function stagingFolder(): Promise<LocalCheckpoint> {
-  const path = join(tmpdir(), `circlet-transfer-${process.pid}-${randomId()}`);
+  const path = join(writableTmpdir(), `circlet-transfer-${process.pid}-${randomId()}`);
   await mkdir(path, { mode: 0o700 }).catch(() => undefined);
   return { path, [Symbol.asyncDispose]: () => rm(path, { recursive: true, force: true }).catch(() => undefined) };
 }

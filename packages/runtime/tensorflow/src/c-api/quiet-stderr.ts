@@ -1,8 +1,7 @@
-import { closeSync, fstatSync, mkdtempSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { closeSync, fstatSync, readSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { openNameless } from '@circlet/common/internal';
 import koffi from 'koffi';
-import { tryOr } from '../try-or.ts';
 import type { LogLevel } from './log-level.ts';
 
 const STDERR = 2;
@@ -16,16 +15,13 @@ const SEVERITIES = 'IWEF';
  */
 export function withFilteredStderr<T>(level: LogLevel, body: () => T): T {
   // At level 0, which hides nothing, or without a writable temporary folder, the log lines are simply printed.
-  const folder = level === 0 ? null : tryOr(() => mkdtempSync(join(tmpdir(), 'circlet-')), null);
-  if (folder === null) {
+  const capture = level === 0 ? null : openNameless();
+  if (capture === null) {
     return body();
   }
   const libc = koffi.load(null);
   const dup = libc.func('dup', 'int', ['int']);
   const dup2 = libc.func('dup2', 'int', ['int', 'int']);
-  const capture = openSync(join(folder, 'stderr'), 'w+');
-  // The file stays usable after it is unlinked.
-  rmSync(folder, { recursive: true });
   const saved = Number(dup(STDERR));
   try {
     dup2(capture, STDERR);

@@ -1,5 +1,6 @@
-import { lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs';
+import { lstatSync, mkdtempSync, readdirSync, rmSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
+import { makeFolder } from '@circlet/common/internal/folders';
 import { InstallError } from '../errors.ts';
 import { tryOr } from '../try-or.ts';
 import type { Flavour } from './location.ts';
@@ -30,7 +31,7 @@ export function checkSpace(directory: string, neededBytes: number): void {
 /** @throws InstallError when the folder cannot be made or written */
 export function makeWritable(directory: string): void {
   try {
-    mkdirSync(directory, { recursive: true });
+    makeFolder(directory);
     rmSync(mkdtempSync(join(directory, '.probe-')), { recursive: true });
   } catch (cause) {
     if (isFull(cause)) {

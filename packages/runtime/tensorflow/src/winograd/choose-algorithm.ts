@@ -1,8 +1,9 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { accessSync, constants, existsSync, linkSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, linkSync, readFileSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join } from 'node:path';
 import { cacheFolder } from '@circlet/common';
+import { makeFolder, tryRemove } from '@circlet/common/internal/folders';
 import { arithmeticOf } from '../arithmetic.ts';
 import type { TfjsBackend } from '../backend/backend-contract.ts';
 import { type TracedProgram, traceProgram } from '../compile/traced-program.ts';
@@ -69,7 +70,7 @@ function choicesFolder(runtime: Runtime): string {
 export function cachedChoice(file: string, choose: () => string): string | null {
   if (!existsSync(file)) {
     const isWritable = tryOr(() => {
-      mkdirSync(dirname(file), { recursive: true });
+      makeFolder(dirname(file));
       accessSync(dirname(file), constants.W_OK);
       return true;
     }, false);
@@ -80,7 +81,7 @@ export function cachedChoice(file: string, choose: () => string): string | null 
       // Unlike a rename, a link never replaces a file.
       linkSync(partial, file);
     }, null);
-    rmSync(partial, { force: true });
+    tryRemove(partial);
   }
   return tryOr(() => readFileSync(file, 'utf8').trim(), null);
 }

@@ -15,6 +15,7 @@ import { type HostFlags, hostsOf } from './host-list.ts';
 import { JOBS_FOLDER, type LauncherRecord } from './launcher-record.ts';
 import { meetingPoint } from './meeting-point.ts';
 import { logName } from './messages.ts';
+import { offerCaches } from '../../processes/moved-caches.ts';
 
 /** Without `--port-range`, the rendezvous port is drawn from this range, above those used under Slurm and below Linux's ephemeral ports. */
 const PORTS = [30_000, 32_000] as const;
@@ -124,7 +125,8 @@ export function forwardedVariables(environment: NodeJS.ProcessEnv, flags: object
     (name.startsWith('AWS_') && uses('s3://')) ||
     (name.startsWith('MLFLOW_') && 'mlflow' in flags) ||
     (HUB_VARIABLE.test(name) && uses('hf://'));
-  return Object.fromEntries(Object.entries(environment).filter(([name]) => isForwarded(name)));
+  const forwarded = Object.entries(environment).filter(([name]) => isForwarded(name));
+  return { ...Object.fromEntries(forwarded), ...offerCaches(environment, uses('hf://') || 'faces' in flags) };
 }
 
 /** Says which of this machine's variables hold on the hosts too, and which do not, where either may surprise. */

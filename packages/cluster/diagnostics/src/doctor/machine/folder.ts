@@ -1,5 +1,6 @@
-import { existsSync, mkdtempSync, rmSync, statfsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, statfsSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { probeFolder } from '@circlet/common/internal/folders';
 
 /** The free space and writability of a folder, which need not exist yet. */
 export interface FolderInfo {
@@ -13,12 +14,7 @@ export interface FolderInfo {
 export function folderInfo(path: string): FolderInfo {
   let existing = path;
   while (!existsSync(existing) && dirname(existing) !== existing) existing = dirname(existing);
-  try {
-    rmSync(mkdtempSync(join(existing, '.circlet-doctor-')), { recursive: true });
-    return { path, freeBytes: freeBytes(existing), writeError: null };
-  } catch (error) {
-    return { path, freeBytes: freeBytes(existing), writeError: (error as Error).message };
-  }
+  return { path, freeBytes: freeBytes(existing), writeError: probeFolder(existing)?.message ?? null };
 }
 
 function freeBytes(path: string): number | null {

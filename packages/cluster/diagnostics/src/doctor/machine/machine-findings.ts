@@ -1,4 +1,5 @@
 import { formatBytes } from '@circlet/common';
+import { RAISE_LIMIT } from '@circlet/common/system';
 import { x86HasBf16 } from '@circlet/tensorflow/hardware';
 import { check, type Finding } from '../finding.ts';
 import type { ClockDrift } from './clock-watch.ts';
@@ -12,6 +13,8 @@ const ENOUGH_MEMORY_BYTES = 3e9;
 /** In the quick start, a worker has 65 open files and sockets, and the coordinator 38. Both grow with the cluster. */
 const MIN_FILES = 256;
 const ENOUGH_FILES = 1_024;
+/** Two workers with a tiny network reserve 2.3 GB of addresses each, and their run has 100 threads. */
+const MIN_LIMITS: Readonly<Record<string, number>> = { 'ulimit -v': 2.3e9, 'ulimit -u': 100, 'pids.max': 100 };
 /** Installing TensorFlow needs 0.9 GB for its libraries, plus the wheel while it is unpacked. */
 const MIN_CACHE_BYTES = 1.3e9;
 /** A checkpoint of IResNet100 with momentum has 0.5 GB, and up to five exist at once. */
@@ -32,6 +35,7 @@ export function machineFindings(info: MachineInfo, isTensorflowInstalled: boolea
     loadFinding(info),
     memoryFinding(info),
     openFilesFinding(info),
+    ...limitFindings(info),
     cacheFinding(info.cache, isTensorflowInstalled),
     runsFolderFinding(info.runs),
     clockFinding(info.clock),
@@ -122,13 +126,22 @@ function openFilesFinding({ openFiles }: MachineInfo): Finding {
     : finding.ok(text);
 }
 
+function limitFindings({ resourceLimits = [] }: MachineInfo): Finding[] {
+  const finding = check('limits');
+  return resourceLimits.map(({ name, value, isTight, text }) => {
+    if (value < (MIN_LIMITS[name] ?? 0))
+      return finding.error(`${text}, which is too little for a run of two workers; ${RAISE_LIMIT}`);
+    return isTight ? finding.warning(`${text}, which can end a run; ${RAISE_LIMIT}`) : finding.ok(text);
+  });
+}
+
 function cacheFinding({ path, freeBytes, writeError }: FolderInfo, isTensorflowInstalled: boolean): Finding {
   const finding = check('cache');
   const remedy = 'or name another folder with XDG_CACHE_HOME';
   if (writeError !== null) {
     const text = `${path} cannot be written (${writeError})`;
     return isTensorflowInstalled
-      ? finding.warning(`${text}, and the quick start keeps its images there; make it writable, ${remedy}`)
+      ? finding.warning(`${text}, so runs start more slowly; make it writable, ${remedy}`)
       : finding.error(`${text}; make it writable, ${remedy}`);
   }
   const text = `${describeFree(freeBytes)} in ${path}`;

@@ -1,6 +1,5 @@
-import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, totalmem } from 'node:os';
-import { availableMemory } from '@circlet/common/system';
+import { availableMemory, type ResourceLimit, resourceLimits } from '@circlet/common/system';
 import { type CgroupLimits, cgroupLimits, processorFlags } from '@circlet/tensorflow/hardware';
 import { capability, version } from 'zeromq';
 import type { ClockDrift } from './clock-watch.ts';
@@ -23,6 +22,8 @@ export interface MachineInfo {
   readonly availableBytes: number;
   /** A process may have at most this many files open. */
   readonly openFiles: number | null;
+  /** The other limits that a scheduler or a login has set. */
+  readonly resourceLimits?: readonly ResourceLimit[];
   /** Circlet's cache folder, and the folder in which training runs are saved. */
   readonly cache: FolderInfo;
   readonly runs: FolderInfo;
@@ -42,21 +43,12 @@ export function machineInfo({ cache, runs, clock }: { cache: string; runs: strin
     limits: cgroupLimits(),
     memoryBytes: totalmem(),
     availableBytes: availableMemory(),
-    openFiles: openFileLimit(),
+    // Node raises this limit to the hard limit at startup, and the workers inherit that.
+    openFiles: resourceLimits().find(({ name }) => name === 'ulimit -n')?.value ?? null,
+    resourceLimits: resourceLimits().filter(({ name }) => name !== 'ulimit -n'),
     cache: folderInfo(cache),
     runs: folderInfo(runs),
     zeromq: { version, hasCurve: capability.curve === true },
     clock,
   };
-}
-
-/** Reads the limit of open files. Node raises it to the hard limit at startup, and the workers inherit that. */
-function openFileLimit(): number | null {
-  try {
-    const limit = /^Max open files\s+(\S+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1];
-    if (limit === undefined) return null;
-    return limit === 'unlimited' ? Infinity : Number(limit);
-  } catch {
-    return null;
-  }
 }

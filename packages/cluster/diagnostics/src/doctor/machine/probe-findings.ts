@@ -1,5 +1,5 @@
 import { commandLine, formatBytes } from '@circlet/common';
-import { HAS_PROC } from '@circlet/common/system';
+import { HAS_PROC, withLimits } from '@circlet/common/system';
 import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
 import type { MemoryProbe, Probed, TensorflowProbe } from './worker-probe.ts';
@@ -43,6 +43,8 @@ function problemOf(gpu: string | null, probed: Probed<TensorflowProbe>, othersWo
       : generalRemedy;
   if ('failed' in probed) {
     const { code, message } = probed.failed;
+    const limited = namingLimits(message);
+    if (limited !== null) return `TensorFlow does not compute: ${limited}`;
     // Circlet's own errors already include a remedy.
     if (code.startsWith('CIRCLET_')) return oneSentence(message);
     return `TensorFlow does not compute: ${oneSentence(message)}; ${remedy(`install it again with ${commandLine('install')}`)}`;
@@ -65,10 +67,10 @@ export function memoryFinding(probed: Probed<MemoryProbe>, shmBytes: number | nu
   const shared = check('shared memory');
   const size = shmBytes === null ? '' : `; /dev/shm (${formatBytes(shmBytes)}) is not used`;
   if ('failed' in probed) {
-    return shared.error(
-      `two workers of this host cannot form a process group: ${oneSentence(probed.failed.message)}; ` +
-        'check that no seccomp profile or limit on locked files denies them sockets or memory',
-    );
+    const { message } = probed.failed;
+    const remedy = 'check that no seccomp profile or limit on locked files denies them sockets or memory';
+    const problem = namingLimits(message) ?? `${oneSentence(message)}; ${remedy}`;
+    return shared.error(`two workers of this host cannot form a process group: ${problem}`);
   }
   const { sharesMemory, bytesPerSecond } = probed.found;
   const rate = `${formatBytes(bytesPerSecond)}/s`;
@@ -79,6 +81,12 @@ export function memoryFinding(probed: Probed<MemoryProbe>, shmBytes: number | nu
         `two workers of this host cannot map each other's memory, so they all-reduce through sockets at ${rate}; ` +
           'run them as one user, in one PID namespace, on a kernel that lets them open /proc/PID/fd',
       );
+}
+
+/** Returns a probe's error with the limits that may have caused it, or null if there are none. */
+function namingLimits(message: string): string | null {
+  const text = withLimits(oneSentence(message), [message]);
+  return text === oneSentence(message) ? null : text;
 }
 
 function oneSentence(message: string): string {

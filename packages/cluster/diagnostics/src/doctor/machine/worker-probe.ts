@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { POOL_THREADS, programPath } from '@circlet/common';
 import { crashOutput } from '@circlet/common/internal';
+import { abortIfOutOfThreads } from '@circlet/common/system';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 
 /** The result of a probe, which is a test that `circlet doctor` runs in a worker process. */
@@ -114,7 +115,12 @@ function startProbe(args: readonly string[], environment: NodeJS.ProcessEnv, pat
     env: { ...process.env, UV_THREADPOOL_SIZE: String(POOL_THREADS), ...environment },
   });
   const output = crashOutput();
-  if (child.stderr !== null) createInterface({ input: child.stderr }).on('line', (text) => output.add(text));
+  if (child.stderr != null) {
+    createInterface({ input: child.stderr }).on('line', (text) => {
+      output.add(text);
+      abortIfOutOfThreads(child, text);
+    });
+  }
   const ended = new Promise<Error>((resolve) => {
     child.once('error', (cause) => resolve(new Error(`the probe cannot be started: ${cause.message}`, { cause })));
     child.once('close', (code, signal) => {
