@@ -25,7 +25,9 @@ jobs:
           # The other parts are the groups of .ci/turns.mjs.
           - schedulers
           - kubernetes
+          - firewall
           - night
+          - absences
           - endurance
           - account
           - disks

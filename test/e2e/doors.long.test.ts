@@ -25,6 +25,7 @@ const NUMBERS = ['0', '1', '007', '1e3', '-1', '0.5', '0.6,0.4,0', '0,0.25,1'];
 const FIXED: Readonly<Record<string, string[]>> = {
   'log-format': ['text', 'json'],
   rendezvous: ['127.0.0.1', '[::1]:7'],
+  'port-range': ['20000-20099'],
   set: ['seed=0', 'data.augmentation.flip=false', 'description=a "b" \'c\'', 'model.inputShape=[8, 8, 3]'],
   'image-size': ['8', '8x4'],
   columns: ['label=a b,path=c'],

@@ -4,9 +4,9 @@ import type { Recipe } from '@circlet/recipe';
 import type { StepObservers } from '../telemetry/step-reports.ts';
 
 /** A process group that has not connected within this multiple of the peer timeout has a member that cannot reach another. */
-const CONNECT_TIMEOUT_FACTOR = 2;
+export const CONNECT_TIMEOUT_FACTOR = 2;
 /** A blocked port must be reported soon, whatever the peer timeout is. The coordinator repeats an attempt that fails. */
-const MAX_CONNECT_MS = 40_000;
+export const MAX_CONNECT_MS = 40_000;
 
 /**
  * Connects the process group of a generation, as `init_process_group` does in PyTorch. The group takes over the bound

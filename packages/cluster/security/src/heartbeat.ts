@@ -1,4 +1,4 @@
-import { HAS_TCP_TIMEOUTS, retransmitPromptly } from '@circlet/common/system';
+import { HAS_TCP_TIMEOUTS, retransmitPromptly } from '@circlet/common/internal';
 import type { Socket } from 'zeromq';
 
 /**

@@ -4,7 +4,6 @@ export {
   HAS_FILE_MODES,
   HAS_PROC,
   HAS_SIGNALS,
-  HAS_TCP_TIMEOUTS,
   HAS_UTF8_ENVIRONMENT,
   isWindows,
 } from './features.ts';
@@ -31,6 +30,5 @@ export {
   OWN_GROUP,
 } from './processes.ts';
 export { PIP_CONFIG_NAME, pipConfigFolders, PYTHON_PROGRAM } from './python.ts';
-export { closeAfterSilence, retransmitPromptly } from './tcp.ts';
 export { fitAddressSpace, fittingNodeOptions } from './address-space.ts';
 export { abortIfOutOfThreads, RAISE_LIMIT, type ResourceLimit, resourceLimits, withLimits } from './resource-limits.ts';

@@ -4,7 +4,7 @@ import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { connect, createServer } from 'node:tls';
 import { PortInUseError } from '@circlet/common';
-import { closeAfterSilence } from '@circlet/common/system';
+import { closeAfterSilence } from '@circlet/common/internal';
 import type { ControlBodies } from '@circlet/protocol';
 import type { WorkerProcessesOptions } from '../processes/worker-processes.ts';
 import type { Offer } from './placement.ts';

@@ -19,7 +19,7 @@ import {
 /** A link counts as broken when this many process groups in a row have failed without a step. */
 const MIN_FAILURES = 2;
 /** The first step needs all workers, so a new job ends when they have tried to connect for this long. */
-const FIRST_CONNECT_MS = 60_000;
+export const FIRST_CONNECT_MS = 60_000;
 const CODE = 'CIRCLET_COLLECTIVE_CONNECT';
 const UNREACHABLE = /^error CIRCLET_WORKER_COORDINATOR_UNREACHABLE: (.*?(tcp:\S+).*)/m;
 const LOCAL_ENDPOINT = /^(ipc:|tcp:\/\/127\.)/;
