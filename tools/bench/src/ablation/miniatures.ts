@@ -59,12 +59,15 @@ const CIRCLE = 'paper/table4-market-r50-circle';
 const PEOPLE: Size = { epochs: 6 };
 const GROCERIES: Size = { epochs: 15, width: 64 };
 
+/** Some methods need longer runs, because their rates are meant for many thousand steps. */
+const [MGN_EPOCHS, SLOW_GROCERIES] = [45, { ...GROCERIES, epochs: 60 }];
+
 /** No ImageNet weights fit a narrow network. It is pretrained on people instead, and meets another domain in the groceries. */
-function onNarrowResNet(name: string): Variant {
+function onNarrowResNet(name: string, epochs: number = GROCERIES.epochs): Variant {
   const narrow = (each: string): Recipe =>
     miniature(
       each,
-      { ...GROCERIES, height: 96, width: 32 },
+      { epochs, height: 96, width: 32 },
       { 'model.width': 1 / 8, 'model.embeddingDimension': builtIn(each).model.embeddingDimension / 8 },
     );
   return { recipe: narrow(name), pretraining: pretraining('narrow-resnet50', narrow(CIRCLE)), usesGroceries: true };
@@ -112,14 +115,13 @@ export const MINIATURES: Readonly<Record<string, Study>> = {
       // Its batches have more classes than the groceries have for training.
       'lifted-structure': onResNet18('paper/table5-cub-lifted-structure', { epochs: 3 }),
       'pcb-softmax': onNarrowResNet('paper/table4-market-pcb-softmax'),
-      'mgn-softmax-triplet': onNarrowResNet('paper/table4-market-mgn-softmax-triplet'),
-      'mgn-am-softmax': onNarrowResNet('paper/table4-market-mgn-am-softmax'),
-      'mgn-circle': onNarrowResNet('paper/table4-market-mgn-circle'),
-      'pair-circle': onNarrowInception('paper/table5-cub-circle'),
+      'mgn-softmax-triplet': onNarrowResNet('paper/table4-market-mgn-softmax-triplet', MGN_EPOCHS),
+      'mgn-am-softmax': onNarrowResNet('paper/table4-market-mgn-am-softmax', MGN_EPOCHS),
+      'mgn-circle': onNarrowResNet('paper/table4-market-mgn-circle', MGN_EPOCHS),
+      'pair-circle': onNarrowInception('paper/table5-cub-circle', SLOW_GROCERIES),
       'multi-similarity': onNarrowInception('paper/table5-cub-multi-similarity'),
       hdc: onNarrowInception('paper/table5-cub-hdc'),
-      // Its rate is meant for 20,000 steps.
-      'a-bier': onNarrowInception('paper/table5-cub-a-bier', { ...GROCERIES, epochs: 60 }),
+      'a-bier': onNarrowInception('paper/table5-cub-a-bier', SLOW_GROCERIES),
       abe: onNarrowInception('paper/table5-cub-abe', { ...GROCERIES, epochs: 10 }),
     },
   },
