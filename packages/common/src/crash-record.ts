@@ -6,7 +6,7 @@ import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { STOP_SIGNALS } from './signals.ts';
-import { faultOfExitCode } from './system/index.ts';
+import { abortIfOutOfThreads, faultOfExitCode } from './system/index.ts';
 
 /** What a process was doing. A call is a C function with its subject, such as `TFE_Execute(MatMul)`. */
 interface Activity {
@@ -96,6 +96,7 @@ export function spawnRecorded(
   const inherited =
     file === null ? {} : { stdio: [...stdio, file], env: { ...env, [FD_VARIABLE]: String(stdio.length) } };
   const child = Object.assign(spawn(command, args, { ...options, ...inherited }), { crash: null as Crash | null });
+  abortIfOutOfThreads(child);
   // A child without a pid failed to start, and emits no `exit`.
   if (child.pid === undefined && file !== null) closeSync(file);
   child.once('exit', (code, exitSignal) => {

@@ -107,9 +107,19 @@ export function withLimits(message: string, output: readonly string[] = []): str
   return `${message} (a limit on ${hostname()} may be the cause: ${texts.join(', and ')}; ${RAISE_LIMIT})`;
 }
 
-/** Takes a line of a child's standard error. If Node cannot create its first threads, it prints that and waits for them forever. */
-export function abortIfOutOfThreads(child: ChildProcess, line: string): void {
-  if (/^\S+\[\d+\]: pthread_create: /.test(line)) child.kill('SIGABRT');
+/** Node creates this many threads before it runs any code. */
+const FIRST_THREADS = 6;
+const START_MS = 20_000;
+
+/** Aborts a new Node process that a limit has denied its first threads. It would wait for them forever, without a word. */
+export function abortIfOutOfThreads(child: ChildProcess): void {
+  const isLimited = resourceLimits().some(({ name, isTight }) => isTight && KINDS[name]?.symptoms === NO_THREAD);
+  if (!isLimited || process.env['NODE_OPTIONS']?.includes('v8-pool-size') === true) return;
+  setTimeout(() => {
+    const numThreads = Number(/^Threads:\s+(\d+)/m.exec(readOrEmpty(`/proc/${child.pid ?? 0}/status`))?.[1]);
+    // A process with one thread is still being loaded from its disk.
+    if (numThreads > 1 && numThreads < FIRST_THREADS) child.kill('SIGABRT');
+  }, START_MS).unref();
 }
 
 function softLimit(row: string): number {

@@ -64,12 +64,8 @@ export function startDecoder(
     },
   });
   const output = crashOutput();
-  if (child.stderr != null) {
-    createInterface({ input: child.stderr }).on('line', (text) => {
-      output.add(text);
-      abortIfOutOfThreads(child, text);
-    });
-  }
+  if (child.stderr != null) createInterface({ input: child.stderr }).on('line', (text) => output.add(text));
+  abortIfOutOfThreads(child);
   child.on('message', (received) => {
     const message = received as FromDecoder;
     if (message.kind === 'ready') return events.ready();

@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { createInterface } from 'node:readline';
 import { describeCrash, formatBytes, WORKER_PIPES } from '@circlet/common';
 import { type CrashOutput, crashOutput } from '@circlet/common/internal';
-import { abortIfOutOfThreads, killGroup, OWN_GROUP, withLimits } from '@circlet/common/system';
+import { killGroup, OWN_GROUP, withLimits } from '@circlet/common/system';
 import type { ControlBodies } from '@circlet/protocol';
 import { LESS_MEMORY } from '@circlet/recipe';
 import { cgroupLimits, gpuEnvironment } from '@circlet/tensorflow/hardware';
@@ -256,7 +256,6 @@ function watchLines(child: ChildProcess, onLine: (text: string) => void): Worker
     if (stream != null) {
       createInterface({ input: stream }).on('line', (text) => {
         output.kept.add(text);
-        abortIfOutOfThreads(child, text);
         if (OUT_OF_MEMORY.test(text)) [output.outOfMemory, linesSinceOom] = [text, 0];
         else if (++linesSinceOom > OOM_WINDOW_LINES) output.outOfMemory = null;
         onLine(text);

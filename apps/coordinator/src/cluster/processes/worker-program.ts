@@ -12,13 +12,7 @@ import {
   spawnRecorded,
 } from '@circlet/common';
 import { type CrashOutput, crashOutput } from '@circlet/common/internal';
-import {
-  abortIfOutOfThreads,
-  fittingNodeOptions,
-  forwardSignal,
-  NODE_ENVIRONMENT,
-  withLimits,
-} from '@circlet/common/system';
+import { fittingNodeOptions, forwardSignal, NODE_ENVIRONMENT, withLimits } from '@circlet/common/system';
 import {
   AWAIT_REQUEST,
   type TaskName,
@@ -116,12 +110,10 @@ export async function runInWorker<Name extends TaskName>(
 }
 
 /** Collects a process's standard error. `onLine` gets the lines that are neither indented nor part of a stack trace. */
-export function watchStderr(child: ChildProcess, onLine?: (text: string) => void): CrashOutput {
-  const { stderr } = child;
+export function watchStderr({ stderr }: ChildProcess, onLine?: (text: string) => void): CrashOutput {
   const output = crashOutput();
   if (stderr != null) {
     createInterface({ input: stderr }).on('line', (text) => {
-      abortIfOutOfThreads(child, text);
       if (output.add(text) && isUnindented(text)) onLine?.(text);
     });
   }

@@ -115,12 +115,8 @@ function startProbe(args: readonly string[], environment: NodeJS.ProcessEnv, pat
     env: { ...process.env, UV_THREADPOOL_SIZE: String(POOL_THREADS), ...environment },
   });
   const output = crashOutput();
-  if (child.stderr != null) {
-    createInterface({ input: child.stderr }).on('line', (text) => {
-      output.add(text);
-      abortIfOutOfThreads(child, text);
-    });
-  }
+  if (child.stderr != null) createInterface({ input: child.stderr }).on('line', (text) => output.add(text));
+  abortIfOutOfThreads(child);
   const ended = new Promise<Error>((resolve) => {
     child.once('error', (cause) => resolve(new Error(`the probe cannot be started: ${cause.message}`, { cause })));
     child.once('close', (code, signal) => {
