@@ -29,8 +29,8 @@ jobs:
           - night
           - absences
           - endurance
-          - account
           - disks
+          - account
           - resumes
           - install
           - libraries
