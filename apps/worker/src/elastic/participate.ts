@@ -1,9 +1,9 @@
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { runFolderClient } from '@circlet/checkpoint';
 import { bindLanes, type BoundLanes } from '@circlet/collective';
 import { PortInUseError, WorkerUsageError } from '@circlet/common';
 import { portsFor } from '@circlet/common/internal';
+import { homeFolder } from '@circlet/common/system';
 import { type ClockReading, clockReading, type ControlBodies } from '@circlet/protocol';
 import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import type { SecurityMode } from '@circlet/security';
@@ -79,7 +79,7 @@ export async function participate(
     const { reason } = link.ended as { readonly reason: unknown };
     // The coordinator normally collects each worker's log of its last operations. Without it, each writes its own.
     if (!(reason instanceof CoordinatorGoneError)) return;
-    const fallbackFolder = join(homedir(), '.circlet');
+    const fallbackFolder = join(homeFolder(), '.circlet');
     const where = { runDirectory: welcome.runDirectory, fallbackFolder, cause: reason.message, rank: metrics.rank };
     const file = writeLocalFlightRecord(where, flight);
     if (file !== null) options.printWarning(`This worker's last operations are recorded in ${file}`);

@@ -1,5 +1,4 @@
 import { closeSync, fstatSync, readSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
 import { openNameless } from '@circlet/common/internal';
 import koffi from 'koffi';
 import type { LogLevel } from './log-level.ts';
