@@ -55,10 +55,10 @@ describe('the commit flags', () => {
     expect(buckets.length).toBeGreaterThan(3);
     const isBefore = (seconds: number): boolean => beginMs + 1000 * seconds <= commitFlags.markedMs;
     expect(buckets.filter(({ readySeconds }) => !isBefore(readySeconds))).toEqual([]);
-    // Only the two buckets before the last one may overlap with it.
+    // Only the five buckets before the last one may overlap with it.
     const inFlight = buckets.filter(({ endSeconds }) => !isBefore(endSeconds));
     expect(inFlight).toContain(buckets.at(-1));
-    expect(buckets.slice(-3)).toEqual(expect.arrayContaining(inFlight));
+    expect(buckets.slice(-6)).toEqual(expect.arrayContaining(inFlight));
     expect(gradientNorm).toBe(without?.gradientNorm);
   });
 

@@ -1,6 +1,6 @@
 import * as ops from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { failure } from '../../../../vitest.matchers.ts';
 import type { Collectives, Port, PortTimes, ProgramDefinition, ProgramScope } from '../src/engine.ts';
 import { registerTfjsBackend } from '../src/backend/tfjs-backend.ts';
@@ -67,6 +67,24 @@ describe('collective ops', () => {
     (await program.run({ x }, { collectives: { ...noting().collectives, allReduce }, onPort }))['y']![Symbol.dispose]();
     expect(times).toHaveLength(2);
     expect(times[1]!.beginMs).toBeGreaterThanOrEqual(times[0]!.endMs);
+  });
+
+  it('six buckets can wait for the network without a warning of leaked listeners', async () => {
+    const names = Array.from({ length: 6 }, (_, index) => `bucket${index}`);
+    using program = engine.compile(
+      definition('six', ({ inputs }) => ({
+        y: tf.addN(names.flatMap((name, index) => ops.allReduceBucket([tf.mul(inputs['x']!, index + 2)], { name }))),
+      })),
+    );
+    using emitWarning = vi.spyOn(process, 'emitWarning');
+    const waiting: (() => void)[] = [];
+    const allReduce: Collectives['allReduce'] = (_port, _buffers, signal) =>
+      new Promise((resolve) => {
+        signal.addEventListener('abort', () => resolve());
+        if (waiting.push(resolve) === names.length) waiting.forEach((finish) => finish());
+      });
+    (await program.run({ x }, { collectives: { ...noting().collectives, allReduce } }))['y']![Symbol.dispose]();
+    expect(emitWarning).not.toHaveBeenCalled();
   });
 
   it('an urgent op does not wait for a bucket that hangs', async () => {

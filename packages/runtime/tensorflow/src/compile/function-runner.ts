@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events';
 import type { Pointer } from '../c-api/declarations.ts';
 import { encodeConfigProto } from '../config-proto.ts';
 import { mayWorkWithoutXla, namesXlaOp } from '../cuda-compiler.ts';
@@ -80,6 +81,8 @@ export class FunctionRunner {
     const { api, threadBudget, blocking: cancelledAtExit } = this.#runtime;
     const cancellation = api.TFE_NewCancellationManager();
     const stop = new AbortController();
+    // Each collective op in flight listens twice, and Node would warn of a leak beyond ten listeners.
+    setMaxListeners(Infinity, stop.signal);
     // The first failure, of the graph or of a collective op, cancels all the others.
     const fail = (error: unknown): void => {
       if (stop.signal.aborted) return;
