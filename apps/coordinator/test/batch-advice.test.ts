@@ -13,6 +13,14 @@ it('says that six GPUs lose a third of their speed to a batch of 512', () => {
   expect(warning).toMatch(/33%.*--batch-size=510 or --batch-size=516/);
 });
 
+it('asks for twice the images on several nodes, and says how far the rate was tested', () => {
+  const eight = { numWorkers: 8, numShards: 8 };
+  expect(idleGpusWarning(faces, faces, eight)).toBeNull();
+  expect(idleGpusWarning(faces, faces, eight, 2)).toMatch(
+    /--workers=4 on one node.*--batch-size=1024 --lr=0.2 .*16 times/,
+  );
+});
+
 it('counts the images of the busiest GPU', () => {
   expect(idleGpusWarning(faces, faces, { numWorkers: 24, numShards: microBatchCount(faces, 24) })).toContain(
     ' 32 images',

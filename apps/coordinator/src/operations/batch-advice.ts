@@ -20,6 +20,10 @@ export function batchAdvice({ flags, text, written: recipeWithFlags, recipe }: R
 /** A GPU is assumed to wait for the host's kernel launches with fewer images than this, unless they are large. */
 const ENOUGH_IMAGES = 64;
 const ENOUGH_PIXELS = ENOUGH_IMAGES * 112 * 112;
+/** More GPUs than this are assumed to be on several nodes. */
+const GPUS_PER_NODE = 8;
+/** SGD's rule for the rate has been tried up to this multiple of a batch (docs/scale/scaling.md#larger-batches-and-accuracy). */
+const MAX_TRIED_RATIO = 16;
 
 /** Suggests a learning rate if `--batch-size` has changed the batch a lot but not the rate, and otherwise returns null. */
 function unscaledRateAdvice(beforeBatchFlag: WrittenRecipe, recipe: Recipe): string | null {
@@ -28,7 +32,7 @@ function unscaledRateAdvice(beforeBatchFlag: WrittenRecipe, recipe: Recipe): str
   if (optimizer.learningRate !== beforeBatchFlag.optimizer.learningRate || (ratio > 0.5 && ratio < 2)) return null;
   return (
     `--batch-size keeps the learning rate ${optimizer.learningRate}, which the recipe sets for ${beforeBatchFlag.batch.global} images. ` +
-    `For ${batch.global}, try --lr=${scaledRate(recipe, ratio)}.`
+    `For ${batch.global}, try ${rateFlag(recipe, ratio)}.`
   );
 }
 
@@ -104,30 +108,42 @@ export async function hasBatchNorm({ model, seed }: Recipe): Promise<boolean> {
   }
 }
 
-/** Returns a warning if the batch is so small that more GPUs only add communication, and otherwise null. */
+/** Returns a warning if the batch is so small that the GPUs wait for communication, and otherwise null. */
 export function idleGpusWarning(
   original: WrittenRecipe,
   recipe: Recipe,
   { numWorkers: numGpus, numShards }: Division,
+  numNodes: number = Math.ceil(numGpus / GPUS_PER_NODE),
 ): string | null {
   const { batch, model, optimizer } = recipe;
   const [height, width] = model.inputShape;
   const imagesForEnoughPixels = ENOUGH_PIXELS / (height * width);
   const nextPowerOfTwo = 2 ** Math.max(1, Math.ceil(Math.log2(imagesForEnoughPixels)));
-  const enough = Math.min(ENOUGH_IMAGES, nextPowerOfTwo);
+  const enoughOnOneNode = Math.min(ENOUGH_IMAGES, nextPowerOfTwo);
+  // The waits for the network are about as long as those for the host, so several nodes need twice the images.
+  const enough = numNodes > 1 ? 2 * enoughOnOneNode : enoughOnOneNode;
   const busiest = (Math.ceil(numShards / numGpus) * batch.global) / numShards;
   if (numGpus === 1 || busiest >= enough) return null;
   // A rate that no flag has changed belongs to the batch that the recipe was written for.
   const tunedFor = optimizer.learningRate === original.optimizer.learningRate ? original.batch.global : batch.global;
   const larger = enough * numGpus;
+  const fewer = Math.floor(
+    Math.max(1, batch.global / enough, Math.min(numGpus / numNodes, batch.global / enoughOnOneNode)),
+  );
   return (
     `With ${numGpus} GPUs, a batch of ${batch.global} gives none of them more than ${busiest} images. ` +
-    `Below about ${enough}, a GPU mostly waits for the host and the network, so fewer GPUs may be as fast. ` +
-    `Use --workers=${Math.max(1, Math.floor(batch.global / enough))}, or try --batch-size=${larger} --lr=${scaledRate(recipe, larger / tunedFor)}.`
+    `Below about ${enough}${numNodes > 1 ? ' on several nodes' : ''}, a GPU spends much of its time waiting for the host and the network. ` +
+    `Use --workers=${fewer}${numNodes > 1 && fewer <= numGpus / numNodes ? ' on one node' : ''}, or try --batch-size=${larger} ${rateFlag(recipe, larger / tunedFor)}.`
   );
 }
 
 /** SGD's best rate grows with the batch size, and Adam's with its square root. */
-function scaledRate({ optimizer: { kind, learningRate } }: Recipe, ratio: number): number {
-  return Number((learningRate * (kind === 'sgd' ? ratio : Math.sqrt(ratio))).toPrecision(2));
+function rateFlag({ optimizer: { kind, learningRate } }: Recipe, ratio: number): string {
+  const flag = `--lr=${Number((learningRate * (kind === 'sgd' ? ratio : Math.sqrt(ratio))).toPrecision(2))}`;
+  if (ratio <= 1) return flag;
+  const evidence =
+    kind === 'sgd'
+      ? `has been tested only on a small network, up to ${MAX_TRIED_RATIO} times its batch`
+      : 'has not been tested with this optimizer';
+  return `${flag} with the same warm-up and clipping. This rule for the rate ${evidence}`;
 }

@@ -40,9 +40,9 @@ export async function printCheck(
 export async function printStart(
   launch: ResolvedLaunch,
   options: JobOptions,
-  { rateAdvice }: BatchAdvice,
+  { beforeBatchFlag, rateAdvice }: BatchAdvice,
 ): Promise<void> {
-  const { reporter, recipe, resume, gpus, gpuWarning, numWorkers } = launch;
+  const { reporter, recipe, resume, group, gpus, gpuWarning, numWorkers } = launch;
   printIntroduction(options, reporter);
   if (rateAdvice !== null) reporter.note(rateAdvice);
   const weightsWarning = resume === null ? missingWeights(recipe) : null;
@@ -51,6 +51,9 @@ export async function printStart(
     weightsWarning,
     unevenBatchWarning(recipe, options),
     await batchNormWarning(recipe, options),
+    group !== null && group.numNodes > 1 && group.numGpus > 0
+      ? idleGpusWarning(beforeBatchFlag, recipe, options, group.numNodes)
+      : null,
     accessWarning(options.access, options.bind),
     pageWarning(options.metrics),
   ]) {
