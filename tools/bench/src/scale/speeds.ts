@@ -19,12 +19,12 @@ export interface HostSpeeds {
 
 /** `bench:scale --measure` printed these for a Xeon at 2.0 GHz. */
 export const XEON: HostSpeeds = {
-  'memory-rate': 1830,
-  'network-rate': 415,
-  'pipeline-rate': 900,
-  'copy-rate': 3600,
-  'frame-us': 600,
-  'round-trip-us': 1000,
+  'memory-rate': 2239,
+  'network-rate': 333,
+  'pipeline-rate': 910,
+  'copy-rate': 3875,
+  'frame-us': 938,
+  'round-trip-us': 1749,
 };
 
 /** Eight nodes of eight real ranks would not fit on one machine. */
