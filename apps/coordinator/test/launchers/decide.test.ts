@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import type { Offer } from '../../src/cluster/launchers/placement.ts';
+import type { Offer } from '../../src/cluster/job/offer.ts';
 import type { Disconnection } from '../../src/cluster/launchers/ssh/connection.ts';
 import { decide, MAX_RETRIES } from '../../src/cluster/launchers/ssh/decide.ts';
 import {

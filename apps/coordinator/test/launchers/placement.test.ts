@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { usageError } from '../../../../vitest.matchers.ts';
-import { electLeader, type Offer, placeWorkers } from '../../src/cluster/launchers/placement.ts';
+import type { Offer } from '../../src/cluster/job/offer.ts';
+import { electLeader, placeWorkers } from '../../src/cluster/launchers/placement.ts';
 import { offerOf } from '../support/offer.ts';
 
 function task(host: string, gpus: readonly number[], more: Partial<Offer> = {}): Offer {

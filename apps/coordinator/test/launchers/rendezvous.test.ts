@@ -8,7 +8,7 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { failure, usageError } from '../../../../vitest.matchers.ts';
 import { follow } from '../../src/cluster/launchers/follower.ts';
 import { acceptFollowers, type Followers, redirectLatecomers } from '../../src/cluster/launchers/leader.ts';
-import type { Offer } from '../../src/cluster/launchers/placement.ts';
+import type { Offer } from '../../src/cluster/job/offer.ts';
 import { fixedSecret, sharedSecret, takeSecret } from '../../src/cluster/launchers/secret.ts';
 import { announceSetup } from '../../src/cluster/launchers/slow-setup.ts';
 import { watchForStop } from '../../src/cluster/launchers/task-stop.ts';

@@ -1,4 +1,4 @@
-import type { Offer } from '../../src/cluster/launchers/placement.ts';
+import type { Offer } from '../../src/cluster/job/offer.ts';
 
 export function offerOf(changes: Partial<Offer>): Offer {
   const host = { host: 'a', cpuSet: '0-15', cores: 16, maxCores: null, gpus: [] };

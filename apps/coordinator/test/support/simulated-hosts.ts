@@ -1,6 +1,6 @@
 // Hosts, tasks and ssh connections for the launcher's decisions, one second at a time. The launchers and the rules for
 // restarts are the real ones. A task does what test/cluster sees real tasks do.
-import type { Offer } from '../../src/cluster/launchers/placement.ts';
+import type { Offer } from '../../src/cluster/job/offer.ts';
 import { decide } from '../../src/cluster/launchers/ssh/decide.ts';
 import {
   initialLauncher,

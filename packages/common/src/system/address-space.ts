@@ -48,6 +48,7 @@ function startAgain(): void {
   const fcntl = cLibrary().func('int fcntl(int descriptor, int command, int flags)');
   // Node has marked the standard streams to be closed by `execv`.
   for (const descriptor of [0, 1, 2]) fcntl(descriptor, F_SETFD, 0);
+  // eslint-disable-next-line no-restricted-properties -- The new process runs the same command line.
   const words = [process.argv0, ...process.execArgv, ...process.argv.slice(1), null];
   cLibrary().func('int execv(const char *path, const char **words)')(process.execPath, words);
 }

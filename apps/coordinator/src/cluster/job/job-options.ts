@@ -2,7 +2,7 @@ import { formatRecipe, type MemoryPlan, type Recipe, type WrittenRecipe, withBf1
 import type { PageAccess } from '@circlet/security';
 import type { PrefixLock } from '@circlet/storage';
 import type { DeviceChoice } from '@circlet/tensorflow/hardware';
-import type { TaskShare } from '../launchers/placement.ts';
+import type { TaskShare } from './offer.ts';
 import type { MembershipSettings, XlaFailure } from '../membership/state.ts';
 import type { Timeouts } from '../membership/timeouts.ts';
 import type { RunLock } from '../run-folder/run-lock.ts';

@@ -7,7 +7,7 @@ import { PortInUseError } from '@circlet/common';
 import { closeAfterSilence } from '@circlet/common/internal';
 import type { ControlBodies } from '@circlet/protocol';
 import type { WorkerProcessesOptions } from '../processes/worker-processes.ts';
-import type { Offer } from './placement.ts';
+import type { Offer } from '../job/offer.ts';
 
 /**
  * The messages between the tasks of a multi-node job, which are the processes that a launcher such as Slurm started.

@@ -8,7 +8,7 @@ import { hostProcessTree } from '../processes/process-tree.ts';
 import { startWorkers, type WorkerProcesses } from '../processes/worker-processes.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { type Channel, connectToTask, isWrongSecret, type TaskMessage } from './channel.ts';
-import type { Offer } from './placement.ts';
+import type { Offer } from '../job/offer.ts';
 import { type JobSecret, SECRET_VARIABLE } from './secret.ts';
 
 /** A task is one process that a launcher such as Slurm started. The leader is the task that runs the coordinator. */

@@ -1,8 +1,6 @@
 /** Each task uses its own values of these options. The leader's decide everything else. */
 const OWN_OPTIONS = ['nodes', 'nodeRank', 'rendezvous', 'rendezvousTimeout', 'device', 'plugin', 'logFormat', 'quiet'];
-
-/** A task's parsed flags, by their names in camel case. */
-export type TaskOptions = Readonly<Record<string, unknown>>;
+import type { TaskOptions } from '../job/offer.ts';
 
 /** Returns a warning that names the flags of a task that the leader's command overrules, or null if there are none. */
 export function overruledFlagsWarning(

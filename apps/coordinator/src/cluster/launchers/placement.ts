@@ -1,35 +1,5 @@
 import { UsageError } from '@circlet/common';
-import type { TaskOptions } from './overruled-flags.ts';
-
-/**
- * The resources of one task, which is a process that a launcher such as Slurm started. At the rendezvous, each task
- * sends this with its Circlet `version`, its index among the tasks and their number.
- */
-export interface Offer {
-  readonly version: string;
-  readonly codeHash?: string;
-  readonly options?: TaskOptions;
-  readonly rank: number;
-  readonly size: number;
-  readonly host: string;
-  /** The CPUs that the task may run on, as Linux lists them. Tasks of one host with the same list share `cores`. */
-  readonly cpuSet: string;
-  readonly cores: number;
-  /** The most cores that the launcher allows this task alone, or null. */
-  readonly maxCores: number | null;
-  /** The visible GPUs. Tasks that see the same ones divide them. */
-  readonly gpus: readonly { readonly id: string; readonly uuid: string }[];
-  /** The step of the newest checkpoint in this node's `--run-dir`, or -1. */
-  readonly savedStep: number;
-  /** The step of the newest checkpoint on this node of the run that `--resume` names. Default: -1. */
-  readonly resumeStep?: number;
-  /** Whether `--data` names a path that exists on this node. */
-  readonly hasData?: boolean;
-  /** Why the task cannot train, or null. */
-  readonly problem: string | null;
-  /** Whether `problem` comes from the machine, such as a dead GPU driver, and not from the user's flags. */
-  readonly isNodeFault?: boolean;
-}
+import type { Offer } from '../job/offer.ts';
 
 /** The workers that one task starts. A slot is a worker's index in the whole job. */
 export interface Placement {
@@ -39,13 +9,6 @@ export interface Placement {
   /** Entries for CUDA_VISIBLE_DEVICES, one for each worker. It is empty on the CPU. */
   readonly gpus: readonly string[];
   readonly threads: number;
-}
-
-/** What a task has contributed to a job, and the address at which the other tasks have reached its node. */
-export interface TaskShare {
-  readonly offer: Offer;
-  readonly numWorkers: number;
-  readonly address: string;
 }
 
 /** Lets a job on `--hosts` start without some of its tasks, and keep their slots. */

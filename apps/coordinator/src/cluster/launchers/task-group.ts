@@ -11,7 +11,8 @@ import {
 } from '../processes/worker-processes.ts';
 import type { Channel, RemoteWorkers, TaskMessage } from './channel.ts';
 import { overruledFlagsWarning } from './overruled-flags.ts';
-import { type Absence, type Offer, type Placement, placeWorkers } from './placement.ts';
+import type { Offer } from '../job/offer.ts';
+import { type Absence, type Placement, placeWorkers } from './placement.ts';
 
 const LEAVE_POLL_MS = 250;
 const TIMEOUT_POLL_MS = 1_000;

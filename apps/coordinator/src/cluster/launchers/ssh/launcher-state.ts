@@ -1,5 +1,5 @@
 import type { RunNeeds } from '../../status/restart-rules.ts';
-import type { TaskShare } from '../placement.ts';
+import type { TaskShare } from '../../job/offer.ts';
 import type { Disconnection } from './connection.ts';
 import type { Order, TaskRole, TaskState } from './messages.ts';
 
