@@ -55,7 +55,9 @@ describe.concurrent('recipes of the paper’s tables', () => {
     const sizes = SIZES.find(([names]) => names.test(recipe))?.[1] ?? [];
     // The steps include the end of a frozen start.
     const frozen = /table4-.*-circle/.test(recipe) ? ['freezeBackbone.steps=1'] : [];
-    const sets = ['model.width=0.125', ...sizes, ...frozen].map((setting) => `--set=${setting}`);
+    // HDC's published values are for a pretrained network, so this one takes those of its miniature.
+    const milder = recipe.endsWith('-hdc') ? ['losses.0.negativeWeight=1', 'optimizer.learningRate=0.001'] : [];
+    const sets = ['model.width=0.125', ...sizes, ...frozen, ...milder].map((setting) => `--set=${setting}`);
     await using program = circlet(['launch', '--run-dir=run', ...args, ...sets], { cwd: place.path });
     const { code, stdout, stderr } = await program.ended;
     expect({ code, stderr }, stdout).toEqual({ code: 0, stderr: '' });

@@ -22,7 +22,7 @@ it.each([
 it.each([
   ['paper/table4-market-r50-circle', { 'data.sampler.P': 4, 'data.sampler.K': 16 }],
   ['paper/table4-msmt17-mgn-circle', { 'freezeBackbone.steps': 2000 }],
-  ['paper/table5-cars-hdc', { 'losses.0.negativeWeight': 10, 'optimizer.learningRate': 0.01 }],
+  ['paper/table5-cars-hdc', { 'losses.0.negativeWeight': 1, 'optimizer.learningRate': 0.001 }],
   ['paper/table5-cub-abe', { 'optimizer.rateFactors': [], 'optimizer.clipNorm': null }],
 ])('restarts a run of %s that began with %o, and still follows a flag', (name, earlierValues) => {
   const recipe = readRecipe(name);

@@ -83,6 +83,17 @@ describe.each(paperNames().map((name) => [name, presetText(name)] as const))('%s
   });
 });
 
+it.each([
+  ['cars', 0.01],
+  ['cub', 1e-4],
+  ['sop', 0.01],
+])("HDC has its authors' rate and weight on %s", (set, learningRate) => {
+  expect(parseRecipe(presetText(`paper/table5-${set}-hdc`))).toMatchObject({
+    optimizer: { learningRate },
+    losses: [{ negativeWeight: 10 }],
+  });
+});
+
 // The other rows of Tables 4 and 5 quote other papers' results, so their recipes follow those papers.
 it.each(paperNames().filter((name) => /table[123].*(?<!-circle)$|-am-softmax$|-multi-similarity$/.test(name)))(
   '%s differs from its row for Circle loss only in the loss',

@@ -2,6 +2,8 @@
 name: table4-market-pcb-softmax
 description: Table 4, PCB (softmax). Market-1501 in the paper, R-1 / mAP, 93.8 / 81.6.
 # Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
+# This recipe will probably fall short of the score above, which needs a second stage that Circlet lacks: refined part pooling.
+# Without that stage, PCB's paper reports 92.3 / 77.4.
 model:
   backbone: pcb # paper
   depth: 50 # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py

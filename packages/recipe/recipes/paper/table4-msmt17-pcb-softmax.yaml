@@ -2,6 +2,7 @@
 name: table4-msmt17-pcb-softmax
 description: Table 4, PCB (softmax). MSMT17 in the paper, R-1 / mAP, 68.2 / 40.4.
 # Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
+# This recipe may fall short of the score above, because Circlet lacks PCB's second stage, refined part pooling.
 model:
   backbone: pcb # paper
   depth: 50 # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py

@@ -3,6 +3,7 @@ name: table5-cars-a-bier
 description: Table 5, A-BIER (512). Cars196 in the paper, R@1 / 2 / 4 / 8, 82.0 / 89.0 / 93.2 / 96.1.
 # Pass ImageNet's weights with --pretrained=bn_inception-239d2248.pth
 # That file is at http://data.lip6.fr/cadene/pretrainedmodels/bn_inception-239d2248.pth
+# This recipe may not reach the score above, because its settings were published for GoogLeNet, and it has another network.
 model:
   backbone: bier # ours: on BN-Inception, in the place of GoogLeNet, which is not built here
   inputShape: [224, 224, 3] # borrowed: mop/bier, train_bier.py

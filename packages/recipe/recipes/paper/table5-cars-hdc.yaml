@@ -3,6 +3,8 @@ name: table5-cars-hdc
 description: Table 5, HDC (384). Cars196 in the paper, R@1 / 2 / 4 / 8, 73.7 / 83.2 / 89.5 / 93.8.
 # Pass ImageNet's weights with --pretrained=bn_inception-239d2248.pth
 # That file is at http://data.lip6.fr/cadene/pretrainedmodels/bn_inception-239d2248.pth
+# This recipe may fall short of the score above, because its authors chose their rate for GoogLeNet, and not for BN-Inception.
+# If it does not learn, try --set=losses.0.negativeWeight=1 --lr=0.001, which a miniature needs (docs/train/paper.md).
 model:
   backbone: hdc # ours: on BN-Inception, in the place of GoogLeNet, which is not built here
   inputShape: [224, 224, 3] # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_train_deploy.prototxt
@@ -13,7 +15,7 @@ losses:
   - kind: hdc # paper
     hardShares: [1, 0.5, 0.2] # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_train_deploy.prototxt
     margin: 1 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_train_deploy.prototxt
-    negativeWeight: 1 # ours: its program has 10, with which a miniature does not beat the network that it starts from
+    negativeWeight: 10 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, README.md
 data:
   resize:
     kernel: pil-bilinear # ours: as for the other rows on BN-Inception
@@ -31,7 +33,7 @@ batch:
   global: 96 # ours: the nearest below its program's 100 that eight workers can share
 optimizer:
   kind: sgd # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt
-  learningRate: 1.0e-3 # ours: chosen in that miniature; its program has 0.01, for GoogLeNet
+  learningRate: 0.01 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt, and its README.md, which calls 0.001 a misprint; its biases have twice that
   rateFactors: [{ layer: fc, factor: 10 }] # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_train_deploy.prototxt
   momentum: 0.9 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt
   weightDecay: 2.0e-4 # borrowed: PkuRainBow/Hard-Aware-Deeply-Cascaded-Embedding_release, HDC_solver.prototxt

@@ -2,6 +2,7 @@
 name: table5-cars-lifted-structure
 description: Table 5, LiftedStruct (64). Cars196 in the paper, R@1 / 2 / 4 / 8, 53.0 / 65.7 / 76.0 / 84.3.
 # Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
+# This recipe may not reach the score above, because its settings were published for GoogLeNet, and it has another network.
 model:
   backbone: resnet50 # ours: in place of GoogLeNet, which is not built here
   depth: 50 # ours: that of resnet50

@@ -3,6 +3,8 @@ name: table5-cub-abe
 description: Table 5, ABE (512). CUB-200-2011 in the paper, R@1 / 2 / 4 / 8, 60.6 / 71.5 / 79.8 / 87.4.
 # Pass ImageNet's weights with --pretrained=bn_inception-239d2248.pth
 # That file is at http://data.lip6.fr/cadene/pretrainedmodels/bn_inception-239d2248.pth
+# This recipe may fall short of the score above, because it has another network than its authors' GoogLeNet, and its rate and its
+# length have not been tuned at full size.
 model:
   backbone: abe # ours: on BN-Inception, in the place of GoogLeNet, which is not built here
   inputShape: [224, 224, 3] # borrowed: arXiv:1804.00382, section 4

@@ -2,6 +2,7 @@
 name: table5-cub-lifted-structure
 description: Table 5, LiftedStruct (64). CUB-200-2011 in the paper, R@1 / 2 / 4 / 8, 43.6 / 56.6 / 68.6 / 79.6.
 # Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
+# This recipe may not reach the score above, because its settings were published for GoogLeNet, and it has another network.
 model:
   backbone: resnet50 # ours: in place of GoogLeNet, which is not built here
   depth: 50 # ours: that of resnet50

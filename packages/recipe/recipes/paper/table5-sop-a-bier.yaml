@@ -3,6 +3,7 @@ name: table5-sop-a-bier
 description: Table 5, A-BIER (512). Stanford Online Products in the paper, R@1 / 10 / 100 / 1000, 74.2 / 86.9 / 94.0 / 97.8.
 # Pass ImageNet's weights with --pretrained=bn_inception-239d2248.pth
 # That file is at http://data.lip6.fr/cadene/pretrainedmodels/bn_inception-239d2248.pth
+# This recipe may not reach the score above, because its settings were published for GoogLeNet, and it has another network.
 model:
   backbone: bier # ours: on BN-Inception, in the place of GoogLeNet, which is not built here
   inputShape: [224, 224, 3] # borrowed: mop/bier, train_bier.py

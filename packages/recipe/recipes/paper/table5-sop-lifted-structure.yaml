@@ -2,6 +2,7 @@
 name: table5-sop-lifted-structure
 description: Table 5, LiftedStruct (64). Stanford Online Products in the paper, R@1 / 10 / 100 / 1000, 62.5 / 80.8 / 91.9 / 97.4.
 # Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
+# This recipe may not reach the score above, because its settings were published for GoogLeNet, and it has another network.
 model:
   backbone: resnet50 # ours: in place of GoogLeNet, which is not built here
   depth: 50 # ours: that of resnet50

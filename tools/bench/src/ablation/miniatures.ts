@@ -73,11 +73,11 @@ function onNarrowResNet(name: string, epochs: number = GROCERIES.epochs): Varian
   return { recipe: narrow(name), pretraining: pretraining('narrow-resnet50', narrow(CIRCLE)), usesGroceries: true };
 }
 
-function onNarrowInception(name: string, size: Size = GROCERIES): Variant {
+function onNarrowInception(name: string, size: Size = GROCERIES, changes: Overrides = {}): Variant {
   const narrow = { 'model.width': 1 / 4 };
   const onPeople = miniature('paper/table5-cub-circle', PEOPLE, narrow);
   return {
-    recipe: miniature(name, size, narrow),
+    recipe: miniature(name, size, { ...narrow, ...changes }),
     pretraining: pretraining('narrow-bn-inception', onPeople),
     usesGroceries: true,
   };
@@ -120,7 +120,11 @@ export const MINIATURES: Readonly<Record<string, Study>> = {
       'mgn-circle': onNarrowResNet('paper/table4-market-mgn-circle', MGN_EPOCHS),
       'pair-circle': onNarrowInception('paper/table5-cub-circle', SLOW_GROCERIES),
       'multi-similarity': onNarrowInception('paper/table5-cub-multi-similarity'),
-      hdc: onNarrowInception('paper/table5-cub-hdc'),
+      // With its authors' weight and rate, which are meant for runs a hundred times as long, it ends behind its control.
+      hdc: onNarrowInception('paper/table5-cub-hdc', GROCERIES, {
+        'losses.0.negativeWeight': 1,
+        'optimizer.learningRate': 1e-3,
+      }),
       'a-bier': onNarrowInception('paper/table5-cub-a-bier', SLOW_GROCERIES),
       abe: onNarrowInception('paper/table5-cub-abe', { ...GROCERIES, epochs: 10 }),
     },
