@@ -8,8 +8,8 @@ afterAll(() => place[Symbol.dispose]());
 
 // The recipe has a batch of 512 images and a learning rate of 0.1.
 it.each([
-  ['--workers=32', naming(16, '--workers=8', '--batch-size=4096', '--lr=0.8')],
-  ['--workers=16 --batch-size=2048 --lr=0.4', ''],
+  ['--workers=32', naming(16, '--workers=8', '--batch-size=4096', '--lr=0.4 --set=schedule.warmupEpochs=2')],
+  ['--workers=16 --batch-size=2048 --lr=0.2 --set=schedule.warmupEpochs=2', ''],
   ['--workers=8 --device=gpu', ''],
   ['--workers=32 --device=cpu', ''],
   ['--workers=1 --batch-size=8', naming(512, '--lr=0.0016')],

@@ -1,8 +1,15 @@
-import { microBatchCount } from '@circlet/recipe';
+import { microBatchCount, paperNames, presetNames } from '@circlet/recipe';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { microBatchesFor, overriddenRecipe, readRecipe } from '../src/cluster/settings/effective-recipe.ts';
-import { batchNormWarning, idleGpusWarning, unevenBatchWarning } from '../src/operations/batch-advice.ts';
+import {
+  assumedNodes,
+  batchNormWarning,
+  batchWarnings,
+  idleGpusWarning,
+  unevenBatchWarning,
+} from '../src/operations/batch-advice.ts';
+import { rateAdvice, rateNote } from '../src/operations/rate-advice.ts';
 
 const recipeOf = (name: string, batchSize: number | undefined, set: string[] = []) =>
   overriddenRecipe(readRecipe(name), { batchSize, set } as never, 'fp32');
@@ -13,12 +20,67 @@ it('says that six GPUs lose a third of their speed to a batch of 512', () => {
   expect(warning).toMatch(/33%.*--batch-size=510 or --batch-size=516/);
 });
 
-it('asks for twice the images on several nodes, and says how far the rate was tested', () => {
+it('asks for twice the images on several nodes', () => {
   const eight = { numWorkers: 8, numShards: 8 };
   expect(idleGpusWarning(faces, faces, eight)).toBeNull();
-  expect(idleGpusWarning(faces, faces, eight, 2)).toMatch(
-    /--workers=4 on one node.*--batch-size=1024 --lr=0.2 .*16 times/,
-  );
+  expect(idleGpusWarning(faces, faces, eight, 2)).toMatch(/--workers=4 on one node.*--batch-size=1024 --lr=0.1\./);
+});
+
+// The rows for 1,024, 2,048, 4,096 and 8,192 faces are those of InsightFace's recognition/arcface_torch/configs.
+it.each<[string, number, string[], RegExp]>([
+  ['face-r100', 128, [], /^--lr=0.025$/],
+  ['face-r100', 1024, [], /^--lr=0.1\. .*InsightFace/],
+  ['face-r100', 2048, [], /^--lr=0.2 --set=schedule.warmupEpochs=2\. .*InsightFace/],
+  ['face-r100', 3072, [], /^--lr=0.3 --set=schedule.warmupEpochs=2\. /],
+  ['face-r100', 4096, [], /^--lr=0.4 --set=schedule.warmupEpochs=2\. /],
+  ['face-r100', 8192, [], /^--lr=0.6 --set=schedule.warmupEpochs=4\. .*InsightFace/],
+  ['face-r100', 65_536, [], /^--lr=0.6 --set=schedule.warmupEpochs=4\. Nothing is known .* 8192/],
+  ['face-r100', 8192, ['epochs=2'], /^--lr=0.6 --set=schedule.warmupEpochs=0.4\. /],
+  ['face-r100', 8192, ['optimizer.learningRate=0.01'], /^--lr=0.06 /],
+  ['face-r100', 8192, ['schedule.warmupSteps=50'], /warmupEpochs=4 --set=schedule.warmupSteps=0\. /],
+  ['emoji-quickstart', 8192, [], /^--lr=0.8 .*Nothing is known .* 2048/],
+  ['reid-r50', 256, [], /^--lr=0.0007\. .*not been tested/],
+  ['reid-r50', 8192, [], /^--lr=0.0014\. Nothing is known .* 1024/],
+])('advises a rate and a warm-up for %s at a batch of %i with %j', (name, batch, set, advice) => {
+  expect(rateAdvice(readRecipe(name), recipeOf(name, undefined, set), batch)).toMatch(advice);
+});
+
+it.each<[number, string[], RegExp | null]>([
+  [1024, [], null],
+  [8192, [], /keeps the learning rate.*--lr=0.6 /],
+  [8192, ['optimizer.learningRate=1.6'], /1.6 is high.*--lr=0.6 /],
+  [8192, ['optimizer.learningRate=0.6'], /longer warm-up.*warmupEpochs=4/],
+  [8192, ['optimizer.learningRate=0.6', 'schedule.warmupSteps=3000'], null],
+  [8192, ['optimizer.learningRate=0.01'], null],
+  [64, ['optimizer.learningRate=0.4'], null],
+])('notes whether a batch of %i faces suits %j', (batchSize, set, note) => {
+  expect(rateNote(faces, recipeOf('face-r100', batchSize, set))).toEqual(note && expect.stringMatching(note));
+});
+
+it.each([...presetNames, ...paperNames()])('leaves nothing to warn of once %s follows its advice', async (name) => {
+  const original = readRecipe(name);
+  const check = (numWorkers: number, batchSize?: number, set: string[] = []) => {
+    const recipe = overriddenRecipe(original, { batchSize, set: ['batch.spreadClasses=true', ...set] }, 'fp32');
+    const division = { numWorkers, numShards: microBatchesFor(recipe, numWorkers) };
+    return batchWarnings(original, recipe, division, assumedNodes(numWorkers)).then((warnings) =>
+      [...warnings, rateNote(original, recipe) ?? ''].join(' ').trim(),
+    );
+  };
+  let numFollowed = 0;
+  for (const numGpus of [2, 3, 6, 7, 8, 12, 16, 24, 40, 60, 64, 96, 512]) {
+    // A command with more workers than micro-batches is refused.
+    if (numGpus > original.batch.global / (original.batch.shardSize ?? 1)) continue;
+    const advice = await check(numGpus);
+    const set = [...advice.matchAll(/(--lr|--set=[\w.]+)=([\d.e-]*\d)/g)].map(
+      ([, flag = '', value]) => `${flag === '--lr' ? 'optimizer.learningRate' : flag.slice('--set='.length)}=${value}`,
+    );
+    for (const [, flag, value] of advice.matchAll(/--(workers|batch-size)=(\d+)/g)) {
+      const again = flag === 'workers' ? check(Number(value)) : check(numGpus, Number(value), set);
+      expect(await again, advice).toBe('');
+      numFollowed += 1;
+    }
+  }
+  expect(numFollowed).toBeGreaterThan(0);
 });
 
 it('counts the images of the busiest GPU', () => {

@@ -2,19 +2,20 @@
 import { counted } from '@circlet/common/format';
 import { isBuiltIn, parseWrittenRecipe, type Recipe, type WrittenRecipe } from '@circlet/recipe';
 import { batchNormSize } from '../cluster/settings/resume-changes.ts';
+import { rateAdvice, rateNote } from './rate-advice.ts';
 import type { ResolvedLaunch } from './resolve-launch.ts';
 
 export interface BatchAdvice {
   /** The recipe with its own batch size, which --batch-size replaces. */
   readonly beforeBatchFlag: WrittenRecipe;
-  /** A note that the learning rate was not scaled with --batch-size, or null. */
+  /** A note that the learning rate or the warm-up does not suit --batch-size, or null. */
   readonly rateAdvice: string | null;
 }
 
 export function batchAdvice({ flags, text, written: recipeWithFlags, recipe }: ResolvedLaunch): BatchAdvice {
   if (flags.batchSize === undefined) return { beforeBatchFlag: recipeWithFlags, rateAdvice: null };
   const beforeBatchFlag = parseWrittenRecipe(text, flags.plugin);
-  return { beforeBatchFlag, rateAdvice: unscaledRateAdvice(beforeBatchFlag, recipe) };
+  return { beforeBatchFlag, rateAdvice: rateNote(beforeBatchFlag, recipe) };
 }
 
 /** A GPU is assumed to wait for the host's kernel launches with fewer images than this, unless they are large. */
@@ -22,36 +23,49 @@ const ENOUGH_IMAGES = 64;
 const ENOUGH_PIXELS = ENOUGH_IMAGES * 112 * 112;
 /** More GPUs than this are assumed to be on several nodes. */
 const GPUS_PER_NODE = 8;
-/** SGD's rule for the rate has been tried up to this multiple of a batch (docs/scale/scaling.md#larger-batches-and-accuracy). */
-const MAX_TRIED_RATIO = 16;
-
-/** Suggests a learning rate if `--batch-size` has changed the batch a lot but not the rate, and otherwise returns null. */
-function unscaledRateAdvice(beforeBatchFlag: WrittenRecipe, recipe: Recipe): string | null {
-  const { batch, optimizer } = recipe;
-  const ratio = batch.global / beforeBatchFlag.batch.global;
-  if (optimizer.learningRate !== beforeBatchFlag.optimizer.learningRate || (ratio > 0.5 && ratio < 2)) return null;
-  return (
-    `--batch-size keeps the learning rate ${optimizer.learningRate}, which the recipe sets for ${beforeBatchFlag.batch.global} images. ` +
-    `For ${batch.global}, try ${rateFlag(recipe, ratio)}.`
-  );
-}
 
 /** A global batch is cut into `numShards` micro-batches, which are dealt out to the workers. */
 type Division = Readonly<Record<'numWorkers' | 'numShards', number>>;
 
+/**
+ * Returns the warnings about how the batch is divided. If the GPUs would idle, only that warning names a batch size, so that the
+ * advice is one set of flags.
+ * @param numGpuNodes - The number of nodes whose GPUs should be kept busy, or null to leave that question out.
+ */
+export async function batchWarnings(
+  original: WrittenRecipe,
+  recipe: Recipe,
+  division: Division,
+  numGpuNodes: number | null,
+): Promise<string[]> {
+  const idle = numGpuNodes === null ? null : idleGpusWarning(original, recipe, division, numGpuNodes);
+  const enough = numGpuNodes === null ? 1 : enoughImages(recipe, numGpuNodes);
+  const uneven = idle === null ? unevenBatchWarning(recipe, division, enough) : null;
+  const isCured = idle !== null && recipe.batch.shardSize === null && enoughImages(recipe, 1) >= ENOUGH_CLASSES;
+  return [uneven, idle, await batchNormWarning(recipe, division, isCured)].filter((warning) => warning !== null);
+}
+
+/** Returns the number of nodes that --check assumes for this many GPUs. */
+export function assumedNodes(numGpus: number): number {
+  return Math.ceil(numGpus / GPUS_PER_NODE);
+}
+
 /** Says what it costs if some workers get fewer micro-batches than others. It returns null if all get equally many. */
-export function unevenBatchWarning({ batch, data }: Recipe, { numWorkers, numShards }: Division): string | null {
+export function unevenBatchWarning(
+  recipe: Recipe,
+  { numWorkers, numShards }: Division,
+  minImagesEach = 1,
+): string | null {
+  const { batch } = recipe;
   if (numShards % numWorkers === 0) return null;
   const [size, most] = [batch.global / numShards, Math.ceil(numShards / numWorkers)];
   const lostPercent = Math.max(1, Math.round(100 * (1 - numShards / (most * numWorkers))));
   // The micro-batch size stays if the user has set it, or if a resumed run keeps it although the batch divides evenly.
   const keepsSize = batch.shardSize !== null || batch.global % numWorkers === 0;
-  const imagesPerClass = typeof data.sampler === 'string' ? 1 : data.sampler.K;
-  const oneForEach = numWorkers * (keepsSize ? size : 1);
-  let unit = oneForEach;
-  while (unit % imagesPerClass !== 0) unit += oneForEach;
+  const unit = batchUnit(recipe, numWorkers * (keepsSize ? size : 1));
   const below = unit * Math.floor(batch.global / unit);
-  const fitting = [below, below + unit].filter((images) => images >= 2 * imagesPerClass);
+  const smallest = Math.max(2 * imagesPerClass(recipe), minImagesEach * numWorkers);
+  const fitting = [below, below + unit].filter((images) => images >= smallest);
   return (
     `The batch of ${batch.global} images has ${numShards} micro-batches of ${size}, which do not divide among ${numWorkers} workers. ` +
     `The others wait for the workers that compute ${most}, which costs about ${lostPercent}% of the speed. ` +
@@ -59,11 +73,29 @@ export function unevenBatchWarning({ batch, data }: Recipe, { numWorkers, numSha
   );
 }
 
+function imagesPerClass({ data }: Recipe): number {
+  return typeof data.sampler === 'string' ? 1 : data.sampler.K;
+}
+
+/** Returns the smallest multiple of `numImages` that the sampler can draw. */
+function batchUnit(recipe: Recipe, numImages: number): number {
+  let unit = numImages;
+  while (unit % imagesPerClass(recipe) !== 0) unit += numImages;
+  return unit;
+}
+
 /** Batch norm costs accuracy over fewer classes than this (docs/scale/scaling.md#more-workers-and-accuracy). */
 const ENOUGH_CLASSES = 16;
 
-/** Returns a warning if the micro-batches leave batch norm too few images or classes, and otherwise null. */
-export async function batchNormWarning(recipe: Recipe, { numWorkers, numShards }: Division): Promise<string | null> {
+/**
+ * Returns a warning if the micro-batches leave batch norm too few images or classes, and otherwise null.
+ * @param isCured - Whether the advice for idle GPUs, which is printed before, gives each micro-batch enough images.
+ */
+export async function batchNormWarning(
+  recipe: Recipe,
+  { numWorkers, numShards }: Division,
+  isCured = false,
+): Promise<string | null> {
   const { batch, data } = recipe;
   const size = batchNormSize(recipe, batch.global / numShards);
   // A tiny global batch is small for batch norm however it is divided.
@@ -75,24 +107,23 @@ export async function batchNormWarning(recipe: Recipe, { numWorkers, numShards }
   const fewer = isSmall ? counted(size, 'image') : counted(numClasses, 'class', 'classes');
   const flags = [
     ...(adjacentImages > 1 ? ['--set=batch.spreadClasses=true'] : []),
-    ...(isSmall ? [largerMicroBatches(recipe, numWorkers)] : []),
+    ...(isSmall && !isCured ? [largerMicroBatches(recipe, numWorkers)] : []),
   ];
   const synchronise = recipe.deterministic ? '' : ', or use SyncBatchNorm with --set=model.batchNorm=synchronised';
   return (
     `Batch norm sees only ${fewer} in each of the ${numShards} micro-batches, which can cost accuracy. ` +
-    `Pass ${flags.join(' ')}${synchronise}.`
+    (flags.length === 0 ? 'The advice above ends this too.' : `Pass ${flags.join(' ')}${synchronise}.`)
   );
 }
 
 /** Returns the flags that give each micro-batch enough images, and each worker a micro-batch. */
-function largerMicroBatches({ batch, data }: Recipe, numWorkers: number): string {
+function largerMicroBatches(recipe: Recipe, numWorkers: number): string {
+  const { batch } = recipe;
   let size = ENOUGH_CLASSES;
   while (batch.global % size !== 0) size += 1;
   const flag = `--set=batch.microBatchSize=${size}`;
   if (size * numWorkers <= batch.global) return flag;
-  const imagesPerClass = typeof data.sampler === 'string' ? 1 : data.sampler.K;
-  let larger = size * numWorkers;
-  while (larger % imagesPerClass !== 0) larger += size * numWorkers;
+  const larger = batchUnit(recipe, size * numWorkers);
   return `${flag} with either --batch-size=${larger} or at most ${counted(batch.global / size, 'worker')}`;
 }
 
@@ -108,42 +139,46 @@ export async function hasBatchNorm({ model, seed }: Recipe): Promise<boolean> {
   }
 }
 
+/** Returns the number of images that keep one GPU busy. */
+function enoughImages({ model }: Recipe, numNodes: number): number {
+  const [height, width] = model.inputShape;
+  const imagesForEnoughPixels = ENOUGH_PIXELS / (height * width);
+  const nextPowerOfTwo = 2 ** Math.max(1, Math.ceil(Math.log2(imagesForEnoughPixels)));
+  // The waits for the network are about as long as those for the host, so several nodes need twice the images.
+  return (numNodes > 1 ? 2 : 1) * Math.min(ENOUGH_IMAGES, nextPowerOfTwo);
+}
+
 /** Returns a warning if the batch is so small that the GPUs wait for communication, and otherwise null. */
 export function idleGpusWarning(
   original: WrittenRecipe,
   recipe: Recipe,
   { numWorkers: numGpus, numShards }: Division,
-  numNodes: number = Math.ceil(numGpus / GPUS_PER_NODE),
+  numNodes: number = assumedNodes(numGpus),
 ): string | null {
-  const { batch, model, optimizer } = recipe;
-  const [height, width] = model.inputShape;
-  const imagesForEnoughPixels = ENOUGH_PIXELS / (height * width);
-  const nextPowerOfTwo = 2 ** Math.max(1, Math.ceil(Math.log2(imagesForEnoughPixels)));
-  const enoughOnOneNode = Math.min(ENOUGH_IMAGES, nextPowerOfTwo);
-  // The waits for the network are about as long as those for the host, so several nodes need twice the images.
-  const enough = numNodes > 1 ? 2 * enoughOnOneNode : enoughOnOneNode;
+  const { batch } = recipe;
+  const enough = enoughImages(recipe, numNodes);
+  if (numGpus === 1 || batch.global >= enough * numGpus) return null;
   const busiest = (Math.ceil(numShards / numGpus) * batch.global) / numShards;
-  if (numGpus === 1 || busiest >= enough) return null;
-  // A rate that no flag has changed belongs to the batch that the recipe was written for.
-  const tunedFor = optimizer.learningRate === original.optimizer.learningRate ? original.batch.global : batch.global;
-  const larger = enough * numGpus;
-  const fewer = Math.floor(
-    Math.max(1, batch.global / enough, Math.min(numGpus / numNodes, batch.global / enoughOnOneNode)),
-  );
-  return (
-    `With ${numGpus} GPUs, a batch of ${batch.global} gives none of them more than ${busiest} images. ` +
-    `Below about ${enough}${numNodes > 1 ? ' on several nodes' : ''}, a GPU spends much of its time waiting for the host and the network. ` +
-    `Use --workers=${fewer}${numNodes > 1 && fewer <= numGpus / numNodes ? ' on one node' : ''}, or try --batch-size=${larger} ${rateFlag(recipe, larger / tunedFor)}.`
-  );
-}
+  const share =
+    busiest < enough
+      ? `none of them more than ${counted(busiest, 'image')}`
+      : `them ${Math.floor(batch.global / numGpus)} images on average`;
 
-/** SGD's best rate grows with the batch size, and Adam's with its square root. */
-function rateFlag({ optimizer: { kind, learningRate } }: Recipe, ratio: number): string {
-  const flag = `--lr=${Number((learningRate * (kind === 'sgd' ? ratio : Math.sqrt(ratio))).toPrecision(2))}`;
-  if (ratio <= 1) return flag;
-  const evidence =
-    kind === 'sgd'
-      ? `has been tested only on a small network, up to ${MAX_TRIED_RATIO} times its batch`
-      : 'has not been tested with this optimizer';
-  return `${flag} with the same warm-up and clipping. This rule for the rate ${evidence}`;
+  const gpusPerNode = Math.ceil(numGpus / numNodes);
+  const suits = (count: number): boolean =>
+    (batch.global / (batch.shardSize ?? 1)) % count === 0 &&
+    batch.global >= count * enoughImages(recipe, Math.ceil(count / gpusPerNode));
+  let fewer = numGpus - 1;
+  while (fewer > 1 && !suits(fewer)) fewer -= 1;
+
+  const unit = batchUnit(recipe, numGpus * (batch.shardSize ?? 1));
+  const larger = unit * Math.ceil((enough * numGpus) / unit);
+  const numClasses = larger / imagesPerClass(recipe);
+  return (
+    `With ${numGpus} GPUs, a batch of ${batch.global} gives ${share}. ` +
+    `Below about ${enough}${numNodes > 1 ? ' on several nodes' : ''}, a GPU spends much of its time waiting for the host and the network. ` +
+    `Use --workers=${fewer}${numNodes > 1 && fewer <= gpusPerNode ? ' on one node' : ''}, ` +
+    `or try --batch-size=${larger} ${rateAdvice(original, recipe, larger)}.` +
+    (typeof recipe.data.sampler === 'string' ? '' : ` A batch of ${larger} needs ${numClasses} training classes.`)
+  );
 }

@@ -7,7 +7,7 @@ import { formatJobRecipe, type JobOptions } from '../cluster/job/job-options.ts'
 import type { Reporter } from '../cluster/output/reporter.ts';
 import { accessWarning } from './access-flags.ts';
 import { augmentationNote } from './augmentation-note.ts';
-import { type BatchAdvice, batchNormWarning, idleGpusWarning, unevenBatchWarning } from './batch-advice.ts';
+import { assumedNodes, type BatchAdvice, batchWarnings } from './batch-advice.ts';
 import { launchLog, type ResolvedLaunch } from './resolve-launch.ts';
 
 /** On a host without a GPU, `--check` assumes that a job of this many workers is meant for other nodes' GPUs. */
@@ -26,11 +26,11 @@ export async function printCheck(
   const { recipe, device, gpus, numWorkers, isPrecisionOpen: workersChoosePrecision } = launch;
   const log = launchLog(launch);
   const usesGpus = device === 'gpu' || gpus.length > 0 || (device === 'auto' && numWorkers >= MIN_GPU_JOB_WORKERS);
-  const idleGpus = usesGpus ? idleGpusWarning(beforeBatchFlag, recipe, options) : null;
+  const numGpuNodes = usesGpus ? assumedNodes(numWorkers) : null;
   if (rateAdvice !== null) log('note', rateAdvice);
   if (recipe.data.source === null) log('note', 'The recipe names no data, so it cannot train without --data=PATH.');
-  for (const warning of [unevenBatchWarning(recipe, options), await batchNormWarning(recipe, options), idleGpus])
-    if (warning !== null) log('warn', `warning: ${warning}`);
+  for (const warning of await batchWarnings(beforeBatchFlag, recipe, options, numGpuNodes))
+    log('warn', `warning: ${warning}`);
   process.stdout.write(
     formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, workersChoosePrecision ? 'auto' : recipe.precision),
   );
@@ -46,14 +46,11 @@ export async function printStart(
   printIntroduction(options, reporter);
   if (rateAdvice !== null) reporter.note(rateAdvice);
   const weightsWarning = resume === null ? missingWeights(recipe) : null;
+  const numGpuNodes = group !== null && group.numNodes > 1 && group.numGpus > 0 ? group.numNodes : null;
   for (const warning of [
     gpuWarning,
     weightsWarning,
-    unevenBatchWarning(recipe, options),
-    await batchNormWarning(recipe, options),
-    group !== null && group.numNodes > 1 && group.numGpus > 0
-      ? idleGpusWarning(beforeBatchFlag, recipe, options, group.numNodes)
-      : null,
+    ...(await batchWarnings(beforeBatchFlag, recipe, options, numGpuNodes)),
     accessWarning(options.access, options.bind),
     pageWarning(options.metrics),
   ]) {
