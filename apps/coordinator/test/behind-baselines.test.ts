@@ -10,7 +10,24 @@ it.each<[string, object, RegExp[]]>([
   ['a model without scores', { scores: null }, []],
   ['a model without baselines', { rawPixels: null }, []],
   ['a difference that the table does not show', { rawPixels: scored(0.5002, 0.1) }, []],
-  ['better pixels', { rawPixels: scored(0.6, 0.1) }, [/raw pixels.* in Recall@1 \(0.500 against 0.600\)\./]],
+  [
+    'better pixels',
+    { rawPixels: scored(0.6, 0.1) },
+    [/raw pixels.* in Recall@1 \(0.500 against 0.600\)\..*circlet train/],
+  ],
+  [
+    'a slight lead',
+    { scores: scored(0.23, 0.07), rawPixels: scored(0.22, 0.05) },
+    [/not clearly better.*circlet train/],
+  ],
+  ['a lead within the interval', { margins, rawPixels: scored(0.42, 0.3) }, [/not clearly better/]],
+  ['a small lead near the top', { scores: scored(0.99, 0.9), rawPixels: scored(0.97, 0.9) }, []],
+  ['two perfect scores', { scores: scored(1, 1), rawPixels: scored(1, 1) }, []],
+  [
+    'a poor result of train',
+    { rawPixels: scored(0.5, 0.3), candidates: [{ name: 'pretrained' }] },
+    [/^(?!.*circlet train).*--pretrained/],
+  ],
   [
     'a better start',
     { pretrained: scored(0.4, 0.4) },
