@@ -49,23 +49,27 @@ function shellWords(line: string): string[] {
   return words.slice(0, end < 0 ? undefined : end).map((word) => word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'));
 }
 
-/** Returns the arguments of every call of `circlet`, or of a command's Nx target, in a page's fenced and indented shell blocks. */
-export function circletCommands(text: string): string[][] {
+/** Returns the lines of a page's fenced and indented shell blocks, with continued lines joined and variables replaced. */
+export function shellLines(text: string): string[] {
   const indented = text.replaceAll(/^```.*?^```/gms, '').match(/^ {4}.*\n/gm) ?? [];
   return [...codeBlocks(text, 'sh'), ...codeBlocks(text, 'bash'), indented.join('')].flatMap((block) => {
+    const joined = block.replaceAll(/\\\n */g, ' ');
     // A loop's variable stands for its first value.
-    const assignments = [...block.matchAll(/^(\w+)="(.*)"$/gm), ...block.matchAll(/\bfor (\w+) in ([^\s;]+)/g)];
+    const assignments = [...joined.matchAll(/^(\w+)="(.*)"$/gm), ...joined.matchAll(/\bfor (\w+) in ([^\s;]+)/g)];
     const variables = new Map(assignments.map(([, name, value]) => [name, value]));
-    const script = block
-      .replaceAll('\\\n', ' ')
-      .replaceAll(/\$(\w+)/g, (all, name: string) => variables.get(name) ?? all);
-    // The shipped Slurm script passes its arguments to `circlet launch`, unless they begin with `train`.
-    const calls = script
-      .replaceAll(/nx run (?:coordinator|worker):([\w-]+):([\w-]+)/g, 'circlet $1 --recipe=$2')
-      .replaceAll(/nx run (?:coordinator|worker):(?!pictures)/g, 'circlet ')
-      .replaceAll(/\S*train\.sbatch train /g, 'circlet train ')
-      .replaceAll(/\S*train\.sbatch/g, 'circlet launch')
-      .matchAll(/^(?:[^#\n]*? )?circlet ([a-z].*)$/gm);
-    return [...calls].map(([, rest = '']) => shellWords(rest));
+    return joined.replaceAll(/\$(\w+)/g, (all, name: string) => variables.get(name) ?? all).split('\n');
   });
+}
+
+/** Returns the arguments of every call of `circlet`, or of a command's Nx target, in a page's shell blocks. */
+export function circletCommands(text: string): string[][] {
+  // The shipped Slurm script passes its arguments to `circlet launch`, unless they begin with `train`.
+  const calls = shellLines(text)
+    .join('\n')
+    .replaceAll(/nx run (?:coordinator|worker):([\w-]+):([\w-]+)/g, 'circlet $1 --recipe=$2')
+    .replaceAll(/nx run (?:coordinator|worker):(?!pictures)/g, 'circlet ')
+    .replaceAll(/\S*train\.sbatch train /g, 'circlet train ')
+    .replaceAll(/\S*train\.sbatch/g, 'circlet launch')
+    .matchAll(/^(?:[^#\n]*? )?circlet ([a-z].*)$/gm);
+  return [...calls].map(([, rest = '']) => shellWords(rest));
 }

@@ -2,7 +2,8 @@
 # Trains one run on all nodes of a Slurm job. The arguments are those of `circlet launch`, or `train` and its arguments.
 # They must include --run-dir:
 #
-#     sbatch --nodes=4 train.sbatch --recipe=face-r100 --data=/data/faces --run-dir=runs/face
+#     sbatch --nodes=4 train.sbatch --recipe=face-r100 --data=/data/faces --validate-on=/data/lfw.bin \
+#       --batch-size=4096 --lr=0.4 --set=schedule.warmupEpochs=2 --run-dir=runs/face
 #     sbatch --nodes=2 train.sbatch train photos --run-dir=runs/photos
 #
 #SBATCH --job-name=circlet

@@ -23,7 +23,7 @@ function environmentPage(): string {
     help === null ? [] : [[code(name), help]],
   );
   return page('Environment variables', code('apps/coordinator/src/cli/environment-variables.ts'), [
-    "These are Circlet's own variables. `circlet explain-env` shows what it reads from a launcher such as Slurm or torchrun.",
+    "These are Circlet's own variables. `circlet explain-env` shows what it reads from a scheduler such as Slurm or torchrun.",
     table(['Variable', 'Description'], rows),
   ]);
 }

@@ -41,7 +41,7 @@ export async function runOnNodes(
   const isOverSsh = detached === null && (flags.hosts ?? flags.hostfile) !== undefined;
   if (isOverSsh && caller !== undefined) {
     throw new UsageError(
-      `The library cannot start a run over ssh, because no events or report would come back. Run ${commandLine(command)} with --hosts or --hostfile instead, or start this script on every node with a launcher.`,
+      `The library cannot start a run over ssh, because no events or report would come back. Run ${commandLine(command)} with --hosts or --hostfile instead, or start this script on every node with a scheduler.`,
     );
   }
   const task = isOverSsh ? null : resolveTask(process.env, { ...flags, ...detached?.place });

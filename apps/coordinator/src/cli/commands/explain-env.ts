@@ -92,8 +92,8 @@ export function formatExplanation({ derived, hints, used, warnings }: Explanatio
     '',
     ...(used.length === 0 ? [] : [style.bold('Environment variables in use'), ...alignedLines(used), '']),
     ...(hints.length === 0
-      ? ["No launcher's variables are set."]
-      : [style.bold('Launchers whose variables are set, the innermost first'), ...hints.flatMap(hintLines)]),
+      ? ["No scheduler's variables are set."]
+      : [style.bold('Schedulers whose variables are set, the innermost first'), ...hints.flatMap(hintLines)]),
     ...warnings.map((text) => `${style.warning('warning:')} ${text}`),
   ].join('\n');
 }

@@ -151,14 +151,19 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'nodes',
         value: 'N',
-        help: 'Number of tasks that run this command; default: the launcher’s, or WORLD_SIZE',
+        help: 'Number of tasks that run this command; default: the scheduler’s, or WORLD_SIZE',
         parse: integer(1, MAX_WORKERS),
       },
-      { name: 'node-rank', value: 'N', help: 'Index of this task, from 0; default: the launcher’s', parse: integer(0) },
+      {
+        name: 'node-rank',
+        value: 'N',
+        help: 'Index of this task, from 0; default: the scheduler’s',
+        parse: integer(0),
+      },
       {
         name: 'rendezvous',
         value: 'HOST[:PORT]',
-        help: 'Address of task 0, where the tasks meet; default: MASTER_ADDR, or the launcher’s first node',
+        help: 'Address of task 0, where the tasks meet; default: MASTER_ADDR, or the scheduler’s first node',
       },
       {
         name: 'rendezvous-timeout',
@@ -262,11 +267,12 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
     ]),
   ],
   examples: [
-    'launch --recipe=face-r100 --data=PATH --workers=8',
+    'launch --recipe=face-r100 --data=PATH --validate-on=lfw.bin --workers=8',
     'launch --resume=runs/latest',
-    'launch --recipe=face-r100 --data=PATH --hosts=a,b --run-dir=runs/face',
+    '# On two hosts of eight GPUs, with a batch, a learning rate and a warm-up that suit them:',
+    'launch --recipe=face-r100 --data=PATH --validate-on=lfw.bin --batch-size=2048 --lr=0.2 --set=schedule.warmupEpochs=2 --hosts=a,b --run-dir=runs/face',
     '# With very many classes, shard the class weights over the workers and sample a tenth of them in each step:',
-    'launch --recipe=face-r100 --data=PATH --workers=8 --set=head.sharded=true --set=head.sampleRate=0.1',
+    'launch --recipe=face-r100 --data=PATH --validate-on=lfw.bin --workers=8 --set=head.sharded=true --set=head.sampleRate=0.1',
   ],
   run: (flags) => launch(flags, 'launch'),
 };

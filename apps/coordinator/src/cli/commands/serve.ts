@@ -34,7 +34,7 @@ export const command: Command<LaunchFlags> = {
       .map((flag) => ({ ...flag, help: OWN_HELP[flag.name] ?? flag.help })),
   ],
   examples: [
-    'serve --bind=tcp://10.0.0.1:7000 --workers=4 --recipe=face-r100 --data=PATH',
+    'serve --bind=tcp://10.0.0.1:7000 --workers=4 --recipe=face-r100 --data=PATH --validate-on=lfw.bin',
     '# On each host:',
     'join --coordinator=tcp://10.0.0.1:7000 --token-file=join.token',
   ],

@@ -54,7 +54,7 @@ export async function takeOver(flags: TakeOverFlags, run: string = followLatest(
   // `numOwn` counts the workers that the coordinator's own task started, and is set only under a launcher like Slurm.
   if (predecessor.state.job.local?.numOwn !== undefined) {
     throw new UsageError(
-      `The workers of ${run} have ended with their coordinator, because a launcher started them. Repeat its command with the same --run-dir, or use --resume.`,
+      `The workers of ${run} have ended with their coordinator, because a scheduler or --hosts started them. Repeat its command with the same --run-dir, or use --resume.`,
     );
   }
   assertSameCode(predecessor, run);

@@ -18,7 +18,7 @@ const FLAGS_OF_LAUNCH: readonly string[] = [
 export const command: Command<TrainOptions> = {
   group: 'Train',
   summary: 'Fine-tune a pretrained model on your photos, with no recipe',
-  description: `Looks at your photos and this machine, chooses a recipe, prints why, and trains with it. A first model, the pretrained one with whitening, is saved before training begins. The best candidate on validation classes is kept, and is evaluated beside the pretrained model on held-out classes. Under a launcher such as srun, one recipe is chosen for all GPUs of the job, and a restart with the same --run-dir keeps it.
+  description: `Looks at your photos and this machine, chooses a recipe, prints why, and trains with it. A first model, the pretrained one with whitening, is saved before training begins. The best candidate on validation classes is kept, and is evaluated beside the pretrained model on held-out classes. Under a scheduler such as Slurm, one recipe is chosen for all GPUs of the job, and a restart with the same --run-dir keeps it.
 
 Afterwards runs/latest holds the model, its report and recipe.yaml, which you can edit and pass to launch --recipe.`,
   arguments: '[data]',

@@ -66,7 +66,7 @@ export function resolveTask(
   const innermost = hints.find(({ rank, problems }) => rank !== null || problems.length > 0);
   if (flags.nodeRank === undefined && innermost === undefined) {
     if (flags.nodes === undefined && flags.rendezvous === undefined) return null;
-    throw new UsageError('--nodes and --rendezvous need --node-rank, because no launcher has set a rank.');
+    throw new UsageError('--nodes and --rendezvous need --node-rank, because no scheduler has set a rank.');
   }
   // --node-rank overrides the launcher, whose rank, size and job id are then ignored.
   const launcherHint = flags.nodeRank === undefined ? innermost : undefined;

@@ -25,7 +25,7 @@ export function wrapperWarning(task: Task | null, environment: NodeJS.ProcessEnv
   // Nx waits for the checkpoint, so only what has started it matters.
   const name = ancestorKilledBySigterm(runner?.pid ?? process.pid, environment['SLURM_TASK_PID']);
   if (name === null) return null;
-  return `This task was started through ${name}, which exits on SIGTERM, ${risk}. Let the launcher start it directly, or use exec in a script.`;
+  return `This task was started through ${name}, which exits on SIGTERM, ${risk}. Let the scheduler start it directly, or use exec in a script.`;
 }
 
 /** Returns a warning if Nx will stop a run at a hang-up that the run itself ignores, and otherwise null. */
