@@ -60,7 +60,8 @@ it.each<[number, string[], RegExp | null]>([
 it.each([...presetNames, ...paperNames()])('leaves nothing to warn of once %s follows its advice', async (name) => {
   const original = readRecipe(name);
   const check = (numWorkers: number, batchSize?: number, set: string[] = []) => {
-    const recipe = overriddenRecipe(original, { batchSize, set: ['batch.spreadClasses=true', ...set] }, 'fp32');
+    const flags = { ...(batchSize !== undefined && { batchSize }), set: ['batch.spreadClasses=true', ...set] };
+    const recipe = overriddenRecipe(original, flags, 'fp32');
     const division = { numWorkers, numShards: microBatchesFor(recipe, numWorkers) };
     return batchWarnings(original, recipe, division, assumedNodes(numWorkers)).then((warnings) =>
       [...warnings, rateNote(original, recipe) ?? ''].join(' ').trim(),
