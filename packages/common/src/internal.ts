@@ -8,4 +8,4 @@ export { distinctWarnings, warnOfUnknownOptions } from './unknown-options.ts';
 export { openNameless } from './crash-record.ts';
 export { checkPortRange, FIREWALL_ADVICE, listenOnFreePort, portsFor } from './port-range.ts';
 export { HAS_TCP_TIMEOUTS } from './system/features.ts';
-export { closeAfterSilence, retransmitPromptly } from './system/tcp.ts';
+export { closeAfterSilence } from './system/tcp.ts';

@@ -1,4 +1,4 @@
-import { HAS_TCP_TIMEOUTS, retransmitPromptly } from '@circlet/common/internal';
+import { HAS_TCP_TIMEOUTS } from '@circlet/common/internal';
 import type { Socket } from 'zeromq';
 
 /**
@@ -16,12 +16,11 @@ export function heartbeat(intervalMs: number, timeoutMs: number): HeartbeatOptio
   return { heartbeatInterval: intervalMs, heartbeatTimeout: timeoutMs, receiveHighWaterMark: 0 };
 }
 
-/** Lets a socket's TCP connections last as long as its heartbeat timeout, and resume soon after an outage. Call it before it connects. */
+/** Lets a socket's TCP connections last as long as its heartbeat timeout. Call it before it connects. */
 export function surviveOutages(socket: Socket): void {
   if (!HAS_TCP_TIMEOUTS) return;
   // The heartbeats must be the first to give up.
   socket.tcpMaxRetransmitTimeout = Math.min(2 * socket.heartbeatTimeout, 2 ** 31 - 1);
-  socket.events.on('handshake', retransmitPromptly);
 }
 
 export interface HeartbeatOptions {
