@@ -1,9 +1,11 @@
 // With `--hosts`, the launcher offers its cache folders to the hosts. Each host decides, because a path may mean
 // nothing there, and the host's own cache may already hold TensorFlow.
-import { accessSync, constants, existsSync } from 'node:fs';
+import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { messageOf } from '@circlet/common';
+import { dirname, join } from 'node:path';
+import { cacheFolder, messageOf } from '@circlet/common';
 import { makeFolder } from '@circlet/common/internal/folders';
+import { hasRuntime } from '@circlet/tensorflow/internal';
 
 const OFFER = 'CIRCLET_OFFERED_CACHES';
 const HUB_FOLDERS = ['HF_HOME', 'HF_HUB_CACHE', 'HUGGINGFACE_HUB_CACHE'];
@@ -22,6 +24,8 @@ export function acceptCaches(environment: NodeJS.ProcessEnv): string[] {
     try {
       // The Hub's variables may hold `~` or other variables, which are expanded when they are read.
       if (!/^~|\$/.test(folder) && environment[name] !== folder) {
+        if (hasDownloads(name, environment) && !hasDownloads(name, { ...environment, [name]: folder }))
+          throw new Error('it lacks what that host has already downloaded');
         if (!existsSync(folder) && !environment[name]) makeFolder(folder);
         accessSync(folder, constants.X_OK);
       }
@@ -33,4 +37,12 @@ export function acceptCaches(environment: NodeJS.ProcessEnv): string[] {
       ];
     }
   });
+}
+
+/** Tells whether the cache that a variable moves holds TensorFlow, or else any of the Hub's models. */
+function hasDownloads(name: string, environment: NodeJS.ProcessEnv): boolean {
+  if (name === 'XDG_CACHE_HOME') return hasRuntime(cacheFolder(environment));
+  const home = environment['HF_HOME'] || join(dirname(cacheFolder(environment)), 'huggingface');
+  const hub = environment['HF_HUB_CACHE'] || environment['HUGGINGFACE_HUB_CACHE'] || join(home, 'hub');
+  return existsSync(hub) && readdirSync(hub).some((entry) => entry.startsWith('models--'));
 }

@@ -74,6 +74,12 @@ export function locateRuntime(
   return { directory: libraryDirectory(installation), source: 'installed' };
 }
 
+/** Whether a cache holds a build of TensorFlow, or the user's choice of one. */
+export function hasRuntime(cache: string): boolean {
+  const builds = [installDirectory('cpu', cache), installDirectory('gpu', cache)];
+  return builds.some(isInstalled) || existsSync(choiceFile(cache));
+}
+
 /** Whether a folder of libraries is the CPU build that `circlet install` downloads. */
 export function isCpuBuild(directory: string, cache: string = cacheFolder()): boolean {
   return resolve(directory) === resolve(libraryDirectory(installDirectory('cpu', cache)));
