@@ -44,7 +44,7 @@ it('trains on a shared disk without the coordinator’s host, after a shutdown a
   expect((await launcher.ended).code, launcher.output).toBe(0);
 }, 900_000);
 
-it('ends a job whose workers a firewall keeps apart, and does not restart it', async ({ skip }) => {
+it('restarts a job whose workers a firewall keeps apart, and names the cause', async ({ skip }) => {
   const reason = whyNot('sshd', 'ssh', 'ssh-keygen', 'nft');
   skip(reason !== '', reason);
   using place = temporaryPlace();
@@ -62,8 +62,7 @@ it('ends a job whose workers a firewall keeps apart, and does not restart it', a
   ]);
   await launcher.logged({ event: 'generation abandoned' });
   await untilStatus(shellOn(a), 'runs/job', 'waiting', ({ detail }) => detail.includes('workers are missing'));
-  expect((await launcher.ended).code, launcher.output).toBe(2);
-  expect(launcher.output).toMatch(/error .* on hostb\) at port \d+ of 10\.77\.0\.2\. .*firewall.*--port-range/);
+  await launcher.printed(/exited with code 1.*on hostb\).*firewall.*--port-range.*doctor.*The job restarts/);
 }, 600_000);
 
 it('stops in order while a sharded head waits for a lost host', async ({ skip }) => {

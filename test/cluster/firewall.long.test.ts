@@ -85,24 +85,32 @@ it('stays within the range of serve, with the dashboard, through the coordinator
   for (const node of [a, b]) expect(await node.run(['ss', '-Hltn', 'sport < 20000 or sport > 20019'])).toBe('');
 });
 
-it('does not restart a job whose host cannot reach task 0, and names the port', async () => {
+it('restarts a job whose host cannot reach task 0, names the ports, and trains once they are open', async () => {
   using place = temporaryPlace();
   await using nodes = await twoNodes(place);
   await startSshd(place, nodes);
   await openOnly(nodes, '22');
   const flags = ['--hosts=hosta,hostb', `--port-range=${RANGE}`, '--rendezvous-timeout=5'];
-  const { code, stderr } = await nodes.a.start(['circlet', 'launch', ...endlessRun(place), ...flags]).ended;
-  expect({ code, stderr }).toEqual({ code: 2, stderr: naming('hosta', '20000', 'firewall', '--port-range') });
+  const launcher = nodes.a.start(['circlet', 'launch', ...endlessRun(place), ...flags, '--threads=1']);
+  await launcher.printed(/ports 20000 to 20001 of hosta.*firewall.*--port-range.*The job restarts/);
+  await openOnly(nodes, `22, ${RANGE}`);
+  await trainsWithTwo(launcher);
 });
 
-it('ends a job whose host reaches task 0 but not the coordinator', async () => {
+it('fails with a code that is retried if a host reaches task 0 but not the coordinator, and names a doctor that finds it', async () => {
   using place = temporaryPlace();
   await using nodes = await twoNodes(place);
-  await openOnly(nodes, '20000');
+  await openOnly(nodes, '20000, 20019');
   const tasks = startTasks(nodes, [...endlessRun(place), `--port-range=${RANGE}`, '--heartbeat-timeout=20']);
-  expect(await exitCodes(tasks)).toEqual([2, 2]);
+  expect(await exitCodes(tasks)).toEqual([1, 1]);
   for (const { ended } of tasks)
-    expect((await ended).stderr).toEqual(naming('hostb', `${nodes.a.address}:20001`, 'firewall', '--port-range'));
+    expect((await ended).stderr).toEqual(naming('hostb', `${nodes.a.address}:2000`, 'firewall', '--port-range'));
+  const [lead = [], guest = []] = [...(await tasks[0].ended).stderr.matchAll(/ (doctor --[^']*)'/g)].map(
+    ([, command]) => ['circlet', ...String(command).split(' ')],
+  );
+  const doctors = [nodes.a.start(lead), nodes.b.start(guest)];
+  expect(await exitCodes(doctors)).toEqual([1, 1]);
+  expect(doctors[0]?.output).toContain('has joined');
 });
 
 // TCP retransmits after 26 s and then after 52 s, so these outages would look longer than the timeout.
@@ -117,7 +125,7 @@ it('loses no node and no step in outages just below the heartbeat timeout', asyn
   ]);
   await leader.logged({ event: 'step', step: 20 });
   // The second outage cuts only the connections between the workers.
-  for (const rule of ['drop', 'tcp dport 20003-20019 drop']) {
+  for (const rule of ['drop', 'tcp dport 20004-20019 drop']) {
     await filter(nodes, rule);
     await sleep(32_000);
     const { step = 0 } = leader.log.findLast(({ event }) => event === 'step') ?? {};

@@ -26,7 +26,7 @@ it('trains on --hosts over sshd, outlives its launcher, and resumes with the hos
   const launch = ['circlet', 'launch', ...endlessRun(place, 'runs/it’s a job'), '--set=description=it\'s "$HOME"'];
 
   const unreachable = await b.start([...launch, '--hosts=first,hostc']).ended;
-  expect(unreachable).toMatchObject({ code: 2, stderr: naming('hostc') });
+  expect(unreachable).toMatchObject({ code: 1, stderr: naming('hostc') });
 
   const interrupted = b.start([...launch, '--hosts=first,hostb']);
   await interrupted.logged(beginsWith(2));

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { IDLE_STEP, phaseDeadlines, SLOW_SECONDS } from '../../apps/coordinator/src/cluster/health/hang/deadline.ts';
 import { LAST_CALL_MS } from '../../apps/coordinator/src/cluster/launchers/leader.ts';
-import { MAX_SETUP_MS } from '../../apps/coordinator/src/cluster/launchers/slow-setup.ts';
 import { FIRST_CONNECT_MS } from '../../apps/coordinator/src/cluster/membership/broken-links.ts';
 import { RETURN_MS } from '../../apps/coordinator/src/cluster/membership/losing.ts';
 import { QUARANTINE_MS } from '../../apps/coordinator/src/cluster/membership/quarantine.ts';
@@ -28,7 +27,6 @@ function waits(timeouts: Timeouts): [words: string, seconds: number][] {
   deadlines.observe([{ phase: 'fast', seconds: 0.1 }]);
   return [
     ['have not met', LAUNCH_DEFAULTS.rendezvousTimeout],
-    ['installs TensorFlow', MAX_SETUP_MS / 1000],
     ['minimum of tasks', LAST_CALL_MS / 1000],
     ['not reached the coordinator', joinTimeoutMs(timeouts) / 1000],
     ['process group', Math.min(MAX_CONNECT_MS, CONNECT_TIMEOUT_FACTOR * peerTimeoutMs(timeouts)) / 1000],

@@ -147,11 +147,13 @@ const host: readonly BadInput[] = [
     what: 'port of /metrics in use',
     prepare: async (place) => launching(`--metrics-port=${await portInUse()}`)(place),
     names: ['/metrics', '127.0.0.1:'],
+    exitCode: 1,
   },
   {
     what: 'port of the coordinator in use',
     prepare: async (place) => typing('serve', `--bind=tcp://127.0.0.1:${await portInUse()}`)(place),
     names: ['tcp://127.0.0.1:'],
+    exitCode: 1,
   },
   {
     what: 'address that is none',

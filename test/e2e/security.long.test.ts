@@ -54,7 +54,8 @@ describe('a run between hosts', () => {
     await using withOwnKeys = worker(joining, { cwd: place.path, env: { CIRCLET_TOKEN: self } });
     await using ofAnotherJob = worker(joining, { cwd: place.path, env: { CIRCLET_TOKEN: other } });
     const refused = await Promise.all([withoutToken.ended, withOwnKeys.ended, ofAnotherJob.ended]);
-    expect(refused.map(({ code }) => code)).toEqual([2, 2, 2]);
+    // Only the second gets an answer. A connection that merely closes proves no mistake.
+    expect(refused.map(({ code }) => code)).toEqual([1, 2, 1]);
     for (const { stderr } of refused) expect(stderr).toMatch(/token/);
     expect(new Set(refused.map(({ stderr }) => stderr)).size, 'each is told its own reason').toBe(3);
 

@@ -146,7 +146,7 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   CIRCLET_COORDINATOR_RENDEZVOUS: {
     cause: 'The tasks of a multi-node job did not find each other within `--rendezvous-timeout`.',
     remedy:
-      'Check the address and the secret that the message names. Behind a firewall, set `--port-range`. If tasks start minutes apart, raise the timeout.',
+      'Check the address and the secret that the message names. Behind a firewall, set `--port-range`. If tasks start over ten minutes apart, raise the timeout.',
   },
   CIRCLET_COORDINATOR_RUN_FAILED: {
     cause: 'Training ended early. The message names the worker and the last checkpoint.',

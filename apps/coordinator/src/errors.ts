@@ -1,4 +1,5 @@
-import { CircletError, commandLine, EXIT, isStorageOutage } from '@circlet/common';
+import { CircletError, commandLine, EXIT } from '@circlet/common';
+import { isPassingFault } from '@circlet/common/internal';
 
 /** Training ended before it was complete. The message names the cause and says how to resume. */
 export class RunFailedError extends CircletError {
@@ -8,13 +9,6 @@ export class RunFailedError extends CircletError {
 /** The processes that a launcher such as Slurm started for a multi-node job have not found each other in time. */
 export class RendezvousError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_RENDEZVOUS';
-  /** Whether a restart would fail in the same way. The exit code is then the one that launchers do not retry. */
-  isFinal = false;
-
-  constructor(message: string) {
-    super(message);
-    this.name = 'RendezvousError';
-  }
 }
 
 /** A node of a multi-node job has a fault, such as a broken GPU or a full disk, so retrying the job may help. */
@@ -94,19 +88,18 @@ export class ModelClosedError extends CircletError {
   }
 }
 
-/** Matches Circlet's codes for faults of a node's GPUs, libraries, disks or network, and errno names such as ENOSPC. */
+/** Matches the codes of faults that may last on one node, but that another node need not have. */
 const NODE_FAULTS =
-  /^CIRCLET_(TENSORFLOW_(DEVICE|INSTALL|LOAD)|WORKER_(GPU_UNUSABLE|COORDINATOR_UNREACHABLE)|COORDINATOR_PORT_IN_USE|CHECKPOINT_(WRITE|UNREADABLE)|DATA_(CACHE|DECODER_\w+)|HUB_(CACHE|UNAVAILABLE)|STORAGE_LOCAL_DISK)$|^E(IO|STALE|NOTCONN|NOSPC|DQUOT|NOMEM|[MN]FILE)$/;
+  /^CIRCLET_(TENSORFLOW_(DEVICE|INSTALL|LOAD|MISSING)|WORKER_(GPU_UNUSABLE|OTHER_ARITHMETIC)|COORDINATOR_(PORT_IN_USE|PLANS_DIFFER)|CHECKPOINT_(WRITE|UNREADABLE)|DATA_(CACHE|DECODER_START)|HUB_CACHE|STORAGE_LOCAL_DISK)$/;
 
 /** Tells whether an error, or one of its causes, is a fault of the machine. A launcher's job is retried after one. */
 export function isNodeFault(error: unknown): boolean {
   const { code, cause } = (error ?? {}) as { code?: unknown; cause?: unknown };
-  return (typeof code === 'string' && NODE_FAULTS.test(code)) || (cause !== undefined && isNodeFault(cause));
+  return NODE_FAULTS.test(String(code)) || isPassingFault(error) || (cause !== undefined && isNodeFault(cause));
 }
 
-/** Returns the exit code for an error: USAGE if the user can correct it, and otherwise FAILURE. */
+/** Returns the exit code for an error: USAGE if the same command can never work, and otherwise FAILURE. */
 export function exitCodeOf(error: unknown): number {
-  if (error instanceof RendezvousError && error.isFinal) return EXIT.USAGE;
   const { code } = error as { code?: unknown };
   // An alternative that ends in `_` matches a whole family of codes, and one that ends in `$` matches exact codes.
   const isUserError =
@@ -114,5 +107,5 @@ export function exitCodeOf(error: unknown): number {
     /^CIRCLET_(RECIPE_|PLUGIN_|DATA_|BACKBONE_|CHECKPOINT_|WEIGHTS_|EMBEDDER_|PREDICTION_|SECURITY_|STORAGE_|INDEX_(INPUT|MODEL|FORMAT|IMAGES)$|HUB_(CACHE|NOT_FOUND|OFFLINE)$|TENSORFLOW_TRACE_|TENSORFLOW_DEVICE$|COORDINATOR_(USAGE|PORT_IN_USE|LEDGER_VERSION|STATE_VERSION|STATE_DAMAGED)$)/.test(
       code,
     );
-  return isUserError && !isStorageOutage(error) ? EXIT.USAGE : EXIT.FAILURE;
+  return isUserError && !isPassingFault(error) ? EXIT.USAGE : EXIT.FAILURE;
 }

@@ -1,16 +1,15 @@
 import { hostname } from 'node:os';
-import { CircletError, isStorageOutage } from '@circlet/common';
-import { FIREWALL_ADVICE } from '@circlet/common/internal';
+import { CircletError } from '@circlet/common';
+import { FIREWALL_ADVICE, isPassingFault } from '@circlet/common/internal';
 import type { Recipe } from '@circlet/recipe';
 
 /** The coordinator does not answer. */
 export class CoordinatorUnreachableError extends CircletError {
   readonly code = 'CIRCLET_WORKER_COORDINATOR_UNREACHABLE';
 
-  constructor(address: string, reason: string, options?: ErrorOptions) {
+  constructor(address: string, reason: string) {
     super(
       `${hostname()} finds no coordinator at ${address}: ${reason}. Check the address, and that the coordinator runs. ${FIREWALL_ADVICE}.`,
-      options,
     );
   }
 }
@@ -18,9 +17,12 @@ export class CoordinatorUnreachableError extends CircletError {
 /** The coordinator, or another program on its port, rejected this worker's handshake. */
 export class TurnedAwayError extends CircletError {
   readonly code = 'CIRCLET_WORKER_TURNED_AWAY';
+  /** A connection that closes without an answer may be that of a tunnel, or of another job that has the port for now. */
+  readonly isPassing: boolean;
 
-  constructor(address: string, reason: string) {
+  constructor(address: string, reason: string, wasAnswered: boolean) {
     super(`the coordinator at ${address} rejected this worker: ${reason}`);
+    this.isPassing = !wasAnswered;
   }
 }
 
@@ -181,10 +183,10 @@ export class ReplicasUnsteadyError extends CircletError {
   }
 }
 
-/** Returns whether the user can correct an error, as one of the data, recipe, checkpoint or installation. */
+/** Returns whether an error lasts until the user corrects it, as one of the data, recipe, checkpoint or installation. */
 export function isUserError(error: unknown): boolean {
   const { code } = error as { code?: unknown };
-  return typeof code === 'string' && USER_ERRORS.some((prefix) => code.startsWith(prefix)) && !isStorageOutage(error);
+  return typeof code === 'string' && USER_ERRORS.some((prefix) => code.startsWith(prefix)) && !isPassingFault(error);
 }
 
 const USER_ERRORS = [
@@ -213,5 +215,4 @@ const USER_ERRORS = [
   'CIRCLET_WORKER_OTHER_ARITHMETIC',
   'CIRCLET_WORKER_TRAINED_FURTHER',
   'CIRCLET_WORKER_TURNED_AWAY',
-  'CIRCLET_WORKER_COORDINATOR_UNREACHABLE',
 ];

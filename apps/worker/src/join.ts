@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { hostForOthers } from '@circlet/common';
+import { networkTest } from '@circlet/common/internal';
 import { hostAndPort, MAX_CONTROL_BYTES, routeTo } from '@circlet/protocol';
 import { decodeJoinToken, isLoopback, type JoinToken, registryText } from '@circlet/security';
 import { hasNativeBf16, selectedDevice } from '@circlet/tensorflow/hardware';
@@ -153,7 +154,7 @@ async function hostForPeers(coordinator: string): Promise<string | undefined> {
 
 /** Connects to the coordinator. Returns null if the user asks the worker to leave before the answer arrives. */
 async function join(
-  { coordinator, slot, patienceMs, peerTimeoutMs, circletVersion, codeHash = '', leave }: JoinOptions,
+  { coordinator, slot, patienceMs, peerTimeoutMs, circletVersion, codeHash = '', leave, portRange }: JoinOptions,
   instance: string,
   token: JoinToken | null,
   isRejoining: boolean,
@@ -167,8 +168,10 @@ async function join(
     return await joinCoordinator(coordinator, self, patienceMs, token, peerTimeoutMs, cancel);
   } catch (error) {
     if (cancel?.aborted === true) return null;
-    if (!isRejoining || !(error instanceof CoordinatorUnreachableError)) throw error;
+    if (!(error instanceof CoordinatorUnreachableError)) throw error;
     // The coordinator has answered before, so the address is right and the coordinator is gone.
-    throw new CoordinatorGoneError(patienceMs / 1000);
+    if (isRejoining) throw new CoordinatorGoneError(patienceMs / 1000);
+    error.message += networkTest(hostAndPort(coordinator).host, portRange);
+    throw error;
   }
 }

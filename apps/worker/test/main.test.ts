@@ -25,14 +25,14 @@ describe('the worker program', () => {
     expect(stderr).not.toContain('    at ');
   });
 
-  it('exits with code 2 in bounded time when no coordinator answers', async () => {
+  it('exits with code 1 in bounded time when no coordinator answers', async () => {
     // This test holds the port, and never answers the handshake.
     const silent = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
     onTestFinished(() => void silent.close());
     await once(silent, 'listening');
     const address = `tcp://127.0.0.1:${(silent.address() as AddressInfo).port}`;
     const { status, stderr } = worker('join', '--coordinator', address, '--patience=1');
-    expect(status).toBe(2);
+    expect(status).toBe(1);
     expect(stderr).toContain(address);
   });
 });
@@ -43,8 +43,11 @@ describe('isUserError', () => {
     ['CIRCLET_RECIPE_INVALID', true],
     ['CIRCLET_CHECKPOINT_DAMAGED', true],
     ['CIRCLET_COLLECTIVE_PEER_LOST', false],
+    ['CIRCLET_WORKER_COORDINATOR_UNREACHABLE', false],
+    ['CIRCLET_DATA_DECODER_CRASHED', false],
     [undefined, false],
   ])('classifies %s as %s', (code, expected) => {
     expect(isUserError(Object.assign(new Error('x'), { code }))).toBe(expected);
+    expect(isUserError(Object.assign(new Error('x', { cause: { code: 'EIO' } }), { code }))).toBe(false);
   });
 });

@@ -60,6 +60,17 @@ export function isStorageOutage(error: unknown): boolean {
   return code === 'CIRCLET_STORAGE_UNAVAILABLE' || isOutage === true || isStorageOutage(error.cause);
 }
 
+/** Matches the system's and Circlet's codes for a timeout, a broken connection, a busy port, an I/O error or a lack of room. */
+const PASSING_FAULTS =
+  /^E(IO|REMOTEIO|STALE|NOSPC|DQUOT|NOMEM|[MN]FILE|AGAIN|TIMEDOUT|NOTCONN|CONN[A-Z]+|(HOST|NET)(DOWN|UNREACH)|AI_AGAIN|ADDRINUSE)$|^CIRCLET_((STORAGE|HUB)_UNAVAILABLE|DATA_DECODER_CRASHED)$/;
+
+/** Tells whether an error, or one of its causes, may be gone when the same command runs again. Such an error never exits with `USAGE`. */
+export function isPassingFault(error: unknown): boolean {
+  const { code, cause, isPassing } = (error ?? {}) as { code?: unknown; cause?: unknown; isPassing?: unknown };
+  if (isPassing === true || isStorageOutage(error) || PASSING_FAULTS.test(String(code))) return true;
+  return cause !== undefined && isPassingFault(cause);
+}
+
 /** Returns the message of a thrown value, which need not be an `Error`. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);

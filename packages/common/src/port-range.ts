@@ -1,20 +1,37 @@
-// Divides the ports of `--port-range`. The lowest tenth is for the rendezvous, the coordinator and the dashboard. Workers
-// never take those, so a coordinator's port is still free when its successor starts.
+// Divides the ports of `--port-range`. The lowest are for the rendezvous of the jobs that share a host, and the next for their
+// coordinators and dashboards. Workers never take those, so a coordinator's port is still free when its successor starts.
 import { randomInt } from 'node:crypto';
+import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { hostForOthers } from './advertised-host.ts';
+import { commandLine } from './command-line.ts';
 import { PortInUseError, UsageError } from './errors.ts';
 
 const MIN_PORTS = 10;
-const MIN_RESERVED = 3;
+/** A task tries each port of the rendezvous in turn, so their number is limited. */
+const [MAX_RENDEZVOUS_PORTS, MAX_COORDINATOR_PORTS] = [32, 9];
+/** This port lies between those that jobs take under a scheduler and with `--hosts`. */
+const DOCTOR_PORT = 29_999;
 /** ZeroMQ frees a closed socket's port a moment later, so the ports are tried several times. */
 const [NUM_ROUNDS, ROUND_MS] = [10, 200];
 /** ZeroMQ tells a socket's monitor of a failed bind, which often overwrites the error with EAGAIN. */
 const IN_USE = ['EADDRINUSE', 'EAGAIN'];
-const HOW_MANY = 'A host needs 10 ports for each of its workers, and 10 more';
+const HOW_MANY = 'Allow 10 ports for each worker of a host, and 10 more';
 
 /** The remedy for a port that another host cannot reach. */
 export const FIREWALL_ADVICE =
   'If a firewall blocks that port, have a range of TCP ports opened between all hosts, and name it with --port-range=FIRST-LAST';
+
+/** Returns a space and the sentence that says how to test the connections to a server, or nothing for one on the loopback. */
+export function networkTest(address: string, portRange: string | undefined): string {
+  const host = hostForOthers(address);
+  if (/^(127\.|::1$)/.test(host)) return '';
+  const end = portRange === undefined ? DOCTOR_PORT : `${portRange.split('-')[1]} --port-range=${portRange}`;
+  const peer = `tcp://${isIP(host) === 6 ? `[${host}]` : host}:${end}`;
+  const bind = isIP(host) === 0 ? `tcp://0.0.0.0:${end}` : peer;
+  const doctor = commandLine('doctor');
+  return ` To test the network, run '${doctor} --bind=${bind}' on ${host}, and '${doctor} --peer=${peer}' on the other host.`;
+}
 
 /** Checks a flag's value of the form `FIRST-LAST`. @throws UsageError */
 export function checkPortRange(flag: string, value: unknown): string {
@@ -22,7 +39,7 @@ export function checkPortRange(flag: string, value: unknown): string {
   const [first = 0, last = 0] = /^\d+-\d+$/.test(text) ? text.split('-').map(Number) : [];
   if (first >= 1_024 && last <= 65_535 && last - first + 1 >= MIN_PORTS) return text;
   throw new UsageError(
-    `${flag}: expected FIRST-LAST with at least ${MIN_PORTS} ports from 1024 to 65535, such as 20000-20099, got '${text}'. ${HOW_MANY}.`,
+    `${flag}: expected FIRST-LAST with ports from 1024 to 65535, got '${text}'. ${HOW_MANY}, as in 20000-20019 for one worker.`,
   );
 }
 
@@ -34,13 +51,18 @@ export function portsFor(
   if (range === undefined || range === '') return undefined;
   const [first = 0, last = 0] = range.split('-').map(Number);
   const all = Array.from({ length: last - first + 1 }, (_, index) => first + index);
-  const numReserved = Math.max(MIN_RESERVED, Math.floor(all.length / 10));
-  const numRendezvous = Math.floor(numReserved / 2);
+  const tenth = Math.floor(all.length / 10);
+  const numRendezvous = Math.min(tenth, MAX_RENDEZVOUS_PORTS);
   if (server === 'rendezvous') return all.slice(0, numRendezvous);
-  if (server === 'coordinator') return all.slice(numRendezvous);
-  // With a random start, a new process group seldom gets the ports that its predecessor's peers may still dial.
-  const start = randomInt(numReserved, all.length);
-  return [...all.slice(start), ...all.slice(numReserved, start)];
+  const numReserved = numRendezvous + Math.min(tenth, MAX_COORDINATOR_PORTS);
+  const ofWorkers = fromRandomStart(all.slice(numReserved));
+  return server === 'worker' ? ofWorkers : [...fromRandomStart(all.slice(numRendezvous, numReserved)), ...ofWorkers];
+}
+
+/** With a random start, a new server seldom gets a port that the peers of a dead one may still dial. */
+function fromRandomStart(ports: readonly number[]): number[] {
+  const start = randomInt(ports.length);
+  return [...ports.slice(start), ...ports.slice(0, start)];
 }
 
 /**
@@ -68,5 +90,8 @@ export async function listenOnFreePort<T>(
   }
   const sorted = ports.toSorted((a, b) => a - b);
   const reason = `all are in use; widen --port-range. ${HOW_MANY}`;
-  throw new PortInUseError(what, `the ports ${sorted[0]} to ${sorted.at(-1)}`, { reason });
+  throw new PortInUseError(what, `the ports ${sorted[0]} to ${sorted.at(-1)}`, {
+    reason,
+    cause: { code: 'EADDRINUSE' },
+  });
 }

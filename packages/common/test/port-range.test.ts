@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { checkPortRange, listenOnFreePort, portsFor } from '../src/port-range.ts';
+import { isPassingFault } from '../src/errors.ts';
+import { checkPortRange, listenOnFreePort, networkTest, portsFor } from '../src/port-range.ts';
 
 it.each(['', '20000', '20099-20000', '20000-20008', '80-200', '65000-66000', '20000:20099'])(
   'refuses the range %j',
@@ -17,6 +18,7 @@ it.each([1, 2, 3, 8, 64])(
     const portsOf = (server: Parameters<typeof portsFor>[0]): number[] => portsFor(server, `20000-${last}`) ?? [];
     const all = [...portsOf('rendezvous'), ...portsOf('coordinator').slice(0, 2), ...portsOf('worker')];
     expect(portsOf('worker').length).toBeGreaterThanOrEqual(9 * numWorkers);
+    expect(portsOf('rendezvous').length, 'a job for each worker').toBeGreaterThanOrEqual(Math.min(numWorkers, 32));
     expect([new Set(all).size, Math.min(...all), Math.max(...all)]).toEqual([all.length, 20_000, last]);
   },
 );
@@ -31,4 +33,15 @@ it('passes over a port that is in use, and names the flag when all are', async (
   const taken = await listen(0);
   expect(await listenOnFreePort('a worker', [taken, 0], listen)).not.toBe(taken);
   await expect(listenOnFreePort('a worker', [taken], listen)).rejects.toThrow('widen --port-range');
+  expect(await listenOnFreePort('a worker', [taken], listen).catch(isPassingFault)).toBe(true);
+});
+
+it('names no doctor for the loopback', () => expect(networkTest('127.0.0.1', undefined)).toBe(''));
+
+it.each([
+  ['10.0.0.1', undefined, 'tcp://10.0.0.1:29999', 'tcp://10.0.0.1:29999'],
+  ['fd00::1', undefined, 'tcp://[fd00::1]:29999', 'tcp://[fd00::1]:29999'],
+  ['a', '20000-20019', 'tcp://0.0.0.0:20019 --port-range=20000-20019', 'tcp://a:20019 --port-range=20000-20019'],
+])('names the doctors that test %s with the range %s', (host, range, bind, peer) => {
+  expect(networkTest(host, range).match(/--[^']*/g)).toEqual([`--bind=${bind}`, `--peer=${peer}`]);
 });

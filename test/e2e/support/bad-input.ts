@@ -14,6 +14,8 @@ export interface BadInput {
   readonly names: readonly string[];
   /** The lines of a message that lists several problems. Default: 1. */
   readonly numLines?: number;
+  /** It is 1 if the same command may work later. Default: 2. */
+  readonly exitCode?: number;
 }
 
 export function options(place: Place, env: Readonly<Record<string, string>> = {}): ProgramOptions {
@@ -34,8 +36,8 @@ export const typing =
   () =>
     circlet(args, options(place));
 
-/** Asserts that the program prints one line that names the mistake, exits with code 2, and leaves no file or process behind. */
-export async function expectRefusal({ prepare, names, numLines = 1 }: BadInput): Promise<void> {
+/** Asserts that the program prints one line that names the mistake, exits with its code, and leaves no file or process behind. */
+export async function expectRefusal({ prepare, names, numLines = 1, exitCode = 2 }: BadInput): Promise<void> {
   using place = temporaryPlace();
   const startProgram = await prepare(place);
   const before = place.files();
@@ -46,7 +48,7 @@ export async function expectRefusal({ prepare, names, numLines = 1 }: BadInput):
   expect(complaintsIn(stderr).trimEnd().split('\n').length, stderr).toBeLessThanOrEqual(
     stderr.includes('(Did you mean') ? 2 : numLines,
   );
-  expect(code, stderr).toBe(2);
+  expect(code, stderr).toBe(exitCode);
   await untilAllGone(program);
   expect(place.files()).toEqual(before);
 }

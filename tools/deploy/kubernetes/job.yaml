@@ -32,8 +32,8 @@ spec:
   successPolicy:
     rules:
       - succeededCount: 1
-  # Any exit code without a rule below is retried and counted here, such as 1 for a fault of one node. With one count for
-  # the whole Job, each pod that exits with the others would use up a retry, and double the delay before the restart.
+  # Any exit code without a rule below is retried and counted here, such as 1 for a timeout or a fault of one node. With one
+  # count for the whole Job, each pod that exits with the others would use up a retry, and double the delay before the restart.
   backoffLimitPerIndex: 12
   maxFailedIndexes: 0
   podFailurePolicy:

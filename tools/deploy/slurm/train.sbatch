@@ -42,7 +42,8 @@ for attempt in 1 2 3; do
   ((status == 0 || status == 2)) && exit $status
   read -r time_left nodes_left < <(squeue -h -j "$job" -o '%L %D')
   # 75 means that the run was preempted, or has lost the coordinator's node. A task that was killed earlier hides it.
-  if [[ $status == 75 && (${nodes_left:=$nodes} == "$nodes" || $attempt == 3) ]] ||
+  # A coordinator that keeps failing looks the same, so after 100 requeues only the time limit leads to another.
+  if [[ $status == 75 && ${SLURM_RESTART_COUNT:-0} -lt 100 && (${nodes_left:=$nodes} == "$nodes" || $attempt == 3) ]] ||
     [[ $status -ge 75 && $time_left == [0-2]:?? ]]; then
     exec scontrol requeue "$job"
   fi

@@ -1,5 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { errorText, EXIT, onStopSignals, STOP_SIGNALS } from '@circlet/common';
+import { isPassingFault } from '@circlet/common/internal';
 import { withLimits } from '@circlet/common/system';
 import { TensorFlowError } from '@circlet/tensorflow/hardware';
 import { exitWithRunner } from '../cluster/processes/stop-requests.ts';
@@ -23,8 +24,8 @@ export async function taskCommand(operation: (context: TaskContext) => Promise<o
     if (stop.signal.aborted || STOP_SIGNALS.some((name) => name === (error as Error).cause)) return EXIT.INTERRUPTED;
     if (!(error instanceof TaskError || error instanceof TensorFlowError)) throw error;
     process.stderr.write(`${withLimits(errorText(error))}\n`);
-    // A failed installation of TensorFlow is the user's to correct.
-    return error instanceof TaskError ? error.exitCode : EXIT.USAGE;
+    if (error instanceof TaskError) return error.exitCode;
+    return isPassingFault(error) ? EXIT.FAILURE : EXIT.USAGE;
   } finally {
     stopListening();
   }

@@ -47,7 +47,7 @@ import { type LaunchFlags, launchLog, type Planner, type ResolvedLaunch, resolve
 
 /** The default flags of `launch`, `serve` and `train`. Times without a unit are in seconds. */
 export const LAUNCH_DEFAULTS = {
-  rendezvousTimeout: 150,
+  rendezvousTimeout: 600,
   minDwell: 10,
   workerWait: 60,
   coordinatorWait: 60,

@@ -9,7 +9,7 @@ import { withBatchOrder } from '../cluster/settings/batch-order.ts';
 import { defaultRecipe, withStoredValues } from '../cluster/settings/built-in-recipe.ts';
 import { resumePoint } from '../cluster/settings/resume-point.ts';
 import { autoPrecision, numWorkersOf } from '../cluster/settings/defaults.ts';
-import { effectiveRecipe, readStoredRecipe, recipeText } from '../cluster/settings/effective-recipe.ts';
+import { assertMounted, effectiveRecipe, readStoredRecipe, recipeText } from '../cluster/settings/effective-recipe.ts';
 import { flagValues, type RecipeFlags } from '../cluster/settings/recipe-overrides.ts';
 import { type FaceFlags, withDetector } from '../cluster/settings/face-detector.ts';
 import { deviceChoice } from '../cluster/settings/parse-values.ts';
@@ -134,6 +134,7 @@ export async function resolveLaunch(request: LaunchRequest, planner: Planner | u
   const numWorkers = isLoneProbe ? 1 : hardware.usualWorkers;
   const isPrecisionOpen = hardware.mayTrainElsewhere && resume === null && written.precision === 'auto';
   const precision = isPrecisionOpen ? 'fp32' : hardware.hostPrecision;
+  if (start.earlier?.resume != null) assertMounted(written, start.earlier.recipe);
   // `written` already has all flags applied. Only two are passed again, as the rest would undo the plugins' changes.
   const recipe = effectiveRecipe(written, { data: flags.data, check: flags.check }, precision);
   return { ...start, ...hardware, text, written, detector, recipe, numWorkers, isPrecisionOpen };

@@ -3,15 +3,15 @@ import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { failure, usageError } from '../../../../vitest.matchers.ts';
+import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
+import { connectToTask } from '../../src/cluster/launchers/channel.ts';
 import { follow } from '../../src/cluster/launchers/follower.ts';
 import { acceptFollowers, type Followers, redirectLatecomers } from '../../src/cluster/launchers/leader.ts';
 import type { Offer } from '../../src/cluster/job/offer.ts';
 import { fixedSecret, sharedSecret, takeSecret } from '../../src/cluster/launchers/secret.ts';
-import { announceSetup } from '../../src/cluster/launchers/slow-setup.ts';
 import { watchForStop } from '../../src/cluster/launchers/task-stop.ts';
+import { exitCodeOf } from '../../src/errors.ts';
 import { eventReporter } from '../../src/cluster/output/json-reporter.ts';
 import { offerOf } from '../support/offer.ts';
 
@@ -19,6 +19,8 @@ const SECRET = 'the secret of this job';
 /** It only ends a test that hangs. */
 const PATIENCE_MS = 120_000;
 const END = { kind: 'end', code: 0, error: null, report: null } as const;
+
+const refusal = (reason: string) => failure('CIRCLET_COORDINATOR_RENDEZVOUS', reason);
 
 async function freePort(): Promise<number> {
   const server = createServer().listen(0, '127.0.0.1');
@@ -28,28 +30,42 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-async function leader(port: number, size = 2, own: Partial<Offer> = {}, minSize = size): Promise<Followers> {
+async function leader(port: number | number[], size = 2, own: Partial<Offer> = {}, minSize = size): Promise<Followers> {
   const stop = watchForStop({ signal: new AbortController().signal, handlesSignals: false, emit: () => undefined });
-  const task = { launcher: 'test', rank: 0, size, minSize, host: '127.0.0.1', port };
-  const followers = await acceptFollowers(task, offerOf({ size, ...own }), SECRET, stop, 1);
+  const task = {
+    launcher: 'test',
+    rank: 0,
+    size,
+    minSize,
+    host: '127.0.0.1',
+    ports: [port].flat(),
+    job: own.job ?? 'a',
+  };
+  const followers = await acceptFollowers(task, offerOf({ size, job: 'a', ...own }), SECRET, stop, 1);
   onTestFinished(() => followers.close(END));
   return followers;
 }
 
 function follower(
-  port: number,
+  port: number | number[],
   offer: Partial<Offer>,
   more: Partial<Parameters<typeof follow>[1]> = {},
+  host = '127.0.0.1',
 ): Promise<unknown> {
   const options = {
-    ...{ port, offer: offerOf({ rank: 1, ...offer }), secret: fixedSecret(SECRET), timeoutMs: PATIENCE_MS },
+    ...{
+      ports: [port].flat(),
+      offer: offerOf({ rank: 1, job: 'a', ...offer }),
+      secret: fixedSecret(SECRET),
+      timeoutMs: PATIENCE_MS,
+    },
     ...{
       stop: new AbortController().signal,
       reporter: eventReporter(() => undefined, Date.now),
       onReport: () => undefined,
     },
   };
-  return follow({ rank: 0, host: '127.0.0.1' }, { ...options, ...more }).catch((error: unknown) => error);
+  return follow({ rank: 0, host }, { ...options, ...more }).catch((error: unknown) => error);
 }
 
 describe('the rendezvous', () => {
@@ -63,36 +79,85 @@ describe('the rendezvous', () => {
     expect([await early, await late]).toEqual([75, 75]);
   });
 
-  it.each([0, 1])('waits beyond its timeout while task %i sets up', async (rank) => {
-    const [port, host, timeoutMs] = [await freePort(), '127.0.0.1', 3_000];
-    const task = { launcher: 'test', rank, size: 2, host, port };
-    const setup = announceSetup(sleep(timeoutMs + 1_000), task, { rank: 0, host }, fixedSecret(SECRET), 100);
-    const following = (rank === 1 ? setup : Promise.resolve()).then(() => follower(port, {}, { timeoutMs }));
-    if (rank === 0) await setup;
-    const followers = await leader(port);
-    expect(await followers.gather(timeoutMs)).toHaveLength(2);
-    await followers.close(END);
-    expect(await following).toBe(0);
+  it('warns of missing tasks, with the firewall and the doctor, and then waits on', async () => {
+    const port = await freePort();
+    const stop = watchForStop({ signal: new AbortController().signal, handlesSignals: false, emit: () => undefined });
+    const task = { launcher: 'test', rank: 0, size: 2, host: 'localhost', ports: [port], job: 'a' };
+    const offer = offerOf({ job: 'a', options: { portRange: '20000-20019' } });
+    const followers = await acceptFollowers(task, offer, SECRET, stop, 1);
+    onTestFinished(() => followers.close(END));
+    const warnings: string[] = [];
+    const onWarning = (text: string): void => void (warnings.push(text), follower(port, {}));
+    expect(await followers.gather(PATIENCE_MS, onWarning)).toHaveLength(2);
+    expect(warnings).toEqual([naming('firewall', 'doctor --peer=tcp://localhost:20019 --port-range=20000-20019')]);
   });
 
-  it('redirects a restarted task to the leader', async () => {
+  it('gives up on a leader that is late with a code that is retried', async () => {
+    const error = await follower(await freePort(), {}, { timeoutMs: 0 }, 'localhost');
+    expect(error).toEqual(failure('CIRCLET_COORDINATOR_RENDEZVOUS', 'ECONNREFUSED', 'firewall', 'doctor --bind'));
+    expect(exitCodeOf(error)).toBe(1);
+  });
+
+  it('redirects a restarted task to the leader, but not the task of another job', async () => {
     const port = await freePort();
-    const task = { launcher: 'test', rank: 0, size: 3, host: '127.0.0.1', port };
+    const task = { launcher: 'test', rank: 0, size: 3, host: '127.0.0.1', ports: [port], job: 'a' };
     using _redirect = await redirectLatecomers(task, { rank: 2, host: 'other' }, SECRET);
     expect(await follower(port, { size: 3 })).toEqual({ rank: 2, host: 'other' });
+    expect(await follower(port, { job: 'b' }, { timeoutMs: 0 })).toEqual(refusal('another job'));
   });
 
   it('admits no task with another secret, and names the tasks that are missing', async () => {
     const port = await freePort();
     const followers = await leader(port);
-    expect(await follower(port, {}, { secret: fixedSecret('the secret of another job') })).toEqual(
-      usageError('CIRCLET_SECRET'),
-    );
+    const secret = fixedSecret('the secret of another job');
+    expect(await follower(port, {}, { secret, timeoutMs: 0 })).toEqual(refusal('CIRCLET_SECRET'));
     await expect(followers.gather(1)).rejects.toEqual(failure('CIRCLET_COORDINATOR_RENDEZVOUS', ': 1.'));
+  });
+
+  it.each(['aAbB', 'ABab', 'ABba', 'abAB', 'aBbA', 'BAab'])(
+    'keeps two jobs with one secret and the same ports apart, if leaders and followers start as %s',
+    async (order) => {
+      const ports = [await freePort(), await freePort(), await freePort()];
+      const [leaders, exits] = [new Map<string, Followers>(), new Map<string, Promise<unknown>>()];
+      for (const letter of order) {
+        const job = letter.toLowerCase();
+        if (letter === job) leaders.set(job, await leader(ports, 2, { job }));
+        else exits.set(job, follower(ports, { job, host: `host of ${job}` }));
+      }
+      for (const [job, followers] of leaders)
+        expect((await followers.gather(PATIENCE_MS))?.[1]?.host).toBe(`host of ${job}`);
+      await leaders.get('a')?.close({ ...END, code: 0 });
+      await leaders.get('b')?.close({ ...END, code: 75 });
+      expect([await exits.get('a'), await exits.get('b')]).toEqual([0, 75]);
+    },
+  );
+
+  it('ignores the stop of a task that it has refused', async () => {
+    const port = await freePort();
+    const followers = await leader(port);
+    const channel = await connectToTask('127.0.0.1', port, SECRET, new AbortController().signal);
+    channel.send({ kind: 'offer', offer: offerOf({ rank: 1, job: 'b' }) });
+    channel.send({ kind: 'stop', reason: 'received SIGTERM' });
+    for await (const message of channel) expect(message.kind).toBe('refused');
+    void follower(port, {});
+    expect(await followers.gather(PATIENCE_MS)).toHaveLength(2);
+  });
+
+  it('gives the place of a task to another only when its connection has ended', async () => {
+    const port = await freePort();
+    const followers = await leader(port);
+    const first = await connectToTask('127.0.0.1', port, SECRET, new AbortController().signal);
+    first.send({ kind: 'offer', offer: offerOf({ rank: 1, job: 'a', host: 'first' }) });
+    await followers.gather(PATIENCE_MS);
+    expect(await follower(port, {}, { timeoutMs: 0 })).toEqual(refusal('already has a task 1, on first'));
+    await first.close();
+    // Only a task that is let in has its release compared.
+    expect(await follower(port, { version: '2.0.0' })).toEqual(usageError('2.0.0'));
   });
 
   it.each([
     [{ version: '2.0.0' }, '2.0.0'],
+    [{ version: '0.1.0', job: undefined as never }, '0.1.0'],
     [{ size: 4 }, '--nodes'],
   ])('ends the job for a task with %j', async (offer, named) => {
     const port = await freePort();

@@ -4,8 +4,10 @@ import { join } from 'node:path';
 import { writeCheckpoint } from '@circlet/checkpoint';
 import { formatRecipe } from '@circlet/recipe';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { naming, usageError } from '../../../../vitest.matchers.ts';
-import type { LaunchFlags } from '../../src/operations/resolve-launch.ts';
+import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
+import { eventReporter } from '../../src/cluster/output/json-reporter.ts';
+import { LAUNCH_DEFAULTS } from '../../src/operations/coordinate.ts';
+import { type LaunchFlags, resolveLaunch } from '../../src/operations/resolve-launch.ts';
 import { effectiveRecipe, writtenRecipe } from '../../src/cluster/settings/effective-recipe.ts';
 import { launch } from '../../src/operations/launch.ts';
 import { exitCodeOf } from '../../src/errors.ts';
@@ -49,6 +51,26 @@ describe('a restart', () => {
     expect([isDone({ epochs: '2' }), isDone({ epochs: '3' })]).toEqual([true, false]);
     expect(() => isDone({ epochs: '1.5' })).toThrow(usageError('20', '15'));
     expect(() => isDone({ epochs: '3', steps: '19' })).toThrow(usageError('20', '19'));
+  });
+
+  it('blames the node for missing data that the run has trained on, and the command for any other', async () => {
+    await finishedRun(runDir);
+    const images = join(runs, 'images');
+    mkdirSync(images);
+    const trained = effectiveRecipe(writtenRecipe('photos-quickstart', { data: images }), {}, 'fp32');
+    writeFileSync(join(runDir, 'recipe.yaml'), formatRecipe(trained));
+    const restart = (data: string) => {
+      const userFlags = { ...LAUNCH_DEFAULTS, runs, runDir, data, device: 'cpu' } as LaunchFlags;
+      const reporter = eventReporter(() => undefined, Date.now);
+      return resolveLaunch(
+        { userFlags, command: 'launch', reporter, scheduled: undefined, continuesInPlace: true },
+        undefined,
+      );
+    };
+    await restart(images);
+    rmSync(images, { recursive: true });
+    await expect(restart(images)).rejects.toEqual(failure('CIRCLET_COORDINATOR_NODE_FAULT', images));
+    await expect(restart(join(runs, 'typo'))).rejects.toEqual(usageError('typo'));
   });
 
   it('resumes with the recipe that was trained, if the pretrained model has won', async () => {

@@ -89,10 +89,32 @@ describe('the task of a process', () => {
   });
 
   it('has a port that all tasks of a step agree on, and that another step does not use', () => {
-    const portOf = (changes: object): number | undefined => resolveTask({ ...step, ...changes }, {})?.port;
+    const portOf = (changes: object): number | undefined => resolveTask({ ...step, ...changes }, {})?.ports[0];
     expect(portOf({ SLURM_PROCID: '0' })).toBe(portOf({}));
     expect(portOf({ SLURM_STEP_ID: '1' })).not.toBe(portOf({}));
-    expect(resolveTask(step, { rendezvous: 'n3:7000' })?.port).toBe(7000);
+    expect(resolveTask(step, { rendezvous: 'n3:7000', portRange: '20000-20039' })?.ports).toEqual([7000]);
+    expect(resolveTask(step, { portRange: '20000-20039' })?.ports).toEqual([20_000, 20_001, 20_002, 20_003]);
+  });
+
+  const byHand = { nodes: 2, nodeRank: 1, rendezvous: 'a' };
+  const inRange = { ...byHand, portRange: '20000-20089' };
+  const plain = { RANK: '1', WORLD_SIZE: '2', MASTER_ADDR: 'a' };
+  it.each<[string, object, object, object, object, boolean]>([
+    ['Slurm steps', step, {}, { SLURM_STEP_ID: '1' }, {}, false],
+    ['the tasks of a Slurm step, whatever their flags', step, {}, { SLURM_PROCID: '0' }, { runDir: 'b' }, true],
+    ['torchrun jobs', torchrun, { portRange: '20000-20089' }, { MASTER_PORT: '29504' }, {}, false],
+    ['mpirun jobs', { ...mpi, PMIX_NAMESPACE: 'x' }, { rendezvous: 'a:7000' }, { PMIX_NAMESPACE: 'y' }, {}, false],
+    ['jobs with master ports', plain, { portRange: '20000-20089' }, { MASTER_PORT: '29504' }, {}, false],
+    ['Kubernetes Jobs', pod, { nodes: 2, portRange: '20000-20089' }, { CIRCLET_JOB_ID: 'uid' }, {}, false],
+    ['jobs on --hosts', {}, { ...inRange, job: 'x' }, {}, { job: 'y' }, false],
+    ['runs in a range', {}, { ...inRange, runDir: 'a' }, {}, { runDir: 'b' }, false],
+    ['commands in a range', {}, inRange, {}, { lr: '0.1' }, false],
+    ['the tasks of a run in a range', {}, { ...inRange, runDir: 'a' }, {}, { nodeRank: 0, threads: 4 }, true],
+    ['the tasks of a command in a range', {}, inRange, {}, { nodeRank: 0, device: 'cpu' }, true],
+    ['the tasks at one port', plain, { rendezvous: 'a:7000' }, { SLURM_JOB_ID: '8' }, { runDir: 'b' }, true],
+  ])('knows whether %s are one job', (_name, environment, flags, otherVariables, otherFlags, isOneJob) => {
+    const other = resolveTask({ ...environment, ...otherVariables }, { ...flags, ...otherFlags });
+    expect(other?.job === resolveTask({ ...environment }, flags)?.job).toBe(isOneJob);
   });
 
   it.each([

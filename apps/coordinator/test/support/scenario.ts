@@ -85,9 +85,10 @@ export function settingsOf(numWorkers: number): MembershipSettings {
 
 /** `min=2 max=3 dwell=5000 failures=0 fixed`. */
 function moreSettings(words: readonly string[]): Partial<MembershipSettings> {
-  const { min, max, dwell, resume, failures, ping, code } = namedWords(words);
+  const { min, max, dwell, resume, failures, ping, code, network } = namedWords(words);
   return {
     ...(code === undefined ? {} : { codeHash: code }),
+    ...(network === undefined ? {} : { networkTest: ` Run ${network}.` }),
     ...(min === undefined ? {} : { minWorkers: Number(min) }),
     ...(max === undefined ? {} : { maxWorkers: Number(max) }),
     ...(dwell === undefined ? {} : { dwellMs: Number(dwell) }),
@@ -210,8 +211,11 @@ export function eventOf(verb: string, words: readonly string[], nowMs: number, c
       const body = { step: 10, modelPath: model, trainSeconds: 1, complete: complete === 'yes', skippedImages };
       return message({ kind: 'finished', body });
     }
-    case 'exit':
-      return { kind: 'exited', slot: Number(id), how: rest.join(' '), nowMs };
+    case 'exit': {
+      // What the worker has printed follows a bar.
+      const [how = '', ...lastLines] = rest.join(' ').split(' | ');
+      return { kind: 'exited', slot: Number(id), how, lastLines, nowMs };
+    }
     case 'gone':
     case 'cut':
       return { kind: 'disconnected', id, nowMs };

@@ -127,7 +127,7 @@ export class ReliableChannel {
       rejected: (wasAnswered) => {
         // If the token was accepted once, another program has taken the port, so the worker keeps trying.
         if (this.#hasEverConnected) return;
-        this.inbox.end(new TurnedAwayError(this.#address, explainRejection(this.#joinToken, wasAnswered)));
+        this.inbox.end(new TurnedAwayError(this.#address, explainRejection(this.#joinToken, wasAnswered), wasAnswered));
       },
       message: (bytes) => this.#onMessage(bytes),
       closed: () => this.#onClosed(),

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { runFolderClient } from '@circlet/checkpoint';
 import { bindLanes, type BoundLanes } from '@circlet/collective';
-import { PortInUseError, WorkerUsageError } from '@circlet/common';
 import { portsFor } from '@circlet/common/internal';
 import { homeFolder } from '@circlet/common/system';
 import { type ClockReading, clockReading, type ControlBodies } from '@circlet/protocol';
@@ -105,7 +104,6 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
   /** The sockets that are bound for the next generation's process group. */
   let nextSockets: BoundLanes | null = null;
   let isOver = false;
-  let hasBound = false;
 
   /** Binds new sockets, and returns the message that tells the coordinator that this worker can join a generation. */
   async function prepareAvailable(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
@@ -115,12 +113,7 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
     // That time counts twice, because TCP may take as long again to resume after an outage.
     const peerTimeoutMs = link.peerTimeoutMs + (worker.recipe.head.sharded ? 2 * SHARD_PATIENCE_MS : 0);
     const ports = portsFor('worker', self.welcome.portRange);
-    const binding = bindLanes({ ...(host !== undefined && { host }), ports, security, peerTimeoutMs });
-    const bound = await binding.catch((error: unknown) => {
-      // No restart widens a range that is too small from the start.
-      throw error instanceof PortInUseError && !hasBound ? new WorkerUsageError(error.message) : error;
-    });
-    hasBound = true;
+    const bound = await bindLanes({ ...(host !== undefined && { host }), ports, security, peerTimeoutMs });
     if (isOver) {
       // The control connection ended during the bind, so no generation will close these sockets.
       bound[Symbol.dispose]();

@@ -21,7 +21,7 @@ export interface JoinTaskOptions extends PageFlags {
   readonly coordinator: string;
   readonly tokenFile?: string;
   readonly host?: string;
-  readonly portRange?: string;
+  readonly portRange?: string | undefined;
   readonly data?: string;
   readonly threads?: number | undefined;
   readonly decoders?: number;

@@ -202,10 +202,13 @@ export class InstallError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_INSTALL';
   /** This is set when the download failed, and undefined for other causes. */
   readonly fault: DownloadFault | undefined;
+  /** A download may succeed when it is repeated. */
+  readonly isPassing: boolean;
 
   constructor(problem: string, whatToDo: string, options?: ErrorOptions & { readonly fault?: DownloadFault }) {
     super(readable(`TensorFlow cannot be installed: ${problem}; ${whatToDo}`, 1_500), options);
     this.fault = options?.fault;
+    this.isPassing = this.fault !== undefined;
   }
 }
 

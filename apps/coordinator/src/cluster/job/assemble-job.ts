@@ -1,5 +1,7 @@
 import { basename, join } from 'node:path';
 import { type RunFolderServer, runFolderServer } from '@circlet/checkpoint';
+import { networkTest } from '@circlet/common/internal';
+import { hostAndPort } from '@circlet/protocol';
 import { parseStoredRecipe } from '@circlet/recipe';
 import type { PrefixLock } from '@circlet/storage';
 import { type EarlierRun, resumedRun, takenOverRun } from '../dashboard/earlier-run.ts';
@@ -245,6 +247,7 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     numWorkers,
     absentWorkers,
     ...membership,
+    networkTest: networkTest(hostAndPort(options.bind).host, membership.portRange),
     restartsWorkers: local !== null,
     circletVersion,
     job: runDirectory,

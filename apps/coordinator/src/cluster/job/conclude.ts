@@ -20,8 +20,6 @@ import { writePretrainedInput } from './recipe-files.ts';
 
 /** The last messages of workers on other nodes arrive within this time of a failure. */
 const LAST_MESSAGES_MS = 500;
-/** The coordinator has found the data before it started the workers, so these errors mean that a node has lost it. */
-const LOST_DATA = ['CIRCLET_DATA_MISSING', 'CIRCLET_DATA_UNREADABLE'];
 
 /** A worker's error with one of these codes is about the user's own code, and reaches the caller under that code. */
 const PLUGIN_FAULT = /^CIRCLET_(?:PLUGIN|TENSORFLOW_TRACE)_/;
@@ -41,11 +39,11 @@ export async function conclude(job: Job, outcome: Outcome, { waitForWorkers, sto
     case 'failed':
       metrics.failure(outcome.code);
       // Under a launcher such as Slurm, a node's fault gets an exit code that makes the job retry.
-      if (options.scheduled !== undefined && (isNodeFault(outcome) || LOST_DATA.includes(outcome.code))) {
+      if (options.scheduled !== undefined && (isNodeFault(outcome) || hasLostData(options, outcome.code))) {
         throw new NodeFaultError(outcome.message);
       }
-      if (PLUGIN_FAULT.test(outcome.code)) throw Object.assign(new UsageError(outcome.message), { code: outcome.code });
       if (!outcome.userError) throw new RunFailedError(observer.withCrash(outcome));
+      if (PLUGIN_FAULT.test(outcome.code)) throw Object.assign(new UsageError(outcome.message), { code: outcome.code });
       if (observer.first !== null) throw new UsageError(outcome.message);
       throw new UsageError(options.explainRefusal?.(outcome.code, outcome.message) ?? outcome.message);
     case 'cancelled':
@@ -57,6 +55,12 @@ export async function conclude(job: Job, outcome: Outcome, { waitForWorkers, sto
       await publishReport(job, outcome, { waitForWorkers, stop });
       return EXIT.OK;
   }
+}
+
+/** The coordinator has found the data before it started the workers. A folder that a run has trained on is empty while it is not mounted. */
+function hasLostData({ resumesInPlace, resumePath }: Job['options'], code: string): boolean {
+  if (code === 'CIRCLET_DATA_NO_IMAGES') return resumesInPlace === true && resumePath !== '';
+  return code === 'CIRCLET_DATA_MISSING' || code === 'CIRCLET_DATA_UNREADABLE';
 }
 
 async function recordStopWithoutWeights(job: Job): Promise<void> {

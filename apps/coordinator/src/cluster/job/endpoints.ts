@@ -1,5 +1,6 @@
 // The coordinator's two servers and their keys. They open before the job exists, so their callbacks look it up with
 // `jobOf`. They report unauthorized peers to `onStranger`.
+import { hostname } from 'node:os';
 import { listenOnFreePort, portsFor } from '@circlet/common/internal';
 import { hostAndPort, reportIntervalMs, tcpAddress } from '@circlet/protocol';
 import { isLoopback, type Page, type PageAccess, type PageRoutes, SecurityError, servePage } from '@circlet/security';
@@ -58,7 +59,17 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
     (port) => port !== hostAndPort(options.bind).port,
   );
   const ports = isLoopback(options.metrics.host) ? undefined : inRange;
-  return serveRun(routes, options.metrics, () => onStranger('http'), predecessorPage, ports);
+  const serve = (host: string): Promise<Page> =>
+    serveRun(routes, { ...options.metrics, host }, () => onStranger('http'), predecessorPage, ports);
+  return serve(options.metrics.host).catch((error: Error) => {
+    // Any node of a job may come to coordinate it, and `--metrics-host` can name the address of only one.
+    const isOtherHost = (error.cause as NodeJS.ErrnoException | undefined)?.code === 'EADDRNOTAVAIL';
+    if (!isOtherHost || options.scheduled === undefined) throw error;
+    context.warn(
+      `--metrics-host=${options.metrics.host} is no address of ${hostname()}, which coordinates the job, so the dashboard and /metrics listen on 127.0.0.1 only. To reach them on any node, pass --metrics-host=0.0.0.0.`,
+    );
+    return serve('127.0.0.1');
+  });
 }
 
 /**

@@ -45,7 +45,7 @@ export interface LocalWorkersDependencies {
  * @param adopted - The running workers of a killed coordinator that this one replaces. No new ones are started then.
  */
 export function startLocalWorkers(
-  { recipe, numWorkers, plugins, scheduled, timeouts, membership: { coordinatorWaitMs } }: JobOptions,
+  { recipe, numWorkers, plugins, scheduled, timeouts, membership: { coordinatorWaitMs, portRange } }: JobOptions,
   { threads, gpus, verbose }: LocalWorkers,
   {
     address,
@@ -62,7 +62,7 @@ export function startLocalWorkers(
   // A task's workers end with their coordinator, so they never wait for a successor.
   const patienceMs = scheduled?.group == null ? coordinatorWaitMs : joinTimeoutMs(timeouts);
   const workerOptions = { threads, gpus, plugins, verbose, environment: process.env, joinToken, patienceMs, tree };
-  const connection = { coordinatorAddress: address, peerTimeoutMs: peerTimeoutMs(timeouts) };
+  const connection = { coordinatorAddress: address, portRange, peerTimeoutMs: peerTimeoutMs(timeouts) };
   // In a multi-node job, `taskGroup` starts the workers on all tasks. The token is empty with --security=plain.
   const taskGroup = scheduled?.group ?? null;
   const release: GroupRun['release'] = (slots, reason) => {

@@ -1,5 +1,5 @@
 /** A task's parsed flags, by their names in camel case. */
-export type TaskOptions = Readonly<Record<string, unknown>>;
+export type TaskOptions = Readonly<Record<string, unknown> & { portRange?: string }>;
 
 /**
  * The resources of one task, which is a process that a launcher such as Slurm started. At the rendezvous, each task
@@ -8,6 +8,8 @@ export type TaskOptions = Readonly<Record<string, unknown>>;
 export interface Offer {
   readonly version: string;
   readonly codeHash?: string;
+  /** The task's `job`. A task of an earlier release sends none. */
+  readonly job?: string;
   readonly options?: TaskOptions;
   readonly rank: number;
   readonly size: number;

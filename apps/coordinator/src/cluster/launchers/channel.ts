@@ -4,19 +4,18 @@ import type { Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { connect, createServer } from 'node:tls';
 import { PortInUseError } from '@circlet/common';
-import { closeAfterSilence } from '@circlet/common/internal';
+import { closeAfterSilence, listenOnFreePort } from '@circlet/common/internal';
 import type { ControlBodies } from '@circlet/protocol';
 import type { WorkerProcessesOptions } from '../processes/worker-processes.ts';
 import type { Offer } from '../job/offer.ts';
+import { LOOPBACK, type Task } from './task.ts';
 
 /**
  * The messages between the tasks of a multi-node job, which are the processes that a launcher such as Slurm started.
  * The leader is the task that coordinates training. A slot is a worker's index, which it keeps across restarts.
  */
 export type TaskMessage =
-  // A task that is not ready for the rendezvous yet sends this, and disconnects.
-  | { readonly kind: 'setting up' }
-  // Every other task sends its GPUs and cores, stop requests, and its workers' output lines, crashes and exits.
+  // A follower sends its GPUs and cores, stop requests, and its workers' output lines, crashes and exits.
   | { readonly kind: 'offer'; readonly offer: Offer }
   | { readonly kind: 'stop'; readonly reason: string; readonly isAsked?: boolean }
   // On `--hosts`, a task whose host is preempted asks to leave. The leader answers `left` once its workers have.
@@ -33,6 +32,8 @@ export type TaskMessage =
     }
   // The leader starts and restarts workers, and ends the job. `redirect` tells a task where the leader is.
   | { readonly kind: 'redirect'; readonly rank: number; readonly host: string }
+  // A task that is refused tries the other ports, and then this one again.
+  | { readonly kind: 'refused'; readonly reason: string }
   | { readonly kind: 'start'; readonly workers: RemoteWorkers; readonly token: string | null }
   | { readonly kind: 'timeout'; readonly timeoutMs: number }
   | { readonly kind: 'warning'; readonly text: string }
@@ -52,6 +53,8 @@ export interface Channel extends AsyncIterable<TaskMessage> {
   close(): Promise<void>;
 }
 
+type OnChannel = (channel: Channel) => void;
+
 /** This cipher suite has no certificates, so a peer can finish the handshake only with the pre-shared key. */
 const TLS = { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' } as const;
 const HANDSHAKE_TIMEOUT_MS = 30_000;
@@ -60,24 +63,21 @@ const CONNECT_TIMEOUT_MS = 10_000;
 const FIRST_TIMEOUT_MS = 600_000;
 const CLOSE_TIMEOUT_MS = 2_000;
 
-/** Accepts tasks at a port, on all addresses unless `host` is given. Returns a function that stops it. @throws PortInUseError */
-export async function listenForTasks(
-  { host, port }: { readonly host: string | undefined; readonly port: number },
-  secret: string,
-  onChannel: (channel: Channel) => void,
-  onWrongSecret?: (host: string) => void,
-): Promise<() => void> {
-  const psk = keyOf(secret, port);
+/** Accepts a job's tasks at the first of its ports that is free. Returns a function that stops it. @throws PortInUseError */
+export function listenForTasks(task: Task, secret: string, onChannel: OnChannel): Promise<() => void> {
+  const { host, ports } = task;
+  const listen = (port: number): Promise<() => void> => listenAt(host, port, keyOf(secret, port), onChannel);
+  return ports.length === 1 ? listen(ports[0] as number) : listenOnFreePort('the rendezvous', ports, listen);
+}
+
+async function listenAt(host: string, port: number, psk: Buffer, onChannel: OnChannel): Promise<() => void> {
   const server = createServer({ ...TLS, pskCallback: () => psk, handshakeTimeout: HANDSHAKE_TIMEOUT_MS });
   server.on('secureConnection', (socket) => onChannel(channelOf(socket)));
-  server.on('tlsClientError', (error, socket) => {
-    if (isWrongSecret(error)) onWrongSecret?.(withoutIPv6Prefix(socket.remoteAddress));
-    socket.destroy();
-  });
+  server.on('tlsClientError', (_error, socket) => socket.destroy());
   // A peer that never finishes its handshake must not delay this process's exit.
   server.on('connection', (socket: Socket) => socket.unref());
   try {
-    await once(server.listen({ port, ...(host === undefined ? {} : { host }) }), 'listening');
+    await once(server.listen({ port, ...(host === LOOPBACK && { host }) }), 'listening');
   } catch (cause) {
     throw new PortInUseError('the rendezvous (--rendezvous=HOST:PORT)', `port ${port}`, { cause });
   }

@@ -95,7 +95,7 @@ function singleHostSettings(workers: Reasoned<number>): Derivation[] {
   ];
 }
 
-function multiTaskSettings({ launcher, rank, size, host, port }: Task): Derivation[] {
+function multiTaskSettings({ launcher, rank, size, host, ports }: Task): Derivation[] {
   return [
     { what: 'rank', value: `task ${rank}`, because: `${launcher} sets it, and the coordinator numbers the workers` },
     {
@@ -105,8 +105,8 @@ function multiTaskSettings({ launcher, rank, size, host, port }: Task): Derivati
     },
     {
       what: 'coordinator',
-      value: `${host}:${port}`,
-      because: 'the tasks meet at task 0, and the port follows from the job’s id',
+      value: `${host}:${ports.length === 1 ? ports[0] : `${ports[0]}-${ports.at(-1)}`}`,
+      because: 'the tasks meet at task 0, and the port follows from the job’s id or --port-range',
     },
     {
       what: 'own address',

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT, UsageError } from '@circlet/common';
-import { FIREWALL_ADVICE } from '@circlet/common/internal';
+import { FIREWALL_ADVICE, networkTest } from '@circlet/common/internal';
 import { RendezvousError, RunFailedError } from '../../errors.ts';
 import { waitForExit } from '../job/local-workers.ts';
 import { hostProcessTree } from '../processes/process-tree.ts';
@@ -10,6 +10,7 @@ import type { Reporter } from '../output/reporter.ts';
 import { type Channel, connectToTask, isWrongSecret, type TaskMessage } from './channel.ts';
 import type { Offer } from '../job/offer.ts';
 import { type JobSecret, SECRET_VARIABLE } from './secret.ts';
+import { describePorts } from './task.ts';
 
 /** A task is one process that a launcher such as Slurm started. The leader is the task that runs the coordinator. */
 export interface Leader {
@@ -20,7 +21,8 @@ export interface Leader {
 }
 
 export interface FollowOptions {
-  readonly port: number;
+  /** The leader listens at one of these ports, and other jobs may listen at the others. */
+  readonly ports: readonly number[];
   /** This process's rank, GPUs and cores, which it sends to the leader. */
   readonly offer: Offer;
   /** The key that authenticates the job's processes. It comes from a shared file or an environment variable. */
@@ -35,7 +37,6 @@ export interface FollowOptions {
   readonly onReport: (report: object) => void;
 }
 
-const SETTING_UP = 'it is still setting up';
 const RETRY_MS = 250;
 /** A follower logs why it is still waiting after this time. */
 const WARN_AFTER_MS = 15_000;
@@ -45,26 +46,29 @@ const WARN_AFTER_MS = 15_000;
  * names may not resolve at first, so it keeps trying to connect.
  *
  * @returns The job's exit code, or another task that leads it.
- * @throws RendezvousError, UsageError
+ * @throws RendezvousError, and the leader's error as a UsageError or RunFailedError
  */
 export async function follow(leader: Leader, options: FollowOptions): Promise<number | Leader> {
-  const { port, timeoutMs, stop, reporter } = options;
-  const where = `task ${leader.rank} at ${leader.host}:${port}`;
-  let startMs = performance.now();
+  const { ports, offer, timeoutMs, stop, reporter } = options;
+  const startMs = performance.now();
+  /** The last obstacle at each port. */
+  const obstacles: string[] = [];
+  const where = `task ${leader.rank} at ${describePorts(ports)} of ${leader.host}`;
+  const advice = `Check that it has started, or name its host with --rendezvous=HOST. ${FIREWALL_ADVICE}.${networkTest(leader.host, offer.options?.portRange)}`;
+  const explain = (): string => `${[...new Set(obstacles)].join('; ')}. ${advice}`;
   let hasWarned = false;
-  while (!stop.aborted) {
-    const attempt = await tryToFollow(leader, where, options);
+  for (let index = 0; !stop.aborted; index = (index + 1) % ports.length) {
+    const attempt = await tryToFollow(leader, ports[index] as number, options);
     if ('result' in attempt) return attempt.result;
-    const { obstacle } = attempt;
-    if (obstacle === SETTING_UP) startMs = performance.now();
+    obstacles[index] = attempt.obstacle;
     const waitedMs = performance.now() - startMs;
     if (waitedMs > timeoutMs)
       throw new RendezvousError(
-        `Task ${options.offer.rank} on ${hostname()} has not reached ${where} within ${timeoutMs / 1000} s: ${obstacle}.`,
+        `Task ${offer.rank} on ${hostname()} has not reached ${where} within ${timeoutMs / 1000} s: ${explain()}`,
       );
-    if (waitedMs > WARN_AFTER_MS && !hasWarned) reporter.warn(`Still waiting for ${where}: ${obstacle}.`);
+    if (waitedMs > WARN_AFTER_MS && !hasWarned) reporter.warn(`Still waiting for ${where}: ${explain()}`);
     hasWarned ||= waitedMs > WARN_AFTER_MS;
-    await sleep(RETRY_MS);
+    if (index === ports.length - 1) await sleep(RETRY_MS);
   }
   return EXIT.PREEMPTED;
 }
@@ -72,10 +76,10 @@ export async function follow(leader: Leader, options: FollowOptions): Promise<nu
 /** Makes one attempt to connect and serve the leader. An `obstacle` tells the user why it must be retried. */
 async function tryToFollow(
   leader: Leader,
-  where: string,
+  port: number,
   options: FollowOptions,
 ): Promise<{ result: number | Leader } | { obstacle: string }> {
-  const { port, secret, stop } = options;
+  const { secret, stop } = options;
   const secretText = secret.read();
   if (secretText === null) {
     const advice = `If the nodes share no folder, set ${SECRET_VARIABLE} to the same random text on all of them`;
@@ -86,27 +90,19 @@ async function tryToFollow(
     channel = await connectToTask(leader.host, port, secretText, stop);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    // A secret from a file is read again at each attempt, but any other stays wrong.
-    if (secret.file === null && isWrongSecret(error as Error)) {
-      throw new UsageError(
-        `The secret of this task was rejected by ${where}. Set the same ${SECRET_VARIABLE} on all nodes. If another job uses that port, choose one with --rendezvous=HOST:PORT.`,
-      );
-    }
-    return {
-      obstacle: `${message.trim() || code}. Check that it runs, or name its host with --rendezvous=HOST. ${FIREWALL_ADVICE}`,
-    };
+    const otherSecret = `port ${port} has another secret. If that is this job, set the same ${SECRET_VARIABLE} on all nodes`;
+    return { obstacle: isWrongSecret(error as Error) ? otherSecret : (code ?? message) };
   }
   const result = await serveLeader(leader, channel, options).finally(() => channel.close());
-  if (result === SETTING_UP) return { obstacle: result };
-  return result === null ? { obstacle: 'it closed the connection before the job began. Read its output' } : { result };
+  return typeof result === 'string' ? { obstacle: result } : { result };
 }
 
-/** Starts and restarts workers as the leader asks. Returns null when the connection ends before the job has begun. */
+/** Starts and restarts workers as the leader asks. Returns the reason if the connection ends before the job has begun. */
 async function serveLeader(
   leader: Leader,
   channel: Channel,
   { offer, stop, reporter, onReport, plugins, overSsh }: FollowOptions,
-): Promise<number | Leader | typeof SETTING_UP | null> {
+): Promise<number | Leader | string> {
   const self = `task ${offer.rank} of ${offer.size} on ${hostname()}`;
   const forwardStop = (): void => {
     const [rank, reason] = [offer.rank, `task ${offer.rank} ${String(stop.reason)}`];
@@ -121,7 +117,7 @@ async function serveLeader(
   try {
     for await (const message of channel) {
       if (message.kind === 'redirect') return { rank: message.rank, host: message.host };
-      if (message.kind === 'setting up') return SETTING_UP;
+      if (message.kind === 'refused') return message.reason;
       if (message.kind === 'timeout') channel.setTimeout(message.timeoutMs);
       if (message.kind === 'warning') reporter.warn(message.text);
       if (message.kind === 'restart') workers?.restart(message.slot);
@@ -146,9 +142,9 @@ async function serveLeader(
         return message.code;
       }
     }
-    if (workers === null) return null;
+    if (workers === null) return 'it closed the connection before the job began. Read its output';
     const advice = overSsh === undefined ? ' The job resumes when it is started again with the same --run-dir.' : '';
-    reporter.warn(`${self} has lost the coordinator.${advice}`);
+    reporter.warn(`${self} has lost the coordinator.${advice}${networkTest(leader.host, offer.options?.portRange)}`);
     return EXIT.PREEMPTED;
   } finally {
     stop.removeEventListener('abort', forwardStop);

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
-import { listSome, UsageError } from '@circlet/common';
-import { FIREWALL_ADVICE } from '@circlet/common/internal';
+import { UsageError } from '@circlet/common';
+import { FIREWALL_ADVICE, networkTest } from '@circlet/common/internal';
 import { isLoopback } from '@circlet/security';
 import { exitCodeOf, NodeFaultError, RendezvousError } from '../../errors.ts';
 import type { TaskGroup } from '../job/job-options.ts';
@@ -9,8 +9,7 @@ import { type Channel, listenForTasks, type TaskMessage } from './channel.ts';
 import type { Leader } from './follower.ts';
 import type { Offer } from '../job/offer.ts';
 import type { Absence } from './placement.ts';
-import { SECRET_VARIABLE } from './secret.ts';
-import { LOOPBACK, type Task } from './task.ts';
+import { describePorts, LOOPBACK, type Task } from './task.ts';
 import { type ConnectedTasks, type Follower, taskGroup } from './task-group.ts';
 import type { TaskStop } from './task-stop.ts';
 
@@ -22,9 +21,10 @@ export interface Followers {
   /**
    * Waits for all tasks, and returns their offers with the leader's first. Returns null when the job is stopped before that.
    *
+   * @param warn - It is told which tasks are missing whenever none has arrived for a while.
    * @throws RendezvousError, and NodeFaultError or UsageError for a task that cannot train.
    */
-  gather(timeoutMs: number): Promise<Offer[] | null>;
+  gather(timeoutMs: number, warn?: (text: string) => void): Promise<Offer[] | null>;
   /** The address at which all tasks reach the node of a task. */
   addressOf(rank: number): string;
   /** Returns what the coordinator needs to run workers in all tasks. @throws UsageError */
@@ -33,12 +33,16 @@ export interface Followers {
   close(last: TaskMessage): Promise<void>;
 }
 
-/** An elastic job with its minimum of tasks waits this long for more, like torchrun's `last_call_timeout`. */
+/** An elastic job with its minimum of tasks waits this long for more, like torchrun's `last_call_timeout`. Any other job then warns. */
 export const LAST_CALL_MS = 30_000;
+const OTHER_JOB = {
+  kind: 'refused',
+  reason: 'another job, with another id, --run-dir or flags, listens there',
+} as const;
 
 /**
  * Opens the rendezvous of a job. Tasks connect and send their offers, `gather` fixes the list of offers, and `group`
- * divides the workers among them. A task that connects after that replaces the one with its rank.
+ * divides the workers among them. A task that connects after that takes the place of a lost one with its rank.
  *
  * @throws PortInUseError
  */
@@ -50,16 +54,10 @@ export async function acceptFollowers(
   lastCallMs: number = LAST_CALL_MS,
 ): Promise<Followers> {
   const rendezvous = new Rendezvous(leaderOffer, task.absence, stop);
-  const address = { host: task.host === LOOPBACK ? LOOPBACK : undefined, port: task.port };
-  const stopListening = await listenForTasks(
-    address,
-    secret,
-    (channel) => void rendezvous.serve(channel),
-    (host) => rendezvous.rejectedHosts.add(host),
-  );
+  const stopListening = await listenForTasks(task, secret, (channel) => void rendezvous.serve(channel));
   const { present } = rendezvous;
   return {
-    gather: (timeoutMs) => rendezvous.gather(task, timeoutMs, Math.min(lastCallMs, timeoutMs / 2)),
+    gather: (timeoutMs, warn) => rendezvous.gather(task, timeoutMs, Math.min(lastCallMs, timeoutMs / 2), warn),
     addressOf: (rank) => rendezvous.addressOf(rank),
     group: (totalWorkers) => taskGroup(rendezvous, totalWorkers),
     async close(last) {
@@ -76,8 +74,6 @@ class Rendezvous implements ConnectedTasks {
   readonly absence: Absence | undefined;
   /** The connected followers, by rank. */
   readonly present = new Map<number, Follower>();
-  /** The addresses from which a task has connected with another secret. */
-  readonly rejectedHosts = new Set<string>();
   /** The result of `gather`. */
   offers: readonly Offer[] = [];
   /** The task group sets these callbacks when it starts the workers. */
@@ -86,7 +82,6 @@ class Rendezvous implements ConnectedTasks {
   #hasGathered = false;
   /** `gather` sets this callback, to learn of each new follower. */
   #onArrival: (() => void) | null = null;
-  #gatherTimer: NodeJS.Timeout | undefined;
   readonly #stop: TaskStop;
 
   constructor(leaderOffer: Offer, absence: Absence | undefined, stop: TaskStop) {
@@ -99,62 +94,76 @@ class Rendezvous implements ConnectedTasks {
   async serve(channel: Channel): Promise<void> {
     let follower: Follower | null = null;
     for await (const message of channel) {
-      if (message.kind === 'setting up') this.#gatherTimer?.refresh();
+      // A connection has no say in the job unless its first message, an offer, is accepted.
+      if (follower === null) {
+        follower = message.kind === 'offer' ? this.#admit({ offer: message.offer, channel }) : null;
+        if (follower === null) return await channel.close();
+        continue;
+      }
       if (message.kind === 'stop' && message.isAsked === true) this.#stop.isAsked = true;
       // Until the workers have started, the job cannot do without any task.
       const endsJob = message.kind === 'stop' || (message.kind === 'leave' && this.listeners === null);
       if (endsJob) this.#stop.request(message.reason);
-      else if (message.kind !== 'offer') this.listeners?.message(message);
-      // An ending job refuses offers. A task that was restarted early then retries, and joins the next job.
-      else if (this.isClosed || this.#stop.signal.aborted) void channel.close();
-      else {
-        follower = { offer: message.offer, channel };
-        this.#admit(follower);
-      }
+      else this.listeners?.message(message);
     }
-    // The follower is lost, unless it was never admitted or has been replaced.
-    if (follower === null || this.present.get(follower.offer.rank) !== follower) return;
+    if (follower === null) return;
     this.present.delete(follower.offer.rank);
     if (!this.isClosed) this.listeners?.lost(follower);
   }
 
-  #admit(follower: Follower): void {
+  /** Returns null, after telling the task why, if it cannot be part of this job. */
+  #admit(follower: Follower): Follower | null {
     const { offer, channel } = follower;
-    // `gather` checks the first tasks together. A latecomer is compared with the leader, and fails alone.
-    const problem = this.#hasGathered ? problemOf(offer, this.leaderOffer, [this.leaderOffer]) : null;
-    if (problem !== null) return void dismiss(channel, problem);
-    const former = this.present.get(offer.rank);
-    this.present.set(offer.rank, follower);
-    if (former !== undefined) {
-      const replaced = new NodeFaultError(`Another task with rank ${offer.rank} has started on ${offer.host}.`);
-      void dismiss(former.channel, replaced);
+    const refusal = this.#refusalOf(offer);
+    if (refusal !== null) {
+      channel.send(refusal);
+      return null;
     }
+    this.present.set(offer.rank, follower);
     this.listeners?.arrived(follower);
     this.#onArrival?.();
+    return follower;
+  }
+
+  #refusalOf(offer: Offer): TaskMessage | null {
+    if (!isOfJob(offer, this.leaderOffer.job)) return OTHER_JOB;
+    // A task that was restarted early retries, and joins the next job.
+    if (this.isClosed || this.#stop.signal.aborted) return { kind: 'refused', reason: 'the job there is ending' };
+    // The connection of a task that has died closes by itself, so a live one is never replaced.
+    const rival = this.present.get(offer.rank)?.offer;
+    if (rival !== undefined)
+      return { kind: 'refused', reason: `it already has a task ${rival.rank}, on ${rival.host}` };
+    // `gather` checks the first tasks together. A latecomer is compared with the leader, and fails alone.
+    const problem = this.#hasGathered ? problemOf(offer, this.leaderOffer, [this.leaderOffer]) : null;
+    return problem && { kind: 'end', code: exitCodeOf(problem), error: problem.message, report: null };
   }
 
   /** Waits until all tasks are present, or until the minimum is and no other has arrived for `lastCallMs`. */
-  gather(task: Task, timeoutMs: number, lastCallMs: number): Promise<Offer[] | null> {
+  gather(task: Task, timeoutMs: number, lastCallMs: number, warn?: (text: string) => void): Promise<Offer[] | null> {
     const { leaderOffer, present } = this;
     const { signal } = this.#stop;
     const numExpected = task.size - (this.absence?.offers.length ?? 0);
     return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => reject(missingTasks(task, this, timeoutMs)), timeoutMs).unref();
-      this.#gatherTimer = timer;
       let lastCall: NodeJS.Timeout | undefined;
+      const timer = setTimeout(() => {
+        clearTimeout(lastCall);
+        reject(new RendezvousError(missingTasks(task, this, `within ${timeoutMs / 1000} s`)));
+      }, timeoutMs).unref();
       const finishIfGathered = (isLastCallOver = false): void => {
         if (this.#hasGathered) return;
         const others = [...present.values()].map(({ offer }) => offer).sort((a, b) => a.rank - b.rank);
         const all = [leaderOffer, ...others];
         const hasMinTasks = all.length >= (task.minSize ?? task.size);
         clearTimeout(lastCall);
-        if (hasMinTasks && !isLastCallOver)
-          lastCall = setTimeout(() => finishIfGathered(/* isLastCallOver */ true), lastCallMs).unref();
 
         // Errors wait until all tasks have connected, unless the tasks disagree on how many they are.
         const disagreesOnTaskCount = others.some(({ size }) => size !== task.size);
         const isWaitOver = all.length === numExpected || (hasMinTasks && isLastCallOver) || disagreesOnTaskCount;
-        if (!isWaitOver && !signal.aborted) return;
+        if (!isWaitOver && !signal.aborted) {
+          if (isLastCallOver) warn?.(missingTasks(task, this, 'yet'));
+          else lastCall = setTimeout(() => finishIfGathered(/* isLastCallOver */ true), lastCallMs).unref();
+          return;
+        }
 
         clearTimeout(timer);
         if (signal.aborted) return resolve(null);
@@ -182,14 +191,21 @@ class Rendezvous implements ConnectedTasks {
   }
 }
 
-/** Redirects every task that connects to this task's port to the leader. @throws PortInUseError */
+/** Redirects every task of this job that connects to this one to the leader. @throws PortInUseError */
 export async function redirectLatecomers(task: Task, { rank, host }: Leader, secret: string): Promise<Disposable> {
-  const address = { host: task.host === LOOPBACK ? LOOPBACK : undefined, port: task.port };
-  const stopListening = await listenForTasks(address, secret, (channel) => {
-    channel.send({ kind: 'redirect', rank, host });
-    void channel.close();
-  });
-  return { [Symbol.dispose]: stopListening };
+  const answer = async (channel: Channel): Promise<void> => {
+    for await (const message of channel) {
+      const isOwn = message.kind === 'offer' && isOfJob(message.offer, task.job);
+      channel.send(isOwn ? { kind: 'redirect', rank, host } : OTHER_JOB);
+      return await channel.close();
+    }
+  };
+  return { [Symbol.dispose]: await listenForTasks(task, secret, (channel) => void answer(channel)) };
+}
+
+/** A task of an earlier release names no job, and is let in to be told that its release differs. */
+function isOfJob(offer: Offer, job: string | undefined): boolean {
+  return offer.job === undefined || offer.job === job;
 }
 
 /** Returns why a task cannot train. A problem that one of the job's other tasks does not have is its node's fault. */
@@ -219,18 +235,10 @@ function problemOf(offer: Offer, leaderOffer: Offer, all: readonly Offer[]): Err
   );
 }
 
-function dismiss(channel: Channel, error: Error): Promise<void> {
-  channel.send({ kind: 'end', code: exitCodeOf(error), error: error.message, report: null });
-  return channel.close();
-}
-
-function missingTasks({ rank, size, port }: Task, { present, rejectedHosts }: Rendezvous, timeoutMs: number): Error {
-  const missing = [...Array(size).keys()].filter((other) => other !== rank && !present.has(other));
-  const remedy =
-    rejectedHosts.size === 0
-      ? `Read their output. ${FIREWALL_ADVICE}. If they start later, raise --rendezvous-timeout. To train in this process alone, pass --standalone.`
-      : `Connections from ${listSome([...rejectedHosts])} had another secret. Set the same ${SECRET_VARIABLE} on all nodes.`;
-  return new RendezvousError(
-    `Of ${size} tasks, these have not joined at port ${port} of ${hostname()} within ${timeoutMs / 1000} s: ${missing.join(', ')}. ${remedy}`,
-  );
+function missingTasks({ rank, size, host, ports }: Task, rendezvous: Rendezvous, when: string): string {
+  const { present, leaderOffer, absence } = rendezvous;
+  const isAwaited = (other: number): boolean => absence?.offers.some((offer) => offer.rank === other) !== true;
+  const missing = [...Array(size).keys()].filter((other) => other !== rank && !present.has(other) && isAwaited(other));
+  const test = networkTest(rank === 0 ? host : hostname(), leaderOffer.options?.portRange);
+  return `Of ${size} tasks, these have not joined at ${describePorts(ports)} of ${hostname()} ${when}: ${missing.join(', ')}. Read their output. If they start late, raise --rendezvous-timeout. ${FIREWALL_ADVICE}.${test} To train in this process alone, pass --standalone.`;
 }

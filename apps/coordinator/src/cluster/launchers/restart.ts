@@ -1,16 +1,13 @@
-import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { connect } from 'node:net';
 import { join, resolve } from 'node:path';
 import { checkpointFolder, listCheckpoints, readCheckpointState } from '@circlet/checkpoint';
-import { CIRCLET_VERSION, UsageError } from '@circlet/common';
-import { hostAndPort } from '@circlet/protocol';
+import { UsageError } from '@circlet/common';
+import { pathExists } from '@circlet/common/internal';
 import { type Recipe, totalSteps, type WrittenRecipe } from '@circlet/recipe';
 import { howToTrainFurther, type ResumeChange } from '@circlet/recipe/internal';
 import { codeHash } from '@circlet/worker/tasks';
 import { NodeFaultError } from '../../errors.ts';
 import { readStoredRecipe } from '../settings/effective-recipe.ts';
-import { readState } from '../failover/state-file.ts';
 import { chosenChanges } from '../settings/resume-changes.ts';
 import { type ResumePoint, resumePoint, trainedRecipeFile } from '../settings/resume-point.ts';
 import { hasWhatItNeeds, type RunNeeds } from '../status/restart-rules.ts';
@@ -20,7 +17,6 @@ import { type RunFlags, workingFolder } from '../storage/download-run.ts';
 // --run-dir, and check that it still asks for the same run.
 
 const NOTHING_SAVED = -1;
-const CONNECT_TIMEOUT_MS = 2_000;
 
 /** An earlier attempt at a run, in the folder that `--run-dir` names. */
 export interface EarlierAttempt {
@@ -39,11 +35,10 @@ export interface EarlierAttempt {
   readonly recipe: string;
 }
 
-/** Reads the run in `runDir`, or returns null if there is none. @throws UsageError if it is still running */
+/** Reads the run in `runDir`, or returns null if there is none. The caller holds the run's lock. */
 export async function earlierAttempt(runDir: string | undefined): Promise<EarlierAttempt | null> {
-  if (runDir === undefined || !existsSync(join(runDir, 'run.json'))) return null;
+  if (runDir === undefined || !pathExists(join(runDir, 'run.json'))) return null;
   const folder = resolve(runDir);
-  await assertNotRunning(folder);
   const finished = finishedReport(folder);
   // A checkpoint of step 0 is of use only to an unfinished run.
   const hasCheckpoint = checkpointSteps(folder).some((step) => step > 0 || finished === null);
@@ -190,25 +185,4 @@ function finishedReport(folder: string): EarlierAttempt['finished'] {
   } catch {
     return null;
   }
-}
-
-/** Refuses a run whose coordinator still listens, since runs of earlier releases may have no lock file. @throws UsageError */
-async function assertNotRunning(folder: string): Promise<void> {
-  let address: string;
-  try {
-    ({ address } = readState(folder, CIRCLET_VERSION).state.job);
-  } catch {
-    // A coordinator that has ended leaves no state.
-    return;
-  }
-  const socket = connect(hostAndPort(address));
-  const isListening = await once(socket, 'connect', { signal: AbortSignal.timeout(CONNECT_TIMEOUT_MS) }).then(
-    () => true,
-    () => false,
-  );
-  socket.on('error', () => undefined).destroy();
-  if (!isListening) return;
-  throw new UsageError(
-    `The run in ${folder} still has a coordinator, at ${address}. Stop that job, or choose another --run-dir.`,
-  );
 }

@@ -9,7 +9,7 @@ import type { Caller } from '../../caller.ts';
 import { allocatedCores } from '../settings/defaults.ts';
 import { deviceChoice } from '../settings/parse-values.ts';
 import { namedPlugins } from '../settings/recipe-plugins.ts';
-import { exitCodeOf, isNodeFault, NodeFaultError, RendezvousError } from '../../errors.ts';
+import { exitCodeOf, isNodeFault, NodeFaultError } from '../../errors.ts';
 import type { ScheduledJob } from '../job/job-options.ts';
 import { type RendezvousMetricsFlags, serveRendezvousMetrics } from '../job/rendezvous-metrics.ts';
 import type { Reporter } from '../output/reporter.ts';
@@ -23,9 +23,8 @@ import { electLeader } from './placement.ts';
 import { keepRendezvousStatus } from './rendezvous-status.ts';
 import { stepsOnThisNode } from './restart.ts';
 import { fixedSecret, type JobSecret, sharedSecret, takeSecret } from './secret.ts';
-import { announceSetup } from './slow-setup.ts';
 import type { DetachedTask } from './ssh/detached-task.ts';
-import { isEviction, isScheduled, type Task } from './task.ts';
+import { describePorts, isEviction, isScheduled, type Task } from './task.ts';
 import { type TaskStop, watchForStop } from './task-stop.ts';
 import { watchSlurmJob } from './wrappers.ts';
 
@@ -69,10 +68,9 @@ export async function runTask(
   using _slurmJob = watchSlurmJob(task, process.env, stop);
   const environmentSecret = takeSecret(process.env);
   using secret = task.size === 1 ? null : (environmentSecret ?? defaultSecret(task, flags));
-  const { host, port } = task;
+  const { host, ports } = task;
   let leader: Leader = detached?.place.leader ?? { rank: 0, host };
-  const setup = offerOf(task, flags, stop.signal);
-  const offer = await (secret === null ? setup : announceSetup(setup, task, leader, secret));
+  const offer = await offerOf(task, flags, stop.signal);
   // A host's working folder for a run in S3 may be that of an earlier run.
   if (offer.savedStep >= 0 && flags.runDir?.includes('://') === false) detached?.record({ savedStep: offer.savedStep });
   const isAlone = secret === null;
@@ -89,14 +87,6 @@ export async function runTask(
     detached === null
       ? undefined
       : { isAsked: () => stop.isAsked, onJobEnd: (coordinatorCode: number) => detached.record({ coordinatorCode }) };
-  // These launchers start all tasks at once, so a new run whose tasks do not meet would fail again. The launcher of
-  // `--hosts` knows by itself whether the job has trained.
-  const isNewUnderSlurm = task.launcher === 'Slurm' && offer.savedStep < 0 && !process.env['SLURM_RESTART_COUNT'];
-  const markIfFinal = (error: unknown): never => {
-    if (error instanceof RendezvousError)
-      error.isFinal = detached !== null || (isNewUnderSlurm && leader.rank !== task.rank);
-    throw error;
-  };
   // Task 0 leads first. Each round ends with the job's exit code, or names the task that leads the next round.
   for (;;) {
     detached?.record({ leader });
@@ -110,7 +100,7 @@ export async function runTask(
       leader.rank === task.rank
         ? lead({ task, flags, offer, secret, stop, timeoutMs, reporter, detached }, coordinate)
         : follow(leader, {
-            port,
+            ports,
             offer,
             secret,
             plugins,
@@ -120,7 +110,7 @@ export async function runTask(
             onReport,
             overSsh,
           });
-    const result = await round.catch(markIfFinal);
+    const result = await round;
     if (typeof result === 'number') return result;
     leader = result;
   }
@@ -141,23 +131,19 @@ interface LeadOptions {
 async function lead(options: LeadOptions, coordinate: Coordinate): Promise<number | Leader> {
   const { task, flags, offer, secret, stop, timeoutMs, reporter, detached } = options;
   await using metrics = await serveRendezvousMetrics(flags);
-  const followers = await acceptFollowers(
-    { ...task, absence: detached?.place.absence },
-    offer,
-    secret.read() as string,
-    stop,
-  ).catch((error: unknown) => {
-    throw asTaskError(error, task);
-  });
+  const absence = detached?.place.absence;
+  const followers = await acceptFollowers({ ...task, absence }, offer, secret.read() as string, stop);
   try {
     reporter.note(
-      `task ${task.rank} of ${task.size} (${task.launcher}) waits for the others at port ${task.port}; --standalone trains without them`,
+      `task ${task.rank} of ${task.size} (${task.launcher}) waits for the others at ${describePorts(task.ports)}; --standalone trains without them`,
     );
     // `offers` is null if the job is stopped meanwhile. This task then stays the leader, and trains nothing.
     // The launcher of `--hosts` answers for its own job, and a bucket is written only under its lock.
     const isFindable = detached === null && flags.runDir?.includes('://') === false;
     const waiting = isFindable ? keepRendezvousStatus(flags.runDir as string, stop) : null;
-    const offers = await followers.gather(timeoutMs).finally(() => waiting?.[Symbol.dispose]());
+    const offers = await followers
+      .gather(timeoutMs, (text) => reporter.warn(text))
+      .finally(() => waiting?.[Symbol.dispose]());
     metrics?.gathered();
     const { rank, host } = electLeader(offers ?? [offer]);
     if (rank !== task.rank) {
@@ -214,20 +200,21 @@ async function runCoordinator(
 }
 
 /** Without CIRCLET_SECRET, the tasks authenticate each other by a secret that task 0 writes to a shared folder. */
-function defaultSecret({ rank, port }: Task, { security, runs, runDir }: RunTaskFlags): JobSecret {
+function defaultSecret({ rank, job }: Task, { security, runs, runDir }: RunTaskFlags): JobSecret {
   // The handshake always needs a key, so without security all tasks use this publicly known text.
   if (security === 'plain') return fixedSecret('--security=plain');
   const isFolder = runDir !== undefined && !runDir.includes('://');
   const writesSecret = rank === 0;
-  const path = resolve(isFolder ? join(runDir, SECRET_FILE) : join(runs, `${SECRET_FILE}-${port}`));
+  const path = resolve(isFolder ? join(runDir, SECRET_FILE) : join(runs, `${SECRET_FILE}-${job}`));
   return sharedSecret(path, writesSecret);
 }
 
 /** Returns what this node offers to the job's leader: its cores and GPUs, or the problem that makes it unusable. */
-async function offerOf({ rank, size }: Task, flags: RunTaskFlags, signal: AbortSignal): Promise<Offer> {
+async function offerOf({ rank, size, job }: Task, flags: RunTaskFlags, signal: AbortSignal): Promise<Offer> {
   const status = existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '';
   const offer: Offer = {
     ...{ version: CIRCLET_VERSION, codeHash: codeHash(), rank, size, host: hostname(), gpus: [], problem: null },
+    job,
     options: { ...flags },
     cpuSet: /^Cpus_allowed_list:\s*(.*)$/m.exec(status)?.[1] ?? '',
     ...allocatedCores(process.env),

@@ -4,6 +4,7 @@ import { UsageError } from '@circlet/common';
 import { portsFor } from '@circlet/common/internal';
 import { MAX_WORKERS, wholeNumber } from '../settings/parse-values.ts';
 import { type LauncherHint, launcherHints } from './launchers.ts';
+import { sharedOptions } from './overruled-flags.ts';
 import type { Absence } from './placement.ts';
 import { signOfSeveralNodes } from './platforms.ts';
 
@@ -14,6 +15,9 @@ export interface TaskFlags {
   readonly nodeRank?: number;
   readonly rendezvous?: string;
   readonly portRange?: string;
+  readonly runDir?: string;
+  /** The id that `--hosts` has given the job. */
+  readonly job?: string;
 }
 
 /** One of the processes that a launcher, such as Slurm or torchrun, started. A task runs one or more workers. */
@@ -27,7 +31,10 @@ export interface Task {
   readonly absence?: Absence | undefined;
   /** The host of task 0, where the tasks meet. It is 127.0.0.1 when all of them are on this host. */
   readonly host: string;
-  readonly port: number;
+  /** The leading task listens at the first free one of these ports, and the others try all of them. */
+  readonly ports: readonly number[];
+  /** This is equal in the tasks of one job, and tells them from those of other jobs with the same secret and ports. */
+  readonly job: string;
 }
 
 export const LOOPBACK = '127.0.0.1';
@@ -84,13 +91,18 @@ export function resolveTask(
   }
   const size = wholeNumber('--nodes', sizeText, 1, MAX_WORKERS);
   const rank = wholeNumber(`The rank from ${launcher}`, flags.nodeRank ?? String(launcherHint?.rank), 0, size - 1);
+  const named = flags.rendezvous === undefined ? undefined : parseRendezvous(flags.rendezvous);
+  const inRange = named?.port === undefined ? portsFor('rendezvous', flags.portRange) : undefined;
   const usualPort = portOfJob(launcherHint, environment);
-  const inRange = portsFor('rendezvous', flags.portRange);
-  const port = inRange?.[(usualPort - BASE_PORT) % inRange.length] ?? usualPort;
+  const ports = inRange ?? [named?.port ?? usualPort];
+  // A job without an id is known by its port. Where jobs share their ports, it is known by its run or its flags.
+  const inRangeName = inRange && [usualPort, environment['CIRCLET_JOB_ID'], flags.runDir ?? sharedOptions(flags)];
+  const name = JSON.stringify(flags.job ?? launcherHint?.jobId ?? inRangeName ?? ports);
+  const job = createHash('sha256').update(name).digest('hex').slice(0, 16);
   const minSize = flags.nodes === undefined ? launcherHint?.minWorldSize : undefined;
-  const task = { launcher, rank, size, minSize, port };
+  const task = { launcher, rank, size, minSize, ports, job };
 
-  if (flags.rendezvous !== undefined) return { ...task, ...parseRendezvous(flags.rendezvous) };
+  if (named !== undefined) return { ...task, host: named.host };
   const isOnOneHost = size === 1 || launcherHint?.localSize === size;
   if (isOnOneHost) return { ...task, host: LOOPBACK };
   const addresses = [environment['MASTER_ADDR'], launcherHint?.meetingPoint, ...hints.map((one) => one.meetingPoint)];
@@ -110,6 +122,11 @@ function portOfJob(hint: LauncherHint | undefined, environment: NodeJS.ProcessEn
   const jobId = hint.jobId ?? environment['SLURM_JOB_ID'] ?? environment['MASTER_PORT'] ?? '';
   if (jobId === '') return BASE_PORT;
   return BASE_PORT + 1 + (createHash('sha256').update(jobId).digest().readUInt32BE() % NUM_PORTS);
+}
+
+/** Spells the ports at which a job's tasks meet, as `port 24000` or `ports 20000 to 20008`. */
+export function describePorts(ports: readonly number[]): string {
+  return ports.length === 1 ? `port ${ports[0]}` : `ports ${ports[0]} to ${ports.at(-1)}`;
 }
 
 /** Parses `HOST`, `HOST:PORT`, an IPv6 address or `[IPv6]:PORT`. @throws UsageError */

@@ -1,9 +1,10 @@
 // Workers may all reach the coordinator and still not reach each other, as behind a firewall. Both ends of a broken link
 // report it, and neither knows whose fault it is. So what the run can spare decides which end is quarantined.
-import { type ControlBodies, hostAndPort } from '@circlet/protocol';
+import { FIREWALL_ADVICE } from '@circlet/common/internal';
+import type { ControlBodies } from '@circlet/protocol';
 import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
-import { describe } from './describe.ts';
-import { end } from './ending.ts';
+import { describe, withNetworkTest } from './describe.ts';
+import { fail } from './ending.ts';
 import { abandon } from './losing.ts';
 import { QUARANTINE_MS } from './quarantine.ts';
 import {
@@ -18,10 +19,9 @@ import {
 
 /** A link counts as broken when this many process groups in a row have failed without a step. */
 const MIN_FAILURES = 2;
-/** The first step needs all workers, so a new job ends when they have tried to connect for this long. */
+/** The first step needs all workers, so a job fails when they have tried to connect for this long. */
 export const FIRST_CONNECT_MS = 60_000;
 const CODE = 'CIRCLET_COLLECTIVE_CONNECT';
-const UNREACHABLE = /^error CIRCLET_WORKER_COORDINATOR_UNREACHABLE: (.*?(tcp:\S+).*)/m;
 const LOCAL_ENDPOINT = /^(ipc:|tcp:\/\/127\.)/;
 
 /** Abandons at once a group that a member reports as failed, and acts on a link that keeps failing. */
@@ -34,24 +34,16 @@ export function onSuspect(
   const isAboutCurrentGroup = generation === state.generation && isInGeneration(reporter);
   if (!isAboutCurrentGroup || state.phase === 'forming') return { state, effects: [] };
   const peer = state.members.find((other) => isInGeneration(other) && other.rank === rank);
-  const diagnosis = peer === undefined ? null : describeBlockedPort(state, reporter, peer, reason);
-  const message = diagnosis ?? `${describe(reporter)} reports: ${reason}`;
   const failedGroups = countFailure(state, nowMs);
   const counted = { ...state, failedGroups };
   const isLasting = failedGroups.times >= MIN_FAILURES && nowMs - failedGroups.sinceMs >= patienceMs(state);
+  const report = `${describe(reporter)} reports: ${reason}`;
+  // A group that fails while it trains has most likely lost a worker, which is no reason to blame the network.
+  const message = state.phase === 'preparing' ? withAdvice(report, state, reporter, peer) : report;
   if (!isLasting) return abandon(counted, nowMs, message);
-  // No restart opens a port, so that failure gets the exit code that launchers do not retry.
-  if (!state.hasTrained)
-    return end(state, { kind: 'failed', code: CODE, userError: diagnosis !== null, message }, message);
+  if (!state.hasTrained) return fail(state, { code: CODE, message });
   if (peer === undefined || peer.id === reporter.id) return abandon(counted, nowMs, message);
   return andThen(quarantineOneEnd(counted, reporter, peer, nowMs, message), (next) => abandon(next, nowMs, message));
-}
-
-/** Ends a new job if a worker has exited because it cannot reach the coordinator. Returns null after any other exit. */
-export function endIfCoordinatorIsBlocked(state: MembershipState, lastLines: readonly string[] = []): Decision | null {
-  const [, message = '', address] = UNREACHABLE.exec(lastLines.join('\n')) ?? [];
-  if (state.hasTrained || address === undefined || LOCAL_ENDPOINT.test(address)) return null;
-  return end(state, { kind: 'failed', code: CODE, userError: true, message }, message);
 }
 
 function countFailure({ failedGroups, phase, sinceMs }: MembershipState, nowMs: number): FailedGroups {
@@ -111,25 +103,11 @@ function quarantineOneEnd(
   };
 }
 
-/** Names the host, the port and the remedy if a report quotes an endpoint of the peer that could not be reached. */
-function describeBlockedPort(
-  { prepared }: MembershipState,
-  reporter: MemberState,
-  peer: MemberState,
-  reason: string,
-): string | null {
-  const words = reason.split(' ');
-  const endpoint = prepared?.members[peer.rank]?.endpoints.find((one) => one.includes('://') && words.includes(one));
-  if (endpoint === undefined) return null;
-  const fault = `${describe(reporter)} cannot connect to ${describe(peer)}`;
-  if (LOCAL_ENDPOINT.test(endpoint)) {
-    return reporter.join.host === peer.join.host
-      ? null
-      : `${fault}, which listens on its own host only, because it reached the coordinator through the loopback. Start that worker with --host=ADDRESS`;
-  }
-  const { host, port } = hostAndPort(endpoint);
-  return (
-    `${fault} at port ${port} of ${host}. The usual cause is a firewall. Have a range of TCP ports opened between all ` +
-    'hosts, in both directions, and name it with --port-range=FIRST-LAST'
-  );
+/** Adds the likely cause to the report of a worker that cannot connect to one on another host. */
+function withAdvice(report: string, state: MembershipState, reporter: MemberState, peer?: MemberState): string {
+  if (peer === undefined || peer.join.host === reporter.join.host) return withNetworkTest(report, state);
+  const [endpoint = ''] = state.prepared?.members[peer.rank]?.endpoints ?? [];
+  return LOCAL_ENDPOINT.test(endpoint)
+    ? `${report}. The other end is ${describe(peer)}, which listens on its own host only, because it reached the coordinator through the loopback. Start that worker with --host=ADDRESS`
+    : withNetworkTest(`${report}. The other end is ${describe(peer)}. ${FIREWALL_ADVICE}`, state);
 }

@@ -15,6 +15,11 @@ export function describeStep({ hasTrained, step }: MembershipState): string {
   return hasTrained ? ` in step ${step}` : ' before the first step';
 }
 
+/** Appends the command that tests the network to a message about a connection, in a run over several hosts. */
+export function withNetworkTest(message: string, { settings: { networkTest = '' } }: MembershipState): string {
+  return `${message}.${networkTest}`.slice(0, -1);
+}
+
 /** Spells the command that resumes a run. Without `--run-dir`, a run in a bucket would continue on the local disk. */
 export function resumeLine(run: string, command: ResumeCommand | undefined): string {
   const { line, isInPlace = false, plugins = [] } = command ?? {};

@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { describe, describeStep, withResumeHint } from './describe.ts';
+import { describe, describeStep, withNetworkTest, withResumeHint } from './describe.ts';
 import { CUT_OFF, hasCurrentWeights } from './disconnected.ts';
 import { concludeIfFinished, end, fail } from './ending.ts';
 import { countWorkers, formIfPossible } from './forming.ts';
@@ -11,6 +11,7 @@ import {
   isInGeneration,
   log,
   type Loss,
+  type MembershipEvent,
   type MembershipState,
   type MemberState,
   type Restart,
@@ -31,6 +32,7 @@ export const RETURN_MS = 30_000;
 /** Ends the message about a worker that is lost again after a restart. */
 const AGAIN = ', for the second time';
 
+type Exit = Extract<MembershipEvent, { kind: 'exited' }>;
 type SlotAndHost = Parameters<typeof placeOf>[0];
 
 /**
@@ -49,9 +51,10 @@ export function abandon(state: MembershipState, nowMs: number, reason: string): 
 }
 
 /** Handles the exit of a worker process that this coordinator started. */
-export function onExited(state: MembershipState, slot: number, how: string, nowMs: number): Decision {
+export function onExited(state: MembershipState, exit: Exit): Decision {
+  const { slot, how, nowMs } = exit;
   const member = state.members.find(({ join }) => join.slot === slot);
-  if (member === undefined) return onNonMemberExited(state, slot, how, nowMs);
+  if (member === undefined) return onNonMemberExited(state, exit);
   if (member.finished !== null) return { state, effects: [] };
   return lose(state, member, nowMs, { code: 'CIRCLET_COORDINATOR_WORKER_LOST', how, isGone: true });
 }
@@ -74,10 +77,13 @@ export function lose(state: MembershipState, member: MemberState, nowMs: number,
   const { hasTrained: hasRunStarted } = state;
   const { rank, join } = member;
   const reason = `${describe(member)} ${how}${describeStep(state)}`;
-  const failure = { code, message: reason, worker: { host: join.host, pid: join.pid, how } };
+  const lost = wasLostAtStart(state, join.slot) ? reason + AGAIN : reason;
+  // A worker whose process may still run may only be cut off.
+  const message = loss.isGone ? lost : withNetworkTest(lost, state);
+  const failure = { code, message, worker: { host: join.host, pid: join.pid, how } };
   const isLocal = isLocalWorker(state, member);
   // A worker that is lost twice before the first step would most likely fail at every restart.
-  if (wasLostAtStart(state, join.slot)) return fail(state, { ...failure, message: `${reason}${AGAIN}` }, member.id);
+  if (wasLostAtStart(state, join.slot)) return fail(state, failure, member.id);
   // A worker that was asked to leave is not restarted, and training cannot start without it.
   if (!hasRunStarted && isLocal && member.isLeaving) return fail(state, failure, member.id);
   const remaining = withoutMember(state, member.id);
@@ -92,7 +98,7 @@ export function lose(state: MembershipState, member: MemberState, nowMs: number,
     // The loss of a rank explains why its group has failed.
     state: { ...penalised, lastFailure: failure, ...(wasInGeneration && { failedGroups: undefined }) },
     effects: [
-      log('worker lost', { rank, host: join.host, pid: join.pid, code, reason }),
+      log('worker lost', { rank, host: join.host, pid: join.pid, code, reason: message }),
       ...logQuarantine(state, penalised, placeOf(join), nowMs, code),
     ],
   };
@@ -135,7 +141,7 @@ function wasLostAtStart({ hasTrained, lostAtStart }: MembershipState, slot: numb
 }
 
 /** Handles the exit of a process that is not a member: it never joined, was lost, or was asked to leave. */
-function onNonMemberExited(state: MembershipState, slot: number, how: string, nowMs: number): Decision {
+function onNonMemberExited(state: MembershipState, { slot, how, lastLines, nowMs }: Exit): Decision {
   if (state.dismissedSlots.includes(slot)) {
     return { state: { ...state, dismissedSlots: state.dismissedSlots.filter((other) => other !== slot) }, effects: [] };
   }
@@ -143,7 +149,10 @@ function onNonMemberExited(state: MembershipState, slot: number, how: string, no
   // The failure was already counted when the worker stopped responding.
   const isCounted = state.restarts.some((restart) => restart.slot === slot && !restart.isStarted);
   if (!isCounted && wasLostAtStart(state, slot)) {
-    return fail(state, { code: 'CIRCLET_COORDINATOR_WORKER_LOST', message: `${reason}${AGAIN}` });
+    // A worker that has not joined can report its error only by printing it.
+    const printed = lastLines?.findLast((line) => line.startsWith('error '));
+    const message = `${reason}${AGAIN}${printed === undefined ? '' : `, after this ${printed}`}`;
+    return fail(state, { code: 'CIRCLET_COORDINATOR_WORKER_LOST', message });
   }
   if (state.stopping || !state.settings.restartsWorkers) return { state, effects: [] };
   const place = placeOf({ slot, host: '' });

@@ -204,6 +204,8 @@ export interface MembershipSettings {
   readonly coordinatorWaitMs: number;
   /** The value of `--port-range`. */
   readonly portRange?: string | undefined;
+  /** A space and the sentence that names the `doctor` commands for this run's network. It is empty on one host. */
+  readonly networkTest?: string;
   /** The checkpoint folder to resume from, or empty. */
   readonly resumePath: string;
   /** The number of micro-batches in a global batch. */

@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { endIfCoordinatorIsBlocked, onSuspect } from './broken-links.ts';
+import { onSuspect } from './broken-links.ts';
 import { concludeIfFinished, onStop } from './ending.ts';
 import { withCheckpointOutcome } from './growing.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
@@ -37,11 +37,7 @@ export function step(state: MembershipState, event: MembershipEvent): Decision {
     case 'takenOver':
       return onTakenOver(state, event.alive, event.nowMs);
     case 'exited':
-      return (
-        retryAfterXlaAbort(state, event) ??
-        endIfCoordinatorIsBlocked(state, event.lastLines) ??
-        onExited(state, event.slot, event.how, event.nowMs)
-      );
+      return retryAfterXlaAbort(state, event) ?? onExited(state, event);
     case 'disconnected':
       return onDisconnected(state, event.id, event.nowMs);
     case 'standstill':

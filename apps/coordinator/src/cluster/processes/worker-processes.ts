@@ -49,6 +49,7 @@ export interface WorkerProcessesOptions {
   /** Whether the workers ignore signals and exit with this process. By default they outlive it, for a failover. */
   readonly isSupervised?: boolean;
   readonly coordinatorAddress: string;
+  readonly portRange?: string | undefined;
   readonly threads: number;
   /** Entries for CUDA_VISIBLE_DEVICES, one for each worker. The list is empty on the CPU. */
   readonly gpus: readonly string[];
@@ -178,6 +179,7 @@ function spawnWorker(slot: number, options: WorkerProcessesOptions): WorkerChild
   const gpu = gpus[(slot - firstSlot) % Math.max(1, gpus.length)];
   const task = {
     coordinator: coordinatorAddress,
+    portRange: options.portRange,
     slot,
     threads,
     device: gpu === undefined ? 'cpu' : 'gpu',

@@ -5,7 +5,8 @@
 // Each takes flags, because commands begin at different stages. A stored recipe is the file that a run has saved.
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { readTextFile, UsageError } from '@circlet/common';
+import { expandHome, readTextFile, UsageError } from '@circlet/common';
+import { pathExists } from '@circlet/common/internal';
 import { followLatest } from '@circlet/common/system';
 import {
   applyOverrides,
@@ -22,6 +23,7 @@ import {
   type WrittenRecipe,
 } from '@circlet/recipe';
 import { isHubUrl, isS3Url } from '@circlet/storage';
+import { NodeFaultError } from '../../errors.ts';
 import { type RecipeFlags, withFlags } from './recipe-overrides.ts';
 
 /** Reads a recipe and resolves its `precision: auto`. @throws RecipeInvalidError, RecipeNotFoundError */
@@ -71,7 +73,7 @@ function readerSettings(written: WrittenRecipe, resumed: Recipe | null): Record<
 }
 
 export function recipeText(name: string): string {
-  const isFile = existsSync(name) && statSync(name).isFile();
+  const isFile = pathExists(name) && statSync(name).isFile();
   return isFile ? readTextFile('a recipe', name, MAX_RECIPE_BYTES) : presetText(name);
 }
 
@@ -141,11 +143,18 @@ export function isOnnxFile(source: string): boolean {
 
 /** Checks that the initial weights exist on this host. @throws UsageError */
 export function assertHasInitialWeights({ model: { initialWeights } }: Recipe): void {
-  if (initialWeights === null || isHubUrl(initialWeights) || existsSync(initialWeights)) return;
+  if (initialWeights === null || isHubUrl(initialWeights) || pathExists(initialWeights)) return;
   throw new UsageError(
     `model.initialWeights: expected a weights file or a run's folder, found none at ${initialWeights}. ` +
       'Write a model on the Hugging Face Hub as hf://OWNER/NAME.',
   );
+}
+
+/** Keeps a restart from blaming its command for data that the run has trained on, which may be mounted late. @throws NodeFaultError */
+export function assertMounted({ data: { source } }: WrittenRecipe, trainedRecipeFile: string): void {
+  const trainedOn = readStoredRecipe(trainedRecipeFile).data.source;
+  if (source === null || resolve(expandHome(source)) !== trainedOn || !isMissing(trainedOn)) return;
+  throw new NodeFaultError(`This run has trained on ${source}, which is missing now. Mount or restore it.`);
 }
 
 function assertHasData({ name, data, validation }: Recipe, flag: string | undefined): void {
@@ -167,5 +176,5 @@ function assertHasData({ name, data, validation }: Recipe, flag: string | undefi
 
 /** `emoji` is the built-in data set. A range such as `{0..9}` stands for several files, which the worker checks. */
 function isMissing(source: string): boolean {
-  return source !== 'emoji' && !isS3Url(source) && !/\{\d+\.\.\d+\}/.test(source) && !existsSync(source);
+  return source !== 'emoji' && !isS3Url(source) && !/\{\d+\.\.\d+\}/.test(source) && !pathExists(source);
 }

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { readTextFile, UsageError } from '@circlet/common';
+import { pathExists } from '@circlet/common/internal';
 import { followLatest } from '@circlet/common/system';
 import type { XlaFailure } from '../membership/state.ts';
 import { MAX_WORKERS } from './parse-values.ts';
@@ -29,7 +30,7 @@ export interface ResumePoint {
  */
 export function resumePoint(text: string, runs: string): ResumePoint {
   for (const path of [resolve(text), resolve(runs, text)].map(followLatest)) {
-    const isCheckpoint = existsSync(join(path, 'state.json'));
+    const isCheckpoint = pathExists(join(path, 'state.json'));
     const folder = isCheckpoint ? dirname(dirname(path)) : path;
     if (existsSync(join(folder, 'recipe.yaml')) && (isCheckpoint || holdsCheckpoints(join(folder, 'checkpoints')))) {
       const run = realpathSync(folder);

@@ -1,4 +1,5 @@
 import { errorText } from '@circlet/common';
+import { isPassingFault } from '@circlet/common/internal';
 import { PYTHON_PROGRAM } from '@circlet/common/system';
 import { DeviceError, TensorFlowError } from '../errors.ts';
 import { chooseGpus, isDeviceChoice } from '../hardware/gpus.ts';
@@ -20,7 +21,7 @@ export interface InstallChoice {
   readonly download?: boolean | undefined;
 }
 
-/** Stores a choice and installs what it needs. Returns the exit code: 0, 2 if it cannot be installed, or 130 if interrupted. */
+/** Stores a choice and installs what it needs. Returns the exit code: 0, 1 if the download fails, 2 for a wrong choice, or 130 if interrupted. */
 export function runInstaller(choice: InstallChoice): Promise<number> {
   return exitCodeOf((signal) => installChoice(choice, signal));
 }
@@ -36,7 +37,8 @@ export async function exitCodeOf(install: (signal: AbortSignal) => Promise<void>
   } catch (error) {
     if (!interrupted.signal.aborted && !(error instanceof TensorFlowError)) throw error;
     process.stderr.write(`${interrupted.signal.aborted ? 'interrupted; nothing was left behind' : errorText(error)}\n`);
-    return interrupted.signal.aborted ? 130 : 2;
+    if (interrupted.signal.aborted) return 130;
+    return isPassingFault(error) ? 1 : 2;
   } finally {
     process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
   }

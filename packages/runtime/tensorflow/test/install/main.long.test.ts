@@ -84,7 +84,7 @@ describe('tensorflow:install', () => {
   it('remembers the flavour: a launch, which runs it without options, downloads no other', async () => {
     const missing = await run('--flavour=gpu');
     // The index of this test has the CPU wheel only.
-    expect(missing).toMatchObject({ code: 2, stdout: expect.stringContaining('(gpu)') as string });
+    expect(missing).toMatchObject({ code: 1, stdout: expect.stringContaining('(gpu)') as string });
     expect((await run()).stdout).toContain('(gpu)');
     expect(await run('--flavour=cpu')).toMatchObject({ code: 0, stderr: '' });
     expect(await run()).toEqual({ code: 0, stdout: '', stderr: '' });
@@ -101,7 +101,7 @@ describe('tensorflow:install', () => {
     const outcome = await installer.start(['--flavour=cpu'], env, ['bash', '-c', 'ulimit -f 64; exec "$@"', 'bash'])
       .ended;
     expect(outcome.stderr).toEqual(naming('disk', 'XDG_CACHE_HOME'));
-    expect(outcome.code).toBe(2);
+    expect(outcome.code).toBe(1);
     expect(readdirSync(cache()).filter((file) => !/\.lock$|^selected-/.test(file))).toEqual([]);
   });
 

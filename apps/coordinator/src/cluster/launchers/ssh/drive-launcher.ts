@@ -1,7 +1,8 @@
 import { appendFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { EXIT, type UsageError } from '@circlet/common';
+import { EXIT } from '@circlet/common';
+import { exitCodeOf } from '../../../errors.ts';
 import { membershipClock } from '../../job/job.ts';
 import type { Reporter } from '../../output/reporter.ts';
 import { onStopRequests } from '../../processes/stop-requests.ts';
@@ -49,14 +50,14 @@ export interface LaunchPlan {
   printTaskLog(text: string): void;
 }
 
-/** Feeds the launcher's decisions with events, and performs their effects. Returns the exit code. @throws UsageError */
+/** Feeds the launcher's decisions with events, and performs their effects. Returns the exit code. @throws UsageError, NodeFaultError */
 export async function driveLauncher(plan: LaunchPlan, reporter: Reporter): Promise<number> {
   const { targets, folder } = plan;
   const nowMs = membershipClock(0, () => performance.now());
   let state = initialLauncher(targets, !plan.record.isLatest);
   let { record } = plan;
   let describeStart: ReturnType<LaunchPlan['beginAttempt']> | undefined;
-  let settle: { resolve(code: number): void; reject(error: UsageError): void };
+  let settle: { resolve(code: number): void; reject(error: Error): void };
   const exited = new Promise<number>((resolve, reject) => (settle = { resolve, reject }));
 
   /** The folder may be writable only on the hosts. */
@@ -162,7 +163,7 @@ export async function driveLauncher(plan: LaunchPlan, reporter: Reporter): Promi
         reported: (number, task) => dispatch({ kind: 'reported', rank, number, task }),
         unusable(error) {
           log('file', error.message);
-          recordExit(EXIT.USAGE, error.message);
+          recordExit(exitCodeOf(error), error.message);
           settle.reject(error);
         },
         facts(facts) {

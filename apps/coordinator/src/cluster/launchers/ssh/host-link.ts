@@ -1,4 +1,5 @@
 import { CIRCLET_VERSION, EXIT, UsageError } from '@circlet/common';
+import { NodeFaultError } from '../../../errors.ts';
 import type { RunFacts } from '../../status/run-facts.ts';
 import { connect, type Connection, type Disconnection, ownInstallation } from './connection.ts';
 import type { HostReady, JobOpening, RelayMessage, RelayRequest, TaskState } from './messages.ts';
@@ -16,7 +17,7 @@ export interface HostLinkHandlers {
   connected(): void;
   disconnected(why: Disconnection): void;
   /** Reports that the first connection has failed, so that the job cannot begin. */
-  unusable(error: UsageError): void;
+  unusable(error: Error): void;
   reported(number: number, state: TaskState): void;
   facts(facts: RunFacts | null): void;
   /** Receives the tasks' log in whole lines, each of them once. */
@@ -100,9 +101,10 @@ export function hostLink(
   };
 }
 
-function firstConnectionError(target: string, { code, text }: Disconnection): UsageError {
+function firstConnectionError(target: string, { cause, code, text }: Disconnection): Error {
   if (code === EXIT.OK) return otherReleaseError(target, 'an earlier release');
-  return new UsageError(
+  // A host that ssh cannot reach or log in to may only be starting.
+  return new (cause === 'remote' ? UsageError : NodeFaultError)(
     `Circlet cannot be started on ${target}: ${text}\nThe host needs an ssh login without a prompt, the folder ${process.cwd()}, and Node and Circlet at the same paths as here.`,
   );
 }

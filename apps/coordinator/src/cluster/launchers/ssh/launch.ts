@@ -1,7 +1,6 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { basename, posix, resolve } from 'node:path';
 import { commandLine, expandArgument, quotedPath, UsageError } from '@circlet/common';
-import { portsFor } from '@circlet/common/internal';
 import type { Reporter } from '../../output/reporter.ts';
 import { STOP_FILE } from '../../run-folder/file-names.ts';
 import { timeStamp } from '../../run-folder/run-directory.ts';
@@ -86,7 +85,6 @@ async function attemptStarter(
   { job, process: own, startedAt }: LauncherRecord,
 ): Promise<LaunchPlan['beginAttempt']> {
   const { host, port } = await meetingPoint(targets, flags.rendezvous);
-  const inRange = portsFor('rendezvous', flags.portRange);
   // The tasks parse the words that were typed. Only `~` is expanded here, because another login has another home.
   const [name = command, ...typed] = process.argv.slice(2).map(expandArgument);
   // `train` defaults to a Hugging Face model. The placeholder 'hf://' makes `forwardedVariables` include HF_TOKEN.
@@ -98,7 +96,8 @@ async function attemptStarter(
     const args = [name, ...(isLatest ? [`--run-dir=${runDir}`] : []), ...typed];
     // With a secret of its own, an attempt admits no task of an earlier one.
     const variables = { ...forwarded, [SECRET_VARIABLE]: newSecret() };
-    const rendezvous = `${host.includes(':') ? `[${host}]` : host}:${port ?? inRange?.[randomInt(inRange.length)] ?? randomInt(...PORTS)}`;
+    const ownPort = port ?? (flags.portRange === undefined ? randomInt(...PORTS) : undefined);
+    const rendezvous = `${host.includes(':') ? `[${host}]` : host}${ownPort === undefined ? '' : `:${ownPort}`}`;
     return (nodeRank, role) => ({
       args,
       variables,
