@@ -54,7 +54,7 @@ const GROUPS = {
     ],
   },
   disks: {
-    tests: ['test/e2e/faults/failing-disk.*', 'packages/data/test/disk-*.long.*', 'packages/data/test/large-sets.*'],
+    tests: ['test/e2e/faults/failing-disk*', 'packages/data/test/disk-*.long.*', 'packages/data/test/large-sets.*'],
     code: ['packages/data/src', 'packages/training/src/loader', 'apps/worker/src/loop'],
   },
   account: {

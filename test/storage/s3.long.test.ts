@@ -254,6 +254,21 @@ describe.skipIf(!hasWeed)(`S3${WITHOUT_WEED}`, () => {
     await expect(load(remote)).rejects.toEqual(failure('CIRCLET_DATA_STORAGE'));
   });
 
+  it('prepares from the bucket through a brief outage, and stores nothing of a lasting one', async () => {
+    useOwnCache();
+    vi.stubEnv('CIRCLET_S3_CACHE_GB', '0');
+    await uploadPrepared('outage');
+    const args = ['prepare', `--data=${url('outage')}`, '--out=copy', '--json'];
+    server.isCut = (line) => line.includes('.crec');
+    await using failed = circlet(args, { cwd: place.path });
+    expect((await failed.ended).code, failed.output).toBe(1);
+    vi.stubEnv('CIRCLET_S3_RETRY_SECONDS', '600');
+    let numCut = 0;
+    server.isCut = (line) => line.includes('.crec') && ++numCut <= 8;
+    expect(lastJson(await run(place, args))).toMatchObject({ images: 48, broken: 0 });
+    expect(numCut).toBeGreaterThan(8);
+  });
+
   it("passes a prepared set's face detector on to the model", async () => {
     vi.stubEnv('CIRCLET_TENSORFLOW_DIR', locateRuntime().directory);
     useOwnCache();

@@ -43,18 +43,29 @@ interface Situation {
   readonly third?: Changes;
   readonly content?: string;
   readonly hasFingerprint: boolean;
+  /** Whether the job that earned the score could hash all images. */
+  readonly wasHashed?: boolean;
   /** What has happened to the best checkpoint. */
   readonly fault?: keyof typeof FAULTS;
 }
 
-async function resume({ second = {}, third = {}, content = 'bytes', hasFingerprint, fault }: Situation) {
+async function resume({
+  second = {},
+  third = {},
+  content = 'bytes',
+  hasFingerprint,
+  wasHashed = true,
+  fault,
+}: Situation) {
   await using folder = await temporaryFolder();
   const checkpoints = checkpointFolder(folder.path);
   // Without a fingerprint, this is the progress as earlier releases stored it.
   const best = {
     step: 2,
     score: 0.5,
-    ...(hasFingerprint ? { fingerprint: scoreFingerprint(FIRST, data) } : { path: 'p' }),
+    ...(hasFingerprint
+      ? { fingerprint: scoreFingerprint(FIRST, wasHashed ? data : { ...data, content: undefined }) }
+      : { path: 'p' }),
   };
   const metadata = { progress: { position: 4, validationsSinceBest: 1, best } };
   const save = (step: number, recipe: Recipe) =>
@@ -110,4 +121,8 @@ it.each<[Omit<Situation, 'hasFingerprint'>, object]>([
 ])('treats a best score with or without a fingerprint alike after %j', async (situation, expected) => {
   expect(await resume({ ...situation, hasFingerprint: true })).toEqual(expected);
   expect(await resume({ ...situation, hasFingerprint: false })).toEqual(expected);
+});
+
+it('keeps the score of a job that could not hash its images', async () => {
+  expect(await resume({ hasFingerprint: true, wasHashed: false })).toMatchObject({ best: { step: 2 }, logged: [] });
 });

@@ -7,7 +7,6 @@ import { evenIndices, pickEvenly } from './core/pick-evenly.ts';
 import { decodePixels } from './image/decode.ts';
 import { pictureSheet } from './image/picture-sheet.ts';
 import { imageReader } from './image/read-image.ts';
-import { probesOf } from './image/probes.ts';
 import { cropRegion } from './transforms/crop-region.ts';
 
 /** Returns the split of an item, or undefined for an item that is in none. */
@@ -90,7 +89,7 @@ export async function contactSheet(dataset: ImageDataset, splitOf: SplitOf): Pro
   const tileBytes = TILE.height * TILE.width * TILE.channels;
   const tiles = new Uint8Array(rows.length * columns * tileBytes).fill(255);
   const corrupt: { id: string; reason: string }[] = [];
-  using reader = imageReader({ isPreview: true, probes: probesOf(dataset) });
+  using reader = imageReader({ isPreview: true });
   for (const [row, { items }] of rows.entries()) {
     for (const [column, index] of items.entries()) {
       try {
@@ -109,7 +108,7 @@ export async function contactSheet(dataset: ImageDataset, splitOf: SplitOf): Pro
 /** Returns the median height and width of a few images spread over the data set, or null if none of them can be decoded. */
 export async function typicalImageSize(dataset: ImageDataset): Promise<ImageSize | null> {
   const sizes: ImageSize[] = [];
-  using reader = imageReader({ probes: probesOf(dataset) });
+  using reader = imageReader({});
   for (const index of evenIndices(dataset.items.length, SIZE_SAMPLES)) {
     const location = dataset.locate(index);
     try {

@@ -1,4 +1,5 @@
 // The invariant: whichever call to the file system fails for a moment, every reader returns what it does without the fault.
+import { randomBytes } from 'node:crypto';
 import { cpSync, readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
@@ -6,6 +7,7 @@ import { gzipSync } from 'node:zlib';
 import { isStorageOutage } from '@circlet/common';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
+import { lastSkip, noteRead } from '../src/core/read-or-skip.ts';
 import { watchDisk } from '../src/core/retry-read.ts';
 import { imageDigests, openDataset, prepareDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
@@ -80,6 +82,8 @@ vi.mock('node:fs/promises', async (original) => {
 afterEach(() => {
   Object.assign(disk, { root: '\0', fails: () => false, isBad: () => false, code: 'EIO', errno: -5 });
   vi.unstubAllEnvs();
+  // This test's failures stop counting.
+  for (let read = 0; read < 64; read++) noteRead({ kind: 'file', path: '' });
 });
 
 const [first, second] = [flatGrey(1), flatGrey(2)];
@@ -118,7 +122,7 @@ async function contentsOf(source: string, cacheDir: string) {
 }
 
 describe.each(CASES)('$kind', ({ kind, files, path = '' }) => {
-  it('is read whole after any one call has failed, and names the fault if the disk stays down', async () => {
+  it('is read whole after any one call has failed, and names the fault or skips the image if the disk stays down', async () => {
     await using folder = await tempFolder();
     const root = join(folder.path, 'data');
     for (const [name, contents] of Object.entries(files)) await folder.write(`data/${name}`, contents);
@@ -140,7 +144,15 @@ describe.each(CASES)('$kind', ({ kind, files, path = '' }) => {
     }
     vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '0');
     for (let failing = 0; failing < numCalls; failing++) {
-      const error: unknown = await read((call) => call >= failing).catch((thrown: unknown) => thrown);
+      const error: unknown = await read((call) => call >= failing).then(
+        ({ digests, ...listing }) => {
+          // Only the last few images may be skipped, and the listing is never short.
+          expect({ ...listing, digests: expected.digests }, `call ${failing}`).toEqual(expected);
+          expect(digests.filter((digest, at) => digest !== null && digest !== expected.digests[at])).toEqual([]);
+          return lastSkip();
+        },
+        (thrown: unknown) => thrown,
+      );
       expect(error, `call ${failing}`).toEqual(failure('CIRCLET_DATA_UNREADABLE', 'EIO: i/o error', folder.path));
       expect(isStorageOutage(error)).toBe(true);
     }
@@ -156,8 +168,25 @@ it('names a stale NFS handle, for which Node has only a number', async () => {
   await expect(openDataset(folder.path)).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE', 'ESTALE'));
 });
 
+it.each([
+  ['open', 'is skipped at once', (call: number) => call === 0, true],
+  ['read', 'is read again', (call: number) => call === 2, false],
+  ['open and stat', 'is read again', (call: number) => call < 2, false],
+])('a file that is forbidden in %s %s', async (_calls, _outcome, fails, isSkipped) => {
+  await using folder = await tempFolder();
+  await folder.write('a/1.pgm', first);
+  const dataset = await openDataset(folder.path);
+  using _quiet = watchDisk({ warn: () => undefined });
+  Object.assign(disk, { root: folder.path, numCalls: 0, fails, code: 'EACCES', errno: -13 });
+  expect((await imageDigests(dataset))[0] === null).toBe(isSkipped);
+});
+
 describe('a lasting fault in a part of the data', () => {
-  const images = Array.from({ length: 32 }, (_, at) => ({ name: `c${at >> 2}/${at % 4}.pgm`, data: flatGrey(at) }));
+  // Each image fills a sector.
+  const images = Array.from({ length: 32 }, (_, at) => ({
+    name: `c${at >> 2}/${at % 4}.pgm`,
+    data: Buffer.concat([flatGrey(at), randomBytes(4_096)]),
+  }));
 
   async function unreadableIn(source: string, isBad: typeof disk.isBad): Promise<number[]> {
     await using folder = await tempFolder();
@@ -179,6 +208,7 @@ describe('a lasting fault in a part of the data', () => {
 
   it.each([
     ['a whole folder', 'loose', /c3.\d\.pgm/],
+    ['a quarter of the files', 'loose', /3\.pgm/],
     ['most files', 'loose', /[123]\.pgm/],
     ['a whole container', 'set.zip', /set\.zip/],
   ])("is the disk's if it covers %s", async (_, source, bad) => {

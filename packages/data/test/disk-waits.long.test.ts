@@ -112,6 +112,7 @@ it("skips a plugin's dead link, but neither a link that recovers nor those of a 
   await usePlugins([await folder.write('links.mjs', plugin)]);
   const dataset = await openDataset(folder.path, { kind: 'links' });
   using _watcher = watchDisk({ warn: () => undefined });
+  vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '4');
   expect(await READERS.loader(dataset)).toEqual([[1, 1, 2, 3], [{ id: '0', reason: naming('ECONNRESET') }]]);
 
   isDown = true;

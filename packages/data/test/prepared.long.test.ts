@@ -127,7 +127,7 @@ describe('prepareDataset', () => {
     };
     await expect(prepare(dataset, folder, { onProgress })).rejects.toMatchObject({
       code: 'CIRCLET_DATA_UNREADABLE',
-      path: join(there, 'a/064.pgm'),
+      path: expect.stringContaining(there) as string,
     });
     renameSync(away, there);
     const told: number[] = [];

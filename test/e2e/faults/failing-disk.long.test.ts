@@ -1,31 +1,15 @@
-import { spawnSync } from 'node:child_process';
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { canCompile, faultyDisk } from '../support/faulty-disk.ts';
 import { writeImageFolder } from '../support/images.ts';
 import { type Place, temporaryPlace } from '../support/place.ts';
 import type { RunningProgram } from '../support/program.ts';
 import { checkpointsOf, expectSameBits, launch, reportOf, stop, succeeded } from '../support/runs.ts';
 
-const canCompile = process.platform === 'linux' && spawnSync('gcc', ['--version']).status === 0;
-
 const STEPS = 150;
 const CLASS_LEVEL = '[{ kind: class-circle, gamma: 64, margin: 0.25 }]';
 const SHARDED = ['--workers=2', '--set=head.sharded=true'];
-
-function faultyDisk(place: Place) {
-  const library = join(place.path, 'disk.so');
-  spawnSync('gcc', ['-shared', '-fPIC', '-o', library, join(import.meta.dirname, '../support/faulty-disk.c')]);
-  return {
-    env: (retrySeconds: number) => ({
-      LD_PRELOAD: library,
-      DISK: place.path,
-      CIRCLET_DISK_RETRY_SECONDS: `${retrySeconds}`,
-    }),
-    begin: (state: 'failing' | 'stalled', paths: string) => writeFileSync(join(place.path, state), paths),
-    end: (state: 'failing' | 'stalled') => rmSync(join(place.path, state)),
-  };
-}
 
 const warningOf = (program: RunningProgram, pattern: RegExp) =>
   program.logged(({ event, text }) => event === 'warning' && pattern.test(String(text)));

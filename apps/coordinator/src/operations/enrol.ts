@@ -2,7 +2,6 @@
 // image that the index holds. A table is a file of paths and labels, such as the CSV that `circlet group` writes.
 // Like `rsync`, it embeds only what is new. An item whose file has moved gets the new path and label.
 // One whose file was overwritten is replaced by the new picture. One whose file is gone is reported, but stays.
-import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { formatCount, readable, UsageError } from '@circlet/common';
@@ -17,6 +16,7 @@ import {
   type Suspect,
 } from '@circlet/index';
 import { curatorOf, FILE_KEYS, type PhotoKeys } from '@circlet/index/internal';
+import { dataExists } from '@circlet/data/internal';
 import type { TaskContext } from '../cluster/processes/worker-program.ts';
 import { storedModel } from '../cluster/settings/stored-model.ts';
 import { sourceImages, type SourceJob, unknownImages } from './enrol-sources.ts';
@@ -156,7 +156,7 @@ async function compareWithIndex(job: Job): Promise<Comparison> {
     sources: sources.map((source) => resolve(source)),
     isLabelGiven: label !== undefined,
     hasBox: box !== undefined,
-    exists: existsSync,
+    exists: dataExists,
   });
   return { keys, items, inputs, changes };
 }

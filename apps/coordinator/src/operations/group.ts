@@ -6,6 +6,7 @@ import { formatCount, messageOf, readable, UsageError } from '@circlet/common';
 import { relativePath } from '@circlet/common/system';
 import { previewFile } from '@circlet/data';
 import { faceFault, type GroupedPhotos, groupPhotos, type GroupPhotosOptions, openIndex } from '@circlet/index';
+import { lastSkip, readOrSkip, retryRead, throwIfStorageFault } from '@circlet/data/internal';
 import type { TaskContext } from '../cluster/processes/worker-program.ts';
 import { type Group, type GroupedImage, groupsPage, groupsTable, tableMark } from './groups-table.ts';
 import { loadModel } from './load-model.ts';
@@ -33,7 +34,7 @@ export interface Grouping extends Pick<
 /** @throws UsageError, DataError, WorkerUsageError */
 export async function group(source: string, flags: GroupFlags, context: TaskContext): Promise<Grouping> {
   const imageRoot = resolve(source);
-  if (statSync(imageRoot, { throwIfNoEntry: false })?.isDirectory() !== true) {
+  if ((await retryRead(imageRoot, () => statSync(imageRoot, { throwIfNoEntry: false })))?.isDirectory() !== true) {
     throw new UsageError(`${readable(source, 500)} is not a folder. Name the folder that holds the images.`);
   }
   const [table, page] = [resolve(flags.output, 'groups.csv'), resolve(flags.output, GROUPS_PAGE)];
@@ -58,9 +59,10 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   const csv = groupsTable(groups, alone);
   const html = await groupsPage(groups, alone, hasIndex, async ({ path, landmarks }) => {
     context.signal.throwIfAborted();
-    return await readFile(join(imageRoot, path))
+    const file = join(imageRoot, path);
+    return await readOrSkip({ kind: 'file', path: file }, () => readFile(file))
       .then((bytes) => previewFile(bytes, landmarks))
-      .catch(() => null);
+      .catch((error: unknown) => (throwIfStorageFault(error), null));
   });
   // The table may have been edited while the images were embedded.
   assertReplaceable(table, page, isRepeat);
@@ -145,5 +147,8 @@ async function groupFolder(
   for (const { path, reason } of result.skipped)
     context.onLine?.(`Skipped ${readable(relativePath(source, path), 500)}: ${reason}`);
   if (result.skipped.length < paths.length) return { ...result, threshold };
-  throw new UsageError(`None of the ${formatCount(paths.length)} images could be read. Name a folder of image files.`);
+  throw (
+    lastSkip() ??
+    new UsageError(`None of the ${formatCount(paths.length)} images could be read. Name a folder of image files.`)
+  );
 }

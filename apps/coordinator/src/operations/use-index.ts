@@ -12,7 +12,7 @@ import {
   openDataset,
 } from '@circlet/data';
 import { severalFacesWarning } from '@circlet/data/faces';
-import { throwIfStorageFault } from '@circlet/data/internal';
+import { lastSkip, throwIfStorageFault } from '@circlet/data/internal';
 import {
   type EmbeddedFace,
   type FaceSearch,
@@ -238,5 +238,5 @@ export async function* embedBatches(
   }
   if (numBroken < count) return;
   const fault = model.faces ? 'is a readable photo of a face. Name such photos' : 'could be read. Name image files';
-  throw new UsageError(`None of the ${formatCount(count)} images ${fault}.`);
+  throw lastSkip() ?? new UsageError(`None of the ${formatCount(count)} images ${fault}.`);
 }

@@ -60,7 +60,9 @@ export async function resumedBest(
   const hasFailed = scored instanceof Error;
   const fingerprint = (best ?? firstModel)?.fingerprint ?? migratedFingerprint(hasFailed ? resumed : scored, data);
   const reason = whyIncomparable(fingerprint, scoreFingerprint(recipe, data));
-  if (reason !== null) {
+  // The job that earned the score had no hash of the images if one of them could not be read.
+  const unhashed = scoreFingerprint(recipe, { validation: data.validation, test: data.test, content: undefined });
+  if (reason !== null && whyIncomparable(fingerprint, unhashed) !== null) {
     log('note', reason);
     return { ...restarted, firstModel: null };
   }

@@ -94,7 +94,8 @@ export function generationWork(
         link.setPhase(self.trainer.step, 'checking the images');
         link.setProgress(share);
       };
-      const check = await data.hashContent({ group, checked: prepare.data, signal, onShare });
+      const warn = (text: string): void => self.log('warn', text);
+      const check = await data.hashContent({ group, checked: prepare.data, signal, onShare, warn });
       const generation = { prepare, group, signal };
       // The coordinator refuses the workers of a differing copy, so this generation will not train.
       if (check.isSame) replicas = await synchronizeState(self, generation);
@@ -194,7 +195,7 @@ function checkImages({ worker: { data }, log }: Participant, prepare: Generation
   if (!isRunning && prepare.allowsChangedImages !== true) return data.mustBeThatOf(sampler);
   const { content, ...withoutContent } = sampler as Record<string, JsonValue>;
   data.mustBeThatOf(withoutContent);
-  if (isRunning || prepare.rank > 0 || content == null || content === data.content) return;
+  if (isRunning || prepare.rank > 0 || content == null || content === (data.content ?? content)) return;
   log(
     'warn',
     'The images differ from those of the checkpoint. Training continues on them, as --allow-changed-images asks.',

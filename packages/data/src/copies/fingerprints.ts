@@ -6,6 +6,7 @@ import { imageDataset, type ImageDataset, type Images } from '../core/image-data
 import { itemTable, lazyItem } from '../core/item-table.ts';
 import { decodeImage } from '../image/decode.ts';
 import { imageLoader } from '../loader/image-loader.ts';
+import { lastSkip } from '../core/read-or-skip.ts';
 
 /** Every image is first stretched to a square of this side. */
 export const SIDE = 64;
@@ -42,11 +43,12 @@ const cache = new WeakMap<Images, Uint8Array>();
 export async function imageFingerprints(images: Images, options: DecodingOptions = {}): Promise<Uint8Array> {
   const cached = cache.get(images);
   if (cached !== undefined) return cached;
+  const skipBefore = lastSkip();
   const fingerprints_NF = new Uint8Array(images.items.length * FINGERPRINT_BYTES);
   await forEachSquare(images, options, (index, square) => {
     if (square !== null) fingerprints_NF.set(fingerprintOf(square), index * FINGERPRINT_BYTES);
   });
-  cache.set(images, fingerprints_NF);
+  if (lastSkip() === skipBefore) cache.set(images, fingerprints_NF);
   return fingerprints_NF;
 }
 

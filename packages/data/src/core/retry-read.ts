@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { duration, NOTE_PREFIX, readable } from '@circlet/common';
 import { DataOptionsError, DiskFaultError } from '../errors.ts';
-import { type DiskFault, diskFaultOf, NO_ANSWER } from './disk-faults.ts';
+import { type DiskFault, diskFaultOf, NO_ANSWER, pathExists } from './disk-faults.ts';
 
 const RETRY_VARIABLE = 'CIRCLET_DISK_RETRY_SECONDS';
 /** This outlasts a file server's restart. */
@@ -28,6 +28,8 @@ export interface DiskWatcher {
   readonly warn: (text: string) => void;
   /** While this returns true, as after a request to stop, a read that would wait fails instead. */
   readonly isStopped?: () => boolean;
+  /** Whether the reads are those of a training run, which skips a failing image sooner. */
+  readonly isTraining?: boolean;
   /** Turns the time limit off, because another process keeps it. */
   readonly waitsForever?: boolean;
 }
@@ -38,9 +40,13 @@ let warnedMs = -Infinity;
 const waits = new Set<DiskWait>();
 
 /** Replaces the default watcher, which prints to stderr, until the result is disposed of. */
-export function watchDisk(own: DiskWatcher): Disposable {
-  [watcher, warnedMs] = [own, -Infinity];
+export function watchDisk(own: Partial<DiskWatcher>): Disposable {
+  [watcher, warnedMs] = [{ ...PRINTER, ...own }, -Infinity];
   return { [Symbol.dispose]: () => void (watcher = PRINTER) };
+}
+
+export function diskWatcher(): DiskWatcher {
+  return watcher;
 }
 
 /** Returns the fault for which this process waits, as an error, or null. */
@@ -84,7 +90,7 @@ export class DiskWait implements Disposable {
 }
 
 type Read<T> = () => T | Promise<T>;
-type FaultOf = (error: unknown, path: string) => DiskFault | null | Promise<DiskFault | null>;
+type FaultOf = (error: unknown, path: string) => DiskFault | null;
 
 /** One call of `retryRead` or `retryScan`. Its wait begins at the first fault. */
 class Attempts implements Disposable {
@@ -114,7 +120,7 @@ class Attempts implements Disposable {
       try {
         return await read();
       } catch (error) {
-        await sleep(this.delayAfter(error, await faultOf(error, this.path)));
+        await sleep(this.delayAfter(error, faultOf(error, this.path)));
       }
     }
   }
@@ -144,7 +150,7 @@ function tick(): void {
 /**
  * Runs a short read, and repeats it while the disk fails. A read that stalls counts as failing.
  *
- * @param faultOf - Tells the disk's faults from other errors, which pass at once.
+ * @param faultOf - Tells the disk's faults from other errors, which pass at once. It may throw to end the wait.
  * @throws DiskFaultError after {@link retrySeconds}
  */
 export async function retryRead<T>(path: string, read: Read<T>, faultOf: FaultOf = diskFaultOf): Promise<T> {
@@ -180,6 +186,11 @@ export async function retryScan<T>(path: string, scan: Read<T>): Promise<T> {
       clearTimeout(recovery);
     }
   }, diskFaultOf);
+}
+
+/** Works like `existsSync`, but waits for a failing disk instead of calling the path missing. @throws DiskFaultError */
+export function dataExists(path: string): boolean {
+  return retryReadSync(path, () => pathExists(path));
 }
 
 /** Works like {@link retryRead} for a caller that cannot await. It blocks the thread meanwhile. */

@@ -8,6 +8,7 @@ import { CIRCLET_VERSION } from '@circlet/common';
 import { defaultCacheDir } from './cache-dir.ts';
 import { cachedValue } from './cache-entry.ts';
 import { entryPath } from './index-cache.ts';
+import { lastSkip } from './read-or-skip.ts';
 
 export interface RunIdentity {
   /** A job lasts from a start or a resume until its coordinator ends. */
@@ -46,19 +47,22 @@ export class RunCache {
 
   async get<T>({ format, key, build, isWorthKeeping, isUsable }: RunEntry<T>): Promise<T> {
     const path = entryPath(this.#folder, format, [CIRCLET_VERSION, hostname(), key]);
+    const skipBefore = lastSkip();
+    // A value that lacks an image because of the disk must not outlive this process.
+    const isKept = (value: T): boolean => lastSkip() === skipBefore && isWorthKeeping(value);
     const { value, checksum } = await cachedValue({
       path,
       build: async () => {
         const built = await build();
         return { value: built, checksum: checksumOf(built), builtMs: Date.now() };
       },
-      isWorthKeeping: (entry) => isWorthKeeping(entry.value),
+      isWorthKeeping: (entry) => isKept(entry.value),
       isUsable: async (entry) => {
         const isOfRun = entry.builtMs >= this.#startMs || (await this.#isListed(path, entry.checksum));
         return (await isUsable?.(entry.value, isOfRun)) ?? isOfRun;
       },
     });
-    if (isWorthKeeping(value)) this.#checksums.set(path, checksum);
+    if (isKept(value)) this.#checksums.set(path, checksum);
     if (this.#isAdopted) await this.adopt();
     return value;
   }

@@ -26,7 +26,7 @@ export interface DecoderProcess {
 export interface DecoderEvents {
   ready(): void;
   progress(): void;
-  /** Receives the fault for which the process retries a read, and null when it has succeeded. */
+  /** Receives a fault when an asynchronous read stalls, and null when it has ended. */
   disk(fault: DiskFault | null): void;
   /** Receives a finished task, which is a group of images. `pixels` has the shape [images, height, width, channels]. */
   decoded(task: number, pixels: Uint8Array, broken: readonly FailedJob[]): void;

@@ -2,6 +2,8 @@ import { writeSync } from 'node:fs';
 import { messageOf, onStopSignals, resetSignals } from '@circlet/common';
 import { fitAddressSpace } from '@circlet/common/system';
 import { isPluginError, mustMatchPlugins, usePlugins } from '@circlet/plugins';
+import { diskFaultOf } from '../core/disk-faults.ts';
+import { nameOf } from '../core/read-or-skip.ts';
 import { watchDisk } from '../core/retry-read.ts';
 import { applyTransforms } from '../custom/plugin-transforms.ts';
 import { HeicDecoderMissingError } from '../errors.ts';
@@ -48,12 +50,8 @@ function main(): void {
   process.on('message', (message: ToDecoder) => {
     if (message.kind === 'configure') {
       settings = message.settings;
-      const disk = {
-        probes: () => message.settings.probes ?? [],
-        runBlocking: notingBlockingReads(message.notesReads),
-      };
       reader = imageReader(
-        { ...settings.resize, ...disk, onRangeNote },
+        { ...settings.resize, runBlocking: notingBlockingReads(message.notesReads), onRangeNote },
         settings.cachesImages ? imageCache() : undefined,
       );
       // With `hasMemory`, this process has inherited a shared-memory file as the file descriptor CHILD_DESCRIPTOR.
@@ -127,6 +125,7 @@ async function decodeAll(
         broken.push({
           jobIndex,
           reason: firstLine(error),
+          fault: diskFaultOf(error, nameOf(location)),
           ...(isPluginError(error) && { isPluginFault: true }),
           ...(error instanceof HeicDecoderMissingError && { isDecoderMissing: true }),
         });

@@ -2,7 +2,6 @@ import type { ImageShape } from '../contract.ts';
 import type { DiskFault } from '../core/disk-faults.ts';
 import type { ImageLocation } from '../core/image-dataset.ts';
 import type { TransformEntry } from '../custom/plugin-transforms.ts';
-import type { Probe } from '../image/probes.ts';
 import type { ResizeOptions } from '../image/resize.ts';
 import type { AugmentOptions } from '../transforms/augment.ts';
 
@@ -20,8 +19,6 @@ export interface DecoderSettings {
   readonly threads: number;
   /** Whether decoded images are cached for the next epoch. */
   readonly cachesImages: boolean;
-  /** These images show whether a failed read is the image's fault or the disk's. */
-  readonly probes?: readonly Probe[];
 }
 
 /** A job is one image to decode. A task is the group of jobs in one message from the loader to a decoder process. */
@@ -46,7 +43,7 @@ export type FromDecoder =
   | { readonly kind: 'ready' }
   /** A slow task is still making progress. */
   | { readonly kind: 'progress' }
-  /** The process has begun to wait for a disk, or with null, has ended that. The parent decides how long it may. */
+  /** A read of the process has stalled, or with null, has ended. The parent decides how long it may. */
   | { readonly kind: 'disk'; readonly fault: DiskFault | null }
   | { readonly kind: 'note'; readonly text: string }
   | {
@@ -71,6 +68,8 @@ export const TASKS_IN_FLIGHT = 2;
 export interface FailedJob {
   readonly jobIndex: number;
   readonly reason: string;
+  /** The read has failed, so the image may be intact. */
+  readonly fault?: DiskFault | null;
   /** A plugin is at fault and not the image, so the whole batch fails. */
   readonly isPluginFault?: boolean;
   /** The optional HEIC decoder is not installed, so the whole batch fails. */

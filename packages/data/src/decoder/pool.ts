@@ -19,9 +19,8 @@ export interface PoolJob extends DecodeJob {
   readonly slot: number;
 }
 
-interface CorruptImage {
+export interface FailedImage extends Pick<FailedJob, 'reason' | 'fault'> {
   readonly slot: number;
-  readonly reason: string;
 }
 
 /**
@@ -30,8 +29,8 @@ interface CorruptImage {
  * processes. A process that waits for a disk is left to wait, and if that lasts too long, the pool fails for good.
  */
 export interface DecoderPool extends AsyncDisposable {
-  /** Decodes each job into its slot of `pixels`, and returns the corrupt images. */
-  decode(jobs: readonly PoolJob[], pixels: Uint8Array): Promise<CorruptImage[]>;
+  /** Decodes each job into its slot of `pixels`, and returns the images that have failed. */
+  decode(jobs: readonly PoolJob[], pixels: Uint8Array): Promise<FailedImage[]>;
   readonly processIds: readonly number[];
 }
 
@@ -47,9 +46,9 @@ const MAX_FAILED_STARTS = 3;
 
 interface Batch {
   readonly pixels: Uint8Array;
-  readonly broken: CorruptImage[];
+  readonly broken: FailedImage[];
   numLeft: number;
-  readonly resolve: (broken: CorruptImage[]) => void;
+  readonly resolve: (broken: FailedImage[]) => void;
   readonly reject: (error: Error) => void;
 }
 
@@ -95,7 +94,7 @@ class Pool implements DecoderPool {
     return this.#decoders.map((decoder) => decoder.process.pid);
   }
 
-  decode(jobs: readonly PoolJob[], pixels: Uint8Array): Promise<CorruptImage[]> {
+  decode(jobs: readonly PoolJob[], pixels: Uint8Array): Promise<FailedImage[]> {
     if (this.#failure !== null) return Promise.reject(this.#failure);
     if (jobs.length === 0) return Promise.resolve([]);
     return new Promise((resolve, reject) => {
@@ -125,7 +124,7 @@ class Pool implements DecoderPool {
       ready: () => this.#onReady(decoder),
       progress: () => this.#resetWatchdog(decoder),
       disk: (fault) => {
-        if (this.#failure === null) watchdog.onRetry(fault);
+        if (this.#failure === null) watchdog.onStall(fault);
       },
       decoded: (task, pixels, broken) => this.#onDecoded(decoder, task, pixels, broken),
       exit: (exitReason) => this.#onExit(decoder, exitReason),
@@ -184,7 +183,7 @@ class Pool implements DecoderPool {
       const from = jobIndex * this.#imageBytes;
       batch.pixels.set(pixels.subarray(from, from + this.#imageBytes), job.slot * this.#imageBytes);
     });
-    for (const { jobIndex, reason } of broken) batch.broken.push({ slot: (jobs[jobIndex] as PoolJob).slot, reason });
+    for (const failed of broken) batch.broken.push({ ...failed, slot: (jobs[failed.jobIndex] as PoolJob).slot });
     batch.numLeft -= jobs.length;
     // Sorting makes the result independent of which process answered first.
     if (batch.numLeft === 0) batch.resolve(batch.broken.sort((a, b) => a.slot - b.slot));

@@ -18,8 +18,8 @@ export class Watchdog implements Disposable {
   readonly #options: WatchdogOptions;
   #timer: NodeJS.Timeout | undefined;
   #silentMs = 0;
-  /** The fault for which the process says that it retries a read. */
-  #retried: DiskFault | null = null;
+  /** The asynchronous read of which the process says that it stalls. */
+  #stalled: DiskFault | null = null;
   #blocked = { id: '', ms: 0 };
   #wait: DiskWait | undefined;
 
@@ -35,11 +35,11 @@ export class Watchdog implements Disposable {
     clearInterval(this.#timer);
     this.#timer = setInterval(() => this.#tick(tickMs), tickMs);
     this.#blocked = { id: '', ms: 0 };
-    this.#show(this.#retried);
+    this.#show(this.#stalled);
   }
 
-  onRetry(fault: DiskFault | null): void {
-    this.#retried = fault;
+  onStall(fault: DiskFault | null): void {
+    this.#stalled = fault;
     this.#show(fault);
   }
 
@@ -47,7 +47,7 @@ export class Watchdog implements Disposable {
     const read = this.#options.blockingRead();
     this.#blocked = { id: read?.id ?? '', ms: read?.id === this.#blocked.id ? this.#blocked.ms + tickMs : 0 };
     const isStalled = read !== null && this.#blocked.ms >= 1000 * STALL_SECONDS;
-    this.#show(this.#retried ?? (isStalled ? { path: read.path, reason: NO_ANSWER } : null));
+    this.#show(this.#stalled ?? (isStalled ? { path: read.path, reason: NO_ANSWER } : null));
     if (this.#wait?.isOver === true) return this.#options.onDiskFault(this.#wait.error());
     if (read === null && this.#wait === undefined) this.#silentMs += tickMs;
     if (this.#silentMs >= this.#options.decodeTimeoutMs) this.#options.onHang();
@@ -55,7 +55,7 @@ export class Watchdog implements Disposable {
 
   #show(fault: DiskFault | null): void {
     if (fault !== null) {
-      this.#wait ??= new DiskWait(fault, fault.reason === NO_ANSWER ? STALL_SECONDS : 0);
+      this.#wait ??= new DiskWait(fault, STALL_SECONDS);
       return;
     }
     this.#wait?.[Symbol.dispose]();

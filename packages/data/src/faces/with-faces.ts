@@ -9,7 +9,6 @@ import { HeicDecoderMissingError, NoFaceError } from '../errors.ts';
 import { defaultCacheDir } from '../core/cache-dir.ts';
 import { imageDigest } from '../image/digest.ts';
 import { type ImageReader, imageReader, photoOf } from '../image/read-image.ts';
-import { probesOf } from '../image/probes.ts';
 import type { RangeOptions } from '../image/value-range.ts';
 import { type Detection, type FaceCache, faceCache } from './face-cache.ts';
 import { type Detector, findFaces } from './find-faces.ts';
@@ -62,7 +61,7 @@ interface FaceTable {
  */
 export async function withFaces(dataset: ImageDataset, options: FaceOptions): Promise<FaceDataset> {
   const { detector, cacheDir = defaultCacheDir() } = options;
-  using reader = imageReader({ probes: probesOf(dataset) });
+  using reader = imageReader({});
   if (await isAlignedPack(dataset.locate(0), reader)) {
     const locate = (item: number): ImageLocation => ({ ...dataset.locate(item), face: 'aligned' });
     return { dataset: { ...dataset, locate }, doubtful: [], warnings: [] };

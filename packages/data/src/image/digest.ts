@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { throwIfStorageFault } from '../core/disk-faults.ts';
 import type { Images } from '../core/image-dataset.ts';
+import { lastSkip, skipOf } from '../core/read-or-skip.ts';
 import type { StoredImage } from '../formats/prepared/record.ts';
 import { type Known, warnOfUnknown } from '../known-options.ts';
-import { probesOf } from './probes.ts';
 import { storedReader } from './read-stored.ts';
 
 /** This many images are read at once, so that the waits for a disk or a network overlap. */
@@ -39,7 +39,7 @@ export interface DigestOptions {
 }
 
 /**
- * Returns the {@link imageDigest} of each image, or null for a missing or damaged one. It reads every byte, since a name,
+ * Returns the {@link imageDigest} of each image, or null for an unreadable or damaged one. It reads every byte, since a name,
  * a size and a modification time all survive a replacement, but it decodes nothing.
  *
  * @throws DiskFaultError, DataStorageError
@@ -47,7 +47,21 @@ export interface DigestOptions {
 export async function imageDigests(dataset: Images, options: DigestOptions = {}): Promise<(string | null)[]> {
   const digests: (string | null)[] = [];
   await contentDigest(dataset, options, (digest) => digests.push(digest));
+  if (lastSkip() === undefined) return digests;
+  // The first images of an outage may have been skipped before it showed its extent.
+  for (const [position, digest] of digests.entries()) {
+    const item = options.items?.[position] ?? position;
+    if (digest !== null || skipOf(dataset.locate(item)) === undefined) continue;
+    await contentDigest(dataset, { items: [item] }, (again) => (digests[position] = again));
+  }
   return digests;
+}
+
+/** Returns the {@link contentDigest}, or nothing if a fault of the disk has left an image out of it. */
+export async function maybeContentDigest(dataset: Images, options: DigestOptions): Promise<string | undefined> {
+  const before = lastSkip();
+  const digest = await contentDigest(dataset, options);
+  return lastSkip() === before ? digest : undefined;
 }
 
 /** Returns the {@link contentDigest} of images whose {@link imageDigests} are known. */
@@ -77,7 +91,7 @@ export async function contentDigest(
   const { items, signal, onProgress } = options;
   const numImages = items?.length ?? dataset.items.length;
   const hash = createHash('sha256');
-  using reader = storedReader({ probes: probesOf(dataset) });
+  using reader = storedReader({});
   const digestAt = async (position: number): Promise<string | null> => {
     const location = dataset.locate(items?.[position] ?? position);
     try {

@@ -1,43 +1,56 @@
+import { stat } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { crc32, inflateRaw } from 'node:zlib';
-import { describeSystemError, type DiskFault, diskFaultOf } from '../core/disk-faults.ts';
+import { describeSystemError, FailedRead } from '../core/disk-faults.ts';
+import { systemPath } from '../core/file-names.ts';
 import type { ImageLocation } from '../core/image-dataset.ts';
-import { retryRead, retrySeconds } from '../core/retry-read.ts';
+import { nameOf, readOrSkip } from '../core/read-or-skip.ts';
+import { retryRead } from '../core/retry-read.ts';
 import { readPluginImage } from '../custom/plugin-dataset.ts';
 import { preparedImage, type StoredImage } from '../formats/prepared/record.ts';
 import { readRecord } from '../formats/recordio/framing.ts';
 import { imageOf } from '../formats/recordio/image-record.ts';
-import { isDiskGone, isRestReadable, type Probe } from './probes.ts';
 import { assertImageSize, Containers, imageFileReader, type ReadRange, type RunBlocking } from './read-file.ts';
 
 const ZIP_HEADER_BYTES = 30;
 const inflate = promisify(inflateRaw);
-/** An image is at fault once it has failed for this long while the rest of its source could be read. */
-const FAILS_ALONE_SECONDS = 10;
 
 export interface DiskOptions {
-  /** Returns other images of the data set, which show whether a failed read is the image's fault or the disk's. */
-  readonly probes?: (() => readonly Probe[]) | undefined;
-  /** A decoder process reads synchronously, which takes a tenth of the CPU time, and delays nothing else there. */
+  /**
+   * Only a decoder process has this. It reads synchronously, which takes a tenth of the CPU time, and tries each image
+   * once. Its parent sees the failures of all decoders, and repeats those reads.
+   */
   readonly runBlocking?: RunBlocking | undefined;
 }
 
 export interface StoredReader extends Disposable {
   /**
    * Returns an image's stored bytes without decoding them. It waits for a disk that fails or stalls.
-   * @throws DiskFaultError or DataStorageError if the image may be intact, and any other Error if it is at fault
+   * @throws DiskFaultError or DataStorageError if the image may be intact, and any other Error if it is to be skipped
    */
   readonly stored: (location: ImageLocation) => Promise<StoredImage>;
 }
 
-export function storedReader({ probes = () => [], runBlocking }: DiskOptions): StoredReader {
+export function storedReader({ runBlocking }: DiskOptions): StoredReader {
   const containers = new Containers(runBlocking);
   const readImageFile = imageFileReader(runBlocking);
   let hasRead = false;
 
-  /** An unmounted disk makes its files seem missing, and an expired login makes them seem forbidden. */
-  const mayBeDiskFault = ({ code, syscall }: NodeJS.ErrnoException): boolean =>
-    syscall !== undefined && (code === 'ENOENT' || (hasRead && (code === 'EACCES' || code === 'EPERM')));
+  /** An unmounted disk makes a listed file seem missing, and an expired login makes it seem forbidden. */
+  async function markDiskFault(error: NodeJS.ErrnoException, { kind, path }: ImageLocation): Promise<Error> {
+    const { code, syscall } = error;
+    if (kind === 'plugin' || syscall === undefined || code === 'EISDIR') return error;
+    if (syscall === 'open' && (code === 'EACCES' || code === 'EPERM')) {
+      // The listing has called `stat` on a file. If that still works, only the file's own permissions are in the way.
+      const isOwn = kind === 'file' ? await stat(systemPath(path)).then(Boolean, () => false) : !hasRead;
+      if (isOwn) return error;
+    }
+    return new FailedRead({
+      path,
+      reason: describeSystemError(error),
+      isMissing: kind === 'file' && code === 'ENOENT',
+    });
+  }
 
   async function readOnce(location: ImageLocation): Promise<StoredImage> {
     const { path } = location;
@@ -58,52 +71,15 @@ export function storedReader({ probes = () => [], runBlocking }: DiskOptions): S
       // Object storage retries by itself.
       const record = location.kind === 'prepared' ? (location.record ?? (await location.fetch?.())) : undefined;
       if (record !== undefined) return preparedImage(record);
-      const missing = new Set<unknown>();
-      const hasFailedAlone = loneFailureCheck(() => isRestReadable(location, probes()));
-      // The disk may have returned between the read and the probes, so only a second read can blame the image.
       const read = (): Promise<StoredImage> =>
-        readOnce(location).catch(async (error: NodeJS.ErrnoException) => {
-          if (mayBeDiskFault(error)) {
-            if (!(await isDiskGone(location, probes()))) return await readOnce(location);
-            missing.add(error);
-          } else if (diskFaultOf(error) !== null && (await hasFailedAlone())) {
-            return await readOnce(location).catch(blameImage);
-          }
-          throw error;
-        });
-      const faultOf = (error: unknown, path: string): DiskFault | null =>
-        missing.delete(error) ? { path, reason: describeSystemError(error as Error) } : diskFaultOf(error, path);
-      const image = await retryRead(nameOf(location), read, faultOf);
+        readOnce(location).catch(async (error: Error) => Promise.reject(await markDiskFault(error, location)));
+      // In a decoder, `retryRead` only reports a stall.
+      const image = await (runBlocking ? retryRead(nameOf(location), read, () => null) : readOrSkip(location, read));
       hasRead ||= location.kind !== 'memory';
       return image;
     },
     [Symbol.dispose]: () => containers[Symbol.dispose](),
   };
-}
-
-/** Returns a function to call after each failed read of one image. It is true after two good `probe`s in a row. */
-function loneFailureCheck(probe: () => Promise<boolean>): () => Promise<boolean> {
-  let [probedMs, wasReadable] = [-Infinity, false];
-  return async () => {
-    // The verdict must come well before the wait for the disk ends.
-    const intervalMs = 1000 * Math.min(FAILS_ALONE_SECONDS, retrySeconds() / 4);
-    if (performance.now() - probedMs < intervalMs) return false;
-    probedMs = performance.now();
-    const isReadable = await probe();
-    if (isReadable && (wasReadable || intervalMs === 0)) return true;
-    wasReadable = isReadable;
-    return false;
-  };
-}
-
-/** The new error has no `cause`, in which callers would find a fault of the disk. */
-function blameImage(error: unknown): never {
-  const fault = diskFaultOf(error);
-  throw fault === null ? error : new Error(`${fault.reason} in every attempt, while other images can be read`);
-}
-
-function nameOf(location: ImageLocation): string {
-  return location.kind === 'plugin' ? `${location.id} of ${location.path}` : location.path;
 }
 
 type ContainedImage = Exclude<ImageLocation, { readonly kind: 'file' | 'memory' | 'plugin' }>;

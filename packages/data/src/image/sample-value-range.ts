@@ -3,7 +3,6 @@ import type { ImageDataset } from '../core/image-dataset.ts';
 import { evenIndices } from '../core/pick-evenly.ts';
 import { maybeReadDeepImage } from './deep-image.ts';
 import { imageReader } from './read-image.ts';
-import { probesOf } from './probes.ts';
 import { extentOf, hasContrast, usualRange, type ValueRange } from './value-range.ts';
 
 const NUM_SAMPLES = 64;
@@ -24,7 +23,7 @@ export interface SampledRange {
  */
 export async function sampleValueRange(dataset: ImageDataset): Promise<SampledRange | null> {
   const samples = [];
-  using reader = imageReader({ probes: probesOf(dataset) });
+  using reader = imageReader({});
   for (const index of evenIndices(dataset.items.length, NUM_SAMPLES)) {
     try {
       const stored = await reader.stored(dataset.locate(index));

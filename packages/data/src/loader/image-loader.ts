@@ -1,13 +1,14 @@
 import { activePlugins } from '@circlet/plugins';
 import type { ImageBatch, ImageShape, Item, Loader, LoadRequest } from '../contract.ts';
 import { type ClassIndex, indexByClass, itemsOfClass } from '../core/class-index.ts';
+import { FailedRead } from '../core/disk-faults.ts';
 import type { ImageDataset } from '../core/image-dataset.ts';
+import { noteRead, readOrSkip, skipOf, SkippedRead } from '../core/read-or-skip.ts';
 import { retrySeconds } from '../core/retry-read.ts';
 import type { TransformEntry } from '../custom/plugin-transforms.ts';
-import { decoderPool, type PoolJob } from '../decoder/pool.ts';
-import { LoaderClosedError, NO_FACE, TooManyBrokenImagesError } from '../errors.ts';
+import { decoderPool, type FailedImage, type PoolJob } from '../decoder/pool.ts';
+import { type DiskFaultError, LoaderClosedError, NO_FACE, TooManyBrokenImagesError } from '../errors.ts';
 import { RESIZE_OPTIONS, type ResizeOptions } from '../image/resize.ts';
-import { probesOf } from '../image/probes.ts';
 import { fitsInCache } from '../image/image-cache.ts';
 import { type Known, SHAPE_KEYS, warnOfUnknown } from '../known-options.ts';
 import { checkOptions } from '../options.ts';
@@ -80,8 +81,9 @@ export interface ImageLoader extends Loader {
  * images were loaded, so an evaluation must drop the rows that were replaced. The same holds for a photo without a face
  * (see `withFaces`), which does not count towards `maxBroken`.
  *
- * A disk that fails or stalls replaces no image. The loader waits for it, and after `CIRCLET_DISK_RETRY_SECONDS` (600) all
- * further loads reject with DiskFaultError.
+ * The loader waits for a disk that fails or stalls, and after `CIRCLET_DISK_RETRY_SECONDS` (600) `load` rejects with
+ * DiskFaultError. If only a few images fail, as on a bad sector, they are listed and replaced instead, and tried again in
+ * later batches. They count towards `maxBroken`, but exceeding it because of them is a DiskFaultError too.
  *
  * `load` also rejects with DataStorageError, TooManyBrokenImagesError, DecoderCrashedError, DecoderStartError or LoaderClosedError.
  *
@@ -103,18 +105,22 @@ export function imageLoader(
   const { decoderEntry: entry } = dependencies;
   const cachesImages = options.cache !== false && fitsInCache(dataset, shape);
   const { files, hash } = activePlugins();
-  const custom = { transforms: options.transforms ?? [], plugins: { files, hash }, probes: probesOf(dataset)() };
+  const custom = { transforms: options.transforms ?? [], plugins: { files, hash } };
   const poolOptions = { shape, seed, resize, augment, ...custom, processes, threads, cachesImages, decodeTimeoutMs };
   const pool = decoderPool(entry === undefined ? poolOptions : { ...poolOptions, entry });
   const imageBytes = shape.height * shape.width * shape.channels;
   const unusableItems = new Set<number>();
+  /** The images that were skipped for a fault of the disk, and have not been read since. */
+  const unreadItems = new Map<number, DiskFaultError>();
+  const listedItems = new Set<number>();
   const skipped: { readonly id: string; readonly reason: string }[] = [];
+  const corrupt: typeof skipped = [];
   let byClass: ClassIndex | null = null;
-  let numCorrupt = 0;
   let isClosed = false;
   let hasLoaded = false;
 
   const itemAt = (itemIndex: number): Item => dataset.items.at(itemIndex) as Item;
+  const firstDiskFault = (): DiskFaultError | undefined => unreadItems.values().next().value;
 
   // A request's `augment` is the position in training that seeds augmentation: the epoch, step and micro-batch
   // (`shard`). It is null for evaluation. A slot is an index in the batch.
@@ -123,12 +129,13 @@ export function imageLoader(
     const items = requested.slice();
     const images = new Uint8Array(items.length * imageBytes);
     const numDraws = new Int32Array(items.length);
+    const failedItems = new Set<number>();
     let slots = [...items.keys()];
     // The first round decodes all slots, and each further round decodes replacements for those that failed.
     while (slots.length > 0) {
       const jobs: PoolJob[] = [];
       for (const slot of slots) {
-        while (unusableItems.has(items[slot] as number)) {
+        while (unusableItems.has(items[slot] as number) || failedItems.has(items[slot] as number)) {
           const attempt = numDraws[slot] as number;
           numDraws[slot] = attempt + 1;
           items[slot] = drawReplacement(requested[slot] as number, position, slot, attempt);
@@ -139,11 +146,37 @@ export function imageLoader(
       }
       const localJobs = jobs.some(isRemote) ? await Promise.all(jobs.map(withDownloadedRecord)) : jobs;
       // The pool writes each image into its slot of `images`.
-      const failed = await pool.decode(localJobs, images);
-      for (const { slot, reason } of failed) markUnusable(items[slot] as number, reason);
-      slots = failed.map(({ slot }) => slot);
+      const failures = new Map<number, FailedImage | undefined>();
+      for (const failed of await pool.decode(localJobs, images)) failures.set(failed.slot, failed);
+      for (const { slot, location } of jobs) if (!failures.has(slot)) noteRead(location);
+      const unread = localJobs.filter(({ slot }) => failures.get(slot)?.fault != null);
+      await Promise.all(unread.map(async (job) => failures.set(job.slot, await decodeAgain(job, images))));
+      slots = [];
+      for (const job of jobs) {
+        const itemIndex = items[job.slot] as number;
+        const failed = failures.get(job.slot);
+        unreadItems.delete(itemIndex);
+        if (failed === undefined) continue;
+        markFailed(itemIndex, failed.reason, skipOf(job.location));
+        failedItems.add(itemIndex);
+        slots.push(job.slot);
+      }
     }
     return { images, labels: items.map((itemIndex) => itemAt(itemIndex).classIndex), items };
+  }
+
+  /** Waits for an image whose read has failed. Returns nothing if it is then decoded. */
+  async function decodeAgain(job: PoolJob, images: Uint8Array): Promise<FailedImage | undefined> {
+    try {
+      return await readOrSkip(job.location, async () => {
+        const [failed] = await pool.decode([job], images);
+        if (failed?.fault != null) throw new FailedRead(failed.fault);
+        return failed;
+      });
+    } catch (error) {
+      if (error instanceof SkippedRead) return { slot: job.slot, reason: error.message };
+      throw error;
+    }
   }
 
   /**
@@ -151,7 +184,7 @@ export function imageLoader(
    * corrupt images here would make the result depend on which batches were loaded before.
    */
   function drawReplacement(itemIndex: number, position: LoadRequest['augment'], slot: number, attempt: number): number {
-    if (attempt >= MAX_REPLACEMENT_DRAWS) throw new TooManyBrokenImagesError(maxBroken, skipped);
+    if (attempt >= MAX_REPLACEMENT_DRAWS) throw firstDiskFault() ?? new TooManyBrokenImagesError(maxBroken, skipped);
     byClass ??= indexByClass(dataset);
     const randomKey = position === null ? [itemIndex] : [position.epoch, position.step, position.shard, slot];
     const sameClass = itemsOfClass(byClass, itemAt(itemIndex).classIndex);
@@ -164,17 +197,15 @@ export function imageLoader(
     return candidateAt(offset);
   }
 
-  function markUnusable(itemIndex: number, reason: string): void {
+  function markFailed(itemIndex: number, reason: string, diskFault: DiskFaultError | undefined): void {
     if (unusableItems.has(itemIndex)) return;
-    unusableItems.add(itemIndex);
-    skipped.push({ id: itemAt(itemIndex).id, reason });
-    if (reason === NO_FACE) return;
-    numCorrupt++;
-    if (numCorrupt <= maxBroken) return;
-    throw new TooManyBrokenImagesError(
-      maxBroken,
-      skipped.filter((image) => image.reason !== NO_FACE),
-    );
+    if (!listedItems.has(itemIndex)) skipped.push({ id: itemAt(itemIndex).id, reason });
+    listedItems.add(itemIndex);
+    if (diskFault === undefined) unusableItems.add(itemIndex);
+    else unreadItems.set(itemIndex, diskFault);
+    if (diskFault === undefined && reason !== NO_FACE) corrupt.push({ id: itemAt(itemIndex).id, reason });
+    if (corrupt.length > maxBroken) throw new TooManyBrokenImagesError(maxBroken, corrupt);
+    if (corrupt.length + unreadItems.size > maxBroken) throw firstDiskFault() as DiskFaultError;
   }
 
   const queue = prefetchQueue(prefetch, decodeBatch);

@@ -12,6 +12,7 @@ import { type DatasetSplit, sharedClasses } from '../core/split.ts';
 import { partOfName } from '../core/split-names.ts';
 import { TooManyBrokenImagesError } from '../errors.ts';
 import { type DigestOptions, imageDigests } from '../image/digest.ts';
+import { skipOf } from '../core/read-or-skip.ts';
 
 export interface RecordedClass {
   /** This is the hash of the class's name. */
@@ -63,7 +64,7 @@ export async function recordTraining(
   const run = {
     trained: trainedSide.all,
     heldOut: heldOutSide?.all ?? [],
-    hasAllImages: train.items.length <= MAX_DIGESTS,
+    hasAllImages: train.items.length <= MAX_DIGESTS && !trainedSide.hasUnread,
   };
   return { format: 1, runs: [run], isComplete: true };
 }
@@ -89,7 +90,7 @@ async function recordClasses(
   dataset: ImageDataset,
   skippedClasses: ReadonlySet<string>,
   options: DigestOptions & DecodingOptions,
-): Promise<{ all: RecordedClass[]; sampled: SampledClass[] }> {
+): Promise<{ all: RecordedClass[]; sampled: SampledClass[]; hasUnread: boolean }> {
   const { classes, items } = dataset;
   const byClass = indexByClass(dataset);
   const perClass = items.length <= MAX_DIGESTS ? Infinity : Math.max(1, Math.floor(MAX_DIGESTS / classes.length));
@@ -102,6 +103,8 @@ async function recordClasses(
     options.onShare?.(numDone / toRead.length);
   };
   const digests = await imageDigests(dataset, { items: toRead, signal: options.signal, onProgress });
+  // An image that the disk has withheld may be trained on later, so its class is recorded.
+  const isUnread = (item: number): boolean => skipOf(dataset.locate(item)) !== undefined;
   const [all, sampled]: [RecordedClass[], SampledClass[]] = [[], []];
   let nextDigestIndex = 0;
   for (const [index, key] of nameKeys(classes).entries()) {
@@ -109,12 +112,12 @@ async function recordClasses(
       const digest = digests[nextDigestIndex++]?.slice(0, HASH_DIGITS);
       return digest === undefined ? [] : [{ item, digest }];
     });
-    if (!isRecorded(index) || readable?.length === 0) continue;
+    if (!isRecorded(index) || (readable?.length === 0 && samples.get(index)?.some(isUnread) !== true)) continue;
     const recorded = { name: hashOfName(key), images: readable?.map(({ digest }) => digest).join('') ?? '' };
     all.push(recorded);
     if (readable?.[0] !== undefined) sampled.push({ recorded, firstImage: [dataset, readable[0].item] });
   }
-  return { all, sampled };
+  return { all, sampled, hasUnread: toRead.some(isUnread) };
 }
 
 /** Returns class names without what differs between copies of a data set: outer and split folders, case and leading zeros. */

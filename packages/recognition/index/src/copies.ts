@@ -1,7 +1,7 @@
 // Finds the resized and re-encoded copies of images. A fingerprint shows only an image's layout, which two filled-in
 // forms share, so images whose fingerprints match are read and compared in detail.
 import { FINGERPRINT_BYTES, matchFingerprints } from '@circlet/data/copies';
-import { differInDetail, matchCopies, squareOfFile } from '@circlet/data/internal';
+import { differInDetail, matchCopies, squareOfFile, throwIfStorageFault } from '@circlet/data/internal';
 import type { IndexItem } from './contract.ts';
 import { imageOf, isSameFingerprint } from './regions.ts';
 import type { Store } from './store.ts';
@@ -32,7 +32,7 @@ export function copyTest(store: Store): CopyTest {
   async function squareOf(item: IndexItem): Promise<Uint8Array | null> {
     if (!squares.has(item.id)) {
       if (squares.size >= MAX_CACHED_SQUARES) squares.clear();
-      const image = await imageOf(store, item, {}).catch(() => null);
+      const image = (await imageOf(store, item, {}).catch(throwIfStorageFault)) ?? null;
       squares.set(item.id, image && (await squareOfFile(image)));
     }
     return squares.get(item.id) ?? null;

@@ -4,7 +4,7 @@ import { imageDigest } from '@circlet/data';
 import { fingerprintOfFile } from '@circlet/data/copies';
 import type { IndexModel } from './contract.ts';
 import { IndexImagesError } from './errors.ts';
-import { imageBytes } from './inputs.ts';
+import { maybeImageBytes } from './inputs.ts';
 import { type Entry, withEnrolled } from './known-photos.ts';
 import type { LiveLabels } from './live-labels.ts';
 import { type Part, type PhotoRecord, writeRecords } from './photo-records.ts';
@@ -70,7 +70,7 @@ export async function enrolParts(
 
 /** Returns the file of a record that has parts without a label, or null if it has changed or gone. */
 export async function unchangedFile(digest: string, { path, picture }: PhotoRecord): Promise<Buffer | null> {
-  const bytes = await imageBytes(path as string).catch(() => null);
+  const bytes = await maybeImageBytes(path as string);
   return bytes !== null && (imageDigest(bytes) === digest || (await hasPicture(bytes, picture))) ? bytes : null;
 }
 

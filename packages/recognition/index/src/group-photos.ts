@@ -9,7 +9,7 @@ import { dissolveGroups } from './dissolve-groups.ts';
 import { embedPhotos, type PhotoFile } from './embed-photos.ts';
 import { enrolParts } from './enrol-parts.ts';
 import { IndexInputError } from './errors.ts';
-import { checkedKeys, checkedThreshold, imageBytes } from './inputs.ts';
+import { checkedKeys, checkedThreshold, maybeImageBytes } from './inputs.ts';
 import type { Entry, ItemsByPhoto, PhotoKey } from './known-photos.ts';
 import { followMovedFiles, gonePhotos, goneTest, itemsByPhoto, outdatedRecords } from './known-photos.ts';
 import { labelParts, type Photo } from './label-parts.ts';
@@ -119,7 +119,7 @@ function photosToCluster(
     photos.set(key, { parts, fingerprint: wholeImage?.fingerprint ?? null, read, isNew: false });
   }
   for (const [digest, { alone, fingerprint, path, isNew }] of unlabelled) {
-    const read = (): Promise<Uint8Array | null> => imageBytes(path as string).catch(() => null);
+    const read = (): Promise<Uint8Array | null> => maybeImageBytes(path as string);
     photos.set(digest, { parts: [...(items.get(digest) ?? []), ...alone], fingerprint, read, isNew });
   }
   return photos;

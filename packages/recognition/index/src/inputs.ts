@@ -4,6 +4,7 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { formatBytes, formatCount, isRecord, messageOf, readable } from '@circlet/common';
 import { MAX_IMAGE_BYTES } from '@circlet/data';
+import { readOrSkip, throwIfStorageFault } from '@circlet/data/internal';
 import type { ImageSource, ItemChange, Query } from './contract.ts';
 import { type IndexError, IndexInputError, IndexModelError } from './errors.ts';
 import type { StoredModel } from './store.ts';
@@ -58,7 +59,7 @@ export function pathOf(image: ImageSource): string | null {
   return typeof image === 'string' ? image : null;
 }
 
-/** @throws IndexError if it is no image file, or cannot be read */
+/** @throws IndexError if it is no image file, or cannot be read; DiskFaultError */
 export async function imageBytes(image: ImageSource): Promise<Buffer> {
   if (image instanceof Uint8Array) return Buffer.from(image.buffer, image.byteOffset, image.byteLength);
   if (image instanceof ArrayBuffer) return Buffer.from(image);
@@ -66,13 +67,21 @@ export async function imageBytes(image: ImageSource): Promise<Buffer> {
   const path = pathOf(image);
   if (path === null) throw invalid('an image as a path or bytes, or a vector', image);
   try {
-    const stats = await stat(path);
-    if (!stats.isFile()) throw new Error('it is not a file');
-    if (stats.size > MAX_IMAGE_BYTES) throw new Error(`it is larger than ${formatBytes(MAX_IMAGE_BYTES)}`);
-    return await readFile(path);
+    return await readOrSkip({ kind: 'file', path }, async () => {
+      const stats = await stat(path);
+      if (!stats.isFile()) throw new Error('it is not a file');
+      if (stats.size > MAX_IMAGE_BYTES) throw new Error(`it is larger than ${formatBytes(MAX_IMAGE_BYTES)}`);
+      return await readFile(path);
+    });
   } catch (cause) {
+    throwIfStorageFault(cause);
     throw new IndexInputError(`Cannot read the image ${readable(path, 500)}: ${messageOf(cause)}`, { cause });
   }
+}
+
+/** Returns an image file's bytes, or null if it is gone or was skipped. @throws DiskFaultError */
+export async function maybeImageBytes(path: string): Promise<Buffer | null> {
+  return (await imageBytes(path).catch(throwIfStorageFault)) ?? null;
 }
 
 /** Returns the label in NFC, since macOS and keyboards spell the same accented letter differently. @throws IndexError */

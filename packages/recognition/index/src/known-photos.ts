@@ -1,10 +1,10 @@
 // An index knows a photo in two ways, both under its key (`photoKeys`). Its items are the labelled parts (faces, or
 // the whole image), and its record caches the embeddings of the unlabelled parts (`alone`). This file reads the items,
 // and updates both after the user has moved, deleted or enrolled photos.
-import { existsSync } from 'node:fs';
+import { dataExists } from '@circlet/data/internal';
 import type { GroupedPhotos, IndexItem, IndexModel } from './contract.ts';
 import { isSamePart, type PhotoFile } from './embed-photos.ts';
-import { imageBytes } from './inputs.ts';
+import { maybeImageBytes } from './inputs.ts';
 import type { Photo } from './label-parts.ts';
 import type { PhotoKeys } from './photo-keys.ts';
 import { type Part, type PhotoRecord, recordsOf, writeRecords } from './photo-records.ts';
@@ -61,7 +61,7 @@ type IsGone = (key: PhotoKey, path: string | null) => boolean;
 export function goneTest(files: readonly PhotoFile[]): IsGone {
   const keys = new Set<PhotoKey>(files.map(({ digest }) => digest));
   const paths = new Set(files.map(({ path }) => path));
-  return (key, path) => path !== null && !keys.has(key) && (paths.has(path) || !existsSync(path));
+  return (key, path) => path !== null && !keys.has(key) && (paths.has(path) || !dataExists(path));
 }
 
 /** Lists the items whose photos are gone, and the photos that were alone, which `outdatedRecords` then forgets. */
@@ -122,7 +122,7 @@ export async function followMovedFiles(
 ): Promise<void> {
   const digestAt = new Map(files.map(({ path, digest }) => [path, digest]));
   const keyAt = async (path: string): Promise<string | null> => {
-    const bytes = await imageBytes(path).catch(() => null);
+    const bytes = await maybeImageBytes(path);
     return bytes && (await keys.ofFile(bytes, path));
   };
   const moved: { id: number; path: string }[] = [];

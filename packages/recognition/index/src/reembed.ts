@@ -1,4 +1,5 @@
 import { formatCount, readable } from '@circlet/common';
+import { skipOf } from '@circlet/data/internal';
 import type { IndexItem, IndexModel } from './contract.ts';
 import { type IndexError, IndexImagesError } from './errors.ts';
 import { embedAgain, imageOf } from './regions.ts';
@@ -31,7 +32,8 @@ export async function reembed(
     }
     // An item that was removed in the meantime is no loss.
     const missing = lost.size === 0 ? [] : (await store.list({})).filter(({ id }) => lost.has(id));
-    if (missing.length > 0) throw lostImagesError(store.location, missing);
+    const skips = missing.flatMap(({ path }) => (path && skipOf({ kind: 'file', path })) || []);
+    if (missing.length > 0) throw skips[0] ?? lostImagesError(store.location, missing);
   } while (!(await store.replaceVectors(model, vectors)));
 }
 

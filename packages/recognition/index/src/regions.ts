@@ -6,7 +6,7 @@ import { areaOf, sharedArea } from '@circlet/data/faces';
 import { pixelDigest } from '@circlet/data/internal';
 import type { EmbeddedFace, EnrolmentWarning, FaceSearch, IndexItem, IndexModel } from './contract.ts';
 import { IndexInputError } from './errors.ts';
-import { imageBytes, unitVector } from './inputs.ts';
+import { maybeImageBytes, unitVector } from './inputs.ts';
 import type { Picture, Store } from './store.ts';
 
 /** A box is left, top, right and bottom in pixels. Like landmarks, it alternates x and y. */
@@ -127,7 +127,7 @@ export async function isPhotoOf(store: Store, item: IndexItem, bytes: Uint8Array
 async function fileOf(store: Store, item: IndexItem, range: Range): Promise<{ bytes: Buffer; isCrop: boolean } | null> {
   const storedCopy = await store.image(item.id);
   if (storedCopy !== null && item.box !== undefined) return { bytes: storedCopy, isCrop: true };
-  const bytes = storedCopy ?? (item.path === null ? null : await imageBytes(item.path).catch(() => null));
+  const bytes = storedCopy ?? (item.path === null ? null : await maybeImageBytes(item.path));
   return bytes !== null && (await isPhotoOf(store, item, bytes, range)) ? { bytes, isCrop: false } : null;
 }
 

@@ -13,6 +13,7 @@ import { isS3Url } from '@circlet/storage';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { decodersThatFit, usableCores, usableMemoryBytes } from '@circlet/tensorflow/hardware';
 import { shapeOf } from '@circlet/training/loader';
+import { retryRead } from '@circlet/data/internal';
 import { batcher, sizesUpTo } from './batcher.ts';
 import { type Comparison, decide, type DecisionRule } from './compare/decide.ts';
 import {
@@ -208,7 +209,8 @@ async function forEachImage<Result>(
 ): Promise<Result[]> {
   signal?.throwIfAborted();
   const results = images.map(async (image, at) => {
-    if (typeof image === 'string') return work({ bytes: readImageFile(image), name: image });
+    if (typeof image === 'string')
+      return work({ bytes: await retryRead(image, () => readImageFile(image)), name: image });
     const bytes = Buffer.from(image.buffer, image.byteOffset, image.byteLength);
     return work({ bytes, name: `Image ${firstNumber + at}` });
   });

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import type { Group } from '@circlet/collective';
 import { isOnNetworkDisk } from '@circlet/common/system';
 import { combineDigests, type ImageDataset, imageDigests } from '@circlet/data';
-import { retryRead } from '@circlet/data/internal';
+import { lastSkip, retryRead, skipOf } from '@circlet/data/internal';
 
 // A checkpoint stores a hash of the images, so that a resumed run notices if they have changed. Each host may have its
 // own copy of them on a local disk, so the copies must be equal too.
@@ -26,13 +26,17 @@ export interface HashOptions {
   readonly signal?: AbortSignal;
   /** Receives the fraction of its images that this rank has read. */
   readonly onShare?: (share: number) => void;
+  readonly warn?: (text: string) => void;
 }
 
 /** One rank's result of comparing the copies of the data. */
 export interface ContentCheck {
   /** The ranks that read the same files have the same ID. */
   readonly copy: string;
-  /** The hash of the reference. It is empty for the output of `circlet prepare`, whose fingerprint covers the images, and for a plugin's data set. */
+  /**
+   * The hash of the reference. It is empty for the output of `circlet prepare`, whose fingerprint covers the images, for
+   * a plugin's data set, and if a fault of the disk has kept an image from being hashed.
+   */
   readonly hash: string;
   readonly isReference: boolean;
   /** Whether all copies are equal. */
@@ -43,8 +47,10 @@ export interface ContentCheck {
   readonly differingImage: string;
 }
 
-/** A digest has 32 hex digits. Null means that there is none, as for an unreadable image. */
+/** A digest has 32 hex digits. Null means that there is none, as for a damaged image. */
 type Digest = string | null;
+/** This stands for the digest of an image that the disk has withheld. It may equal any other. */
+const UNREAD = '0'.repeat(32);
 
 /** The ID of each rank's copy, and what the group does with this rank's. */
 interface Copies {
@@ -73,14 +79,21 @@ export async function checkContent(datasets: readonly ImageDataset[], options: H
   const copies = { ids, own, reference, isRead: own === reference || !checkedIds.has(own) };
   const results: Comparison[] = [];
   for (const dataset of datasets) results.push(await compareCopies(dataset, copies, options));
-  const hash = knownHash ?? results.map((result) => result.hash).join('+');
+  const hashes = results.map((result) => result.hash);
+  const isKnown = !hashes.includes(null);
+  if (!isKnown && (options.group?.rank ?? 0) === 0)
+    options.warn?.(
+      'An image cannot be read, so this job cannot tell whether any image has changed since a checkpoint.',
+    );
+  const hash = knownHash ?? (isKnown ? hashes.join('+') : '');
   const difference = results.find((result) => result.difference !== null)?.difference ?? null;
   if (difference === null) return { ...same, hash };
   return { ...same, hash, isSame: false, differs: difference.copy === own, differingImage: difference.image };
 }
 
 interface Comparison {
-  readonly hash: string;
+  /** This is null if an image of the reference is unread. */
+  readonly hash: string | null;
   /** The copy with the first difference, and this rank's image at that position. */
   readonly difference: { readonly copy: string; readonly image: string } | null;
 }
@@ -108,13 +121,17 @@ async function compareCopies(dataset: ImageDataset, copies: Copies, options: Has
 
   const counts = parts.map((part, rank) => (ids[rank] === reference ? part.length : 0));
   const expected = await gatherDigests('image digests', own === reference ? digests : [], counts, options);
-  // A missing image has no digest at all, so it differs from an unreadable one too.
-  const differing = items.find((_, offset) => digests[offset] !== expected[begin + offset]);
+  // A missing image has no digest at all, so it differs from a damaged one too.
+  const differing = items.find((_, offset) => {
+    const [found, wanted] = [digests[offset], expected[begin + offset]];
+    return found !== wanted && found !== UNREAD && wanted !== UNREAD;
+  });
   const ownFirst = numOwn === 0 ? NO_DIFFERENCE : (differing ?? (numOwn > numImages ? numImages : NO_DIFFERENCE));
   const firsts = await gatherIntegers('image differences', ownFirst, options);
   const first = firsts.reduce((a, b) => Math.min(a, b));
   const difference = { copy: ids[firsts.indexOf(first)] as string, image: dataset.items.at(first)?.id ?? '' };
-  return { hash: combineDigests(expected), difference: first === NO_DIFFERENCE ? null : difference };
+  const hash = expected.includes(UNREAD) ? null : combineDigests(expected);
+  return { hash, difference: first === NO_DIFFERENCE ? null : difference };
 }
 
 interface Part {
@@ -137,8 +154,15 @@ function partsOf(ids: readonly string[], numHashed: number): Part[] {
   });
 }
 
-function digestItems(dataset: ImageDataset, items: Int32Array, { signal, onShare }: HashOptions): Promise<Digest[]> {
-  return imageDigests(dataset, { items, signal, onProgress: (numDone) => onShare?.(numDone / items.length) });
+async function digestItems(
+  dataset: ImageDataset,
+  items: Int32Array,
+  { signal, onShare }: HashOptions,
+): Promise<Digest[]> {
+  const onProgress = (numDone: number): void => onShare?.(numDone / items.length);
+  const digests = await imageDigests(dataset, { items, signal, onProgress });
+  if (lastSkip() === undefined) return digests;
+  return digests.map((digest, at) => digest ?? (skipOf(dataset.locate(items[at] as number)) ? UNREAD : null));
 }
 
 /** Returns a digest that is equal on the ranks that read the same files. */

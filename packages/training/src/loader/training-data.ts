@@ -166,7 +166,7 @@ export async function openTrainingData(
     },
     async hashContent(options = {}) {
       const check = await checkContent([dataset, ...more], options);
-      content = check.hash === '' ? undefined : check.hash;
+      if (check.hash !== '') content = check.hash;
       return check;
     },
     sampler,
@@ -193,6 +193,8 @@ export async function openTrainingData(
       // The sampler is not needed, but resuming it throws if the data has changed.
       resumeSampler(split.train, state as unknown as SamplerState);
       const saved = (state as unknown as SamplerState).content;
+      // Without a hash of its own, this job passes on the checkpoint's.
+      content ??= saved ?? undefined;
       if (saved != null && saved !== content)
         throw new DataChangedError(dataset.name, String(saved), String(content), OR_ALLOW);
     },

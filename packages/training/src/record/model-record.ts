@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { CheckpointError, readModelMetadata, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { CircletError, isFile, readTextFile } from '@circlet/common';
 import { type ImageDataset, openDataset, splitDataset } from '@circlet/data';
-import { throwIfStorageFault } from '@circlet/data/internal';
+import { dataExists, throwIfStorageFault } from '@circlet/data/internal';
 import {
   datasetsAsOf,
   mergeRecords,
@@ -142,7 +142,7 @@ async function deriveRecord(runFolder: string, recipe: Recipe, source: string | 
   const startedMs = Date.parse(/"startedAt": "([^"]+)"/.exec(await startOf('run.json'))?.[1] ?? '');
   const isTrainingData = (dataset: ImageDataset): boolean => dataset.fingerprint === fingerprint;
   const originalSource = recipe.data.source;
-  const canReopen = originalSource !== null && existsSync(originalSource) && Number(numImages) <= MAX_IMAGES_TO_REOPEN;
+  const canReopen = originalSource !== null && dataExists(originalSource) && Number(numImages) <= MAX_IMAGES_TO_REOPEN;
   for (const path of new Set([...(canReopen ? [originalSource] : []), ...(source === undefined ? [] : [source])])) {
     try {
       await using dataset = await openDataset(path, datasetOptionsOf(recipe.data));

@@ -1,9 +1,9 @@
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { memoryGroups } from '@circlet/collective';
 import { contentDigest, type ImageDataset, openFolder } from '@circlet/data';
-import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
 import { checkContent, type HashOptions } from '../../src/loader/content-hash.ts';
 
 const NUM_IMAGES = 38;
@@ -11,7 +11,7 @@ const pgm = (grey: number): Buffer => Buffer.concat([Buffer.from('P5\n4 4\n255\n
 let folder: string;
 let dataset: ImageDataset;
 
-/** A folder takes the file's place. For a missing file, the reader would also look whether other images are there. */
+/** A folder takes the file's place, which is no fault of the disk. */
 function makeUnreadable(path: string): void {
   rmSync(path);
   mkdirSync(path);
@@ -100,4 +100,21 @@ it.each<[string, string, string, Parameters<typeof copyWith>[0]]>([
   ];
   expect(results).toMatchObject([...pair, ...pair]);
   expect(hashes).toEqual([await contentDigest(dataset)]);
+});
+
+it('neither hashes nor compares an image that the disk withholds, but compares the others', async () => {
+  vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '0');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const failing = await copyWith();
+  const { path } = failing.locate(3);
+  rmSync(path);
+  symlinkSync(path, path);
+  const same = [{ isSame: true }, { isSame: true }];
+  expect(await checkOn([failing, dataset])).toMatchObject({ results: same, hashes: [''] });
+  expect(await checkOn([dataset, failing])).toMatchObject({ results: same, hashes: [await contentDigest(dataset)] });
+  const stale = await copyWith((pathOf) => writeFileSync(pathOf('class1/9.pgm'), pgm(255)));
+  expect((await checkOn([failing, stale])).results[1]).toMatchObject({ differingImage: 'class1/9.pgm' });
+  const warn = vi.fn();
+  await checkContent([failing], { warn });
+  expect(warn).toHaveBeenCalledOnce();
 });

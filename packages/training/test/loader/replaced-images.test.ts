@@ -57,6 +57,13 @@ epochs: 3`);
     expect(() => after.mustBeThatOf(saved)).toThrow(expect.objectContaining({ code: 'CIRCLET_DATA_CHANGED' }));
     // The checkpoints of earlier versions record no content.
     after.mustBeThatOf(withoutContent as unknown as JsonValue);
+
+    // A job that cannot read an image has no hash to compare, and passes on the checkpoint's.
+    await using failing = await openTrainingData(recipe, folder, 2);
+    rmSync(join(folder, 'x/2.pgm'));
+    await failing.hashContent();
+    failing.mustBeThatOf(saved);
+    expect(failing.content).toBe(before.content);
   });
 
   it('tells of every position at which a rank of several met a broken image, once, whoever had its shard', async () => {

@@ -31,7 +31,7 @@ export const command: Command<PrepareFlags> = {
   group: 'Prepare and examine',
   summary: 'Pack a data set into checked, seekable shards',
   description:
-    'Packs a data set of any format (docs/train/data.md) into checked, seekable shards, and reports its classes, unreadable images and duplicates. After an interruption, the same command resumes.',
+    'Packs a data set of any format (docs/train/data.md) into checked, seekable shards, and reports its classes, unreadable images and duplicates. The same command resumes after an interruption, and adds the images that were skipped and can now be read.',
   flags: [
     { name: 'data', value: 'PATH', help: 'Data set to prepare (docs/train/data.md)', isRequired: true },
     { name: 'out', value: 'FOLDER', help: 'Folder that receives the prepared set and nothing else', isRequired: true },

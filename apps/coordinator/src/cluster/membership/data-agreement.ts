@@ -20,8 +20,9 @@ export function dataDisagreement({ data }: MembershipState, group: readonly Memb
     group.filter((member) => member.ready?.data?.copy === ready?.data?.copy);
   const reference = group.find(({ ready }) => ready?.data?.isReference === true);
   if (reference === undefined) return null;
-  // All workers whose copy was known have been lost, so only the hash is left to compare with.
-  if (data !== undefined && reference.ready?.data?.hash !== data.hash) {
+  // All workers whose copy was known have been lost, so only the hash is left to compare with. An empty one is unknown.
+  const [known, own] = [data?.hash ?? '', reference.ready?.data?.hash ?? ''];
+  if (known !== '' && own !== '' && known !== own) {
     const message = `the images on ${reference.join.host} differ from those that this run has trained on. ${REMEDY}`;
     return { members: readersOf(reference), message };
   }
@@ -39,5 +40,5 @@ export function withCheckedCopies({ data }: MembershipState, group: readonly Mem
   const reports = group.flatMap(({ ready }) => ready?.data ?? []);
   if (reports[0] === undefined) return data;
   const copies = new Set([...(data?.copies ?? []), ...reports.map(({ copy }) => copy)]);
-  return { hash: reports[0].hash, copies: [...copies] };
+  return { hash: reports[0].hash || (data?.hash ?? ''), copies: [...copies] };
 }

@@ -86,7 +86,7 @@ export function effectiveRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto:
   const overridden = overriddenRecipe(recipe, flags, auto);
   if (!isBuiltIn('dataset', overridden.data.kind)) {
     // A plugin's source may be a URL or a table's name, so a --data that is no path stays as it was typed.
-    const source = flags.data !== undefined && !existsSync(flags.data) ? flags.data : overridden.data.source;
+    const source = flags.data !== undefined && isAbsent(flags.data) ? flags.data : overridden.data.source;
     return withAbsoluteWeights({ ...overridden, data: { ...overridden.data, source } });
   }
   if (flags.check !== true || overridden.data.source !== null) assertHasData(overridden, flags.data);
@@ -176,5 +176,17 @@ function assertHasData({ name, data, validation }: Recipe, flag: string | undefi
 
 /** `emoji` is the built-in data set. A range such as `{0..9}` stands for several files, which the worker checks. */
 function isMissing(source: string): boolean {
-  return source !== 'emoji' && !isS3Url(source) && !/\{\d+\.\.\d+\}/.test(source) && !pathExists(source);
+  return source !== 'emoji' && !isS3Url(source) && !/\{\d+\.\.\d+\}/.test(source) && isAbsent(source);
+}
+
+/** A path on a failing disk does not count as absent, because its reader waits for the disk. */
+function isAbsent(path: string): boolean {
+  try {
+    statSync(path);
+    return false;
+  } catch (error) {
+    return ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENAMETOOLONG', 'EACCES'].includes(
+      (error as NodeJS.ErrnoException).code ?? '',
+    );
+  }
 }

@@ -34,8 +34,8 @@ export interface Manifest {
   readonly version: number;
   readonly name: string;
   /**
-   * This describes the original data set. `fingerprint` hashes its names and labels, and `content` (absent in older
-   * sets) its images and crops. `stored` says how they were copied, such as `as encoded` or `112×112×3 fill linear`.
+   * This describes the original data set. `fingerprint` hashes its names and labels, and `content` its images
+   * and crops, unless the set is older or a read failed. `stored` says how they were copied, such as `as encoded` or `112×112×3 fill linear`.
    */
   readonly from: { readonly fingerprint: string; readonly content?: string; readonly stored: string };
   /** These rules turn image files into pixels, for example by EXIF orientation. Absent means `version-1`. */

@@ -2,7 +2,7 @@
 // A complete set has a manifest, and an interrupted one has `preparing.json`. Both files store two hashes of the source
 // data set, which must still match: `fingerprint` covers its names and labels, and `content` its images and crops.
 import { existsSync, readFileSync } from 'node:fs';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isAlive } from '@circlet/common';
@@ -19,10 +19,13 @@ import {
   type Settings,
   asWriteError,
   closeAll,
+  CORRUPT_LOG,
   IN_PROGRESS_FILE,
   openSetWriter,
   sha256OfFile,
 } from './set-writer.ts';
+import { recoverCorruptLog } from './recover.ts';
+import { retryScan } from '../../core/retry-read.ts';
 
 const LOCK_FILE = '.preparing.lock';
 
@@ -69,40 +72,61 @@ export interface PrepareProgress {
   readonly numBefore: number;
 }
 
+interface SourceChecks {
+  /** Compares any stored images with the source's. @throws PrepareError */
+  readonly assertSameRecords: () => Promise<void>;
+  readonly canRead: (itemIndex: number) => Promise<boolean>;
+}
+
 /**
- * Opens the folder for writing. It first waits for any process, on any host, that is preparing it.
- * @param assertSameRecords Compares any stored images with the source's, if the folder has no `content` hash.
+ * Opens the folder for writing. It first waits for any process, on any host, that is preparing it. If an image that was
+ * left out can now be read, the set is written again from that image on.
+ *
+ * @param content Is absent if a fault of the disk has kept an image from being hashed.
  * @throws PrepareError, PrepareWriteError
  */
 export async function openPreparation(
   dataset: ImageDataset,
-  content: string,
+  content: string | undefined,
   options: PrepareOptions,
-  assertSameRecords: () => Promise<void>,
+  source: SourceChecks,
 ): Promise<Preparation> {
   const folder = resolve(options.folder);
   const opened: AsyncDisposable[] = [];
-  const isComplete = (): boolean => existsSync(join(folder, MANIFEST));
-  async function assertSameContent(storedContent: string | undefined): Promise<void> {
-    if (storedContent === undefined) await assertSameRecords();
-    else if (storedContent !== content) throw changedSincePrepared(folder, 'an image or a crop');
-  }
-  try {
-    if (!isComplete()) opened.push(await acquireLock(join(folder, LOCK_FILE), options));
-    const settings = { ...settingsOf(dataset, options), content };
-    // Another process may have completed the set while this one waited for the lock.
-    if (isComplete()) {
-      const manifest = await checkedManifest(folder, dataset, settings);
-      await assertSameContent(manifest.from.content);
-      await closeAll(opened);
-      return finishedPreparation(folder, manifest);
-    }
+  const settings = { ...settingsOf(dataset, options), content };
+
+  /** Checks the folder against the source, and returns its manifest and the first image that it need no longer lack. */
+  async function examine(): Promise<{ manifest: Manifest | null; firstMissed: number }> {
+    const manifest = existsSync(join(folder, MANIFEST)) ? await checkedManifest(folder, dataset, settings) : null;
     // A new folder has neither a hash nor records to compare, so it passes.
-    await assertSameContent(await resumedContentDigest(folder, settings));
+    const stored = manifest === null ? await resumedContentDigest(folder, settings) : manifest.from.content;
+    const leftOut = await recoverCorruptLog(join(folder, CORRUPT_LOG), Infinity);
+    if (stored === undefined || stored !== content) {
+      // The hashes also differ if only an image that was left out has been repaired.
+      if (stored === undefined || content === undefined || leftOut.length > 0) await source.assertSameRecords();
+      else throw changedSincePrepared(folder, 'an image or a crop');
+    }
+    for (const { place } of leftOut) if (await source.canRead(place)) return { manifest, firstMissed: place };
+    return { manifest, firstMissed: Infinity };
+  }
+
+  try {
+    // A complete set needs no lock, so it may lie in a read-only folder.
+    let found = existsSync(join(folder, MANIFEST)) ? await examine() : null;
+    if (found?.manifest == null || found.firstMissed < Infinity) {
+      opened.push(await acquireLock(join(folder, LOCK_FILE), options));
+      // Another process may have completed the set while this one waited for the lock.
+      found = await examine();
+    }
+    if (found.manifest !== null && found.firstMissed === Infinity) {
+      await closeAll(opened);
+      return finishedPreparation(folder, found.manifest);
+    }
     const owner = { host: hostname(), process: process.pid };
     const text = `${JSON.stringify({ ...settings, owner }, null, 2)}\n`;
     await writeFile(join(folder, IN_PROGRESS_FILE), text, { flush: true });
-    return await openSetWriter(folder, dataset, settings, opened);
+    await rm(join(folder, MANIFEST), { force: true });
+    return await openSetWriter(folder, dataset, settings, opened, found.firstMissed);
   } catch (error) {
     await closeAll(opened);
     throw asWriteError(folder, error);
@@ -146,7 +170,8 @@ async function checkedManifest(folder: string, dataset: ImageDataset, settings: 
   }
   for (const { name, path } of dataset.lists) {
     const copy = manifest.lists?.find(({ file }) => file === name);
-    if (copy !== undefined && copy.sha256 !== (await sha256OfFile(path))) throw changedSincePrepared(folder, name);
+    if (copy !== undefined && copy.sha256 !== (await retryScan(path, () => sha256OfFile(path))))
+      throw changedSincePrepared(folder, name);
   }
   return manifest;
 }

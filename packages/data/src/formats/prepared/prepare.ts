@@ -3,16 +3,15 @@ import { join } from 'node:path';
 import type { Item } from '../../contract.ts';
 import { throwIfStorageFault } from '../../core/disk-faults.ts';
 import type { ImageDataset, ImageLocation } from '../../core/image-dataset.ts';
+import { SkippedRead } from '../../core/read-or-skip.ts';
 import { HeicDecoderMissingError, PrepareError } from '../../errors.ts';
 import { decodeImage, decodePixels } from '../../image/decode.ts';
-import { probesOf } from '../../image/probes.ts';
 import { fitPixels } from '../../image/resize.ts';
-import { contentDigest, imageDigest } from '../../image/digest.ts';
+import { imageDigest, maybeContentDigest } from '../../image/digest.ts';
 import { type ImageReader, imageReader } from '../../image/read-image.ts';
 import { warnOfUnknown } from '../../known-options.ts';
 import { checkOptions } from '../../options.ts';
 import { cropRegion } from '../../transforms/crop-region.ts';
-import { asDataError } from '../folder.ts';
 import type { Manifest } from './manifest.ts';
 import { changedSincePrepared, openPreparation, PREPARE_OPTIONS, type PrepareOptions } from './preparation.ts';
 import type { Preparation } from './set-writer.ts';
@@ -26,7 +25,7 @@ const BATCH_SIZE = 64;
 /**
  * Packs any data set into a prepared set: shard files with an index. Every image is decoded once, `atOnce` at a time,
  * and corrupt ones are left out. Identical files are counted and kept. Repeating the call resumes after an abort, a
- * kill or an I/O error.
+ * kill or an I/O error. It also tries the images again that were left out, and adds those that can now be read.
  *
  * Besides the original index, it needs 16 bytes of memory for each image, and twice that while its tables grow.
  *
@@ -37,9 +36,18 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
   warnOfUnknown('prepareDataset', options, PREPARE_OPTIONS);
   validateOptions(dataset, options);
   const { resize = {}, atOnce = 8, signal, onProgress = () => undefined } = options;
-  using reader = imageReader({ ...resize, probes: probesOf(dataset) });
-  await using preparation = await contentDigest(dataset, { signal })
-    .then((content) => openPreparation(dataset, content, options, () => assertSameRecords(dataset, reader, options)))
+  using reader = imageReader(resize);
+  const read = (itemIndex: number): Promise<StoredImage | Error> =>
+    imageToStore(reader, dataset.locate(itemIndex), options).catch(asImageFault);
+  const source = {
+    assertSameRecords: () => assertSameRecords(dataset, reader, options),
+    async canRead(itemIndex: number) {
+      signal?.throwIfAborted();
+      return itemIndex < dataset.items.length && !((await read(itemIndex)) instanceof Error);
+    },
+  };
+  await using preparation = await maybeContentDigest(dataset, { signal })
+    .then((content) => openPreparation(dataset, content, options, source))
     .catch((error: unknown) => {
       if (signal?.aborted === true) return null;
       throw error;
@@ -48,8 +56,6 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
   if (preparation.finished !== null) return preparation.finished;
   const numItems = dataset.items.length;
   const numBefore = preparation.nextItemIndex;
-  const read = async (itemIndex: number): Promise<StoredImage> =>
-    imageToStore(reader, dataset.locate(itemIndex), options);
   const reportProgress = (numDone: number): void => {
     const { numBroken, numDuplicates } = preparation;
     onProgress({ numDone, numItems, numBroken, numDuplicates, numBefore });
@@ -59,24 +65,27 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
     if (signal?.aborted === true) return null;
     const end = Math.min(begin + BATCH_SIZE, numItems);
     const images = await readBatch(begin, end, atOnce, read);
-    throwOnIoError(dataset, images);
     await writeBatch(dataset, images, preparation);
     reportProgress(end);
   }
   return await preparation.finish();
 }
 
-/** Detects changed images, record by record. It runs only for a folder that stores no digest of the whole data set. */
+/** Detects changed images, record by record. It runs only where the digests of the whole data set cannot decide. */
 async function assertSameRecords(dataset: ImageDataset, reader: ImageReader, options: PrepareOptions): Promise<void> {
   const pathOf = (shard: number): string => join(options.folder, shardFile(shard));
   for (let shard = 0; existsSync(pathOf(shard)); shard++) {
     for await (const { place: itemIndex, isPixels, contentHash } of walkShard(pathOf(shard))) {
       options.signal?.throwIfAborted();
       const location = dataset.locate(itemIndex);
-      const reading = isPixels ? imageToStore(reader, location, options) : reader.stored(location);
-      const image = await reading.catch((error: unknown) => void throwIfStorageFault(error));
-      const payload = image?.kind === 'pixels' ? image.pixels.values : image?.bytes;
-      if (payload !== undefined && imageDigest(payload).startsWith(contentHash.toString('hex'))) continue;
+      const isCropped = location.kind === 'file' && (location.landmarks ?? location.box) !== undefined;
+      const reading = isPixels || isCropped ? imageToStore(reader, location, options) : reader.stored(location);
+      const image = await reading.catch(asImageFault);
+      if (image instanceof SkippedRead) continue;
+      if (!(image instanceof Error)) {
+        const payload = image.kind === 'pixels' ? image.pixels.values : image.bytes;
+        if (imageDigest(payload).startsWith(contentHash.toString('hex'))) continue;
+      }
       throw changedSincePrepared(options.folder, (dataset.items.at(itemIndex) as Item).id);
     }
   }
@@ -89,18 +98,14 @@ async function readBatch(
   begin: number,
   end: number,
   atOnce: number,
-  read: (itemIndex: number) => Promise<StoredImage>,
+  read: (itemIndex: number) => Promise<StoredImage | Error>,
 ): Promise<Batch> {
   const batch: Batch = [];
   let next = begin;
-  const asImageFault = (error: unknown): Error => {
-    throwIfStorageFault(error);
-    return error as Error;
-  };
   const readNext = async (): Promise<void> => {
     while (next < end) {
       const itemIndex = next++;
-      batch[itemIndex - begin] = [itemIndex, await read(itemIndex).catch(asImageFault)];
+      batch[itemIndex - begin] = [itemIndex, await read(itemIndex)];
     }
   };
   await Promise.all(Array.from({ length: atOnce }, readNext));
@@ -138,12 +143,11 @@ async function imageToStore(
   return needsCrop ? { kind: 'pixels', pixels } : stored;
 }
 
-/** Throws if a file has vanished or a decoder is missing. That is no fault of the image, and may affect others. */
-function throwOnIoError(dataset: ImageDataset, images: Batch): void {
-  for (const [itemIndex, image] of images) {
-    if (image instanceof HeicDecoderMissingError) throw image;
-    if (image instanceof Error && 'syscall' in image) throw asDataError(dataset.locate(itemIndex).path, image);
-  }
+/** Returns an error for which an image is left out, and rethrows one that may affect all images. */
+function asImageFault(error: unknown): Error {
+  throwIfStorageFault(error);
+  if (error instanceof HeicDecoderMissingError) throw error;
+  return error as Error;
 }
 
 async function writeBatch(dataset: ImageDataset, images: Batch, preparation: Preparation): Promise<void> {

@@ -4,12 +4,14 @@
 // written last, and marks the set as complete. After an interruption, the index is rebuilt from the shards.
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { type FileHandle, mkdir, open, rm, writeFile } from 'node:fs/promises';
+import { type FileHandle, mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { writeWhole } from '@circlet/common';
 import type { Item } from '../../contract.ts';
 import { column } from '../../core/columns.ts';
 import type { Decoding, ImageDataset } from '../../core/image-dataset.ts';
+import { lastSkip } from '../../core/read-or-skip.ts';
+import { retryScan } from '../../core/retry-read.ts';
 import { DataError, PrepareError, PrepareWriteError } from '../../errors.ts';
 import { MAX_PREPARED_SHARDS } from '../../limits.ts';
 import { findDuplicates } from './duplicates.ts';
@@ -20,7 +22,7 @@ import { maybeRecordHeader, type RecordHeader } from './record.ts';
 import { shardWriter } from './shard-writer.ts';
 
 export const IN_PROGRESS_FILE = 'preparing.json';
-const CORRUPT_LOG = 'broken.jsonl';
+export const CORRUPT_LOG = 'broken.jsonl';
 const DUPLICATES_LOG = 'duplicates.jsonl';
 
 export interface Preparation extends AsyncDisposable {
@@ -39,7 +41,7 @@ export interface Preparation extends AsyncDisposable {
 export interface Settings {
   /** `fingerprint` is the hash of the source's names and labels, and `content` that of its images and crops. */
   readonly fingerprint: string;
-  readonly content: string;
+  readonly content: string | undefined;
   /** This says how images are stored, such as `as encoded` or `112×112×3 fill linear`. */
   readonly pixels: string;
   readonly shardBytes: number;
@@ -50,23 +52,25 @@ export interface Settings {
 /**
  * Recovers what the folder's shards already hold, and returns a writer that appends to them.
  * @param opened Receives each file as it is opened, so that the caller can close them if the recovery fails.
+ * @param endItemIndex The records from this item on are discarded.
  */
 export async function openSetWriter(
   folder: string,
   dataset: ImageDataset,
   settings: Settings,
   opened: AsyncDisposable[],
+  endItemIndex: number,
 ): Promise<Preparation> {
   const indexFile = await open(join(folder, INDEX), 'w');
   opened.push(indexFile);
   const duplicatesLog = await open(join(folder, DUPLICATES_LOG), 'w');
   opened.push(duplicatesLog);
   const index = new IndexWriter(folder, dataset, indexFile, duplicatesLog);
-  const recovered = await index.rebuildFromShards();
+  const recovered = await index.rebuildFromShards(endItemIndex);
 
   const brokenLines = await recoverCorruptLog(join(folder, CORRUPT_LOG), recovered.nextItemIndex);
   index.numBroken = brokenLines.length;
-  await writeFile(join(folder, CORRUPT_LOG), brokenLines.map((line) => `${line}\n`).join(''));
+  await writeFile(join(folder, CORRUPT_LOG), brokenLines.map(({ line }) => `${line}\n`).join(''));
   const corruptLog = await open(join(folder, CORRUPT_LOG), 'a');
   opened.push(corruptLog);
 
@@ -94,7 +98,7 @@ export async function openSetWriter(
     finish: () =>
       withWriteErrors(folder, async () => {
         if (index.numImages === 0)
-          throw new PrepareError(folder, `all ${index.numBroken} images of the source are unreadable`);
+          throw lastSkip() ?? new PrepareError(folder, `all ${index.numBroken} images of the source are unreadable`);
         const shards = await writer.finish();
         await indexFile.sync();
         return await completeSet(index, settings, shards);
@@ -124,9 +128,9 @@ class IndexWriter {
     this.#duplicatesLog = duplicatesLog;
   }
 
-  rebuildFromShards(): ReturnType<typeof recoverShards> {
+  rebuildFromShards(endItemIndex: number): ReturnType<typeof recoverShards> {
     let lastItemIndex = -1;
-    return recoverShards(this.folder, async (record, shard) => {
+    return recoverShards(this.folder, endItemIndex, async (record, shard) => {
       const { place: itemIndex, classIndex, bytes, offset } = record;
       if (itemIndex <= lastItemIndex || this.dataset.items.at(itemIndex)?.classIndex !== classIndex) {
         const problem = `record ${this.numImages + 1} there is not of the next image of this source`;
@@ -164,7 +168,11 @@ async function completeSet(index: IndexWriter, settings: Settings, shards: Manif
   const manifest: Manifest = {
     version: PREPARED_VERSION,
     name: dataset.name,
-    from: { fingerprint: dataset.fingerprint, content: settings.content, stored: settings.pixels },
+    from: {
+      fingerprint: dataset.fingerprint,
+      ...(settings.content && { content: settings.content }),
+      stored: settings.pixels,
+    },
     decoding: settings.decoding,
     ...(settings.faces && { faces: true }),
     images: index.numImages,
@@ -195,7 +203,7 @@ async function copyLists({ lists }: ImageDataset, folder: string): Promise<Prepa
   for (const { name, path } of lists) {
     const copy = join(folder, name);
     await mkdir(dirname(copy), { recursive: true });
-    await writeFile(copy, createReadStream(path), { flush: true });
+    await writeFile(copy, await retryScan(path, () => readFile(path)), { flush: true });
     kept.push({ file: name, sha256: await sha256OfFile(copy) });
   }
   return kept;

@@ -81,13 +81,19 @@ async function* fillGaps(block: EmbeddedBlock, first: number, options: UpdateOpt
 async function changedSinceRead({ dataset, digestAt, readMs }: ReadImages, items: number[]): Promise<Set<number>> {
   const recent = items.filter((item) => {
     const { kind, path } = dataset.locate(item);
-    // Unlike the modification time, the time of the last status change cannot be set back.
-    return (
-      kind === 'file' && (statSync(path, { throwIfNoEntry: false })?.ctimeMs ?? Infinity) > readMs - CLOCK_SLACK_MS
-    );
+    return kind === 'file' && changedMsOf(path) > readMs - CLOCK_SLACK_MS;
   });
   const digests = await imageDigests(dataset, { items: recent });
   return new Set(recent.filter((item, index) => digests[index] !== digestAt(item)));
+}
+
+/** Unlike the modification time, the time of the last status change cannot be set back. */
+function changedMsOf(path: string): number {
+  try {
+    return statSync(path).ctimeMs;
+  } catch {
+    return Infinity; // The file is then read again, which waits for its disk.
+  }
 }
 
 /** Reads every image for its digest, and shows the progress. @throws DataStorageError */

@@ -1,5 +1,6 @@
 import { WorkerUsageError } from '@circlet/common';
-import { contentDigest, type ImageDataset } from '@circlet/data';
+import type { ImageDataset } from '@circlet/data';
+import { maybeContentDigest } from '@circlet/data/internal';
 import {
   countDistractors,
   type DistractorBlock,
@@ -31,7 +32,7 @@ const BLOCK_IMAGES = 4096;
 const NOISY_NOTE = 'left out; the reference program puts the clean centre of the person in the place of a noisy probe';
 
 const LEGACY_COUNTS_WARNING =
-  'an earlier version wrote some of the counts, without recording the contents of their images; count those parts again if a picture was replaced since';
+  'the images of some counts were not compared, because an earlier version wrote them or an image could not be read; count those parts again if a picture was replaced since';
 
 /**
  * Returns the evaluation of MegaFace's challenge 1: each probe (a `query` image) must find the other probes of its
@@ -97,8 +98,9 @@ async function imagesDigest(
     itemsOfPart(dataset, 'query'),
     ...ranges.map(({ first, count }) => distractors.subarray(first, first + count)),
   ];
-  const digests = await Promise.all(parts.map((items) => contentDigest(dataset, { items })));
-  return [dataset.fingerprint, ...digests].join(' ');
+  const digests = await Promise.all(parts.map((items) => maybeContentDigest(dataset, { items })));
+  // If the disk has withheld an image, only the fingerprint is known.
+  return digests.includes(undefined) ? dataset.fingerprint : [dataset.fingerprint, ...digests].join(' ');
 }
 
 /** Reads the counts before anything is embedded, so that a missing part is reported at once. */
@@ -127,9 +129,11 @@ function mergeCounts(
   return async (input) => {
     // An older file identifies its data only by the data set's fingerprint, without the images' contents.
     const isLegacyDigest = (digest: string): boolean => digest === dataset.fingerprint;
+    let isUnchecked = false;
     for (const [file, { model: modelHash, data: digest, ranges }] of origins) {
-      if (!isLegacyDigest(digest) && digest !== (await imagesDigest(dataset, distractors, ranges)))
-        throw otherDataError(file);
+      const own = isLegacyDigest(digest) ? digest : await imagesDigest(dataset, distractors, ranges);
+      if (isLegacyDigest(own)) isUnchecked = true;
+      else if (own !== digest) throw otherDataError(file);
       const isSameModel = modelHash === input.model || (isLegacyDigest(digest) && modelHash === input.legacyModelHash);
       if (!isSameModel) {
         throw new WorkerUsageError(
@@ -138,7 +142,6 @@ function mergeCounts(
       }
     }
     const scores = scoresOf(input, all);
-    const isUnchecked = [...origins.values()].some(({ data: digest }) => isLegacyDigest(digest));
     const conventions = { ...scores.conventions, ...(isUnchecked && { warning: LEGACY_COUNTS_WARNING }) };
     // The distractors that the counts lack were unreadable in the processes that counted the parts.
     return { ...scores, conventions, numBrokenElsewhere: numDistractors - scores.numDistractors };

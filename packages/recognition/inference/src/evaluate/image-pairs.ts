@@ -1,5 +1,6 @@
 import type { DatasetPairs } from '@circlet/data';
 import { evaluateListedPairs, type ListedPairsScores } from '@circlet/evaluation';
+import { skipOf } from '@circlet/data/internal';
 import type { Scoring } from './scoring.ts';
 
 const FACELESS_RULE = 'a pair with a photo in which no face is found is judged to show different people';
@@ -26,7 +27,7 @@ export function imagePairs(
         const row = rowOf.get(item);
         if (row !== undefined) return row;
         const hasNoFace = dataset.locate(item).face === null;
-        if (!hasNoFace) throw unreadableError(position);
+        if (!hasNoFace) throw skipOf(dataset.locate(item)) ?? unreadableError(position);
         rejected.add(Math.floor(position / 2));
         return 0; // Any row will do, because a rejected pair gets the lowest similarity.
       });

@@ -8,6 +8,7 @@ import {
   PairListError,
   parsePairList,
 } from '@circlet/evaluation';
+import { retryReadSync } from '@circlet/data/internal';
 import { imagePairs } from './image-pairs.ts';
 import { pathPairs } from './path-pairs.ts';
 import type { Protocol, Scoring } from './scoring.ts';
@@ -27,7 +28,7 @@ export function pairsProtocol(path: string): Protocol<ListedPairsScores> {
       "--pairs: CFP's folds are read with its images. Leave --pairs out, pass the folder that holds Data and Protocol as --data, and choose --kind=cfp-fp or --kind=cfp-ff.",
     );
   }
-  const text = textOf(path);
+  const text = retryReadSync(path, () => textOf(path));
   const byPaths = parsePathPairs(path, text);
   if (byPaths !== null) return (dataset) => pathPairs(path, byPaths, dataset);
   const list = parsePairList(text);

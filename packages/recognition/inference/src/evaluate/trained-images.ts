@@ -1,6 +1,5 @@
-import { existsSync } from 'node:fs';
 import { DataError, type ImageDataset, type Item, openDataset, subset } from '@circlet/data';
-import { throwIfStorageFault } from '@circlet/data/internal';
+import { dataExists, throwIfStorageFault } from '@circlet/data/internal';
 import { findTrainedImages } from '@circlet/data/record';
 import { isPluginError } from '@circlet/plugins';
 import type { Recipe } from '@circlet/recipe';
@@ -21,7 +20,7 @@ export async function trainedImagesAtHand(
   if (dataset.isBenchmark === true || record.runs.length === 0) return [];
   const hasAllImages = record.runs.every((run) => run.hasAllImages);
   const datasets = [dataset];
-  if (!isTrainingSource && hasAllImages && data.source !== null && existsSync(data.source)) {
+  if (!isTrainingSource && hasAllImages && data.source !== null && dataExists(data.source)) {
     try {
       datasets.push(await openDataset(data.source, datasetOptionsOf(data)));
     } catch (error) {

@@ -7,6 +7,7 @@ import {
   PairListError,
   templateEmbeddings,
 } from '@circlet/evaluation';
+import { lastSkip } from '@circlet/data/internal';
 import type { Scoring } from './scoring.ts';
 
 /**
@@ -44,5 +45,8 @@ function assertAllEmbedded(list: PairList, pairs: Int32Array, embedded: Int32Arr
   const pair = list.pairs[Math.floor(firstMissing / 2)];
   if (pair === undefined) return; // No video is missing, so `findIndex` gave -1.
   const { name, number } = firstMissing % 2 === 0 ? pair.first : pair.second;
-  throw new PairListError(pair.line, `all frames of the video ${name}/${number} are unreadable; repair one of them`);
+  throw (
+    lastSkip() ??
+    new PairListError(pair.line, `all frames of the video ${name}/${number} are unreadable; repair one of them`)
+  );
 }

@@ -1,5 +1,6 @@
 import { formatCount, WorkerUsageError } from '@circlet/common';
 import { type ImageDataset, imageDigests } from '@circlet/data';
+import { skipOf } from '@circlet/data/internal';
 import { embeddingFiles, fieldsOf } from '../embed/about.ts';
 import { jsonLines } from '../embed/json-lines.ts';
 import { maybeLayoutOf } from '../embed/layout.ts';
@@ -38,7 +39,8 @@ async function assertUnchanged(path: string, images: ImageDataset, items: Readon
   for await (const line of jsonLines(embeddingFiles(path).items ?? path)) {
     const { item, id, digest } = fieldsOf(line);
     if (digest === undefined || !items.has(item)) continue;
-    if (digest === (await imageDigests(images, { items: [item as number] }))[0]) continue;
+    const [found] = await imageDigests(images, { items: [item as number] });
+    if (found === digest || skipOf(images.locate(item as number)) !== undefined) continue;
     throw new WorkerUsageError(
       `--gallery: ${String(id)} has changed since it was embedded; run circlet embed again to update ${path}`,
     );

@@ -1,6 +1,7 @@
 import { dirname } from 'node:path';
 import type { ModelSummary as ReportedSummary, PairScores } from '@circlet/common/internal';
 import { type ImageLoader, imageLoader, openDataset } from '@circlet/data';
+import { watchDisk } from '@circlet/data/internal';
 import type { Recipe } from '@circlet/recipe';
 import { locateTensorflow, startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
@@ -52,6 +53,7 @@ export interface SummariseOptions {
  */
 export async function summarise(options: SummariseOptions): Promise<void> {
   const { out, threads, isAfterRun = false, print } = options;
+  using _diskWaits = watchDisk({ isTraining: isAfterRun });
   const begun = performance.now();
   const model = findModel(options.model);
   const { recipe } = model;

@@ -1,0 +1,127 @@
+// The rule that decides between waiting, skipping and giving up, on a simulated clock.
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import type { ImageLocation } from '../src/core/image-dataset.ts';
+import type { DiskWatcher } from '../src/core/retry-read.ts';
+
+vi.mock('node:timers/promises', () => ({ setTimeout: (ms: number) => new Promise((wake) => setTimeout(wake, ms)) }));
+
+beforeEach(() => {
+  vi.resetModules();
+  vi.useFakeTimers({ toFake: ['setTimeout', 'setInterval', 'clearInterval', 'performance'] });
+  vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '100');
+});
+afterEach(() => void (vi.useRealTimers(), vi.unstubAllEnvs()));
+
+const file = (number: number): ImageLocation => ({ kind: 'file', path: `${number}.png` });
+const record = (offset: number): ImageLocation => ({ kind: 'recordio', path: 'train.rec', offset });
+const files = (count: number, first = 0) => Array.from({ length: count }, (_, at) => file(first + at));
+
+async function disk(watcher: Partial<DiskWatcher> = {}) {
+  const { FailedRead } = await import('../src/core/disk-faults.ts');
+  const rule = await import('../src/core/read-or-skip.ts');
+  const warnings: string[] = [];
+  (await import('../src/core/retry-read.ts')).watchDisk({ warn: (text) => warnings.push(text), ...watcher });
+  /** Reads images at once, each of which fails for its number of seconds. Returns their outcomes, and the time. */
+  async function read(locations: ImageLocation[], seconds: number | number[], isMissing = false) {
+    const beginMs = performance.now();
+    const elapsed = () => (performance.now() - beginMs) / 1000;
+    let outcomes: string[] | undefined;
+    const reads = locations.map((location, at) =>
+      rule
+        .readOrSkip(location, async () => {
+          await Promise.resolve();
+          if (elapsed() >= (typeof seconds === 'number' ? seconds : seconds[at]!)) return 'read';
+          throw new FailedRead({ path: location.path, reason: 'EIO', isMissing });
+        })
+        .catch((error: Error) => (error instanceof rule.SkippedRead ? 'skipped' : error.name)),
+    );
+    void Promise.all(reads).then((all) => (outcomes = all));
+    for (await vi.advanceTimersByTimeAsync(0); outcomes === undefined;) await vi.advanceTimersByTimeAsync(250);
+    return { outcomes: [...new Set(outcomes)].join(), seconds: elapsed() };
+  }
+  return { ...rule, read, warnings };
+}
+
+const after = (outcomes: string, seconds: number) => ({ outcomes, seconds: expect.closeTo(seconds, -0.5) as number });
+
+it.each([
+  [1, 90, {}, after('read', 90)],
+  [3, Infinity, {}, after('skipped', 100)],
+  [4, Infinity, {}, after('DiskFaultError', 100)],
+  [3, Infinity, { isTraining: true }, after('skipped', 10)],
+  [4, 90, { isTraining: true }, after('read', 90)],
+  [4, Infinity, { isTraining: true }, after('DiskFaultError', 100)],
+  [1, Infinity, { isStopped: () => true }, after('DiskFaultError', 0)],
+])('meets %i images that fail for %d s, with %o', async (count, seconds, watcher, expected) => {
+  expect(await (await disk(watcher)).read(files(count), seconds)).toEqual(expected);
+});
+
+it('skips a deleted file soon, but waits for an unmounted disk', async () => {
+  const { read } = await disk();
+  expect(await read(files(4), 50, /* isMissing */ true)).toEqual(after('read', 50));
+  expect(await read(files(1), Infinity, /* isMissing */ true)).toEqual(after('skipped', 1));
+});
+
+it('does not skip the last images of an outage', async () => {
+  const { read } = await disk({ isTraining: true });
+  expect(await read(files(4), [50, 50, 50, 55])).toEqual(after('read', 55));
+});
+
+it('counts the small images of one sector once', async () => {
+  const { read } = await disk();
+  expect((await read([0, 500, 1_000, 1_500, 2_000].map(record), Infinity)).outcomes).toBe('skipped');
+  await read(files(64), 0);
+  expect(
+    (
+      await read(
+        [1, 2, 3, 4].map((sector) => record(4_096 * sector)),
+        Infinity,
+      )
+    ).outcomes,
+  ).toBe('DiskFaultError');
+});
+
+it.each([
+  [63, 'DiskFaultError'],
+  [64, 'skipped'],
+])('counts a skipped image until 64 reads have succeeded: after %i, a fourth is %s', async (numReads, outcome) => {
+  const { read } = await disk();
+  await read(files(3), Infinity);
+  await read(files(numReads, 100), 0);
+  expect(await read([file(3)], Infinity)).toEqual(after(outcome, 100));
+});
+
+it('waits once in all for a reader that takes one image at a time, and again for its next call', async () => {
+  const { read } = await disk();
+  const results = [];
+  for (const location of files(5)) results.push(await read([location], Infinity));
+  const atOnce = [after('skipped', 0), after('skipped', 0), after('DiskFaultError', 0)];
+  expect(results).toEqual([after('skipped', 100), ...atOnce, after('DiskFaultError', 100)]);
+});
+
+it('names a skipped image once, tries it again without a wait, and forgets the skip when it is read', async () => {
+  const { read, warnings, skipOf, lastSkip } = await disk();
+  await read([file(0)], Infinity);
+  const first = lastSkip();
+  await read([file(1)], 0);
+  expect(await read([file(0)], Infinity)).toEqual(after('skipped', 0));
+  expect(lastSkip()).not.toBe(first);
+  expect(warnings.filter((text) => text.startsWith('Skipped'))).toEqual([expect.stringMatching(/0\.png.*EIO/)]);
+  expect([skipOf(file(0))?.reason, skipOf(file(1))]).toEqual(['EIO', undefined]);
+  await read([file(0)], 0);
+  expect(await read([file(0)], 50)).toEqual(after('read', 50));
+});
+
+const errorWith = (fields: object) => Object.assign(new Error('failed'), fields);
+
+it.each([
+  [true, errorWith({ code: 'ECONNRESET' })],
+  [true, new TypeError('fetch failed', { cause: errorWith({ code: 'UND_ERR_CONNECT_TIMEOUT' }) })],
+  [true, new DOMException('The operation timed out', 'TimeoutError')],
+  [false, errorWith({ code: 'ENOENT' })],
+  [false, errorWith({ code: 'ERR_INVALID_URL' })],
+  [false, new Error('EIO: i/o error')],
+])("takes a plugin's error for the disk's by its type alone: %s for %o", async (isFault, error) => {
+  const { diskFaultOf } = await import('../src/core/disk-faults.ts');
+  expect(diskFaultOf(error) !== null).toBe(isFault);
+});

@@ -1,0 +1,143 @@
+// An image that was skipped for a fault of the disk leaves no lasting trace.
+import { readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { isStorageOutage } from '@circlet/common';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { failure, naming } from '../../../vitest.matchers.ts';
+import { imageFingerprints } from '../src/copies/fingerprints.ts';
+import { noteRead } from '../src/core/read-or-skip.ts';
+import { watchDisk } from '../src/core/retry-read.ts';
+import { RunCache } from '../src/core/run-cache.ts';
+import { imageDigests, imageLoader, openDataset, prepareDataset, subset } from '../src/index.ts';
+import { recordTraining } from '../src/record/training-record.ts';
+import { tempFolder } from './support/files.ts';
+import { flatGrey } from './support/images.ts';
+
+let onWarning = (): void => undefined;
+beforeEach(() => {
+  vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '0');
+  onWarning = () => undefined;
+  watchDisk({ warn: () => onWarning() });
+  // The failures of the previous test stop counting.
+  for (let read = 0; read < 64; read++) noteRead({ kind: 'file', path: '' });
+});
+afterEach(() => void vi.unstubAllEnvs());
+
+/** Twelve images in six classes. Even root cannot open a link to itself, which stands in for a bad sector. */
+async function photos() {
+  const folder = await tempFolder();
+  for (let at = 0; at < 12; at++) await folder.write(`photos/c${at >> 1}/${at % 2}.pgm`, flatGrey(10 * at));
+  const dataset = await openDataset(join(folder.path, 'photos'));
+  const pathOf = (item: number) => dataset.locate(item).path;
+  return {
+    ...folder,
+    dataset,
+    pathOf,
+    fail(...items: number[]) {
+      for (const path of items.map(pathOf)) {
+        renameSync(path, `${path}.away`);
+        symlinkSync(path, path);
+      }
+    },
+    mend: (...items: number[]) => items.map(pathOf).forEach((path) => renameSync(`${path}.away`, path)),
+    prepare: (name: string) => prepareDataset(dataset, { folder: join(folder.path, name), shardBytes: 200 }),
+    filesOf: (name: string) =>
+      readdirSync(join(folder.path, name)).map((file) => [file, readFileSync(join(folder.path, name, file), 'hex')]),
+  };
+}
+
+const OPTIONS = { shape: { height: 1, width: 1, channels: 1 }, seed: 1, cache: false } as const;
+const request = (...items: number[]) => ({ items: Int32Array.from(items), augment: null });
+
+it('replaces and lists such an image, and loads it again once it can be read', async () => {
+  await using disk = await photos();
+  await using loader = imageLoader(disk.dataset, { ...OPTIONS, maxBroken: 1 });
+  disk.fail(2);
+  for (const _ of [1, 2]) expect([...(await loader.load(request(2, 4))).images]).toEqual([30, 40]);
+  expect(loader.skipped).toEqual([{ id: 'c1/0.pgm', reason: naming('ELOOP') }]);
+  disk.mend(2);
+  expect([...(await loader.load(request(2, 4))).images]).toEqual([20, 40]);
+  // It no longer counts towards the limit.
+  disk.fail(4);
+  expect([...(await loader.load(request(4))).images]).toEqual([50]);
+});
+
+it('blames the data for too many unreadable images only if the corrupt ones suffice', async () => {
+  await using disk = await photos();
+  await using loader = imageLoader(disk.dataset, { ...OPTIONS, maxBroken: 1 });
+  disk.fail(0);
+  for (const item of [2, 4]) writeFileSync(disk.pathOf(item), 'no image');
+  await loader.load(request(0));
+  expect(isStorageOutage(await loader.load(request(2)).catch((error: unknown) => error))).toBe(true);
+  await expect(loader.load(request(4))).rejects.toThrow(failure('CIRCLET_DATA_TOO_MANY_BROKEN', 'found 2'));
+});
+
+it('blames the disk if it has withheld all images of a tiny set', async () => {
+  await using disk = await photos();
+  const tiny = subset(disk.dataset, [0], 'tiny', '');
+  disk.fail(0, 1);
+  await using loader = imageLoader(tiny, OPTIONS);
+  await expect(loader.load(request(0))).rejects.toSatisfy(isStorageOutage);
+  await expect(prepareDataset(tiny, { folder: join(disk.path, 'set') })).rejects.toSatisfy(isStorageOutage);
+});
+
+it.each([0, 5, 11])('lists image %i as left out of a prepared set, and a second run mends that', async (item) => {
+  await using disk = await photos();
+  await disk.prepare('healthy');
+  disk.fail(item);
+  const lacking = await disk.prepare('set');
+  expect(lacking).toMatchObject({ images: 11, broken: 1 });
+  expect(lacking?.from).not.toHaveProperty('content');
+  expect(await disk.prepare('set')).toEqual(lacking);
+  disk.mend(item);
+  await disk.prepare('set');
+  expect(disk.filesOf('set')).toEqual(disk.filesOf('healthy'));
+});
+
+it('mends a set whose hash counts an image as damaged, as earlier releases wrote it', async () => {
+  await using disk = await photos();
+  await disk.prepare('healthy');
+  writeFileSync(disk.pathOf(5), 'no image');
+  expect((await disk.prepare('set'))?.from).toHaveProperty('content');
+  writeFileSync(disk.pathOf(5), flatGrey(50));
+  writeFileSync(disk.pathOf(6), flatGrey(1));
+  await expect(disk.prepare('set')).rejects.toThrow(failure('CIRCLET_DATA_PREPARE', 'c3/0.pgm has changed'));
+  writeFileSync(disk.pathOf(6), flatGrey(60));
+  await disk.prepare('set');
+  expect(disk.filesOf('set')).toEqual(disk.filesOf('healthy'));
+});
+
+it('keeps a whole prepared set although an image of its source can no longer be read', async () => {
+  await using disk = await photos();
+  const whole = await disk.prepare('set');
+  disk.fail(3);
+  expect(await disk.prepare('set')).toEqual(whole);
+});
+
+it('hashes an image that has returned by the end of the pass', async () => {
+  await using disk = await photos();
+  const expected = await imageDigests(disk.dataset);
+  disk.fail(3);
+  onWarning = () => disk.mend(3);
+  expect(await imageDigests(disk.dataset)).toEqual(expected);
+});
+
+it("records the class of unread images as trained, and does not claim to know all of a run's images", async () => {
+  await using disk = await photos();
+  disk.fail(2, 3);
+  const { runs } = await recordTraining({ train: disk.dataset, unseen: null });
+  expect([runs[0]?.trained.length, runs[0]?.hasAllImages]).toEqual([6, false]);
+});
+
+it('caches nothing that lacks an image', async () => {
+  await using disk = await photos();
+  const cache = new RunCache({ job: 'job', runDirectory: 'run' }, join(disk.path, 'cache'));
+  const build = () => imageFingerprints(disk.dataset);
+  const get = () => cache.get({ format: 'test', key: 1, build, isWorthKeeping: () => true });
+  disk.fail(3);
+  const lacking = [...(await get())];
+  disk.mend(3);
+  expect([...(await get())]).not.toEqual(lacking);
+  rmSync(join(disk.path, 'photos'), { recursive: true });
+  await expect(get()).resolves.toBeDefined();
+});
