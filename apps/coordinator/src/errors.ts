@@ -90,7 +90,7 @@ export class ModelClosedError extends CircletError {
 
 /** Matches the codes of faults that may last on one node, but that another node need not have. */
 const NODE_FAULTS =
-  /^CIRCLET_(TENSORFLOW_(DEVICE|INSTALL|LOAD|MISSING)|WORKER_(GPU_UNUSABLE|OTHER_ARITHMETIC)|COORDINATOR_(PORT_IN_USE|PLANS_DIFFER)|CHECKPOINT_(WRITE|UNREADABLE)|DATA_(CACHE|DECODER_START)|HUB_CACHE|STORAGE_LOCAL_DISK)$/;
+  /^CIRCLET_(TENSORFLOW_(DEVICE|INSTALL|LOAD|MISSING)|WORKER_(GPU_UNUSABLE|OTHER_ARITHMETIC)|COORDINATOR_(PORT_IN_USE|PLANS_DIFFER)|CHECKPOINT_WRITE|DATA_(CACHE|DECODER_START)|HUB_CACHE|STORAGE_LOCAL_DISK)$/;
 
 /** Tells whether an error, or one of its causes, is a fault of the machine. A launcher's job is retried after one. */
 export function isNodeFault(error: unknown): boolean {

@@ -1,5 +1,8 @@
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { lastGoodCheckpoint, writeCheckpoint } from '@circlet/checkpoint';
 import { PortInUseError, UsageError } from '@circlet/common';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
@@ -28,6 +31,19 @@ describe('the exit code', () => {
   ])('of %s is 2 unless a timeout, a connection or an I/O error has caused it', (code) => {
     for (const cause of PASSING) expect(exitCodeOf(coded(code, coded('other', coded(cause)))), cause).toBe(1);
     for (const cause of ['ENOENT', 'EACCES', 'EISDIR']) expect(exitCodeOf(coded(code, coded(cause))), cause).toBe(2);
+  });
+
+  it('is 1 for checkpoints that cannot be read, and 2 for damaged ones', async () => {
+    const folder = fs.mkdtempSync(join(tmpdir(), 'circlet-exit-'));
+    onTestFinished(() => fs.rmSync(folder, { recursive: true }));
+    const state = { step: 1, epoch: 0, recipe: '', sampler: {}, random: {}, metadata: {} };
+    await writeCheckpoint(folder, { ...state, model: new Map(), optimizer: new Map() });
+    const file = join(folder, 'step-000001/state.json');
+    fs.writeFileSync(file, 'damaged');
+    expect(await lastGoodCheckpoint(folder).catch(exitCodeOf)).toBe(2);
+    fs.rmSync(file);
+    fs.symlinkSync('state.json', file);
+    expect(await lastGoodCheckpoint(folder).catch(exitCodeOf)).toBe(1);
   });
 
   it('does not depend on the text', () => {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 
 import { isUserError } from '../src/errors.ts';
+import { sentError } from '../src/tasks/messages.ts';
 
 const MAIN = join(import.meta.dirname, '../dist/main.js');
 
@@ -48,6 +49,7 @@ describe('isUserError', () => {
     [undefined, false],
   ])('classifies %s as %s', (code, expected) => {
     expect(isUserError(Object.assign(new Error('x'), { code }))).toBe(expected);
-    expect(isUserError(Object.assign(new Error('x', { cause: { code: 'EIO' } }), { code }))).toBe(false);
+    const passing = Object.assign(new Error('x', { cause: { code: 'EIO' } }), { code });
+    expect([passing, sentError(passing)].map(isUserError)).toEqual([false, false]);
   });
 });

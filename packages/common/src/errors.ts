@@ -62,7 +62,7 @@ export function isStorageOutage(error: unknown): boolean {
 
 /** Matches the system's and Circlet's codes for a timeout, a broken connection, a busy port, an I/O error or a lack of room. */
 const PASSING_FAULTS =
-  /^E(IO|REMOTEIO|STALE|NOSPC|DQUOT|NOMEM|[MN]FILE|AGAIN|TIMEDOUT|NOTCONN|CONN[A-Z]+|(HOST|NET)(DOWN|UNREACH)|AI_AGAIN|ADDRINUSE)$|^CIRCLET_((STORAGE|HUB)_UNAVAILABLE|DATA_DECODER_CRASHED)$/;
+  /^E(IO|REMOTEIO|STALE|NOSPC|DQUOT|NOMEM|[MN]FILE|AGAIN|TIMEDOUT|NOTCONN|CONN[A-Z]+|(HOST|NET)(DOWN|UNREACH)|AI_AGAIN|ADDRINUSE)$|^CIRCLET_((STORAGE|HUB)_UNAVAILABLE|DATA_DECODER_CRASHED|CHECKPOINT_UNREADABLE)$/;
 
 /** Tells whether an error, or one of its causes, may be gone when the same command runs again. Such an error never exits with `USAGE`. */
 export function isPassingFault(error: unknown): boolean {

@@ -1,3 +1,4 @@
+import { isPassingFault } from '@circlet/common/internal';
 import {
   type CheckpointReference,
   latestCheckpoint,
@@ -43,5 +44,5 @@ export async function lastGoodCheckpoint(directory: string): Promise<LastGood> {
       steppedOver.push(problem);
     }
   }
-  throw new CheckpointNoneGoodError(directory, steppedOver);
+  throw steppedOver.find(isPassingFault) ?? new CheckpointNoneGoodError(directory, steppedOver);
 }

@@ -1,7 +1,7 @@
-import { existsSync } from 'node:fs';
 import { fileDigest } from '@circlet/checkpoint';
 import { asPlainFile, checkpointRecipeText, locateModel, type ModelFiles } from '@circlet/checkpoint/internal';
 import { readTextFile, UsageError } from '@circlet/common';
+import { pathExists } from '@circlet/common/internal';
 import { MAX_RECIPE_BYTES, parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { withPathsOfRun } from '@circlet/recipe/internal';
 
@@ -23,14 +23,14 @@ export function storedModel(path: string, flag = '--model'): StoredModel {
  */
 export async function storedTeacher(path: string, sha256: string | undefined): Promise<StoredModel> {
   const files = locateModel(path);
-  const mayBeRaw = files.checkpoint !== null && sha256 !== undefined && existsSync(files.path);
+  const mayBeRaw = files.checkpoint !== null && sha256 !== undefined && pathExists(files.path);
   const isRaw = mayBeRaw && (await fileDigest(files.path, /* fromDisk */ false)).sha256 === sha256;
   return withRecipe(isRaw ? asPlainFile(files) : files, '--teacher');
 }
 
 function withRecipe(files: ModelFiles, flag: string): StoredModel {
   const { path, checkpoint, recipeFile } = files;
-  if (!existsSync(path)) {
+  if (!pathExists(path)) {
     throw new UsageError(
       `${flag}: expected a model file, found nothing at ${path}; a finished run has one, for example runs/latest/model.safetensors`,
     );

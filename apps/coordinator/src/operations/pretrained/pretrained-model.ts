@@ -1,8 +1,8 @@
 // A pretrained model is loaded in one of two ways. PyTorch weights go into a built-in backbone, which the model's
 // config.json must describe. An ONNX file brings its own graph. Other JSON keys or files give the preprocessing.
-import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { commandLine, expandHome, UsageError } from '@circlet/common';
+import { pathExists } from '@circlet/common/internal';
 import type { DataRecipe, ModelRecipe } from '@circlet/recipe';
 import { HubModel, type HubOptions, hubUrlOf, WEIGHTS_FILES } from '@circlet/storage';
 import { isOnnxFile, realWeightsPath } from '../../cluster/settings/effective-recipe.ts';
@@ -55,7 +55,7 @@ export async function pretrainedSections(
   // PyTorch weights are downloaded last, once the network is known to be supported.
   const described = await openPretrained(source, { ...options, withWeights: false });
   if (described === null) {
-    if (existsSync(expandHome(source))) throw unknownNetwork(source);
+    if (pathExists(expandHome(source))) throw unknownNetwork(source);
     throw new UsageError(
       `There is no file or folder ${source}. A model on the Hugging Face Hub is written hf://OWNER/NAME.`,
     );
@@ -79,11 +79,11 @@ export async function pretrainedSections(
 /** Tells whether a source is a model on the Hub, an ONNX file, or a folder with an ONNX file or a config.json. */
 export function isDescribed(source: string): boolean {
   const path = expandHome(source);
-  if (hubUrlOf(source) !== null || existsSync(join(path, 'config.json'))) return true;
-  if (isOnnxFile(path)) return existsSync(path);
+  if (hubUrlOf(source) !== null || pathExists(join(path, 'config.json'))) return true;
+  if (isOnnxFile(path)) return pathExists(path);
   // A folder counts as a model of ONNX or OpenCLIP only if it has neither PyTorch weights nor a run's recipe.
   const file = firstExisting(path, [...WEIGHTS_FILES, 'recipe.yaml', ...ONNX_FILES]);
-  return isOnnxFile(file ?? '') || (file === undefined && existsSync(join(path, OPEN_CLIP_CONFIG)));
+  return isOnnxFile(file ?? '') || (file === undefined && pathExists(join(path, OPEN_CLIP_CONFIG)));
 }
 
 /**
@@ -151,7 +151,7 @@ async function openSface(options: HubOptions): Promise<PretrainedModel> {
 }
 
 function firstExisting(folder: string, files: readonly string[]): string | undefined {
-  return files.find((file) => existsSync(join(folder, file)));
+  return files.find((file) => pathExists(join(folder, file)));
 }
 
 function unknownNetwork(source: string): UsageError {
