@@ -58,6 +58,19 @@ it('stays within --port-range on --hosts=localhost,b, through a worker’s resta
   await expectNothingDropped(nodes);
 });
 
+it('lets two jobs on --hosts share their hosts and a range', async () => {
+  using place = temporaryPlace();
+  await using nodes = await twoNodes(place);
+  await startSshd(place, nodes);
+  await openOnly(nodes, '22, 20000-20029');
+  const flags = ['--hosts=hosta,hostb', '--port-range=20000-20029', '--threads=1'];
+  const start = (run: string) => nodes.a.start(['circlet', 'launch', ...endlessRun(place, run), ...flags]);
+  const jobs = ['runs/first', 'runs/second'].map(start);
+  await Promise.all(jobs.map(trainsWithTwo));
+  for (const { output } of jobs) expect(output).not.toMatch(/Restarting|stranger/);
+  await expectNothingDropped(nodes);
+});
+
 it('stays within the range of serve, with the dashboard, through the coordinator’s failover', async () => {
   using place = temporaryPlace();
   await using nodes = await twoNodes(place);
@@ -104,7 +117,7 @@ it('fails with a code that is retried if a host reaches task 0 but not the coord
   const tasks = startTasks(nodes, [...endlessRun(place), `--port-range=${RANGE}`, '--heartbeat-timeout=20']);
   expect(await exitCodes(tasks)).toEqual([1, 1]);
   for (const { ended } of tasks)
-    expect((await ended).stderr).toEqual(naming('hostb', `${nodes.a.address}:2000`, 'firewall', '--port-range'));
+    expect((await ended).stderr).toEqual(naming('hostb', `tcp://${nodes.a.address}`, 'firewall', '--port-range'));
   const [lead = [], guest = []] = [...(await tasks[0].ended).stderr.matchAll(/ (doctor --[^']*)'/g)].map(
     ([, command]) => ['circlet', ...String(command).split(' ')],
   );

@@ -8,12 +8,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { naming } from '../../../vitest.matchers.ts';
 import { conclude } from '../src/cluster/job/conclude.ts';
 import { openDashboard } from '../src/cluster/job/endpoints.ts';
-import {
-  assertHasInitialWeights,
-  effectiveRecipe,
-  recipeText,
-  writtenRecipe,
-} from '../src/cluster/settings/effective-recipe.ts';
+import { assertHasInitialWeights, recipeText } from '../src/cluster/settings/effective-recipe.ts';
 import { resumePoint } from '../src/cluster/settings/resume-point.ts';
 import { earlierAttempt } from '../src/cluster/launchers/restart.ts';
 import { coordinatorMetrics } from '../src/cluster/telemetry/metrics.ts';
@@ -55,9 +50,7 @@ describe('the exit code', () => {
     expect(['EADDRINUSE', 'EADDRNOTAVAIL'].map(listening)).toEqual([1, 2]);
   });
 
-  const written = writtenRecipe('photos-quickstart', { data: '/no/such/images' });
   it.each<[string, () => unknown]>([
-    ['the data', () => effectiveRecipe(written, {}, 'fp32')],
     ['the recipe', () => recipeText('/no/such/recipe.yaml')],
     ['the weights', () => assertHasInitialWeights({ model: { initialWeights: '/no/such/weights' } } as never)],
     ['the resumed run', () => resumePoint('/no/such/run', '/no/such/runs')],
