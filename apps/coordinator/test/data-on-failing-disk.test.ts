@@ -1,10 +1,11 @@
+import type * as Fs from 'node:fs';
 import { parseRecipe } from '@circlet/recipe';
 import { expect, it, vi } from 'vitest';
 import { usageError } from '../../../vitest.matchers.ts';
 import { effectiveRecipe } from '../src/cluster/settings/effective-recipe.ts';
 
 vi.mock('node:fs', async (original) => {
-  const fs = await original<typeof import('node:fs')>();
+  const fs = await original<typeof Fs>();
   const statSync = (path: string, options: object) => {
     if (path === '/failing') throw Object.assign(new Error('EIO'), { code: 'EIO', syscall: 'stat' });
     return fs.statSync(path, options);

@@ -1,3 +1,5 @@
+import type * as Fs from 'node:fs';
+import type * as Promises from 'node:fs/promises';
 import { isStorageOutage } from '@circlet/common';
 import { watchDisk } from '@circlet/data/internal';
 import { expect, it, vi } from 'vitest';
@@ -9,11 +11,11 @@ const failOn = vi.hoisted(() => (path: unknown): void => {
   if (String(path).startsWith('/failing/')) throw Object.assign(new Error('EIO'), { code: 'EIO', syscall: 'stat' });
 });
 vi.mock('node:fs/promises', async (original) => {
-  const fs = await original<typeof import('node:fs/promises')>();
+  const fs = await original<typeof Promises>();
   return { ...fs, stat: (path: string) => (failOn(path), fs.stat(path)) };
 });
 vi.mock('node:fs', async (original) => {
-  const fs = await original<typeof import('node:fs')>();
+  const fs = await original<typeof Fs>();
   return { ...fs, statSync: (path: string, options: object) => (failOn(path), fs.statSync(path, options)) };
 });
 
