@@ -143,7 +143,11 @@ it('loses no node and no step in outages just below the heartbeat timeout', asyn
     await sleep(32_000);
     const { step = 0 } = leader.log.findLast(({ event }) => event === 'step') ?? {};
     await filter(nodes, 'accept');
-    await leader.logged((event) => event.event === 'step' && (event.step ?? 0) > step + 10);
+    // Every connection has retransmitted when as much time has passed again. An earlier outage would prolong this one.
+    await Promise.all([
+      sleep(35_000),
+      leader.logged((event) => event.event === 'step' && (event.step ?? 0) > step + 10),
+    ]);
     expect(leader.log.filter(({ event }) => /lost|abandoned|came back/.test(event))).toEqual([]);
   }
 });
