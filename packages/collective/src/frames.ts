@@ -81,7 +81,7 @@ export class Sender {
   }
 
   push({ step, chunk, payload }: Outgoing): void {
-    const { edge, self, generation, sequence, operation, name, total } = this.#context;
+    const { edge, self, generation, sequence, operation, name, total, signal } = this.#context;
     const header: FrameHeader = {
       kind: FRAME.DATA,
       generation,
@@ -93,7 +93,11 @@ export class Sender {
       total,
       name,
     };
-    this.#last = this.#last.then(() => edge.send(header, payload()));
+    this.#last = this.#last.then(() => {
+      // `payload` may write to the caller's buffer, which the op has given back if the group has failed.
+      signal.throwIfAborted();
+      return edge.send(header, payload());
+    });
     // The failure surfaces in drained(); until then it must not count as unhandled.
     this.#last.catch(() => undefined);
   }

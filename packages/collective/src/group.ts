@@ -7,7 +7,8 @@ import type { Leaves } from './tree/subtree.ts';
  *
  * A lane is an ordered stream of collective ops. All ranks must call the same ops in the same order on each lane, and
  * ops on different lanes may overlap. Every rank ends with the same bits. When an op's promise settles, the caller may
- * overwrite the buffer at once.
+ * overwrite the buffer at once. After a rejection, a socket or the cipher may still read it, and holds a reference to it
+ * for that long. So memory that the garbage collector does not manage must outlive all references to its array.
  */
 export interface Group extends AsyncDisposable {
   readonly rank: number;

@@ -8,11 +8,13 @@ export class MergeThread implements AsyncDisposable {
 
   /** Returns null if this process cannot run the thread. The main thread then does its work, with the same bits. */
   static async start(): Promise<MergeThread | null> {
+    let thread: MergeThread | undefined;
     try {
-      const thread = new MergeThread();
+      thread = new MergeThread();
       await thread.#merge('sumFloats', 'addInto', new Float32Array(1), new Uint8Array(4));
       return thread;
     } catch {
+      await thread?.[Symbol.asyncDispose]();
       return null;
     }
   }

@@ -59,7 +59,9 @@ export function pushLane({ lingerMs, peerTimeoutMs, keys, protect, onQueued, pro
       signal?.throwIfAborted();
       const parts = protect(encodeFrame(header), payload);
       // A small frame is queued at once, so that a failing rank's ABORT message leaves before the socket closes.
-      return parts instanceof Promise ? parts.then((ready) => socket.send(ready)) : socket.send(parts);
+      if (!(parts instanceof Promise)) return socket.send(parts);
+      // After an abort the caller may have overwritten the payload while it was being encrypted.
+      return parts.then((ready) => (signal?.throwIfAborted(), socket.send(ready)));
     });
     previousSend = sent.then(onQueued, () => undefined);
     return sent;

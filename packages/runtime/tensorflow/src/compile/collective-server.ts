@@ -184,22 +184,29 @@ async function runCollective(
 ): Promise<readonly Pointer[]> {
   signal.throwIfAborted();
   const buffers = views.flatMap(({ pieces }) => pieces);
-  if (op.kind === 'allReduce') {
-    // The sum is computed in place, because no other op uses this memory (collective-graph.ts).
-    await collectives.allReduce(op, buffers, signal);
-    return views.map((view) => view.toHandle());
-  }
   const [length = 0] = op.node.resultLengths;
-  using view = emptyHostView(runtime, op.views, length);
-  const [input, out] = [buffers[0], view.pieces[0]] as [Float32Array, Float32Array];
-  const result = await (op.kind === 'allGather'
-    ? collectives.allGather(op, input, signal, out)
-    : collectives.reduceScatter?.(op, input, signal));
-  if (result?.length !== length) {
-    throw new RangeError(`collective op '${op.name}' expected ${length} values, got ${result?.length ?? 'none'}`);
+  using resultView = op.kind === 'allReduce' ? null : emptyHostView(runtime, op.views, length);
+  try {
+    if (resultView === null) {
+      // The sum is computed in place, because no other op uses this memory (collective-graph.ts).
+      await collectives.allReduce(op, buffers, signal);
+      return views.map((view) => view.toHandle());
+    }
+    const [input, out] = [buffers[0], resultView.pieces[0]] as [Float32Array, Float32Array];
+    const result = await (op.kind === 'allGather'
+      ? collectives.allGather(op, input, signal, out)
+      : collectives.reduceScatter?.(op, input, signal));
+    if (result?.length !== length) {
+      throw new RangeError(`collective op '${op.name}' expected ${length} values, got ${result?.length ?? 'none'}`);
+    }
+    if (result !== out) out.set(result);
+    return [resultView.toHandle()];
+  } catch (error) {
+    // A failed op ends at once, while a socket or the cipher may still read its memory. Neither says for how long, but
+    // both hold a reference meanwhile.
+    for (const view of [...views, resultView]) view?.abandon();
+    throw error;
   }
-  if (result !== out) out.set(result);
-  return [view.toHandle()];
 }
 
 /** Settles like the promise, or rejects with the signal's reason as soon as the signal is aborted. */

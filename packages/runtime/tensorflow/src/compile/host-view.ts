@@ -14,6 +14,17 @@ export interface HostView extends Disposable {
   readonly pieces: readonly Float32Array[];
   /** Returns a new handle, which the caller owns, of the memory behind `pieces`. */
   toHandle(): Pointer;
+  /** Disposes of the view only when nothing refers to its pieces any more. Disposing of it then does nothing. */
+  abandon(): void;
+}
+
+const abandoned = new FinalizationRegistry<() => void>((onCollected) => onCollected());
+
+/** Deletes a tensor once all these buffers are collected. The callback must not share a closure with them. */
+function deleteAfter(api: Runtime['api'], tensor: Pointer, buffers: readonly object[]): void {
+  let numLeft = buffers.length;
+  const onCollected = (): void => void (--numLeft === 0 && api.TF_DeleteTensor(tensor));
+  for (const buffer of buffers) abandoned.register(buffer, onCollected);
 }
 
 /**
@@ -51,13 +62,23 @@ function viewOf(api: Runtime['api'], tensor: Pointer, views: RecurringViews, len
     if (next !== null) next += BigInt(Float32Array.BYTES_PER_ELEMENT * length);
     return { address, piece: views.open(address, length) };
   });
+  let isAbandoned = false;
   return {
     pieces: opened.map(({ piece }) => piece),
     toHandle() {
       for (const { address, piece } of opened) flushView(address, piece);
       return checked(api, 'upload', (status) => api.TFE_NewTensorHandle(tensor, status));
     },
+    abandon() {
+      isAbandoned = true;
+      deleteAfter(
+        api,
+        tensor,
+        opened.map(({ piece }) => piece.buffer),
+      );
+    },
     [Symbol.dispose]() {
+      if (isAbandoned) return;
       for (const { address, piece } of opened) views.detach(piece, address);
       api.TF_DeleteTensor(tensor);
     },
