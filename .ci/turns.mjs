@@ -66,7 +66,7 @@ const GROUPS = {
     ],
   },
   resumes: {
-    tests: ['test/e2e/lives/*.long.*'],
+    tests: ['test/e2e/lives/*.long.*', 'test/e2e/faults/frozen-host.*'],
     code: [
       'apps/coordinator/src/cluster/settings',
       'apps/worker/src/checkpoint',

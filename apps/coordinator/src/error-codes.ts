@@ -82,7 +82,8 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     remedy: 'Use the release that wrote it.',
   },
   CIRCLET_CHECKPOINT_WRITE: {
-    cause: 'A checkpoint could not be written. Earlier checkpoints are intact, and the partial one was removed.',
+    cause:
+      'A checkpoint could not be written, and the partial one was removed. The newest earlier checkpoint is intact.',
     remedy: "Free some space or fix the folder's permissions. A run that is still training tries again.",
   },
   CIRCLET_COLLECTIVE_ABORTED: {

@@ -63,6 +63,7 @@ describe('the state of a run', () => {
     [{}, ['status.json'], 'silent', 'unknown whether its process'],
     [{ coordinator: DEAD }, [], 'silent', 'is gone'],
     [{ coordinator: { ...DEAD, pidNamespace: 'that of a container' } }, [], 'training', ''],
+    [{ saveFailure: 'the disk is full' }, [], 'training', 'Saving fails: the disk is full'],
     [{ phase: 'waiting' }, [], 'waiting', 'too few workers'],
     [{ phase: 'failed', reason: 'the disk is full' }, [], 'failed', 'the disk is full'],
     [{ phase: 'stopped', reason: 'received SIGTERM', mayBeRequeued: true }, [], 'stopped', 'only the scheduler knows'],

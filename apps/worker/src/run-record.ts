@@ -1,8 +1,7 @@
 import { existsSync } from 'node:fs';
-import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DOUBTFUL_FACES_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
-import { isStorageOutage, replaceFile } from '@circlet/common';
+import { isStorageOutage, writeWhole } from '@circlet/common';
 import type { VerificationSet } from '@circlet/inference';
 import type { ControlBodies } from '@circlet/protocol';
 import type { TrainingData } from '@circlet/training/loader';
@@ -45,7 +44,7 @@ export async function saveTrainingRecord(context: EvaluationContext): Promise<vo
   const { trainer, data, recipe, runFolder, signal, log, onProgress } = context;
   const { step } = trainer;
   const save = (name: string, json: string): Promise<string> =>
-    runFolder.saveFile(name, (path) => replaceFile(path, (partial) => writeFile(partial, json)), signal);
+    runFolder.saveFile(name, (path) => writeWhole(path, json), signal);
   if (data.doubtfulFaces !== undefined && !existsSync(join(runFolder.path, DOUBTFUL_FACES_FILE))) {
     await save(DOUBTFUL_FACES_FILE, JSON.stringify(data.doubtfulFaces, null, 2)).catch((error: Error) => {
       signal.throwIfAborted();

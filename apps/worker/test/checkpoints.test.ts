@@ -14,6 +14,7 @@ import {
   checkpointSaves,
   generationCheckpoints,
   type SavesDependencies,
+  sparedOnResume,
 } from '../src/checkpoint/checkpoints.ts';
 import { isUserError } from '../src/errors.ts';
 import { decodeProgress, initialProgress, type Progress } from '../src/loop/progress.ts';
@@ -77,6 +78,19 @@ function readAfter(until: Promise<void>, state: HeldState): HeldState {
 }
 
 const names = (): string[] => readdirSync(join(folder, 'checkpoints')).filter((name) => name.startsWith('step'));
+
+it('a resume spares the permanent checkpoints of its earlier recipe', async () => {
+  const permanent = { ...recipe, checkpoints: { ...keeping, keepEverySteps: 2 } } as Recipe;
+  const { checkpoints, advance, progress } = writer({ recipe: permanent });
+  for (let step = 1; step <= 5; step++) {
+    await advance(1);
+    await checkpoints.save('asked');
+  }
+  await checkpoints.finish();
+  const saved = { recipe: permanent, epoch: 5 / STEPS_PER_EPOCH, progress };
+  const sparedBy = (next: Recipe) => sparedOnResume({ recipe: next, runFolder: sharedRunFolder(folder) }, saved);
+  expect([await sparedBy(recipe as Recipe), await sparedBy(permanent)]).toEqual([[2, 4], []]);
+});
 
 describe('generationCheckpoints', () => {
   it.each([true, false])(

@@ -48,7 +48,7 @@ describe('a model that cannot be written', () => {
     };
     const model = await finishTraining(finishing(folder, log, () => false));
     expect(model.path).toBe(join(folder, 'model.safetensors'));
-    expect(readdirSync(folder)).toEqual(['model.safetensors']);
+    expect(readdirSync(folder).toSorted()).toEqual([naming('.writer-'), 'model.safetensors']);
     expect(logged).toEqual([naming(join(folder, 'model.safetensors'), '1 s')]);
   });
 
@@ -136,5 +136,5 @@ it('has written the model when the closing evaluation fails', async () => {
     data: { validation: null, test: { name: 'test', items: Int32Array.of(0), load: () => Promise.reject(fault) } },
   } as unknown as FinishContext;
   await expect(finishTraining(finish)).rejects.toBe(fault);
-  expect(readdirSync(root)).toEqual(['model.safetensors']);
+  expect(readdirSync(root).toSorted()).toEqual([naming('.writer-'), 'model.safetensors']);
 });

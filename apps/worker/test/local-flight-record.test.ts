@@ -3,14 +3,21 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { flightRecord } from '../src/telemetry/flight-record.ts';
-import { writeLocalFlightRecord } from '../src/telemetry/local-flight-record.ts';
+import { lockOf, writeLocalFlightRecord } from '../src/telemetry/local-flight-record.ts';
 
 let root: string;
 beforeEach(() => void (root = mkdtempSync(join(tmpdir(), 'circlet-flight-'))));
 afterEach(() => rmSync(root, { recursive: true }));
 
 function options(runDirectory: string) {
-  return { runDirectory, fallbackFolder: join(root, 'home/.circlet'), cause: 'the coordinator has gone', rank: 3 };
+  const lock = lockOf(runDirectory);
+  return {
+    runDirectory,
+    lock,
+    fallbackFolder: join(root, 'home/.circlet'),
+    cause: 'the coordinator has gone',
+    rank: 3,
+  };
 }
 
 function trained() {
@@ -36,6 +43,13 @@ describe('the flight record of a worker without a coordinator', () => {
     const file = writeLocalFlightRecord(options('/no/such/runs/run-1'), trained());
     expect(file).toBe(join(root, 'home/.circlet/flight-record-run-1-rank-3.json'));
     expect(existsSync(file ?? '')).toBe(true);
+  });
+
+  it('stays out of a run folder that another job has taken', () => {
+    writeFileSync(join(root, '.coordinator-lock'), 'its own coordinator');
+    const where = options(root);
+    writeFileSync(join(root, '.coordinator-lock'), 'another');
+    expect(writeLocalFlightRecord(where, trained())).toContain(where.fallbackFolder);
   });
 
   it('is not written before the first step or without a writable folder', () => {

@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto';
 import { closeSync, fchmodSync, fsyncSync, openSync, readdirSync, rmSync, writeSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { assertMayWrite, rmSync as fencedRmSync } from './guarded-files.ts';
 import { rename, renameSync, syncFolder } from './system/index.ts';
 
 /**
@@ -28,6 +29,7 @@ export function writeWhole(path: string, contents: string | Uint8Array): Promise
  * @throws The error of `write` or of the rename, after removing the partial file.
  */
 export async function replaceFile(path: string, write: (partial: string) => Promise<unknown>): Promise<void> {
+  assertMayWrite(path);
   const partial = partialOf(path);
   try {
     await write(partial);
@@ -40,6 +42,7 @@ export async function replaceFile(path: string, write: (partial: string) => Prom
 
 /** The synchronous form of {@link replaceFile}. */
 export function replaceFileSync(path: string, write: (partial: string) => void): void {
+  assertMayWrite(path);
   const partial = partialOf(path);
   try {
     write(partial);
@@ -57,6 +60,7 @@ function partialOf(path: string): string {
 
 /** Writes and flushes the partial file of `path`, and returns its name. The caller renames or links it. */
 export function writePartial(path: string, bytes: Buffer, mode = 0o644): string {
+  assertMayWrite(path);
   // Unlike `replaceFile`, this names the file by PID, so it assumes that concurrent writers of `path` differ in PID.
   const partial = `${path}.${process.pid}.partial`;
   rmSync(partial, { force: true });
@@ -79,5 +83,5 @@ export function writePartial(path: string, bytes: Buffer, mode = 0o644): string 
 export function removePartials(folder: string): void {
   readdirSync(folder, { withFileTypes: true })
     .filter((entry) => entry.isFile() && /\.\d+\.partial$/.test(entry.name))
-    .forEach(({ name }) => rmSync(join(folder, name), { force: true }));
+    .forEach(({ name }) => fencedRmSync(join(folder, name), { force: true }));
 }

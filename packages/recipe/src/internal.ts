@@ -4,3 +4,4 @@ export { type ResumeChange, resumeChanges } from './resume-changes.ts';
 export { dryRunWarnings, lossWarnings, runLengthWarnings } from './run-warnings.ts';
 export { howToTrainFurther } from './training-length.ts';
 export { recipeFingerprint, type ScoreFingerprint, whyIncomparable } from './score-fingerprint.ts';
+export { isPermanentCheckpoint } from './permanent-checkpoints.ts';

@@ -23,7 +23,7 @@ export interface ResumeRule {
   readonly restartsPatience?: true;
   /** The code of the error with which the workers refuse a `checked` change, and the text that replaces theirs. */
   readonly refusal?: { readonly code: string; readonly text?: string };
-  /** A restart in the run's own folder may change only its `length`, and what follows from the `host`. */
+  /** A restart in the run's own folder may change only its `length`, and what follows from the `host` and its disk. */
   readonly inPlace?: 'length' | 'host';
 }
 
@@ -258,12 +258,18 @@ export const RESUME_RULES: readonly ResumeRule[] = [
     effect: 'This may differ from host to host.',
   },
   {
+    keys: ['checkpoints.*'],
+    kind: 'free',
+    inPlace: 'host',
+    effect: 'The new value applies from the next step, and checkpoints that were saved as permanent stay.',
+  },
+  {
     keys: [
       ...['name', 'description', 'plugins', 'pluginsHash', 'precision', 'tf32', 'deterministic', 'teacher.*'],
       ...['model.dropout', 'model.batchNorm', 'model.whitening', 'model.recompute', 'head.sharded', 'head.sampleRate'],
       ...['data.augmentation.*', 'data.transforms.*', 'data.cacheFeatures', 'data.maxBroken'],
       ...['batch.global', 'batch.shardSize', 'batch.keepActivations', 'batch.shardAnchors', 'batch.spreadClasses'],
-      ...['batch.shuffle', 'optimizer.*', 'movingAverage.*', 'collective.*', 'checkpoints.*'],
+      ...['batch.shuffle', 'optimizer.*', 'movingAverage.*', 'collective.*'],
       ...['validation.everySteps', 'validation.everyEpochs', 'validation.verification.*', 'validation.interpolate'],
       ...['validation.keepPretrained', 'validation.pretrainedInput.*', 'validation.maxImages.*'],
       ...['validation.metric', 'validation.bestCheckpoint'],

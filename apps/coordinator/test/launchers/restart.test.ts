@@ -73,6 +73,13 @@ describe('a restart', () => {
     await expect(restart(join(runs, 'typo'))).rejects.toEqual(usageError('typo'));
   });
 
+  it('may change which checkpoints are kept', async () => {
+    await finishedRun(runDir);
+    const [recipe, written] = recipeOf({ epochs: '3' });
+    const checkpoints = { ...recipe.checkpoints, keep: 1, everySteps: 7 };
+    expect(isAlreadyDone((await earlierAttempt(runDir))!, { ...recipe, checkpoints }, written)).toBe(false);
+  });
+
   it('resumes with the recipe that was trained, if the pretrained model has won', async () => {
     await finishedRun(runDir);
     const trained = join(runDir, TRAINED_RECIPE_FILE);

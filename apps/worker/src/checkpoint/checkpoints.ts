@@ -4,6 +4,7 @@ import { checkpointFolder, type CheckpointReference, type JsonValue, type RunFol
 import type { Group } from '@circlet/collective';
 import { type ImageDataset, type PlannedSampler, samplerState } from '@circlet/data';
 import { type CheckpointsRecipe, formatRecipe, type Recipe } from '@circlet/recipe';
+import { isPermanentCheckpoint } from '@circlet/recipe/internal';
 import { beginCheckpoint, type Trainer } from '@circlet/training';
 import type { ControlLink } from '../control/control-link.ts';
 import { broadcastFlag } from '../loop/broadcast-scalar.ts';
@@ -12,6 +13,7 @@ import { unlessAborted } from '../loop/unless-aborted.ts';
 import { isMultiple } from '../loop/validation.ts';
 import type { WorkerMetrics } from '../telemetry/metrics.ts';
 import { type BackgroundSaves, backgroundSaves, PATIENCE_MS } from './background-saves.ts';
+import type { SavedRun } from './resume.ts';
 
 /** Why a checkpoint is saved: the recipe's interval, a new best validation, a request, or the run's end. */
 export type SaveReason = 'due' | 'best' | 'asked' | 'complete' | 'stopped';
@@ -219,12 +221,25 @@ function checkpointInfo(dependencies: CheckpointDependencies): Parameters<typeof
 
 /** Returns the recipe's schedule of checkpoints: at which steps they are saved, and which are never deleted. */
 function checkpointSchedule(recipe: CheckpointsRecipe, stepsPerEpoch: number, progress: Progress) {
-  const { everySteps, keepEverySteps, keepEveryEpochs } = recipe;
-  const endsEpochs = (step: number, every: number): boolean =>
-    isMultiple(scheduleStep(progress, step), every * stepsPerEpoch);
-  const isKept = (step: number): boolean => isMultiple(step, keepEverySteps) || endsEpochs(step, keepEveryEpochs);
-  const isDue = (step: number): boolean => (everySteps > 0 ? isMultiple(step, everySteps) : endsEpochs(step, 1));
+  const { everySteps } = recipe;
+  const isKept = (step: number): boolean =>
+    isPermanentCheckpoint(recipe, step, { stepsPerEpoch, stepOffset: scheduleStep(progress, 0) });
+  const isDue = (step: number): boolean =>
+    everySteps > 0 ? isMultiple(step, everySteps) : isMultiple(scheduleStep(progress, step), stepsPerEpoch);
   return { isKept, isDue: (step: number) => isDue(step) || isKept(step) };
+}
+
+/** Returns the steps that a resumed run spares. They include permanent checkpoints that its new recipe would delete. */
+export async function sparedOnResume(
+  { recipe, runFolder }: Pick<SavesDependencies, 'recipe' | 'runFolder'>,
+  saved: Pick<SavedRun, 'recipe' | 'epoch' | 'progress'>,
+): Promise<readonly number[]> {
+  const [before, { progress }] = [saved.recipe.checkpoints, saved];
+  const { keepEverySteps, keepEveryEpochs } = recipe.checkpoints;
+  if (keepEverySteps === before.keepEverySteps && keepEveryEpochs === before.keepEveryEpochs)
+    return progress.sparedSteps;
+  const { isKept } = checkpointSchedule(before, Math.round(progress.position / saved.epoch), progress);
+  return [...new Set([...progress.sparedSteps, ...(await runFolder.checkpointSteps()).filter(isKept)])];
 }
 
 const DEFAULT_EVERY_MINUTES = 5;

@@ -8,6 +8,7 @@ import { type AllReduceCheck, broadcastJson, type StepRequests, type Trainer } f
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { adoptCheckpoints, resumedBest } from '../checkpoint/best-score.ts';
+import { sparedOnResume } from '../checkpoint/checkpoints.ts';
 import { assertSameArithmetic, restoreAll, type RestoredState, type RunLogger } from '../checkpoint/restore.ts';
 import { headLayoutNote, remainingStepsNote, resumedProgress } from '../checkpoint/resume.ts';
 import type { ControlLink } from '../control/control-link.ts';
@@ -173,7 +174,11 @@ async function restoreCheckpoint(self: Participant, generation: Generation): Pro
   const stored = decodeProgress(restored.progress, step);
   const savedRecipe = parseStoredRecipe(restored.recipe);
   const keptOnRankZero = prepare.rank === 0 && {
-    ...(await resumedBest(context, { ...restored, step }, stored)),
+    ...(await resumedBest(
+      context,
+      { ...restored, step },
+      { ...stored, sparedSteps: await sparedOnResume(context, { ...restored, recipe: savedRecipe, progress: stored }) },
+    )),
     pretrained: await resumedPretrained(context, stored.pretrained, savedRecipe.model.initialWeights),
   };
   const kept = await broadcastJson(group, 0, keptOnRankZero, 'best score');

@@ -17,7 +17,7 @@ import type { RejectionLog } from '../control/unauthorized-peers.ts';
 import { CoordinatorGoneError } from '../errors.ts';
 import type { EvaluationMemory } from '../loop/evaluation.ts';
 import { type FlightRecord, flightRecord } from '../telemetry/flight-record.ts';
-import { writeLocalFlightRecord } from '../telemetry/local-flight-record.ts';
+import { lockOf, writeLocalFlightRecord } from '../telemetry/local-flight-record.ts';
 import { type StepTimeline, stepTimeline } from '../telemetry/step-timeline.ts';
 import { runMembership } from './run-membership.ts';
 import { generationWork, type Participant } from './generation-work.ts';
@@ -74,13 +74,14 @@ export async function participate(
   // This self-test is compiled once, and can then check the all-reduce of any process group.
   using allReduceTest = allReduceCheck(worker.engine);
 
+  const lock = lockOf(welcome.runDirectory);
   const saveFlightRecord = (): void => {
     const { reason } = link.ended as { readonly reason: unknown };
     // The coordinator normally collects each worker's log of its last operations. Without it, each writes its own.
     if (!(reason instanceof CoordinatorGoneError)) return;
     const fallbackFolder = join(homeFolder(), '.circlet');
     const where = { runDirectory: welcome.runDirectory, fallbackFolder, cause: reason.message, rank: metrics.rank };
-    const file = writeLocalFlightRecord(where, flight);
+    const file = writeLocalFlightRecord({ ...where, lock }, flight);
     if (file !== null) options.printWarning(`This worker's last operations are recorded in ${file}`);
   };
   link.ended.addEventListener('abort', saveFlightRecord, { once: true });

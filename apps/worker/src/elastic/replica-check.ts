@@ -1,7 +1,7 @@
-import { writeFile } from 'node:fs/promises';
 import { cpus } from 'node:os';
 import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
+import { writeWhole } from '@circlet/common';
 import type { ControlBodies } from '@circlet/protocol';
 import {
   broadcastJson,
@@ -152,7 +152,7 @@ export function replicaEvidence(runFolder: RunFolder): (evidence: ReplicaEvidenc
   return (evidence) => {
     const name = `replicas-step-${String(evidence.step).padStart(6, '0')}.json`;
     return runFolder
-      .saveFile(name, (path) => writeFile(path, `${JSON.stringify(evidence, null, 2)}\n`))
+      .saveFile(name, (path) => writeWhole(path, `${JSON.stringify(evidence, null, 2)}\n`))
       .catch((error: Error) => `nowhere: ${error.message}`);
   };
 }

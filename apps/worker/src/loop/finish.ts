@@ -214,6 +214,7 @@ async function reportChoice(context: FinishContext, choice: Choice): Promise<Con
     ...(choice.candidates.length > 0 && { choice: choiceMessage(choice) }),
   };
   link.send('evaluation', evaluation);
+  using _guard = await runFolder.claim();
   await keepForSummary(runFolder.path, test.dataset, { final: chosen.embedded, pretrained: pretrained?.embedded });
   const raw = await evaluateRawPixels(data, test).catch(
     skipEvaluation((error) => log('warn', `the raw-pixel baseline was skipped: ${error.message}`)),

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
 import { CheckpointWriteError, saveModel } from '@circlet/training';
 import { broadcastFlag } from './broadcast-scalar.ts';
 import type { EvaluationContext } from './evaluation.ts';
@@ -14,7 +15,7 @@ const STOP_POLL_MS = 200;
 
 /**
  * Writes the trainer's model into the run's folder, and returns its path. Every rank must call it. While the model
- * cannot be written, for example on a full disk, the weights stay in memory and the write is retried.
+ * cannot be written, as on a full disk without an old checkpoint to remove, the weights stay in memory and the write is retried.
  *
  * @throws CheckpointWriteError on rank 0, if the run is stopped before the model could be written.
  */
@@ -49,7 +50,7 @@ async function waitForRetry(
   retryMs: number,
 ): Promise<void> {
   const { step } = trainer;
-  link.setPhase(step, 'waiting until the model can be written');
+  link.setPhase(step, MODEL_WAIT_PHASE);
   const retryNote = `The weights stay in memory, and the write is retried in ${retryMs / 1000} s`;
   if (!link.stopRequested)
     log('warn', `${failure.message}. ${retryNote}. If you stop the run before it succeeds, they are lost.`);

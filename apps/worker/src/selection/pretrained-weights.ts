@@ -1,11 +1,11 @@
 // With `validation.keepPretrained`, the initial weights compete for the run's model when training ends. By then their
 // file may be overwritten, deleted or on another host. So every checkpoint has the hash of their tensors, and the run's
 // folder has a copy of them. Only rank 0 calls these functions.
-import { mkdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { type TensorMap, writeSafetensors } from '@circlet/checkpoint';
 import { locateModel, PRETRAINED_FILE } from '@circlet/checkpoint/internal';
 import { messageOf, replaceFile } from '@circlet/common';
+import { mkdir } from '@circlet/common/internal/files';
 import { readInitialWeights, weightsHash } from '@circlet/inference/internal';
 import type { EvaluationContext } from '../loop/evaluation.ts';
 import type { Progress } from '../loop/progress.ts';

@@ -1,7 +1,7 @@
-import { writeFile } from 'node:fs/promises';
 import { availableParallelism, cpus } from 'node:os';
 import { join } from 'node:path';
 import type { RunFolder } from '@circlet/checkpoint';
+import { writeWhole } from '@circlet/common';
 import { gradientMatrices, type StepProfile, stepRecorder } from '@circlet/prediction';
 import type { Recipe } from '@circlet/recipe';
 import type { StepResult } from '../loop/step-result.ts';
@@ -64,7 +64,7 @@ export function recordSteps(options: StepRecordOptions): StepRecord {
       const path = join(runFolder.path, 'profile.json');
       const text = `${JSON.stringify(profile, null, 1)}\n`;
       await runFolder
-        .saveFile('profile.json', (file) => writeFile(file, text))
+        .saveFile('profile.json', (file) => writeWhole(file, text))
         .catch(({ message }: Error) => warn(`cannot write ${path}: ${message}. circlet predict cannot use this run.`));
     },
   };

@@ -62,7 +62,7 @@ export function auditLedger(recipe: Recipe, { records, damage, tornBytes }: Stor
           ...planFindings(plan, generations, damage === null),
           ...(canDeriveEpochLength(recipe) ? epochLengthFindings(plan) : []),
           ...history.findings,
-          ...coverageFindings(recipe, plan, history),
+          ...coverageFindings(recipe, plan, history, damage === null),
         ];
   return {
     isProven: findings.length === 0,
@@ -130,16 +130,22 @@ function epochLengthFindings({ numImages, globalBatch, stepsPerEpoch }: Position
   return [{ kind: 'plan', text }];
 }
 
-function coverageFindings(recipe: Recipe, plan: PositionPlan, history: History): Finding[] {
+function coverageFindings(recipe: Recipe, plan: PositionPlan, history: History, isFileIntact: boolean): Finding[] {
   const { surviving, generations } = history;
   const refused = surviving.filter(({ kind }) => kind === 'refused').map(({ positions }) => positions);
-  const expected = expectedCoverage(recipe, plan, generations.at(-1) as GenerationHistory, refused);
+  const expected = expectedCoverage(recipe, plan, generations.at(-1) as GenerationHistory, refused, isFileIntact);
   const covered = surviving.map(({ positions }) => positions);
   const { gaps, duplicates, beyond } = coverageOf(covered, expected.end);
   const findingsOf = (kind: Finding['kind'], ranges: readonly Range[], what: string): Finding[] =>
     ranges.map((positions) => ({ kind, positions, text: `${describePositions(plan, positions)} ${what}` }));
   return [
-    ...findingsOf('gap', gaps, 'were trained by no surviving step'),
+    ...gaps.flatMap((gap) =>
+      findingsOf(
+        'gap',
+        [gap],
+        `were trained by no surviving step that has a record${unproven(stepsOf(gap, plan, history))}`,
+      ),
+    ),
     ...findingsOf('duplicate', duplicates, 'were trained more than once'),
     // A `foreign` finding is about positions that do not belong to the plan, or to the generation that reports them.
     ...findingsOf('foreign', beyond, 'are not in the plan'),
@@ -155,6 +161,7 @@ function expectedCoverage(
   plan: PositionPlan,
   last: GenerationHistory,
   refused: readonly Range[],
+  isFileIntact: boolean,
 ): ExpectedCoverage {
   // Batches of several sizes are counted from the last generation on. Those before it must cover all up to there.
   const from = plan.offsets === undefined ? { step: 0, position: 0 } : last;
@@ -163,13 +170,28 @@ function expectedCoverage(
   const { ended, endStep, endPosition } = last;
   if (ended === 'complete' && endStep >= plan.totalSteps) return { end, findings: [] };
   if (ended === 'complete' && recipe.validation.earlyStop !== null) return { end: endPosition, findings: [] };
-  const text = `${describeEarlyEnd(ended)}: ${endStep} of ${plan.totalSteps} steps were trained`;
+  const why = isFileIntact ? describeEarlyEnd(ended) : 'the records after the damage cannot be trusted';
+  const hasRecordedEnd = isFileIntact && ended !== null;
+  const text = `${why}: ${endStep} of ${plan.totalSteps} steps were trained${hasRecordedEnd ? '' : ` by the ledger's account${unproven([endStep, plan.totalSteps])}`}`;
   const rest: Range = [endPosition, end];
   const hasRest = rest[0] < rest[1];
   return {
     end: Math.min(end, endPosition),
     findings: [hasRest ? { kind: 'unfinished', text, positions: rest } : { kind: 'unfinished', text }],
   };
+}
+
+/** Returns the steps that belong between the records on both sides of a gap. */
+function stepsOf([begin, end]: Range, { totalSteps }: PositionPlan, { surviving, generations }: History): Range {
+  const before = surviving.find(({ positions }) => positions[1] === begin);
+  const after = surviving.find(({ positions }) => positions[0] === end);
+  const resumed = generations.findLast(({ position }) => position === end);
+  return [before?.steps[1] ?? 0, after?.steps[0] ?? resumed?.step ?? totalSteps];
+}
+
+function unproven([first, end]: Range): string {
+  if (end <= first) return '';
+  return `, so ${end === first + 1 ? `step ${first}` : `steps ${first} to ${end - 1}`} cannot be proven`;
 }
 
 function describeEarlyEnd(ended: GenerationHistory['ended']): string {

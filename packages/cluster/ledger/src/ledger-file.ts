@@ -1,6 +1,8 @@
-import { closeSync, existsSync, fsyncSync, ftruncateSync, openSync, readFileSync, statSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
-import { UsageError } from '@circlet/common';
+import { appendFileSync, closeSync, fsyncSync, openSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { CircletError, replaceFileSync, UsageError } from '@circlet/common';
+import { pathExists } from '@circlet/common/internal';
+import { assertMayWrite, withRoomSync } from '@circlet/common/internal/files';
 import { syncFolder } from '@circlet/common/system';
 import { readLedger, type StoredLedger } from './format.ts';
 import { MAX_LEDGER_BYTES } from './limits.ts';
@@ -16,7 +18,8 @@ export interface LedgerStore extends Disposable {
 }
 
 /**
- * Returns the store for the ledger in a run's folder. The file is created with the first record.
+ * Returns the store for the ledger in a run's folder. Its first write replaces the file atomically, and so does the
+ * first after a failure. That drops torn records, and an earlier coordinator that wakes up holds a file without a name.
  *
  * @param history - The intact records of the run that is resumed, which come first in the file.
  * @param warn - Called once when writes begin to fail.
@@ -29,20 +32,47 @@ export function ledgerFile(
   fileExists = false,
 ): LedgerStore {
   const path = join(folder, LEDGER_FILE);
+  const pieces = [history];
+  let numWritten = fileExists ? 1 : 0;
   let file: number | null = null;
-  let pending = fileExists ? Buffer.alloc(0) : history;
-  /** The size of the complete records in the file. A write that a full disk cut short is overwritten from here. */
-  let length = fileExists ? history.length : 0;
   let isFailing = false;
   let needsFsync = false;
-  let isFolderSynced = false;
 
-  const tryOrWarn = (write: () => void): void => {
+  const close = (): void => {
+    const open = file;
+    file = null;
     try {
-      write();
+      if (open !== null) closeSync(open);
+    } catch {
+      // NFS repeats the error of an earlier write here.
+    }
+  };
+  const write = (isSynced: boolean): void => {
+    try {
+      if (pieces.slice(numWritten).some(({ length }) => length > 0)) {
+        assertMayWrite(path);
+        needsFsync = file !== null;
+        if (file !== null) appendFileSync(file, Buffer.concat(pieces.slice(numWritten)));
+        file ??= replaceLedger(path, Buffer.concat(pieces));
+        numWritten = pieces.length;
+      }
+      if (!isSynced || !needsFsync || file === null) return;
+      fsyncSync(file);
+      needsFsync = false;
+    } catch (error) {
+      // A failed fsync may have lost earlier records too.
+      close();
+      numWritten = 0;
+      throw error;
+    }
+  };
+  const writeOrWarn = (isSynced: boolean): void => {
+    try {
+      withRoomSync(path, () => write(isSynced));
       isFailing = false;
     } catch (error) {
-      if (!isFailing) {
+      // An error of Circlet's own comes from the fence, and ends the job.
+      if (!isFailing && !(error instanceof CircletError)) {
         warn(
           `cannot write ${path}: ${(error as Error).message}; training continues, and the ledger catches up once it can be written: free some space or check the folder's permissions`,
         );
@@ -50,47 +80,21 @@ export function ledgerFile(
       isFailing = true;
     }
   };
-  const flush = (): void => {
-    if (pending.length === 0) return;
-    needsFsync = true;
-    file ??= openLedger(path, fileExists ? length : null);
-    for (let written = 0; written < pending.length;) {
-      written += writeSync(file, pending, written, pending.length - written, length + written);
-    }
-    length += pending.length;
-    pending = Buffer.alloc(0);
-  };
   return {
     append(text) {
-      pending = Buffer.concat([pending, Buffer.from(text)]);
-      tryOrWarn(flush);
+      pieces.push(Buffer.from(text));
+      writeOrWarn(/* isSynced */ false);
     },
-    sync() {
-      tryOrWarn(() => {
-        flush();
-        if (!needsFsync || file === null) return;
-        fsyncSync(file);
-        needsFsync = false;
-        if (!isFolderSynced) syncFolder(folder);
-        isFolderSynced = true;
-      });
-    },
-    [Symbol.dispose]() {
-      if (file === null) return;
-      // This removes the remains of a write that was cut short.
-      tryOrWarn(() => ftruncateSync(file as number, length));
-      closeSync(file);
-      file = null;
-    },
+    sync: () => writeOrWarn(/* isSynced */ true),
+    [Symbol.dispose]: close,
   };
 }
 
-/** Opens the file and cuts it to `keptBytes`, which drops torn or damaged records. With null it creates a new file. */
-function openLedger(path: string, keptBytes: number | null): number {
-  if (keptBytes === null) return openSync(path, 'w');
-  const file = openSync(path, 'r+');
-  ftruncateSync(file, keptBytes);
-  return file;
+/** Replaces the file durably, and opens it for appending. */
+function replaceLedger(path: string, bytes: Buffer): number {
+  replaceFileSync(path, (partial) => writeFileSync(partial, bytes, { flush: true }));
+  syncFolder(dirname(path));
+  return openSync(path, 'a');
 }
 
 export interface FoundLedger {
@@ -101,7 +105,7 @@ export interface FoundLedger {
 /** Reads the ledger in a run's folder, or returns null if there is none. @throws UsageError, LedgerVersionError */
 export function ledgerOf(folder: string): FoundLedger | null {
   const path = join(folder, LEDGER_FILE);
-  if (!existsSync(path) || !statSync(path).isFile()) return null;
+  if (!pathExists(path) || !statSync(path).isFile()) return null;
   const { size } = statSync(path);
   if (size > MAX_LEDGER_BYTES) {
     throw new UsageError(`${path}: expected a ledger of at most ${MAX_LEDGER_BYTES} bytes, got ${size}`);

@@ -57,16 +57,18 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
   const read = (): Promise<string | null> => request(`lock ${url}`, (sdk) => readText(sdk, lockObject, signal), signal);
 
   /**
-   * Writes the lock if `isFree` accepts the text that is `found` there. `atMs` is when the write began, or null if the
+   * Writes the lock if `isFree` accepts the text that is `found` there. `atMs` is when the attempt began, or null if the
    * lock was not free. A write that hangs is given up, and its retry checks again.
    */
   const writeIf = (isFree: (text: string | null) => boolean): Promise<{ found: string | null; atMs: number | null }> =>
     request(
       `lock ${url}`,
       async (sdk) => {
+        const atMs = Date.now();
         const found = await readText(sdk, lockObject, signal);
         if (!isFree(found)) return { found, atMs: null };
-        const atMs = Date.now();
+        // A process that was suspended meanwhile would overwrite the lock of its successor.
+        if (Date.now() - atMs > staleMs / 2) throw new Error('the answer has come too late');
         // The counter makes every heartbeat change the text.
         const put = new sdk.commands.PutObjectCommand({ ...lockObject, Body: `${owner}${numWrites++}\n` });
         await sdk.client.send(put, { abortSignal: AbortSignal.any([signal, AbortSignal.timeout(staleMs / 2)]) });

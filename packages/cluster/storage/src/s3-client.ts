@@ -7,6 +7,7 @@ import type * as SmithyProtocols from '@smithy/core/protocols';
 import { awsSettings, DEFAULT_REGION } from './aws-settings.ts';
 import {
   StorageClientMissingError,
+  StorageError,
   StorageLocalDiskError,
   StorageRefusedError,
   StorageUnavailableError,
@@ -39,8 +40,12 @@ const DISK_ERRORS = ['EACCES', 'EDQUOT', 'EEXIST', 'EFBIG', 'EIO', 'EISDIR', 'EN
 /** CoreWeave, Alibaba, Tencent, Huawei and others refuse a path-style address with such a code or message. */
 const PATH_STYLE_REFUSAL = /path.?style|virtual.?host|SecondLevelDomainForbidden|InvalidPathAccess/i;
 
-/** Creates a client that is configured by the usual AWS variables and files. The SDK is loaded by the first request. */
-export function s3Client(): S3Request {
+/**
+ * Creates a client that is configured by the usual AWS variables and files. The SDK is loaded by the first request.
+ *
+ * @param fence - Is awaited before each request that changes the bucket, which includes retries and an upload's parts.
+ */
+export function s3Client(fence?: () => Promise<void>): S3Request {
   const retryTimeoutMs = 1000 * numberFromEnvironment('CIRCLET_S3_RETRY_SECONDS', 60);
   let sdk: Promise<Sdk> | undefined;
   // A server that has never answered is more likely a wrong endpoint than an outage, so that fails at once.
@@ -51,7 +56,7 @@ export function s3Client(): S3Request {
   const runWithRetries: S3Request = async (action, operation, signal) => {
     let deadlineMs: number | undefined;
     for (let delayMs = FIRST_RETRY_MS; ; delayMs = Math.min(MAX_RETRY_MS, 2 * delayMs)) {
-      sdk ??= loadSdk();
+      sdk ??= loadSdk(fence);
       const loaded: Sdk = await sdk;
       try {
         const result = await operation(loaded);
@@ -62,6 +67,8 @@ export function s3Client(): S3Request {
           sdk = Promise.resolve(loaded.virtualHosted);
           continue;
         }
+        // The fence has had its own retries.
+        if (cause instanceof StorageError) throw cause;
         const error = toStorageError(action, cause);
         deadlineMs ??= performance.now() + retryTimeoutMs;
         const isOver = performance.now() >= deadlineMs || signal?.aborted === true;
@@ -93,7 +100,7 @@ export function numberFromEnvironment(name: string, fallback: number): number {
 }
 
 /** Loads the AWS SDK, which may not be installed, and configures it from the user's AWS settings. */
-async function loadSdk(): Promise<Sdk> {
+async function loadSdk(fence: (() => Promise<void>) | undefined): Promise<Sdk> {
   // Bundlers do not follow `createRequire`, so the SDK stays out of the bundles.
   const load = createRequire(import.meta.url);
   let commands: typeof ClientS3;
@@ -123,7 +130,17 @@ async function loadSdk(): Promise<Sdk> {
       ...(credentials && { credentials }),
     };
     const options = { ...settings, ...optional, region, requestHandler, forcePathStyle, followRegionRedirects: true };
-    return { client: new commands.S3Client(options), commands, Upload };
+    const client = new commands.S3Client(options);
+    client.middlewareStack.add(
+      (next, { commandName = '' }) =>
+        async (request) => {
+          if (!/^(Get|Head|List|Abort)/.test(commandName)) await fence?.();
+          return await next(request);
+        },
+      // This place is within the SDK's own loop of retries.
+      { step: 'finalizeRequest', priority: 'low' },
+    );
+    return { client, commands, Upload };
   };
   if (addressingStyle !== 'auto' || endpoint === undefined) return sdkWith(addressingStyle === 'path');
   // A self-hosted server seldom has a DNS name for each bucket, so the AWS CLI too begins with the bucket in the path.

@@ -7,6 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { rename } from '@circlet/common/system';
 import { makeFolder } from '@circlet/common/internal/folders';
+import type { PrefixLock } from './prefix-lock.ts';
 import { s3Client, type S3Request } from './s3-client.ts';
 import { isPlainName, parseS3Url } from './s3-url.ts';
 
@@ -48,12 +49,13 @@ const MAX_PARTS = 10_000;
 
 /**
  * @param signal - Ends all retries, and cancels the requests of `list`, `read` and `write`.
+ * @param lock - Is confirmed before each change, so that a job stops writing once another holds it.
  * @throws StorageUsageError
  */
-export function s3Folder(text: string, signal?: AbortSignal): S3Folder {
+export function s3Folder(text: string, signal?: AbortSignal, lock?: Pick<PrefixLock, 'confirm'>): S3Folder {
   const { bucket: Bucket, key, url } = parseS3Url(text);
   const root = key === '' ? '' : `${key}/`;
-  const withRetries = s3Client();
+  const withRetries = s3Client(lock && (() => lock.confirm()));
   const request: S3Request = (action, operation) => withRetries(action, operation, signal);
   const cancel = signal === undefined ? {} : { abortSignal: signal };
   return {

@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { homedir } from 'node:os';
+import { assertMayWrite } from '../guarded-files.ts';
 import { isWindows } from './features.ts';
 
 /** Spells a path of this system with `/`, as names are stored and compared. */
@@ -46,6 +47,7 @@ function isRetryable(error: unknown, target: string): boolean {
 /** Works like `fs.rename`, but waits up to ten seconds for files that are in use. */
 export async function rename(from: string, to: string): Promise<void> {
   for (let numRetries = 0; ; numRetries++) {
+    assertMayWrite(to);
     try {
       return await fs.promises.rename(from, to);
     } catch (error) {
@@ -58,6 +60,7 @@ export async function rename(from: string, to: string): Promise<void> {
 /** The synchronous form of {@link rename}. */
 export function renameSync(from: string, to: string): void {
   for (let numRetries = 0; ; numRetries++) {
+    assertMayWrite(to);
     try {
       return fs.renameSync(from, to);
     } catch (error) {
@@ -73,6 +76,7 @@ export function renameSync(from: string, to: string): void {
  * that has neither, such as exFAT, gets a file with the folder's name, which {@link followLatest} reads.
  */
 export function linkFolder(folder: string, link: string): void {
+  assertMayWrite(folder);
   const temporaryLink = `${link}.${process.pid}`;
   const tryLink = (target: string, type: 'dir' | 'junction'): boolean => {
     fs.rmSync(temporaryLink, { force: true, recursive: true });

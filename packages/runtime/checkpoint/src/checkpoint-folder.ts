@@ -1,5 +1,6 @@
-import { readdir, rm } from 'node:fs/promises';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { rm } from '@circlet/common/internal/files';
 import { flushPath, rename } from '@circlet/common/system';
 import { CheckpointDamagedError, CheckpointIncompleteError, CheckpointMissingError } from './errors.ts';
 import { MAX_POINTER_BYTES } from './limits.ts';

@@ -1,4 +1,5 @@
 import { CircletError, messageOf, readable } from '@circlet/common';
+import { lacksRoom } from '@circlet/common/internal/files';
 
 /** Messages quote tensor names and file system errors, which may have any length. */
 const MAX_MESSAGE_LENGTH = 1_500;
@@ -39,7 +40,7 @@ export class CheckpointWriteError extends CheckpointError {
   /** @param target - `mirror` if the file is in the run folder, and only its copy to object storage has failed. */
   constructor(path: string, cause: unknown, target: 'disk' | 'mirror' = 'disk') {
     const reason = messageOf(cause);
-    const space = isOutOfSpace(cause)
+    const space = lacksRoom(cause)
       ? 'the disk or its quota is full: free some space'
       : 'check the folder and its permissions';
     const remedy = reason.includes('EFBIG')
@@ -131,10 +132,4 @@ export class RemoteCheckpointError extends CheckpointError {
     super(path, message);
     this.code = code as this['code'];
   }
-}
-
-/** Returns whether the disk is full, or a quota or the process's file size limit is reached. */
-function isOutOfSpace(cause: unknown): boolean {
-  const code = cause instanceof Error && 'code' in cause ? cause.code : undefined;
-  return code === 'ENOSPC' || code === 'EDQUOT' || code === 'EFBIG';
 }

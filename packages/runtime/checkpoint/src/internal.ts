@@ -7,5 +7,7 @@ export {
   rawWeightsNote,
   readModelTensors,
 } from './model-files.ts';
-export { PRETRAINED_FILE } from './transfer/messages.ts';
+export { decodeState } from './checkpoint-state.ts';
+export { LOCK_FILE, MODEL_WAIT_PHASE, PRETRAINED_FILE } from './transfer/messages.ts';
+export { PERMIT_NAME, revokePermits } from './transfer/permit.ts';
 export type { DownloadOptions } from './transfer/file-transfer.ts';

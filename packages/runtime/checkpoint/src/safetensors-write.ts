@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
-import { type FileHandle, open } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
 import { numElements } from '@circlet/common';
+import { openToWrite, withRoom } from '@circlet/common/internal/files';
 import { CheckpointContentError } from './errors.ts';
 import { encodeHeader, type TensorSource, type TensorSources } from './safetensors-header.ts';
 
@@ -12,6 +13,8 @@ export interface FileDigest {
 
 /** A chunk of this size is efficient for the disk, and hashing it blocks the event loop for only about 3 ms. */
 const CHUNK_BYTES = 1024 * 1024;
+/** A file is flushed whenever this much more has been written. */
+const FLUSH_BYTES = 64 * CHUNK_BYTES;
 
 /**
  * Writes tensors to a new safetensors file without copying their values, and flushes it to disk.
@@ -46,30 +49,42 @@ function assertFitsShape(path: string, name: string, shape: readonly number[], n
   throw new CheckpointContentError(path, `tensor ${name} of shape [${shape.join(', ')}] has ${numValues} values`);
 }
 
-/** Writes chunks to a new file, flushes it, and returns its size and checksum. */
+/** Writes chunks to a new file, flushes it, and returns its size and checksum. It goes on after room was made for it. */
 export async function writeFlushed(
   path: string,
   pieces: () => Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
 ): Promise<FileDigest> {
   const hash = createHash('sha256');
   let bytes = 0;
-  await using file = await open(path, 'wx');
+  await using file = await withRoom(path, () => openToWrite(path, 'wx'));
+  // NFS reports a full quota late, and has then dropped any chunk since the last flush. So those are kept, by offset.
+  const unflushed = new Map<number, Uint8Array>();
+  const persist = (action: () => Promise<void>): Promise<void> => {
+    let numAttempts = 0;
+    return withRoom(path, async () => {
+      if (numAttempts++ > 0) for (const [offset, chunk] of unflushed) await writeFully(file, chunk, offset);
+      await action();
+    });
+  };
+  const flush = (): Promise<void> => persist(() => file.sync()).then(() => unflushed.clear());
   for await (const piece of pieces()) {
     for (let start = 0; start < piece.length; start += CHUNK_BYTES) {
       const chunk = piece.subarray(start, start + CHUNK_BYTES);
       hash.update(chunk);
-      await writeFully(file, chunk);
+      await persist(() => writeFully(file, chunk, bytes));
+      unflushed.set(bytes, chunk);
+      if ((bytes % FLUSH_BYTES) + chunk.length >= FLUSH_BYTES) await flush();
+      bytes += chunk.length;
     }
-    bytes += piece.length;
   }
-  await file.sync();
+  await flush();
   return { bytes, sha256: hash.digest('hex') };
 }
 
 /** Repeats short writes. They happen when the disk fills up, for example, and the next write then reports the error. */
-async function writeFully(file: FileHandle, chunk: Uint8Array): Promise<void> {
+async function writeFully(file: FileHandle, chunk: Uint8Array, offset: number): Promise<void> {
   for (let written = 0; written < chunk.length;) {
-    const { bytesWritten } = await file.write(chunk, written, chunk.length - written);
+    const { bytesWritten } = await file.write(chunk, written, chunk.length - written, offset + written);
     written += bytesWritten;
   }
 }

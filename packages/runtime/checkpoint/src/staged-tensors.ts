@@ -1,5 +1,6 @@
-import { type FileHandle, open, rm } from 'node:fs/promises';
+import type { FileHandle } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
+import { openToWrite, rm } from '@circlet/common/internal/files';
 import { CheckpointDamagedError } from './errors.ts';
 
 /** This is a scratch file for tensors that arrive before the checkpoint writer reaches them, and are too large to keep in memory. */
@@ -35,7 +36,7 @@ export function stageTensors(path: string): StagedTensors {
   return {
     async add(name, piece) {
       const bytes = new Uint8Array(piece.buffer, piece.byteOffset, piece.byteLength);
-      file ??= await open(path, 'wx+');
+      file ??= await openToWrite(path, 'wx+');
       for (let written = 0; written < bytes.length;) {
         written += (await file.write(bytes, written, bytes.length - written, length + written)).bytesWritten;
       }

@@ -1,5 +1,5 @@
-import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { mkdir, rm, withRoom } from '@circlet/common/internal/files';
 import { flushPath, rename } from '@circlet/common/system';
 import {
   checkpointName,
@@ -80,10 +80,10 @@ export async function draftCheckpoint(directory: string, step: number): Promise<
   await discardOnError(async () => {
     await mkdir(directory, { recursive: true });
     await removeLeftovers(directory);
-    await mkdir(draftPath);
+    await withRoom(draftPath, () => mkdir(draftPath));
   });
   return {
-    stage: (name, piece) => discardOnError(() => staged.add(name, piece)),
+    stage: (name, piece) => discardOnError(() => withRoom(draftPath, () => staged.add(name, piece))),
     staged: staged.pieces,
     discard,
     complete: (content) =>

@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
+import { failure, naming } from '../../../../vitest.matchers.ts';
 import {
   type CheckpointContent,
   type CheckpointReference,
@@ -30,6 +30,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
+const PERMIT = naming('.writer-');
 const silent = (): void => undefined;
 const server = (resumePath = ''): Send => runFolderServer({ runDirectory: run, resumePath }).answer;
 const stored = (): string[] => readdirSync(join(run, 'checkpoints')).toSorted();
@@ -140,7 +141,7 @@ describe('without a shared disk', () => {
     const saving = damaging.saveFile('model.safetensors', (path) => writeFile(path, 'weights'));
     await expect(saving).rejects.toEqual(failure('CIRCLET_CHECKPOINT_WRITE', 'SHA-256'));
     await answer({ operation: 'list' });
-    expect(readdirSync(run)).toEqual(['checkpoints']);
+    expect(readdirSync(run).toSorted()).toEqual([PERMIT, 'checkpoints']);
     expect(stored()).toEqual(['latest', 'step-000001']);
   });
 
@@ -191,8 +192,8 @@ it('on a shared disk no file content is sent', async () => {
   const { path } = await save(folder, contentOf(1));
   await folder.saveFile('profile.json', (file) => writeFile(file, '{}'));
   await (await folder.checkpointToResume(silent))?.[Symbol.asyncDispose]();
-  expect([...operations]).toEqual(['probe', 'resume']);
-  expect(readdirSync(run).toSorted()).toEqual(['checkpoints', 'profile.json']);
+  expect([...operations]).toEqual(['probe', 'claim', 'resume']);
+  expect(readdirSync(run).toSorted()).toEqual([PERMIT, 'checkpoints', 'profile.json']);
   expect((await readCheckpoint(path)).step).toBe(1);
 });
 

@@ -43,7 +43,7 @@ export function formatRunList(summaries: readonly RunSummary[], style: Style): s
   const headings = ['Run', 'State', 'Step', 'Images/s', 'Time left', 'Checkpoint', 'Hosts'];
   const rows = summaries.map((summary) => [
     shortName(summary.run),
-    summary.state,
+    summary.saveFailure === null ? summary.state : `${summary.state}, saving fails`,
     stepText(summary) ?? '–',
     summary.imagesPerSecond === null ? '–' : formatSpeed(summary.imagesPerSecond),
     summary.secondsLeft === null ? '–' : duration(summary.secondsLeft),

@@ -1,6 +1,7 @@
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeDurably } from '@circlet/common';
+import { rmSync, withRoomSync } from '@circlet/common/internal/files';
 import { isPublicKey, type JobKeys, type MintedToken } from '@circlet/security';
 import * as z from 'zod';
 import { StateDamagedError } from '../../errors.ts';
@@ -16,7 +17,7 @@ export interface KeptKeys {
 
 /** Saves the run's keys for a failover, in a file that only its owner can read. */
 export function writeKeys(folder: string, kept: KeptKeys): void {
-  writeDurably(join(folder, KEYS_FILE), Buffer.from(`${JSON.stringify(kept)}\n`), 0o600);
+  withRoomSync(folder, () => writeDurably(join(folder, KEYS_FILE), Buffer.from(`${JSON.stringify(kept)}\n`), 0o600));
 }
 
 /** @throws StateDamagedError */

@@ -1,6 +1,7 @@
-import { existsSync, linkSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { UsageError, writeDurably, writePartial } from '@circlet/common';
+import { linkSync, rmSync, withRoomSync } from '@circlet/common/internal/files';
 import { syncFolder } from '@circlet/common/system';
 import { StateDamagedError, SupersededError } from '../../errors.ts';
 import { STATE_FILE_NAME } from '../run-folder/file-names.ts';
@@ -35,16 +36,21 @@ export function stateFile(
     incarnation,
     write(state) {
       if (isRemoved) return false;
-      // Any higher number counts, because the next coordinator's file may have been removed by its own successor.
-      const newest = Math.max(0, ...incarnationsIn(folder));
-      if (newest > incarnation) throw new SupersededError(`coordinator ${newest}`);
       try {
-        writeDurably(path, encodeState(state, circletVersion));
+        // Any higher number counts, because the next coordinator's file may have been removed by its own successor.
+        const newest = Math.max(0, ...incarnationsIn(folder));
+        if (newest > incarnation) throw new SupersededError(`coordinator ${newest}`);
+        withRoomSync(path, () => writeDurably(path, encodeState(state, circletVersion)));
         isFailing = false;
         return true;
       } catch (error) {
-        // A stale state would be worse than none, because workers have been sent messages that it lacks.
-        rmSync(path, { force: true });
+        if (error instanceof SupersededError) throw error;
+        try {
+          // A stale state would be worse than none, because workers have been sent messages that it lacks.
+          rmSync(path, { force: true });
+        } catch {
+          // A disk that is away must not end the run, and the next write tries again.
+        }
         if (!isFailing) {
           warn(
             `cannot write ${path}: ${(error as Error).message}. Training continues, ` +

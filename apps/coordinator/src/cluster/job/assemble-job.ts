@@ -1,6 +1,7 @@
 import { basename, join } from 'node:path';
 import { type RunFolderServer, runFolderServer } from '@circlet/checkpoint';
 import { networkTest } from '@circlet/common/internal';
+import { makeRoomAt } from '@circlet/common/internal/files';
 import { hostAndPort } from '@circlet/protocol';
 import { parseStoredRecipe } from '@circlet/recipe';
 import type { PrefixLock } from '@circlet/storage';
@@ -223,7 +224,8 @@ function serveRunFiles(
     // The mirror works in order, so the bucket loses the scores before it gets the model, whose upload reports an outage.
     void Promise.allSettled([mirror.removeFile(SUMMARY_FILE), mirror.saveAll()]);
   };
-  return runFolderServer({ runDirectory: directory.path, resumePath, mirror, teacher, onReplaceModel });
+  const makeRoom = makeRoomAt.bind(null, directory.path);
+  return runFolderServer({ runDirectory: directory.path, resumePath, mirror, teacher, onReplaceModel, makeRoom });
 }
 
 /** Returns the first state of elastic training, which is inherited if this coordinator replaces a killed one. */

@@ -1,7 +1,7 @@
-import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { duration } from '@circlet/common';
 import { EMBEDDINGS_FILE } from '@circlet/checkpoint';
+import { duration, replaceFile } from '@circlet/common';
+import { rmSync } from '@circlet/common/internal/files';
 import { OWN_GROUP } from '@circlet/common/system';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 import type { Report } from '../output/report.ts';
@@ -68,14 +68,20 @@ async function summarise(
   try {
     // The task gets the threads of all workers that this process started, which `numOwn` counts in a multi-node job.
     const threads = local.threads * (local.numOwn ?? numWorkers);
-    await runInWorker(
-      'summarise',
-      { model: folder, out: join(folder, SUMMARY_FILE), threads, isAfterRun: true, plugin: plugins },
-      { signal: AbortSignal.any([stop, limit]), onLine: (text) => reporter.note(text) },
-      // In its own process group, the child does not get the terminal's Ctrl-C, which is for the coordinator alone.
-      { env: { ...process.env, ...gpuEnvironment(local.gpus[0] ?? '') }, ...OWN_GROUP },
-    );
+    const write = (out: string): Promise<unknown> =>
+      runInWorker(
+        'summarise',
+        { model: folder, out, threads, isAfterRun: true, plugin: plugins },
+        { signal: AbortSignal.any([stop, limit]), onLine: (text) => reporter.note(text) },
+        // In its own process group, the child does not get the terminal's Ctrl-C, which is for the coordinator alone.
+        { env: { ...process.env, ...gpuEnvironment(local.gpus[0] ?? '') }, ...OWN_GROUP },
+      );
+    // This process puts the file in place, because only it knows whether it still has the run.
+    await replaceFile(join(folder, SUMMARY_FILE), write);
   } catch (error) {
+    // The task writes no file if the run has no held-out images to plot, and says so itself.
+    const { code, syscall } = error as NodeJS.ErrnoException;
+    if (code === 'ENOENT' && syscall === 'rename') return;
     const without = 'the report has no embedding plots (circlet report adds them)';
     if (stop.aborted) return reporter.note(`${String(stop.reason)}: ${without}`);
     const why = limit.aborted ? `it took more than ${duration(limitSeconds)}` : (error as Error).message;

@@ -1,7 +1,8 @@
-import { copyFileSync, existsSync, linkSync, mkdirSync, readdirSync } from 'node:fs';
+import { copyFileSync, existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { PRETRAINED_FOLDER } from '@circlet/checkpoint';
 import { messageOf, replaceFileSync } from '@circlet/common';
+import { linkSync, mkdirSync } from '@circlet/common/internal/files';
 import type { JobOptions } from './job-options.ts';
 
 /**

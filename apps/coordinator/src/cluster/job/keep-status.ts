@@ -1,7 +1,10 @@
 import { randomUUID } from 'node:crypto';
-import { truncateSync, writeFileSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
+import { replaceFileSync } from '@circlet/common';
+import { writeFileSync } from '@circlet/common/internal/files';
 import { type PrefixLock, s3Folder } from '@circlet/storage';
 import { rateMeter } from '../output/reporter.ts';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
@@ -48,7 +51,7 @@ export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (re
   const id = overSsh?.job ?? (process.env['CIRCLET_JOB_ID'] || randomUUID());
   const currentStatus = statusReader(job, id);
   const disposed = new AbortController();
-  const bucket = mirror === null ? null : s3Folder(mirror.url, disposed.signal);
+  const bucket = mirror === null ? null : s3Folder(mirror.url, disposed.signal, lock);
   let status = currentStatus();
   let [isOpen, isClosed, isStopped] = [false, false, false];
   let uploading: Promise<unknown> = Promise.resolve();
@@ -59,20 +62,8 @@ export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (re
     isStopped = true;
     onStop(request.reason);
   };
-  const tryWriting = (): void => {
-    // A coordinator that wakes from a suspension must not overwrite the status of its successor.
-    if ((readStatus(directory.path)?.startedAt ?? '') > status.startedAt) return;
-    try {
-      directory.write(STATUS_FILE, text());
-    } catch {
-      // A full disk must not end the training. `circlet status` then finds the run's lock, and says so.
-      if (isClosed) overwriteInPlace(join(directory.path, STATUS_FILE), text());
-    }
-  };
-  const upload = async (): Promise<void> => {
-    await lock?.confirm();
-    await bucket?.write(STATUS_FILE, text());
-  };
+  const tryWriting = (): void => writeEvenIfFull(join(directory.path, STATUS_FILE), text());
+  const upload = async (): Promise<void> => await bucket?.write(STATUS_FILE, text());
   const onDisk = (): void => {
     obey(readStopRequest(directory.path, id));
     status = currentStatus();
@@ -120,13 +111,16 @@ export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (re
   };
 }
 
-/** Writes into a file's existing blocks, which works on a full disk. It is not atomic, so it serves only for the last status. */
-function overwriteInPlace(file: string, text: string): void {
+/** Replaces a file, or else writes into its existing blocks, which is not atomic but works on a full disk. It never throws. */
+function writeEvenIfFull(file: string, json: string): void {
   try {
-    writeFileSync(file, text, { flag: 'r+' });
-    truncateSync(file, Buffer.byteLength(text));
+    replaceFileSync(file, (partial) => writeFileSync(partial, json));
   } catch {
-    // The disk is gone, or needs new blocks for every write.
+    try {
+      writeFileSync(file, json.padEnd(statSync(file).size), { flag: 'r+' });
+    } catch {
+      // The disk is gone, or needs new blocks for every write. `circlet status` then finds the run's lock, and says so.
+    }
   }
 }
 
@@ -154,6 +148,7 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
     const rate = last === null || shape === null ? null : rateOf(last, shape, lastMs);
     const phase = end?.failure === undefined ? metrics.run.state() : 'failed';
     const stopReason = ended?.outcome.kind === 'cancelled' ? ended.reason : stopping ? cause : null;
+    const isModelWaiting = job.live.workers().some((worker) => worker.phase === MODEL_WAIT_PHASE);
     return {
       job: id,
       phase: ended !== null && end === undefined ? 'finishing' : phase,
@@ -173,6 +168,7 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
       scores: [...scores.values()],
       hosts: [...hostNames].sort().map((name) => ({ name, workers: numWorkers.get(name) ?? 0 })),
       workers: metrics.run.workers(),
+      saveFailure: isModelWaiting ? 'the model cannot be written, and the log says why' : observer.saveFailure,
       dashboard: `${job.origin}/`,
       folder: directory.path,
       url: settings.runUrl ?? null,

@@ -63,6 +63,8 @@ export interface RunObserver {
   readonly replicaDifferences: readonly ControlBodies['replicasDiffered'][];
   /** `leftOut` counts the checkpoints that were skipped because the previous one was still being written. */
   readonly checkpoints: Report['checkpoints'];
+  /** Says why the last checkpoint could not be written, until one is saved again. */
+  readonly saveFailure: string | null;
   /** The number of non-finite batches that were skipped. */
   readonly refusedBatches: number;
   /** The warnings that the run cannot learn, as far as they still hold. */
@@ -89,6 +91,7 @@ export function observeRun(
   const replicaDifferences = [...(predecessor?.observed.replicaDifferences ?? [])];
   const { saved = 0, leftOut = 0, failed = [] } = predecessor?.observed.checkpoints ?? {};
   const checkpoints = { saved, leftOut, failed: [...failed] };
+  let saveFailure: string | null = null;
   const skipped = skippedBatchLog(directory.path, (text) => reporter.warn(text), predecessor !== null);
 
   const crashes: ControlBodies['crashed'][] = [];
@@ -189,6 +192,9 @@ export function observeRun(
       return lastProgress;
     },
     checkpoints,
+    get saveFailure() {
+      return saveFailure;
+    },
     get refusedBatches() {
       return skipped.count;
     },
@@ -231,6 +237,7 @@ export function observeRun(
           break;
         case 'checkpointSaved':
           checkpoints.saved++;
+          saveFailure = null;
           metrics.checkpoint('saved');
           break;
         case 'checkpointMissed': {
@@ -238,6 +245,7 @@ export function observeRun(
           metrics.checkpoint(hasFailed ? 'failed' : 'left out');
           if (hasFailed) checkpoints.failed.push({ step, reason });
           else checkpoints.leftOut++;
+          if (hasFailed) saveFailure = reason;
           reporter.warn(reason);
           break;
         }

@@ -1,7 +1,9 @@
-import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DETECTOR_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
+import { revokePermits } from '@circlet/checkpoint/internal';
 import { readTextFile, removePartials } from '@circlet/common';
+import { rmSync } from '@circlet/common/internal/files';
 import { removeKeys } from '../failover/keys-file.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import { claimIncarnation, type StateFile } from '../failover/state-file.ts';
@@ -46,6 +48,7 @@ function reopen(directory: RunDirectory): RunDirectory {
   const stale = readdirSync(path).filter(
     (name) => STATE_FILE_NAME.test(name) || name === KEYS_FILE || name === SUMMARY_FILE,
   );
+  revokePermits(path);
   stale.forEach((name) => rmSync(join(path, name)));
   // A finished run that gets more steps is unfinished again. Its report is rewritten instead of deleted, because the
   // copy in an S3 bucket would outlive a deletion.
@@ -101,9 +104,10 @@ export function writeRunSettings(options: JobOptions, directory: RunDirectory): 
   directory.write('run.json', `${JSON.stringify(settings, null, 2)}\n`);
 }
 
-/** Removes the failover state, the keys and unfinished files of a run that has ended. */
+/** Removes the failover state, the keys, the writer's permit and unfinished files of a run that has ended. */
 export function removeFailoverFiles(file: StateFile, { path }: RunDirectory): void {
   file.remove();
   removeKeys(path);
+  revokePermits(path);
   removePartials(path);
 }

@@ -9,6 +9,7 @@ import { exitCodeOf, SupersededError } from '../../errors.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import { hasNothingToSave } from '../membership/ending.ts';
 import type { Reporter } from '../output/reporter.ts';
+import { makeRoomIn } from '../run-folder/make-room.ts';
 import { seizeLock } from '../run-folder/run-lock.ts';
 import { keepTokenFile, type TokenFile } from '../security/token-file.ts';
 import { assembleJob } from './assemble-job.ts';
@@ -61,12 +62,17 @@ export async function runJob(
     { security, control, origin: page.origin, pageTokenFile: dashboardToken.file },
     prefixLock,
   );
+  using _room = makeRoomIn(job.directory.path, job.warn);
   using ownLock = options.folderLock == null ? seizeLock(job.directory.path) : null;
   const folderLock = options.folderLock ?? ownLock;
   void folderLock?.whenFailed.then(job.warn);
-  // A job that takes the folder has workers of its own.
-  folderLock?.whenLost.catch(() => job.workers?.kill());
-  const locks = [prefixLock, folderLock].filter((lock) => lock != null);
+  // A job that takes the run has workers of its own.
+  const loseRun = (error: Error): void => {
+    job.workers?.kill();
+    job.superseded(error);
+  };
+  folderLock?.whenLost.catch(loseRun);
+  prefixLock?.whenLost.catch(() => loseRun(new SupersededError(`the job that locks ${job.mirror?.url}`)));
   if (options.scheduled?.overSsh != null) countUnaskedStopAs(job, 'preempted');
   else job.metrics.run.countStopAs(() => (options.scheduled?.isEvicted() === true ? 'preempted' : 'stopped'));
   const ticking = startTicking(job);
@@ -80,7 +86,9 @@ export async function runJob(
     clearInterval(ticking);
     await waitForExit(job.workers);
   };
-  let isSuperseded = false;
+  let superseded: Error | null = null;
+  job.whenSuperseded.catch((error: Error) => (superseded = error));
+  const supersededError = (): Error | null => superseded ?? folderLock?.lostError() ?? null;
   let failure: Error | undefined;
   let withdrawCancel: (() => Promise<void>) | null = null;
   try {
@@ -103,17 +111,13 @@ export async function runJob(
     // If this process starts no workers itself, the user starts them on other hosts.
     using _tokenFile = options.local === null ? inviteWorkers(job) : null;
     startOrAdoptWorkers(job);
-    // The other promises only reject: when another coordinator takes over, or when a lock is lost.
-    const outcome = await Promise.race([
-      job.membership.outcome,
-      job.whenSuperseded,
-      ...locks.map(({ whenLost }) => whenLost),
-    ]);
+    // The second promise only rejects: when another coordinator takes over, or when a lock is lost.
+    const outcome = await Promise.race([job.membership.outcome, job.whenSuperseded]);
     job.metrics.lastScrape.ended();
     return await conclude(job, outcome, { waitForWorkers, stop: reporting.signal });
   } catch (error) {
-    isSuperseded = error instanceof SupersededError;
-    if (isSuperseded) throw error;
+    // Whatever has failed after the run was lost has failed because of that.
+    if (supersededError() !== null) throw supersededError() as Error;
     failure = error as Error;
     job.metrics.run.override('failed');
     job.metrics.lastScrape.ended();
@@ -122,9 +126,9 @@ export async function runJob(
   } finally {
     clearInterval(ticking);
     stopListening();
-    if (isSuperseded) await job.mlflow?.close(null);
     // After a failover the workers and the run folder belong to the new coordinator.
-    if (!isSuperseded) {
+    if (supersededError() !== null) await job.mlflow?.close(null);
+    else {
       await waitForExit(job.workers);
       await status.close(failure && messageOf(failure));
       // A resume that has ended for good without training must not cost the earlier job its restart.

@@ -64,7 +64,6 @@ export function runLedger(options: RunLedgerOptions): RunLedger {
 
   // A crash may have cut off the last record, so only the whole records are kept.
   const intactBytes = previous?.bytes.subarray(0, previous.stored.wholeBytes) ?? Buffer.alloc(0);
-  // A ledger that is already in this folder is appended to, because rewriting it could lose all of it in a crash.
   const fileExists = isResumedInPlace(options) || isSameRun;
   const store = ledgerFile(folder, intactBytes, warn, fileExists);
   const keeper = keepLedger({ store, previous: previous?.stored ?? null, isSameRun, nowMs, told: onPosition });

@@ -1,5 +1,6 @@
-import { appendFileSync, existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { appendRecord } from '@circlet/common/internal/files';
 import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { tryParseJson } from '../run-folder/json-file.ts';
@@ -23,7 +24,7 @@ export function skippedBatchLog(folder: string, warn: (text: string) => void, is
   let isFailing = false;
   const write = (line: string): void => {
     try {
-      appendFileSync(path, line, { flush: true });
+      appendRecord(path, line, { flush: true });
       isFailing = false;
     } catch (error) {
       if (!isFailing) {

@@ -1,7 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { existsSync, rmdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, rmdirSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { UsageError } from '@circlet/common';
+import { rmSync } from '@circlet/common/internal/files';
 import { readPrivateFile, writePrivateFile } from '@circlet/security';
 
 /** The secret by which the tasks of a job recognize each other. */
@@ -69,11 +70,11 @@ export function sharedSecret(file: string, isWriter: boolean): JobSecret {
     [Symbol.dispose]() {
       if (!shouldRemove) return;
       shouldRemove = false;
-      rmSync(file, { force: true });
       try {
+        rmSync(file, { force: true });
         if (isNewFolder) rmdirSync(dirname(file));
       } catch {
-        // Another job has put something into the folder.
+        // Another job has taken the run, or has put something into the folder.
       }
     },
   };

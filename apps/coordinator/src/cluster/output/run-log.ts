@@ -1,5 +1,5 @@
-import { appendFileSync } from 'node:fs';
 import { errorText, styleFor } from '@circlet/common';
+import { appendRecord } from '@circlet/common/internal/files';
 import type { Reporter } from './reporter.ts';
 import { textReporter } from './text-reporter.ts';
 
@@ -16,7 +16,7 @@ export function withRunLog(shown: Reporter): Reporter {
   const append = (text: string): void => {
     try {
       if (file === null) held = [...held.slice(-MAX_HELD_MESSAGES), text];
-      else appendFileSync(file, text);
+      else appendRecord(file, text);
     } catch {
       // A full disk must not end the run, and `shown` has the same lines.
     }

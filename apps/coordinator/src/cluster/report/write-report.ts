@@ -1,6 +1,7 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
+import { mkdirSync, rmSync, writeFileSync } from '@circlet/common/internal/files';
 import { renameSync } from '@circlet/common/system';
 import { colourFile } from '@circlet/dashboard';
 import { type ComposedReport, composeReport, pngOf, type RunFacts } from '@circlet/report';

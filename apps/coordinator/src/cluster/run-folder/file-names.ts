@@ -1,8 +1,7 @@
+export { LOCK_FILE } from '@circlet/checkpoint/internal';
+
 /** Each coordinator has its own state file in the run folder, so one that was presumed dead overwrites no other's. */
 export const STATE_FILE_NAME: RegExp = /^coordinator-(\d+)\.state$/;
-
-/** The coordinator holds this file while it runs. */
-export const LOCK_FILE = '.coordinator-lock';
 
 /** The processes that a launcher started read the job's shared secret from this file, if they share the folder. */
 export const SECRET_FILE = '.job-secret';

@@ -1,13 +1,4 @@
-import {
-  appendFileSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  rmdirSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import {
   checkpointFolder,
@@ -16,7 +7,9 @@ import {
   PRETRAINED_FOLDER,
   TRAINING_RECORD_FILE,
 } from '@circlet/checkpoint';
+import { PERMIT_NAME } from '@circlet/checkpoint/internal';
 import { replaceFileSync, UsageError } from '@circlet/common';
+import { appendRecord, mkdirSync, rmSync, withRoomSync, writeFileSync } from '@circlet/common/internal/files';
 import { linkFolder } from '@circlet/common/system';
 import { makeFolder } from '@circlet/common/internal/folders';
 import { LEDGER_FILE } from '@circlet/ledger';
@@ -99,7 +92,7 @@ export function runDirectoryAt(
     write(name, contents) {
       const file = join(directory, name);
       try {
-        replaceFileSync(file, (partial) => writeFileSync(partial, contents));
+        withRoomSync(file, () => replaceFileSync(file, (partial) => writeFileSync(partial, contents)));
       } catch (cause) {
         throw new UsageError(
           `cannot write ${file}: ${(cause as Error).message}; free some space or check the folder's permissions`,
@@ -110,7 +103,7 @@ export function runDirectoryAt(
     log(event, fields = {}) {
       const line = `${JSON.stringify({ time: now().toISOString(), event, ...fields })}\n`;
       try {
-        appendFileSync(join(directory, 'events.jsonl'), line);
+        appendRecord(join(directory, 'events.jsonl'), line);
       } catch {
         // The event is printed on the terminal too.
       }
@@ -186,6 +179,7 @@ function holdsResults(directory: string, ending: 'ended' | 'stopped', resumedRun
       ![TRAINING_RECORD_FILE, DETECTOR_FILE, DOUBTFUL_FACES_FILE, MLFLOW_FILE].includes(entry.name) &&
       entry.parentPath !== join(directory, PRETRAINED_FOLDER) &&
       !JOB_FILES.includes(entry.name) &&
+      !PERMIT_NAME.test(entry.name) &&
       !STATE_FILE_NAME.test(entry.name) &&
       !EVENT_FILE_NAME.test(entry.name) &&
       !entry.parentPath.includes('.partial') &&

@@ -1,14 +1,18 @@
 import { randomUUID } from 'node:crypto';
 import { closeSync, existsSync, fstatSync, openSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
-import { readFile, utimes } from 'node:fs/promises';
+import { utimes } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { revokePermits } from '@circlet/checkpoint/internal';
 import { messageOf, UsageError } from '@circlet/common';
+import { isPassingFault } from '@circlet/common/internal';
+import { guardFolder, withRoomSync } from '@circlet/common/internal/files';
 import { processInfo } from '@circlet/common/system';
-import { SupersededError } from '../../errors.ts';
+import { NodeFaultError, SupersededError } from '../../errors.ts';
 import { LOCK_FILE } from './file-names.ts';
 import { makeFolder } from './run-directory.ts';
+import { readStatus } from './status-file.ts';
 
 // The holder of a lock advances its modification time. Others watch for a change, so the hosts' clocks need not agree.
 // The file has three lines: the holder's process and host, a random id, and the start time of that process.
@@ -17,24 +21,33 @@ const HEARTBEAT_MS = 1_000;
 /** A lock that stays unchanged for this many heartbeats belongs to a coordinator that was killed. */
 const STALE_HEARTBEATS = 10;
 
-/** Keeps other jobs, on any host that shares the disk, out of a run folder until it is disposed of. */
+/** The fences of lost runs by lock file. They outlast their locks, because a job still logs and cleans up after that. */
+const fences = new Map<string, Disposable>();
+
+/**
+ * Keeps other jobs, on any host that shares the disk, out of a run folder until it is disposed of. Every change that
+ * this process makes to the folder first reads the lock, and fails once another job has taken it.
+ */
 export interface RunLock extends Disposable {
+  /** Reads the lock, and returns the error of `whenLost` if another job has taken it. */
+  lostError(): SupersededError | null;
   /** Rejects with SupersededError if another job has taken the lock while this process was suspended. */
   readonly whenLost: Promise<never>;
-  /** Resolves with a warning for the user if the lock could not be taken or renewed. The run goes on without it. */
+  /** Resolves with a warning for the user if the lock could not be taken or renewed. The run goes on. */
   readonly whenFailed: Promise<string>;
 }
 
 /**
  * Locks a run folder, which it creates if necessary.
  *
- * @throws UsageError when a live coordinator holds the lock.
+ * @throws UsageError when a live coordinator holds the lock, NodeFaultError when the disk fails.
  */
 export async function lockRun(runDir: string, beatMs: number = HEARTBEAT_MS): Promise<RunLock> {
   const file = join(resolve(runDir), LOCK_FILE);
   const newFolders: string[] = [];
   for (let at = dirname(file); !existsSync(at) && at !== dirname(at); at = dirname(at)) newFolders.push(at);
   const text = newLockText();
+  fences.get(file)?.[Symbol.dispose]();
   try {
     for (makeFolder(dirname(file)); !tryCreate(file, text); makeFolder(dirname(file))) {
       const holder = await liveHolder(file, beatMs);
@@ -46,12 +59,15 @@ export async function lockRun(runDir: string, beatMs: number = HEARTBEAT_MS): Pr
       // The lock was released or is stale. A released one is created anew, and a stale one is overwritten.
       if (!existsSync(file)) continue;
       // Of two jobs that replace a stale lock at once, the later one keeps it.
-      writeFileSync(file, text);
+      withRoomSync(file, () => writeFileSync(file, text));
       await sleep(beatMs);
       if (read(file)?.text === text) break;
     }
+    revokePermits(dirname(file));
   } catch (error) {
     if (error instanceof UsageError) throw error;
+    // Another job may hold the lock that a failing disk hides.
+    if (isPassingFault(error)) throw new NodeFaultError(`cannot lock ${runDir}: ${messageOf(error)}`, { cause: error });
     return failedLock(file, error);
   }
   return hold(file, text, beatMs, newFolders);
@@ -60,6 +76,7 @@ export async function lockRun(runDir: string, beatMs: number = HEARTBEAT_MS): Pr
 /** Locks a folder that this coordinator has just created or taken over. */
 export function seizeLock(folder: string): RunLock {
   const [file, text] = [join(folder, LOCK_FILE), newLockText()];
+  fences.get(file)?.[Symbol.dispose]();
   try {
     writeFileSync(file, text);
   } catch (error) {
@@ -79,7 +96,7 @@ export async function assertNotRunningElsewhere(folder: string): Promise<void> {
 
 function failedLock(file: string, error: unknown): RunLock {
   const whenFailed = Promise.resolve(unlockedWarning(file, error));
-  return { whenLost: new Promise(() => undefined), whenFailed, [Symbol.dispose]: () => undefined };
+  return { lostError: () => null, whenLost: new Promise(() => undefined), whenFailed, [Symbol.dispose]() {} };
 }
 
 function unlockedWarning(file: string, error: unknown): string {
@@ -112,38 +129,68 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
   const onError = (error: unknown): void => {
     // A run that ends without results removes its folder before it releases the lock.
     const isFolderGone = (error as NodeJS.ErrnoException).code === 'ENOENT' && !existsSync(dirname(file));
-    if (!isReleased && !isFolderGone) onFailed(unlockedWarning(file, error));
+    if (!isReleased && !isFolderGone && lost === null) onFailed(unlockedWarning(file, error));
   };
   let lastBeatMs = Date.now();
+  let lost: SupersededError | null = null;
+  const folder = dirname(file);
+  const earlierStart = readStatus(folder)?.startedAt;
+  /** A job that has replaced this one may have ended already, and removed the lock. A user may have removed it too. */
+  const mayHaveHadSuccessor = (): boolean => {
+    if (Date.now() - lastBeatMs > STALE_HEARTBEATS * beatMs) return true;
+    const status = readStatus(folder);
+    if (status === null || status.startedAt === earlierStart) return false;
+    return status.coordinator.pid !== process.pid || status.coordinator.host !== hostname();
+  };
+  /** A lock that cannot be read may be lost, so its I/O error fails the write too. */
+  const assertMayWrite = (): void => {
+    const found = lost === null ? (read(file)?.text ?? null) : text;
+    if (found === null ? mayHaveHadSuccessor() : found !== text) {
+      lost = new SupersededError(holderOf(found ?? '') || 'another job');
+      onLost(lost);
+    }
+    if (lost !== null) throw lost;
+  };
+  const lostError = (): SupersededError | null => {
+    try {
+      assertMayWrite();
+    } catch {
+      // An I/O error proves nothing.
+    }
+    return lost;
+  };
+  const fence = guardFolder(folder, { assertMayWrite });
   const beat = async (): Promise<void> => {
-    const wasSuspended = Date.now() - lastBeatMs > STALE_HEARTBEATS * beatMs;
-    lastBeatMs = Date.now();
-    // The job that has replaced this one may have ended already, and removed the lock.
-    if (wasSuspended && !existsSync(file)) return onLost(new SupersededError('another job'));
-    const current = await readFile(file, 'utf8');
-    if (current === text) await utimes(file, new Date(), new Date());
-    else if (current !== '') onLost(new SupersededError(holderOf(current)));
+    try {
+      assertMayWrite();
+    } finally {
+      lastBeatMs = Date.now();
+    }
+    await utimes(file, new Date(), new Date());
   };
   const heartbeat = setInterval(() => void beat().catch(onError), beatMs).unref();
   const release = (): void => {
     isReleased = true;
     clearInterval(heartbeat);
     process.off('exit', release);
+    if (lostError() !== null) return void fences.set(file, fence);
+    fence[Symbol.dispose]();
     try {
       if (read(file)?.text === text) rmSync(file);
-      newFolders.forEach((folder) => rmdirSync(folder));
+      newFolders.forEach((made) => rmdirSync(made));
     } catch {
       // The folder holds the run, or is gone.
     }
   };
   process.on('exit', release);
-  return { whenLost, whenFailed, [Symbol.dispose]: release };
+  return { lostError, whenLost, whenFailed, [Symbol.dispose]: release };
 }
 
 /** Returns false when the file exists. */
 function tryCreate(file: string, text: string): boolean {
   try {
-    writeFileSync(file, text, { flag: 'wx' });
+    closeSync(openSync(file, 'wx'));
+    withRoomSync(file, () => writeFileSync(file, text));
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;

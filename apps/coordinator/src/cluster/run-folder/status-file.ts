@@ -58,6 +58,8 @@ export interface JobStatus {
   readonly hosts: readonly { name: string; workers: number }[];
   /** The number of workers that the run should have, and how many of them it lacks. Earlier releases did not write it. */
   readonly workers?: { readonly wanted: number; readonly missing: number } | undefined;
+  /** Why the job cannot save its checkpoints or its model at present. Earlier releases did not write it. */
+  readonly saveFailure?: string | null | undefined;
   readonly dashboard: string | null;
   /** The run's folder on the coordinator's host, and its `s3://` URL if it has one. */
   readonly folder: string;
@@ -100,6 +102,7 @@ const JOB_STATUS = z.object({
   scores: z.array(z.object({ on: z.string(), step: z.number(), values: z.record(z.string(), FIGURE) })),
   hosts: z.array(z.object({ name: z.string(), workers: z.number() })),
   workers: z.object({ wanted: z.number(), missing: z.number() }).optional(),
+  saveFailure: z.string().nullable().optional(),
   dashboard: z.string().nullable(),
   folder: z.string(),
   url: z.string().nullable(),

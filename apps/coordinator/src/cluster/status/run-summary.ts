@@ -42,6 +42,8 @@ export interface RunSummary extends Pick<JobStatus, 'step' | 'totalSteps' | 'los
   readonly secondsLeft: number | null;
   /** The number of workers that a running job lacks. */
   readonly missingWorkers: number | null;
+  /** Why a running job cannot save its checkpoints or its model. */
+  readonly saveFailure: string | null;
   readonly checkpoint: { readonly step: number; readonly path: string; readonly ageSeconds: number | null } | null;
   readonly coordinator: { readonly host: string; readonly pid: number } | null;
   readonly launcher: { readonly host: string; readonly pid: number; readonly isConnected: boolean | null } | null;
@@ -86,10 +88,12 @@ export function summarize(view: RunView): RunSummary {
   const ageSeconds = checkpoint?.ageMs == null ? null : Math.max(0, Math.round(checkpoint.ageMs / 1000));
   const { coordinator, launcher } = status ?? {};
   const isHearsay = view.unreachable !== undefined && facts !== null;
+  const saveFailure = isActive && isLive(facts) ? (status?.saveFailure ?? null) : null;
+  const saving = saveFailure === null ? '' : ` Saving fails: ${saveFailure.replace(/\.$/, '')}.`;
   return {
     run,
     state,
-    detail: `${detail.trim()}${isHearsay ? ' The figures are the last that the launcher has heard.' : ''}`,
+    detail: `${(detail.trim() + saving).trim()}${isHearsay ? ' The figures are the last that the launcher has heard.' : ''}`,
     step: status?.step ?? facts?.recordedEnd?.step ?? checkpoint?.step ?? null,
     totalSteps: status?.totalSteps ?? null,
     loss: status?.loss ?? null,
@@ -98,6 +102,7 @@ export function summarize(view: RunView): RunSummary {
     scores: status?.scores ?? [],
     hosts: status?.hosts ?? [],
     missingWorkers: isActive && isLive(facts) ? (status?.workers?.missing ?? null) : null,
+    saveFailure,
     checkpoint: checkpoint && { step: checkpoint.step, path: `${run}/${checkpoint.name}`, ageSeconds },
     coordinator: coordinator === undefined ? null : { host: coordinator.host, pid: coordinator.pid },
     launcher: launcher == null ? null : { host: launcher.host, pid: launcher.pid, isConnected: hasLauncher(view) },

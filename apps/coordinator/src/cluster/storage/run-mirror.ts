@@ -7,7 +7,7 @@ import {
   listCheckpoints,
 } from '@circlet/checkpoint';
 import { withSlashes } from '@circlet/common/system';
-import { type PrefixLock, s3Folder, type S3Folder } from '@circlet/storage';
+import { type PrefixLock, s3Folder } from '@circlet/storage';
 import {
   type BucketCheckpoint,
   checkpointsIn,
@@ -28,13 +28,7 @@ export interface RunMirror extends CheckpointMirror {
 
 /** @param lock - Is confirmed before each change to the bucket, so that a job stops writing once another holds it. */
 export function runMirror(runDirectory: string, url: string, lock?: PrefixLock): RunMirror {
-  const unguarded = s3Folder(url);
-  const confirm = async (): Promise<void> => await lock?.confirm();
-  const bucket: S3Folder = {
-    ...unguarded,
-    upload: (path, name) => confirm().then(() => unguarded.upload(path, name)),
-    remove: (name) => confirm().then(() => unguarded.remove(name)),
-  };
+  const bucket = s3Folder(url, /* signal */ undefined, lock);
   /** The size and modification time that each file had when it was uploaded. */
   const uploaded = new Map<string, string | null>();
   const localCheckpoints = (): Promise<CheckpointReference[]> => listCheckpoints(checkpointFolder(runDirectory));

@@ -6,6 +6,8 @@
 export type FileOperation =
   /** Tests whether the coordinator sees the folder `probeName(upload)`, which the worker has just created. */
   | 'probe'
+  /** Makes the worker the only one that may write, by replacing all permits with that numbered `upload`. */
+  | 'claim'
   /** Chooses the checkpoint to resume from, and cancels checkpoints that are still being written. */
   | 'resume'
   /** Finds and verifies the checkpoint of `step`. */
@@ -36,6 +38,8 @@ export type FileOperation =
   | 'mirror'
   /** Removes an upload that will not be committed. */
   | 'discard'
+  /** Removes an old checkpoint, because a worker's write on the shared disk lacks room. It fails if none can be spared. */
+  | 'makeRoom'
   /** Lists the steps that have a checkpoint. */
   | 'list'
   /** Removes all checkpoints but the newest `keepLast` and those of `steps`. */
@@ -83,7 +87,13 @@ export const TRAINING_RECORD_FILE = 'trained-on.json';
 /** A model, a run or a prepared set that aligns faces keeps its detector in this file of its folder. */
 export const DETECTOR_FILE = 'detector.onnx';
 
+/** The coordinator holds this file of the run's folder while it runs. */
+export const LOCK_FILE = '.coordinator-lock';
+
 export const MODEL_FILE = 'model.safetensors';
+
+/** Rank 0 reports this phase while it retries a failed write of the model. */
+export const MODEL_WAIT_PHASE = 'waiting until the model can be written';
 
 /** A run that may keep its pretrained model has the next two files in this folder. A resumed run inherits them. */
 export const PRETRAINED_FOLDER = 'pretrained';

@@ -1,5 +1,6 @@
 import { mkdir, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { guardFolder } from '@circlet/common/internal/files';
 import {
   checkpointFolder,
   checkpointName,
@@ -41,6 +42,7 @@ import {
   PRETRAINED_FILE,
   probeName,
 } from './messages.ts';
+import { assertPermit, permitPath } from './permit.ts';
 
 /**
  * A worker's access to the run's output folder, which is on the host of the coordinator (the process that leads the
@@ -50,6 +52,11 @@ import {
 export interface RunFolder {
   /** The folder's path on the coordinator's host. */
   readonly path: string;
+  /**
+   * Makes this worker the folder's only writer. Until the result is disposed of, its writes there fail if it has been
+   * replaced, and have old checkpoints removed if they lack room. The methods below claim the folder themselves.
+   */
+  claim(): Promise<Disposable>;
   /** Starts a checkpoint. From then on, another worker's `checkpointToResume` cancels it. */
   beginCheckpoint(step: number): Promise<CheckpointUpload>;
   /**
@@ -135,6 +142,30 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     });
     return `${url}/${relativePath}`;
   };
+  const makeRoom = (): Promise<boolean> =>
+    request('makeRoom').then(
+      () => true,
+      () => false,
+    );
+  let permit: Promise<string> = Promise.resolve('');
+  const claim = async (isCheckpoint = false): Promise<Disposable> => {
+    const { isShared } = await storage();
+    // Claims take turns, because a second permit would revoke the one with which a checkpoint is being written.
+    const claimed = (permit = permit
+      .then((held) => (assertPermit(held), held))
+      .catch(async () => {
+        const upload = randomId();
+        await request('claim', { upload, isCheckpoint });
+        return permitPath(path, upload);
+      }));
+    const assertMayWrite = await claimed.then(
+      (held) => () => assertPermit(held),
+      (error: unknown) => () => {
+        throw error;
+      },
+    );
+    return guardFolder(path, isShared ? { assertMayWrite, makeRoom } : {});
+  };
   const announceModel = async (): Promise<void> => void (await request('replaceModel').catch(() => undefined));
   const throwUnreadable = (error: unknown): never => {
     const { code = '' } = error as NodeJS.ErrnoException;
@@ -144,19 +175,23 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
 
   return {
     path,
+    claim,
     async beginCheckpoint(step) {
       const name = checkpointName(step);
       const mirrorCheckpoint = async (onDisk?: () => void): Promise<CheckpointReference> => {
         if ((await storage()).url !== '') onDisk?.();
         return { name, step, path: await mirror(`checkpoints/${name}`, { isCheckpoint: true, step }) };
       };
+      const guard = await claim(/* isCheckpoint */ true);
+      const release = (): void => guard[Symbol.dispose]();
       if ((await storage()).isShared) {
         return {
           directory: checkpoints,
-          finish: (written, onDisk) => written.then(() => mirrorCheckpoint(onDisk)),
-          discard: () => Promise.resolve(),
+          finish: (written, onDisk) => written.finally(release).then(() => mirrorCheckpoint(onDisk)),
+          discard: () => Promise.resolve(release()),
         };
       }
+      release();
       const target = { upload: randomId(), isCheckpoint: true, step };
       const staging = await stagingFolder();
       const begun = request('begin', target);
@@ -190,6 +225,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     },
     async saveFile(name, write, signal) {
       const saved = join(path, name);
+      using _guard = await claim();
       if (name === MODEL_FILE) await announceModel();
       if ((await storage()).isShared) {
         await write(saved);
@@ -228,6 +264,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       return sha256;
     },
     async restoreFirstModel(sha256, signal) {
+      using _guard = await claim();
       await announceModel();
       await abortable(request, signal)('restoreFirstModel', { sha256 });
       return await mirror(MODEL_FILE, { name: MODEL_FILE }, signal);
@@ -239,12 +276,16 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     },
     async prune(retention) {
       const { isShared, url } = await storage();
-      if (isShared && url === '') return void (await pruneCheckpoints(checkpoints, retention));
+      if (isShared && url === '') {
+        using _guard = await claim();
+        return void (await pruneCheckpoints(checkpoints, retention));
+      }
       const { steps = [] } = await request('list');
       const keptSteps = steps.filter((step) => retention.isKept?.(step));
       await request('prune', { keepLast: retention.keepLast, steps: keptSteps });
     },
     async checkpointToResume(log, options = {}) {
+      (await claim())[Symbol.dispose]();
       const found = await abortable(request, options.signal)('resume').catch(throwUnreadable);
       found.notes?.forEach(({ level, text }) => log(level === 'warn' ? 'warn' : 'note', text));
       return (found.path ?? '') === '' ? null : await localCopy(found, request, options).catch(throwUnreadable);

@@ -1,7 +1,9 @@
 import { constants, existsSync } from 'node:fs';
-import { mkdir, open, rm, rmdir, stat } from 'node:fs/promises';
+import { open, rmdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { messageOf, readable, replaceFile } from '@circlet/common';
+import { isPassingFault } from '@circlet/common/internal';
+import { lacksRoom, mkdir, openToWrite, rm, withRoom, writeFileSync } from '@circlet/common/internal/files';
 import { flushPath, rename } from '@circlet/common/system';
 import { adoptCheckpoint, linkOrCopy } from '../adopt-checkpoint.ts';
 import {
@@ -32,6 +34,7 @@ import {
   PRETRAINED_FILE,
   probeName,
 } from './messages.ts';
+import { permitPath, revokePermits } from './permit.ts';
 
 /**
  * Stores what workers upload in a run's output folder, and serves checkpoints to them, so that they need no shared
@@ -52,6 +55,8 @@ export interface RunFolderServerOptions {
   readonly teacher?: (() => TeacherFiles | Promise<TeacherFiles>) | undefined;
   /** Is called before the run's model is replaced. */
   readonly onReplaceModel?: () => void;
+  /** Removes an old checkpoint for a worker whose write lacks room, and returns whether there was one to spare. */
+  readonly makeRoom?: () => boolean | Promise<boolean>;
 }
 
 interface TeacherFiles {
@@ -76,13 +81,16 @@ const RUN_FILE =
   /^(?:(?:pretrained\/(?:first-)?)?model\.safetensors|profile\.json|trained-on\.json|doubtful-faces\.json|replicas-step-\d{6,10}\.json)$/;
 
 /**
- * These operations bypass the queue. `probe`, the test for a shared disk, does so that a joining worker never waits for
- * a verification. The others use object storage, whose outage must not delay a checkpoint on the local disk.
+ * These operations bypass the queue. `probe`, the test for a shared disk, and `makeRoom` do so that a worker never waits
+ * for a verification. The others use object storage, whose outage must not delay a checkpoint on the local disk.
  */
-const UNQUEUED_OPERATIONS: readonly string[] = ['probe', 'mirror', 'list', 'prune'];
+const UNQUEUED_OPERATIONS: readonly string[] = ['probe', 'makeRoom', 'mirror', 'list', 'prune'];
+
+/** These operations store a checkpoint or the model, and are repeated when they lack room that old checkpoints can make. */
+const REPEATED_FOR_ROOM: readonly string[] = ['claim', 'begin', 'write', 'restoreFirstModel'];
 
 export function runFolderServer(options: RunFolderServerOptions): RunFolderServer {
-  const { runDirectory, resumePath, mirror = null, teacher, onReplaceModel } = options;
+  const { runDirectory, resumePath, mirror = null, teacher, onReplaceModel, makeRoom } = options;
   const checkpoints = checkpointFolder(runDirectory);
   /** The checkpoint that was last offered for download. */
   let offered: { readonly step: number; readonly path: string } | null = null;
@@ -140,6 +148,11 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
       );
       return mirror === null ? { isShared } : { isShared, path: mirror.url };
     },
+    async claim({ upload = 0, isCheckpoint = false }) {
+      if (isCheckpoint) await mkdir(checkpoints, { recursive: true });
+      revokePermits(runDirectory);
+      writeFileSync(permitPath(runDirectory, upload), '');
+    },
     async resume() {
       // This deletes the half-written checkpoints of earlier writers, and returns an error that describes each.
       const unfinished = await becomeWriter(checkpoints);
@@ -153,6 +166,9 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
       const { checkpoint, steppedOver } = await lastGoodCheckpoint(source);
       notes.push(...steppedOver.map(({ message }) => ({ level: 'warn', text: `skipped a checkpoint: ${message}` })));
       if (source === checkpoints) notes.push(...(await setAsideUnreadable(steppedOver)));
+      // The checkpoint that `latest` names is never deleted, so it must be the intact one.
+      if (source === checkpoints && steppedOver.length > 0)
+        await pointLatestAt(source, checkpoint.name).catch(() => {});
       const reason =
         steppedOver.length === 0
           ? 'it is the latest checkpoint, and its checksums match'
@@ -215,7 +231,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
       const { isCheckpoint = false, name = '', offset = 0, data = new Uint8Array(0) } = request;
       const path = isCheckpoint ? join(draftOf(request), allowedName(name, 'checkpoint')) : draftOf(request);
       if (name === PRETRAINED_FILE) await mkdir(dirname(path), { recursive: true });
-      await using file = await open(path, constants.O_WRONLY | constants.O_CREAT);
+      await using file = await openToWrite(path, constants.O_WRONLY | constants.O_CREAT);
       for (let done = 0; done < data.length;) {
         done += (await file.write(data, done, data.length - done, offset + done)).bytesWritten;
       }
@@ -243,6 +259,9 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     async mirror({ isCheckpoint = false, step = 0, name = '' }) {
       await (isCheckpoint ? mirror?.saveCheckpoint(step) : mirror?.saveFile(allowedName(name, 'run folder')));
     },
+    async makeRoom() {
+      if (!(await makeRoom?.())) throw new Error('the run has no checkpoint to spare');
+    },
     async list() {
       const local = (await enqueue(() => listCheckpoints(checkpoints))).map(({ step }) => step);
       return { steps: [...new Set([...local, ...((await mirror?.steps()) ?? [])])] };
@@ -258,10 +277,14 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     try {
       const { operation } = request;
       if (!Object.hasOwn(operations, operation)) throw new Error(`'${readable(operation, 40)}' is no file operation`);
-      return (await operations[operation as FileOperation](request)) ?? {};
+      const run = (): Promise<FileAnswer | void> => operations[operation as FileOperation](request);
+      return (await (REPEATED_FOR_ROOM.includes(operation) ? withRoom(runDirectory, run) : run())) ?? {};
     } catch (error) {
       const { code = '', message } = error as NodeJS.ErrnoException;
-      return { errorCode: String(code), error: message };
+      // The error's causes do not travel, so its code must say whether the fault may pass.
+      const passingCode = lacksRoom(error) ? 'ENOSPC' : 'EIO';
+      const hidesCause = isPassingFault(error) && !isPassingFault({ code });
+      return { errorCode: hidesCause ? passingCode : String(code), error: message };
     }
   }
 

@@ -1,6 +1,7 @@
-import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFileSync } from '@circlet/common';
+import { appendRecord, mkdirSync, writeFileSync } from '@circlet/common/internal/files';
 import type { ControlMessage } from '@circlet/protocol';
 import { EVENT_FILE_NAME, TENSORBOARD_FOLDER } from '../../run-folder/file-names.ts';
 import { type FinalReport, finalScalars, type Hyperparameters, scalarsOf, type StepScalars } from '../scalars.ts';
@@ -78,7 +79,7 @@ export function tensorboardLog({ folder: run, resumedRun, hyperparameters, warn 
       if (measured.length === 0) return;
       const tagged = measured.map(([name, value]) => [`${group}/${name}`, value] as const);
       const record = scalarsRecord(step, tagged);
-      appendFileSync(file.path, record);
+      appendRecord(file.path, record);
       file.numBytes += record.length;
       lastSteps.set(group, step);
       failedAtMs = null;

@@ -1,0 +1,126 @@
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { runFolderServer } from '@circlet/checkpoint';
+import { ledgerFile } from '@circlet/ledger';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { failure } from '../../../vitest.matchers.ts';
+import { stateFile } from '../src/cluster/failover/state-file.ts';
+import { removeFailoverFiles } from '../src/cluster/job/run-files.ts';
+import { LOCK_FILE } from '../src/cluster/run-folder/file-names.ts';
+import { runDirectoryAt } from '../src/cluster/run-folder/run-directory.ts';
+import { lockRun } from '../src/cluster/run-folder/run-lock.ts';
+import { exitCodeOf } from '../src/errors.ts';
+
+const NO_HEARTBEAT = 3_600_000;
+const SUPERSEDED = failure('CIRCLET_COORDINATOR_SUPERSEDED');
+
+let run = '';
+beforeEach(() => (run = fs.mkdtempSync(join(tmpdir(), 'circlet-lost-'))));
+afterEach(() => fs.rmSync(run, { recursive: true }));
+
+const directory = () => runDirectoryAt(run, null, () => new Date());
+const put = (name: string, text: string) => fs.writeFileSync(join(run, name), text);
+const contents = () => fs.readdirSync(run).map((name) => [name, fs.readFileSync(join(run, name), 'utf8')]);
+
+function statusOf(host: string) {
+  const time = new Date().toISOString();
+  const figures = { step: null, totalSteps: null, loss: null, imagesPerSecond: null, secondsLeft: null };
+  const unknown = { reason: null, launcher: null, hasLauncher: null, dashboard: null, url: null, resumeCommand: null };
+  const job = { job: host, phase: 'complete', mayBeRequeued: false, coordinator: { host, pid: 7 }, folder: run };
+  return JSON.stringify({ ...job, ...figures, ...unknown, startedAt: time, updatedAt: time, scores: [], hosts: [] });
+}
+
+describe('a coordinator that has lost its run, but not noticed', () => {
+  it.each(
+    Object.entries({
+      trains: () => put(LOCK_FILE, 'process 7 on elsewhere\n'),
+      'is writing the lock': () => put(LOCK_FILE, ''),
+      'has finished': () => (put('status.json', statusOf('elsewhere')), fs.rmSync(join(run, LOCK_FILE))),
+    }),
+  )('changes nothing if its successor %s, even after it has released the lock', async (_when, takeOver) => {
+    const lock = await lockRun(run, NO_HEARTBEAT);
+    const warn = vi.fn();
+    using ledger = ledgerFile(run, Buffer.alloc(0), warn);
+    ledger.append('own\n');
+    put('coordinator-1.state', 'the successor’s');
+    takeOver();
+    const before = contents();
+    ledger.append('late\n');
+    directory().log('late');
+    expect(() => directory().write('report.json', '')).toThrow();
+    expect(() => removeFailoverFiles(stateFile(run, 1, '', warn), directory())).toThrow(SUPERSEDED);
+    directory().discardIfEmpty();
+    const { answer } = runFolderServer({ runDirectory: run, resumePath: '' });
+    for (const operation of ['claim', 'begin', 'write']) {
+      expect((await answer({ operation, name: 'model.safetensors' })).errorCode).toBe('CIRCLET_COORDINATOR_SUPERSEDED');
+    }
+    await expect(lock.whenLost).rejects.toEqual(SUPERSEDED);
+    expect(exitCodeOf(lock.lostError())).toBe(1);
+    lock[Symbol.dispose]();
+    directory().log('later');
+    expect(contents()).toEqual(before);
+    expect(warn).not.toHaveBeenCalled();
+  });
+
+  it('may write again when it locks the run anew', async () => {
+    {
+      using _lost = await lockRun(run, NO_HEARTBEAT);
+      put(LOCK_FILE, 'process 7 on elsewhere\n');
+    }
+    fs.rmSync(join(run, LOCK_FILE));
+    put('.writer-7', '');
+    using _lock = await lockRun(run, NO_HEARTBEAT);
+    directory().write('new', '');
+    // The permit of the earlier job's worker is gone.
+    expect(fs.readdirSync(run).toSorted()).toEqual([LOCK_FILE, 'new']);
+  });
+});
+
+it('a run goes on if a user removes its lock', async () => {
+  put('status.json', statusOf('an earlier job'));
+  using lock = await lockRun(run, NO_HEARTBEAT);
+  fs.rmSync(join(run, LOCK_FILE));
+  directory().write('new', '');
+  expect(lock.lostError()).toBeNull();
+});
+
+it('a lock that cannot be read fails the writes of that time, and not the run', async () => {
+  using lock = await lockRun(run, NO_HEARTBEAT);
+  const [file, aside] = [join(run, LOCK_FILE), join(run, 'aside')];
+  fs.renameSync(file, aside);
+  fs.mkdirSync(file);
+  expect(() => directory().write('new', '')).toThrow(/EISDIR/);
+  fs.rmdirSync(file);
+  fs.renameSync(aside, file);
+  directory().write('new', '');
+  expect(lock.lostError()).toBeNull();
+});
+
+it('no writer of a run goes around the fence', () => {
+  const folders = [
+    ...['failover', 'health', 'job', 'output', 'report', 'run-folder', 'telemetry'].map(
+      (name) => `../src/cluster/${name}`,
+    ),
+    ...['checkpoint', 'elastic', 'loop', 'selection'].map((name) => `../../worker/src/${name}`),
+    '../../../packages/runtime/checkpoint/src',
+  ].map((folder) => join(import.meta.dirname, folder));
+  const unfenced = folders.flatMap((folder) =>
+    fs.readdirSync(folder, { recursive: true, encoding: 'utf8' }).flatMap((name) => {
+      const source = name.endsWith('.ts') ? fs.readFileSync(join(folder, name), 'utf8') : '';
+      const imports = source.match(/import \{[^}]*\} from 'node:fs(\/promises)?'/g)?.join() ?? '';
+      return /\b(appendFile|createWriteStream|f?truncate|link|mkdir|rename|rm|symlink|unlink|writeFile)(Sync)?\b/.test(
+        imports,
+      )
+        ? name.replaceAll('\\', '/')
+        : [];
+    }),
+  );
+  // These write the lock itself, a worker's temporary folder, the probe for a shared disk, and a link after a check.
+  expect(unfenced.toSorted()).toEqual([
+    'adopt-checkpoint.ts',
+    'run-lock.ts',
+    'transfer/file-transfer.ts',
+    'transfer/run-folder-client.ts',
+  ]);
+});

@@ -1,0 +1,80 @@
+import { mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { checkpointName, type JsonValue, writeCheckpoint } from '@circlet/checkpoint';
+import { makeRoomAt } from '@circlet/common/internal/files';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { naming } from '../../../vitest.matchers.ts';
+import { makeRoomIn } from '../src/cluster/run-folder/make-room.ts';
+
+let run = '';
+beforeEach(() => (run = mkdtempSync(join(tmpdir(), 'circlet-room-'))));
+afterEach(() => rmSync(run, { recursive: true }));
+
+interface Saved {
+  readonly more?: string;
+  readonly progress?: (step: number) => Readonly<Record<string, JsonValue>>;
+  readonly spoil?: () => void;
+}
+
+const pathOf = (step: number, file = '') => join(run, 'checkpoints', checkpointName(step), file);
+const WITH_BEST = 'validation: { bestCheckpoint: true }';
+const bestOf = (steps: readonly number[]) => (step: number) => ({
+  best: { step: steps.findLast((best) => best <= step) ?? 0 },
+});
+
+// An epoch has three steps.
+it.each<[string, Saved, number[]]>([
+  ['the newest', {}, [6]],
+  ['the permanent ones', { more: 'checkpoints: { keepEverySteps: 4, keepEveryEpochs: 1 }' }, [3, 4, 6]],
+  [
+    'the ends of epochs after a change of the batch size',
+    { more: 'checkpoints: { keepEveryEpochs: 1 }', progress: () => ({ clock: { stepOffset: 1 } }) },
+    [2, 5, 6],
+  ],
+  ['those that a resume has spared', { progress: () => ({ sparedSteps: [2] }) }, [2, 6]],
+  ['the best', { more: WITH_BEST, progress: bestOf([1, 3]) }, [3, 6]],
+  [
+    'the previous best, if the best is missing',
+    { more: WITH_BEST, progress: bestOf([1, 2, 4]), spoil: () => rmSync(pathOf(4), { recursive: true }) },
+    [2, 6],
+  ],
+  [
+    'no best that the recipe does not keep',
+    { more: 'validation: { bestCheckpoint: false }', progress: bestOf([3]) },
+    [6],
+  ],
+  ['the newest complete one', { spoil: () => truncateSync(pathOf(6, 'model.safetensors'), 1) }, [5]],
+  [
+    'the one that the run has gone back to',
+    { spoil: () => writeFileSync(join(run, 'checkpoints/latest'), checkpointName(2)) },
+    [2, 6],
+  ],
+  [
+    'all, if a later release has written the newest',
+    { spoil: () => writeFileSync(pathOf(6, 'state.json'), '{"format":99}') },
+    [1, 2, 3, 4, 5, 6],
+  ],
+])('a full disk costs the oldest checkpoints first, and leaves %s', async (_what, saved, left) => {
+  const recipe = `name: test
+model: { backbone: iresnet, inputShape: [16, 16, 1] }
+losses: [{ kind: pair-circle, gamma: 80, margin: 0.4 }]
+data: { sampler: { P: 2, K: 2 } }
+batch: { global: 4 }
+optimizer: { kind: sgd, learningRate: 0.1 }
+epochs: 9
+${saved.more ?? ''}`;
+  for (let step = 1; step <= 6; step++) {
+    const metadata = { progress: { position: step, ...saved.progress?.(step) } };
+    const state = { step, epoch: step / 3, recipe, sampler: null, random: null, metadata };
+    await writeCheckpoint(join(run, 'checkpoints'), { ...state, model: new Map(), optimizer: new Map() });
+  }
+  saved.spoil?.();
+  const steps = () => readdirSync(join(run, 'checkpoints')).flatMap((name) => /\d+/.exec(name)?.map(Number) ?? []);
+  const removed = steps().filter((step) => !left.includes(step));
+  const warnings: string[] = [];
+  using _room = makeRoomIn(run, (text) => warnings.push(text));
+  while (makeRoomAt(run) === true);
+  expect(steps()).toEqual(left);
+  expect(warnings).toEqual(removed.map((step) => naming(checkpointName(step))));
+});

@@ -1,0 +1,90 @@
+// Whatever changes a run's folder goes through this file, or through `rename` and `replaceFile`, which build on it. A
+// process may be suspended at any moment and wake after another has taken its run, so each change asks anew.
+import fs from 'node:fs';
+import { resolve, sep } from 'node:path';
+import { lacksRoom } from './errors.ts';
+
+export { lacksRoom };
+
+/** The rules for this process's writes to a folder. */
+export interface FolderGuard {
+  /** The fence. It throws if this process may not change the folder now. */
+  readonly assertMayWrite?: () => void;
+  /** Removes something that the run can spare, and returns whether it found anything. */
+  readonly makeRoom?: () => boolean | Promise<boolean>;
+}
+
+const guards = new Set<FolderGuard & { readonly prefix: string }>();
+
+/** Applies a guard to a folder and everything in it, until the result is disposed of. */
+export function guardFolder(folder: string, guard: FolderGuard): Disposable {
+  const entry = { ...guard, prefix: resolve(folder) + sep };
+  guards.add(entry);
+  return { [Symbol.dispose]: () => void guards.delete(entry) };
+}
+
+function guardsOf(path: string): FolderGuard[] {
+  return [...guards].filter(({ prefix }) => (resolve(path) + sep).startsWith(prefix));
+}
+
+/** @throws The error of a fence around `path` */
+export function assertMayWrite(path: string): void {
+  for (const guard of guardsOf(path)) guard.assertMayWrite?.();
+}
+
+/** Returns the function of `node:fs` behind the fence. `pathIndex` says which of its arguments it changes. */
+function fenced<F extends (...args: never[]) => unknown>(change: F, pathIndex = 0): F {
+  return ((...args: Parameters<F>) => {
+    assertMayWrite(String(args[pathIndex]));
+    return change(...args);
+  }) as F;
+}
+
+function fencedAsync<F extends (...args: never[]) => Promise<unknown>>(change: F, pathIndex = 0): F {
+  return (async (...args: Parameters<F>) => await fenced(change, pathIndex)(...args)) as F;
+}
+
+export const linkSync: typeof fs.linkSync = fenced(fs.linkSync, 1);
+export const mkdirSync: typeof fs.mkdirSync = fenced(fs.mkdirSync);
+export const rmSync: typeof fs.rmSync = fenced(fs.rmSync);
+export const writeFileSync: typeof fs.writeFileSync = fenced(fs.writeFileSync);
+export const mkdir: typeof fs.promises.mkdir = fencedAsync(fs.promises.mkdir);
+export const openToWrite: typeof fs.promises.open = fencedAsync(fs.promises.open);
+export const rm: typeof fs.promises.rm = fencedAsync(fs.promises.rm);
+
+/** Appends a record to a log. If the disk fills up meanwhile, no part of it stays to spoil the next record. */
+export function appendRecord(path: string, record: string | Uint8Array, options?: { readonly flush: boolean }): void {
+  const size = fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  try {
+    fenced(fs.appendFileSync)(path, record, options);
+  } catch (error) {
+    if (lacksRoom(error) && fs.existsSync(path)) fenced(fs.truncateSync)(path, size);
+    throw error;
+  }
+}
+
+/** Repeats a write to `path` as long as it lacks room and the folder's guard can make some. */
+export async function withRoom<T>(path: string, write: () => Promise<T>): Promise<T> {
+  try {
+    return await write();
+  } catch (error) {
+    if (!lacksRoom(error) || !(await makeRoomAt(path))) throw error;
+    return await withRoom(path, write);
+  }
+}
+
+/** The synchronous form of {@link withRoom}, for a folder whose guard answers at once. */
+export function withRoomSync<T>(path: string, write: () => T): T {
+  try {
+    return write();
+  } catch (error) {
+    if (!lacksRoom(error) || makeRoomAt(path) !== true) throw error;
+    return withRoomSync(path, write);
+  }
+}
+
+/** Asks the guard of the folder that holds `path` to make room, and returns whether it has. */
+export function makeRoomAt(path: string): boolean | Promise<boolean> {
+  const guard = guardsOf(path).find(({ makeRoom }) => makeRoom !== undefined);
+  return guard?.makeRoom?.() ?? false;
+}

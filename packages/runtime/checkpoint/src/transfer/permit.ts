@@ -1,0 +1,30 @@
+// A worker that shares the coordinator's disk writes into the run folder itself, as long as its permit exists there. That
+// is an empty file, which only the coordinator creates, and only for a worker of the run. It goes when another worker
+// gets one, and when a job begins or ends. A worker that wakes after it was replaced can therefore change nothing.
+import { closeSync, openSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { rmSync } from '@circlet/common/internal/files';
+
+export const PERMIT_NAME: RegExp = /^\.writer-\d+$/;
+
+export function permitPath(runDirectory: string, id: number): string {
+  return join(runDirectory, `.writer-${id}`);
+}
+
+/** Opens the permit, because NFS may answer a plain `stat` from its cache. @throws if it is gone or cannot be read */
+export function assertPermit(path: string): void {
+  try {
+    closeSync(openSync(path, 'r'));
+  } catch (cause) {
+    const isRevoked = (cause as NodeJS.ErrnoException).code === 'ENOENT';
+    throw isRevoked
+      ? Object.assign(new Error('another worker or job has taken over the folder'), { isPassing: true })
+      : cause;
+  }
+}
+
+export function revokePermits(runDirectory: string): void {
+  for (const name of readdirSync(runDirectory)) {
+    if (PERMIT_NAME.test(name)) rmSync(join(runDirectory, name), { force: true });
+  }
+}
