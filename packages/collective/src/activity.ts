@@ -35,7 +35,10 @@ export interface PendingWait {
   readonly sinceMs: number;
 }
 
-/** A finished wait inside a collective op, for metrics and timelines. Times are on the clock of `performance.now()`. */
+/**
+ * A finished wait inside a collective op, for metrics and timelines. Times are on the clock of `performance.now()`.
+ * Where waits of one kind overlap, only the oldest gets that time, so their durations can be added up.
+ */
 export interface Wait {
   /** The name of the collective op. */
   readonly name: string;

@@ -6,6 +6,7 @@ import type { RingContext } from './frames.ts';
 import type { CollectiveOptions } from './group.ts';
 import { wrap } from './segments.ts';
 import { StallWatch } from './stall-watch.ts';
+import { type OpenWait, WaitClock } from './wait-clock.ts';
 
 /** The size and timing of a finished collective op, for metrics. */
 export interface CollectiveReport {
@@ -98,6 +99,11 @@ export class Scheduler {
   readonly #options: SchedulerOptions;
   readonly #stalls: StallWatch;
   readonly #lanes: Record<LaneName, Lane> = { bulk: newLane(), urgent: newLane() };
+  readonly #waits: Record<WaitKind, WaitClock> = {
+    receive: new WaitClock(),
+    send: new WaitClock(),
+    everybody: new WaitClock(),
+  };
 
   constructor(transport: Transport, options: SchedulerOptions) {
     this.#transport = transport;
@@ -212,14 +218,15 @@ export class Scheduler {
       // This times a wait for all ranks of the host during an op in shared memory.
       trackLocalWait: async (run) => {
         const waitedMs = await trackWait(activity, 'everybody', null, run);
-        this.#reportWait(activity, 'everybody', null, performance.now() - waitedMs);
+        this.#reportWait(activity, 'everybody', null, { beginMs: performance.now() - waitedMs });
       },
     };
   }
 
-  /** Reports a wait that ends now. */
-  #reportWait({ name, lane }: CollectiveActivity, kind: WaitKind, peer: number | null, beginMs: number): void {
-    this.#options.onWait?.({ name, lane, kind, peer, beginMs, endMs: performance.now() });
+  /** Reports a wait that ends now, without the time that other waits of its kind account for. */
+  #reportWait({ name, lane }: CollectiveActivity, kind: WaitKind, peer: number | null, wait: OpenWait): void {
+    const endMs = performance.now();
+    this.#options.onWait?.({ name, lane, kind, peer, beginMs: endMs - this.#waits[kind].end(wait, endMs), endMs });
   }
 
   /**
@@ -245,11 +252,11 @@ export class Scheduler {
       }
     };
     const recordWait = async <T>(kind: WaitKind, peer: number, begin: () => Promise<T>): Promise<T> => {
-      const beginMs = performance.now();
+      const wait = this.#waits[kind].begin(performance.now());
       try {
         return await trackWait(activity, kind, peer, begin);
       } finally {
-        this.#reportWait(activity, kind, peer, beginMs);
+        this.#reportWait(activity, kind, peer, wait);
       }
     };
     return {

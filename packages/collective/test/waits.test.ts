@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { CollectiveReport, Wait } from '../src/index.ts';
+import { WaitClock } from '../src/wait-clock.ts';
 import { type MakeGroups, onAllRanks, transports } from './support/groups.ts';
 
 describe.each(Object.entries(transports))('over %s', (name, make: MakeGroups) => {
@@ -43,4 +44,28 @@ describe.each(Object.entries(transports))('over %s', (name, make: MakeGroups) =>
     const edges = ['receive 2', 'receive 0', 'receive 1', 'send 1', 'send 2', 'send 0'];
     expect(kinds).toEqual(new Set(name === 'shared memory' ? [...edges, 'everybody null'] : edges));
   });
+});
+
+it('counts each moment of waiting once, for the oldest wait', () => {
+  const clock = new WaitClock();
+  const [first, second] = [clock.begin(0), clock.begin(1)];
+  expect(clock.end(clock.begin(2), 3)).toBe(0);
+  expect([clock.end(first, 5), clock.end(second, 7), clock.end(clock.begin(10), 11)]).toEqual([5, 2, 1]);
+});
+
+it('reports no more waiting than the time that has passed, while both lanes wait for a late rank', async () => {
+  const waits: Wait[] = [];
+  const groups = await transports.memory(2, { onWait: (wait) => waits.push(wait) });
+  waits.length = 0;
+  await onAllRanks(groups, async (group) => {
+    if (group.rank === 1)
+      await expect.poll(() => waits.filter(({ kind }) => kind === 'send').length).toBeGreaterThan(1);
+    await Promise.all(
+      (['bulk', 'urgent'] as const).map((lane) => group.allReduce(new Float32Array(9), { name: lane, lane })),
+    );
+  });
+  const received = waits.filter(({ kind, peer }) => kind === 'receive' && peer === 1);
+  expect(received.length).toBeGreaterThan(1);
+  for (const [at, { beginMs }] of received.entries())
+    expect(beginMs + 1e-6).toBeGreaterThanOrEqual(received[at - 1]?.endMs ?? 0);
 });
