@@ -45,6 +45,15 @@ it('goes through a proxy unless the server is on this host, and quotes a refusal
   expect(() => mlflowTarget(origin, { MLFLOW_TRACKING_SERVER_CERT_PATH: 'absent.pem' })).toThrow(usageError('absent'));
 });
 
+it('says that a refusal may be the proxy’s', async () => {
+  const proxy = createServer((_request, response) => response.writeHead(403, { connection: 'close' }).end());
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => void proxy.close());
+  const env = { HTTP_PROXY: `http://127.0.0.1:${(proxy.address() as AddressInfo).port}` };
+  const call = mlflowClient(mlflowTarget('http://tracker.invalid', env) as MlflowTarget, new AbortController().signal);
+  await expect(call('runs/get')).rejects.toThrow(/403: Forbidden.*add tracker\.invalid to no_proxy/);
+});
+
 it('has one request at a time with a server that never answers, and gives up ten seconds after the end', async () => {
   vi.useFakeTimers();
   let numOpen = 0;

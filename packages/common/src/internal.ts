@@ -2,6 +2,7 @@
 export type { Gallery, GalleryRow, ImageMap, ModelSummary, PairScores, Places, Sheet } from './model-summary.ts';
 export { nearest } from './nearest.ts';
 export { PUBLISHED_THRESHOLD_KEY } from './published-threshold.ts';
+export { proxySettingsFor } from './proxy-settings.ts';
 export { flattenRecipe } from './flatten-recipe.ts';
 export { type CrashOutput, crashOutput } from './crash-output.ts';
 export { distinctWarnings, warnOfUnknownOptions } from './unknown-options.ts';

@@ -1,6 +1,7 @@
 import type { S3ClientConfig } from '@aws-sdk/client-s3';
 import type * as SmithyProtocols from '@smithy/core/protocols';
 import { messageOf, proxySettings } from '@circlet/common';
+import { proxySettingsFor } from '@circlet/common/internal';
 import type { Dispatcher } from 'undici';
 import { StorageUsageError } from './errors.ts';
 
@@ -30,6 +31,7 @@ export async function requestHandlerOf(
   const options = { ...proxies, connect, requestTls: connect, proxyTls: connect, proxyTunnel: false };
   let http: Dispatcher;
   let https: Dispatcher;
+  const direct = new EnvHttpProxyAgent({ ...options, httpProxy: '', httpsProxy: '' });
   try {
     // One agent for both would send HTTPS through HTTP_PROXY, which the AWS CLI does not.
     http = new EnvHttpProxyAgent({ ...options, httpsProxy: '' });
@@ -41,7 +43,8 @@ export async function requestHandlerOf(
     async handle(request: SmithyProtocols.HttpRequest, { abortSignal }: { abortSignal?: AbortSignal } = {}) {
       const { protocol, hostname, port, method, path } = request;
       const query = buildQueryString(request.query);
-      const { statusCode, headers, body } = await (protocol === 'http:' ? http : https)
+      const isInExemptRange = proxySettingsFor(hostname, proxies) !== proxies;
+      const { statusCode, headers, body } = await (isInExemptRange ? direct : protocol === 'http:' ? http : https)
         .request({
           origin: `${protocol}//${hostname}${port === undefined ? '' : `:${port}`}`,
           path: query === '' ? path : `${path}?${query}`,

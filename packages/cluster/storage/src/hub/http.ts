@@ -3,6 +3,7 @@ import { rm, stat } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CIRCLET_VERSION } from '@circlet/common';
+import { proxySettingsFor } from '@circlet/common/internal';
 import type { Dispatcher } from 'undici';
 import { RequestFailure } from './errors.ts';
 import { isCommitHash } from './name.ts';
@@ -155,7 +156,7 @@ async function send<T>(
   let dispatcher: Dispatcher | undefined;
   const followRedirects = async (): Promise<Response> => {
     dispatcher = new EnvHttpProxyAgent({
-      ...proxies,
+      ...proxySettingsFor(new URL(firstUrl).hostname, proxies),
       connectTimeout: timeoutMs,
       headersTimeout: timeoutMs,
       bodyTimeout: timeoutMs,

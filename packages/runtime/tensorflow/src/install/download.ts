@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { unescape } from 'node:querystring';
 import { pipeline } from 'node:stream/promises';
 import { messageOf, proxySettings } from '@circlet/common';
+import { proxySettingsFor } from '@circlet/common/internal';
 import type { Dispatcher } from 'undici';
 import { InstallError } from '../errors.ts';
 import { isFull } from './disk.ts';
@@ -37,7 +38,12 @@ export async function downloadPinnedWheel(
   const { EnvHttpProxyAgent, interceptors, request } = (await import('undici')).default;
   let agent: Dispatcher | undefined;
   try {
-    agent = new EnvHttpProxyAgent({ ...proxies, connect: tls, requestTls: tls, proxyTls: tls });
+    agent = new EnvHttpProxyAgent({
+      ...proxySettingsFor(index.url.hostname, proxies),
+      connect: tls,
+      requestTls: tls,
+      proxyTls: tls,
+    });
     const maxRetries = /^\d+$/.test(setting('retries') ?? '') ? Number(setting('retries')) : DEFAULT_RETRIES;
     // A retry continues an interrupted body, and a redirect to another origin drops the credentials.
     const dispatcher = agent.compose(

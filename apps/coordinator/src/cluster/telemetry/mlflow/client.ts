@@ -64,14 +64,21 @@ export function mlflowClient({ url, authorization, transport }: MlflowTarget, si
     const timer = setTimeout(abort, REQUEST_TIMEOUT_MS);
     signal.addEventListener('abort', abort);
     try {
-      const { status, text } = await transport(`${url}/api/2.0/mlflow/${endpoint}`, {
+      const {
+        status,
+        text,
+        proxyHint = '',
+      } = await transport(`${url}/api/2.0/mlflow/${endpoint}`, {
         headers,
         body: body === undefined ? null : JSON.stringify(body),
         signal: request.signal,
       });
       const answer = parseAnswer(text);
       if (status < 300 && answer !== null) return answer as T;
-      throw new MlflowError(`HTTP ${status}: ${answer?.message ?? reasonInText(status, text)}`, answer?.error_code);
+      throw new MlflowError(
+        `HTTP ${status}: ${answer?.message ?? reasonInText(status, text) + proxyHint}`,
+        answer?.error_code,
+      );
     } finally {
       clearTimeout(timer);
       signal.removeEventListener('abort', abort);
