@@ -2,6 +2,7 @@ import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { EXIT, section, styleFor, UsageError } from '@circlet/common';
+import { networkTest } from '@circlet/common/internal';
 import {
   beGuest,
   check,
@@ -123,7 +124,8 @@ export async function doctor(flags: DoctorFlags): Promise<number> {
     if (comparison === null) return EXIT.INTERRUPTED;
   }
   const gpuFindings = [gpuCheck?.finding ?? [], comparison === null ? [] : variantsFinding(comparison)].flat();
-  const localExamination = { ...examination, findings: [...examination.findings, ...gpuFindings] };
+  const untested = network === null && flags.portRange !== undefined ? [untestedPorts(flags.portRange)] : [];
+  const localExamination = { ...examination, findings: [...examination.findings, ...gpuFindings, ...untested] };
   const findings =
     network === null ? localExamination.findings : await checkWithOtherHosts(localExamination, network, print);
   const isFit = !hasError(findings);
@@ -141,6 +143,12 @@ export async function doctor(flags: DoctorFlags): Promise<number> {
     process.stdout.write(`${JSON.stringify(result)}\n`);
   }
   return isFit ? EXIT.OK : EXIT.FAILURE;
+}
+
+function untestedPorts(portRange: string): Finding {
+  return check('ports').warning(
+    `--port-range was not tested, because only another host can see this one's firewall. ${networkTest(hostname(), portRange)}`,
+  );
 }
 
 /** Returns the training to try, or null without --recipe. @throws UsageError */

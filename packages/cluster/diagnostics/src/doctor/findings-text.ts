@@ -15,15 +15,19 @@ export function formatFindings(findings: readonly Finding[], style: Style): stri
   const row = (finding: Finding): string =>
     `  ${nameOf(finding).padEnd(width)}${readable(finding.text, MAX_CHARACTERS)}`;
   return [
-    style.bold(verdict(errors.length, warnings.length)),
+    style.bold(verdict(errors.length, warnings.length, findings)),
     ...errors.map((finding) => style.warning(`error  ${row(finding)}`)),
     ...warnings.map((finding) => style.warning(`warning${row(finding)}`)),
     ...passed.map((finding) => style.dim(`ok     ${row(finding)}`)),
   ].join('\n');
 }
 
-function verdict(numErrors: number, numWarnings: number): string {
+function verdict(numErrors: number, numWarnings: number, findings: readonly Finding[]): string {
   const warnings = `${numWarnings} warning${numWarnings === 1 ? '' : 's'}`;
   if (numErrors > 0) return `Not fit to train: ${numErrors} error${numErrors === 1 ? '' : 's'}, ${warnings}.`;
-  return numWarnings === 0 ? 'Fit to train.' : `Fit to train, with ${warnings}.`;
+  const withWarnings = numWarnings === 0 ? '' : `, with ${warnings}`;
+  // Only a check of several hosts has the finding `hosts`.
+  return findings.some(({ check }) => check === 'hosts')
+    ? `Fit to train${withWarnings}.`
+    : `This machine has passed its checks${withWarnings}. Its network was not tested, which --bind and --peer do.`;
 }

@@ -17,3 +17,9 @@ export const MAX_VERDICT_BYTES: number = 2 * MAX_HOSTS * MAX_GUEST_BYTES;
 
 /** The maximum size of a network probe that `circlet doctor` answers. A larger one closes the connection. */
 export const MAX_ECHO_BYTES = 2_097_152;
+
+/**
+ * `doctor --port-range` tests this many ports on each host, evenly spread from the first to the last. The other ports of
+ * the range stay free for jobs that start meanwhile.
+ */
+export const MAX_TESTED_PORTS = 32;

@@ -3,6 +3,9 @@ import { expect, it } from 'vitest';
 import { naming } from '../../../../../vitest.matchers.ts';
 import { formatFindings } from '../../src/doctor/findings-text.ts';
 import { loopbackFinding } from '../../src/doctor/machine/examine.ts';
+import { startEcho } from '../../src/doctor/network/echo.ts';
+import { listenOnRange, portFindings } from '../../src/doctor/network/ports.ts';
+import { tryEdge } from '../../src/doctor/network/try-edge.ts';
 import { beGuest } from '../../src/doctor/network/guest.ts';
 import { leadExamination } from '../../src/doctor/network/lead.ts';
 
@@ -50,4 +53,28 @@ it('sends a guest the findings of many hosts, without terminal control character
   expect(said).toContainEqual(naming('\\u001b[2Jevil'));
   expect(printed).toEqual(naming(/\bhere\b.*\\u001b\[2Jevil/));
   expect(printed).not.toContain('\u001b');
+});
+
+it('calls no network fit that it has not tested', () => {
+  const verdictOf = (check: string): string | undefined =>
+    formatFindings([{ check, severity: 'ok', text: '' }], styleFor({ isTTY: false }, {})).split('\n')[0];
+  expect(verdictOf('hosts')).toBe('Fit to train.');
+  expect(verdictOf('memory')).toMatch(/^This machine has passed.*network was not tested/);
+});
+
+it('tests the ports of a range from its first to its last, and names those that are closed', async () => {
+  using echo = await startEcho('127.0.0.1', Date.now);
+  using open = await listenOnRange('127.0.0.1', '21000-21999');
+  expect(open.ports.at(-1)! - open.ports[0]!).toBeGreaterThan(900);
+  const findingsFor = async (ports: number[]) => {
+    const edges = [{ from: 1, to: 0, attempt: await tryEdge(`tcp://127.0.0.1:${echo.port}`, ports) }];
+    return portFindings([{ ports }, {}] as never, edges, ['a', 'b']);
+  };
+  const untested = { severity: 'error', text: naming('no range was tested on b') };
+  expect(await findingsFor(open.ports)).toMatchObject([{ severity: 'ok' }, untested]);
+  open[Symbol.dispose]();
+  expect(await findingsFor(open.ports)).toMatchObject([
+    { severity: 'error', text: naming(String(open.ports[0])) },
+    untested,
+  ]);
 });

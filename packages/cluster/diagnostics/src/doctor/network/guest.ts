@@ -8,6 +8,7 @@ import { MAX_VERDICT_BYTES } from '../limits.ts';
 import { type OwnAddress, ownAddress } from './address.ts';
 import { startEcho } from './echo.ts';
 import { decodeMessage, type DoctorMessage, encodeMessage, type HostCard } from './messages.ts';
+import { listenOnRange } from './ports.ts';
 import { type Obstacle, reasonOf, tryEdge } from './try-edge.ts';
 import { within } from './within.ts';
 
@@ -39,6 +40,7 @@ export async function beGuest({ peer, host, patienceMs, portRange, card }: Guest
   const { host: dialled, port } = hostAndPort(peer);
   const address = host ?? (await retryLookup(() => routeTo(dialled, port), peer, deadlineMs));
   using echo = await startEcho(address, () => Date.now(), portRange);
+  using range = await listenOnRange(address, portRange);
   // ZeroMQ's I/O threads answer heartbeats, so a lost leader is noticed while this host waits for its turn.
   const heartbeatOptions = heartbeat(1_000, 5_000);
   const limits = { linger: 1_000, immediate: true, maxMessageSize: MAX_VERDICT_BYTES };
@@ -54,7 +56,7 @@ export async function beGuest({ peer, host, patienceMs, portRange, card }: Guest
     leaderLost.catch(() => undefined); // A disconnect outside the race below must not be an unhandled rejection.
     const send = (message: DoctorMessage): Promise<void> => socket.send(encodeMessage(message));
     // `isGiven` says whether the user chose the address. `dialled` is the name by which this host reached the leader.
-    const hostCard = { ...card, ...ownAddress(address), isGiven: host !== undefined };
+    const hostCard = { ...card, ...ownAddress(address), isGiven: host !== undefined, ports: range.ports };
     await send({ kind: 'hello', card: hostCard, echoPort: echo.port, dialled });
     for (;;) {
       const [bytes] = await Promise.race([socket.receive(), leaderLost]);
@@ -63,7 +65,8 @@ export async function beGuest({ peer, host, patienceMs, portRange, card }: Guest
         await send({ kind: 'heard' });
         return message.findings;
       }
-      if (message?.kind === 'try') await send({ kind: 'tried', attempt: await tryEdge(message.address) });
+      if (message?.kind === 'try')
+        await send({ kind: 'tried', attempt: await tryEdge(message.address, message.ports) });
     }
   } finally {
     socket.close();

@@ -13,7 +13,7 @@ export interface Host {
   /** Returns the address at which the host `from` reaches this host's echo server, which answers test messages. */
   echoFor(from: Host): string;
   /** Makes this host test its connection to an address. Resolves to null if this host stops answering. */
-  try(address: string): Promise<Attempt | null>;
+  try(address: string, furtherPorts?: readonly number[]): Promise<Attempt | null>;
   /** The name by which this host reached the leader. It is empty for the leader itself. */
   readonly dialled: string;
 }
@@ -32,7 +32,7 @@ export interface Guest extends Host {
 export function guestOf(
   id: string,
   { card, echoPort, dialled }: { readonly card: HostCard; readonly echoPort: number; readonly dialled: string },
-  ask: (address: string) => Promise<void>,
+  ask: (address: string, furtherPorts?: readonly number[]) => Promise<void>,
 ): Guest {
   let resolvePendingTry: (attempt: Attempt) => void = () => undefined;
   let leave: () => void = () => undefined;
@@ -43,10 +43,10 @@ export function guestOf(
     card,
     dialled,
     echoFor: () => tcpAddress(card.address, echoPort),
-    async try(address) {
+    async try(address, furtherPorts) {
       if (isSilent) return null;
       const attempt = new Promise<Attempt>((resolve) => (resolvePendingTry = resolve));
-      await ask(address);
+      await ask(address, furtherPorts);
       const outcome = await within(attempt, TRY_MS, null);
       isSilent = outcome === null;
       return outcome;

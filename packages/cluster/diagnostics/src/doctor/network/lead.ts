@@ -9,6 +9,7 @@ import { startEcho } from './echo.ts';
 import { type Guest, guestOf, type Host } from './host.ts';
 import { decodeMessage, type DoctorMessage, encodeMessage, type HostCard } from './messages.ts';
 import { networkFindings } from './network-findings.ts';
+import { listenOnRange } from './ports.ts';
 import { type Edge, tryEdge } from './try-edge.ts';
 import { within } from './within.ts';
 
@@ -45,8 +46,9 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
   );
   const { host, port } = hostAndPort(socket.lastEndpoint ?? bind);
   using echo = await startEcho(host, () => Date.now(), options.portRange);
+  using range = await listenOnRange(host, options.portRange);
   const advertisedHost = hostForOthers(host);
-  const self = leaderAsHost(card, host, advertisedHost, echo.port);
+  const self = leaderAsHost({ ...card, ports: range.ports }, host, advertisedHost, echo.port);
   const guests = new Map<string, Guest>();
   let onAllJoined: () => void = () => undefined;
   const allJoined = new Promise<void>((resolve) => (onAllJoined = resolve));
@@ -57,7 +59,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
       const id = (identity as Buffer).toString('hex');
       const message = decodeMessage(bytes);
       if (message?.kind === 'hello' && !guests.has(id) && guests.size < numHosts - 1) {
-        const guest = guestOf(id, message, (address) => send(id, { kind: 'try', address }));
+        const guest = guestOf(id, message, (address, ports) => send(id, { kind: 'try', address, ports }));
         guests.set(id, guest);
         const who = readable(`${message.card.name} (${message.card.address})`, 300);
         say(`${who} has joined, ${guests.size + 1} of ${numHosts} hosts`);
@@ -112,7 +114,7 @@ function leaderAsHost(card: LeadOptions['card'], boundHost: string, advertisedHo
     card: { ...card, ...ownAddress(advertisedHost), isGiven: true },
     // `dialled` is the host name by which the guest has already reached the leader.
     echoFor: (guest) => tcpAddress(listensOnAllAddresses ? guest.dialled : boundHost, echoPort),
-    try: (address) => tryEdge(address),
+    try: tryEdge,
     dialled: '',
   };
 }
@@ -133,7 +135,7 @@ async function testAllPairs(hosts: readonly Host[]): Promise<Edge[]> {
   const edges: Edge[] = [];
   const testDirection = async (from: number, to: number): Promise<void> => {
     const [source, target] = [hosts[from] as Host, hosts[to] as Host];
-    edges.push({ from, to, attempt: await source.try(target.echoFor(source)) });
+    edges.push({ from, to, attempt: await source.try(target.echoFor(source), target.card.ports) });
   };
   for (const pairs of roundsOf(hosts.length)) {
     await Promise.all(

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { Finding } from '../finding.ts';
+import { MAX_TESTED_PORTS } from '../limits.ts';
 import type { OwnAddress } from './address.ts';
 import type { Attempt } from './try-edge.ts';
 
@@ -24,6 +25,8 @@ export interface HostCard extends OwnAddress {
   readonly processor: string;
   /** The UUIDs of the physical GPUs that the host's workers would use. */
   readonly gpus: readonly string[];
+  /** The ports of `--port-range` on which the host listens for the test. */
+  readonly ports?: readonly number[] | undefined;
   /** The problems that the host's local checks have found. */
   readonly findings: readonly Finding[];
 }
@@ -32,8 +35,8 @@ export interface HostCard extends OwnAddress {
 export type DoctorMessage =
   /** A guest introduces itself, with its port for connection tests and the name by which it reached the first host. */
   | { readonly kind: 'hello'; readonly card: HostCard; readonly echoPort: number; readonly dialled: string }
-  /** The leader asks a guest to test its connection to an address. */
-  | { readonly kind: 'try'; readonly address: string }
+  /** The leader asks a guest to test its connection to an address, and further ports of that host. */
+  | { readonly kind: 'try'; readonly address: string; readonly ports?: readonly number[] | undefined }
   | { readonly kind: 'tried'; readonly attempt: Attempt }
   /** The leader sends the combined findings. */
   | { readonly kind: 'verdict'; readonly findings: readonly Finding[] }
@@ -43,6 +46,8 @@ export type DoctorMessage =
 /** A DNS name has at most 255 characters. */
 const name = z.string().max(255);
 const text = z.string().max(4_096);
+const port = z.int().min(1).max(65_535);
+const ports = z.array(port).max(MAX_TESTED_PORTS).optional();
 
 const finding: z.ZodType<Finding> = z.object({
   check: name,
@@ -63,6 +68,7 @@ const attempt: z.ZodType<Attempt> = z.discriminatedUnion('outcome', [
     aheadMs: z.number(),
     uncertaintyMs: z.number(),
     bytesPerSecond: z.number(),
+    closedPorts: ports,
   }),
 ]);
 
@@ -79,12 +85,13 @@ const card: z.ZodType<HostCard> = z.object({
   cudnn: text.optional(),
   processor: text,
   gpus: z.array(text).max(256).default([]),
+  ports,
   findings: z.array(finding).max(64),
 });
 
 const message: z.ZodType<DoctorMessage> = z.discriminatedUnion('kind', [
-  z.object({ kind: z.literal('hello'), card, echoPort: z.int().min(1).max(65_535), dialled: name }),
-  z.object({ kind: z.literal('try'), address: name }),
+  z.object({ kind: z.literal('hello'), card, echoPort: port, dialled: name }),
+  z.object({ kind: z.literal('try'), address: name, ports }),
   z.object({ kind: z.literal('tried'), attempt }),
   z.object({ kind: z.literal('verdict'), findings: z.array(finding) }),
   z.object({ kind: z.literal('heard') }),

@@ -4,6 +4,7 @@ import { grouped } from '../grouped.ts';
 import { edgeFindings } from './edge-findings.ts';
 import { measuredFindings } from './measured-findings.ts';
 import type { HostCard } from './messages.ts';
+import { portFindings } from './ports.ts';
 import type { Edge } from './try-edge.ts';
 
 /**
@@ -26,6 +27,7 @@ export function networkFindings(cards: readonly HostCard[], edges: readonly Edge
     ...sharedGpuFindings(cards, names),
     ...mtuFindings(cards, names),
     ...edgeFindings(edges, names),
+    ...portFindings(cards, edges, names),
     ...measuredFindings(edges, names),
   ];
 }

@@ -1,5 +1,5 @@
 import { connect } from 'node:net';
-import { clockReading, hostAndPort, isIPv6Address } from '@circlet/protocol';
+import { clockReading, hostAndPort, isIPv6Address, tcpAddress } from '@circlet/protocol';
 import { Dealer } from 'zeromq';
 import { MAX_ECHO_BYTES, MAX_GUEST_BYTES } from '../limits.ts';
 import { ASK, DATA } from './echo.ts';
@@ -23,6 +23,8 @@ export interface Measured {
   readonly aheadMs: number;
   readonly uncertaintyMs: number;
   readonly bytesPerSecond: number;
+  /** Those of the host's further ports that accept no connection. */
+  readonly closedPorts?: readonly number[] | undefined;
 }
 
 const CONNECT_MS = 5_000;
@@ -42,7 +44,7 @@ const MAX_MEASURE_MS = 5_000;
 const IN_FLIGHT = 8;
 
 /** Tests one network link: connects to an echo server, and measures latency, clock offset and bandwidth. */
-export async function tryEdge(address: string): Promise<Attempt> {
+export async function tryEdge(address: string, furtherPorts: readonly number[] = []): Promise<Attempt> {
   // Like a worker's socket, this one queues nothing for a peer that is not connected. Replies have the same size limit
   // as the messages of a host that joins the doctor.
   const socket = new Dealer({
@@ -54,7 +56,12 @@ export async function tryEdge(address: string): Promise<Attempt> {
     const connected = new Promise<true>((resolve) => socket.events.on('handshake', () => resolve(true)));
     socket.connect(address);
     if (!(await within(connected, CONNECT_MS, false))) return { outcome: 'unreachable', why: await reasonOf(address) };
-    return await measure(socket);
+    const { host } = hostAndPort(address);
+    const probing = Promise.all(furtherPorts.map((port) => reasonOf(tcpAddress(host, port))));
+    const [attempt, answers] = await Promise.all([measure(socket), probing]);
+    // The listeners on those ports speak no protocol, so a connection that opens has found a `stranger`.
+    const closedPorts = furtherPorts.filter((_port, at) => answers[at] !== 'stranger');
+    return attempt.outcome === 'measured' && closedPorts.length > 0 ? { ...attempt, closedPorts } : attempt;
   } catch (error) {
     // A send times out if the connection has closed again.
     if (isTimeout(error)) return { outcome: 'lost', what: 'small frames' };
