@@ -57,6 +57,14 @@ const GROUPS = {
     tests: ['test/e2e/faults/failing-disk*', 'packages/data/test/disk-*.long.*', 'packages/data/test/large-sets.*'],
     code: ['packages/data/src', 'packages/training/src/loader', 'apps/worker/src/loop'],
   },
+  waits: {
+    tests: ['test/e2e/slow-runs.*', 'test/e2e/whole-run.*'],
+    code: [
+      'apps/coordinator/src/cluster/health',
+      'apps/coordinator/src/cluster/telemetry/history',
+      'apps/worker/src/telemetry',
+    ],
+  },
   account: {
     tests: ['test/e2e/shared-account.*'],
     code: [

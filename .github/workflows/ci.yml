@@ -30,6 +30,7 @@ jobs:
           - absences
           - endurance
           - disks
+          - waits
           - account
           - resumes
           - install

@@ -42,7 +42,9 @@ it('a worker is named while its images come slowly, and while it computes slowly
 
   // A busy machine makes stragglers of its own, which are rightly reported too.
   for (const { rank, cause, text, firstStep } of [input, compute]) {
-    expect(program.log).toContainEqual(expect.objectContaining({ event: 'warning', text }));
+    expect(program.log).toContainEqual(
+      expect.objectContaining({ event: 'warning', text: expect.stringContaining(String(text)) as string }),
+    );
     const lastStep: unknown = cause === 'input' ? expect.any(Number) : expect.toBeOneOf([null, expect.any(Number)]);
     expect(reportOf(program)?.['stragglers']).toContainEqual({ rank, cause, text, firstStep, lastStep });
   }

@@ -6,7 +6,8 @@ import { describe, expect, it } from 'vitest';
 import { replicaText } from '../src/cluster/output/replica-text.ts';
 import { formatReport } from '../src/cluster/output/report-text.ts';
 import { buildReport, type ReportInputs } from '../src/cluster/output/report.ts';
-import { rateMeter, type Progress, type RunShape } from '../src/cluster/output/reporter.ts';
+import { rateMeter } from '../src/cluster/output/rate-meter.ts';
+import type { Progress, RunShape } from '../src/cluster/output/reporter.ts';
 import { textReporter } from '../src/cluster/output/text-reporter.ts';
 import { phaseSummary, workerLines } from '../src/cluster/output/worker-lines.ts';
 
@@ -362,7 +363,7 @@ describe('buildReport', () => {
   it('shows margins, the copies that were left out, and a speed below one image a second', () => {
     const scores = [{ name: 'recallAt1', value: 0.3123, margin: 0.052 }];
     const unseen = { ...evaluationOf('unseen', 0), scores, conventions: ['copies: Copies were left out'] };
-    const report = { ...buildReport({ ...facts, unseen }), imagesPerSecond: 0.321 };
+    const report = buildReport({ ...facts, unseen, wholeRun: { trainSeconds: 1000, images: 321 } });
     expect(report.margins?.scores).toEqual({ recallAt1: 0.052 });
     const text = formatReport(report, 'runs/1', styleFor({}, {}));
     for (const part of ['0.31 ± 0.05', 'Copies were left out.', ' 0.32 images/s']) expect(text).toContain(part);

@@ -77,8 +77,14 @@ export interface TrainProgress {
   readonly loss: number;
   readonly learningRate: number;
   readonly gradientNorm: number;
+  /** The mean speed since this call's first step. */
   readonly imagesPerSecond: number;
+  /** The time that the remaining steps take at the mean speed. */
   readonly remainingSeconds: number;
+  /** The speed of the last minute, which the progress line shows. */
+  readonly recentImagesPerSecond?: number;
+  /** The time that the remaining steps take at the speed of the last minute. */
+  readonly recentSecondsLeft?: number;
 }
 
 /** An event such as `step`, `evaluation`, `note`, `warning` or `report`, with its fields. */

@@ -18,11 +18,18 @@ spec:
           expr: rate(circlet_images_total[1m]) or rate(circlet_images_total[3m])
         - record: circlet:steps_per_second
           expr: rate(circlet_steps_total[1m]) or rate(circlet_steps_total[3m])
-        # Shares of the time of all workers, 0 to 1.
+        # Where the time of a step goes, as in the log and the report. The shares add up to 1.
+        - record: circlet:step_time_share
+          expr: |
+            rate(circlet_step_time_seconds_total[3m])
+              / on (run, instance) group_left (sum by (run, instance) (rate(circlet_step_time_seconds_total[3m])) > 0)
+        # A run of an earlier release has only the mean wait of its workers.
         - record: circlet:input_wait_share
           expr: |
-            rate(circlet_workers_waiting_seconds_total{for="data"}[3m])
-              / on (run, instance) sum by (run, instance) (rate(circlet_workers_phase_seconds_total[3m]))
+            sum by (run, instance) (circlet:step_time_share{part="images"})
+              or rate(circlet_workers_waiting_seconds_total{for="data"}[3m])
+                / on (run, instance) sum by (run, instance) (rate(circlet_workers_phase_seconds_total[3m]))
+        # Shares of the time of all workers, 0 to 1.
         - record: circlet:phase_share
           expr: |
             rate(circlet_workers_phase_seconds_total[3m])
@@ -202,6 +209,14 @@ spec:
           annotations:
             summary: '{{ $labels.run }}: the workers wait for data for {{ $value | humanizePercentage }} of the time'
             action: Raise --decoders, use faster storage, or prepare the data.
+            runbook_url: '{{ with $externalLabels.circlet_docs }}{{ . }}/troubleshooting.md#training-is-slow{{ end }}'
+        - alert: CircletNetworkTooSlow
+          expr: circlet:step_time_share{part="network"} > 0.25
+          for: 5m
+          labels: { severity: warning }
+          annotations:
+            summary: '{{ $labels.run }}: the workers wait for the network for {{ $value | humanizePercentage }} of each step'
+            action: The log names the interfaces in use. Choose a faster one with --rendezvous=ADDRESS, or raise --batch-size.
             runbook_url: '{{ with $externalLabels.circlet_docs }}{{ . }}/troubleshooting.md#training-is-slow{{ end }}'
         - alert: CircletStrangers
           expr: sum by (run, instance) (increase(circlet_strangers_total[10m])) > 100

@@ -38,10 +38,12 @@ const SPEED = [
     `histogram_quantile(0.5, sum by (run, phase, le) (${rate(ofRun('circlet_step_duration_seconds_bucket'))}))`,
     '{{phase}}',
   ]),
-  graph('Where the time goes', 'percentunit', "The fraction of all workers' time in each phase.", [
-    ofRun('circlet:phase_share'),
-    '{{phase}}',
-  ]),
+  graph(
+    'Where the time goes',
+    'percentunit',
+    'The fraction of a step spent computing, or waiting for images, the network or a slower worker.',
+    [ofRun('circlet:step_time_share'), '{{part}}'],
+  ),
   graph(
     'Fraction of peak FLOP/s',
     'percentunit',

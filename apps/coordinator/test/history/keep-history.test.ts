@@ -40,6 +40,9 @@ describe('the history of a run', () => {
     expect(steps.columns.positive50.slice(0, 4)).toEqual([0.2, NaN, NaN, 0.2375]);
     expect(validations.columns.recallAt1).toEqual([0.61]);
     expect(work).toEqual({
+      trainSeconds: 40,
+      repeatedImages: 0,
+      earlierJobs: { trainSeconds: 0, processorSeconds: 0, flops: 0 },
       ...{ images: 40 * 128, workerSeconds: 80, processorSeconds: 62, flops: 3e12, limitPerWorker: 8e10 },
       phaseSeconds: { gradients: expect.closeTo(24, 6) as number, apply: expect.closeTo(8, 6) as number },
     });

@@ -4,10 +4,11 @@ import { clusterHistory } from '../../src/cluster/report/cluster-history.ts';
 it('lists the last events of a long run, counts all, and says how many are omitted', () => {
   const events = Array.from({ length: 450 }, (_, index) => ({
     timeMs: 1000 * index,
+    step: index,
     event: 'worker lost',
     fields: { rank: index, workers: 1, reason: `reason ${index}` },
   }));
-  const history = clusterHistory(events, 0, (timeMs) => timeMs / 1000);
+  const history = clusterHistory(events, 0);
   expect(history.events.at(-1)).toMatchObject({ seconds: 449, reason: 'reason 449' });
   expect(history.events.length + history.numLeftOut).toBe(450);
   expect(history.markers.at(-1)).toMatchObject({ step: 449 });

@@ -55,6 +55,22 @@ describe('coordinator:report', () => {
     expect(page).not.toContain('<code>seed</code>');
   });
 
+  it('takes runs/*, which has runs/latest and what is no run', async () => {
+    using run = await trainedRun();
+    using stderr = vi.spyOn(process.stderr, 'write').mockImplementation(() => true);
+    const runs = dirname(run.folder);
+    symlinkSync(run.folder, join(runs, 'latest'));
+    mkdirSync(join(runs, 'ssh-logs'));
+    expect(
+      await report(
+        {},
+        readdirSync(runs).map((name) => join(runs, name)),
+      ),
+    ).toBe(0);
+    expect(said).toContain(join(run.folder, 'report/index.html'));
+    expect(stderr.mock.calls).toEqual([[naming('ssh-logs', 'left out')]]);
+  });
+
   it('reports a failed run and an unfinished one', async () => {
     using run = await trainedRun({ hasEnded: false });
     expect(readRun(run.folder)).toMatchObject({ outcome: { kind: 'unfinished' }, steps: 40, scores: null });
@@ -68,7 +84,7 @@ describe('coordinator:report', () => {
   it('finds the step at which the membership changed', async () => {
     using run = await trainedRun();
     const { markers, counts } = readRun(run.folder).history;
-    expect(markers).toEqual([{ step: 10, text: naming(/[Rr]ank 1\b/) }]);
+    expect(markers).toEqual([{ step: 10, text: naming(/[Rr]ank 1\b/) }, expect.objectContaining({ step: 10 })]);
     expect(counts).toContainEqual({ name: 'Workers lost', value: '1' });
     expect(counts).toContainEqual({ name: 'Generations', value: '2' });
   });
@@ -120,9 +136,11 @@ describe('gives a clear error and exit code 2 for', () => {
     expect(existsSync(join(run.folder, 'report'))).toBe(false);
   });
 
-  it('a repeated run and an invalid price', async () => {
+  it('two runs of one name, a misspelt run and an invalid price', async () => {
     using run = await trainedRun();
-    await refused(usageError('20261127-150000-emoji'), {}, [run.folder, run.folder]);
+    using other = await trainedRun();
+    await refused(usageError('20261127-150000-emoji'), {}, [run.folder, other.folder]);
+    await refused(usageError('recipe.yaml', 'none'), {}, [run.folder, 'none']);
     await refused(usageError('--hourly-price', '-1'), { hourlyPrice: '-1' }, [run.folder]);
   });
 

@@ -55,6 +55,7 @@ export async function trainedRun(options: TrainedRunOptions = {}): Promise<Train
     line(5, 'training', { engine: 'TensorFlow 2.21.0 on CPU', totalSteps: 2 * steps, firstStep: 0 }),
     line(15.5, 'worker lost', { rank: 1, host: 'a', reason: 'was killed by <SIGKILL>' }),
     line(16, 'generation formed', { generation: 2, workers: 1 }),
+    line(17, 'generation committed', { generation: 2, workers: 1, step: 10 }),
     line(30, 'checkpoint saved', { step: 25, path: 'checkpoints/step-000025' }),
   ];
   let nowMs = STARTED_MS + 5_000;

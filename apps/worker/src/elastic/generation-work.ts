@@ -21,6 +21,7 @@ import { resumedPretrained } from '../selection/pretrained-weights.ts';
 import type { FlightRecord } from '../telemetry/flight-record.ts';
 import type { StepTimeline } from '../telemetry/step-timeline.ts';
 import { hostLoad } from '../telemetry/step-timing/host-load.ts';
+import { interfacesOf } from '../telemetry/step-timing/interfaces.ts';
 import { watchSendQueues } from '../telemetry/step-timing/send-queues.ts';
 import { reportStepTiming } from '../telemetry/step-timing/report-step-timing.ts';
 import type { GenerationWork } from './run-membership.ts';
@@ -258,7 +259,15 @@ async function train(
   using queues = watchSendQueues({ endpoints, rank, intervalMs: QUEUE_SAMPLE_MS });
   const send = (timing: ControlBodies['pace']): void => link.send('pace', timing);
   const intervalMs = reportIntervalMs(members.length);
-  const stepTiming = reportStepTiming({ send, load: hostLoad(), queues, nowMs, intervalMs });
+  const stepTiming = reportStepTiming({
+    send,
+    load: hostLoad(),
+    queues,
+    loadingSeconds: () => worker.data.loadingSeconds?.() ?? 0,
+    interfaces: interfacesOf(endpoints, rank),
+    nowMs,
+    intervalMs,
+  });
   const observers = { metrics: worker.metrics, timeline: self.timeline ?? self.dashboardTimeline, flight, stepTiming };
   const parts = { worker, trainer, welcome, link, observers, rankState, memory, saves, runFolder };
   return await trainGeneration({ ...parts, group, replicas, readRequests, signal });

@@ -25,6 +25,7 @@ import { saveTrainingRecord } from '../run-record.ts';
 import { densityReporter } from '../telemetry/dashboard/density-reporter.ts';
 import { retrievals } from '../telemetry/dashboard/retrievals.ts';
 import { recordSteps, type StepRecord } from '../telemetry/record-steps.ts';
+import { totalsOf } from '../telemetry/send-totals.ts';
 import { type StepObservers, type StepReporting, stepReporting } from '../telemetry/step-reports.ts';
 import {
   evaluateStep,
@@ -94,7 +95,9 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   });
   const validation = createValidation(options, evaluation, reporting, verification);
 
-  const ending = await runLoop(options, reporting, { validation, checkpoints });
+  const ending = await runLoop(options, reporting, { validation, checkpoints }).finally(() =>
+    observers.stepTiming.flush(),
+  );
   // `drained` means that the ranks stopped after a step, to form the next generation.
   if (ending === 'drained') return null;
 
@@ -119,6 +122,8 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   await group.barrier({ name: 'end', signal });
   const skippedImages = worker.data.skipped.map(({ id, reason }) => `${id}: ${reason}`);
   observers.timeline?.flush();
+  // The run's totals must include the steps since the last periodic report.
+  options.link.send('totals', { totals: await totalsOf(observers.metrics) });
   return { step, modelPath, trainSeconds, complete, skippedImages, model };
 }
 

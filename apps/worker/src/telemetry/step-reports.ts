@@ -1,5 +1,4 @@
 import type { RetrievalScores } from '@circlet/evaluation';
-import { secondsWaited } from '@circlet/prediction';
 import { SIMILARITY_QUANTILES } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 import type { AnchorSimilarities } from '@circlet/training';
@@ -11,7 +10,7 @@ import type { TrainingLoop } from '../loop/training-loop.ts';
 import type { FlightRecord } from './flight-record.ts';
 import type { WorkerMetrics } from './metrics.ts';
 import type { StepTimeline } from './step-timeline.ts';
-import type { StepTimingReporter } from './step-timing/report-step-timing.ts';
+import { secondsInCollectives, type StepTimingReporter } from './step-timing/report-step-timing.ts';
 
 export interface StepReporting extends Pick<TrainingLoop, 'onLoaded' | 'onStep' | 'onSkipped'> {
   /** Reports a validation's metrics and returns them. */
@@ -116,7 +115,7 @@ function communicationTimes({ seconds, exchanges }: StepResult['pending']) {
   return {
     allReduceSeconds: seconds.allReduce,
     hiddenSeconds: seconds.allReduceHidden,
-    waitedSeconds: seconds.gatherWait + secondsWaited(exchanges) + seconds.allReduceWait,
+    waitedSeconds: secondsInCollectives({ seconds, exchanges }),
   };
 }
 

@@ -2,7 +2,8 @@ import { availableParallelism, loadavg } from 'node:os';
 import type { ControlBodies } from '@circlet/protocol';
 import { expect, it } from 'vitest';
 import { hostLoad } from '../../src/telemetry/step-timing/host-load.ts';
-import { reportStepTiming } from '../../src/telemetry/step-timing/report-step-timing.ts';
+import { interfacesOf } from '../../src/telemetry/step-timing/interfaces.ts';
+import { reportStepTiming, secondsInCollectives } from '../../src/telemetry/step-timing/report-step-timing.ts';
 
 const load = { load: 3, cores: 4, cpuPressure: 0.1, cpuSteal: -1 };
 const exchange = { name: 'b', kind: 'allReduce', readySeconds: 0.2, endSeconds: 0.3, bytes: 100 } as const;
@@ -47,7 +48,26 @@ it('sends the summed step timings after each interval and resets them', () => {
     expect(said.seconds).toBeCloseTo(2 * 2.05);
     expect(said.dataSeconds).toBeCloseTo(0.2);
     expect(said.computeSeconds).toBeCloseTo(2 * (1 - 0.3 - 0.1 + 0.25));
+    const both = (value: number) => [expect.closeTo(value), expect.closeTo(value)];
+    expect(said).toMatchObject({ dataByStep: both(0.1), waitByStep: both(0.9), restByStep: both(1.05) });
   }
+  pace.flush();
+  pace.step(11, seconds, pending);
+  pace.flush();
+  expect(sent.slice(2)).toMatchObject([{ steps: 1, lastStep: 11 }]);
+});
+
+it('counts a blocking op that outlasts the backward pass only once', () => {
+  const late = { ...exchange, lane: 'urgent', readySeconds: 0.9, endSeconds: 1.4 } as const;
+  expect(secondsInCollectives({ seconds: pending.seconds, exchanges: [late] })).toBeCloseTo(0.3 + 0.1 + 0.5);
+});
+
+it('names the interface in use before the others that could replace it, and none within a host', () => {
+  const one = (address: string, internal = false) => [{ address, internal }] as never;
+  const all = { lo: one('127.0.0.1', true), docker0: one('172.17.0.1'), ib0: one('10.1.0.2'), eth0: one('10.0.0.2') };
+  const endpoints = [['tcp://10.0.0.1:5'], ['tcp://10.0.0.2:5'], ['tcp://10.0.0.2:6']];
+  expect(interfacesOf(endpoints, 1, all)).toEqual(['eth0 (10.0.0.2)', 'ib0 (10.1.0.2)']);
+  expect(interfacesOf(endpoints.slice(1), 1, all)).toEqual([]);
 });
 
 it("reads the host's load", () => {

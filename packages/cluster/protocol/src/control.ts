@@ -66,7 +66,10 @@ export interface ControlBodies {
   readonly whereabouts: FieldsWithOptional<circlet.control.Whereabouts, 'isHostBusy'>;
   readonly flightRecord: Fields<circlet.control.FlightRecord>;
   readonly comeBack: Fields<circlet.control.ComeBack>;
-  readonly pace: Fields<circlet.control.Pace>;
+  readonly pace: FieldsWithOptional<
+    circlet.control.Pace,
+    'dataByStep' | 'waitByStep' | 'restByStep' | 'loadingSeconds' | 'interfaces'
+  >;
   readonly totals: Fields<circlet.control.Totals>;
   readonly density: Fields<circlet.control.Density>;
   readonly retrievals: Fields<circlet.control.Retrievals>;

@@ -196,6 +196,11 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     },
     ...{ load: double, cores: u32, cpuPressure: double, cpuSteal: double },
     edges: fc.array(fc.record({ to: u32, share: double })),
+    dataByStep: fc.array(fc.float({ noNaN: true })),
+    waitByStep: fc.array(fc.float({ noNaN: true })),
+    restByStep: fc.array(fc.float({ noNaN: true })),
+    loadingSeconds: double,
+    interfaces: texts,
   }),
   density: fc.record({
     step: u32,

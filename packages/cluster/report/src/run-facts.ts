@@ -82,8 +82,12 @@ export type QuantileColumn = `${'positive' | 'negative'}${5 | 25 | 50 | 75 | 95}
 
 /** The time and compute that the run used. */
 export interface WorkFacts {
+  /** Whether the folder lacks the work of the run's first jobs. The amounts then give rates, but no totals. */
+  readonly isPartial?: boolean;
   /** The number of trained images, including those of repeated steps. */
   readonly images: number;
+  /** The images of the steps that were lost in a return to a checkpoint. */
+  readonly repeatedImages?: number;
   /** The time from the first step to the last, including validations and checkpoints. */
   readonly trainSeconds: number;
   /** The sum of all workers' time in the run, or null if it is unknown. */
@@ -94,7 +98,12 @@ export interface WorkFacts {
   readonly flops: number | null;
   /** The measured peak FLOP/s of one worker, against which the utilization (MFU) is computed. */
   readonly limitPerWorker: number | null;
-  /** The total time of rank 0 in each phase of a step. */
+  /** Where the time of the measured steps went. The percentages add up to 100. */
+  readonly stepTime?: {
+    readonly steps: number;
+    readonly parts: readonly { readonly words: string; readonly seconds: number; readonly percentage: number }[];
+  } | null;
+  /** The total time of rank 0 in each phase between the steps, such as validation. */
   readonly phases: readonly { readonly phase: string; readonly seconds: number }[];
 }
 

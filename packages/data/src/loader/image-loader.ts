@@ -71,6 +71,8 @@ export interface LoaderDependencies {
 
 export interface ImageLoader extends Loader {
   readonly processIds: readonly number[];
+  /** The total time in which a batch was being read or decoded. A loader that is always busy limits the training. */
+  readonly busySeconds?: number;
 }
 
 /**
@@ -213,6 +215,9 @@ export function imageLoader(
     skipped,
     get processIds() {
       return pool.processIds;
+    },
+    get busySeconds() {
+      return queue.busySeconds();
     },
     prefetch: (request) => queue.enqueue(request),
     load(request) {

@@ -5,6 +5,8 @@ export interface PrefetchQueue {
   enqueue(request: LoadRequest): void;
   /** Returns a queued batch, or starts decoding it now if it was not queued. */
   take(request: LoadRequest): Promise<ImageBatch>;
+  /** Returns the total time in which at least one batch was being decoded. */
+  busySeconds(): number;
 }
 
 interface QueuedBatch {
@@ -13,9 +15,19 @@ interface QueuedBatch {
   batch: Promise<ImageBatch> | null;
 }
 
-/** Creates a queue that decodes up to `maxAhead` batches ahead with `start`. That limit bounds the memory. */
-export function prefetchQueue(maxAhead: number, start: (request: LoadRequest) => Promise<ImageBatch>): PrefetchQueue {
+/** Creates a queue that decodes up to `maxAhead` batches ahead with `decode`. That limit bounds the memory. */
+export function prefetchQueue(maxAhead: number, decode: (request: LoadRequest) => Promise<ImageBatch>): PrefetchQueue {
   const queue: QueuedBatch[] = [];
+  let [numDecoding, busySinceMs, busyMs] = [0, 0, 0];
+
+  async function start(request: LoadRequest): Promise<ImageBatch> {
+    if (numDecoding++ === 0) busySinceMs = performance.now();
+    try {
+      return await decode(request);
+    } finally {
+      if (--numDecoding === 0) busyMs += performance.now() - busySinceMs;
+    }
+  }
 
   function startAhead(): void {
     for (const queued of queue.slice(0, maxAhead)) {
@@ -43,6 +55,7 @@ export function prefetchQueue(maxAhead: number, start: (request: LoadRequest) =>
       startAhead();
       return batch;
     },
+    busySeconds: () => (busyMs + (numDecoding > 0 ? performance.now() - busySinceMs : 0)) / 1000,
   };
 }
 

@@ -19,6 +19,8 @@ export interface RankBatches {
    * It returns nothing after the run's last batch, and where the frozen layers would have to run.
    */
   peek?(position: number): Promise<TrainingBatch[]> | undefined;
+  /** Returns the total time in which images were being read or decoded. */
+  loadingSeconds?(): number;
   /** Returns the corrupt images that were found since the last call, each with its replacement. */
   takeReplaced(): readonly ReplacedImage[];
   /** Returns the data set indices of the images of these micro-batches, by default this rank's, from a position to the run's end. */
@@ -104,6 +106,7 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       peeked.loading.catch(() => undefined); // `batches` reports the failure.
       return peeked.loading;
     },
+    loadingSeconds: () => loader.busySeconds ?? 0,
     takeReplaced() {
       const taken = replaced;
       replaced = [];

@@ -110,7 +110,9 @@ export function startStandIn(cluster: StandInCluster, index: number): StandIn {
     const times = { steps: reportMs / STEP_MS, seconds, dataSeconds: 0, computeSeconds: 0.8 * seconds };
     const load = { load: 8, cores: 64, cpuPressure: 0, cpuSteal: 0 };
     const edges = peers.map((to) => ({ to, share: 0.1 }));
-    send('pace', { ...times, ...load, lastStep: cluster.step, exchangedBytes: 1e9, edges });
+    const byStep = (share: number): number[] => new Array<number>(times.steps).fill((share * STEP_MS) / 1000);
+    const steps = { dataByStep: byStep(0), waitByStep: byStep(0.2), restByStep: byStep(0.8) };
+    send('pace', { ...times, ...steps, ...load, lastStep: cluster.step, exchangedBytes: 1e9, edges });
     send('totals', totals(index, peers, cluster.step));
   });
   if (index === 0) every(STEP_MS, () => isTraining && send('progress', progress(cluster.step++)));

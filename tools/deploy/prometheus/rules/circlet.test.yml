@@ -232,3 +232,24 @@ tests:
       - expr: count by (alertname, run, alertstate) (ALERTS)
         eval_time: 21m
         exp_samples: [{ labels: '{alertname="CircletRunEvicted", run="pending", alertstate="firing"}', value: 1 }]
+
+  # One run waits for its network, and the other for its images, for half of each step.
+  - interval: 1m
+    input_series:
+      - { series: 'circlet_step_time_seconds_total{run="link", instance="c", part="computing"}', values: '0+30x10' }
+      - { series: 'circlet_step_time_seconds_total{run="link", instance="c", part="images"}', values: '0x10' }
+      - { series: 'circlet_step_time_seconds_total{run="link", instance="c", part="network"}', values: '0+30x10' }
+      - { series: 'circlet_step_time_seconds_total{run="disk", instance="d", part="computing"}', values: '0+24x10' }
+      - { series: 'circlet_step_time_seconds_total{run="disk", instance="d", part="images"}', values: '0+30x10' }
+      - { series: 'circlet_step_time_seconds_total{run="disk", instance="d", part="network"}', values: '0+6x10' }
+    promql_expr_test:
+      - expr: round(circlet:input_wait_share, 0.5)
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{run="link", instance="c"}', value: 0 }
+          - { labels: '{run="disk", instance="d"}', value: 0.5 }
+      - expr: count by (run, alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{run="link", alertname="CircletNetworkTooSlow"}', value: 1 }
+          - { labels: '{run="disk", alertname="CircletInputTooSlow"}', value: 1 }

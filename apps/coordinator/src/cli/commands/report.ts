@@ -1,3 +1,4 @@
+import { existsSync, realpathSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { EXIT, UsageError } from '@circlet/common';
 import { followLatest } from '@circlet/common/system';
@@ -9,6 +10,7 @@ import { runTask } from '../../operations/use-model.ts';
 import { readRun } from '../../cluster/report/read-run.ts';
 import { lacksSummary, SUMMARY_FILE } from '../../cluster/report/summary-file.ts';
 import { writeReport } from '../../cluster/report/write-report.ts';
+import { HISTORY_FILE } from '../../cluster/run-folder/file-names.ts';
 import { localRun } from '../../cluster/storage/download-run.ts';
 
 /** Flags of `report`, as text. */
@@ -55,15 +57,16 @@ export async function report(flags: ReportFlags, runNames: readonly string[]): P
   const threads = flags.threads === undefined ? undefined : wholeNumber('--threads', flags.threads, 1, 4096);
   const device = deviceChoice(flags.device);
   const withModel = flags.skipEmbeddings !== true;
-  const folders =
+  const named =
     runNames.length === 0
       ? [followLatest(DEFAULT_RUN)]
       : await Promise.all(runNames.map((run) => localRun(run, { withModel })));
+  const folders = runFoldersOf(named);
   const runs = folders.map(readRun);
   const duplicate = runs.find(({ name }, index) => runs.findIndex((run) => run.name === name) !== index);
   if (duplicate !== undefined) {
     throw new UsageError(
-      `report: expected runs of different names, got ${duplicate.name} more than once; name each run once`,
+      `report: expected runs of different names, got two folders that are called ${duplicate.name}; rename one of them`,
     );
   }
   const [first = DEFAULT_RUN] = folders;
@@ -77,6 +80,22 @@ export async function report(flags: ReportFlags, runNames: readonly string[]): P
   const page = await writeReport(summarisedRuns, { folder, hourlyPrice, withPng: true, now: new Date() });
   process.stdout.write(`Report  ${page}\n`);
   return EXIT.OK;
+}
+
+/**
+ * Returns each run once, so that `runs/*` works although it includes `runs/latest`. That pattern also matches what is no
+ * run, such as the logs of `--hosts`, and runs without a step. They are left out with a warning, unless no run remains.
+ */
+function runFoldersOf(named: readonly string[]): string[] {
+  const existing = named.filter((path) => existsSync(path));
+  const hasSteps = (path: string): boolean =>
+    existsSync(join(path, 'recipe.yaml')) && [HISTORY_FILE, 'report.json'].some((name) => existsSync(join(path, name)));
+  const leftOut = existing.some(hasSteps) ? existing.filter((path) => !hasSteps(path)) : [];
+  for (const path of leftOut)
+    process.stderr.write(`warning: ${path} is left out, because it is no run that has trained.\n`);
+  const kept = named.filter((path) => !leftOut.includes(path));
+  const realPaths = kept.map((path) => (existing.includes(path) ? realpathSync(path) : path));
+  return kept.filter((_path, at) => realPaths.indexOf(realPaths[at] as string) === at);
 }
 
 /**

@@ -1,13 +1,15 @@
 import { isAbsolute, relative } from 'node:path';
 import { commandLine, counted, duration, quotedPath, type Style } from '@circlet/common';
 import { formatScore, formatSpeed } from '@circlet/common/format';
+import { describeStepTime } from '../../cluster/output/step-time.ts';
 import type { RunSummary } from '../../cluster/status/run-summary.ts';
 
 const SCORE_HEADINGS: Readonly<Record<string, string>> = { recallAt1: 'Recall@1', mapAtR: 'mAP@R' };
 
 /** Formats the status of one run. */
 export function formatStatus(summary: RunSummary, style: Style): string {
-  const { state, detail, imagesPerSecond, secondsLeft, checkpoint, coordinator, launcher } = summary;
+  const { state, detail, stepTime, checkpoint, coordinator, launcher } = summary;
+  const { imagesPerSecond, secondsLeft } = shownSpeed(summary);
   const name = shortName(summary.run);
   const isActive = state === 'training' || state === 'waiting';
   const isAnswering = summary.dashboard !== null;
@@ -17,6 +19,7 @@ export function formatStatus(summary: RunSummary, style: Style): string {
   const rows: (readonly [string, string | null])[] = [
     ['Step', `${stepText(summary) ?? 'none yet'}${summary.loss === null ? '' : `, loss ${summary.loss.toFixed(3)}`}`],
     ['Speed', imagesPerSecond === null ? unknownSpeed : `${formatSpeed(imagesPerSecond)} images/s`],
+    ['Step time', stepTime && describeStepTime(stepTime)],
     ['Time left', secondsLeft === null ? unknownSpeed : duration(secondsLeft)],
     ['Scores', summary.scores.length === 0 && summary.updatedAt !== null ? 'none yet' : null],
     ...summary.scores.map((score) => ['Scores', scoreText(score)] as const),
@@ -41,17 +44,19 @@ export function formatStatus(summary: RunSummary, style: Style): string {
 /** Formats a table with one run in each row. */
 export function formatRunList(summaries: readonly RunSummary[], style: Style): string {
   const headings = ['Run', 'State', 'Step', 'Images/s', 'Time left', 'Checkpoint', 'Hosts'];
-  const rows = summaries.map((summary) => [
-    shortName(summary.run),
-    summary.saveFailure === null ? summary.state : `${summary.state}, saving fails`,
-    stepText(summary) ?? '–',
-    summary.imagesPerSecond === null ? '–' : formatSpeed(summary.imagesPerSecond),
-    summary.secondsLeft === null ? '–' : duration(summary.secondsLeft),
-    summary.checkpoint === null ? '–' : `step ${summary.checkpoint.step}`,
-    summary.hosts.length > 3
-      ? `${summary.hosts.length} hosts`
-      : summary.hosts.map(({ name }) => name).join(', ') || '–',
-  ]);
+  const rows = summaries
+    .map((summary) => ({ ...summary, ...shownSpeed(summary) }))
+    .map((summary) => [
+      shortName(summary.run),
+      summary.saveFailure === null ? summary.state : `${summary.state}, saving fails`,
+      stepText(summary) ?? '–',
+      summary.imagesPerSecond === null ? '–' : formatSpeed(summary.imagesPerSecond),
+      summary.secondsLeft === null ? '–' : duration(summary.secondsLeft),
+      summary.checkpoint === null ? '–' : `step ${summary.checkpoint.step}`,
+      summary.hosts.length > 3
+        ? `${summary.hosts.length} hosts`
+        : summary.hosts.map(({ name }) => name).join(', ') || '–',
+    ]);
   const widths = headings.map((heading, at) => Math.max(heading.length, ...rows.map((row) => row[at]?.length ?? 0)));
   const line = (cells: readonly string[]): string =>
     cells
@@ -59,6 +64,14 @@ export function formatRunList(summaries: readonly RunSummary[], style: Style): s
       .join('  ')
       .trimEnd();
   return [style.dim(line(headings)), ...rows.map(line)].join('\n');
+}
+
+/** Returns the recent speed. The status of an earlier release has only the job's mean. */
+function shownSpeed(summary: RunSummary): Pick<RunSummary, 'imagesPerSecond' | 'secondsLeft'> {
+  return {
+    imagesPerSecond: summary.recentImagesPerSecond ?? summary.imagesPerSecond,
+    secondsLeft: summary.recentSecondsLeft ?? summary.secondsLeft,
+  };
 }
 
 /** Shortens a path below the current folder. */

@@ -2,7 +2,6 @@ import { join } from 'node:path';
 import type { ObservedRun } from '../failover/durable-state.ts';
 import { type LoggedEvent, readEvents } from '../run-folder/run-events.ts';
 import type { RunHistory } from '../telemetry/history/history-format.ts';
-import { earlierHistory } from '../telemetry/history/keep-history.ts';
 import { loadPlots } from './plot-saver.ts';
 import type { DashboardPlots } from './plots-format.ts';
 
@@ -16,9 +15,9 @@ export interface EarlierRun {
   readonly plots: DashboardPlots;
 }
 
-/** Loads the curves and plots of the run that this one resumes. */
-export function resumedRun(folder: string, warn: (text: string) => void): EarlierRun {
-  return { observed: null, curves: earlierHistory(folder, warn), events: [], plots: loadPlots(folder, warn) };
+/** Loads the plots of the run that this one resumes. */
+export function resumedRun(folder: string, curves: EarlierRun['curves'], warn: (text: string) => void): EarlierRun {
+  return { observed: null, curves, events: [], plots: loadPlots(folder, warn) };
 }
 
 /** Loads the events and plots of a run whose coordinator was killed. */
@@ -52,7 +51,7 @@ export function withSteps(events: readonly LoggedEvent[], step: number): (Logged
   const backwards = events.toReversed().map((logged) => {
     const { event, fields } = logged;
     if (typeof fields['step'] === 'number') next = fields['step'];
-    if (event === 'training started') next = 0;
+    if (event === 'training started' || event === 'training') next = 0;
     return { ...logged, step: next };
   });
   return backwards.toReversed();

@@ -20,8 +20,9 @@ import {
   type Outcome,
   ranksOf,
 } from '../membership/state.ts';
-import { rateMeter } from '../output/reporter.ts';
+import { type Rate, rateMeter } from '../output/rate-meter.ts';
 import { stepRate } from '../output/step-rate.ts';
+import { type StepTime, stepTimeLine } from '../output/step-time.ts';
 import { withVerificationRow } from '../telemetry/history/verification-rows.ts';
 import { type EarlierRun, withSteps } from './earlier-run.ts';
 import { ringWatch } from './edges.ts';
@@ -66,6 +67,8 @@ export interface LiveRunOptions {
   readonly isTraced: boolean;
   /** The data from before a resume or failover, or null for a new run. */
   readonly earlier: EarlierRun | null;
+  /** Returns where the time of the last minute's steps went. */
+  readonly stepTime?: () => StepTime | null;
 }
 
 /** This interval looks live. More frequent updates would cost time without a visible gain. */
@@ -91,7 +94,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   const eventLog = milestones();
   let run: RunFacts | null = null;
   let imagesPerSecond = NaN;
-  let remainingSeconds = 0;
+  let speed: Rate | null = null;
   let epoch = 0;
   /** The Recall@1 of a baseline that uses each image's pixels as its embedding. */
   let rawPixels: number | null = null;
@@ -102,6 +105,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   const status = (): RunStatus => {
     const { phase, generation, stopping, step, members, settings, tooFewSinceMs } = state();
     const numJoined = members.length;
+    const stepTime = options.stepTime?.() ?? null;
     const waitingText =
       tooFewSinceMs !== null || (phase === 'forming' && numJoined < settings.numWorkers)
         ? `${numJoined} of ${settings.numWorkers} workers are here`
@@ -113,7 +117,9 @@ export function liveRun(options: LiveRunOptions): LiveRun {
       stopping,
       steps: step,
       epoch,
-      remainingSeconds,
+      imagesPerSecond: speed?.recentImagesPerSecond ?? null,
+      remainingSeconds: speed?.recentSecondsLeft ?? 0,
+      stepTime: stepTime === null ? '' : stepTimeLine(stepTime),
       lastCheckpointStep: eventLog.lastCheckpointStep,
     };
   };
@@ -175,7 +181,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   const onStep = (progress: ControlBodies['progress'], atMs: number): void => {
     const { step, loss, learningRate, meanPositive, meanNegative } = progress;
     epoch = progress.epoch;
-    if (run !== null) ({ remainingSeconds } = rateOf(progress, { ...run, worldSize: worldSize() }, atMs));
+    if (run !== null) speed = rateOf(progress, { ...run, worldSize: worldSize() }, atMs);
     const rate = stepRate(progress);
     imagesPerSecond = Number.isNaN(imagesPerSecond) ? rate : imagesPerSecond + EMA_WEIGHT * (rate - imagesPerSecond);
     const row = { learningRate, meanPositive, meanNegative, imagesPerSecond };
@@ -236,7 +242,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
           return feed.touch('workers');
         case 'pace':
           ring.pace(ranksOf(state()), rankOfSender(), body);
-          return feed.touch('edges');
+          return feed.touch('edges', 'status');
         case 'whereabouts':
           return ring.whereabouts(ranksOf(state()).length, rankOfSender(), body);
         case 'density': {

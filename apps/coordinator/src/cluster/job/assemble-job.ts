@@ -11,6 +11,7 @@ import { liveRun } from '../dashboard/live-run.ts';
 import { stateFile } from '../failover/state-file.ts';
 import { failoverWriter, type FailoverWriterDependencies } from './failover-writer.ts';
 import { observeStragglers } from '../health/stragglers/observe-stragglers.ts';
+import { watchStepTime } from '../health/step-time/watch-step-time.ts';
 import { healthMonitor } from '../health/health-monitor.ts';
 import { withFixedSize } from '../membership/sharded-head.ts';
 import { initialState, type MembershipSettings, type MembershipState } from '../membership/state.ts';
@@ -34,7 +35,10 @@ import { openRunDirectory, withdrawScores } from './run-files.ts';
 import { runLedger } from './run-ledger.ts';
 
 /** The parts of a job that write to its run folder. */
-type Recorders = Pick<Job, 'directory' | 'observer' | 'stragglers' | 'ledger' | 'history' | 'tensorboard' | 'mlflow'>;
+type Recorders = Pick<
+  Job,
+  'directory' | 'observer' | 'stragglers' | 'stepTime' | 'ledger' | 'history' | 'tensorboard' | 'mlflow'
+>;
 
 /**
  * Builds a job, which is the coordinator's side of one training run, and stores it in `context.job`. The function is
@@ -129,14 +133,20 @@ function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders
   const stragglers = observeStragglers(reporter, metrics, directory.log);
   const onPosition = metrics.cluster.ledger;
   const ledger = runLedger({ recipe, folder, resumed, warn, takenOver, nowMs: () => performance.now(), onPosition });
-  const isReopened = options.resumesInPlace === true && options.resumedRun !== null;
-  const history = keepHistory({ folder, isReopened, before: takenOver, totals: metrics.totals, nowMs: Date.now, warn });
+  const { resumedRun, mlflow: target } = options;
+  const history = keepHistory({ folder, resumedRun, before: takenOver, totals: metrics.totals, nowMs: Date.now, warn });
+  const stepTime = watchStepTime({
+    reporter,
+    log: directory.log,
+    onSteps: (time) => [metrics, history].forEach((part) => part.stepTime(time)),
+    isJoinedByHand: options.local === null,
+    environment: process.env,
+  });
   const hyperparameters = (): Hyperparameters =>
     hyperparametersOf(context.job === null ? recipe : parseStoredRecipe(context.job.membership.state.settings.recipe));
-  const { resumedRun, mlflow: target } = options;
   const tensorboard = tensorboardLog({ folder, resumedRun, hyperparameters, warn });
   const mlflow = trackRun({ target, directory, resumedRun, recipeName: recipe.name, hyperparameters, reporter });
-  return { directory, observer, stragglers, ledger, history, tensorboard, mlflow };
+  return { directory, observer, stragglers, stepTime, ledger, history, tensorboard, mlflow };
 }
 
 /** Returns the writer and the file of the state from which another coordinator can take over. */
@@ -166,12 +176,12 @@ function prepareFailover(
 function startDashboard(
   { options, predecessor, resumed, timeline, warn }: JobContext,
   { control, origin, pageTokenFile }: JobEndpoints,
-  { directory, observer, history }: Recorders,
+  { directory, observer, history, stepTime }: Recorders,
   membership: Job['membership'],
 ): Job['live'] {
   let earlier: EarlierRun | null = null;
   if (predecessor !== null) earlier = takenOverRun(directory.path, observer.observed, history.curves, warn);
-  else if (resumed !== null) earlier = resumedRun(resumed.run, warn);
+  else if (resumed !== null) earlier = resumedRun(resumed.run, history.curves, warn);
   return liveRun({
     recipe: options.recipe,
     folder: directory.path,
@@ -182,6 +192,7 @@ function startDashboard(
     tokenFile: pageTokenFile,
     wantTimeline: (id, step) => control.send(id, 'timelineWanted', { step }),
     isTraced: timeline !== null,
+    stepTime: () => stepTime.recent,
   });
 }
 

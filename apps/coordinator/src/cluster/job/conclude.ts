@@ -10,9 +10,11 @@ import { isNodeFault, NodeFaultError, RunFailedError } from '../../errors.ts';
 import { withResumeHint } from '../membership/describe.ts';
 import type { Outcome } from '../membership/state.ts';
 import { buildReport } from '../output/report.ts';
+import { ifMeasured } from '../output/step-time.ts';
 import { TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
 import { describeFraming } from '../settings/framing.ts';
 import { MODEL } from '../storage/bucket-layout.ts';
+import { coversWholeRun } from '../telemetry/history/read-history.ts';
 import { writeFinalReport, type FinalReportOptions } from './final-report.ts';
 import type { Job } from './job.ts';
 import { waitForExit } from './local-workers.ts';
@@ -79,21 +81,27 @@ function whatIsKept({ options, directory }: Job): string {
 
 /** Builds the report of a run that has trained, writes it to the run folder, and shows it to the user. */
 async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop }: ReportOptions): Promise<void> {
-  const { options, reporter, directory, observer, stragglers } = job;
+  const { options, reporter, directory, observer, stragglers, history } = job;
   const { numWorkers, local, circletVersion } = options;
   const { generation, settings } = job.membership.state;
   const { first: firstPlan } = observer;
   if (firstPlan === null) throw new RunFailedError('the workers finished without a plan; report this as a bug');
   const evaluation = outcome.finished.model?.evaluation ?? null;
   if (evaluation?.choice?.hasPretrainedInput === true) adoptPretrainedInput(job);
+  // A worker times only generations that it was in. With several, the observer's total is used.
+  const finished = generation === 1 ? outcome.finished : { ...outcome.finished, trainSeconds: observer.trainSeconds };
+  history.ended(finished.trainSeconds);
+  await history.save();
+  const { trainSeconds = 0, images, stepTime } = history.work;
   const report = buildReport({
     // The workers' hardware may have decided the recipe's precision since the start.
     recipe: parseStoredRecipe(settings.recipe),
     devices: observer.observed.devices ?? [],
     numWorkers,
     threads: local?.threads ?? null,
-    // A worker times only generations that it was in. With several, the observer's total is used.
-    finished: generation === 1 ? outcome.finished : { ...outcome.finished, trainSeconds: observer.trainSeconds },
+    finished,
+    wholeRun: firstPlan.firstStep === 0 || coversWholeRun(history.curves) ? { trainSeconds, images } : null,
+    stepTime: ifMeasured(stepTime),
     agreed: firstPlan,
     lastLoss: observer.last?.loss ?? null,
     unseen: evaluation,

@@ -6,6 +6,7 @@ import type { Predecessor } from '../failover/predecessor.ts';
 import type { StateFile } from '../failover/state-file.ts';
 import type { FailoverWriter } from './failover-writer.ts';
 import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
+import type { StepTimeWatch } from '../health/step-time/watch-step-time.ts';
 import type { HealthMonitor } from '../health/health-monitor.ts';
 import type { Reporter } from '../output/reporter.ts';
 import type { JobSecurity } from '../security/job-security.ts';
@@ -80,6 +81,7 @@ export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, Disposable {
   readonly ledger: RunLedger;
   readonly observer: RunObserver;
   readonly stragglers: StragglerObserver;
+  readonly stepTime: StepTimeWatch;
   readonly history: HistoryKeeper;
   readonly tensorboard: TensorboardLog;
   /** Null without `--mlflow`. */

@@ -6,7 +6,7 @@ import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
 import { replaceFileSync } from '@circlet/common';
 import { writeFileSync } from '@circlet/common/internal/files';
 import { type PrefixLock, s3Folder } from '@circlet/storage';
-import { rateMeter } from '../output/reporter.ts';
+import { ifMeasured } from '../output/step-time.ts';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
 import {
   type JobStatus,
@@ -134,10 +134,9 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
   const earlier = readStatus(job.predecessor === null ? (options.resumedRun ?? directory.path) : directory.path);
   const scores = new Map(earlier?.scores.map((score) => [score.on, score]));
   const hostNames = new Set(membership.state.settings.absentWorkers);
-  const rateOf = rateMeter();
   return (end) => {
     const { members, ended, stopping, cause, hasTrained, step, settings } = membership.state;
-    const { shape, last, lastMs, evaluations } = observer.observed;
+    const { shape, last, evaluations } = observer.observed;
     for (const evaluation of Object.values(evaluations)) {
       const on = SHOWN_SCORES[evaluation.what];
       const values = Object.fromEntries(evaluation.scores.map(({ name, value }) => [name, value]));
@@ -145,7 +144,7 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
     }
     for (const member of members) hostNames.add(member.join.host);
     const numWorkers = countByHost(membership.state, (member) => isWorking(membership.state, member));
-    const rate = last === null || shape === null ? null : rateOf(last, shape, lastMs);
+    const { rate } = observer;
     const phase = end?.failure === undefined ? metrics.run.state() : 'failed';
     const stopReason = ended?.outcome.kind === 'cancelled' ? ended.reason : stopping ? cause : null;
     const isModelWaiting = job.live.workers().some((worker) => worker.phase === MODEL_WAIT_PHASE);
@@ -165,6 +164,9 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
       loss: last?.loss ?? null,
       imagesPerSecond: rate?.imagesPerSecond ?? null,
       secondsLeft: rate?.remainingSeconds ?? null,
+      recentImagesPerSecond: rate?.recentImagesPerSecond ?? null,
+      recentSecondsLeft: rate?.recentSecondsLeft ?? null,
+      stepTime: ended === null ? job.stepTime.recent : ifMeasured(job.history.work.stepTime),
       scores: [...scores.values()],
       hosts: [...hostNames].sort().map((name) => ({ name, workers: numWorkers.get(name) ?? 0 })),
       workers: metrics.run.workers(),

@@ -16,6 +16,7 @@ import {
   isInGeneration,
   type MembershipState,
 } from '../membership/state.ts';
+import { type Rate, rateMeter } from '../output/rate-meter.ts';
 import { replicaText } from '../output/replica-text.ts';
 import type { Report } from '../output/report.ts';
 import type { Progress, Reporter } from '../output/reporter.ts';
@@ -54,6 +55,8 @@ export interface RunObserver {
   readonly trainSeconds: number;
   /** The last applied step. */
   readonly last: Progress | null;
+  /** The speed after the last step that this coordinator has seen. */
+  readonly rate: Rate | null;
   /** The evaluations of the baselines. That of the run's own model comes with the workers' last message. */
   readonly pretrained: ControlBodies['evaluation'] | null;
   /** The last step's model has its own evaluation if the run kept the pretrained backbone. */
@@ -95,6 +98,8 @@ export function observeRun(
   const skipped = skippedBatchLog(directory.path, (text) => reporter.warn(text), predecessor !== null);
 
   const crashes: ControlBodies['crashed'][] = [];
+  const rateOf = rateMeter();
+  let rate: Rate | null = null;
 
   const onSkippedBatch = (message: ControlBodies['batchRefused']): void => {
     const { step, batch } = message;
@@ -156,6 +161,7 @@ export function observeRun(
       engine,
       numParameters,
       totalSteps,
+      stepsPerEpoch,
       stepOffset,
       firstStep,
       metrics: metricsAddress,
@@ -191,6 +197,9 @@ export function observeRun(
     get last() {
       return lastProgress;
     },
+    get rate() {
+      return rate;
+    },
     checkpoints,
     get saveFailure() {
       return saveFailure;
@@ -217,7 +226,10 @@ export function observeRun(
           lastMs = Date.now();
           metrics.progress(message.body);
           metrics.cluster.applied(performance.now());
-          if (runOutline !== null) reporter.progress(message.body, runOutline);
+          if (runOutline !== null) {
+            rate = rateOf(message.body, runOutline, lastMs);
+            reporter.progress(message.body, runOutline);
+          }
           learning.step(message.body);
           break;
         case 'evaluation':

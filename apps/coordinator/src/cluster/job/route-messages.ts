@@ -3,6 +3,7 @@ import type { OnStranger } from '@circlet/security';
 import type { LiveRun } from '../dashboard/live-run.ts';
 import { SupersededError } from '../../errors.ts';
 import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
+import type { StepTimeWatch } from '../health/step-time/watch-step-time.ts';
 import type { HealthMonitor } from '../health/health-monitor.ts';
 import { isFromMemberOrJoin, memberOf, ranksOf, type WorkerMessage } from '../membership/state.ts';
 import type { HistoryKeeper } from '../telemetry/history/keep-history.ts';
@@ -35,6 +36,7 @@ export interface MessageReceivers {
   readonly targets: ScrapeTargets;
   readonly relay: WorkerRelay;
   readonly stragglers: StragglerObserver;
+  readonly stepTime: StepTimeWatch;
   readonly timeline: RunTimeline | null;
   readonly health: HealthMonitor;
   readonly files: RunFolderServer;
@@ -94,8 +96,11 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
       case 'retrievals':
         return;
       // A `pace` message holds a rank's step timings.
-      case 'pace':
-        return stragglers.pace(ranksOf(membership.state), from, message.body);
+      case 'pace': {
+        const members = ranksOf(membership.state);
+        receivers.stepTime.pace({ generation: membership.state.generation, members }, from, message.body);
+        return stragglers.pace(members, from, message.body);
+      }
       case 'available':
         targets.register(from, message.body.metricsAddress);
         break;

@@ -9,7 +9,8 @@ import type { Predecessor } from '../failover/predecessor.ts';
 import { claimIncarnation, type StateFile } from '../failover/state-file.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 import { SUMMARY_FILE } from '../report/summary-file.ts';
-import { KEYS_FILE, STATE_FILE_NAME } from '../run-folder/file-names.ts';
+import { EARLIER_EVENTS_FILE, KEYS_FILE, STATE_FILE_NAME } from '../run-folder/file-names.ts';
+import { runEventsText } from '../run-folder/run-events.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
 import { writeRecipe } from './recipe-files.ts';
 import { createRunDirectory, type RunDirectory, runDirectoryAt } from '../run-folder/run-directory.ts';
@@ -74,13 +75,15 @@ export function withdrawScores(directory: RunDirectory): boolean {
   return true;
 }
 
-/** Writes recipe.yaml and run.json, and copies a resumed run's training record. */
+/** Writes recipe.yaml and run.json, and copies a resumed run's training record and events. */
 export function writeRunSettings(options: JobOptions, directory: RunDirectory): void {
   const { numWorkers, numShards, local, resumePath: checkpointPath, circletVersion, access } = options;
   if (options.detector !== undefined) directory.write(DETECTOR_FILE, options.detector);
   writeRecipe(directory, formatJobRecipe(options));
   const recordPathOrEmpty = options.resumedRun == null ? '' : join(options.resumedRun, TRAINING_RECORD_FILE);
   if (existsSync(recordPathOrEmpty)) directory.write(TRAINING_RECORD_FILE, readFileSync(recordPathOrEmpty, 'utf8'));
+  if (options.resumedRun != null && options.resumesInPlace !== true)
+    directory.write(EARLIER_EVENTS_FILE, runEventsText(options.resumedRun));
   const settings = {
     circlet: circletVersion,
     codeHash: options.membership.codeHash,

@@ -1,5 +1,6 @@
 import { pino } from 'pino';
-import { rateMeter, type Reporter } from './reporter.ts';
+import { rateMeter } from './rate-meter.ts';
+import type { Reporter } from './reporter.ts';
 
 const MAX_UNWRITTEN_BYTES = 1 << 26;
 

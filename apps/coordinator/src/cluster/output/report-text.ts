@@ -8,17 +8,20 @@ import { describeDevices } from '../run-folder/worker-devices.ts';
 import { behindBaselines } from './behind-baselines.ts';
 import type { Report, ReportedStraggler } from './report.ts';
 import { currentResumeCommand } from './resume-command.ts';
+import { stepTimeLine } from './step-time.ts';
 
 /** Formats the summary that ends a run's log. @param page - The path of the HTML report, or null if there is none. */
 export function formatReport(report: Report, directory: string, style: Style, page: string | null = null): string {
-  const { devices = [] } = report;
+  const { devices = [], wholeRun, stepTime } = report;
+  const { trainSeconds, imagesPerSecond } = wholeRun ?? report;
   const lines = [
     '',
     `${style.bold(report.complete ? 'Trained' : 'Stopped after')} ${report.steps} step${report.steps === 1 ? '' : 's'} (${counted(Number(report.epochs.toFixed(1)), 'epoch')}) ` +
-      `in ${duration(report.trainSeconds)} with ${report.workers} worker${report.workers === 1 ? '' : 's'}, ` +
-      `${report.precision}, ${formatSpeed(report.imagesPerSecond)} images/s`,
+      `in ${duration(trainSeconds)} with ${report.workers} worker${report.workers === 1 ? '' : 's'}, ` +
+      `${report.precision}, ${formatSpeed(imagesPerSecond)} images/s${wholeRun === null ? ' (the time and the speed are those of this job alone)' : ''}`,
   ];
   if (devices.length > 0) lines.push(`Computed on ${describeDevices(devices)}`);
+  if (stepTime != null) lines.push(stepTimeLine(stepTime));
   lines.push(...candidateLines(report, style));
   lines.push(...scoreLines(report, style));
   lines.push(...verificationLines(report, style));

@@ -1,5 +1,6 @@
 import type { Threshold } from '@circlet/common/threshold';
 import type { ControlBodies } from '@circlet/protocol';
+import type { StepTime } from './step-time.ts';
 import type { WorkerDevice } from '../run-folder/worker-devices.ts';
 
 /** The content of report.json. Metrics are fractions from 0 to 1. */
@@ -17,9 +18,18 @@ export interface Report {
   readonly precision: string;
   /** What each worker computed on, as it reported. */
   readonly devices?: readonly WorkerDevice[];
-  /** This run's time from its first step to its last, including validations and checkpoints. */
+  /** The last job's time from its first step to its last, including validations and checkpoints. */
   readonly trainSeconds: number;
+  /** The last job's mean speed. */
   readonly imagesPerSecond: number;
+  /** The totals of all of the run's jobs, with any repeated steps. It is null if those of an earlier job are unknown. */
+  readonly wholeRun?: {
+    readonly trainSeconds: number;
+    readonly images: number;
+    readonly imagesPerSecond: number;
+  } | null;
+  /** Where the time of the steps went, in all jobs that have measured it. It is null after a single step. */
+  readonly stepTime?: StepTime | null;
   readonly loss: number | null;
   /** The saved model's metrics on held-out images. A stopped run has them only if it validated that model on those images. */
   readonly scores: Readonly<Record<string, number>> | null;
@@ -103,6 +113,8 @@ export interface ReportInputs {
   readonly finished: ControlBodies['finished'];
   /** The plan that all ranks agreed on before training, such as the data's size and the first step. */
   readonly agreed: ControlBodies['ready'];
+  readonly wholeRun?: { readonly trainSeconds: number; readonly images: number } | null;
+  readonly stepTime?: StepTime | null;
   readonly lastLoss: number | null;
   /** The evaluation of the saved model on the held-out images. */
   readonly unseen: ControlBodies['evaluation'] | null;
@@ -123,6 +135,7 @@ export interface ReportInputs {
 export function buildReport(inputs: ReportInputs): Report {
   const { recipe, finished, agreed: plan, unseen: testEvaluation, rawPixels } = inputs;
   const images = (finished.step - plan.firstStep) * recipe.batch.global;
+  const { wholeRun = { trainSeconds: finished.trainSeconds, images } } = inputs;
   return {
     recipe: recipe.name,
     ...(recipe.plugins === undefined ? {} : { plugins: recipe.plugins }),
@@ -135,6 +148,11 @@ export function buildReport(inputs: ReportInputs): Report {
     devices: inputs.devices ?? [],
     trainSeconds: finished.trainSeconds,
     imagesPerSecond: finished.trainSeconds > 0 ? images / finished.trainSeconds : 0,
+    wholeRun: wholeRun && {
+      ...wholeRun,
+      imagesPerSecond: wholeRun.trainSeconds > 0 ? wholeRun.images / wholeRun.trainSeconds : 0,
+    },
+    stepTime: inputs.stepTime ?? null,
     loss: inputs.lastLoss,
     scores: scoresOf(testEvaluation),
     ...(inputs.pretrained == null ? {} : { pretrained: scoresOf(inputs.pretrained) }),

@@ -34,31 +34,3 @@ export interface RunShape {
   /** When the first step began. */
   readonly startedAtMs: number;
 }
-
-export interface Rate {
-  readonly imagesPerSecond: number;
-  readonly remainingSeconds: number;
-}
-
-/**
- * Returns a function that estimates throughput and remaining time. It averages over all steps after the first, which
- * includes compilation. Until there is a second step, it uses the time since the run started.
- */
-export function rateMeter(): (progress: Progress, run: RunShape, nowMs: number) => Rate {
-  let first: { readonly step: number; readonly atMs: number } | null = null;
-  return ({ step, images, seconds: phases }, { firstStep, startedAtMs, totalSteps }, nowMs) => {
-    first ??= { step, atMs: nowMs };
-    const hasSecondStep = step > first.step;
-    const numSteps = Math.max(1, hasSecondStep ? step - first.step : step - firstStep + 1);
-    const elapsed = (nowMs - (hasSecondStep ? first.atMs : startedAtMs)) / 1000;
-    // A lone first step is timed by its own phases, because `elapsed` includes one-time work such as a linear probe.
-    const phaseSeconds = !hasSecondStep && numSteps === 1 ? phases.reduce((sum, { seconds }) => sum + seconds, 0) : 0;
-    // `phaseSeconds` is 0 in every other case, and the elapsed time is used.
-    const seconds = Math.max(1e-3, phaseSeconds > 0 ? Math.min(phaseSeconds, elapsed) : elapsed);
-    const stepsPerSecond = numSteps / seconds;
-    return {
-      imagesPerSecond: stepsPerSecond * images,
-      remainingSeconds: Math.max(0, totalSteps - step - 1) / stepsPerSecond,
-    };
-  };
-}

@@ -3,8 +3,9 @@ import { formatScore, formatSpeed } from '@circlet/common/format';
 import type { WorkerFacts } from '@circlet/dashboard';
 import { type ControlBodies, hasTrainedClasses } from '@circlet/protocol';
 import { describeEvent } from './event-text.ts';
+import { type Rate, rateMeter } from './rate-meter.ts';
 import { formatReport } from './report-text.ts';
-import { type Progress, type Rate, rateMeter, type Reporter, type RunShape } from './reporter.ts';
+import type { Progress, Reporter, RunShape } from './reporter.ts';
 import { isInLongPhase, phaseSummary, workerLines } from './worker-lines.ts';
 
 export interface TextReporterOptions {
@@ -163,7 +164,7 @@ function progressParts(progress: Progress, run: RunShape, rate: Rate): string[] 
     `epoch ${progress.epoch.toFixed(1)}/${Number(epochs.toFixed(1))}`,
     `step ${progress.step + 1}/${run.totalSteps}`,
     `loss ${progress.loss.toFixed(3)}`,
-    `${formatSpeed(rate.imagesPerSecond)} images/s`,
-    `${duration(rate.remainingSeconds)} left`,
+    `${formatSpeed(rate.recentImagesPerSecond)} images/s`,
+    `${duration(rate.recentSecondsLeft)} left`,
   ];
 }

@@ -8,6 +8,7 @@ const MAX_MARKERS = 100;
 
 /** The labels of the counted events. A count of zero is shown only for those in `ALWAYS_SHOWN`. */
 const COUNTED: Readonly<Record<string, string>> = {
+  training: 'Jobs',
   'generation formed': 'Generations',
   'worker joined': 'Workers that joined',
   'worker lost': 'Workers lost',
@@ -47,12 +48,10 @@ const MARKED_ON_CURVES = new Set([
  * Summarizes a run's events for its report: counts, a list, and markers for the training curves.
  *
  * @param startedMs - When the run was started.
- * @param stepAt - Returns the number of steps trained by a given time, or null if that is unknown.
  */
 export function clusterHistory(
-  events: readonly LoggedEvent[],
+  events: readonly (LoggedEvent & { readonly step: number })[],
   startedMs: number,
-  stepAt: (timeMs: number) => number | null,
 ): ClusterHistory {
   const described = events.flatMap(({ timeMs, event, fields }) => {
     const description = ONLY_COUNTED.has(event) ? null : describeEvent(event, fields);
@@ -60,10 +59,9 @@ export function clusterHistory(
     const { kind, text, reason } = description;
     return [{ seconds: (timeMs - startedMs) / 1000, kind, text, reason } satisfies HistoryEvent];
   });
-  const markers = events.flatMap(({ timeMs, event, fields }) => {
-    const step = MARKED_ON_CURVES.has(event) ? stepAt(timeMs) : null;
-    return step === null || step === 0 ? [] : [{ step, text: describeEvent(event, fields)?.text ?? event }];
-  });
+  const markers = events
+    .filter(({ event, step }) => MARKED_ON_CURVES.has(event) && step > 0)
+    .map(({ step, event, fields }) => ({ step, text: describeEvent(event, fields)?.text ?? event }));
   return {
     counts: countsOf(events),
     events: described.slice(-MAX_EVENTS),

@@ -7,11 +7,14 @@ import { phaseWords } from '@circlet/dashboard';
 import { MAX_PROFILE_BYTES, parseProfile } from '@circlet/prediction';
 import { MAX_RECIPE_BYTES, missingWeights, parseStoredRecipe, withoutGraph } from '@circlet/recipe';
 import type { Curves, RunFacts, WorkFacts } from '@circlet/report';
+import { withSteps } from '../dashboard/earlier-run.ts';
+import { STEP_PHASES } from '../output/step-rate.ts';
+import { ifMeasured, listParts } from '../output/step-time.ts';
 import { HISTORY_FILE } from '../run-folder/file-names.ts';
-import { parseHistory, type RunHistory } from '../telemetry/history/history-format.ts';
-import { MAX_HISTORY_BYTES } from '../telemetry/history/limits.ts';
+import type { RunHistory } from '../telemetry/history/history-format.ts';
+import { coversWholeRun, readHistory } from '../telemetry/history/read-history.ts';
 import { clusterHistory } from './cluster-history.ts';
-import { type LoggedEvent, readEvents } from '../run-folder/run-events.ts';
+import { type LoggedEvent, readRunEvents } from '../run-folder/run-events.ts';
 import { listSettings } from './run-settings.ts';
 import { readStoredReport, readStoredStart, type StoredReport } from './run-files-format.ts';
 import { readSummary } from './summary-file.ts';
@@ -27,26 +30,29 @@ export function readRun(run: string): RunFacts {
     );
   }
   const recipeYaml = readTextFile('a recipe', file('recipe.yaml'), MAX_RECIPE_BYTES);
-  const runJson = readStoredStart(file('run.json'));
+  const lastStart = readStoredStart(file('run.json'));
   const report = readStoredReport(file('report.json'));
-  const events = readEvents(file('events.jsonl'));
+  const events = readRunEvents(folder);
   // recipe.yaml may say `head.sharded: auto`. The event shows whether the class weights were split over the ranks.
   const stored = parseStoredRecipe(recipeYaml);
   const wasSharded = events.some(({ event }) => event === 'head sharded');
   const recipe = wasSharded ? { ...stored, head: { ...stored.head, sharded: true } } : stored;
-  const curveHistory = existsSync(file(HISTORY_FILE))
-    ? parseHistory(readTextFile('the history of a run', file(HISTORY_FILE), MAX_HISTORY_BYTES), file(HISTORY_FILE))
-    : null;
-  const steps = report?.steps ?? curveHistory?.steps.columns.step.at(-1) ?? 0;
+  const curveHistory = readHistory(folder);
+  const lastJob = lastJobOf(report, events);
+  const steps = lastJob.steps ?? curveHistory?.steps.columns.step.at(-1) ?? report?.steps ?? 0;
   if (steps === 0) {
     throw new UsageError(
       `expected a run that has trained at least one step, found neither report.json nor ${HISTORY_FILE} of one in ${run}; name another run`,
     );
   }
-  const startedAt = runJson?.startedAt ?? '';
-  const startedMs = Date.parse(startedAt);
+  // run.json has the start of the last job, and the events reach back to the first.
+  const lastStartMs = Date.parse(lastStart?.startedAt ?? '');
+  const firstEventMs = events[0]?.timeMs ?? lastStartMs;
+  const startedMs = lastStartMs <= firstEventMs ? lastStartMs : firstEventMs;
+  const startedAt = Number.isNaN(startedMs) ? (lastStart?.startedAt ?? '') : new Date(startedMs).toISOString();
+  const runJson = lastStart && { ...lastStart, startedAt };
   const weightsWarning = missingWeights(recipe);
-  const trainingStartEvent = events.find(({ event }) => event === 'training');
+  const trainingStartEvent = events.findLast(({ event }) => event === 'training');
   return {
     name: basename(realpathSync(folder)),
     recipe: {
@@ -56,7 +62,7 @@ export function readRun(run: string): RunFacts {
       text: recipeYaml.replace(/^ +graph: \S+\n/m, ''),
       values: withoutGraph(recipe),
     },
-    outcome: outcomeOf(report, events),
+    outcome: lastJob.outcome,
     startedAt,
     facts: listSettings(
       recipe,
@@ -67,7 +73,7 @@ export function readRun(run: string): RunFacts {
     ),
     notes: [...(weightsWarning === null ? [] : [weightsWarning]), ...(report?.data.notes ?? [])],
     steps,
-    epochs: report?.epochs ?? epochsOf(steps, recipe.epochs, trainingStartEvent),
+    epochs: report?.steps === steps ? report.epochs : epochsOf(steps, recipe.epochs, trainingStartEvent),
     curves: curvesOf(curveHistory),
     scores: report?.scores ?? null,
     margins: report?.margins,
@@ -77,12 +83,8 @@ export function readRun(run: string): RunFacts {
     verification: report?.verification,
     threshold: thresholdOfModel(file('model.safetensors')) ?? report?.threshold ?? null,
     conventions: report?.conventions ?? [],
-    work: workOf(report, curveHistory),
-    history: clusterHistory(
-      events,
-      Number.isFinite(startedMs) ? startedMs : (events[0]?.timeMs ?? 0),
-      stepAt(curveHistory, trainingStartEvent?.timeMs ?? null),
-    ),
+    work: workOf(report, curveHistory, runJson?.resumedFrom != null),
+    history: clusterHistory(withSteps(events, steps), startedMs),
     summary: readSummary(folder),
   };
 }
@@ -96,11 +98,20 @@ function thresholdOfModel(path: string): Threshold | null {
   }
 }
 
-function outcomeOf(report: StoredReport | null, events: readonly LoggedEvent[]): RunFacts['outcome'] {
-  if (report !== null) return { kind: report.complete ? 'complete' : 'stopped', text: '' };
-  const failed = events.findLast(({ event }) => event === 'failed');
-  if (failed !== undefined) return { kind: 'failed', text: textOf(failed.fields['message']) ?? '' };
-  return { kind: 'unfinished', text: 'it is still training, or its coordinator was killed' };
+/** Says how the run's last job has ended, and at which step. If it was killed, report.json is that of the job before. */
+function lastJobOf(
+  report: StoredReport | null,
+  events: readonly LoggedEvent[],
+): { readonly outcome: RunFacts['outcome']; readonly steps?: number } {
+  const last = (name: string): number => events.findLastIndex(({ event }) => event === name);
+  const [began, ended, failed] = [last('training'), last('ended'), last('failed')];
+  if (report?.complete === true) return { outcome: { kind: 'complete', text: '' }, steps: report.steps };
+  if (ended >= began && (report !== null || ended >= 0)) {
+    const steps = Number(events[ended]?.fields['steps'] ?? report?.steps);
+    return { outcome: { kind: 'stopped', text: '' }, ...(Number.isInteger(steps) && { steps }) };
+  }
+  if (failed > began) return { outcome: { kind: 'failed', text: textOf(events[failed]?.fields['message']) ?? '' } };
+  return { outcome: { kind: 'unfinished', text: 'it is still training, or its coordinator was killed' } };
 }
 
 function textOf(value: unknown): string | null {
@@ -113,9 +124,10 @@ function machineOf(path: string): string | null {
 }
 
 function epochsOf(steps: number, totalEpochs: number, trainingStartEvent: LoggedEvent | undefined): number | null {
-  const totalSteps = trainingStartEvent?.fields['totalSteps'];
+  const { totalSteps, stepsPerEpoch } = trainingStartEvent?.fields ?? {};
   if (typeof totalSteps !== 'number' || totalSteps <= 0) return null;
   const stepOffset = Number(trainingStartEvent?.fields['stepOffset']) || 0;
+  if (typeof stepsPerEpoch === 'number') return (steps + stepOffset) / stepsPerEpoch;
   return ((steps + stepOffset) / (totalSteps + stepOffset)) * totalEpochs;
 }
 
@@ -140,26 +152,21 @@ function curvesOf(curveHistory: RunHistory | null): Curves {
 }
 
 /** Sums up the run's compute cost. `limitPerWorker` is one worker's measured peak FLOP/s. */
-function workOf(report: StoredReport | null, curveHistory: RunHistory | null): WorkFacts {
+function workOf(report: StoredReport | null, curveHistory: RunHistory | null, isResumed: boolean): WorkFacts {
   const { work } = curveHistory ?? {};
-  const trainSeconds = report?.trainSeconds ?? curveHistory?.steps.columns.seconds.at(-1) ?? 0;
+  const trainSeconds = Math.max(work?.trainSeconds ?? 0, report?.trainSeconds ?? 0);
+  const stepTime = ifMeasured(work?.stepTime);
+  const pauses = Object.entries(work?.phaseSeconds ?? {}).filter(([phase]) => !STEP_PHASES.has(phase));
   return {
+    isPartial: curveHistory === null ? isResumed : !coversWholeRun(curveHistory),
     images: work?.images ?? Math.round((report?.imagesPerSecond ?? 0) * trainSeconds),
+    repeatedImages: work?.repeatedImages ?? 0,
     trainSeconds,
     workerSeconds: work?.workerSeconds ?? (report === null ? null : report.workers * trainSeconds),
-    processorSeconds: work?.processorSeconds ?? null,
-    flops: work?.flops ?? null,
+    processorSeconds: work?.processorSeconds || null,
+    flops: work?.flops || null,
     limitPerWorker: work?.limitPerWorker ?? null,
-    phases: Object.entries(work?.phaseSeconds ?? {}).map(([phase, seconds]) => ({ phase: phaseWords(phase), seconds })),
-  };
-}
-
-/** Returns a function that looks up how many steps had been trained by a given time. */
-function stepAt(curveHistory: RunHistory | null, trainingStartMs: number | null): (timeMs: number) => number | null {
-  const { step, seconds } = curveHistory?.steps.columns ?? { step: [], seconds: [] };
-  return (timeMs) => {
-    if (trainingStartMs === null || step.length === 0) return null;
-    const row = seconds.findLastIndex((at) => trainingStartMs + 1000 * at <= timeMs);
-    return row < 0 ? 0 : (step[row] ?? null);
+    stepTime: stepTime && { steps: stepTime.steps, parts: listParts(stepTime) },
+    phases: pauses.map(([phase, seconds]) => ({ phase: phaseWords(phase), seconds })),
   };
 }

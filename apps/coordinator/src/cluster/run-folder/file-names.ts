@@ -12,6 +12,12 @@ export const KEYS_FILE = 'coordinator.keys';
 /** Holds the recipe that was trained, if the run kept the pretrained model and recipe.yaml describes its input. */
 export const TRAINED_RECIPE_FILE = 'recipe-as-trained.yaml';
 
+/** Holds one line for each event of the jobs that trained in this folder. */
+export const EVENTS_FILE = 'events.jsonl';
+
+/** Holds the events of the run's earlier folders, if it was resumed in a new one. */
+export const EARLIER_EVENTS_FILE = 'earlier-events.jsonl';
+
 /** Holds the training curves. */
 export const HISTORY_FILE = 'history.json';
 

@@ -14,6 +14,7 @@ import { linkFolder } from '@circlet/common/system';
 import { makeFolder } from '@circlet/common/internal/folders';
 import { LEDGER_FILE } from '@circlet/ledger';
 import {
+  EARLIER_EVENTS_FILE,
   EVENT_FILE_NAME,
   HISTORY_FILE,
   KEYS_FILE,
@@ -174,7 +175,7 @@ function holdsResults(directory: string, ending: 'ended' | 'stopped', resumedRun
     (entry) =>
       entry.isFile() &&
       !bookkeeping.includes(entry.name) &&
-      ![LOG_FILE, STATUS_FILE].includes(entry.name) &&
+      ![LOG_FILE, STATUS_FILE, EARLIER_EVENTS_FILE].includes(entry.name) &&
       // These describe the run's input, and are written before the first step.
       ![TRAINING_RECORD_FILE, DETECTOR_FILE, DOUBTFUL_FACES_FILE, MLFLOW_FILE].includes(entry.name) &&
       entry.parentPath !== join(directory, PRETRAINED_FOLDER) &&

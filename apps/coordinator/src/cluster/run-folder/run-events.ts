@@ -1,13 +1,29 @@
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { readTextFile, UsageError } from '@circlet/common';
+import { EARLIER_EVENTS_FILE, EVENTS_FILE } from './file-names.ts';
 import { tryParseJson } from './json-file.ts';
 import { MAX_EVENTS_BYTES } from './limits.ts';
+import { readIfPresent } from './status-file.ts';
 
 /** A line of events.jsonl. */
 export interface LoggedEvent {
   readonly timeMs: number;
   readonly event: string;
   readonly fields: Readonly<Record<string, unknown>>;
+}
+
+/** Reads the events of all of a run's jobs, including those in the folders that it was resumed from. @throws UsageError */
+export function readRunEvents(folder: string): readonly LoggedEvent[] {
+  return [EARLIER_EVENTS_FILE, EVENTS_FILE].flatMap((name) => readEvents(join(folder, name)));
+}
+
+/** Returns the valid lines of `readRunEvents`, for a new folder that continues the run. */
+export function runEventsText(folder: string): string {
+  const lines = [EARLIER_EVENTS_FILE, EVENTS_FILE].flatMap(
+    (name) => readIfPresent(join(folder, name))?.split('\n') ?? [],
+  );
+  return lines.flatMap((line) => (eventOf(line) === null ? [] : `${line}\n`)).join('');
 }
 
 /** Reads a run's events.jsonl. A truncated last line, which a killed run may leave, is skipped. @throws UsageError */

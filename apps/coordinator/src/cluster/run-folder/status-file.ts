@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { processInfo } from '@circlet/common/system';
 import { z } from 'zod';
 import type { ResumeCommand } from '../membership/state.ts';
+import type { StepTime } from '../output/step-time.ts';
 import { STATUS_FILE, STOP_FILE } from './file-names.ts';
 import { tryParseJson } from './json-file.ts';
 
@@ -50,8 +51,14 @@ export interface JobStatus {
   readonly step: number | null;
   readonly totalSteps: number | null;
   readonly loss: number | null;
+  /** The job's mean speed, and the time that the remaining steps take at that speed. */
   readonly imagesPerSecond: number | null;
   readonly secondsLeft: number | null;
+  /** The same figures at the speed of the last minute. Earlier releases did not write them, nor `stepTime`. */
+  readonly recentImagesPerSecond?: number | null | undefined;
+  readonly recentSecondsLeft?: number | null | undefined;
+  /** Where the time of the last minute's steps went, or that of the whole run's once the job has ended. */
+  readonly stepTime?: StepTime | null | undefined;
   /** The latest scores on the `validation` classes, the `verification` sets and the `held-out` classes. */
   readonly scores: readonly { on: string; step: number; values: Readonly<Record<string, number | null>> }[];
   /** The number of connected workers of each host that has had one. */
@@ -83,6 +90,16 @@ const PROCESS = {
 };
 const FIGURE = z.number().nullable();
 
+const AMOUNT = z.number().nonnegative();
+
+export const STEP_TIME: z.ZodType<StepTime> = z.object({
+  steps: AMOUNT,
+  computing: AMOUNT,
+  images: AMOUNT,
+  network: AMOUNT,
+  slowerWorker: AMOUNT,
+});
+
 const JOB_STATUS = z.object({
   job: z.string(),
   phase: z.string(),
@@ -99,6 +116,9 @@ const JOB_STATUS = z.object({
   loss: FIGURE,
   imagesPerSecond: FIGURE,
   secondsLeft: FIGURE,
+  recentImagesPerSecond: FIGURE.optional(),
+  recentSecondsLeft: FIGURE.optional(),
+  stepTime: STEP_TIME.nullable().optional(),
   scores: z.array(z.object({ on: z.string(), step: z.number(), values: z.record(z.string(), FIGURE) })),
   hosts: z.array(z.object({ name: z.string(), workers: z.number() })),
   workers: z.object({ wanted: z.number(), missing: z.number() }).optional(),

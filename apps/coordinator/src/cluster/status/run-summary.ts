@@ -1,6 +1,7 @@
 // These pure functions decide what `circlet status` says about a run.
 import { commandLine, duration, EXIT, quotedPath } from '@circlet/common';
 import { resumeLine } from '../membership/describe.ts';
+import { ifMeasured, type StepTime } from '../output/step-time.ts';
 import { LOG_FILE } from '../run-folder/file-names.ts';
 import { type JobStatus, SILENCE_MS } from '../run-folder/status-file.ts';
 import { processName, type RunFacts } from './run-facts.ts';
@@ -40,6 +41,9 @@ export interface RunSummary extends Pick<JobStatus, 'step' | 'totalSteps' | 'los
   readonly detail: string;
   readonly imagesPerSecond: number | null;
   readonly secondsLeft: number | null;
+  readonly recentImagesPerSecond: number | null;
+  readonly recentSecondsLeft: number | null;
+  readonly stepTime: StepTime | null;
   /** The number of workers that a running job lacks. */
   readonly missingWorkers: number | null;
   /** Why a running job cannot save its checkpoints or its model. */
@@ -99,6 +103,9 @@ export function summarize(view: RunView): RunSummary {
     loss: status?.loss ?? null,
     imagesPerSecond: state === 'training' ? (status?.imagesPerSecond ?? null) : null,
     secondsLeft: state === 'training' ? (status?.secondsLeft ?? null) : null,
+    recentImagesPerSecond: state === 'training' ? (status?.recentImagesPerSecond ?? null) : null,
+    recentSecondsLeft: state === 'training' ? (status?.recentSecondsLeft ?? null) : null,
+    stepTime: ifMeasured(status?.stepTime ?? undefined),
     scores: status?.scores ?? [],
     hosts: status?.hosts ?? [],
     missingWorkers: isActive && isLive(facts) ? (status?.workers?.missing ?? null) : null,

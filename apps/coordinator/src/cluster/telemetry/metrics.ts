@@ -3,6 +3,7 @@ import { MAX_VERIFICATION_SETS } from '@circlet/recipe';
 import { STRANGER_REASONS, type StrangerReason } from '@circlet/security';
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { ERROR_CODES } from '../../error-codes.ts';
+import { STEP_PARTS, type StepTime } from '../output/step-time.ts';
 import { type ClusterMetrics, clusterMetrics, boundedLabel } from './cluster-metrics.ts';
 import { type LastScrape, lastScrape } from './last-scrape.ts';
 import { type RunMetrics, runMetrics } from './run-metrics.ts';
@@ -19,6 +20,7 @@ export interface CoordinatorMetrics {
   /** Labels all metrics with the name of the run folder. */
   setRunLabel(run: string): void;
   progress(progress: ControlBodies['progress']): void;
+  stepTime(time: StepTime): void;
   failure(code: string): void;
   /** Counts a rejected unauthorized peer. */
   stranger(reason: StrangerReason): void;
@@ -58,6 +60,11 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     buckets: STEP_BUCKETS,
     registers,
   });
+  const stepTime = counter(
+    'circlet_step_time_seconds_total',
+    'Time of the training steps by part: "computing", or waiting for "images", the "network" or a "slowerWorker". The parts add up to the whole, and are those of the log and the report.',
+    ['part'],
+  );
   const loss = gauge('circlet_loss', 'Mean loss over the global batch of the last step.');
   const learningRate = gauge('circlet_learning_rate', 'Learning rate of the last step.');
   const norm = gauge('circlet_gradient_norm', 'L2 norm of the last gradient, before clipping.');
@@ -170,6 +177,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
         stepSeconds.observe({ phase: boundedLabel(STEP_PHASES, phase) }, seconds),
       );
     },
+    stepTime: (time) => STEP_PARTS.forEach((part) => stepTime.inc({ part }, time[part])),
     failure: (code) => errors.inc({ code: boundedLabel(ERROR_CODES, code) }),
     stranger: (reason) => unauthorized.inc({ reason }),
     hang: (cause) => hangs.inc({ cause }),

@@ -7,55 +7,88 @@ import type { SendQueues } from './send-queues.ts';
 /** The report: timings summed since the last one, the host's load, and how busy each TCP link was. */
 type TimingReport = ControlBodies['pace'];
 
-/** Reports this rank's step timings regularly, from which the coordinator finds stragglers and their causes. */
+/** Reports this rank's step timings regularly, from which the coordinator finds out what the steps wait for. */
 export interface StepTimingReporter {
   /** Adds an optimizer step. `pending` has the timings of its gradient computation. */
-  step(
-    step: number,
-    secondsByPhase: Readonly<Record<string, number>>,
-    pending: Pick<PendingStep, 'seconds' | 'exchanges'>,
-  ): void;
+  step(step: number, secondsByPhase: Readonly<Record<string, number>>, pending: GradientTimings): void;
+  /** Sends the steps that have not been reported yet. */
+  flush(): void;
 }
+
+type GradientTimings = Pick<PendingStep, 'seconds' | 'exchanges'>;
 
 export interface StepTimingDependencies {
   readonly send: (report: TimingReport) => void;
   readonly load: () => HostLoad;
   readonly queues: Pick<SendQueues, 'take'>;
+  /** Returns the total time in which this rank's images were being read or decoded. */
+  readonly loadingSeconds?: (() => number) | undefined;
+  /** The host's network interfaces, of which the first carries the gradients. */
+  readonly interfaces?: readonly string[];
   readonly nowMs: () => number;
   /** The minimum time between two reports. */
   readonly intervalMs: number;
 }
 
-const ZERO_SUMS = { steps: 0, seconds: 0, dataSeconds: 0, computeSeconds: 0, exchangedBytes: 0 };
+/** The times of one step, in seconds. */
+interface StepTimes {
+  readonly all: number;
+  readonly data: number;
+  readonly wait: number;
+  readonly compute: number;
+  readonly exchangedBytes: number;
+}
 
 export function reportStepTiming(dependencies: StepTimingDependencies): StepTimingReporter {
-  const { send, load, queues, nowMs, intervalMs } = dependencies;
-  let sums = ZERO_SUMS;
-  let lastMs = nowMs();
+  const { send, load, queues, loadingSeconds = () => 0, interfaces = [], nowMs, intervalMs } = dependencies;
+  let steps: StepTimes[] = [];
+  let lastStep = 0;
+  let [lastMs, lastLoadingSeconds] = [nowMs(), loadingSeconds()];
+  const sum = (key: keyof StepTimes): number => steps.reduce((total, times) => total + times[key], 0);
+  const flush = (): void => {
+    if (steps.length === 0) return;
+    send({
+      ...load(),
+      steps: steps.length,
+      lastStep,
+      seconds: sum('all'),
+      dataSeconds: sum('data'),
+      computeSeconds: sum('compute'),
+      exchangedBytes: sum('exchangedBytes'),
+      edges: queues.take(),
+      dataByStep: steps.map(({ data }) => data),
+      waitByStep: steps.map(({ wait }) => wait),
+      restByStep: steps.map(({ all, data, wait }) => Math.max(0, all - data - wait)),
+      loadingSeconds: loadingSeconds() - lastLoadingSeconds,
+      interfaces,
+    });
+    [steps, lastMs, lastLoadingSeconds] = [[], nowMs(), loadingSeconds()];
+  };
   return {
     step(step, secondsByPhase, pending) {
-      const { exchanges } = pending;
-      const { forwardBackward, gatherWait } = pending.seconds;
-      // `exchanges` are the step's collective ops, and those on the `bulk` stream all-reduce the gradients.
-      // `gatherWait` is the wait for other ranks' embeddings between two graphs, and `secondsWaited` the wait in
-      // blocking ops inside a graph, such as SyncBatchNorm's. `apply` is the optimizer's update.
-      const bulk = exchanges.filter(({ lane }) => lane === 'bulk');
-      const computeSeconds =
-        Math.max(0, forwardBackward - gatherWait - secondsWaited(exchanges)) + (secondsByPhase['apply'] ?? 0);
-      sums = {
-        steps: sums.steps + 1,
-        seconds: sums.seconds + STEP_PHASES.reduce((sum, phase) => sum + (secondsByPhase[phase] ?? 0), 0),
-        dataSeconds: sums.dataSeconds + (secondsByPhase['waiting for data'] ?? 0),
-        computeSeconds: sums.computeSeconds + computeSeconds,
-        exchangedBytes: sums.exchangedBytes + bulk.reduce((sum, { bytes }) => sum + bytes, 0),
-      };
-      if (nowMs() - lastMs < intervalMs) return;
-      lastMs = nowMs();
-      send({ ...sums, ...load(), lastStep: step, edges: queues.take() });
-      sums = ZERO_SUMS;
+      // Validation and checkpoints happen between steps.
+      const { 'waiting for data': data = 0, gradients = 0, apply = 0 } = secondsByPhase;
+      const { forwardBackward, allReduceWait } = pending.seconds;
+      const wait = secondsInCollectives(pending);
+      const buckets = pending.exchanges.filter(({ lane }) => lane === 'bulk');
+      steps.push({
+        all: data + gradients + apply,
+        data,
+        wait,
+        compute: Math.max(0, forwardBackward + allReduceWait - wait) + apply,
+        exchangedBytes: buckets.reduce((total, { bytes }) => total + bytes, 0),
+      });
+      lastStep = step;
+      if (nowMs() - lastMs >= intervalMs) flush();
     },
+    flush,
   };
 }
 
-/** A step consists of these phases. Validation and checkpoints happen between steps. */
-const STEP_PHASES = ['waiting for data', 'gradients', 'apply'];
+/**
+ * Returns how long a step did nothing but wait for collective ops: for other ranks' embeddings between two graphs, for
+ * blocking ops inside a graph, such as SyncBatchNorm's, and for whatever outlasts the backward pass.
+ */
+export function secondsInCollectives({ seconds, exchanges }: GradientTimings): number {
+  return seconds.gatherWait + secondsWaited(exchanges, seconds.forwardBackward) + seconds.allReduceWait;
+}

@@ -74,7 +74,11 @@ export interface RunStatus {
   /** The number of steps trained so far. */
   readonly steps: number;
   readonly epoch: number;
+  /** The speed of the last minute, and the time that the remaining steps take at that speed. */
+  readonly imagesPerSecond?: number | null;
   readonly remainingSeconds: number;
+  /** A sentence that says where the time of the last minute's steps went. It is empty before the second step. */
+  readonly stepTime?: string;
   readonly lastCheckpointStep: number | null;
 }
 

@@ -47,8 +47,14 @@ export function figures(run: RunFacts): Markup {
       formatNumber(steps, /* significant digits */ 9),
       epochs === null ? '' : counted(Number(epochs.toFixed(1)), 'epoch'),
     ],
-    ['Images per second', formatNumber(speed.imagesPerSecond), 'over the whole training'],
-    ['Training time', duration(work.trainSeconds), 'with validations and checkpoints'],
+    [
+      'Images per second',
+      formatNumber(speed.imagesPerSecond),
+      work.isPartial === true ? 'in the last jobs' : 'over the whole training',
+    ],
+    ...(work.isPartial === true
+      ? []
+      : [['Training time', duration(work.trainSeconds), 'with validations and checkpoints'] as const]),
     ['Fraction of peak (MFU)', percent(speed.shareOfLimit), 'of the measured matrix multiplication rate'],
   ];
   const items = entries.map(

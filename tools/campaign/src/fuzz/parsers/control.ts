@@ -192,6 +192,11 @@ const BODIES: ControlBodies = {
     cpuPressure: 0.1,
     cpuSteal: 0.01,
     edges: [{ to: 1, share: 0.9 }],
+    dataByStep: [0.125, 0],
+    waitByStep: [0.25, 0.5],
+    restByStep: [0.5, 0.5],
+    loadingSeconds: 0.5,
+    interfaces: ['eth0 (10.0.0.1)'],
   },
   welcome: {
     rank: 1,

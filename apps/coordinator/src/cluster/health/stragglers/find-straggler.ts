@@ -20,6 +20,8 @@ export const ENTER_RATIO = 1.25;
 export const STAY_RATIO = 1.12;
 /** A straggler must delay the others by at least this fraction of a step. */
 const MIN_STEP_FRACTION = 0.05;
+/** A rank whose images are being loaded for this fraction of the time could not train much faster either. */
+const STARVED_FRACTION = 0.6;
 /** A link that is busy for less than this fraction of the time is not the bottleneck. */
 const MIN_BUSY_FRACTION = 0.4;
 /** A link this many times slower than the median one is slow. */
@@ -53,7 +55,10 @@ function slowRank(timings: readonly RankTimings[], minRatio: number): Straggler 
   const isNoticeable = localSeconds(slowest) - typical >= MIN_STEP_FRACTION * (slowest.seconds / slowest.steps);
   const isSlow = ratio >= minRatio;
   if (!isSlow || !isNoticeable) return null;
-  return diagnose(slowest, others, ratio);
+  const straggler = diagnose(slowest, others, ratio);
+  // If all ranks get their images equally slowly, only one waits for them, and the others catch up while they wait for it.
+  const othersLoading = lowerMedian(others.map(({ loadingSeconds = 0, seconds }) => loadingSeconds / seconds));
+  return straggler.cause === 'input' && othersLoading >= STARVED_FRACTION ? null : straggler;
 }
 
 /** The cause is `input` if most of the delay is a wait for data, `host` if the host is overloaded, or `compute`. */

@@ -1,3 +1,4 @@
+import { commandLine } from '@circlet/common';
 import type { RunDirectory } from '../../run-folder/run-directory.ts';
 import type { ReportedStraggler } from '../../output/report.ts';
 import type { Reporter } from '../../output/reporter.ts';
@@ -12,6 +13,13 @@ export interface StragglerObserver {
   /** All stragglers so far, for the report. The current one has no `lastStep`. */
   readonly seen: readonly ReportedStraggler[];
 }
+
+/** A wait for images gets its remedy from the account of the steps' time, whichever worker waits. */
+const REMEDIES = {
+  compute: "Check that device's temperature and clock speed, or train without it.",
+  host: 'Stop the other programs on that host, or train without it.',
+  network: `Look for other traffic on that link, and measure it with '${commandLine('doctor')} --bind=tcp://HOST:PORT'.`,
+};
 
 export function observeStragglers(
   reporter: Pick<Reporter, 'note' | 'warn'>,
@@ -38,7 +46,8 @@ export function observeStragglers(
         const { rank, cause, ratio, text } = straggler;
         seen.push({ rank, cause, text, firstStep, lastStep: null });
         log('straggler', { rank, cause, ratio, text, firstStep });
-        reporter.warn(text);
+        const isFirstOfCause = seen.filter((earlier) => earlier.cause === cause).length === 1;
+        reporter.warn(isFirstOfCause && cause !== 'input' ? `${text}. ${REMEDIES[cause]}` : text);
       } else {
         reporter.note(`The straggler, ${change.before.straggler.who}, keeps up with the others again.`);
       }

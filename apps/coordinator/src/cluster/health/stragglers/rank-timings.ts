@@ -12,6 +12,8 @@ export interface RankTimings {
   readonly seconds: number;
   readonly dataSeconds: number;
   readonly computeSeconds: number;
+  /** How long its images were being read or decoded, beside the steps. */
+  readonly loadingSeconds?: number;
   readonly exchangedBytes: number;
   /** How long data was in flight to each other rank. */
   readonly busySeconds: ReadonlyMap<number, number>;
@@ -45,6 +47,7 @@ export function accumulateTimings(sums: RankTimings, timing: TimingReport): Rank
     seconds: sums.seconds + timing.seconds,
     dataSeconds: sums.dataSeconds + timing.dataSeconds,
     computeSeconds: sums.computeSeconds + timing.computeSeconds,
+    loadingSeconds: (sums.loadingSeconds ?? 0) + (timing.loadingSeconds ?? 0),
     exchangedBytes: sums.exchangedBytes + timing.exchangedBytes,
     busySeconds,
     load: { load, cores: Math.max(1, cores), cpuPressure, cpuSteal },

@@ -1,7 +1,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Columns, SCORE_COLUMNS, type SeriesData, shortColumns, type VerificationRow } from '@circlet/dashboard';
 import * as z from 'zod';
+import type { StepTime } from '../../output/step-time.ts';
 import { parseJson } from '../../run-folder/json-file.ts';
+import { STEP_TIME } from '../../run-folder/status-file.ts';
 import { HISTORY_COLUMNS } from './columns.ts';
 import { MAX_HISTORY_ROWS } from './limits.ts';
 
@@ -14,28 +16,42 @@ export interface RunHistory {
   readonly validations: SeriesData<typeof SCORE_COLUMNS>;
   /** This is absent if the run has scored no verification set. */
   readonly verifications?: readonly VerificationRow[] | undefined;
+  /** Whether `validations` shows validation classes, and not the held-out ones. */
+  readonly hasValidationClasses?: boolean | undefined;
   readonly work: HistoryWork;
 }
 
+/** The totals of all of a run's jobs. Earlier releases did not write the optional fields. */
 export interface HistoryWork {
   /** The images of all steps, including repeated ones. */
   readonly images: number;
+  /** The images of the steps that were lost in a return to a checkpoint. */
+  readonly repeatedImages?: number | undefined;
+  /** The sum of the jobs' training times. */
+  readonly trainSeconds?: number | undefined;
   /** The training time, summed over the workers. */
   readonly workerSeconds: number;
-  /** The CPU time, `flops` and `limitPerWorker` are the workers' last reports, or null without any. */
+  /** The CPU time, `flops` and `limitPerWorker` come from the workers' reports, and are null if they are unknown. */
   readonly processorSeconds: number | null;
   readonly flops: number | null;
   /** The measured peak FLOP/s of a worker's hardware, averaged over the workers. */
   readonly limitPerWorker: number | null;
   /** Rank 0's time in each phase. */
   readonly phaseSeconds: Readonly<Record<string, number>>;
+  readonly stepTime?: StepTime | undefined;
+  /** The totals of the jobs before the last one. A coordinator that takes that job over adds its workers' reports to them. */
+  readonly earlierJobs?: JobTotals | undefined;
+}
+
+export interface JobTotals extends Pick<HistoryWork, 'processorSeconds' | 'flops'> {
+  readonly trainSeconds: number;
 }
 
 export const NO_WORK: HistoryWork = {
   images: 0,
   workerSeconds: 0,
-  processorSeconds: null,
-  flops: null,
+  processorSeconds: 0,
+  flops: 0,
   limitPerWorker: null,
   phaseSeconds: {},
 };
@@ -44,10 +60,9 @@ export const NO_WORK: HistoryWork = {
  * Serializes the history as JSON, with null for non-finite values. It yields to the event loop after each column,
  * because doing all at once would keep workers waiting for tens of milliseconds.
  */
-export async function formatHistory({ steps, validations, verifications = [], work }: RunHistory): Promise<string> {
+export async function formatHistory({ steps, validations, ...rest }: RunHistory): Promise<string> {
   const series = [await formatSeries(steps), await formatSeries(validations)];
-  const verified = verifications.length === 0 ? '' : `,"verifications":${JSON.stringify(verifications)}`;
-  return `{"format":1,"steps":${series[0]},"validations":${series[1]}${verified},"work":${JSON.stringify(work)}}\n`;
+  return `{"format":1,"steps":${series[0]},"validations":${series[1]},${JSON.stringify(rest).slice(1)}\n`;
 }
 
 async function formatSeries<C extends Columns>(series: SeriesData<C>): Promise<string> {
@@ -91,12 +106,19 @@ const schema = z.object({
     .array(z.object({ step: amount, accuracies: z.array(z.object({ name: z.string(), value: numberOrNaN })) }))
     .max(MAX_HISTORY_ROWS)
     .optional(),
+  hasValidationClasses: z.boolean().optional(),
   work: z.object({
     images: amount,
+    repeatedImages: amount.optional(),
+    trainSeconds: amount.optional(),
     workerSeconds: amount,
     processorSeconds: amount.nullable(),
     flops: amount.nullable(),
     limitPerWorker: amount.nullable(),
     phaseSeconds: z.record(z.string(), amount),
+    stepTime: STEP_TIME.optional(),
+    earlierJobs: z
+      .object({ trainSeconds: amount, processorSeconds: amount.nullable(), flops: amount.nullable() })
+      .optional(),
   }),
 });

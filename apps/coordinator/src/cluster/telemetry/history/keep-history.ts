@@ -1,24 +1,30 @@
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readTextFile, writeWhole } from '@circlet/common';
+import { writeWhole } from '@circlet/common';
 import { MAX_SCORE_ROWS, SCORE_COLUMNS, thinnedSeries } from '@circlet/dashboard';
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
 import { hasCommitted, isInGeneration, type MembershipState } from '../../membership/state.ts';
+import type { StepTime } from '../../output/step-time.ts';
 import { HISTORY_FILE } from '../../run-folder/file-names.ts';
 import type { WorkerTotals } from '../worker-totals.ts';
 import { HISTORY_COLUMNS, historyRow } from './columns.ts';
-import { formatHistory, NO_WORK, parseHistory, type RunHistory } from './history-format.ts';
-import { MAX_HISTORY_BYTES, MAX_HISTORY_ROWS } from './limits.ts';
+import { formatHistory, type HistoryWork, NO_WORK, type RunHistory } from './history-format.ts';
+import { MAX_HISTORY_ROWS } from './limits.ts';
+import { readHistory } from './read-history.ts';
 import { withVerificationRow } from './verification-rows.ts';
+import { WorkCounter } from './work-counter.ts';
 
-/** Records a run's training curves in history.json for its report. They are thinned to a bounded size. */
+/** Records the curves and totals of all of a run's jobs in history.json, for its report. The curves have a bounded size. */
 export interface HistoryKeeper {
   /** Takes a worker's message, and records it if it reports a step or an evaluation. */
   message(message: ControlMessage): void;
+  stepTime(time: StepTime): void;
   /** Takes a change of the set of workers. When a new process group begins to train, its world size is recorded. */
   changed(previousState: MembershipState, nextState: MembershipState): void;
+  /** Records the job's whole training time, which includes what followed its last step. */
+  ended(jobSeconds: number): void;
   /** A copy of the current curves. */
   readonly curves: Pick<RunHistory, 'steps' | 'validations' | 'verifications'>;
+  readonly work: HistoryWork;
   /** Saves the history now. It never rejects, because a full disk must not stop training. */
   save(): Promise<void>;
 }
@@ -27,8 +33,8 @@ export interface HistoryOptions {
   readonly folder: string;
   /** The previous coordinator's record of the workers, if this one took over after its crash, or null. */
   readonly before: MembershipState | null;
-  /** Whether the run resumes in its own folder, whose curves are then continued. */
-  readonly isReopened?: boolean;
+  /** The folder of the run that this job resumes, whose history it continues. It may be `folder` itself. */
+  readonly resumedRun?: string | null;
   readonly totals: Pick<WorkerTotals, 'valuesOf'>;
   readonly nowMs: () => number;
   readonly warn: (text: string) => void;
@@ -38,32 +44,35 @@ export interface HistoryOptions {
 const SAVE_MS = 10_000;
 
 export function keepHistory(options: HistoryOptions): HistoryKeeper {
-  const { folder, before: stateAtFailover, isReopened = false, totals, nowMs, warn } = options;
+  const { folder, before: stateAtFailover, resumedRun = null, totals, nowMs, warn } = options;
   const write = historyWriter(join(folder, HISTORY_FILE), warn);
-  const earlier = stateAtFailover === null && !isReopened ? null : earlierHistory(folder, warn);
+  const ofThisJob = stateAtFailover === null ? null : earlierHistory(folder, warn);
+  const earlier = ofThisJob ?? (resumedRun === null ? null : earlierHistory(resumedRun, warn));
   const steps = thinnedSeries(HISTORY_COLUMNS, MAX_HISTORY_ROWS, earlier?.steps);
   const validations = thinnedSeries(SCORE_COLUMNS, MAX_SCORE_ROWS, earlier?.validations);
-  let verifications = earlier?.verifications;
-  // `work` sums the run's images, time and FLOPs. Its `limitPerWorker` is a worker's mean peak FLOP/s.
-  let work = earlier?.work ?? NO_WORK;
-  // Training time is now minus `clockOriginMs`, which is backdated so that the saved curves continue without a gap.
-  let secondsAtLastStep = steps.column('seconds').at(-1) ?? 0;
+  let { verifications, hasValidationClasses = false } = earlier ?? {};
+  const counter = new WorkCounter(
+    earlier?.work ?? NO_WORK,
+    /* isSameJob */ ofThisJob !== null && stateAtFailover?.hasTrained === true,
+  );
   // After a failover the workers are still training, so the clock starts here. Otherwise `changed` starts it.
-  let clockOriginMs = stateAtFailover === null ? null : nowMs() - 1000 * secondsAtLastStep;
+  let lastMs = stateAtFailover?.hasTrained === true ? nowMs() : null;
   let worldSize = stateAtFailover === null ? 0 : worldSizeOf(stateAtFailover);
   let savedMs = nowMs();
-  let hasValidationClasses = false;
+  let savedStep: number | undefined;
+  const lastStep = (): number | undefined => steps.column('step').at(-1);
 
   const onStep = (progress: ControlBodies['progress']): void => {
-    const elapsedSeconds = clockOriginMs === null ? 0 : (nowMs() - clockOriginMs) / 1000;
-    const phaseSeconds = { ...work.phaseSeconds };
-    for (const timing of progress.seconds) {
-      phaseSeconds[timing.phase] = (phaseSeconds[timing.phase] ?? 0) + timing.seconds;
+    const { step } = progress;
+    const stepsAhead = step - (lastStep() ?? step);
+    counter.step(progress, { stepsAhead, seconds: lastMs === null ? 0 : (nowMs() - lastMs) / 1000, worldSize });
+    lastMs = nowMs();
+    if (stepsAhead < 0) {
+      // The run has returned to a checkpoint, so the later scores are those of lost weights.
+      validations.backTo(step);
+      verifications = verifications?.filter((row) => row.step <= step);
     }
-    const workerSeconds = work.workerSeconds + Math.max(0, elapsedSeconds - secondsAtLastStep) * worldSize;
-    work = { ...work, images: work.images + progress.images, workerSeconds, phaseSeconds };
-    secondsAtLastStep = elapsedSeconds;
-    steps.push(historyRow(progress, secondsAtLastStep, worldSize));
+    steps.push(historyRow(progress, counter.trainSeconds, worldSize));
     if (nowMs() - savedMs >= SAVE_MS) void save();
   };
   const onEvaluation = (evaluation: ControlBodies['evaluation']): void => {
@@ -72,6 +81,8 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
     hasValidationClasses ||= what === 'validation';
     // The curve shows one set of images: the validation classes if there are any, else the held-out (`unseen`) ones.
     if (what !== (hasValidationClasses ? 'validation' : 'unseen')) return;
+    // The final scores are those of the best step, and must not take the later ones off the curve.
+    if (step < (validations.column('step').at(-1) ?? 0)) return;
     const metric = (name: string): number => scores.find((score) => score.name === name)?.value ?? NaN;
     validations.push({
       step,
@@ -87,41 +98,33 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
   });
   const save = (): Promise<void> => {
     if (steps.length === 0) return Promise.resolve();
-    savedMs = nowMs();
-    work = withWorkerTotals(work, totals);
-    return write({ ...curves(), work });
+    [savedMs, savedStep] = [nowMs(), lastStep()];
+    return write({ ...curves(), hasValidationClasses, work: counter.work(totals) });
   };
   return {
     message({ kind, body }) {
       if (kind === 'progress') onStep(body);
       if (kind === 'evaluation') onEvaluation(body);
-      if (kind === 'checkpointSaved') void save();
+      // A worker sends `settled` before it writes a checkpoint, so the history is there when a job resumes from it.
+      if (kind === 'settled' && savedStep !== lastStep()) void save();
     },
+    stepTime: (time) => counter.stepTime(time),
     changed(previousState, nextState) {
       if (!hasCommitted(previousState, nextState)) return;
-      // The clock starts when the first process group begins to train, unless a failover has started it already.
-      clockOriginMs ??= nowMs() - 1000 * secondsAtLastStep;
       worldSize = worldSizeOf(nextState);
+      if (lastMs !== null) return;
+      lastMs = nowMs();
+      // From now on, a successor of this coordinator can tell this job's totals from the earlier jobs'.
+      void save();
     },
+    ended: (jobSeconds) => counter.ended(jobSeconds, worldSize),
     get curves() {
       return curves();
     },
+    get work() {
+      return counter.work(totals);
+    },
     save,
-  };
-}
-
-/** Takes the CPU time and FLOPs from the workers' reports. They never fall, even when reporting workers are gone. */
-function withWorkerTotals(work: RunHistory['work'], totals: HistoryOptions['totals']): RunHistory['work'] {
-  const sum = (metric: string): number => totals.valuesOf(metric).reduce((all, value) => all + value, 0);
-  const limits = totals.valuesOf('circlet_workers_hardware_limit_flops').filter((value) => value > 0);
-  const maxOf = (saved: number | null, reported: number): number | null =>
-    reported > 0 ? Math.max(saved ?? 0, reported) : saved;
-  return {
-    ...work,
-    processorSeconds: maxOf(work.processorSeconds, sum('circlet_workers_cpu_seconds_total')),
-    flops: maxOf(work.flops, sum('circlet_workers_flops_total')),
-    limitPerWorker:
-      limits.length > 0 ? limits.reduce((all, value) => all + value, 0) / limits.length : work.limitPerWorker,
   };
 }
 
@@ -147,11 +150,9 @@ function worldSizeOf({ members }: MembershipState): number {
 }
 
 /** Reads the history in a run folder. Returns null if there is none, and with a warning if it is corrupt. */
-export function earlierHistory(folder: string, warn: (text: string) => void): RunHistory | null {
-  const path = join(folder, HISTORY_FILE);
-  if (!existsSync(path)) return null;
+function earlierHistory(folder: string, warn: (text: string) => void): RunHistory | null {
   try {
-    return parseHistory(readTextFile('the history of a run', path, MAX_HISTORY_BYTES), path);
+    return readHistory(folder);
   } catch (error) {
     warn(`${(error as Error).message}; the curves begin here`);
     return null;

@@ -24,7 +24,8 @@ export function headline(): (page: PageState) => void {
   const attributes = { class: 'bar', role: 'progressbar', 'aria-label': 'Steps trained', 'aria-valuemin': 0 };
   const bar = element('div', attributes, barFill);
   const progressText = element('p', { class: 'along' });
-  byId('progress').append(bar, progressText);
+  const stepTime = element('p', { class: 'along', id: 'step-time' });
+  byId('progress').append(bar, progressText, stepTime);
   const figures = new Map(
     ['Loss', 'Recall@1', 'Images per second', 'Learning rate', 'Workers', 'Time left'].map((title) => {
       const value = element('dd', { id: `figure-${title.toLowerCase().replaceAll(/[^a-z0-9]+/g, '-')}` });
@@ -65,6 +66,7 @@ export function headline(): (page: PageState) => void {
         ? ''
         : `step ${integer(status.steps)} of ${integer(total)} · epoch ${status.epoch.toFixed(1)} of ${Number(epochs.toFixed(1))} · generation ${status.generation}`,
     );
+    setText(stepTime, status.stepTime ?? '');
     const last = (column: 'loss' | 'learningRate' | 'imagesPerSecond'): number => steps.column(column).at(-1) ?? NaN;
     showFigure('Loss', figure(last('loss')), run === null ? '' : lossNote(steps.column('loss')));
     const recall = live.scores.columns.recallAt1.at(-1) ?? NaN;
@@ -75,7 +77,7 @@ export function headline(): (page: PageState) => void {
     );
     showFigure(
       'Images per second',
-      figure(last('imagesPerSecond')),
+      figure(status.imagesPerSecond ?? last('imagesPerSecond')),
       run === null ? '' : `${integer(run.images)} per step`,
     );
     showFigure('Learning rate', figure(last('learningRate')));

@@ -1,0 +1,61 @@
+import type { Progress, RunShape } from './reporter.ts';
+import { stepSeconds } from './step-rate.ts';
+
+export interface Rate {
+  /** The job's mean speed, and the time that the remaining steps take at that speed. */
+  readonly imagesPerSecond: number;
+  readonly remainingSeconds: number;
+  /** The same figures at the speed of the last minute. People are shown these. */
+  readonly recentImagesPerSecond: number;
+  readonly recentSecondsLeft: number;
+}
+
+export const RECENT_SECONDS = 60;
+
+/**
+ * Returns a function that estimates throughput and remaining time, and must be given every step. It leaves out the
+ * first step, which includes compilation, as soon as there is a second.
+ *
+ * A validation may take longer than the whole recent window. So the pauses between steps count with their mean over
+ * the job, and the recent speed neither drops after a validation nor ignores it.
+ */
+export function rateMeter(): (progress: Progress, run: RunShape, nowMs: number) => Rate {
+  let first: { readonly step: number; readonly atMs: number } | null = null;
+  let [numSteps, pausedSeconds] = [0, 0];
+  /** These marks are at least a second apart, on a clock that stops during pauses. */
+  const marks: { readonly numSteps: number; readonly seconds: number }[] = [];
+  return (progress, { firstStep, startedAtMs, totalSteps }, nowMs) => {
+    const { step, images, seconds: phases } = progress;
+    const phaseSeconds = phases.reduce((sum, { seconds }) => sum + seconds, 0);
+    if (first !== null)
+      [numSteps, pausedSeconds] = [numSteps + 1, pausedSeconds + phaseSeconds - stepSeconds(progress)];
+    first ??= { step, atMs: nowMs };
+
+    let meanSeconds = (nowMs - first.atMs) / 1000 / (step - first.step);
+    if (step <= first.step) {
+      const [stepsSoFar, elapsed] = [Math.max(1, step - firstStep + 1), (nowMs - startedAtMs) / 1000];
+      // A lone first step is timed by its own phases, because `elapsed` includes one-time work such as a linear probe.
+      meanSeconds = stepsSoFar === 1 && phaseSeconds > 0 ? Math.min(phaseSeconds, elapsed) : elapsed / stepsSoFar;
+    }
+
+    const now = { numSteps, seconds: nowMs / 1000 - pausedSeconds };
+    if (now.seconds >= (marks.at(-1)?.seconds ?? -Infinity) + 1) marks.push(now);
+    while ((marks[1]?.seconds ?? Infinity) <= now.seconds - RECENT_SECONDS) marks.shift();
+    const [oldest = now] = marks;
+    const recentSeconds =
+      numSteps === 0
+        ? meanSeconds
+        : (now.seconds - oldest.seconds) / (numSteps - oldest.numSteps) + pausedSeconds / numSteps;
+
+    const stepsLeft = Math.max(0, totalSteps - step - 1);
+    return {
+      imagesPerSecond: images / Math.max(MIN_STEP_SECONDS, meanSeconds),
+      remainingSeconds: stepsLeft * meanSeconds,
+      recentImagesPerSecond: images / Math.max(MIN_STEP_SECONDS, recentSeconds),
+      recentSecondsLeft: stepsLeft * Math.max(0, recentSeconds),
+    };
+  };
+}
+
+/** Two reports that arrive together must not give an infinite speed. */
+const MIN_STEP_SECONDS = 1e-4;

@@ -1,0 +1,287 @@
+import fc from 'fast-check';
+import { describe, expect, it } from 'vitest';
+import { networkNote, networkRemedy } from '../src/cluster/health/step-time/remedies.ts';
+import { type RankStep, splitStep } from '../src/cluster/health/step-time/split-steps.ts';
+import { watchStepTime } from '../src/cluster/health/step-time/watch-step-time.ts';
+import { findStraggler } from '../src/cluster/health/stragglers/find-straggler.ts';
+import { accumulateTimings, emptyTimings } from '../src/cluster/health/stragglers/rank-timings.ts';
+import { rateMeter } from '../src/cluster/output/rate-meter.ts';
+import { addStepTimes, listParts, NO_STEP_TIME, secondsOf } from '../src/cluster/output/step-time.ts';
+import { emptyProgress } from './support/scenario.ts';
+
+/** What the ranks measure in a step whose all-reduce takes `network` once all of them have arrived. */
+function measured(ranks: readonly (readonly [data: number, compute: number])[], network: number): RankStep[] {
+  const end = Math.max(...ranks.map(([data, compute]) => data + compute)) + network;
+  return ranks.map(([data, compute]) => ({ data, compute, wait: end - data - compute }));
+}
+
+const LOAD = { load: 1, cores: 8, cpuPressure: 0, cpuSteal: 0, edges: [], exchangedBytes: 0 };
+
+function paceOf(lastStep: number, steps: readonly RankStep[]) {
+  const sum = (key: keyof RankStep) => steps.reduce((all, step) => all + step[key], 0);
+  return {
+    ...LOAD,
+    lastStep,
+    steps: steps.length,
+    seconds: sum('data') + sum('wait') + sum('compute'),
+    dataSeconds: sum('data'),
+    computeSeconds: sum('compute'),
+    dataByStep: steps.map(({ data }) => data),
+    waitByStep: steps.map(({ wait }) => wait),
+    restByStep: steps.map(({ compute }) => compute),
+  };
+}
+
+describe('the account of a step', () => {
+  it.each([
+    [
+      'a slow link',
+      measured(
+        [
+          [0, 1],
+          [0, 1],
+        ],
+        3,
+      ),
+      { network: 3 },
+    ],
+    [
+      'slow storage on both',
+      measured(
+        [
+          [3, 1],
+          [3, 1],
+        ],
+        0,
+      ),
+      { images: 3 },
+    ],
+    [
+      'slow storage on one',
+      measured(
+        [
+          [0, 1],
+          [3, 1],
+        ],
+        0,
+      ),
+      { images: 3 },
+    ],
+    [
+      'a slow worker of two',
+      measured(
+        [
+          [0, 1],
+          [0, 4],
+        ],
+        0,
+      ),
+      { slowerWorker: 3 },
+    ],
+    [
+      'a slow worker of three',
+      measured(
+        [
+          [0, 0.5],
+          [0, 4],
+          [0, 1],
+        ],
+        0,
+      ),
+      { slowerWorker: 3 },
+    ],
+    [
+      'a wait for images that a slow worker hides',
+      measured(
+        [
+          [2, 1],
+          [0, 4],
+        ],
+        0,
+      ),
+      { slowerWorker: 3 },
+    ],
+    ['one worker, which has no network', [{ data: 3, compute: 1, wait: 0.1 }], { images: 3 }],
+  ])('gives %s the time that it adds', (_cause, ranks, added) => {
+    expect(splitStep(ranks)).toEqual({ ...NO_STEP_TIME, steps: 1, computing: 1, ...added });
+  });
+
+  it('adds up to the step, and its percentages to 100', () => {
+    const seconds = fc.integer({ min: 1, max: 999 });
+    fc.assert(
+      fc.property(fc.array(fc.tuple(seconds, seconds), { minLength: 2 }), seconds, (ranks, network) => {
+        const [first, ...others] = measured(ranks, network) as [RankStep];
+        const time = splitStep([first, ...others]);
+        expect(secondsOf(time)).toBe(first.data + first.compute + first.wait);
+        const parts = listParts(time);
+        expect(parts.reduce((sum, { percentage }) => sum + percentage, 0)).toBe(100);
+        for (const each of parts)
+          expect(Math.abs(each.percentage - (100 * each.seconds) / secondsOf(time))).toBeLessThan(1);
+      }),
+    );
+  });
+});
+
+/** Lets two hosts report steps, in messages that cover different steps. */
+function watched(numSteps: number, stepAt: (step: number) => RankStep[]) {
+  const [notes, warnings]: [string[], string[]] = [[], []];
+  let total = NO_STEP_TIME;
+  const watch = watchStepTime({
+    reporter: { note: (text) => notes.push(text), warn: (text) => warnings.push(text) },
+    log: () => undefined,
+    onSteps: (time) => (total = addStepTimes(total, time)),
+    isJoinedByHand: false,
+    environment: {},
+  });
+  const members = ['a', 'b'].map((host, rank) => ({ id: host, host, rank }));
+  const unsent: RankStep[][] = [[], []];
+  for (let step = 0; step < numSteps; step++) {
+    for (const { id, rank } of members) {
+      unsent[rank]!.push(stepAt(step)[rank]!);
+      if (unsent[rank]!.length < 2 + rank && step < numSteps - 1) continue;
+      const report = { ...paceOf(step, unsent[rank]!.splice(0)), interfaces: [`eth0 (10.0.0.${rank + 1})`] };
+      watch.pace({ generation: 1, members }, id, report);
+    }
+  }
+  return { notes, warnings, total, recent: watch.recent };
+}
+
+describe('a run', () => {
+  const healthy = measured(
+    [
+      [0, 1],
+      [0, 1],
+    ],
+    0.1,
+  );
+  const starved = (rank: number) =>
+    measured(
+      [
+        [rank === 0 ? 3 : 0, 1],
+        [rank === 1 ? 3 : 0, 1],
+      ],
+      0,
+    );
+
+  it('names its network and gives its account once, without the step that compiles', () => {
+    const { notes, warnings, total } = watched(100, (step) =>
+      step === 0
+        ? measured(
+            [
+              [0, 1],
+              [0, 90],
+            ],
+            0,
+          )
+        : healthy,
+    );
+    expect(notes).toEqual([
+      'The gradients travel through eth0 (10.0.0.1) on a, eth0 (10.0.0.2) on b.',
+      'A step takes 1.1 s: 91 % computing, 0 % waiting for images, 9 % waiting for the network, 0 % waiting for a slower worker.',
+    ]);
+    expect(warnings).toEqual([]);
+    expect(total.steps).toBe(99);
+  });
+
+  it('blames neither the network nor a worker when its workers wait for images in turn', () => {
+    const { warnings, total } = watched(100, (step) => starved(step % 2));
+    expect(warnings).toEqual([expect.stringMatching(/75 % of each step waiting for images.*--decoders/)]);
+    expect(total).toMatchObject({ network: 0, slowerWorker: 0 });
+  });
+
+  it('warns once of a link that turns slow, and its recent account forgets the fast steps', () => {
+    const { warnings, recent } = watched(1_100, (step) =>
+      step < 1_000
+        ? healthy
+        : measured(
+            [
+              [0, 1],
+              [0, 1],
+            ],
+            1,
+          ),
+    );
+    expect(warnings).toEqual([
+      expect.stringMatching(/waiting for the network.*eth0 \(10.0.0.1\) on a.*--rendezvous=ADDRESS/),
+    ]);
+    expect(recent!.network / secondsOf(recent!)).toBe(0.5);
+    expect(secondsOf(recent!)).toBeGreaterThanOrEqual(60);
+  });
+
+  it('does not warn of one stall', () => {
+    expect(
+      watched(100, (step) =>
+        step === 50
+          ? measured(
+              [
+                [60, 1],
+                [60, 1],
+              ],
+              0,
+            )
+          : healthy,
+      ).warnings,
+    ).toEqual([]);
+  });
+
+  it.each([
+    ['keeps up easily', 0.5, 'input'],
+    ['is nearly as slow', 3.8, undefined],
+  ])("names a worker that waits for images only if the other's loader %s", (_how, loading, cause) => {
+    const timings = starved(1).map((step, rank) =>
+      accumulateTimings(emptyTimings(rank, 'a'), { ...paceOf(0, [step]), loadingSeconds: rank === 1 ? 4 : loading }),
+    );
+    expect(findStraggler(timings)?.cause).toBe(cause);
+  });
+});
+
+describe('the remedy for a slow network', () => {
+  const hosts = [{ name: 'a', interfaces: ['eth0 (10.0.0.1)', 'ib0 (10.1.0.1)'] }];
+  const launched = { isJoinedByHand: false, environment: {} };
+
+  it('has the flag that fits how the workers were started', () => {
+    expect(networkRemedy(hosts, launched)).toMatch(/--rendezvous=ADDRESS; a also has ib0 \(10.1.0.1\)/);
+    expect(networkRemedy(hosts, { ...launched, isJoinedByHand: true })).toMatch(/join, as --host=ADDRESS/);
+    expect(networkRemedy([{ name: 'a', interfaces: [] }], launched)).not.toContain('ADDRESS');
+  });
+
+  it("says that NCCL's variable has no effect", () => {
+    const environment = { NCCL_SOCKET_IFNAME: 'ib0' };
+    expect(networkNote(hosts, { ...launched, environment })).toMatch(/not read NCCL_SOCKET_IFNAME.*--rendezvous/);
+  });
+});
+
+describe('the speed and the time left', () => {
+  const run = { totalSteps: 100_000, stepsPerEpoch: 100, firstStep: 0, worldSize: 1, startedAtMs: 0 };
+
+  function rateAfter(phasesOfSteps: readonly Readonly<Record<string, number>>[]) {
+    const rateOf = rateMeter();
+    let nowMs = 0;
+    const rates = phasesOfSteps.map((phases, step) => {
+      const seconds = Object.entries(phases).map(([phase, value]) => ({ phase, seconds: value }));
+      nowMs += 1000 * seconds.reduce((sum, each) => sum + each.seconds, 0);
+      return rateOf({ ...emptyProgress, step, images: 10, seconds }, run, nowMs);
+    });
+    return rates.at(-1)!;
+  }
+  const steps = (count: number, gradients: number) => Array.from({ length: count }, () => ({ gradients }));
+
+  it('follow the last minute, while the mean covers the job', () => {
+    const rate = rateAfter([...steps(10_001, 0.1), ...steps(80, 1)]);
+    expect(rate.recentImagesPerSecond).toBeCloseTo(10);
+    expect(rate.recentSecondsLeft).toBeCloseTo(100_000 - 10_081, 0);
+    expect(rate.imagesPerSecond).toBeCloseTo((10 * 10_080) / 1_080);
+  });
+
+  it('count a long validation alike just after it and long after it', () => {
+    const validated = { gradients: 1, validation: 300 };
+    for (const numAfter of [0, 500]) {
+      const rate = rateAfter([...steps(1_000 - numAfter, 1), validated, ...steps(numAfter, 1)]);
+      expect(rate.recentImagesPerSecond).toBeCloseTo(10 / 1.3);
+    }
+  });
+
+  it('are known for steps that take longer than that minute', () => {
+    expect(rateAfter(steps(3, 200)).recentImagesPerSecond).toBeCloseTo(0.05);
+  });
+});

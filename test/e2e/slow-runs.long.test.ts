@@ -1,0 +1,84 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { whyNoLinkedHosts } from '../../tools/bench/src/links/linked-hosts.ts';
+import { type LogLine, PART_OF, plantedRun } from '../../tools/bench/src/waits/planted-run.ts';
+import { getText } from './support/deadline.ts';
+import { temporaryPlace } from './support/place.ts';
+import { lastJson, launch, originOf, reportOf, run, stop } from './support/runs.ts';
+
+const obstacle = await whyNoLinkedHosts();
+
+const warningsIn = (log: readonly { event: string; text?: string }[]): string[] =>
+  log.flatMap(({ event, text = '' }) => (event === 'warning' ? text : []));
+const LARGE_WAIT = /^The workers spend/;
+
+describe.skipIf(obstacle !== null)(`a run on two hosts${obstacle === null ? '' : ` (not here: ${obstacle})`}`, () => {
+  // Each cause is so strong that it outweighs a busy machine.
+  it.each([
+    [
+      'slow link',
+      12,
+      /network\..* eth0 \(10\.99\.0\.1\) on a, .* on b\..*--rendezvous=ADDRESS; a also has ib0 \(10\.98/,
+    ],
+    ['slow storage', 6, /waiting for images\..*--decoders.*prepare/],
+    ['slow worker', 5, /on b takes [\d.]+ times as long.*train without it/],
+  ] as const)('with a %s says so once, with the remedy', async (cause, strength, verdict) => {
+    const isDone = (log: readonly LogLine[]): boolean => {
+      const numSteps = log.filter(({ event }) => event === 'step').length;
+      // The straggler detector needs 15 steps, and would have blamed a worker by then.
+      return numSteps >= 60 || (numSteps >= 18 && warningsIn(log).some((text) => verdict.test(text)));
+    };
+    const { log, stepTime, page } = await plantedRun({ cause, strength, isDone });
+
+    const verdicts = warningsIn(log).filter(
+      (text) => LARGE_WAIT.test(text) || /waits for data/.test(text) || verdict.test(text),
+    );
+    expect(verdicts).toEqual([expect.stringMatching(verdict)]);
+    const { steps, ...parts } = stepTime;
+    expect(steps).toBe(log.filter(({ event }) => event === 'step').length - 1);
+    expect(parts[PART_OF[cause]]).toBe(Math.max(...Object.values(parts)));
+    expect(page).toContain('waiting for the network');
+  });
+});
+
+it('the quick start gets no warning of a wait, and all that show its account agree', async () => {
+  using place = temporaryPlace();
+  await using program = launch(place, ['--run-dir=run', '--skip-embeddings', '--workers=2']);
+  await program.logged(({ text = '' }) => text.startsWith('A step takes'));
+  const metrics = await getText(`${await originOf(program)}/metrics`);
+  const live = lastJson<{ stepTime: object; recentImagesPerSecond: number }>(
+    await run(place, ['status', 'run', '--json']),
+  );
+  await stop(program);
+
+  expect(warningsIn(program.log).filter((text) => LARGE_WAIT.test(text))).toEqual([]);
+  const { steps, ...parts } = reportOf(program)?.['stepTime'] as Record<string, number>;
+  const all = Object.values(parts).reduce((sum, seconds) => sum + seconds);
+  // Every rank's steps take the same time, so the parts add up to rank 0's, which the log has.
+  const [, ...logged] = program.log
+    .filter(({ event }) => event === 'step')
+    .map(({ seconds }) => seconds as Record<string, number>);
+  const ofRankZero = logged.reduce(
+    (sum, each) => sum + each['waiting for data']! + each['gradients']! + each['apply']!,
+    0,
+  );
+  expect(steps).toBe(logged.length);
+  expect(all / ofRankZero).toBeCloseTo(1, 0);
+
+  for (const [part, seconds] of Object.entries(parts)) {
+    const [, scraped] =
+      new RegExp(`^circlet_step_time_seconds_total\\{part="${part}".* (\\S+)$`, 'm').exec(metrics) ?? [];
+    expect(Number(scraped)).toBeLessThanOrEqual(seconds + 1e-9);
+  }
+  expect(Object.keys(live.stepTime)).toEqual(['steps', ...Object.keys(parts)]);
+  expect(live.recentImagesPerSecond).toBeGreaterThan(0);
+
+  const lines = readFileSync(join(place.path, 'run/coordinator.log'), 'utf8').match(/(?<=A step takes ).*(?=\.$)/gm);
+  expect(lines).toHaveLength(2);
+  const closing = lines?.[1] ?? '';
+  expect(await run(place, ['status', 'run'])).toContain(closing);
+  const page = readFileSync(join(place.path, 'run/report/index.html'), 'utf8');
+  for (const [, share, words] of closing.matchAll(/(\d+ %) ([a-z ]+)/g))
+    expect(page).toContain(`${words}</th><td>${share} (`);
+});
