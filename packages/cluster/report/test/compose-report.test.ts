@@ -12,7 +12,8 @@ describe('the report of a run', () => {
     const { page, pictures } = composeReport([runOf('20261127-emoji')], { ...options, hourlyPrice: 1.8 });
     for (const said of [
       ...['20261127-emoji', 'Of emoji.', 'Similarity is the cosine', 'split: even index = train', 'name: emoji'],
-      ...['0.500', 'raw pixels 0.327', 'Rank 1 was lost.', 'was killed by SIGKILL', '50.0 %', '0.01', '80.0 %'],
+      ...['0.500', 'raw pixels 0.327', 'Rank 1 was lost.', 'was killed by SIGKILL', '50.0 %', '0.01', '80 % (32 s)'],
+      'between the steps: validating</th><td>10 s',
     ]) {
       expect(page).toContain(said);
     }

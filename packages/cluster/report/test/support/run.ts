@@ -39,10 +39,14 @@ export function runOf(name: string, more: Partial<RunFacts> = {}, numSteps = 40)
       processorSeconds: 90,
       flops: 4e12,
       limitPerWorker: 8e10,
-      phases: [
-        { phase: 'gradients', seconds: 40 },
-        { phase: 'apply', seconds: 10 },
-      ],
+      stepTime: {
+        steps: 39,
+        parts: [
+          { words: 'computing', seconds: 32, percentage: 80 },
+          { words: 'waiting for the network', seconds: 8, percentage: 20 },
+        ],
+      },
+      phases: [{ phase: 'validating', seconds: 10 }],
     },
     history: {
       counts: [{ name: 'Workers lost', value: '1' }],
