@@ -1,11 +1,12 @@
 import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { naming } from '../../../vitest.matchers.ts';
 import { temporaryPlace } from '../support/place.ts';
 import { entries, start } from '../support/program.ts';
 import { ENDLESS } from '../support/recipe.ts';
-import { JSON_LOG, modelOf, reportOf, stop, succeeded } from '../support/runs.ts';
+import { checkpointsOf, JSON_LOG, modelOf, reportOf, run, stop, succeeded } from '../support/runs.ts';
 
 // A real file system of a few megabytes, in a mount namespace of its own.
 
@@ -47,9 +48,16 @@ describe.skipIf(!canMount)('a disk that is full, then read-only', () => {
       await program.logged({ event: 'step' });
       expect(program.log).toContainEqual(expect.objectContaining({ event: 'warning', text: reason }));
     };
+    // Only the job's own processes see its disk.
+    const saveFailure = () => {
+      const status = readFileSync(`/proc/${program.pid}/cwd/small/run/status.json`, 'utf8');
+      return (JSON.parse(status) as { saveFailure: string | null }).saveFailure;
+    };
     await failsAndTrainsOn();
+    await expect.poll(saveFailure).toMatch(/full/);
     say('free');
     await program.logged({ event: 'checkpoint saved' });
+    await expect.poll(saveFailure).toBeNull();
     say('read-only');
     await failsAndTrainsOn();
     say('writable');
@@ -60,6 +68,45 @@ describe.skipIf(!canMount)('a disk that is full, then read-only', () => {
     expect(failed.at(-1)?.reason).toMatch(/read-only|EROFS/);
   });
 });
+
+/** Trains until there are several checkpoints, and restarts with fewer of them on a disk that has no free block. */
+const FULL_AT_RESTART = `
+  mkdir small && mount -t tmpfs -o size=24m tmpfs small || exit 9
+  "$@" --steps=12 --set=checkpoints.keep=9 >first.log || exit 9
+  cat /dev/zero >small/filler 2>/dev/null
+  "$@" --steps=16 --set=checkpoints.keep=8 && cp -r small/run run
+`;
+
+it.skipIf(!canMount)(
+  'a full disk costs a restarted run with a sharded head its old checkpoints, and no step',
+  async () => {
+    using place = temporaryPlace();
+    const recipe = place.recipe({
+      steps: 16,
+      checkpointEvery: 2,
+      losses: '[{ kind: class-circle, gamma: 32, margin: 0.25 }]',
+    });
+    const flags = [
+      '--workers=2',
+      '--threads=1',
+      '--nodes=1',
+      '--node-rank=0',
+      '--run-dir=small/run',
+      '--skip-embeddings',
+    ];
+    const settings = ['--set=head.sharded=true', '--set=checkpoints.keepEverySteps=7', `--recipe=${recipe}`, JSON_LOG];
+    const launch = [process.execPath, entries.circlet, 'launch', ...flags, ...settings];
+    const inside = ['bash', '-c', FULL_AT_RESTART, 'bash', ...launch];
+    await using program = start('unshare', [...NAMESPACE, ...inside], { cwd: place.path });
+    await succeeded(program);
+    expect(reportOf(program)).toMatchObject({ complete: true, modelStep: 16, checkpoints: { failed: [] } });
+    expect(program.log).toContainEqual(
+      expect.objectContaining({ event: 'warning', text: naming('step-000002', 'full') }),
+    );
+    expect(checkpointsOf(place, 'run')).toEqual(expect.arrayContaining(['step-000007', 'step-000014', 'step-000016']));
+    await run(place, ['audit', 'run']);
+  },
+);
 
 describe('a limit on the size of files', () => {
   it('keeps the weights in memory until they can be written', async () => {

@@ -19,7 +19,7 @@ afterEach(() => {
 
 const latest = () => readFileSync(join(run, 'checkpoints/latest'), 'utf8').trim();
 
-function worker({ makeRoom = () => false, isShared = true } = {}) {
+function worker({ makeRoom = (): boolean => false, isShared = true } = {}) {
   const { answer } = runFolderServer({ runDirectory: run, resumePath: '', makeRoom });
   const folder = runFolderClient(run, async (request) => ({ ...(await answer(request)), isShared }));
   const save = async (step: number) => {
