@@ -70,18 +70,6 @@ export function lacksRoom(error: unknown): boolean {
   return cause !== undefined && lacksRoom(cause);
 }
 
-/** Matches the system's and Circlet's codes for a timeout, a broken connection, a busy port or an I/O error. */
-const PASSING_FAULTS =
-  /^E(IO|REMOTEIO|STALE|NOMEM|[MN]FILE|AGAIN|TIMEDOUT|NOTCONN|CONN[A-Z]+|(HOST|NET)(DOWN|UNREACH)|AI_AGAIN|ADDRINUSE)$|^CIRCLET_((STORAGE|HUB)_UNAVAILABLE|DATA_DECODER_CRASHED|CHECKPOINT_UNREADABLE)$/;
-
-/** Tells whether an error, or one of its causes, may be gone when the same command runs again. Such an error never exits with `USAGE`. */
-export function isPassingFault(error: unknown): boolean {
-  const { code, cause, isPassing } = (error ?? {}) as { code?: unknown; cause?: unknown; isPassing?: unknown };
-  if (isPassing === true || isStorageOutage(error) || lacksRoom(error) || PASSING_FAULTS.test(String(code)))
-    return true;
-  return cause !== undefined && isPassingFault(cause);
-}
-
 /** Returns the message of a thrown value, which need not be an `Error`. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
-import { isPassingFault } from '../src/errors.ts';
+import { isPassingFault } from '../src/passing-faults.ts';
 import { checkPortRange, listenOnFreePort, networkTest, portsFor } from '../src/port-range.ts';
 
 it.each(['', '20000', '20099-20000', '20000-20008', '80-200', '65000-66000', '20000:20099'])(
