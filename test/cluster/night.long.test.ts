@@ -209,7 +209,7 @@ it.for([
     // The host is back before its data is mounted.
     await restartsAfterReboot(a, async () => {
       renameSync(place.data, `${place.data}-unmounted`);
-      await launcher.logged(({ text }) => /exited with code 2.*restarts/s.test(String(text)));
+      await launcher.logged(({ text }) => /exited with code 1.*is missing now.*restarts/s.test(String(text)));
       renameSync(`${place.data}-unmounted`, place.data);
     });
     expect(place.events(folder).filter(({ event }) => /lost|abandoned/.test(event))).toEqual([]);

@@ -60,16 +60,6 @@ export function isStorageOutage(error: unknown): boolean {
   return code === 'CIRCLET_STORAGE_UNAVAILABLE' || isOutage === true || isStorageOutage(error.cause);
 }
 
-/** Node 20 has no name for EDQUOT, and gives only its number on Linux or macOS. */
-const QUOTA_ERRNOS: readonly unknown[] = [-122, -69];
-
-/** Tells whether an error, or one of its causes, says that a disk or a quota is full. */
-export function lacksRoom(error: unknown): boolean {
-  const { code, errno, cause } = (error ?? {}) as { code?: unknown; errno?: unknown; cause?: unknown };
-  if (code === 'ENOSPC' || code === 'EDQUOT' || QUOTA_ERRNOS.includes(errno)) return true;
-  return cause !== undefined && lacksRoom(cause);
-}
-
 /** Returns the message of a thrown value, which need not be an `Error`. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);

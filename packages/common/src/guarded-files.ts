@@ -2,7 +2,7 @@
 // process may be suspended at any moment and wake after another has taken its run, so each change asks anew.
 import fs from 'node:fs';
 import { resolve, sep } from 'node:path';
-import { lacksRoom } from './errors.ts';
+import { lacksRoom } from './passing-faults.ts';
 
 export { lacksRoom };
 

@@ -1,6 +1,16 @@
 import { accessSync } from 'node:fs';
 import { isStorageOutage } from './errors.ts';
 
+/** Node 20 has no name for EDQUOT, and gives only its number on Linux or macOS. */
+const QUOTA_ERRNOS: readonly unknown[] = [-122, -69];
+
+/** Tells whether an error, or one of its causes, says that a disk or a quota is full. */
+export function lacksRoom(error: unknown): boolean {
+  const { code, errno, cause } = (error ?? {}) as { code?: unknown; errno?: unknown; cause?: unknown };
+  if (code === 'ENOSPC' || code === 'EDQUOT' || QUOTA_ERRNOS.includes(errno)) return true;
+  return cause !== undefined && lacksRoom(cause);
+}
+
 /** Matches the system's and Circlet's codes for a timeout, a broken connection, a busy port or an I/O error. */
 const PASSING_FAULTS =
   /^E(IO|REMOTEIO|STALE|NOMEM|[MN]FILE|AGAIN|TIMEDOUT|NOTCONN|CONN[A-Z]+|(HOST|NET)(DOWN|UNREACH)|AI_AGAIN|ADDRINUSE)$|^CIRCLET_((STORAGE|HUB)_UNAVAILABLE|DATA_DECODER_CRASHED|CHECKPOINT_UNREADABLE)$/;
