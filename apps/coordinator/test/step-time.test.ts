@@ -208,6 +208,25 @@ describe('a run', () => {
     expect(secondsOf(recent!)).toBeGreaterThanOrEqual(60);
   });
 
+  it.each([
+    ['a few seconds of short steps', 0.1, 30],
+    ['two long steps', 20, 2],
+  ])('does not warn of slow images in %s', (_what, seconds, count) => {
+    const stepAt = (step: number) =>
+      new Array(2).fill({ data: step <= count ? seconds : 0, wait: 0, compute: seconds / 10 });
+    const { notes, warnings } = watched(1_000, stepAt);
+    expect([notes.length, warnings]).toEqual([2, []]);
+  });
+
+  it('counts a time that is no duration as none', () => {
+    const step = { data: NaN, wait: -1, compute: 1 };
+    expect(watched(3, () => [step, { ...step, data: Infinity }]).total).toEqual({
+      ...NO_STEP_TIME,
+      steps: 2,
+      computing: 2,
+    });
+  });
+
   it('does not warn of one stall', () => {
     expect(
       watched(100, (step) =>
@@ -282,6 +301,14 @@ describe('the speed and the time left', () => {
   });
 
   it('are known for steps that take longer than that minute', () => {
-    expect(rateAfter(steps(3, 200)).recentImagesPerSecond).toBeCloseTo(0.05);
+    for (const count of [1, 3]) {
+      const secondsLeft = 200 * (100_000 - count);
+      expect(rateAfter(steps(count, 200))).toEqual({
+        imagesPerSecond: 0.05,
+        remainingSeconds: secondsLeft,
+        recentImagesPerSecond: 0.05,
+        recentSecondsLeft: secondsLeft,
+      });
+    }
   });
 });

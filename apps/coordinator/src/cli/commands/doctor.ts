@@ -147,7 +147,7 @@ export async function doctor(flags: DoctorFlags): Promise<number> {
 
 function untestedPorts(portRange: string): Finding {
   return check('ports').warning(
-    `--port-range was not tested, because only another host can see this one's firewall. ${networkTest(hostname(), portRange)}`,
+    `--port-range was not tested, because only another host can see this one's firewall.${networkTest(hostname(), portRange)}`,
   );
 }
 
