@@ -15,7 +15,7 @@ groups:
       - record: circlet:step_time_share
         expr: |
           rate(circlet_step_time_seconds_total[3m])
-            / on (run, instance) group_left (sum by (run, instance) (rate(circlet_step_time_seconds_total[3m])) > 0)
+            / on (run, instance) group_left () (sum by (run, instance) (rate(circlet_step_time_seconds_total[3m])) > 0)
       # A run of an earlier release has only the mean wait of its workers.
       - record: circlet:input_wait_share
         expr: |
