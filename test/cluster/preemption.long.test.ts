@@ -20,7 +20,7 @@ it(`ends with a checkpoint ${ROUNDS} times out of ${ROUNDS} when every process i
     await first.logged(beginsWith(2));
     if (round === 1) {
       await using duplicate = slurmTask(place, 0, 1, args);
-      expect(await duplicate.ended).toMatchObject({ code: 2, stderr: naming('--run-dir') });
+      expect(await duplicate.ended).toMatchObject({ code: 1, stderr: naming('--run-dir') });
     }
     // The signal meets the first step and later ones, reaches either task first, and is repeated in every other round.
     await sleep((round % 5) * 150);

@@ -247,9 +247,9 @@ function describeSetupError(error: unknown, hasGpus: boolean): { problem: string
 }
 
 /** Turns a fault of this node into an error whose exit code makes the job retry. */
-function asTaskError(error: unknown, { rank }: Task): unknown {
+function asTaskError(error: unknown, task: Task): unknown {
   if (error instanceof NodeFaultError) return error;
-  const { code, message, url } = error as { code?: string; message: string; url?: string };
+  const { code, message, url, isLocked } = error as { code?: string; message: string; url?: string; isLocked?: true };
   const isOffline = code === 'CIRCLET_HUB_OFFLINE';
   const hubModelUrl = isOffline || code === 'CIRCLET_HUB_UNAVAILABLE' ? url : undefined;
   const advice =
@@ -257,8 +257,10 @@ function asTaskError(error: unknown, { rank }: Task): unknown {
       ? ''
       : ` ${onLoginNode(`${commandLine('import')} --weights=${hubModelUrl} --out=runs/pretrained`)}`;
   if (isOffline) return Object.assign(error as Error, { message: `${message}${advice}` });
-  if (!isNodeFault(error)) return error;
-  return new NodeFaultError(`Task ${rank} on ${hostname()}: ${message}${advice}`, { cause: error });
+  // A scheduler may restart a job while the old one, which it has given up on, is still saving its checkpoint.
+  const awaitsEarlierJob = isScheduled(task) && (isLocked === true || code === 'CIRCLET_STORAGE_LOCKED');
+  if (!isNodeFault(error) && !awaitsEarlierJob) return error;
+  return new NodeFaultError(`Task ${task.rank} on ${hostname()}: ${message}${advice}`, { cause: error });
 }
 
 function onLoginNode(command: string): string {

@@ -52,9 +52,8 @@ export async function lockRun(runDir: string, beatMs: number = HEARTBEAT_MS): Pr
     for (makeFolder(dirname(file)); !tryCreate(file, text); makeFolder(dirname(file))) {
       const holder = await liveHolder(file, beatMs);
       if (holder !== null) {
-        throw new UsageError(
-          `The run in ${runDir} still has a coordinator, ${holder}. Stop that job, or choose another --run-dir.`,
-        );
+        const message = `The run in ${runDir} still has a coordinator, ${holder}. Stop that job, or choose another --run-dir.`;
+        throw Object.assign(new UsageError(message), { isLocked: true });
       }
       // The lock was released or is stale. A released one is created anew, and a stale one is overwritten.
       if (!existsSync(file)) continue;
