@@ -22,6 +22,7 @@ const EXPLAINED = [
   'trace.json',
   'runs/doctor-TIME.md',
   'mlflow.json',
+  'earlier-events.jsonl',
   'ledger.jsonl',
   'flight-record-N.json',
   'replicas-step-N.json',
