@@ -14,7 +14,7 @@ const warningsIn = (log: readonly { event: string; text?: string }[]): string[] 
 const LARGE_WAIT = /^The workers spend/;
 
 describe.skipIf(obstacle !== null)(`a run on two hosts${obstacle === null ? '' : ` (not here: ${obstacle})`}`, () => {
-  // Each cause is so strong that it outweighs a busy machine.
+  // A sharded head makes the ranks wait for each other within the step too. Each cause is so strong that it outweighs a busy machine.
   it.each([
     [
       'slow link',
@@ -29,7 +29,12 @@ describe.skipIf(obstacle !== null)(`a run on two hosts${obstacle === null ? '' :
       // The straggler detector needs 15 steps, and would have blamed a worker by then.
       return numSteps >= 60 || (numSteps >= 18 && warningsIn(log).some((text) => verdict.test(text)));
     };
-    const { log, stepTime, page } = await plantedRun({ cause, strength, isDone });
+    const { log, stepTime, page } = await plantedRun({
+      cause,
+      strength,
+      isDone,
+      flags: [`--set=head.sharded=${cause !== 'slow storage'}`],
+    });
 
     const verdicts = warningsIn(log).filter(
       (text) => LARGE_WAIT.test(text) || /waits for data/.test(text) || verdict.test(text),

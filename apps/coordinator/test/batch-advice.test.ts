@@ -37,6 +37,8 @@ it.each<[string, number, string[], RegExp]>([
   ['face-r100', 65_536, [], /^--lr=0.6 --set=schedule.warmupEpochs=4\. Nothing is known .* 8192/],
   ['face-r100', 8192, ['epochs=2'], /^--lr=0.6 --set=schedule.warmupEpochs=0.4\. /],
   ['face-r100', 8192, ['optimizer.learningRate=0.01'], /^--lr=0.06 /],
+  ['face-r100', 8192, ['optimizer.learningRate=0.2'], /^--lr=0.6 /],
+  ['emoji-quickstart', 256, [], /^--lr=0.2 (?!.*InsightFace)/],
   ['face-r100', 8192, ['schedule.warmupSteps=50'], /warmupEpochs=4 --set=schedule.warmupSteps=0\. /],
   ['emoji-quickstart', 8192, [], /^--lr=0.8 .*Nothing is known .* 2048/],
   ['reid-r50', 256, [], /^--lr=0.0007\. .*not been tested/],
@@ -47,6 +49,7 @@ it.each<[string, number, string[], RegExp]>([
 
 it.each<[number, string[], RegExp | null]>([
   [1024, [], null],
+  [1024, ['optimizer.learningRate=0.2'], /0.2 is high.*--lr=0.1\./],
   [8192, [], /keeps the learning rate.*--lr=0.6 /],
   [8192, ['optimizer.learningRate=1.6'], /1.6 is high.*--lr=0.6 /],
   [8192, ['optimizer.learningRate=0.6'], /longer warm-up.*warmupEpochs=4/],

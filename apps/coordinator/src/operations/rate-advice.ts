@@ -22,7 +22,19 @@ export function rateAdvice(original: WrittenRecipe, recipe: Recipe, batch: numbe
   const isOwnRate = optimizer.learningRate === original.optimizer.learningRate;
   const tunedFor = isOwnRate ? original.batch.global : recipe.batch.global;
   const rate = (optimizer.learningRate * rateScale(original, recipe, batch)) / rateScale(original, recipe, tunedFor);
-  return describe(original, recipe, batch, rate);
+  const highest = isComparable(original, recipe, batch) ? ownRateFor(original, recipe, batch) : Infinity;
+  return describe(original, recipe, batch, Math.min(rate, highest));
+}
+
+/** Returns the recipe's own rate, scaled to another batch. */
+function ownRateFor(original: WrittenRecipe, recipe: Recipe, batch: number): number {
+  const scale = rateScale(original, recipe, batch) / rateScale(original, recipe, original.batch.global);
+  return original.optimizer.learningRate * scale;
+}
+
+/** Only a large batch has published values to compare with, and only under the recipe's own optimizer. */
+function isComparable(original: WrittenRecipe, { optimizer }: Recipe, batch: number): boolean {
+  return batch >= LARGEST_UNRAISED_RUN.batch && optimizer.kind === original.optimizer.kind;
 }
 
 /** Returns a note if the rate or the warm-up does not suit the batch that `--batch-size` has set, and otherwise null. */
@@ -30,7 +42,7 @@ export function rateNote(original: WrittenRecipe, recipe: Recipe): string | null
   const [batch, ownBatch] = [recipe.batch.global, original.batch.global];
   const [rate, ownRate] = [recipe.optimizer.learningRate, original.optimizer.learningRate];
   if (batch > ownBatch / 2 && batch < 2 * ownBatch) return null;
-  const advised = (ownRate * rateScale(original, recipe, batch)) / rateScale(original, recipe, ownBatch);
+  const advised = ownRateFor(original, recipe, batch);
   const advice = `For ${batch}, try ${describe(original, recipe, batch, advised)}.`;
   if (rate === ownRate) {
     const suits = rounded(advised) === rounded(rate);
@@ -38,9 +50,7 @@ export function rateNote(original: WrittenRecipe, recipe: Recipe): string | null
       ? null
       : `--batch-size keeps the learning rate ${rate}, which the recipe sets for ${ownBatch} images. ${advice}`;
   }
-  // Only a large batch has published values to compare with, and only under the recipe's own optimizer.
-  const isComparable = batch > LARGEST_UNRAISED_RUN.batch && recipe.optimizer.kind === original.optimizer.kind;
-  if (!isComparable || rate < ownRate) return null;
+  if (!isComparable(original, recipe, batch) || rate < ownRate) return null;
   if (rate > TOO_HIGH * advised) return `The learning rate ${rate} is high for a batch of this size. ${advice}`;
   // The length of a warm-up in steps is not known without the data, so one that the user has chosen is trusted.
   const isShort = warmupFlags(original, recipe, batch).length > 0 && !hasOwnWarmupSteps(original, recipe);
@@ -51,10 +61,12 @@ function describe(original: WrittenRecipe, recipe: Recipe, batch: number, rate: 
   const flags = [`--lr=${rounded(rate)}`, ...warmupFlags(original, recipe, batch)].join(' ');
   if (batch <= original.batch.global) return flags;
   const limit = largestKnownBatch(original);
+  const ofSgd =
+    batch > SMALLEST_RUN.batch
+      ? 'The rate follows the batch as in the runs that InsightFace has published, on faces'
+      : 'The rate grows in proportion to a batch of this size';
   const evidence =
-    recipe.optimizer.kind === 'sgd'
-      ? 'This follows the runs that InsightFace has published, on faces'
-      : 'This rule for the rate has not been tested with this optimizer';
+    recipe.optimizer.kind === 'sgd' ? ofSgd : 'This rule for the rate has not been tested with this optimizer';
   const beyond = `Nothing is known about this recipe with batches above ${limit}, so the rate is raised no further. Compare a short run with one at that size first`;
   return `${flags}. ${batch > limit ? beyond : evidence}`;
 }

@@ -109,6 +109,14 @@ it('counts the steps whose reports were lost with their coordinator', async () =
   expect(history.work).toMatchObject({ images: 51 * 128, trainSeconds: 50 });
 });
 
+it('counts lost steps with the batch size that they had', async () => {
+  using run = await trainedRun({ steps: 40 });
+  const options = { folder: run.folder, totals: { valuesOf: () => [] }, nowMs: () => 0, warn: expect.fail };
+  const history = keepHistory({ ...options, before: null, resumedRun: run.folder });
+  history.message({ kind: 'progress', body: { ...emptyProgress, step: 30, images: 1_024 } });
+  expect(history.work.repeatedImages).toBe(10 * 128);
+});
+
 it('the report of a killed job has its step, and not that of the job before', async () => {
   using run = await trainedRun({ steps: 40 });
   const report = JSON.parse(readFileSync(join(run.folder, 'report.json'), 'utf8')) as object;

@@ -42,6 +42,7 @@ describe('the history of a run', () => {
     expect(work).toEqual({
       trainSeconds: 40,
       repeatedImages: 0,
+      lastBatchSize: 128,
       earlierJobs: { trainSeconds: 0, processorSeconds: 0, flops: 0 },
       ...{ images: 40 * 128, workerSeconds: 80, processorSeconds: 62, flops: 3e12, limitPerWorker: 8e10 },
       phaseSeconds: { gradients: expect.closeTo(24, 6) as number, apply: expect.closeTo(8, 6) as number },

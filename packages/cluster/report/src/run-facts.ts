@@ -103,7 +103,7 @@ export interface WorkFacts {
     readonly steps: number;
     readonly parts: readonly { readonly words: string; readonly seconds: number; readonly percentage: number }[];
   } | null;
-  /** The total time of rank 0 in each phase between the steps, such as validation. */
+  /** The total time of rank 0 in each phase that `stepTime` does not cover, such as validation. */
   readonly phases: readonly { readonly phase: string; readonly seconds: number }[];
 }
 

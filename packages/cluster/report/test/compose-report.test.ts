@@ -13,7 +13,7 @@ describe('the report of a run', () => {
     for (const said of [
       ...['20261127-emoji', 'Of emoji.', 'Similarity is the cosine', 'split: even index = train', 'name: emoji'],
       ...['0.500', 'raw pixels 0.327', 'Rank 1 was lost.', 'was killed by SIGKILL', '50.0 %', '0.01', '80 % (32 s)'],
-      'between the steps: validating</th><td>10 s',
+      'rank 0: validating</th><td>10 s',
     ]) {
       expect(page).toContain(said);
     }

@@ -36,7 +36,7 @@ export function onTakenOver(state: MembershipState, alive: readonly number[], no
   const { generation, phase } = state;
   return {
     state: { ...state, members, sinceMs: nowMs, tooFewSinceMs: null, restarts },
-    effects: [log('coordinator took over', { generation, phase, workers: members.length })],
+    effects: [log('coordinator took over', { generation, phase, workers: members.length, step: state.step })],
   };
 }
 

@@ -156,7 +156,9 @@ function workOf(report: StoredReport | null, curveHistory: RunHistory | null, is
   const { work } = curveHistory ?? {};
   const trainSeconds = Math.max(work?.trainSeconds ?? 0, report?.trainSeconds ?? 0);
   const stepTime = ifMeasured(work?.stepTime);
-  const pauses = Object.entries(work?.phaseSeconds ?? {}).filter(([phase]) => !STEP_PHASES.has(phase));
+  // `gradients` mixes computing with the waits for other ranks, so it is left out even where there is no account.
+  const isShown = (phase: string): boolean => (stepTime === null ? phase !== 'gradients' : !STEP_PHASES.has(phase));
+  const phases = Object.entries(work?.phaseSeconds ?? {}).filter(([phase]) => isShown(phase));
   return {
     isPartial: curveHistory === null ? isResumed : !coversWholeRun(curveHistory),
     images: work?.images ?? Math.round((report?.imagesPerSecond ?? 0) * trainSeconds),
@@ -167,6 +169,6 @@ function workOf(report: StoredReport | null, curveHistory: RunHistory | null, is
     flops: work?.flops || null,
     limitPerWorker: work?.limitPerWorker ?? null,
     stepTime: stepTime && { steps: stepTime.steps, parts: listParts(stepTime) },
-    phases: pauses.map(([phase, seconds]) => ({ phase: phaseWords(phase), seconds })),
+    phases: phases.map(([phase, seconds]) => ({ phase: phaseWords(phase), seconds })),
   };
 }

@@ -19,7 +19,7 @@ export const MAX_VERDICT_BYTES: number = 2 * MAX_HOSTS * MAX_GUEST_BYTES;
 export const MAX_ECHO_BYTES = 2_097_152;
 
 /**
- * `doctor --port-range` tests this many ports on each host, evenly spread from the first to the last. The other ports of
- * the range stay free for jobs that start meanwhile.
+ * `doctor --port-range` tests a quarter of the range on each host, up to this many ports, evenly spread from the first
+ * to the last. The other ports stay free for jobs.
  */
 export const MAX_TESTED_PORTS = 32;

@@ -35,11 +35,10 @@ export function effortSection(runs: readonly RunFacts[], hourlyPrice: number | n
 function timeTable(runs: readonly RunFacts[]): Markup | null {
   const cellsOfRun = runs.map(({ work: { stepTime, phases } }) => {
     const cells = new Map<string, string>();
-    if (stepTime == null) return cells;
-    for (const { words, percentage, seconds } of stepTime.parts)
+    for (const { words, percentage, seconds } of stepTime?.parts ?? [])
       cells.set(words, `${percentage} % (${duration(seconds)})`);
-    cells.set('measured steps', figure(stepTime.steps, 12));
-    for (const { phase, seconds } of phases) cells.set(`between the steps: ${phase}`, duration(seconds));
+    if (stepTime != null) cells.set('measured steps', figure(stepTime.steps, 12));
+    for (const { phase, seconds } of phases) cells.set(`rank 0: ${phase}`, duration(seconds));
     return cells;
   });
   const names = [...new Set(cellsOfRun.flatMap((cells) => [...cells.keys()]))];

@@ -35,7 +35,8 @@ export function networkRemedy(hosts: readonly HostFacts[], choice: NetworkChoice
   if (inUse === null) {
     return 'They share one host, where the all-reduce is slow only beside very short steps, or if cores are scarce. Raise --batch-size, or use fewer workers.';
   }
-  const sendLess = 'Otherwise, raise --batch-size, or halve the bytes with --set=collective.wire=bf16.';
+  const sendLess =
+    'Otherwise, raise --batch-size, or send fewer bytes as "Slow networks" in docs/scale/scaling.md describes.';
   return `${inUse} ${howToChoose(hosts, choice)} ${sendLess}`;
 }
 

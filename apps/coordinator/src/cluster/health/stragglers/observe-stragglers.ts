@@ -14,8 +14,8 @@ export interface StragglerObserver {
   readonly seen: readonly ReportedStraggler[];
 }
 
-/** A wait for images gets its remedy from the account of the steps' time, whichever worker waits. */
 const REMEDIES = {
+  input: 'Check the storage and the free cores of that host, or raise --decoders.',
   compute: "Check that device's temperature and clock speed, or train without it.",
   host: 'Stop the other programs on that host, or train without it.',
   network: `Look for other traffic on that link, and measure it with '${commandLine('doctor')} --bind=tcp://HOST:PORT'.`,
@@ -47,7 +47,7 @@ export function observeStragglers(
         seen.push({ rank, cause, text, firstStep, lastStep: null });
         log('straggler', { rank, cause, ratio, text, firstStep });
         const isFirstOfCause = seen.filter((earlier) => earlier.cause === cause).length === 1;
-        reporter.warn(isFirstOfCause && cause !== 'input' ? `${text}. ${REMEDIES[cause]}` : text);
+        reporter.warn(isFirstOfCause ? `${text}. ${REMEDIES[cause]}` : text);
       } else {
         reporter.note(`The straggler, ${change.before.straggler.who}, keeps up with the others again.`);
       }

@@ -27,6 +27,8 @@ export interface HistoryWork {
   readonly images: number;
   /** The images of the steps that were lost in a return to a checkpoint. */
   readonly repeatedImages?: number | undefined;
+  /** The images of the last step. A resume may change that number. */
+  readonly lastBatchSize?: number | undefined;
   /** The sum of the jobs' training times. */
   readonly trainSeconds?: number | undefined;
   /** The training time, summed over the workers. */
@@ -110,6 +112,7 @@ const schema = z.object({
   work: z.object({
     images: amount,
     repeatedImages: amount.optional(),
+    lastBatchSize: amount.optional(),
     trainSeconds: amount.optional(),
     workerSeconds: amount,
     processorSeconds: amount.nullable(),

@@ -16,7 +16,10 @@ export function readHistory(folder: string): RunHistory | null {
   const numJobs = readIfPresent(join(folder, EVENTS_FILE))?.match(/"event":"training"/g)?.length ?? 1;
   const unknown = numJobs > 1 ? { processorSeconds: null, flops: null } : {};
   const trainSeconds = history.steps.columns.seconds.at(-1) ?? 0;
-  return { ...history, work: { ...history.work, trainSeconds, ...unknown } };
+  const [firstStep = 1, lastStep = 1] = [history.steps.columns.step[0], history.steps.columns.step.at(-1)];
+  // The mean batch size stands in for the last one.
+  const lastBatchSize = Math.round(history.work.images / (lastStep - firstStep + history.steps.stride));
+  return { ...history, work: { ...history.work, trainSeconds, lastBatchSize, ...unknown } };
 }
 
 /** Tells whether a history begins with the run's first step. That of a run which was resumed without one does not. */

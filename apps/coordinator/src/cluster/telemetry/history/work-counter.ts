@@ -38,7 +38,8 @@ export class WorkCounter {
     this.#work = {
       ...this.#work,
       images: work.images + unreportedImages + images,
-      repeatedImages: (work.repeatedImages ?? 0) + Math.max(0, -stepsAhead) * images,
+      repeatedImages: (work.repeatedImages ?? 0) + Math.max(0, -stepsAhead) * (work.lastBatchSize ?? images),
+      lastBatchSize: images,
       phaseSeconds,
     };
   }

@@ -12,7 +12,7 @@ export async function listenOnRange(
   range: string | undefined,
 ): Promise<Disposable & { ports: number[] }> {
   const [first = 0, last = -1] = range?.split('-').map(Number) ?? [];
-  const count = Math.min(MAX_TESTED_PORTS, last - first + 1);
+  const count = Math.min(MAX_TESTED_PORTS, Math.ceil((last - first + 1) / 4));
   const listeners = await Promise.all(
     Array.from({ length: count }, async (_, index) => {
       const port = first + Math.round((index * (last - first)) / (count - 1));
