@@ -15,6 +15,7 @@ const EXPLAINED = [
   'state.json',
   'report.json',
   'history.json',
+  'earlier-events.jsonl',
   'events.jsonl',
   'refused.jsonl',
   'profile.json',

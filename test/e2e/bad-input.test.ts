@@ -174,6 +174,7 @@ const host: readonly BadInput[] = [
     what: 'coordinator unreachable',
     prepare: (place) => () => worker(['join', '--coordinator=tcp://127.0.0.1:9', '--patience=1'], options(place)),
     names: ['tcp://127.0.0.1:9'],
+    exitCode: 1,
   },
   {
     what: 'join token that is damaged',

@@ -56,7 +56,7 @@ export function portsFor(
   if (server === 'rendezvous') return all.slice(0, numRendezvous);
   const numReserved = numRendezvous + Math.min(tenth, MAX_COORDINATOR_PORTS);
   const ofWorkers = fromRandomStart(all.slice(numReserved));
-  return server === 'worker' ? ofWorkers : [...fromRandomStart(all.slice(numRendezvous, numReserved)), ...ofWorkers];
+  return server === 'worker' ? ofWorkers : [...all.slice(numRendezvous, numReserved), ...ofWorkers];
 }
 
 /** With a random start, a new server seldom gets a port that the peers of a dead one may still dial. */

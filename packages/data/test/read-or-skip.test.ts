@@ -1,5 +1,8 @@
 // The rule that decides between waiting, skipping and giving up, on a simulated clock.
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { temporaryFolder } from '../../../vitest.folders.ts';
 import type { ImageLocation } from '../src/core/image-dataset.ts';
 import type { DiskWatcher } from '../src/core/retry-read.ts';
 
@@ -60,6 +63,25 @@ it('skips a deleted file soon, but waits for an unmounted disk', async () => {
   const { read } = await disk();
   expect(await read(files(4), 50, /* isMissing */ true)).toEqual(after('read', 50));
   expect(await read(files(1), Infinity, /* isMissing */ true)).toEqual(after('skipped', 1));
+});
+
+it.each([
+  ['files', 'a', { isTraining: true }, 'skipped'],
+  ['a class', 'gone', { isTraining: true }, 'skipped'],
+  ['the files of an empty mount point', 'empty', { isTraining: true }, 'DiskFaultError'],
+  ['the classes of an empty mount point', 'empty/a', { isTraining: true }, 'DiskFaultError'],
+  ['the whole data set', 'gone/a', { isTraining: true }, 'DiskFaultError'],
+  ['files outside of training', 'a', {}, 'DiskFaultError'],
+])('waits once if %s stay missing', async (_what, parent, watcher, outcome) => {
+  await using folder = await temporaryFolder();
+  for (const name of ['a/kept', 'empty']) mkdirSync(join(folder.path, name), { recursive: true });
+  const missing = (first: number) =>
+    files(9, first).map((each) => ({ ...each, path: join(folder.path, parent, each.path) }));
+  const { read } = await disk(watcher);
+  expect(await read(missing(0), Infinity, /* isMissing */ true)).toEqual(after(outcome, 100));
+  expect(await read(missing(9), Infinity, /* isMissing */ true)).toEqual(
+    after(outcome, outcome === 'skipped' ? 0 : 100),
+  );
 });
 
 it('does not skip the last images of an outage', async () => {

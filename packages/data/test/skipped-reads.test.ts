@@ -114,6 +114,17 @@ it('keeps a whole prepared set although an image of its source can no longer be 
   expect(await disk.prepare('set')).toEqual(whole);
 });
 
+it('does not give up a stored image for one that it had left out', async () => {
+  await using disk = await photos();
+  disk.fail(2);
+  await disk.prepare('set');
+  const before = disk.filesOf('set');
+  disk.mend(2);
+  disk.fail(7);
+  await expect(disk.prepare('set')).rejects.toSatisfy(isStorageOutage);
+  expect(disk.filesOf('set')).toEqual(before);
+});
+
 it('hashes an image that has returned by the end of the pass', async () => {
   await using disk = await photos();
   const expected = await imageDigests(disk.dataset);

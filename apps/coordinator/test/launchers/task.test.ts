@@ -109,6 +109,8 @@ describe('the task of a process', () => {
     ['jobs on --hosts', {}, { ...inRange, job: 'x' }, {}, { job: 'y' }, false],
     ['runs in a range', {}, { ...inRange, runDir: 'a' }, {}, { runDir: 'b' }, false],
     ['commands in a range', {}, inRange, {}, { lr: '0.1' }, false],
+    ['two spellings of a run in a range', {}, { ...inRange, runDir: 'runs/a' }, {}, { runDir: './runs/a/' }, true],
+    ['tasks in a range of which one serves metrics', {}, inRange, {}, { metricsPort: 9464 }, true],
     ['the tasks of a run in a range', {}, { ...inRange, runDir: 'a' }, {}, { nodeRank: 0, threads: 4 }, true],
     ['the tasks of a command in a range', {}, inRange, {}, { nodeRank: 0, device: 'cpu' }, true],
     ['the tasks at one port', plain, { rendezvous: 'a:7000' }, { SLURM_JOB_ID: '8' }, { runDir: 'b' }, true],

@@ -1,9 +1,12 @@
 // A bad sector and a failing server give the same errors, so Circlet does not guess which it has met. It waits for
 // every image. When the wait is over, it skips a few images and says so, and gives up on the disk if there are more.
 // A skip is no fact about the image, which is tried again whenever it is needed.
+import { readdirSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { readable } from '@circlet/common';
 import { DiskFaultError } from '../errors.ts';
 import { type DiskFault, diskFaultOf } from './disk-faults.ts';
+import { systemPath } from './file-names.ts';
 import type { ImageLocation } from './image-dataset.ts';
 import { diskWatcher, retryRead, retrySeconds } from './retry-read.ts';
 
@@ -30,6 +33,8 @@ const skips = new Map<string, DiskFaultError>();
 let latest: DiskFaultError | undefined;
 /** The value of `numReads` when a whole wait last ended in a skip. No other wait begins until a read has succeeded. */
 let waitedOutAt = -1;
+/** Whether a training run has waited in vain for files that are gone while their neighbors are there. */
+let hasDeletedFiles = false;
 
 /** Returns the fault for which this process has skipped an image, unless it has read the image since. */
 export function skipOf(location: ImageLocation): DiskFaultError | undefined {
@@ -65,7 +70,7 @@ export async function readOrSkip<T>(location: ImageLocation, read: () => Promise
   const faultOf = (error: unknown): DiskFault | null => {
     fault = diskFaultOf(error, name);
     if (fault === null) return null;
-    if (skipOf(location) !== undefined) skip(fault);
+    if (skipOf(location) !== undefined || (hasDeletedFiles && looksDeleted(fault))) skip(fault);
     failing.set(sectorOf(location), Infinity);
     if (waitedOutAt === numReads) throw new DiskFaultError(name, fault.reason, retrySeconds());
     // The last images of an outage must not be skipped because the others have just recovered.
@@ -80,7 +85,13 @@ export async function readOrSkip<T>(location: ImageLocation, read: () => Promise
     return result;
   } catch (error) {
     if (fault === null || !(error instanceof DiskFaultError)) throw error;
-    const canSkip = areFewFailing() && diskWatcher().isStopped?.() !== true;
+    const isStopped = diskWatcher().isStopped?.() === true;
+    // A resume would refuse the smaller data set, so a run goes on without deleted files, as far as `maxBroken` allows.
+    if (!isStopped && diskWatcher().isTraining === true && looksDeleted(fault)) {
+      hasDeletedFiles = true;
+      skip(fault);
+    }
+    const canSkip = areFewFailing() && !isStopped;
     waitedOutAt = canSkip ? numReads : -1;
     if (canSkip) skip(fault);
     throw error;
@@ -88,6 +99,19 @@ export async function readOrSkip<T>(location: ImageLocation, read: () => Promise
     if (failing.size > 0 && failing.get(sectorOf(location)) === Infinity)
       failing.set(sectorOf(location), numReads + WINDOW);
   }
+}
+
+/** Tells whether a file or its folder is gone from a folder that still has entries. An unmounted disk leaves none. */
+function looksDeleted({ path, isMissing }: DiskFault): boolean {
+  if (isMissing !== true) return false;
+  for (const folder of [dirname(path), dirname(dirname(path))]) {
+    try {
+      return readdirSync(systemPath(folder)).length > 0;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'ENOENT') return false;
+    }
+  }
+  return false;
 }
 
 function areFewFailing(): boolean {

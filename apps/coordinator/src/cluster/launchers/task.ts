@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { posix } from 'node:path';
 import { closeSync, openSync } from 'node:fs';
 import { UsageError } from '@circlet/common';
 import { portsFor } from '@circlet/common/internal';
@@ -96,7 +97,7 @@ export function resolveTask(
   const usualPort = portOfJob(launcherHint, environment);
   const ports = inRange ?? [named?.port ?? usualPort];
   // A job without an id is known by its port. Where jobs share their ports, it is known by its run or its flags.
-  const inRangeName = inRange && [usualPort, environment['CIRCLET_JOB_ID'], flags.runDir ?? sharedOptions(flags)];
+  const inRangeName = inRange && [usualPort, environment['CIRCLET_JOB_ID'], runOf(flags)];
   const name = JSON.stringify(flags.job ?? launcherHint?.jobId ?? inRangeName ?? ports);
   const job = createHash('sha256').update(name).digest('hex').slice(0, 16);
   const minSize = flags.nodes === undefined ? launcherHint?.minWorldSize : undefined;
@@ -113,6 +114,12 @@ export function resolveTask(
     );
   }
   return { ...task, host: parseRendezvous(address).host };
+}
+
+/** Returns what tells a run from others, and is equal in all of its tasks. */
+function runOf(flags: TaskFlags): unknown {
+  if (flags.runDir !== undefined) return posix.join(flags.runDir, '.');
+  return sharedOptions(flags).filter(([key]) => !/^(?:metrics\w+|threads|decoders|verbose)$/.test(key));
 }
 
 /** Hashes a job's id to a port, so that its tasks agree on one and other jobs on the node most likely get another. */

@@ -25,7 +25,7 @@ import {
   sha256OfFile,
 } from './set-writer.ts';
 import { recoverCorruptLog } from './recover.ts';
-import { retryScan } from '../../core/retry-read.ts';
+import { diskWatcher, retryScan } from '../../core/retry-read.ts';
 
 const LOCK_FILE = '.preparing.lock';
 
@@ -73,8 +73,8 @@ export interface PrepareProgress {
 }
 
 interface SourceChecks {
-  /** Compares any stored images with the source's. @throws PrepareError */
-  readonly assertSameRecords: () => Promise<void>;
+  /** Compares any stored images with the source's, and returns the fault if one cannot be read. @throws PrepareError */
+  readonly assertSameRecords: () => Promise<Error | undefined>;
   readonly canRead: (itemIndex: number) => Promise<boolean>;
 }
 
@@ -101,12 +101,19 @@ export async function openPreparation(
     // A new folder has neither a hash nor records to compare, so it passes.
     const stored = manifest === null ? await resumedContentDigest(folder, settings) : manifest.from.content;
     const leftOut = await recoverCorruptLog(join(folder, CORRUPT_LOG), Infinity);
+    let unread: Error | undefined;
     if (stored === undefined || stored !== content) {
       // The hashes also differ if only an image that was left out has been repaired.
-      if (stored === undefined || content === undefined || leftOut.length > 0) await source.assertSameRecords();
+      if (stored === undefined || content === undefined || leftOut.length > 0)
+        unread = await source.assertSameRecords();
       else throw changedSincePrepared(folder, 'an image or a crop');
     }
-    for (const { place } of leftOut) if (await source.canRead(place)) return { manifest, firstMissed: place };
+    for (const { place } of leftOut) {
+      if (!(await source.canRead(place))) continue;
+      // Writing the set again would cost it an image of which it has an intact copy.
+      if (unread !== undefined) throw unread;
+      return { manifest, firstMissed: place };
+    }
     return { manifest, firstMissed: Infinity };
   }
 
@@ -121,6 +128,11 @@ export async function openPreparation(
     if (found.manifest !== null && found.firstMissed === Infinity) {
       await closeAll(opened);
       return finishedPreparation(folder, found.manifest);
+    }
+    if (found.manifest !== null) {
+      diskWatcher().warn(
+        `Images that ${folder} lacks can now be read, so it is written again. It gets a new fingerprint, and a run that has trained on it cannot resume.`,
+      );
     }
     const owner = { host: hostname(), process: process.pid };
     const text = `${JSON.stringify({ ...settings, owner }, null, 2)}\n`;

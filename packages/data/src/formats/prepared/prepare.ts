@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Item } from '../../contract.ts';
 import { throwIfStorageFault } from '../../core/disk-faults.ts';
 import type { ImageDataset, ImageLocation } from '../../core/image-dataset.ts';
-import { SkippedRead } from '../../core/read-or-skip.ts';
+import { skipOf, SkippedRead } from '../../core/read-or-skip.ts';
 import { HeicDecoderMissingError, PrepareError } from '../../errors.ts';
 import { decodeImage, decodePixels } from '../../image/decode.ts';
 import { fitPixels } from '../../image/resize.ts';
@@ -12,6 +12,7 @@ import { type ImageReader, imageReader } from '../../image/read-image.ts';
 import { warnOfUnknown } from '../../known-options.ts';
 import { checkOptions } from '../../options.ts';
 import { cropRegion } from '../../transforms/crop-region.ts';
+import { asDataError } from '../folder.ts';
 import type { Manifest } from './manifest.ts';
 import { changedSincePrepared, openPreparation, PREPARE_OPTIONS, type PrepareOptions } from './preparation.ts';
 import type { Preparation } from './set-writer.ts';
@@ -65,14 +66,27 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
     if (signal?.aborted === true) return null;
     const end = Math.min(begin + BATCH_SIZE, numItems);
     const images = await readBatch(begin, end, atOnce, read);
+    // A file that is forbidden is no fault of the image, and the cause usually affects others.
+    for (const [itemIndex, image] of images) {
+      if (image instanceof Error && 'syscall' in image) throw asDataError(dataset.locate(itemIndex).path, image);
+    }
     await writeBatch(dataset, images, preparation);
     reportProgress(end);
   }
   return await preparation.finish();
 }
 
-/** Detects changed images, record by record. It runs only where the digests of the whole data set cannot decide. */
-async function assertSameRecords(dataset: ImageDataset, reader: ImageReader, options: PrepareOptions): Promise<void> {
+/**
+ * Detects changed images, record by record. It runs only where the digests of the whole data set cannot decide.
+ *
+ * @returns The disk's fault if the source of a stored image cannot be read now.
+ */
+async function assertSameRecords(
+  dataset: ImageDataset,
+  reader: ImageReader,
+  options: PrepareOptions,
+): Promise<Error | undefined> {
+  let unread: Error | undefined;
   const pathOf = (shard: number): string => join(options.folder, shardFile(shard));
   for (let shard = 0; existsSync(pathOf(shard)); shard++) {
     for await (const { place: itemIndex, isPixels, contentHash } of walkShard(pathOf(shard))) {
@@ -81,7 +95,10 @@ async function assertSameRecords(dataset: ImageDataset, reader: ImageReader, opt
       const isCropped = location.kind === 'file' && (location.landmarks ?? location.box) !== undefined;
       const reading = isPixels || isCropped ? imageToStore(reader, location, options) : reader.stored(location);
       const image = await reading.catch(asImageFault);
-      if (image instanceof SkippedRead) continue;
+      if (image instanceof SkippedRead) {
+        unread = skipOf(location);
+        continue;
+      }
       if (!(image instanceof Error)) {
         const payload = image.kind === 'pixels' ? image.pixels.values : image.bytes;
         if (imageDigest(payload).startsWith(contentHash.toString('hex'))) continue;
@@ -89,6 +106,7 @@ async function assertSameRecords(dataset: ImageDataset, reader: ImageReader, opt
       throw changedSincePrepared(options.folder, (dataset.items.at(itemIndex) as Item).id);
     }
   }
+  return unread;
 }
 
 /** Each entry is an item's index, and the image to store or the error that reading it caused. */
