@@ -6,7 +6,7 @@ import { watchStepTime } from '../src/cluster/health/step-time/watch-step-time.t
 import { findStraggler } from '../src/cluster/health/stragglers/find-straggler.ts';
 import { accumulateTimings, emptyTimings } from '../src/cluster/health/stragglers/rank-timings.ts';
 import { rateMeter } from '../src/cluster/output/rate-meter.ts';
-import { addStepTimes, listParts, NO_STEP_TIME, secondsOf } from '../src/cluster/output/step-time.ts';
+import { addStepTimes, listParts, NO_STEP_TIME, secondsOf } from '../src/cluster/run-folder/step-time.ts';
 import { emptyProgress } from './support/scenario.ts';
 
 /** What the ranks measure in a step whose all-reduce takes `network` once all of them have arrived. */
@@ -213,7 +213,7 @@ describe('a run', () => {
     ['two long steps', 20, 2],
   ])('does not warn of slow images in %s', (_what, seconds, count) => {
     const stepAt = (step: number) =>
-      new Array(2).fill({ data: step <= count ? seconds : 0, wait: 0, compute: seconds / 10 });
+      new Array<RankStep>(2).fill({ data: step <= count ? seconds : 0, wait: 0, compute: seconds / 10 });
     const { notes, warnings } = watched(1_000, stepAt);
     expect([notes.length, warnings]).toEqual([2, []]);
   });

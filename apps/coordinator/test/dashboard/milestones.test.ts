@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { naming } from '../../../../vitest.matchers.ts';
-import { withSteps } from '../../src/cluster/dashboard/earlier-run.ts';
+import { withSteps } from '../../src/cluster/run-folder/run-events.ts';
 import { milestones } from '../../src/cluster/dashboard/milestones.ts';
 
 describe('the milestones of a run', () => {

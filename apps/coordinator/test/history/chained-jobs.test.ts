@@ -90,8 +90,8 @@ it('a run that is cut into jobs has the curves of the uncut run, and the sums of
         images: BATCH * sums.steps,
         repeatedImages: BATCH * (sums.steps - STEPS),
         flops: FLOPS_PER_STEP * sums.steps,
-        trainSeconds: expect.closeTo(sums.seconds),
-        workerSeconds: expect.closeTo(2 * sums.seconds),
+        trainSeconds: expect.closeTo(sums.seconds) as number,
+        workerSeconds: expect.closeTo(2 * sums.seconds) as number,
       });
     }),
     { numRuns: 25 },
@@ -129,7 +129,10 @@ it('the report of a killed job has its step, and not that of the job before', as
 
 it('the report of an older folder leaves out the figures that it lacks', async () => {
   using run = await trainedRun({ steps: 40 });
-  const { work, ...curves } = JSON.parse(readFileSync(join(run.folder, 'history.json'), 'utf8'));
+  const { work, ...curves } = JSON.parse(readFileSync(join(run.folder, 'history.json'), 'utf8')) as {
+    work: Record<string, unknown>;
+    steps: { columns: { step: number[] } };
+  };
   const { images, workerSeconds, processorSeconds, flops, limitPerWorker, phaseSeconds } = work;
   const released = {
     ...curves,

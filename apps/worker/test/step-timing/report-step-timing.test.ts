@@ -48,7 +48,7 @@ it('sends the summed step timings after each interval and resets them', () => {
     expect(said.seconds).toBeCloseTo(2 * 2.05);
     expect(said.dataSeconds).toBeCloseTo(0.2);
     expect(said.computeSeconds).toBeCloseTo(2 * (1 - 0.3 - 0.1 + 0.25));
-    const both = (value: number) => [expect.closeTo(value), expect.closeTo(value)];
+    const both = (value: number): unknown[] => [expect.closeTo(value), expect.closeTo(value)];
     expect(said).toMatchObject({ dataByStep: both(0.1), waitByStep: both(0.9), restByStep: both(1.05) });
   }
   pace.flush();

@@ -61,7 +61,7 @@ function readWholeSync(path: string): Buffer {
   }
 }
 
-export async function readWhole(path: string): Promise<Buffer> {
+async function readWhole(path: string): Promise<Buffer> {
   const descriptor = await openAsync(systemPath(path), 'r');
   try {
     const { size } = await fstatAsync(descriptor);

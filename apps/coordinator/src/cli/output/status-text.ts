@@ -1,7 +1,7 @@
 import { isAbsolute, relative } from 'node:path';
 import { commandLine, counted, duration, quotedPath, type Style } from '@circlet/common';
 import { formatScore, formatSpeed } from '@circlet/common/format';
-import { describeStepTime } from '../../cluster/output/step-time.ts';
+import { describeStepTime } from '../../cluster/run-folder/step-time.ts';
 import type { RunSummary } from '../../cluster/status/run-summary.ts';
 
 const SCORE_HEADINGS: Readonly<Record<string, string>> = { recallAt1: 'Recall@1', mapAtR: 'mAP@R' };

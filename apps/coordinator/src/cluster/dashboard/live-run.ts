@@ -22,9 +22,10 @@ import {
 } from '../membership/state.ts';
 import { type Rate, rateMeter } from '../output/rate-meter.ts';
 import { stepRate } from '../output/step-rate.ts';
-import { type StepTime, stepTimeLine } from '../output/step-time.ts';
+import { type StepTime, stepTimeLine } from '../run-folder/step-time.ts';
 import { withVerificationRow } from '../telemetry/history/verification-rows.ts';
-import { type EarlierRun, withSteps } from './earlier-run.ts';
+import { withSteps } from '../run-folder/run-events.ts';
+import type { EarlierRun } from './earlier-run.ts';
 import { ringWatch } from './edges.ts';
 import { liveFeed, type LiveFeed } from './feed.ts';
 import { milestones } from './milestones.ts';

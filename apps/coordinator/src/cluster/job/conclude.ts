@@ -10,7 +10,7 @@ import { isNodeFault, NodeFaultError, RunFailedError } from '../../errors.ts';
 import { withResumeHint } from '../membership/describe.ts';
 import type { Outcome } from '../membership/state.ts';
 import { buildReport } from '../output/report.ts';
-import { ifMeasured } from '../output/step-time.ts';
+import { ifMeasured } from '../run-folder/step-time.ts';
 import { TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
 import { describeFraming } from '../settings/framing.ts';
 import { MODEL } from '../storage/bucket-layout.ts';

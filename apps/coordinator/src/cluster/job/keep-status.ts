@@ -6,7 +6,7 @@ import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
 import { replaceFileSync } from '@circlet/common';
 import { writeFileSync } from '@circlet/common/internal/files';
 import { type PrefixLock, s3Folder } from '@circlet/storage';
-import { ifMeasured } from '../output/step-time.ts';
+import { ifMeasured } from '../run-folder/step-time.ts';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
 import {
   type JobStatus,

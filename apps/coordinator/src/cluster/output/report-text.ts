@@ -8,7 +8,7 @@ import { describeDevices } from '../run-folder/worker-devices.ts';
 import { behindBaselines } from './behind-baselines.ts';
 import type { Report, ReportedStraggler } from './report.ts';
 import { currentResumeCommand } from './resume-command.ts';
-import { stepTimeLine } from './step-time.ts';
+import { stepTimeLine } from '../run-folder/step-time.ts';
 
 /** Formats the summary that ends a run's log. @param page - The path of the HTML report, or null if there is none. */
 export function formatReport(report: Report, directory: string, style: Style, page: string | null = null): string {

@@ -1,6 +1,6 @@
 import type { Threshold } from '@circlet/common/threshold';
 import type { ControlBodies } from '@circlet/protocol';
-import type { StepTime } from './step-time.ts';
+import type { StepTime } from '../run-folder/step-time.ts';
 import type { WorkerDevice } from '../run-folder/worker-devices.ts';
 
 /** The content of report.json. Metrics are fractions from 0 to 1. */

@@ -46,3 +46,20 @@ function eventOf(line: string): LoggedEvent | null {
   const timeMs = typeof time === 'string' ? Date.parse(time) : NaN;
   return typeof event === 'string' && Number.isFinite(timeMs) ? { timeMs, event, fields } : null;
 }
+
+/**
+ * Adds the training step to each event. An event without a step gets that of the next event that has one. For example,
+ * the event of a lost worker gets the step at which the remaining workers continue.
+ *
+ * @param step - The current step.
+ */
+export function withSteps(events: readonly LoggedEvent[], step: number): (LoggedEvent & { readonly step: number })[] {
+  let next = step;
+  const backwards = events.toReversed().map((logged) => {
+    const { event, fields } = logged;
+    if (typeof fields['step'] === 'number') next = fields['step'];
+    if (event === 'training started' || event === 'training') next = 0;
+    return { ...logged, step: next };
+  });
+  return backwards.toReversed();
+}

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { processInfo } from '@circlet/common/system';
 import { z } from 'zod';
 import type { ResumeCommand } from '../membership/state.ts';
-import type { StepTime } from '../output/step-time.ts';
 import { STATUS_FILE, STOP_FILE } from './file-names.ts';
 import { tryParseJson } from './json-file.ts';
+import { STEP_TIME, type StepTime } from './step-time.ts';
 
 /** A process on some host. Process ids are reused, so its start time identifies it too. */
 export interface HostProcess {
@@ -89,16 +89,6 @@ const PROCESS = {
   pidNamespace: z.string().optional(),
 };
 const FIGURE = z.number().nullable();
-
-const AMOUNT = z.number().nonnegative();
-
-export const STEP_TIME: z.ZodType<StepTime> = z.object({
-  steps: AMOUNT,
-  computing: AMOUNT,
-  images: AMOUNT,
-  network: AMOUNT,
-  slowerWorker: AMOUNT,
-});
 
 const JOB_STATUS = z.object({
   job: z.string(),

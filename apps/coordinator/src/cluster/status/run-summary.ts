@@ -1,7 +1,7 @@
 // These pure functions decide what `circlet status` says about a run.
 import { commandLine, duration, EXIT, quotedPath } from '@circlet/common';
 import { resumeLine } from '../membership/describe.ts';
-import { ifMeasured, type StepTime } from '../output/step-time.ts';
+import { ifMeasured, type StepTime } from '../run-folder/step-time.ts';
 import { LOG_FILE } from '../run-folder/file-names.ts';
 import { type JobStatus, SILENCE_MS } from '../run-folder/status-file.ts';
 import { processName, type RunFacts } from './run-facts.ts';

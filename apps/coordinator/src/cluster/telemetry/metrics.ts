@@ -3,7 +3,7 @@ import { MAX_VERIFICATION_SETS } from '@circlet/recipe';
 import { STRANGER_REASONS, type StrangerReason } from '@circlet/security';
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { ERROR_CODES } from '../../error-codes.ts';
-import { STEP_PARTS, type StepTime } from '../output/step-time.ts';
+import { STEP_PARTS, type StepTime } from '../run-folder/step-time.ts';
 import { type ClusterMetrics, clusterMetrics, boundedLabel } from './cluster-metrics.ts';
 import { type LastScrape, lastScrape } from './last-scrape.ts';
 import { type RunMetrics, runMetrics } from './run-metrics.ts';

@@ -38,5 +38,5 @@ it
   const env = { PATH: folder.path, XDG_CACHE_HOME: folder.path, PYTHON: python, CIRCLET_TENSORFLOW_DIR: '' };
   const { code, stderr } = await installer.start(['--', ...flags], { ...env, CUDA_VISIBLE_DEVICES: '0' }).ended;
   const attempted = (['cpu', 'gpu'] as const).filter((flavour) => stderr.includes(`(${flavour})`));
-  expect([code, attempted]).toEqual(expected === null ? [0, []] : [2, [expected]]);
+  expect([code, attempted]).toEqual(expected === null ? [0, []] : [1, [expected]]);
 });

@@ -1,5 +1,5 @@
 import { median } from '@circlet/common';
-import type { StepTime } from '../../output/step-time.ts';
+import type { StepTime } from '../../run-folder/step-time.ts';
 import type { TimingReport } from '../stragglers/rank-timings.ts';
 
 /** The seconds that one rank spent on one step. */

@@ -8,7 +8,7 @@ import {
   secondsOf,
   type StepTime,
   stepTimeLine,
-} from '../../output/step-time.ts';
+} from '../../run-folder/step-time.ts';
 import { RECENT_SECONDS } from '../../output/rate-meter.ts';
 import type { RunDirectory } from '../../run-folder/run-directory.ts';
 import type { TimingReport } from '../stragglers/rank-timings.ts';

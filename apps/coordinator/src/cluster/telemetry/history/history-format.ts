@@ -1,9 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { type Columns, SCORE_COLUMNS, type SeriesData, shortColumns, type VerificationRow } from '@circlet/dashboard';
 import * as z from 'zod';
-import type { StepTime } from '../../output/step-time.ts';
 import { parseJson } from '../../run-folder/json-file.ts';
-import { STEP_TIME } from '../../run-folder/status-file.ts';
+import { STEP_TIME, type StepTime } from '../../run-folder/step-time.ts';
 import { HISTORY_COLUMNS } from './columns.ts';
 import { MAX_HISTORY_ROWS } from './limits.ts';
 

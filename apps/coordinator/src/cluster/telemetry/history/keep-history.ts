@@ -3,7 +3,7 @@ import { writeWhole } from '@circlet/common';
 import { MAX_SCORE_ROWS, SCORE_COLUMNS, thinnedSeries } from '@circlet/dashboard';
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
 import { hasCommitted, isInGeneration, type MembershipState } from '../../membership/state.ts';
-import type { StepTime } from '../../output/step-time.ts';
+import type { StepTime } from '../../run-folder/step-time.ts';
 import { HISTORY_FILE } from '../../run-folder/file-names.ts';
 import type { WorkerTotals } from '../worker-totals.ts';
 import { HISTORY_COLUMNS, historyRow } from './columns.ts';

@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { addStepTimes, NO_STEP_TIME, type StepTime } from '../../output/step-time.ts';
+import { addStepTimes, NO_STEP_TIME, type StepTime } from '../../run-folder/step-time.ts';
 import type { WorkerTotals } from '../worker-totals.ts';
 import type { HistoryWork, JobTotals } from './history-format.ts';
 

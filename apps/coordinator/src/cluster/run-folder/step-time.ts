@@ -1,4 +1,5 @@
 import { percent } from '@circlet/common/internal/rounded';
+import { z } from 'zod';
 
 /**
  * Says where the time of some training steps went, in seconds. The four parts add up to the steps' duration, which
@@ -16,6 +17,16 @@ export interface StepTime {
   /** The time that the slowest worker computed for longer than the median one. */
   readonly slowerWorker: number;
 }
+
+const AMOUNT = z.number().nonnegative();
+
+export const STEP_TIME: z.ZodType<StepTime> = z.object({
+  steps: AMOUNT,
+  computing: AMOUNT,
+  images: AMOUNT,
+  network: AMOUNT,
+  slowerWorker: AMOUNT,
+});
 
 export type StepPart = Exclude<keyof StepTime, 'steps'>;
 
