@@ -176,9 +176,9 @@ async function training(
   for (const trainer of trainers) await trainer[Symbol.asyncDispose]();
   for (const group of groups) await group[Symbol.asyncDispose]();
   for (const bound of lanes) bound[Symbol.dispose]();
-  const evidence = readdirSync(folder).map(
-    (name) => JSON.parse(readFileSync(join(folder, name), 'utf8')) as ReplicaEvidence,
-  );
+  const evidence = readdirSync(folder)
+    .filter((name) => name.startsWith('replicas-'))
+    .map((name) => JSON.parse(readFileSync(join(folder, name), 'utf8')) as ReplicaEvidence);
   rmSync(folder, { recursive: true });
   return { outcomes, differences, weights, saved, evidence };
 }
