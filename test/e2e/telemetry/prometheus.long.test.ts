@@ -15,7 +15,9 @@ import { coordinatorFlagOf, JSON_LOG, launch, serve, stop, succeeded, trainsWith
 
 /** These alerts need --hosts or Kubernetes, so the tests in test/cluster fire them. */
 const ON_CLUSTERS = ['CircletRunPreempted', 'CircletLauncherGone', 'CircletRunEvicted'];
-const ALERTS = (RULES.match(/(?<=alert: )\w+/g) ?? []).filter((name) => !ON_CLUSTERS.includes(name));
+/** This alert needs a slow link. slow-runs.long.test.ts measures its share on one, and circlet.test.yml fires it. */
+const ELSEWHERE = [...ON_CLUSTERS, 'CircletNetworkTooSlow'];
+const ALERTS = (RULES.match(/(?<=alert: )\w+/g) ?? []).filter((name) => !ELSEWHERE.includes(name));
 
 /** The shipped rules with windows of seconds. The counts and ratios at which they fire are unchanged. */
 const SHORT_RULES = RULES.replaceAll(/for: \d+m/g, 'for: 2s')
@@ -209,8 +211,8 @@ describe.skipIf(!hasPrometheus).concurrent('Prometheus (skipped without promethe
     ]);
     await succeeded(second);
 
-    // A busy machine makes a real straggler or a slow input, for which these two alerts are right.
-    const others = 'alertname!~"CircletStraggler|CircletInputTooSlow"';
+    // A busy machine makes a real straggler or a slow input, and a tiny model mostly waits for its all-reduce.
+    const others = 'alertname!~"CircletStraggler|CircletInputTooSlow|CircletNetworkTooSlow"';
     for (const server of [prometheus, replica]) {
       await server.untilTrue(`${stateIs('second', 'complete')} and on () up{job="circlet-coordinator"} == 0`);
       expect(await server.query(`count_over_time(ALERTS{${others}, alertstate="firing"}[1h])`)).toEqual([]);
