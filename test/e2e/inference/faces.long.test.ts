@@ -177,12 +177,13 @@ it('groups every face of a heap, and writes a table that training and an index r
   const put = (name: string, faces: Parameters<typeof standInPhoto>[0], background = 0): void =>
     writeFileSync(at(`heap/${name}.ppm`), standInPhoto(faces, background));
   const namesOf = (person: number): string[] => [0, 1, 2].map((photo) => `${person}-${photo}.ppm`);
-  for (const person of [0, 4, 5]) {
+  // After four steps, the model tells only the people apart that it has trained on.
+  for (const person of [0, 2, 4]) {
     for (const photo of [0, 1, 2]) put(`${person}-${photo}`, [{ person, row: photo + 1, column: person }]);
   }
   const both = 'more/a,b "b" <c>';
   put(both, [
-    { person: 5, row: 3, column: 0 },
+    { person: 2, row: 3, column: 0 },
     { person: 0, row: 1, column: 3 },
   ]);
   put('none', []);
@@ -193,8 +194,8 @@ it('groups every face of a heap, and writes a table that training and an index r
   const result = await json<GroupResult>('group', 'heap', '--model=a', '--threads=1');
   expect(result.groups.map(({ images }) => images.map(({ path }) => path).sort()).sort()).toEqual([
     [...namesOf(0), `${both}.ppm`],
+    [...namesOf(2), `${both}.ppm`],
     [...namesOf(4), 'more/copy.ppm'],
-    [...namesOf(5), `${both}.ppm`],
   ]);
   expect(result).toMatchObject({ alone: [], withoutFace: ['none.ppm'], broken: 1 });
   expect(readdirSync(at('heap'), { recursive: true })).toEqual(files);
