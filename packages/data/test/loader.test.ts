@@ -233,6 +233,14 @@ describe('a corrupt image', () => {
     });
   });
 
+  it('replaces no image beyond maxBroken, even if nobody took the batch that exceeded the limit', async () => {
+    await using loader = imageLoader(dataset, { ...options, maxBroken: 2 });
+    await loader.load({ items: all(), augment: null }).catch(() => undefined);
+    await expect(loader.load({ items: Int32Array.of(indexOf('c3/0.png')), augment: null })).rejects.toMatchObject({
+      code: 'CIRCLET_DATA_TOO_MANY_BROKEN',
+    });
+  });
+
   it('fails the load if no intact image is left', async () => {
     await using copy = await tempFolder();
     for (let i = 0; i < 3; i++) await copy.write(`a/${i}.png`, 'nothing');

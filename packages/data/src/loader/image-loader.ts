@@ -186,6 +186,8 @@ export function imageLoader(
    * corrupt images here would make the result depend on which batches were loaded before.
    */
   function drawReplacement(itemIndex: number, position: LoadRequest['augment'], slot: number, attempt: number): number {
+    // The batch that exceeded the limit may have been prefetched and then dropped, together with its error.
+    if (corrupt.length > maxBroken) throw new TooManyBrokenImagesError(maxBroken, corrupt);
     if (attempt >= MAX_REPLACEMENT_DRAWS) throw firstDiskFault() ?? new TooManyBrokenImagesError(maxBroken, skipped);
     byClass ??= indexByClass(dataset);
     const randomKey = position === null ? [itemIndex] : [position.epoch, position.step, position.shard, slot];
