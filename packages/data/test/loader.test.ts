@@ -312,7 +312,7 @@ describe('a decoder process', () => {
 
   it('is killed when it stops answering', async () => {
     // The test controls the loader's clock, so that a slow process on a busy machine does not time out.
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
     onTestFinished(() => void vi.useRealTimers());
     const loader = await unrulyLoader(['0.png', 'hang.png'], { decodeTimeoutMs: 60_000 });
     const outcome = expect(loader.load({ items: Int32Array.of(0, 1), augment: null })).rejects.toMatchObject({
