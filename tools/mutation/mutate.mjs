@@ -5,6 +5,7 @@
 //     npm run mutate -- --base=HEAD~3                  # those that differ from another commit
 //     npm run mutate -- FILE[:FIRST-LAST]...           # these files, or some of their lines
 //     npm run mutate -- FILE --tests='test/a*.test.ts' # with only these tests of the project, which is faster
+//     npm run mutate -- FILE --keep=FOLDER             # a second run tries only the faults whose code or tests have changed
 import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { availableParallelism, homedir, tmpdir } from 'node:os';
@@ -19,6 +20,9 @@ const PROGRAM = join(STRYKER, 'node_modules/@stryker-mutator/core/bin/stryker.js
 const NOT_COPIED = ['node_modules', '.git', '.nx', '.release', '.test-results', 'runs'];
 /** A project's tests should catch this percentage of the faults. */
 const MIN_SCORE = 90;
+
+/** Resolves a path from the folder in which the user ran npm. */
+const fromUser = (...path) => resolve(process.env.INIT_CWD ?? '.', ...path);
 
 const git = (...args) => execFileSync('git', args, { cwd: ROOT, encoding: 'utf8' }).match(/.+/g) ?? [];
 
@@ -62,7 +66,7 @@ function copyWorkspace(copy) {
 }
 
 /** Runs Stryker in one project of the copy, and returns whether the score is high enough. */
-function mutate(folder, files, { tests, jobs }) {
+function mutate(folder, files, { tests, jobs, keep }) {
   const options = {
     testRunner: 'vitest',
     plugins: [
@@ -74,6 +78,7 @@ function mutate(folder, files, { tests, jobs }) {
     disableTypeChecks: false,
     mutate: files,
     ...(tests !== undefined && { testFiles: tests }),
+    ...(keep !== undefined && { incremental: true, incrementalFile: fromUser(keep, `${basename(folder)}.json`) }),
     concurrency: Number(jobs),
     // A test that is only slow on a busy machine must not pass for one that has caught an endless loop.
     timeoutMS: 30_000,
@@ -92,10 +97,11 @@ const { values, positionals } = parseArgs({
   options: {
     base: { type: 'string', default: 'origin/main' },
     tests: { type: 'string', multiple: true },
+    keep: { type: 'string' },
     jobs: { type: 'string', default: String(availableParallelism()) },
   },
 });
-const named = positionals.map((file) => relative(ROOT, resolve(process.env.INIT_CWD ?? '.', file)));
+const named = positionals.map((file) => relative(ROOT, fromUser(file)));
 const byProject = new Map();
 for (const file of named.length > 0 ? named : changedSources(values.base)) {
   const [, project, inProject, path] = /^(.+?)\/((src\/[^:]+).*)$/.exec(file) ?? [];
