@@ -15,13 +15,14 @@ export {
   type Outcome,
   type WorkerMessage,
 } from './cluster/membership/state.ts';
-export { withFixedSize } from './cluster/membership/sharded-head.ts';
+export { withShardedHead } from './cluster/membership/sharded-head.ts';
 export { isQuarantined } from './cluster/membership/forming.ts';
 export { countMissing, nextNumWanted } from './cluster/telemetry/run-state.ts';
 
 // Released programs use these names.
 export { ledgerEventHandlers as tellLedger } from './cluster/job/run-ledger.ts';
 export { isQuarantined as isAside } from './cluster/membership/forming.ts';
+export { withShardedHead as withFixedSize } from './cluster/membership/sharded-head.ts';
 export { isFromMemberOrJoin as isHeard } from './cluster/membership/state.ts';
 /** The `outageWindowMs` of a small cluster. */
 export const ALL_CUT_MS = 300;

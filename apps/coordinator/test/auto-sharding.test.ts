@@ -28,10 +28,10 @@ function formed(shardedHead: boolean): MembershipState {
 
 it('fixes the size of a run whose workers have sharded the head', () => {
   const { settings, prepared } = formed(true);
-  expect(settings).toMatchObject({ hasFixedSize: true, minWorkers: 2, maxWorkers: 2 });
+  expect(settings).toMatchObject({ hasShardedHead: true, minWorkers: 2, maxWorkers: 2 });
   expect(prepared?.members).toHaveLength(2);
 });
 
 it('leaves a run with a replicated head elastic', () => {
-  expect(formed(false).settings).toMatchObject({ hasFixedSize: false, minWorkers: 1, maxWorkers: 4 });
+  expect(formed(false).settings).toMatchObject({ hasShardedHead: false, minWorkers: 1, maxWorkers: 4 });
 });

@@ -7,7 +7,7 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** For which sizes programs are compiled in twelve steps, two for each size; the coordinator is told before each. */
-function compiled(size: number, hasFixedSize = false, signal = new AbortController().signal): number[] {
+function compiled(size: number, hasShardedHead = false, signal = new AbortController().signal): number[] {
   const sizes: number[] = [];
   const flight = flightRecord(Date.now);
   const send = vi.fn();
@@ -20,7 +20,7 @@ function compiled(size: number, hasFixedSize = false, signal = new AbortControll
     if (isMissing) sizes.push(numRanks);
     return isMissing;
   };
-  const stepBegan = precompileForResize({ compileAhead }, { size, numMicroBatches: 4, hasFixedSize }, signal, () =>
+  const stepBegan = precompileForResize({ compileAhead }, { size, numMicroBatches: 4, hasShardedHead }, signal, () =>
     announceCompiling({ send, sendHeartbeat }, flight),
   );
   for (let step = 0; step < 12; step++) {

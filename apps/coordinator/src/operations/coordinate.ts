@@ -286,7 +286,7 @@ function membershipOptions(
     coordinatorWaitMs: 1000 * flags.coordinatorWait,
     maxFailures: flags.maxFailures,
     portRange: flags.portRange,
-    hasFixedSize: recipe.head.sharded,
+    hasShardedHead: recipe.head.sharded,
     ...(flags.check !== true && { codeHash: codeHash() }),
     allowsChangedImages: flags.allowChangedImages === true,
     resumeCommand: currentResumeCommand(recipe.plugins),

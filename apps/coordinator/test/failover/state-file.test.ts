@@ -75,6 +75,12 @@ describe('the failover state file', () => {
     expect(decodeState('x', bytes, RELEASE)).toEqual(stored({ waitingReport: { step: 3 } }));
   });
 
+  it.each(['isFixed', 'hasFixedSize'])('knows that the head is sharded from the former key %s', (key) => {
+    const stored = (settings: object) => ({ membership: { settings } }) as unknown as DurableState;
+    const bytes = encodeState(stored({ numWorkers: 2, [key]: true }), RELEASE);
+    expect(decodeState('x', bytes, RELEASE)).toEqual(stored({ numWorkers: 2, hasShardedHead: true }));
+  });
+
   it('is refused when any byte is changed or missing', () => {
     const whole = encodeState(state(), RELEASE);
     fc.assert(

@@ -1,6 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { outageWindowMs } from '../../src/cluster/membership/disconnected.ts';
-import { withFixedSize } from '../../src/cluster/membership/sharded-head.ts';
+import { withShardedHead } from '../../src/cluster/membership/sharded-head.ts';
 import {
   andThen,
   type Effect,
@@ -35,7 +35,7 @@ export function runScenario(text: string): string {
     if (verb === 'workers') {
       const numWorkers = Number(words[0]);
       const settings = { ...settingsOf(numWorkers), ...moreSettings(words.slice(1)) };
-      state = initialState(words.includes('fixed') ? withFixedSize(settings, numWorkers) : settings);
+      state = initialState(words.includes('fixed') ? withShardedHead(settings, numWorkers) : settings);
       return [...comments, command].join('\n');
     }
     if (verb === 'wait') {
@@ -68,7 +68,7 @@ export function settingsOf(numWorkers: number): MembershipSettings {
     maxWorkers: 8,
     dwellMs: 10_000,
     waitMs: 60_000,
-    hasFixedSize: false,
+    hasShardedHead: false,
     restartsWorkers: true,
     circletVersion: '1.0.0',
     job: 'job',

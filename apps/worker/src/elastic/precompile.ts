@@ -8,7 +8,7 @@ const TRACE_DELAY_MS = 20;
 /**
  * Compiles the graphs for neighboring world sizes ahead of time, so that a resize does not wait for a compilation. It
  * tries one rank fewer, then one more, then two fewer (a lost host), and compiles at most one graph in each step. The
- * world size cannot exceed the number of micro-batches, and with `hasFixedSize` it cannot change at all.
+ * world size cannot exceed the number of micro-batches, and with `hasShardedHead` it cannot change at all.
  *
  * @param announce - Reports that the event loop is about to block. Its result is disposed of after the compilation.
  * @returns A function to call whenever a step has started to compute its gradients.
@@ -18,12 +18,12 @@ export function precompileForResize(
   {
     size,
     numMicroBatches,
-    hasFixedSize,
-  }: { readonly size: number; readonly numMicroBatches: number; readonly hasFixedSize: boolean },
+    hasShardedHead,
+  }: { readonly size: number; readonly numMicroBatches: number; readonly hasShardedHead: boolean },
   signal: AbortSignal,
   announce: () => Disposable,
 ): () => void {
-  const sizes = hasFixedSize
+  const sizes = hasShardedHead
     ? []
     : [size - 1, size + 1, size - 2].filter((count) => count >= 1 && count <= numMicroBatches);
   let steps = 0;

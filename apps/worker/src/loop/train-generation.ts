@@ -133,7 +133,7 @@ type PeriodicTasks = Pick<TrainingLoop, 'validation' | 'checkpoints'>;
 function runLoop(options: GenerationOptions, reporting: StepReporting, tasks: PeriodicTasks): Promise<LoopExit> {
   const { worker, trainer, welcome, link, observers, rankState, group, replicas, signal } = options;
   const { data, recipe } = worker;
-  const world = { size: group.size, numMicroBatches: welcome.numShards, hasFixedSize: recipe.head.sharded };
+  const world = { size: group.size, numMicroBatches: welcome.numShards, hasShardedHead: recipe.head.sharded };
   const readRequests = (): StepRequests => {
     const requests = options.readRequests();
     // Clocks differ, so rank 0 alone keeps the time, and its request reaches the others with the gradients.

@@ -3,7 +3,7 @@ import {
   type Outcome,
   readLedger,
   replay,
-  withFixedSize,
+  withShardedHead,
 } from '@circlet/coordinator/simulation';
 import type { ControlBodies } from '@circlet/protocol';
 import { parseRecipe, type Recipe } from '@circlet/recipe';
@@ -198,7 +198,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     unpoweredSlots.clear();
     const { isLaunched, numWorkers, minWorkers, maxWorkers, dwellMs, waitMs } = settings;
     const membership: MembershipSettings = {
-      ...{ numWorkers, minWorkers, maxWorkers, dwellMs, waitMs, hasFixedSize: false, restartsWorkers: isLaunched },
+      ...{ numWorkers, minWorkers, maxWorkers, dwellMs, waitMs, hasShardedHead: false, restartsWorkers: isLaunched },
       ...{ circletVersion: 'simulated', job: 'job', recipe: '', runDirectory: `run-${tally.runs}`, resumePath },
       ...{
         numShards: Math.max(64, maxWorkers),
@@ -214,7 +214,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     const checkAlerts = watchAlerts(clock, fail);
     coordinator = startCoordinator({
       ...{ clock, network, random, recipe, ledger, plant },
-      settings: settings.isSharded === true ? withFixedSize(membership, numWorkers) : membership,
+      settings: settings.isSharded === true ? withShardedHead(membership, numWorkers) : membership,
       restart: startSlot,
       observe: {
         decided(event, before, after, numEffects) {

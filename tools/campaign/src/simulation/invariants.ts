@@ -104,7 +104,7 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
   /** No generation may go back to a checkpoint while a quarantined worker has the weights. */
   const keepsLastCopy = ({ prepared, members, settings, generation }: MembershipState): void => {
     const holder = members.find(({ waitingReport }) => waitingReport?.hasState === true);
-    if (prepared?.source === -1 && holder !== undefined && !settings.hasFixedSize) {
+    if (prepared?.source === -1 && holder !== undefined && !settings.hasShardedHead) {
       fail('last copy', `generation ${generation} begins without the weights that process ${holder.join.pid} has`);
     }
   };
@@ -156,7 +156,7 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
         if (new Set(ranks).size !== ranks.length) fail('one place for each', `ranks ${ranks.join()}`);
       }
       if (after.settings.numWorkers > before.settings.numWorkers) grownAtStep = before.step;
-      if (after.settings.hasFixedSize && after.prepared !== before.prepared) keepsShards(before, after);
+      if (after.settings.hasShardedHead && after.prepared !== before.prepared) keepsShards(before, after);
       if (after.prepared !== before.prepared) keepsLastCopy(after);
       if (hasCommitted(before, after)) onCommit(after);
     },

@@ -81,7 +81,7 @@ export function watchLiveness(dependencies: {
       const numWell = workers().filter((worker) => isWell(worker, now)).length;
       // A sharded head waits for a broken link rather than lose a shard. `watchAlerts` bounds that wait.
       if (
-        settings.hasFixedSize &&
+        settings.hasShardedHead &&
         now.failedGroups !== undefined &&
         workers().some(({ process }) => network.isTouched(process.place))
       )
@@ -97,7 +97,7 @@ export function watchLiveness(dependencies: {
       }
       const sinceMs = Math.max(enoughSinceMs, progressMs);
       // A sharded head waits for a replacement before it shrinks.
-      const waitMs = settings.hasFixedSize ? settings.waitMs : 0;
+      const waitMs = settings.hasShardedHead ? settings.waitMs : 0;
       const allowedMs = CALM_MS + waitMs + 10 * stepMs + numDisturbed * (EACH_MS + 4 * stepMs);
       if (clock.nowMs - sinceMs > allowedMs) {
         fail(

@@ -114,12 +114,12 @@ function optionsOf({ state }: Predecessor, flags: TakeOverFlags): JobOptions {
   const { settings } = membership;
   const { numShards, resumePath, circletVersion } = settings;
   const numWorkers = fullSize(settings);
-  const { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, hasFixedSize } = settings;
+  const { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, hasShardedHead } = settings;
   const { maxFailures = DEFAULT_MAX_FAILURES, portRange } = settings;
   return {
     recipe: parseStoredRecipe(settings.recipe),
     ...{ numWorkers, numShards, resumePath, circletVersion },
-    membership: { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, maxFailures, hasFixedSize, portRange },
+    membership: { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, maxFailures, hasShardedHead, portRange },
     timeouts: parseTimeouts(flags, process.env, settings),
     // `runsRoot` is null if --run-dir named the run's folder. `path` then replaces `root`, which is left empty.
     runs: { root: job.runsRoot ?? '', path: job.runsRoot === null ? settings.runDirectory : undefined },

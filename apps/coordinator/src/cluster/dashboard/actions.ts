@@ -53,7 +53,7 @@ export function actionRoutes({ token, state, dispatch, send, log, nowMs }: Actio
       if (member === undefined) return refused('that worker has already left');
       if (member.isLeaving) return refused('that worker is already leaving');
       if (stopping || phase === 'ended') return refused('the run is stopping, with all of its workers');
-      if (settings.hasFixedSize) return refused('the head is sharded, so the run needs every worker');
+      if (settings.hasShardedHead) return refused('the head is sharded, so the run needs every worker');
       if (countRemaining(state(), member.id) < settings.minWorkers) {
         return refused(`the run needs ${workers(settings.minWorkers)}; stop it instead`);
       }

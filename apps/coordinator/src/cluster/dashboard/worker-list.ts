@@ -90,6 +90,6 @@ function stateOf(member: MemberState, { phase }: MembershipState): WorkerState {
 function canSpareOne(state: MembershipState): boolean {
   const { members, settings, stopping, phase } = state;
   const one = members.find((member) => isInGeneration(member) && !member.isLeaving);
-  const isDrainable = one !== undefined && phase === 'running' && !stopping && !settings.hasFixedSize;
+  const isDrainable = one !== undefined && phase === 'running' && !stopping && !settings.hasShardedHead;
   return isDrainable && countRemaining(state, one.id) >= settings.minWorkers;
 }

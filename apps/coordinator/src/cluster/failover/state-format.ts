@@ -39,7 +39,8 @@ export function decodeState(path: string, bytes: Buffer, version: string): Durab
 const KEY_ALIASES: Readonly<Record<string, string>> = {
   standing: 'waitingReport',
   isAway: 'isDisconnected',
-  isFixed: 'hasFixedSize',
+  isFixed: 'hasShardedHead',
+  hasFixedSize: 'hasShardedHead',
   asideUntilMs: 'quarantinedUntilMs',
   lastBeatMs: 'lastHeartbeatMs',
   letGo: 'dismissedSlots',

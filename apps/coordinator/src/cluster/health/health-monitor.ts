@@ -131,7 +131,7 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
 function outageSeconds({ prepared, settings }: MembershipState): number {
   const usesNetwork = prepared?.members.some(({ endpoints: [first = ''] }) => /^tcp:\/\/(?!127\.)/.test(first));
   if (usesNetwork !== true) return 0;
-  return (peerTimeoutMs(settings) + (settings.hasFixedSize ? SHARD_PATIENCE_MS : 0)) / 1000;
+  return (peerTimeoutMs(settings) + (settings.hasShardedHead ? SHARD_PATIENCE_MS : 0)) / 1000;
 }
 
 /** Returns the callbacks that report each stage of a hang. `recordAll` saves a flight record of all workers. */

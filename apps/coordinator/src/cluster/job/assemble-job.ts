@@ -13,7 +13,7 @@ import { failoverWriter, type FailoverWriterDependencies } from './failover-writ
 import { observeStragglers } from '../health/stragglers/observe-stragglers.ts';
 import { watchStepTime } from '../health/step-time/watch-step-time.ts';
 import { healthMonitor } from '../health/health-monitor.ts';
-import { withFixedSize } from '../membership/sharded-head.ts';
+import { withShardedHead } from '../membership/sharded-head.ts';
 import { initialState, type MembershipSettings, type MembershipState } from '../membership/state.ts';
 import { pingIntervalMs, silenceTimeouts } from '../membership/timeouts.ts';
 import { runMirror } from '../storage/run-mirror.ts';
@@ -279,5 +279,5 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     trace: trace !== null,
     ...timeouts,
   };
-  return initialState(settings.hasFixedSize ? withFixedSize(settings, numWorkers) : settings);
+  return initialState(settings.hasShardedHead ? withShardedHead(settings, numWorkers) : settings);
 }

@@ -178,7 +178,7 @@ export interface MembershipOptions extends Pick<
   /** A host or local worker is barred for a while (quarantined) after this many failures. 0 turns that off. */
   readonly maxFailures: number;
   /** Whether the head is sharded. The run then does not grow, and all workers go back to a checkpoint when one is lost. */
-  readonly hasFixedSize: boolean;
+  readonly hasShardedHead: boolean;
 }
 
 /** Returns the recipe as the workers get it and the run's folder keeps it. */

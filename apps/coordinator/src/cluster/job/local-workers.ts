@@ -81,7 +81,7 @@ export function startLocalWorkers(
   const groupRun = {
     threads: recipe.threads,
     hasTrained: () => membership.state.hasTrained,
-    taskTimeoutMs: () => taskTimeoutMs(timeouts, membership.state.settings.hasFixedSize),
+    taskTimeoutMs: () => taskTimeoutMs(timeouts, membership.state.settings.hasShardedHead),
     release,
   };
   const start: typeof startWorkers =

@@ -56,8 +56,8 @@ function countFailure({ failedGroups, phase, sinceMs }: MembershipState, nowMs: 
 function patienceMs({ hasTrained, stopping, settings, prepared, lastCheckpoint }: MembershipState): number {
   if (!hasTrained) return FIRST_CONNECT_MS;
   if (stopping) return 0;
-  const { hasFixedSize, heartbeatTimeoutMs = 0, resumePath } = settings;
-  if (!hasFixedSize || prepared?.source === -1) return heartbeatTimeoutMs;
+  const { hasShardedHead, heartbeatTimeoutMs = 0, resumePath } = settings;
+  if (!hasShardedHead || prepared?.source === -1) return heartbeatTimeoutMs;
   // Each end has a shard of the head. Without a checkpoint that is the only copy, so the run only raises its alert.
   return lastCheckpoint === null && resumePath === '' ? Infinity : Math.max(SHARD_PATIENCE_MS, heartbeatTimeoutMs);
 }

@@ -50,10 +50,10 @@ export function lossOfDisconnected(
  * dies closes its connection before the heartbeat timeout, and so gets no such time.
  */
 export function isShardAwaited(state: MembershipState, member: MemberState, nowMs: number): boolean {
-  const { hasFixedSize, heartbeatTimeoutMs = DEFAULT_TIMEOUTS.heartbeatTimeoutMs } = state.settings;
+  const { hasShardedHead, heartbeatTimeoutMs = DEFAULT_TIMEOUTS.heartbeatTimeoutMs } = state.settings;
   const { isDisconnected, connectionMs, lastHeartbeatMs } = member;
   const hasClosedItself = isDisconnected && connectionMs - lastHeartbeatMs < heartbeatTimeoutMs;
-  const holdsShard = hasFixedSize && isTraining(state) && isInGeneration(member);
+  const holdsShard = hasShardedHead && isTraining(state) && isInGeneration(member);
   return holdsShard && !hasClosedItself && nowMs - lastHeartbeatMs <= SHARD_PATIENCE_MS;
 }
 

@@ -53,7 +53,7 @@ export function onStop(state: MembershipState, reason: string): Decision {
 export function hasNothingToSave({ phase, members, settings, givenUp }: MembershipState): boolean {
   if (phase !== 'forming' || givenUp !== null || members.some(({ finished }) => finished !== null)) return false;
   const ranks = members.filter(({ rank }) => rank >= 0);
-  if (!settings.hasFixedSize) return ranks.length === 0 && !members.some(hasCurrentWeights);
+  if (!settings.hasShardedHead) return ranks.length === 0 && !members.some(hasCurrentWeights);
   return ranks.filter(({ quarantinedUntilMs }) => quarantinedUntilMs === 0).length < settings.numWorkers;
 }
 

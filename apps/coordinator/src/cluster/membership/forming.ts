@@ -2,8 +2,8 @@
 // its step and whether it has weights. These functions choose the next members from those reports. For example, rank 1
 // of 3 crashes, and the others report steps 41 and 40. They become ranks 0 and 1 of the next generation, and the second
 // copies the weights of the first. A worker may be asked to leave, or the whole run to stop. A slot is the index of a
-// worker that the coordinator started itself, and a rank or slot of −1 means none. `hasFixedSize` means that the class
-// weights (the head) are sharded over the ranks, so that every rank is needed.
+// worker that the coordinator started itself, and a rank or slot of −1 means none. `hasShardedHead` means that the
+// class weights (the head) are sharded over the ranks, so that every rank is needed.
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
 import { concludeIfFinished, end, fail, failureWith, onStop } from './ending.ts';
@@ -22,7 +22,7 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   if (!isBetweenGenerations || state.members.some(isAwaited)) return { state, effects: [] };
   // If one worker has finished, all have done the last step, and the others were only delayed while exiting.
   if (state.members.some(({ finished }) => finished !== null)) return concludeIfFinished(state);
-  const resized = state.settings.hasFixedSize
+  const resized = state.settings.hasShardedHead
     ? resizeHead(state, candidatesOf(state, nowMs), nowMs)
     : { state: withLastWeightsAdmitted(state, nowMs), effects: [] };
   return resized === null ? { state, effects: [] } : andThen(resized, (next) => formFromCandidates(next, nowMs));
@@ -46,7 +46,7 @@ function formFromCandidates(state: MembershipState, nowMs: number): Decision {
   const usableLeavers = leaving.filter(({ quarantinedUntilMs }) => quarantinedUntilMs <= nowMs);
   // A worker that a broken link has kept from passing the last weights on saves them before it leaves.
   const mustSave =
-    !state.settings.hasFixedSize &&
+    !state.settings.hasShardedHead &&
     state.failedGroups !== undefined &&
     usableLeavers.some(hasWeights) &&
     !chosen.some(hasWeights);
@@ -60,7 +60,7 @@ function formFromCandidates(state: MembershipState, nowMs: number): Decision {
 function numRequiredWorkers({ hasTrained, stopping, settings }: MembershipState): number {
   if (!hasTrained) return settings.numWorkers;
   // One worker can save the checkpoint before a stop, unless the head is sharded.
-  return stopping && !settings.hasFixedSize ? 1 : settings.minWorkers;
+  return stopping && !settings.hasShardedHead ? 1 : settings.minWorkers;
 }
 
 /** Keeps waiting for workers, unless one with a slot leaves: before training starts, it would not be restarted. */
@@ -74,7 +74,7 @@ function onTooFewToStart(state: MembershipState, leaving: readonly MemberState[]
 /** Keeps waiting for workers, unless one with weights leaves. A last generation with it then saves a checkpoint. */
 function onTooFewToContinue(state: MembershipState, nowMs: number, present: readonly Candidate[]): Decision {
   const leaverHasWeights = present.some(({ isLeaving, waitingReport }) => isLeaving && waitingReport.hasState);
-  const lacksHeadShard = state.settings.hasFixedSize && present.length < state.settings.numWorkers;
+  const lacksHeadShard = state.settings.hasShardedHead && present.length < state.settings.numWorkers;
   if (lacksHeadShard && state.stopping) {
     return fail(
       state,
@@ -165,7 +165,7 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
 /** With a sharded head, workers keep their ranks, unless re-sharding has changed the world size. */
 function inRankOrder({ settings, prepared }: MembershipState, candidates: readonly Candidate[]): readonly Candidate[] {
   const lastWorldSize = prepared?.members.length ?? settings.numWorkers;
-  if (!settings.hasFixedSize || lastWorldSize !== settings.numWorkers) return candidates;
+  if (!settings.hasShardedHead || lastWorldSize !== settings.numWorkers) return candidates;
   return assignRanks(candidates, settings.numWorkers).filter((member) => member !== undefined);
 }
 
@@ -182,7 +182,7 @@ function startingPoint(
   const source = furthestRank(chosen);
   const sourceReport = chosen[source]?.waitingReport;
   // With a sharded head, no rank has another's class weights to give.
-  const isShardLost = state.settings.hasFixedSize && receivers.length > 0;
+  const isShardLost = state.settings.hasShardedHead && receivers.length > 0;
   if (sourceReport === undefined || isShardLost) {
     return { step: 0, batches: 0, source: -1, receivers: [], resumePath: checkpointFolderOf(state) };
   }
@@ -193,7 +193,7 @@ function formationReason(
   { cause, hasTrained, settings, prepared: last }: MembershipState,
   { source, resumePath }: Pick<ControlBodies['prepare'], 'source' | 'resumePath'>,
 ): string {
-  const hasGrown = settings.hasFixedSize && settings.numWorkers > (last?.members.length ?? Infinity);
+  const hasGrown = settings.hasShardedHead && settings.numWorkers > (last?.members.length ?? Infinity);
   const why = cause === '' ? 'all expected workers have joined' : cause;
   // A sharded head that grows restores the checkpoint of the step at which it was drained.
   if (!hasTrained || source >= 0 || hasGrown) return why;

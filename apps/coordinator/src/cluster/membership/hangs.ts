@@ -54,7 +54,7 @@ function countHangsInRow({ step, standstill: previousHang, lastCheckpoint }: Mem
 
 function weightsSurvive({ settings, members }: MembershipState, dropped: ReadonlySet<MemberState>): boolean {
   // With a sharded head, every rank has weights that no other has.
-  if (settings.hasFixedSize) return dropped.size === 0;
+  if (settings.hasShardedHead) return dropped.size === 0;
   return members.some((member) => !dropped.has(member) && hasCurrentWeights(member));
 }
 

@@ -5,7 +5,7 @@ import { onStop } from './ending.ts';
 import { candidatesOf, formIfPossible, release } from './forming.ts';
 import { placeOf } from './quarantine.ts';
 import { abandon, lose } from './losing.ts';
-import { assignRanks, fullSize, withFixedSize } from './sharded-head.ts';
+import { assignRanks, fullSize, withShardedHead } from './sharded-head.ts';
 import {
   andThen,
   type Decision,
@@ -107,11 +107,11 @@ function predictRank(
   { settings, members, hasTrained }: MembershipState,
   join: ControlBodies['join'],
 ): Pick<ControlBodies['welcome'], 'rank' | 'worldSize'> {
-  const { numWorkers, maxWorkers, hasFixedSize } = settings;
+  const { numWorkers, maxWorkers, hasShardedHead } = settings;
   const { slot } = join;
   // A worker that the coordinator started is ranked by its index (`slot`), and any other (slot −1) by its arrival.
   if (!hasTrained) return { rank: Math.min(slot < 0 ? members.length : slot, numWorkers - 1), worldSize: numWorkers };
-  if (hasFixedSize) {
+  if (hasShardedHead) {
     // The class weights are sharded, so the members keep their ranks and the newcomer takes a free one.
     const newcomer = { rank: -1, join };
     const rank = assignRanks([...members, newcomer], numWorkers).indexOf(newcomer);
@@ -162,10 +162,10 @@ export function onAvailable(
 /** Fixes the world size if a worker shards the class weights. Workers decide that, as only they see the classes. */
 function pinWorldSizeIfSharded(state: MembershipState, { shardedHead }: ControlBodies['available']): Decision {
   const { settings } = state;
-  if (shardedHead !== true || settings.hasFixedSize || state.generation > 0) return { state, effects: [] };
+  if (shardedHead !== true || settings.hasShardedHead || state.generation > 0) return { state, effects: [] };
   const { numWorkers } = settings;
   return {
-    state: { ...state, settings: withFixedSize(settings, numWorkers) },
+    state: { ...state, settings: withShardedHead(settings, numWorkers) },
     effects: [log('head sharded', { workers: numWorkers })],
   };
 }
@@ -213,7 +213,7 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
 export function drainForLeavers(state: MembershipState, nowMs: number, reason: string): Decision {
   const staying = state.members.filter((member) => isInGeneration(member) && !member.isLeaving).length;
   const isEnough = staying + candidatesOf(state, nowMs).length >= state.settings.minWorkers;
-  return isEnough && !state.settings.hasFixedSize
+  return isEnough && !state.settings.hasShardedHead
     ? drain(state, nowMs, 'a worker was asked to leave')
     : stopForTooFew(state, reason);
 }

@@ -6,7 +6,7 @@ import { type Decision, log, type MembershipSettings, type MembershipState, type
  * becomes `minReshardWorkers`, the fewest workers that the head may be split over when some have died. The first `numWorkers`
  * becomes `maxReshardWorkers`.
  */
-export function withFixedSize(settings: MembershipSettings, numWorkers: number): MembershipSettings {
+export function withShardedHead(settings: MembershipSettings, numWorkers: number): MembershipSettings {
   const {
     minWorkers,
     minReshardWorkers = minWorkers,
@@ -14,7 +14,7 @@ export function withFixedSize(settings: MembershipSettings, numWorkers: number):
   } = settings;
   return {
     ...settings,
-    hasFixedSize: true,
+    hasShardedHead: true,
     numWorkers,
     minWorkers: numWorkers,
     maxWorkers: numWorkers,
@@ -30,14 +30,14 @@ export function fullSize({ numWorkers, maxReshardWorkers, absentWorkers = [] }: 
 
 /** Tells whether the head is sharded over fewer workers than the run began with. */
 export function isShrunk(settings: MembershipSettings): boolean {
-  return settings.hasFixedSize && settings.numWorkers < fullSize(settings);
+  return settings.hasShardedHead && settings.numWorkers < fullSize(settings);
 }
 
 /** Tells whether the head can be split over the remaining workers, once no replacement has come. */
 export function canReshard({ settings, phase, stopping, members }: MembershipState, numRemaining: number): boolean {
-  const { hasFixedSize, minWorkers, minReshardWorkers = minWorkers } = settings;
+  const { hasShardedHead, minWorkers, minReshardWorkers = minWorkers } = settings;
   const isEnding = stopping || members.some(({ finished }) => finished !== null);
-  return hasFixedSize && phase === 'forming' && !isEnding && numRemaining >= minReshardWorkers;
+  return hasShardedHead && phase === 'forming' && !isEnding && numRemaining >= minReshardWorkers;
 }
 
 /** Changes the number of workers. Their class ranges change, so all of them must restore a checkpoint. */
@@ -50,7 +50,7 @@ export function reshard(state: MembershipState, numWorkers: number, reason: stri
     waitingReport: member.waitingReport === null ? null : { ...member.waitingReport, hasState: false },
   }));
   return {
-    state: { ...state, members, settings: withFixedSize(settings, numWorkers), tooFewSinceMs: null },
+    state: { ...state, members, settings: withShardedHead(settings, numWorkers), tooFewSinceMs: null },
     effects: [log('head resharded', { workers: numWorkers, before: settings.numWorkers, reason })],
   };
 }

@@ -174,7 +174,7 @@ export interface MembershipSettings {
    * ranks, and all restore the last checkpoint when one is lost. The world size changes only by re-sharding: it falls
    * when no replacement has come within `waitMs`, and rises again when workers return.
    */
-  readonly hasFixedSize: boolean;
+  readonly hasShardedHead: boolean;
   /** Whether the workers shard the head if its classes make it large. */
   readonly isHeadOpen?: boolean;
   /** The fewest workers that a sharded head is re-sharded over. Absent: it is never re-sharded. */

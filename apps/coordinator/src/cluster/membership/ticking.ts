@@ -99,9 +99,9 @@ function checkMinWorkers(state: MembershipState, nowMs: number, lostSlots: reado
 
 /** Fails the run for lack of workers, after a last checkpoint if the remaining ones can save it. */
 function giveUp(state: MembershipState, count: number, nowMs: number): Decision {
-  const { hasFixedSize: isHeadSharded, minWorkers, waitMs } = state.settings;
+  const { hasShardedHead, minWorkers, waitMs } = state.settings;
   // Saving needs a waiting worker that has the weights. A sharded head lacks those of the lost worker's classes.
-  const canSave = !isHeadSharded && candidatesOf(state, nowMs).some(({ waitingReport }) => waitingReport.hasState);
+  const canSave = !hasShardedHead && candidatesOf(state, nowMs).some(({ waitingReport }) => waitingReport.hasState);
   const hasGeneration = state.phase !== 'forming';
   const isSaveUnderWay = state.stopping && (canSave || hasGeneration);
   if (isSaveUnderWay) return { state, effects: [] };

@@ -32,8 +32,8 @@ export function peerTimeoutMs(timeouts: Partial<Timeouts>): number {
 }
 
 /** How long two tasks may be cut off from each other. A task's workers end with it, so it outlasts their own timeouts. */
-export function taskTimeoutMs(timeouts: Timeouts, isHeadSharded: boolean): number {
-  return Math.max(30_000, peerTimeoutMs(timeouts), isHeadSharded ? SHARD_PATIENCE_MS + 10_000 : 0);
+export function taskTimeoutMs(timeouts: Timeouts, hasShardedHead: boolean): number {
+  return Math.max(30_000, peerTimeoutMs(timeouts), hasShardedHead ? SHARD_PATIENCE_MS + 10_000 : 0);
 }
 
 /** How long a task's worker tries to reach the coordinator. The upper bound reports a firewall within three minutes. */

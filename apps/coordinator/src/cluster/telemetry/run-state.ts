@@ -56,7 +56,7 @@ export function countMissing(state: MembershipState, numWanted: number): { wante
 
 /** Returns the number of workers that a sharded head should have, and that any other run cannot train without. */
 function minWanted(state: MembershipState): number {
-  return state.settings.hasFixedSize ? fullSize(state.settings) : numRequired(state);
+  return state.settings.hasShardedHead ? fullSize(state.settings) : numRequired(state);
 }
 
 /**
