@@ -19,7 +19,7 @@ const mayImport = {
   protocol: [],
   recipe: ['backbone', 'loss'],
   evaluation: [],
-  prediction: [],
+  prediction: ['collective'],
   checkpoint: [],
   storage: [],
   'api-page': [],

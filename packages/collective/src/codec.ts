@@ -1,6 +1,7 @@
 import { BufferPool } from './buffer-pool.ts';
 import { copyOf } from './frames.ts';
 import { bfloat16PairReducer, maxReducer, type Reducer } from './reducer.ts';
+import { ON_THREAD_FROM_BYTES } from './thresholds.ts';
 import type { SumKernel } from './wasm-module.ts';
 
 /** Converts floats to and from a message's bytes, for ops that only copy values, such as an all-gather. */
@@ -44,9 +45,6 @@ export function codecsOf(reducer: Reducer): Record<CodecName, Codec> {
     bf16: bfloat16Codec(reducer),
   };
 }
-
-/** A smaller payload takes less time than handing it to a thread. */
-const ON_THREAD_FROM_BYTES = 262_144;
 
 /** Adds or stores a received payload. Neither array may be changed or freed until the promise settles. */
 export async function merge<M extends Merge>(

@@ -1,2 +1,3 @@
-// Circlet's own programs take the planner from here, which loads no native code.
+// Circlet's own programs take the planner and its thresholds from here, which loads no native code.
 export { choiceFor, choosePlan } from './plan/plan.ts';
+export { MAX_GATHERED_BYTES, MAX_RING_HOSTS, MIN_RING_STEP_BYTES } from './thresholds.ts';

@@ -3,6 +3,7 @@ import type { Frame } from './edge.ts';
 import { copyOf, expectFrame, type RingContext, Sender } from './frames.ts';
 import type { TensorList } from './tensor-list.ts';
 import { chunksOf, type Segment, wrap } from './segments.ts';
+import { BYTES_COPIED_IN_A_HOP } from './thresholds.ts';
 
 /** The codes of the ops in the headers of messages (frames). Sum and mean differ, so ranks that disagree fail. */
 export const OPERATION = {
@@ -18,9 +19,6 @@ export const OPERATION = {
 } as const;
 
 const EMPTY = new Uint8Array(0);
-
-/** Copying this many bytes takes 60 µs, as long as a message takes from one rank to the next. */
-const BYTES_COPIED_IN_A_HOP = 524_288;
 
 /**
  * The ring reduce-scatter (Patarasu & Yuan 2009). The tensors `parts` count as one buffer, with one segment for each

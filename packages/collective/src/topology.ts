@@ -1,6 +1,7 @@
 import { halvingDoublingSchedule } from './all-reduce/halving-doubling.ts';
 import { distancesOf } from './bruck.ts';
 import { wrap } from './segments.ts';
+import { MAX_RING_HOSTS } from './thresholds.ts';
 
 /** The ranks of each host, in ascending order. Hosts are ordered by their first rank, and each rank is on one. */
 export type Hosts = readonly (readonly number[])[];
@@ -29,9 +30,6 @@ export function hostsOf(addresses: readonly string[]): Hosts {
 export function hasTwoLevels(hosts: Hosts): boolean {
   return hosts.length > 1 && hosts.some((ranks) => ranks.length > 1);
 }
-
-/** With up to this many hosts, no algorithm takes fewer hops than a ring. */
-export const MAX_RING_HOSTS = 3;
 
 /** Whether an all-gather or a reduce-scatter in two levels takes fewer hops between hosts than one ring over all ranks. */
 export function gathersInTwoLevels(hosts: Hosts): boolean {

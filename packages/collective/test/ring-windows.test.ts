@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MIN_WINDOW_BYTES } from '../src/all-reduce/ring.ts';
+import { MIN_WINDOW_BYTES } from '../src/thresholds.ts';
 import { cutAt, onAllRanks, transports } from './support/groups.ts';
 
 it.each([

@@ -1,3 +1,4 @@
+import { MAX_GATHERED_BYTES, MAX_RING_HOSTS, MIN_RING_STEP_BYTES } from '@circlet/collective/internal';
 import { type Cluster, hostsOf, isPowerOfTwo, type Strategy } from './cluster.ts';
 
 /** A step in the cost model of a collective op: every rank sends to one peer and receives as much from another. */
@@ -11,9 +12,6 @@ export interface Move {
   /** Whether each chunk is forwarded as soon as it has arrived. Otherwise the whole previous step must have ended. */
   readonly isPipelined: boolean;
 }
-
-/** A two-level all-reduce of @circlet/collective chooses its steps between the hosts by these limits. */
-const [MAX_RING_HOSTS, MIN_RING_STEP_BYTES, MAX_GATHERED_BYTES] = [3, 2_097_152, 131_072];
 
 /** Returns the steps of an all-reduce of `bytes` by the given algorithm. An urgent one blocks the passes. */
 export function allReduceMoves(

@@ -3,11 +3,11 @@ import { expectFrame, Sender } from '../frames.ts';
 import { scale } from '../reducer.ts';
 import { addToForward, allGatherPhase } from '../ring.ts';
 import { evenSegments, type Segment, wrap } from '../segments.ts';
+import { MIN_WINDOW_BYTES } from '../thresholds.ts';
 import type { AllReduce } from './algorithm.ts';
 
-/** A window has this many chunks, but at least MIN_WINDOW_BYTES, which keep a 10 Gb/s link with 6 ms delay busy. */
+/** A window has this many chunks, but at least MIN_WINDOW_BYTES. */
 const WINDOW_CHUNKS = 4;
-export const MIN_WINDOW_BYTES = 8_388_608;
 
 /**
  * The ring all-reduce: a reduce-scatter and then an all-gather. With N ranks it takes 2(N − 1) steps, in which each

@@ -6,7 +6,8 @@ import { TensorList } from '../tensor-list.ts';
 import { ringAllGather, ringReduceScatter } from '../ring.ts';
 import { evenSegments, type Segment } from '../segments.ts';
 import type { Queue, SharedMemory } from '../shared-memory/shared-memory.ts';
-import { type Hosts, MAX_RING_HOSTS, ringsOf } from '../topology.ts';
+import { MAX_GATHERED_BYTES, MAX_RING_HOSTS, MIN_RING_STEP_BYTES } from '../thresholds.ts';
+import { type Hosts, ringsOf } from '../topology.ts';
 import type { SumKernel } from '../wasm-module.ts';
 import type { AllReduce } from './algorithm.ts';
 import { ringAllReduce } from './ring.ts';
@@ -62,12 +63,6 @@ export function localPhasesInFrames(float32: Codec, gatherCodec: GatherCodec = f
     allGather: (context, parts, segments) => ringAllGather(context, parts, segments, gatherCodec, /* firstStep */ 0),
   };
 }
-
-/** Each frame has a fixed cost, so a ring's many steps pay off only if they fill whole frames. */
-const MIN_RING_STEP_BYTES = 2_097_152;
-
-/** Sending and adding this many bytes costs less than the hops of a reduce-scatter. */
-const MAX_GATHERED_BYTES = 131_072;
 
 /** Whether the ranks that all-reduce `bytes` between the hosts form a ring. */
 export function isRingAcross(numHosts: number, bytes: number): boolean {
