@@ -7,13 +7,14 @@ import { noteRead, readOrSkip, skipOf, SkippedRead } from '../core/read-or-skip.
 import { retrySeconds } from '../core/retry-read.ts';
 import type { TransformEntry } from '../custom/plugin-transforms.ts';
 import { decoderPool, type FailedImage, type PoolJob } from '../decoder/pool.ts';
-import { type DiskFaultError, LoaderClosedError, NO_FACE, TooManyBrokenImagesError } from '../errors.ts';
+import { LoaderClosedError } from '../errors.ts';
 import { RESIZE_OPTIONS, type ResizeOptions } from '../image/resize.ts';
 import { fitsInCache } from '../image/image-cache.ts';
 import { type Known, SHAPE_KEYS, warnOfUnknown } from '../known-options.ts';
 import { checkOptions } from '../options.ts';
 import { keyedRandom, randomUse } from '../random.ts';
 import { AUGMENT_OPTIONS, type AugmentOptions, checkAugment } from '../transforms/augment.ts';
+import { FailedImages } from './failed-images.ts';
 import { prefetchQueue } from './prefetch-queue.ts';
 
 /** The first draws come from the corrupt image's class, so that a P×K batch keeps its positives. */
@@ -111,18 +112,12 @@ export function imageLoader(
   const poolOptions = { shape, seed, resize, augment, ...custom, processes, threads, cachesImages, decodeTimeoutMs };
   const pool = decoderPool(entry === undefined ? poolOptions : { ...poolOptions, entry });
   const imageBytes = shape.height * shape.width * shape.channels;
-  const unusableItems = new Set<number>();
-  /** The images that were skipped for a fault of the disk, and have not been read since. */
-  const unreadItems = new Map<number, DiskFaultError>();
-  const listedItems = new Set<number>();
-  const skipped: { readonly id: string; readonly reason: string }[] = [];
-  const corrupt: typeof skipped = [];
+  const failedImages = new FailedImages(maxBroken);
   let byClass: ClassIndex | null = null;
   let isClosed = false;
   let hasLoaded = false;
 
   const itemAt = (itemIndex: number): Item => dataset.items.at(itemIndex) as Item;
-  const firstDiskFault = (): DiskFaultError | undefined => unreadItems.values().next().value;
 
   // A request's `augment` is the position in training that seeds augmentation: the epoch, step and micro-batch
   // (`shard`). It is null for evaluation. A slot is an index in the batch.
@@ -137,7 +132,7 @@ export function imageLoader(
     while (slots.length > 0) {
       const jobs: PoolJob[] = [];
       for (const slot of slots) {
-        while (unusableItems.has(items[slot] as number) || failedItems.has(items[slot] as number)) {
+        while (failedImages.isUnusable(items[slot] as number) || failedItems.has(items[slot] as number)) {
           const attempt = numDraws[slot] as number;
           numDraws[slot] = attempt + 1;
           items[slot] = drawReplacement(requested[slot] as number, position, slot, attempt);
@@ -157,9 +152,11 @@ export function imageLoader(
       for (const job of jobs) {
         const itemIndex = items[job.slot] as number;
         const failed = failures.get(job.slot);
-        unreadItems.delete(itemIndex);
-        if (failed === undefined) continue;
-        markFailed(itemIndex, failed.reason, skipOf(job.location));
+        if (failed === undefined) {
+          failedImages.noteLoaded(itemIndex);
+          continue;
+        }
+        failedImages.noteFailed(itemIndex, { id: job.item.id, reason: failed.reason }, skipOf(job.location));
         failedItems.add(itemIndex);
         slots.push(job.slot);
       }
@@ -187,8 +184,8 @@ export function imageLoader(
    */
   function drawReplacement(itemIndex: number, position: LoadRequest['augment'], slot: number, attempt: number): number {
     // The batch that exceeded the limit may have been prefetched and then dropped, together with its error.
-    if (corrupt.length > maxBroken) throw new TooManyBrokenImagesError(maxBroken, corrupt);
-    if (attempt >= MAX_REPLACEMENT_DRAWS) throw firstDiskFault() ?? new TooManyBrokenImagesError(maxBroken, skipped);
+    failedImages.assertFewCorrupt();
+    if (attempt >= MAX_REPLACEMENT_DRAWS) throw failedImages.noReplacementError();
     byClass ??= indexByClass(dataset);
     const randomKey = position === null ? [itemIndex] : [position.epoch, position.step, position.shard, slot];
     const sameClass = itemsOfClass(byClass, itemAt(itemIndex).classIndex);
@@ -201,20 +198,9 @@ export function imageLoader(
     return candidateAt(offset);
   }
 
-  function markFailed(itemIndex: number, reason: string, diskFault: DiskFaultError | undefined): void {
-    if (unusableItems.has(itemIndex)) return;
-    if (!listedItems.has(itemIndex)) skipped.push({ id: itemAt(itemIndex).id, reason });
-    listedItems.add(itemIndex);
-    if (diskFault === undefined) unusableItems.add(itemIndex);
-    else unreadItems.set(itemIndex, diskFault);
-    if (diskFault === undefined && reason !== NO_FACE) corrupt.push({ id: itemAt(itemIndex).id, reason });
-    if (corrupt.length > maxBroken) throw new TooManyBrokenImagesError(maxBroken, corrupt);
-    if (corrupt.length + unreadItems.size > maxBroken) throw firstDiskFault() as DiskFaultError;
-  }
-
   const queue = prefetchQueue(prefetch, decodeBatch);
   return {
-    skipped,
+    skipped: failedImages.skipped,
     get processIds() {
       return pool.processIds;
     },
