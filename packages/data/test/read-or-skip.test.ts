@@ -59,6 +59,17 @@ it.each([
   expect(await (await disk(watcher)).read(files(count), seconds)).toEqual(expected);
 });
 
+it('skips a bad sector after two minutes, but waits out a longer outage', async () => {
+  vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '');
+  const { read } = await disk();
+  expect(await read(files(4), 500)).toEqual(after('read', 500));
+  expect(await read(files(3), Infinity)).toEqual(after('skipped', 120));
+  await read(files(64, 100), 0);
+  // A reader that takes one image at a time sees a server's outage only in the second image.
+  expect(await read([file(10)], Infinity)).toEqual(after('skipped', 120));
+  expect(await read([file(11)], 500)).toEqual(after('read', 500));
+});
+
 it('skips a deleted file soon, but waits for an unmounted disk', async () => {
   const { read } = await disk();
   expect(await read(files(4), 50, /* isMissing */ true)).toEqual(after('read', 50));

@@ -14,7 +14,9 @@ import { diskWatcher, retryRead, retrySeconds } from './retry-read.ts';
 const MAX_FAILING = 3;
 const WINDOW = 64;
 const SECTOR_BYTES = 4_096;
-/** A training run waits only this long for such an image, because its workers are idle meanwhile. */
+/** A command waits this long for one of those few. */
+const FEW_WAIT_SECONDS = 120;
+/** A training run waits only this long, because its workers are idle meanwhile. */
 const TRAINING_WAIT_SECONDS = 10;
 /** This is the wait for a missing file, in which an unmounted disk makes further reads fail. */
 const MISSING_WAIT_SECONDS = 1;
@@ -31,6 +33,8 @@ const failing = new Map<string, number>();
 /** The images whose last read was skipped, by `keyOf`. They get one attempt, and no further wait. */
 const skips = new Map<string, DiskFaultError>();
 let latest: DiskFaultError | undefined;
+/** The value of `numReads` at the latest skip. A read that directly follows a skip gets the whole wait. */
+let skippedAt = -1;
 /** The value of `numReads` when a whole wait last ended in a skip. No other wait begins until a read has succeeded. */
 let waitedOutAt = -1;
 /** Whether a training run has waited in vain for files that are gone while their neighbors are there. */
@@ -60,10 +64,12 @@ export async function readOrSkip<T>(location: ImageLocation, read: () => Promise
   const name = nameOf(location);
   let fault = null as DiskFault | null;
   let fewSinceMs = performance.now();
+  const followsSkip = skippedAt === numReads;
   const skip = ({ reason }: DiskFault): never => {
     const seconds = (performance.now() - fewSinceMs) / 1000;
     const isNew = skipOf(location) === undefined;
     skips.set(keyOf(location), (latest = new DiskFaultError(name, reason, seconds)));
+    skippedAt = numReads;
     if (isNew) diskWatcher().warn(`Skipped "${readable(name, 500)}" for now (${reason}). It may be intact.`);
     throw new SkippedRead(reason);
   };
@@ -75,7 +81,7 @@ export async function readOrSkip<T>(location: ImageLocation, read: () => Promise
     if (waitedOutAt === numReads) throw new DiskFaultError(name, fault.reason, retrySeconds());
     // The last images of an outage must not be skipped because the others have just recovered.
     if (!areFewFailing()) fewSinceMs = performance.now();
-    else if (performance.now() - fewSinceMs >= 1000 * earlySkipSeconds(fault)) skip(fault);
+    else if (performance.now() - fewSinceMs >= 1000 * earlySkipSeconds(fault, followsSkip)) skip(fault);
     return fault;
   };
   try {
@@ -119,9 +125,10 @@ function areFewFailing(): boolean {
   return failing.size <= MAX_FAILING;
 }
 
-function earlySkipSeconds({ isMissing }: DiskFault): number {
+function earlySkipSeconds({ isMissing }: DiskFault, followsSkip: boolean): number {
   if (isMissing === true) return MISSING_WAIT_SECONDS;
-  return diskWatcher().isTraining === true ? TRAINING_WAIT_SECONDS : Infinity;
+  if (diskWatcher().isTraining === true) return TRAINING_WAIT_SECONDS;
+  return followsSkip ? Infinity : FEW_WAIT_SECONDS;
 }
 
 export function nameOf(location: ImageLocation): string {
