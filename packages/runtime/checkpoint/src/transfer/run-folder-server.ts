@@ -165,10 +165,8 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
       }
       const { checkpoint, steppedOver } = await lastGoodCheckpoint(source);
       notes.push(...steppedOver.map(({ message }) => ({ level: 'warn', text: `skipped a checkpoint: ${message}` })));
-      if (source === checkpoints) notes.push(...(await setAsideUnreadable(steppedOver)));
-      // The checkpoint that `latest` names is never deleted, so it must be the intact one.
       if (source === checkpoints && steppedOver.length > 0)
-        await pointLatestAt(source, checkpoint.name).catch(() => {});
+        notes.push(...(await fallBackTo(checkpoint.path, steppedOver)));
       const reason =
         steppedOver.length === 0
           ? 'it is the latest checkpoint, and its checksums match'
@@ -295,11 +293,14 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
 }
 
 /**
- * Renames the checkpoints that a resume has skipped because it could not read them. They may be intact, and under their
- * own names the run would replace or prune them.
+ * Makes an intact checkpoint the `latest`, which is never deleted. It renames the later ones that could not be read, because
+ * they may be intact too, and under their own names the run would replace or prune them.
  */
-async function setAsideUnreadable(problems: readonly Error[]): Promise<NonNullable<FileAnswer['notes']>> {
-  const notes = [];
+async function fallBackTo(intact: string, problems: readonly Error[]): Promise<NonNullable<FileAnswer['notes']>> {
+  const notes: { level: string; text: string }[] = await pointLatestAt(dirname(intact), basename(intact)).then(
+    () => [],
+    (error: unknown) => [{ level: 'warn', text: `${intact} could not be marked as the latest: ${messageOf(error)}` }],
+  );
   for (const { path } of problems.filter((problem) => problem instanceof CheckpointUnreadableError)) {
     const aside = `${path}.unreadable-${Date.now()}`;
     const text = await rename(path, aside).then(
