@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
 import { CircletError } from '@circlet/common';
-import { FIREWALL_ADVICE, isPassingFault } from '@circlet/common/internal';
+import { FIREWALL_ADVICE, isPassingFault, networkTest } from '@circlet/common/internal';
+import { hostAndPort } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 
 /** The coordinator does not answer. */
@@ -46,8 +47,9 @@ export class RunAbortedError extends CircletError {
 
 /** The coordinator was lost, and no other one took the run over. */
 export class CoordinatorGoneError extends RunAbortedError {
-  constructor(waitedSeconds: number) {
-    super(`the coordinator was lost and did not come back within ${waitedSeconds} s`);
+  constructor(waitedSeconds: number, address: string, portRange: string | undefined) {
+    const test = networkTest(hostAndPort(address).host, portRange);
+    super(`the coordinator was lost and did not come back within ${waitedSeconds} s.${test}`);
   }
 }
 

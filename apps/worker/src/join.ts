@@ -170,7 +170,7 @@ async function join(
     if (cancel?.aborted === true) return null;
     if (!(error instanceof CoordinatorUnreachableError)) throw error;
     // The coordinator has answered before, so the address is right and the coordinator is gone.
-    if (isRejoining) throw new CoordinatorGoneError(patienceMs / 1000);
+    if (isRejoining) throw new CoordinatorGoneError(patienceMs / 1000, coordinator, portRange);
     error.message += networkTest(hostAndPort(coordinator).host, portRange);
     throw error;
   }

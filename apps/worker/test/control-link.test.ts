@@ -6,6 +6,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Router } from 'zeromq';
 import { naming } from '../../../vitest.matchers.ts';
 import { joinCoordinator } from '../src/control/control-link.ts';
+import { CoordinatorGoneError } from '../src/errors.ts';
 
 // The coordinator's side is a bare socket here: the test decides when it answers.
 
@@ -119,6 +120,13 @@ describe('after the coordinator is killed, a worker', () => {
     await expect.poll(() => kinds).toEqual(['drain']);
     expect(link.ended.aborted).toBe(false);
     await link[Symbol.asyncDispose]();
+  });
+
+  it('names the test of the network only for a coordinator on another host', () => {
+    expect(new CoordinatorGoneError(60, 'tcp://192.0.2.7:20003', '20000-20089').message).toMatch(
+      /doctor --peer=tcp:\/\/192\.0\.2\.7:20089 --port-range=20000-20089/,
+    );
+    expect(new CoordinatorGoneError(60, 'tcp://localhost:20003', '').message).not.toContain('doctor');
   });
 
   it("waits as long as the coordinator's welcome allowed", async () => {

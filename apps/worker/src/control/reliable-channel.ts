@@ -45,7 +45,12 @@ export class ReliableChannel {
   readonly inbox: WritableInbox = controlInbox();
   peerTimeoutMs: number;
   /** This is null until `welcome` gives the run's ID, the reconnection token and the timeout for reconnecting. */
-  admission: { readonly job: string; readonly token: JoinToken | null; readonly waitMs: number } | null = null;
+  admission: {
+    readonly job: string;
+    readonly token: JoinToken | null;
+    readonly waitMs: number;
+    readonly portRange: string | undefined;
+  } | null = null;
   // The channel's owner sets these two callbacks.
   trainingPosition = (): Omit<ControlBodies['comeBack'], 'job'> => ({ generation: 0, batches: 0, refused: [] });
   onReconnected = (): void => undefined;
@@ -87,10 +92,10 @@ export class ReliableChannel {
     this.#startGiveUpTimer(timeoutMs);
   }
 
-  admit({ job, memberToken, coordinatorWaitSeconds, peerTimeoutMs }: ControlBodies['welcome']): void {
+  admit({ job, memberToken, coordinatorWaitSeconds, peerTimeoutMs, portRange }: ControlBodies['welcome']): void {
     this.#stopGiveUpTimer();
     const token = memberToken === '' ? this.#joinToken : decodeJoinToken(memberToken);
-    this.admission = { job, token, waitMs: 1000 * coordinatorWaitSeconds };
+    this.admission = { job, token, waitMs: 1000 * coordinatorWaitSeconds, portRange };
     this.#stage = 'open';
     this.#adoptPeerTimeout(peerTimeoutMs);
   }
@@ -210,7 +215,8 @@ export class ReliableChannel {
   #startGiveUpTimer(timeoutMs: number): void {
     const seconds = Math.round(timeoutMs / 1000);
     const giveUp = (): void => {
-      if (this.admission !== null) this.inbox.end(new CoordinatorGoneError(seconds));
+      if (this.admission !== null)
+        this.inbox.end(new CoordinatorGoneError(seconds, this.#address, this.admission.portRange));
       else this.inbox.end(new CoordinatorUnreachableError(this.#address, `nobody answered within ${seconds} s`));
     };
     if (timeoutMs === 0) giveUp();
