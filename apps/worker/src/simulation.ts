@@ -13,5 +13,5 @@ export {
 } from './elastic/rank-state.ts';
 export { train } from './loop/train.ts';
 export type { TrainingLoop } from './loop/training-loop.ts';
-export { unlessAborted } from './loop/unless-aborted.ts';
+export { unlessAborted } from '@circlet/common/internal/waiting';
 export { untilRecorded } from './control/until-recorded.ts';

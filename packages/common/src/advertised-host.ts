@@ -7,6 +7,16 @@ export function isVirtual(interfaceName: string): boolean {
   return VIRTUAL.test(interfaceName);
 }
 
+/** Whether a host, as written in `tcp://HOST:PORT` or --metrics-host, can only be reached from this machine. */
+export function isLoopback(host: string): boolean {
+  return /^(localhost|127(\.\d{1,3}){3}|::1|\[::1\]|lo)$/i.test(host);
+}
+
+/** Whether a ZeroMQ endpoint, such as `tcp://HOST:PORT` or `ipc://PATH`, can only be reached from its own machine. */
+export function isLocalEndpoint(endpoint: string): boolean {
+  return endpoint.startsWith('ipc:') || isLoopback(endpoint.replace(/^tcp:\/\//, '').replace(/:[^:]*$/, ''));
+}
+
 /**
  * Returns the address at which other hosts reach a server that listens on `host`. For a wildcard, this is the first
  * address that is not loopback, link-local or a container's. For `::` it is IPv6 if there is no IPv4 address.

@@ -3,7 +3,7 @@
 import { randomInt } from 'node:crypto';
 import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { hostForOthers } from './advertised-host.ts';
+import { hostForOthers, isLoopback } from './advertised-host.ts';
 import { commandLine } from './command-line.ts';
 import { PortInUseError, UsageError } from './errors.ts';
 
@@ -25,8 +25,9 @@ export const FIREWALL_ADVICE =
 /** Returns a space and the sentence that says how to test the connections to a server, or nothing for one on the loopback. */
 export function networkTest(address: string, portRange: string | undefined): string {
   const host = hostForOthers(address);
-  if (/^(127\.|::1$)/.test(host)) return '';
-  const end = portRange === undefined ? DOCTOR_PORT : `${portRange.split('-')[1]} --port-range=${portRange}`;
+  if (isLoopback(host)) return '';
+  const end =
+    portRange === undefined || portRange === '' ? DOCTOR_PORT : `${portRange.split('-')[1]} --port-range=${portRange}`;
   const peer = `tcp://${isIP(host) === 6 ? `[${host}]` : host}:${end}`;
   const bind = isIP(host) === 0 ? `tcp://0.0.0.0:${end}` : peer;
   const doctor = commandLine('doctor');

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { backOffMs } from '@circlet/common/internal/waiting';
 import type { CheckpointReference } from '@circlet/training';
 
 /** Tracks the checkpoints that rank 0 writes while training continues: one at a time, with backoff after a failure. */
@@ -58,7 +59,7 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
 
   const recordFailure = (step: number, isLast: boolean, error: unknown): void => {
     failure = error instanceof Error ? error : new Error(String(error));
-    const retryMs = Math.min(LONGEST_RETRY_MS, FIRST_RETRY_MS * 2 ** failuresInRow++);
+    const retryMs = backOffMs(failuresInRow++, FIRST_RETRY_MS, LONGEST_RETRY_MS);
     notBeforeMs = nowMs() + retryMs;
     const next = `. Training continues, and the first checkpoint that is due after ${retryMs / 1000} s is attempted`;
     onMissed(step, /* hasFailed */ true, `${failure.message}${isLast ? '' : next}`);

@@ -2,6 +2,7 @@
 // once they are in the run's folder, which may be on another host. A run that is kept in S3 then copies them there.
 import { checkpointFolder, type CheckpointReference, type JsonValue, type RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
+import { unlessAborted } from '@circlet/common/internal/waiting';
 import { type ImageDataset, type PlannedSampler, samplerState } from '@circlet/data';
 import { type CheckpointsRecipe, formatRecipe, type Recipe } from '@circlet/recipe';
 import { isPermanentCheckpoint } from '@circlet/recipe/internal';
@@ -9,7 +10,6 @@ import { beginCheckpoint, type Trainer } from '@circlet/training';
 import type { ControlLink } from '../control/control-link.ts';
 import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import { encodeProgress, type Progress, scheduleStep } from '../loop/progress.ts';
-import { unlessAborted } from '../loop/unless-aborted.ts';
 import { isMultiple } from '../loop/validation.ts';
 import type { WorkerMetrics } from '../telemetry/metrics.ts';
 import { type BackgroundSaves, backgroundSaves, PATIENCE_MS } from './background-saves.ts';

@@ -1,3 +1,4 @@
+import { unlessAborted } from '@circlet/common/internal/waiting';
 import type { ControlBodies, ControlKind } from '@circlet/protocol';
 
 /** Pairs the coordinator's replies, by kind, with the code that awaits them. A reply may arrive before that. */
@@ -26,21 +27,8 @@ export function pendingReplies(ended: AbortSignal): PendingReplies {
       if (ended.aborted) return Promise.reject(ended.reason as Error);
       if (signal?.aborted === true) return Promise.reject(signal.reason as Error);
       if (!bodies.has(kind)) {
-        return new Promise<ControlBodies[K]>((resolve, reject) => {
-          const abort = (): void => reject(signal?.reason as Error);
-          const settled = (): void => signal?.removeEventListener('abort', abort);
-          waiting.set(kind, {
-            resolve(body) {
-              settled();
-              resolve(body);
-            },
-            reject(error) {
-              settled();
-              reject(error);
-            },
-          });
-          signal?.addEventListener('abort', abort, { once: true });
-        });
+        const reply = new Promise<ControlBodies[K]>((resolve, reject) => waiting.set(kind, { resolve, reject }));
+        return signal === undefined ? reply : unlessAborted(reply, signal);
       }
       const body = bodies.get(kind) as ControlBodies[K];
       bodies.delete(kind);

@@ -2,6 +2,7 @@
 // others, gets the same training state as they have, reports that it is ready, and trains.
 import type { JsonValue, RunFolder } from '@circlet/checkpoint';
 import { type BoundLanes, describePlan, type Group } from '@circlet/collective';
+import { unlessAborted } from '@circlet/common/internal/waiting';
 import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { type AllReduceCheck, broadcastJson, type StepRequests, type Trainer } from '@circlet/training';
@@ -16,7 +17,6 @@ import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import type { EvaluationMemory } from '../loop/evaluation.ts';
 import { decodeProgress, encodeProgress } from '../loop/progress.ts';
 import { trainGeneration } from '../loop/train-generation.ts';
-import { unlessAborted } from '../loop/unless-aborted.ts';
 import { resumedPretrained } from '../selection/pretrained-weights.ts';
 import type { FlightRecord } from '../telemetry/flight-record.ts';
 import type { StepTimeline } from '../telemetry/step-timeline.ts';

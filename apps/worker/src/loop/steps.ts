@@ -1,10 +1,10 @@
+import { unlessAborted } from '@circlet/common/internal/waiting';
 import type { TrainingBatch } from '@circlet/training';
 import { NotFiniteError, ReplicasUnsteadyError } from '../errors.ts';
 import type { StepFacts, StepVerdict } from './decide-step.ts';
 import { asInterruption } from './failed-reads.ts';
 import type { StepResult } from './step-result.ts';
 import type { TrainingLoop } from './training-loop.ts';
-import { unlessAborted } from './unless-aborted.ts';
 
 /** The run fails if the weights' hashes differ this many times in a row while a full comparison finds them equal. */
 const MAX_HASH_MISMATCHES = 5;

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
+import { backOffMs } from '@circlet/common/internal/waiting';
 import { CheckpointWriteError, saveModel } from '@circlet/training';
 import { broadcastFlag } from './broadcast-scalar.ts';
 import type { EvaluationContext } from './evaluation.ts';
@@ -23,7 +24,7 @@ export async function writeModel(context: EvaluationContext): Promise<string> {
   const { trainer, group, runFolder, signal } = context;
   let modelPath = join(runFolder.path, MODEL_FILE);
   const write = (path: string): Promise<void> => saveModel(trainer, group, path);
-  for (let retryMs = FIRST_RETRY_MS; ; retryMs = Math.min(LONGEST_RETRY_MS, 2 * retryMs)) {
+  for (let numRetries = 0; ; numRetries++) {
     // Only rank 0 writes a file. On the other ranks, `write` sends their rows of a sharded head.
     // Rank 0 takes the final path from `saveFile`, because the run's folder may be on another host.
     const saving: Promise<unknown> =
@@ -31,7 +32,7 @@ export async function writeModel(context: EvaluationContext): Promise<string> {
         ? runFolder.saveFile(MODEL_FILE, write, signal).then((path) => (modelPath = path))
         : write(modelPath);
     const failure = await saving.then(() => null, catchWriteError);
-    if (failure !== null) await waitForRetry(context, failure, retryMs);
+    if (failure !== null) await waitForRetry(context, failure, backOffMs(numRetries, FIRST_RETRY_MS, LONGEST_RETRY_MS));
     // The other ranks wait here while rank 0 backs off. Its flag then makes all of them return or retry together.
     if (await broadcastFlag(group, 'model', failure === null)) return modelPath;
   }

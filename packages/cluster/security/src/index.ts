@@ -20,7 +20,8 @@ export {
 export { heartbeat, type HeartbeatOptions } from './heartbeat.ts';
 export { decodeJoinToken, encodeJoinToken, type JoinToken } from './join-token.ts';
 export { commonSecret, isPublicKey, type KeyPair, newKeyPair } from './keys.ts';
-export { isLoopback, SECURITY_MODES, type SecurityMode } from './mode.ts';
+export { isLoopback } from '@circlet/common/internal';
+export { SECURITY_MODES, type SecurityMode } from './mode.ts';
 export {
   type OpenRoute,
   type Page,

@@ -10,8 +10,3 @@
 export type SecurityMode = (typeof SECURITY_MODES)[number];
 
 export const SECURITY_MODES = ['plain', 'authenticated', 'encrypted'] as const;
-
-/** Whether a host, as written in `tcp://HOST:PORT` or --metrics-host, can only be reached from this machine. */
-export function isLoopback(host: string): boolean {
-  return /^(localhost|127(\.\d{1,3}){3}|::1|\[::1\]|lo)$/i.test(host);
-}

@@ -1,9 +1,7 @@
-// An S3 prefix is locked by a lease: an object that its holder keeps rewriting. Others watch it for a change, so hosts'
-// clocks need not agree. It uses no conditional writes, which several stores refuse or silently ignore. Instead a new
-// holder reads its object back, and a holder that finds another's name there stops writing.
+// An S3 prefix is locked by a lease, which its holder renews by rewriting an object. It uses no conditional writes, which
+// several stores refuse or silently ignore. A holder that finds another's name there stops writing.
 import { hostname } from 'node:os';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { readable } from '@circlet/common';
+import { holderOf, type LockStore, takeLock, Tenure } from '@circlet/common/internal';
 import { hasOwnerEnded, ownerTag } from '@circlet/common/shared-cache';
 import { StorageLockedError } from './errors.ts';
 import { s3Client, type Sdk } from './s3-client.ts';
@@ -41,20 +39,13 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
   const owner = `process ${process.pid} on ${hostname()}\n${ownerTag()}\n`;
   const isOwn = (text: string | null): boolean => text?.startsWith(owner) === true;
   // A write may take, and is trusted for, only half of `staleMs`. The rest is a safety margin before others take over.
-  const [staleMs, pollMs] = [STALE_HEARTBEATS * beatMs, beatMs / 4];
+  const staleMs = STALE_HEARTBEATS * beatMs;
   const released = new AbortController();
   const { signal } = released;
   let numWrites = 0;
-  /** The time at which the last successful write began, or null before the lock is taken. */
-  let renewedAtMs: number | null = null;
+  let isTaken = false;
   let pendingAttempt: Promise<void> | null = null;
-  let lostError: StorageLockedError | null = null;
-  let onLost: (error: Error) => void = () => undefined;
-  const whenLost = new Promise<never>((_resolve, reject) => (onLost = reject));
-  // The rejection must not count as unhandled if nobody awaits it.
-  whenLost.catch(() => undefined);
-
-  const read = (): Promise<string | null> => request(`lock ${url}`, (sdk) => readText(sdk, lockObject, signal), signal);
+  const tenure = new Tenure<StorageLockedError>({ isOwn, staleMs });
 
   /**
    * Writes the lock if `isFree` accepts the text that is `found` there. `atMs` is when the attempt began, or null if the
@@ -77,70 +68,56 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
       signal,
     );
 
-  /** Takes the lock if it is absent or this process's, if its owner has exited, or if it is unchanged for `staleMs`. */
+  const store: LockStore = {
+    async read() {
+      const text = await request(`lock ${url}`, (sdk) => readText(sdk, lockObject, signal), signal);
+      return text === null ? null : { text, stamp: text };
+    },
+    async write(stale) {
+      const { atMs } = await writeIf((text) => text === null || text === stale?.text || isOwn(text));
+      if (atMs === null) return 'refused';
+      tenure.renewedAtMs = atMs;
+      return 'written';
+    },
+    isOwn,
+    isAlive: (text) => (isOwn(text) || hasOwnerEnded(text) ? false : undefined),
+    onWait: (holder) =>
+      note(`${url} is locked by ${holder}. Waiting up to ${staleMs / 1000} s to see whether it still runs.`),
+    pollMs: beatMs / 4,
+    staleMs,
+    signal,
+  };
+
   async function acquire(): Promise<void> {
-    const initial = await read();
-    let found = initial;
-    if (initial !== null && !isOwn(initial) && !hasOwnerEnded(initial)) {
-      note(`${url} is locked by ${holderOf(initial)}. Waiting up to ${staleMs / 1000} s to see whether it still runs.`);
-      for (let waitedMs = 0; waitedMs < staleMs && found === initial; waitedMs += pollMs) {
-        await sleep(pollMs, undefined, { signal });
-        found = await read();
-      }
-    }
-    // A live holder's heartbeat would have changed the text and ended the wait. An unchanged lock is therefore stale.
-    const { atMs: writtenAtMs } = await writeIf((text) => text === null || text === initial || isOwn(text));
-    // Of two jobs that write at once, the later one keeps the lock.
-    if (writtenAtMs !== null) await sleep(pollMs);
-    found = await read();
-    if (writtenAtMs === null || (found !== null && !isOwn(found))) {
-      throw new StorageLockedError(
-        `The run in ${url} still has a coordinator, ${holderOf(found)}. Stop that job, or choose another --run-dir.`,
-      );
-    }
-    renewedAtMs = writtenAtMs;
+    const refusal = await takeLock(store, url);
+    if (refusal !== null) throw tenure.lose(new StorageLockedError(refusal));
+    isTaken = true;
   }
 
-  async function renew(lastRenewedAtMs: number): Promise<void> {
-    // After a long silence, a missing lock may mean that another job has come and gone.
-    const { found, atMs: writtenAtMs } = await writeIf(
-      (text) => isOwn(text) || (text === null && Date.now() - lastRenewedAtMs < staleMs),
-    );
-    if (writtenAtMs === null) {
-      throw new StorageLockedError(
-        `This job stops, because it lost the lock of ${url} to ${holderOf(found)}. Give each job its own --run-dir.`,
-      );
+  async function renew(): Promise<void> {
+    const { found, atMs } = await writeIf((text) => tenure.holds(text));
+    if (atMs === null) {
+      const message = `This job stops, because it lost the lock of ${url} to ${holderOf(found)}. Give each job its own --run-dir.`;
+      throw tenure.lose(new StorageLockedError(message));
     }
-    renewedAtMs = writtenAtMs;
+    tenure.renewedAtMs = atMs;
   }
 
   /** Takes or renews the lock, or joins the attempt that is under way. */
   function acquireOrRenew(): Promise<void> {
-    if (lostError !== null) return Promise.reject(lostError);
-    if (pendingAttempt !== null) return pendingAttempt;
-    const attempt = renewedAtMs === null ? acquire() : renew(renewedAtMs);
-    pendingAttempt = attempt
-      .catch((error: unknown) => {
-        if (error instanceof StorageLockedError) {
-          lostError = error;
-          onLost(error);
-        }
-        throw error;
-      })
-      .finally(() => (pendingAttempt = null));
-    return pendingAttempt;
+    if (tenure.lost !== null) return Promise.reject(tenure.lost);
+    return (pendingAttempt ??= (isTaken ? renew() : acquire()).finally(() => (pendingAttempt = null)));
   }
 
   const beat = (): void => void acquireOrRenew().catch(() => undefined);
   const heartbeat = setInterval(beat, beatMs).unref();
   beat();
   return {
-    whenLost,
+    whenLost: tenure.whenLost,
     async confirm() {
-      const isFresh = (): boolean =>
-        lostError === null && renewedAtMs !== null && Date.now() - renewedAtMs <= staleMs / 2;
+      const isFresh = (): boolean => tenure.lost === null && isTaken && Date.now() - tenure.renewedAtMs <= staleMs / 2;
       // A pending heartbeat may have few retries left, so its failure is ignored, and a new attempt follows.
-      if (renewedAtMs !== null && !isFresh()) await pendingAttempt?.catch(() => undefined);
+      if (isTaken && !isFresh()) await pendingAttempt?.catch(() => undefined);
       if (!isFresh()) await acquireOrRenew();
     },
     async [Symbol.asyncDispose]() {
@@ -156,10 +133,6 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
       clearTimeout(timer);
     },
   };
-}
-
-function holderOf(text: string | null): string {
-  return text === null ? 'another job' : readable(text.split('\n', 1).join(), 300);
 }
 
 /** Returns null if there is no such object. */

@@ -4,6 +4,7 @@ import type * as ClientS3 from '@aws-sdk/client-s3';
 import type * as LibStorage from '@aws-sdk/lib-storage';
 import type * as SmithyConfig from '@smithy/core/config';
 import type * as SmithyProtocols from '@smithy/core/protocols';
+import { backOffMs } from '@circlet/common/internal/waiting';
 import { awsSettings, DEFAULT_REGION } from './aws-settings.ts';
 import {
   StorageClientMissingError,
@@ -55,7 +56,7 @@ export function s3Client(fence?: () => Promise<void>): S3Request {
 
   const runWithRetries: S3Request = async (action, operation, signal) => {
     let deadlineMs: number | undefined;
-    for (let delayMs = FIRST_RETRY_MS; ; delayMs = Math.min(MAX_RETRY_MS, 2 * delayMs)) {
+    for (let numRetries = 0; ; numRetries++) {
       sdk ??= loadSdk(fence);
       const loaded: Sdk = await sdk;
       try {
@@ -73,7 +74,7 @@ export function s3Client(fence?: () => Promise<void>): S3Request {
         deadlineMs ??= performance.now() + retryTimeoutMs;
         const isOver = performance.now() >= deadlineMs || signal?.aborted === true;
         if (!(error instanceof StorageUnavailableError) || !hasAnswered || isOver) throw error;
-        await sleep(delayMs);
+        await sleep(backOffMs(numRetries, FIRST_RETRY_MS, MAX_RETRY_MS));
       }
     }
   };

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { duration, NOTE_PREFIX, readable } from '@circlet/common';
+import { backOffMs } from '@circlet/common/internal/waiting';
 import { DataOptionsError, DiskFaultError } from '../errors.ts';
 import { type DiskFault, diskFaultOf, NO_ANSWER, pathExists } from './disk-faults.ts';
 
@@ -98,7 +99,7 @@ class Attempts implements Disposable {
   wait: DiskWait | undefined;
   seconds = 0;
   isEnded = false;
-  #delayMs = FIRST_DELAY_MS / 2;
+  #numRetries = 0;
 
   constructor(path: string) {
     this.path = path;
@@ -112,7 +113,7 @@ class Attempts implements Disposable {
     this.wait ??= new DiskWait(fault, this.seconds);
     this.wait.fault = fault;
     if (this.wait.isOver) throw this.wait.error(error);
-    return (this.#delayMs = Math.min(LONGEST_DELAY_MS, 2 * this.#delayMs));
+    return backOffMs(this.#numRetries++, FIRST_DELAY_MS, LONGEST_DELAY_MS);
   }
 
   async run<T>(read: Read<T>, faultOf: FaultOf): Promise<T> {

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { isLocalEndpoint } from '@circlet/common/internal';
 import type { ControlMessage } from '@circlet/protocol';
 import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import {
@@ -129,7 +130,9 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
 
 /** Returns how long the workers' connections wait for a network that is down, or 0 if they use none. */
 function outageSeconds({ prepared, settings }: MembershipState): number {
-  const usesNetwork = prepared?.members.some(({ endpoints: [first = ''] }) => /^tcp:\/\/(?!127\.)/.test(first));
+  const usesNetwork = prepared?.members.some(
+    ({ endpoints: [first] }) => first !== undefined && !isLocalEndpoint(first),
+  );
   if (usesNetwork !== true) return 0;
   return (peerTimeoutMs(settings) + (settings.hasShardedHead ? SHARD_PATIENCE_MS : 0)) / 1000;
 }

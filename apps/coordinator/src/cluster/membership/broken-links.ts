@@ -1,6 +1,6 @@
 // Workers may all reach the coordinator and still not reach each other, as behind a firewall. Both ends of a broken link
 // report it, and neither knows whose fault it is. So what the run can spare decides which end is quarantined.
-import { FIREWALL_ADVICE } from '@circlet/common/internal';
+import { FIREWALL_ADVICE, isLocalEndpoint } from '@circlet/common/internal';
 import type { ControlBodies } from '@circlet/protocol';
 import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import { describe, withNetworkTest } from './describe.ts';
@@ -22,7 +22,6 @@ const MIN_FAILURES = 2;
 /** The first step needs all workers, so a job fails when they have tried to connect for this long. */
 export const FIRST_CONNECT_MS = 60_000;
 const CODE = 'CIRCLET_COLLECTIVE_CONNECT';
-const LOCAL_ENDPOINT = /^(ipc:|tcp:\/\/127\.)/;
 
 /** Abandons at once a group that a member reports as failed, and acts on a link that keeps failing. */
 export function onSuspect(
@@ -107,7 +106,7 @@ function quarantineOneEnd(
 function withAdvice(report: string, state: MembershipState, reporter: MemberState, peer?: MemberState): string {
   if (peer === undefined || peer.join.host === reporter.join.host) return withNetworkTest(report, state);
   const [endpoint = ''] = state.prepared?.members[peer.rank]?.endpoints ?? [];
-  return LOCAL_ENDPOINT.test(endpoint)
+  return isLocalEndpoint(endpoint)
     ? `${report}. The other end is ${describe(peer)}, which listens on its own host only, because it reached the coordinator through the loopback. Start that worker with --host=ADDRESS`
     : withNetworkTest(`${report}. The other end is ${describe(peer)}. ${FIREWALL_ADVICE}`, state);
 }

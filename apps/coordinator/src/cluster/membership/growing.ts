@@ -3,6 +3,7 @@
 //
 // A host may come and go, and each of its losses costs the steps since the last checkpoint. So a run that has just grown
 // shrinks again without waiting for a replacement, and each such setback doubles the time that it trains before it retries.
+import { backOffMs } from '@circlet/common/internal/waiting';
 import { canReshard, fullSize, isShrunk, reshard } from './sharded-head.ts';
 import { andThen, type Decision, type Growth, log, type MembershipState, type MemberState } from './state.ts';
 
@@ -18,8 +19,8 @@ const SAVE_MS = 600_000;
 /** Returns how long a generation trains before the run tries to grow. */
 function pauseMs({ settings: { dwellMs, waitMs }, growth }: MembershipState): number {
   const { setbacks = 0 } = growth ?? {};
-  const backOffMs = Math.min(MAX_PAUSE_MS, Math.max(MIN_PAUSE_MS, dwellMs, waitMs) * 2 ** (setbacks - 1));
-  return setbacks === 0 ? dwellMs : Math.max(dwellMs, backOffMs);
+  if (setbacks === 0) return dwellMs;
+  return Math.max(dwellMs, backOffMs(setbacks - 1, Math.max(MIN_PAUSE_MS, dwellMs, waitMs), MAX_PAUSE_MS));
 }
 
 /** Counts the `waiting` workers that a running generation should now be drained for. */

@@ -1,3 +1,5 @@
+import { backOffMs } from '@circlet/common/internal/waiting';
+
 /**
  * The recent failures of one place where workers run: another host, or a slot (a local worker's index, which it keeps
  * across restarts). Too many quarantine the place, which keeps it out of the next generations.
@@ -66,6 +68,6 @@ export function withFailure(
 export function restartMs(records: readonly FailureRecord[], place: string, nowMs: number): number {
   const record = records.find((other) => other.place === place);
   const numFailures = Math.max(1, record?.failuresMs.length ?? 1);
-  const backOffMs = Math.min(MAX_BACK_OFF_MS, BACK_OFF_MS * 2 ** (numFailures - 1));
-  return Math.max(nowMs + backOffMs, record?.quarantinedUntilMs ?? 0);
+  const pauseMs = backOffMs(numFailures - 1, BACK_OFF_MS, MAX_BACK_OFF_MS);
+  return Math.max(nowMs + pauseMs, record?.quarantinedUntilMs ?? 0);
 }

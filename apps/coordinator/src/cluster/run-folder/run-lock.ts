@@ -3,10 +3,18 @@ import { closeSync, existsSync, fstatSync, openSync, readFileSync, rmdirSync, rm
 import { utimes } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { revokePermits } from '@circlet/checkpoint/internal';
 import { messageOf, UsageError } from '@circlet/common';
-import { isPassingFault } from '@circlet/common/internal';
+import {
+  holderOf,
+  isPassingFault,
+  type LockRecord,
+  type LockStore,
+  takeLock,
+  Tenure,
+  type WatchedLock,
+  watchLock,
+} from '@circlet/common/internal';
 import { guardFolder, withRoomSync } from '@circlet/common/internal/files';
 import { processInfo } from '@circlet/common/system';
 import { NodeFaultError, SupersededError } from '../../errors.ts';
@@ -14,7 +22,7 @@ import { LOCK_FILE } from './file-names.ts';
 import { makeFolder } from './run-directory.ts';
 import { readStatus } from './status-file.ts';
 
-// The holder of a lock advances its modification time. Others watch for a change, so the hosts' clocks need not agree.
+// The lock of a run folder is a lease, which its holder renews by advancing the file's modification time.
 // The file has three lines: the holder's process and host, a random id, and the start time of that process.
 
 const HEARTBEAT_MS = 1_000;
@@ -49,19 +57,8 @@ export async function lockRun(runDir: string, beatMs: number = HEARTBEAT_MS): Pr
   const text = newLockText();
   fences.get(file)?.[Symbol.dispose]();
   try {
-    for (makeFolder(dirname(file)); !tryCreate(file, text); makeFolder(dirname(file))) {
-      const holder = await liveHolder(file, beatMs);
-      if (holder !== null) {
-        const message = `The run in ${runDir} still has a coordinator, ${holder}. Stop that job, or choose another --run-dir.`;
-        throw Object.assign(new UsageError(message), { isLocked: true });
-      }
-      // The lock was released or is stale. A released one is created anew, and a stale one is overwritten.
-      if (!existsSync(file)) continue;
-      // Of two jobs that replace a stale lock at once, the later one keeps it.
-      withRoomSync(file, () => writeFileSync(file, text));
-      await sleep(beatMs);
-      if (read(file)?.text === text) break;
-    }
+    const refusal = await takeLock(lockFile(file, text, beatMs), runDir);
+    if (refusal !== null) throw Object.assign(new UsageError(refusal), { isLocked: true });
     revokePermits(dirname(file));
   } catch (error) {
     if (error instanceof UsageError) throw error;
@@ -89,7 +86,7 @@ export async function assertNotRunningElsewhere(folder: string): Promise<void> {
   const file = join(folder, LOCK_FILE);
   const lock = read(file);
   if (lock === null || localPidOf(lock.text) !== null) return;
-  const holder = await liveHolder(file, HEARTBEAT_MS);
+  const { holder } = await watchLock(watchedFile(file, HEARTBEAT_MS));
   if (holder !== null) throw new UsageError(`The run in ${folder} still has a coordinator, ${holder}. Stop it first.`);
 }
 
@@ -106,10 +103,6 @@ function newLockText(): string {
   return `process ${process.pid} on ${hostname()}\n${randomUUID()}\n${processInfo(process.pid)?.began}\n`;
 }
 
-function holderOf(text: string): string {
-  return text.split('\n', 1).join();
-}
-
 /** Returns the holder's process id if it ran on this host, and otherwise null. */
 function localPidOf(text: string): number | null {
   const [, pid, host] = /^process (\d+) on (.*)/.exec(text) ?? [];
@@ -118,37 +111,29 @@ function localPidOf(text: string): number | null {
 
 /** @param newFolders - The folders that were made for the lock, the innermost first. They go with it if they stay empty. */
 function hold(file: string, text: string, beatMs: number, newFolders: readonly string[]): RunLock {
-  let onLost: (error: Error) => void = () => undefined;
-  const whenLost = new Promise<never>((_resolve, reject) => (onLost = reject));
-  // This prevents an unhandled rejection before anything awaits the promise.
-  whenLost.catch(() => undefined);
+  const tenure = new Tenure<SupersededError>(lockFile(file, text, beatMs));
   let onFailed: (warning: string) => void = () => undefined;
   const whenFailed = new Promise<string>((resolve) => (onFailed = resolve));
   let isReleased = false;
   const onError = (error: unknown): void => {
     // A run that ends without results removes its folder before it releases the lock.
     const isFolderGone = (error as NodeJS.ErrnoException).code === 'ENOENT' && !existsSync(dirname(file));
-    if (!isReleased && !isFolderGone && lost === null) onFailed(unlockedWarning(file, error));
+    if (!isReleased && !isFolderGone && tenure.lost === null) onFailed(unlockedWarning(file, error));
   };
-  let lastBeatMs = Date.now();
-  let lost: SupersededError | null = null;
   const folder = dirname(file);
   const earlierStart = readStatus(folder)?.startedAt;
-  /** A job that has replaced this one may have ended already, and removed the lock. A user may have removed it too. */
-  const mayHaveHadSuccessor = (): boolean => {
-    if (Date.now() - lastBeatMs > STALE_HEARTBEATS * beatMs) return true;
+  /** A job that has replaced this one may have ended already, and removed the lock. */
+  const hasHadSuccessor = (): boolean => {
     const status = readStatus(folder);
     if (status === null || status.startedAt === earlierStart) return false;
     return status.coordinator.pid !== process.pid || status.coordinator.host !== hostname();
   };
   /** A lock that cannot be read may be lost, so its I/O error fails the write too. */
   const assertMayWrite = (): void => {
-    const found = lost === null ? (read(file)?.text ?? null) : text;
-    if (found === null ? mayHaveHadSuccessor() : found !== text) {
-      lost = new SupersededError(holderOf(found ?? '') || 'another job');
-      onLost(lost);
-    }
-    if (lost !== null) throw lost;
+    if (tenure.lost !== null) throw tenure.lost;
+    const found = read(file)?.text ?? null;
+    if (!tenure.holds(found) || (found === null && hasHadSuccessor()))
+      throw tenure.lose(new SupersededError(holderOf(found)));
   };
   const lostError = (): SupersededError | null => {
     try {
@@ -156,14 +141,14 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
     } catch {
       // An I/O error proves nothing.
     }
-    return lost;
+    return tenure.lost;
   };
   const fence = guardFolder(folder, { assertMayWrite });
   const beat = async (): Promise<void> => {
     try {
       assertMayWrite();
     } finally {
-      lastBeatMs = Date.now();
+      tenure.renewedAtMs = Date.now();
     }
     await utimes(file, new Date(), new Date());
   };
@@ -182,40 +167,44 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
     }
   };
   process.on('exit', release);
-  return { lostError, whenLost, whenFailed, [Symbol.dispose]: release };
+  return { lostError, whenLost: tenure.whenLost, whenFailed, [Symbol.dispose]: release };
 }
 
-/** Returns false when the file exists. */
-function tryCreate(file: string, text: string): boolean {
-  try {
-    closeSync(openSync(file, 'wx'));
-    withRoomSync(file, () => writeFileSync(file, text));
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'EEXIST') return false;
-    throw error;
-  }
+function watchedFile(file: string, beatMs: number): WatchedLock {
+  return {
+    read: () => read(file),
+    // A suspended holder on this host is alive without a heartbeat.
+    isAlive(text) {
+      const pid = localPidOf(text);
+      const began = pid === null ? undefined : processInfo(pid)?.began;
+      return began !== undefined && began === text.split('\n')[2] ? true : undefined;
+    },
+    pollMs: beatMs,
+    staleMs: STALE_HEARTBEATS * beatMs,
+  };
 }
 
-/** Returns the lock's first line, which names its holder, or null when the lock is released or stale. */
-async function liveHolder(file: string, beatMs: number): Promise<string | null> {
-  const first = read(file);
-  if (first === null) return null;
-  // A suspended holder on this host is alive without a heartbeat.
-  const pid = localPidOf(first.text);
-  const began = pid === null ? undefined : processInfo(pid)?.began;
-  if (began !== undefined && began === first.text.split('\n')[2]) return holderOf(first.text);
-  for (let beat = 0; beat < STALE_HEARTBEATS; beat++) {
-    await sleep(beatMs);
-    const now = read(file);
-    if (now === null) return null;
-    if (now.mtimeMs !== first.mtimeMs) return holderOf(now.text);
-  }
-  return null;
+function lockFile(file: string, ownText: string, beatMs: number): LockStore {
+  return {
+    ...watchedFile(file, beatMs),
+    isOwn: (text) => text === ownText,
+    write(stale) {
+      // The last holder removes the folders that it has made, if they are empty.
+      makeFolder(dirname(file));
+      try {
+        if (stale === null) closeSync(openSync(file, 'wx'));
+      } catch (error) {
+        if ((error as NodeJS.ErrnoException).code === 'EEXIST') return 'refused';
+        throw error;
+      }
+      withRoomSync(file, () => writeFileSync(file, ownText));
+      return stale === null ? 'created' : 'written';
+    },
+  };
 }
 
 /** Opens the file, because NFS may answer a plain `stat` from its cache. Returns null when it is gone. */
-function read(file: string): { readonly text: string; readonly mtimeMs: number } | null {
+function read(file: string): LockRecord | null {
   let descriptor: number;
   try {
     descriptor = openSync(file, 'r');
@@ -224,7 +213,7 @@ function read(file: string): { readonly text: string; readonly mtimeMs: number }
     throw error;
   }
   try {
-    return { mtimeMs: fstatSync(descriptor).mtimeMs, text: readFileSync(descriptor, 'utf8') };
+    return { stamp: fstatSync(descriptor).mtimeMs, text: readFileSync(descriptor, 'utf8') };
   } finally {
     closeSync(descriptor);
   }

@@ -1,3 +1,4 @@
+import { backOffMs } from '@circlet/common/internal/waiting';
 import type { FeedMessage } from '../feed/messages.ts';
 import { authorised } from './token.ts';
 
@@ -20,7 +21,7 @@ const MAX_RETRY_MS = 5_000;
  * `EventSource` cannot send a token, gives up after an HTTP error, and does not detect a dead connection.
  */
 export function connect({ token, onMessage, onLink }: ConnectionDependencies): { readonly reconnect: () => void } {
-  let retryMs = FIRST_RETRY_MS;
+  let numRetries = 0;
   let retryTimer: number | undefined;
   let activeController: AbortController | null = null;
 
@@ -46,7 +47,7 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
           // A call of `reconnect` has replaced this connection.
           if (activeController !== controller) return;
           onMessage(JSON.parse(data) as FeedMessage);
-          retryMs = FIRST_RETRY_MS;
+          numRetries = 0;
           onLink('live');
         }
       }
@@ -58,14 +59,13 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
     if (activeController !== controller) return;
     onLink(isLocked ? 'locked' : 'lost');
     if (isLocked) return;
-    retryTimer = window.setTimeout(() => void run(), retryMs);
-    retryMs = Math.min(MAX_RETRY_MS, 2 * retryMs);
+    retryTimer = window.setTimeout(() => void run(), backOffMs(numRetries++, FIRST_RETRY_MS, MAX_RETRY_MS));
   };
   const reconnect = (): void => {
     clearTimeout(retryTimer);
     activeController?.abort();
     activeController = null;
-    retryMs = FIRST_RETRY_MS;
+    numRetries = 0;
     onLink('connecting');
     void run();
   };

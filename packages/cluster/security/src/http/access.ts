@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
+import { isLoopback } from '@circlet/common/internal';
 import { MIN_BEARER_LENGTH } from './bearer-token.ts';
 import { PageOptionsError } from '../errors.ts';
-import { isLoopback } from '../mode.ts';
 import { readPrivateFile } from '../private-file.ts';
 
 /** The address and credentials of an HTTP server, which this package calls a page. */

@@ -9,7 +9,7 @@ import {
   listen,
   type RequestHandler,
 } from '@circlet/common/http';
-import { isLoopback } from '../mode.ts';
+import { isLoopback } from '@circlet/common/internal';
 import type { PageAccess } from './access.ts';
 import { PageOptionsError } from '../errors.ts';
 import { bearerCheck } from './bearer-token.ts';

@@ -3,6 +3,7 @@ import { randomInt } from 'node:crypto';
 import { mkdir, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writableTmpdir } from '@circlet/common/internal/folders';
+import { unlessAborted } from '@circlet/common/internal/waiting';
 import { fileDigest } from '../file-digest.ts';
 import { CHECKPOINT_FILES, CHUNK_BYTES, type FileAnswer, type FileOperation, type FileRequest } from './messages.ts';
 
@@ -28,15 +29,10 @@ const MAX_CHUNKS_IN_FLIGHT = 8;
 /** Stops waiting for an answer when the signal is aborted. The coordinator may still carry out the request. */
 export function abortable(request: RequestFunction, signal: AbortSignal | undefined): RequestFunction {
   if (signal === undefined) return request;
-  return (operation, fields) =>
-    new Promise((resolve, reject) => {
-      signal.throwIfAborted();
-      const abort = (): void => reject(signal.reason as Error);
-      signal.addEventListener('abort', abort, { once: true });
-      void request(operation, fields)
-        .then(resolve, reject)
-        .finally(() => signal.removeEventListener('abort', abort));
-    });
+  return async (operation, fields) => {
+    signal.throwIfAborted();
+    return await unlessAborted(request(operation, fields), signal);
+  };
 }
 
 /** Hashes a file. `fromDisk` would bypass the OS's page cache, which only the verification of a write needs. */

@@ -1,3 +1,4 @@
+import { unlessAborted } from '@circlet/common/internal/waiting';
 import type { Pointer } from '../c-api/declarations.ts';
 import { RecurringViews } from '../c-api/foreign-memory.ts';
 import type { Collectives, Port, PortTimes } from '../engine.ts';
@@ -207,18 +208,6 @@ async function runCollective(
     for (const view of [...views, resultView]) view?.abandon();
     throw error;
   }
-}
-
-/** Settles like the promise, or rejects with the signal's reason as soon as the signal is aborted. */
-export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason as Error);
-    if (signal.aborted) {
-      abort();
-    }
-    signal.addEventListener('abort', abort, { once: true });
-    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-  });
 }
 
 function noop(): void {}

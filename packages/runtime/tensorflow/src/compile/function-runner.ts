@@ -1,4 +1,5 @@
 import { setMaxListeners } from 'node:events';
+import { unlessAborted } from '@circlet/common/internal/waiting';
 import type { Pointer } from '../c-api/declarations.ts';
 import { encodeConfigProto } from '../config-proto.ts';
 import { mayWorkWithoutXla, namesXlaOp } from '../cuda-compiler.ts';
@@ -11,7 +12,7 @@ import { callAsync, type CallOptions } from './call.ts';
 import { type NativeTensor, placeTensorAsync, uploadTensor } from './device-values.ts';
 import { stringAttribute } from './graph.ts';
 import { type HostQueue, hostQueue } from './host-queue.ts';
-import { createCollectiveServer, type CollectiveServer, unlessAborted } from './collective-server.ts';
+import { createCollectiveServer, type CollectiveServer } from './collective-server.ts';
 import type { TracedProgram } from './traced-program.ts';
 
 const UNLIMITED_CAPACITY = -1;

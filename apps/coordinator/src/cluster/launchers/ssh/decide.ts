@@ -2,6 +2,7 @@
 // task starts again only after its own host has reported its end, and the job only after all hosts have, or under
 // the conditions of absent-hosts.ts.
 import { duration, EXIT, listSome } from '@circlet/common';
+import { backOffMs } from '@circlet/common/internal/waiting';
 import { hostsToLeaveOut, isCoordinatorGone, whyAllAreNeeded } from './absent-hosts.ts';
 import type { Disconnection } from './connection.ts';
 import {
@@ -67,7 +68,7 @@ export function decide(before: LauncherState, event: LauncherEvent): LauncherDec
 }
 
 function delayMs(numRetries: number, maxMs: number = MAX_DELAY_MS): number {
-  return Math.min(maxMs, FIRST_DELAY_MS * 2 ** numRetries);
+  return backOffMs(numRetries, FIRST_DELAY_MS, maxMs);
 }
 
 function log({ effects }: LauncherDecision, level: 'note' | 'warn', text: string): void {

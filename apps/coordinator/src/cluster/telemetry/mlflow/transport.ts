@@ -18,10 +18,7 @@ export function mlflowTransport(server: URL, env: NodeJS.ProcessEnv): Transport 
   const [ca, identity] = [pemOf('MLFLOW_TRACKING_SERVER_CERT_PATH'), pemOf('MLFLOW_TRACKING_CLIENT_CERT_PATH')];
   const rejectUnauthorized = !/^(?:true|1)$/i.test(env['MLFLOW_TRACKING_INSECURE_TLS'] ?? '');
   const tls = { ca, cert: identity, key: identity, rejectUnauthorized };
-  const proxies = proxySettingsFor(
-    server.hostname,
-    proxySettings(isLoopback(server.hostname.replaceAll(/[[\]]/g, '')) ? {} : env),
-  );
+  const proxies = proxySettingsFor(server.hostname, proxySettings(isLoopback(server.hostname) ? {} : env));
   const hasProxy = proxies.httpProxy !== '' || proxies.httpsProxy !== '';
   const isExempt = proxies.noProxy.split(/[,\s]/).includes(server.hostname);
   const proxyHint =
