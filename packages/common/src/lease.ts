@@ -47,7 +47,8 @@ export async function watchLock(lock: WatchedLock): Promise<{ record: LockRecord
   for (let waitedMs = 0; waitedMs < lock.staleMs; waitedMs += lock.pollMs) {
     await sleep(lock.pollMs, undefined, { signal: lock.signal });
     const record = await lock.read();
-    if (record?.stamp !== first.stamp) return { record, holder: record && holderOf(record.text) };
+    if (record?.stamp === first.stamp) continue;
+    return { record, holder: record === null || lock.isAlive(record.text) === false ? null : holderOf(record.text) };
   }
   return { record: first, holder: null };
 }

@@ -1,6 +1,6 @@
 import type { NetworkInterfaceInfo } from 'node:os';
 import { describe, expect, it } from 'vitest';
-import { hostForOthers, isVirtual } from '../src/advertised-host.ts';
+import { hostForOthers, isLocalEndpoint, isVirtual } from '../src/advertised-host.ts';
 
 describe('isVirtual', () => {
   it.each(['docker0', 'br-1f2e', 'virbr0', 'veth12', 'cni0', 'flannel.1', 'podman0'])(
@@ -31,4 +31,11 @@ describe('hostForOthers', () => {
   ])('maps the wildcard %s with the interfaces %j to %s', (host, addresses, expected) => {
     expect(hostForOthers(host, { lo, docker0: having('172.17.0.1'), eth0: having(...addresses) })).toBe(expected);
   });
+});
+
+it.each([
+  ...['tcp://127.0.1.1:7', 'tcp://localhost:7', 'tcp://[::1]:7', 'ipc:///tmp/a'].map((local) => [local, true] as const),
+  ...['tcp://10.127.0.1:7', 'tcp://127.example.org:7', 'tcp://[fd00::1]:7', ''].map((far) => [far, false] as const),
+])('knows whether only its own machine can reach %j: %s', (endpoint, expected) => {
+  expect(isLocalEndpoint(endpoint)).toBe(expected);
 });
