@@ -2,7 +2,6 @@ import type { ControlBodies } from '@circlet/protocol';
 import { outageWindowMs } from '../../src/cluster/membership/disconnected.ts';
 import { withShardedHead } from '../../src/cluster/membership/sharded-head.ts';
 import {
-  andThen,
   type Effect,
   initialState,
   isInGeneration,
@@ -15,50 +14,88 @@ import {
 import { step } from '../../src/cluster/membership/step.ts';
 
 /**
- * Runs a scenario file: blocks of one event, a line `----` and what follows from it, with blank lines between. Lines that start
- * with # are comments. The text is input and expectation in one: `vitest -u` rewrites it, and the diff is reviewed.
- *
- * `started a b` is short for all that a and b say until they train; `wait 5000 a b` moves the clock, and a
- * and b are heard of then. `gone a`: its connection has ended, and after a moment it is seen whether those of others have too;
- * `cut a` is the end alone.
+ * Runs a scenario file: blocks of commands, a line `----` and what follows from the last command, with blank lines between.
+ * Lines that start with # are comments. The text is input and expectation in one: `vitest -u` rewrites it, and the diff is
+ * reviewed.
  */
 export function runScenario(text: string): string {
+  const run = new ScenarioRun();
   const blocks = text.trim().split(/\n\n+/);
-  let state = initialState(settingsOf(2));
-  let nowMs = 0;
   const out = blocks.map((block) => {
-    const lines = block.split('\n');
-    const comments = lines.filter((line) => line.startsWith('#'));
-    const command = lines.find((line) => line !== '' && !line.startsWith('#'));
-    if (command === undefined) return comments.join('\n');
-    const [verb = '', ...words] = command.split(' ');
-    if (verb === 'workers') {
-      const numWorkers = Number(words[0]);
-      const settings = { ...settingsOf(numWorkers), ...moreSettings(words.slice(1)) };
-      state = initialState(words.includes('fixed') ? withShardedHead(settings, numWorkers) : settings);
-      return [...comments, command].join('\n');
-    }
-    if (verb === 'wait') {
-      nowMs += Number(words[0]);
-      for (const id of words.slice(1)) state = step(state, eventOf('beat', [id, 'busy'], nowMs, 0)).state;
-      return [...comments, command].join('\n');
-    }
-    if (verb === 'started') {
-      for (const event of untilTraining(words, nowMs, state)) state = step(state, event).state;
-      return [...comments, command, '----', describeState(state, nowMs)].join('\n');
-    }
-    const isGone = verb === 'gone';
-    if (isGone) nowMs += 1;
-    let decision = step(state, eventOf(verb, words, nowMs, state.generation));
-    if (isGone) {
-      nowMs += outageWindowMs(state.settings);
-      decision = andThen(decision, (next) => step(next, { kind: 'tick', nowMs }));
-    }
-    state = decision.state;
-    const told = [...decision.effects.map(describeEffect), describeState(state, nowMs)];
-    return [...comments, command, '----', ...told].join('\n');
+    const [input = ''] = block.split('\n----');
+    const commands = input.split('\n').filter((line) => !line.startsWith('#'));
+    const effects = commands.map((command) => run.play(command)).at(-1) ?? null;
+    if (effects === null) return input;
+    return [input, '----', ...effects.map(describeEffect), describeState(run.state, run.nowMs)].join('\n');
   });
   return `${out.join('\n\n')}\n`;
+}
+
+/**
+ * Plays the commands of a scenario. `eventOf` lists the events, and these commands stand for more:
+ *
+ *     workers 3 min=2    begins a new run
+ *     started a b        all that a and b say until they train
+ *     regroup a,b at=7   a and b leave their generation after 7 steps, and are ready for the next
+ *     wait 5000 a b      the clock moves, and a and b are heard of then
+ *     gone a             the connection ends, as with `cut a`, and a moment later it is seen whether the others end too
+ *
+ * `ready a,b` is the same message from both. A JSON object at the end of a line adds to the settings or to the message.
+ */
+export class ScenarioRun {
+  state = initialState(settingsOf(2));
+  nowMs = 0;
+  readonly #decide: typeof step;
+
+  constructor(decide: typeof step = step) {
+    this.#decide = decide;
+  }
+
+  /** Returns the effects to show, or null for a command that only sets the scene. */
+  play(command: string): Effect[] | null {
+    const [line = '', json = '{}'] = command.split(/ (?=\{")/);
+    const more = JSON.parse(json) as { sequence?: number };
+    const [verb = '', ...words] = line.split(' ');
+    const [first = '', ...rest] = words;
+    switch (verb) {
+      case 'workers': {
+        const settings = { ...settingsOf(Number(first)), ...moreSettings(rest), ...more };
+        this.state = initialState(rest.includes('sharded') ? withShardedHead(settings, Number(first)) : settings);
+        return null;
+      }
+      case 'wait':
+        this.nowMs += Number(first);
+        for (const id of rest) this.play(`beat ${id} busy`);
+        return null;
+      case 'started':
+        for (const event of untilTraining(words, this.nowMs, this.state)) this.#dispatch(event);
+        return [];
+      case 'regroup':
+        for (const message of ['available', 'ready']) this.play([message, ...words].join(' '));
+        return [];
+      case 'gone': {
+        this.nowMs += 1;
+        const effects = this.play(`cut ${first}`) ?? [];
+        this.nowMs += outageWindowMs(this.state.settings);
+        return [...effects, ...(this.play('tick') ?? [])];
+      }
+    }
+    const wordLists = /^\w+(,\w+)+$/.test(first) ? first.split(',').map((id) => [id, ...rest]) : [words];
+    const events = wordLists.map((list) => eventOf(verb, list, this.nowMs, this.state.generation));
+    return events.flatMap((event) => this.#dispatch(withFields(event, more)));
+  }
+
+  #dispatch(event: MembershipEvent): readonly Effect[] {
+    const { state, effects } = this.#decide(this.state, event);
+    this.state = state;
+    return effects;
+  }
+}
+
+function withFields(event: MembershipEvent, { sequence, ...fields }: { sequence?: number }): MembershipEvent {
+  if (event.kind !== 'message') return event;
+  const message = { ...event.message, body: { ...event.message.body, ...fields } } as WorkerMessage;
+  return { ...event, message, ...(sequence !== undefined && { sequence }) };
 }
 
 export function settingsOf(numWorkers: number): MembershipSettings {
@@ -83,7 +120,7 @@ export function settingsOf(numWorkers: number): MembershipSettings {
   };
 }
 
-/** `min=2 max=3 dwell=5000 failures=0 fixed`. */
+/** `min=2 max=3 dwell=5000 failures=0`. */
 function moreSettings(words: readonly string[]): Partial<MembershipSettings> {
   const { min, max, dwell, resume, failures, ping, code, network } = namedWords(words);
   return {
@@ -211,6 +248,9 @@ export function eventOf(verb: string, words: readonly string[], nowMs: number, c
       const body = { step: 10, modelPath: model, trainSeconds: 1, complete: complete === 'yes', skippedImages };
       return message({ kind: 'finished', body });
     }
+    case 'say':
+      // `say a note`: a message whose content the membership does not read.
+      return message({ kind: rest[0], body: {} } as WorkerMessage);
     case 'exit': {
       // What the worker has printed follows a bar.
       const [how = '', ...lastLines] = rest.join(' ').split(' | ');
@@ -258,18 +298,14 @@ function describeEffect(effect: Effect): string {
     case 'send': {
       const { to, message, body } = effect;
       if (message === 'prepare') {
-        const { generation, rank, members, step: at, batches, source, receivers, resumePath } = effect.body;
+        const { generation, rank, members, step: at, batches, source, receivers, resumePath, ...rest } = effect.body;
         const ring = members.map(({ endpoints }) => endpoints.join()).join(' ');
-        const from =
-          source < 0 ? `from=${resumePath === '' ? 'seed' : resumePath}` : `source=${source} at=${at}/${batches}`;
+        const from = resumePath === '' && source >= 0 ? '' : ` from=${resumePath || 'seed'}`;
+        const copied = source < 0 && at + batches === 0 ? '' : ` source=${source} at=${at}/${batches}`;
         const copies = receivers.length > 0 ? ` receivers=${receivers.join()}` : '';
-        return `send ${to} prepare generation=${generation} rank=${rank} ring=[${ring}] ${from}${copies}`;
+        return `send ${to} prepare generation=${generation} rank=${rank} ring=[${ring}]${from}${copied}${copies}${describeFields(rest)}`;
       }
-      const shown = Object.entries(body)
-        .filter(([name]) => SHOWN.has(name))
-        .map(([name, value]) => `${name}=${JSON.stringify(value)}`)
-        .join(' ');
-      return `send ${to} ${message}${shown === '' ? '' : ` ${shown}`}`;
+      return `send ${to} ${message}${describeFields(body)}`;
     }
     case 'record':
       return 'record';
@@ -284,17 +320,43 @@ function describeEffect(effect: Effect): string {
     case 'end': {
       const { outcome } = effect;
       if (outcome.kind === 'failed') {
-        return `end failed ${outcome.code}${outcome.userError ? ' (user)' : ''}: ${outcome.message}`;
+        const { code, userError, message, worker } = outcome;
+        return `end failed ${code}${userError ? ' (user)' : ''}: ${message}${describeFields({ worker })}`;
       }
-      const skippedImages = outcome.kind === 'cancelled' ? [] : outcome.finished.skippedImages;
-      return `end ${outcome.kind}${skippedImages.length > 0 ? ` skipped=${skippedImages.join(',')}` : ''}`;
+      if (outcome.kind === 'cancelled') return `end cancelled: ${outcome.reason}`;
+      const { modelPath, skippedImages } = outcome.finished;
+      return `end ${outcome.kind}${describeFields({ modelPath, skippedImages })}`;
     }
   }
 }
 
-const SHOWN = new Set(['worldSize', 'generation', 'batches', 'reason', 'code', 'message', 'sequence']);
+/** A field is shown unless it has one of these values. */
+const USUAL: Readonly<Record<string, unknown>> = {
+  job: 'job',
+  recipe: 'name: test',
+  runDirectory: 'runs/1',
+  numShards: 8,
+  memoryPlans: [],
+  trace: false,
+  withoutXla: false,
+  xlaFailedOn: '',
+  dataPath: '',
+  memberToken: '',
+  coordinatorWaitSeconds: 60,
+  peerTimeoutMs: 8_000,
+  modelPath: '',
+  skippedImages: [],
+};
 
-function describeState({ phase, generation, members, restarts, health }: MembershipState, nowMs: number): string {
+function describeFields(fields: object): string {
+  return Object.entries(fields)
+    .filter(([name, value]) => JSON.stringify(value) !== JSON.stringify(USUAL[name]))
+    .map(([name, value]) => ` ${name}=${JSON.stringify(value)}`)
+    .join('');
+}
+
+function describeState(state: MembershipState, nowMs: number): string {
+  const { phase, generation, members, restarts, health, spares, stopping } = state;
   const aside = health
     .filter(({ quarantinedUntilMs }) => quarantinedUntilMs > nowMs)
     .map(({ place }) => ` aside: ${place}`);
@@ -304,7 +366,9 @@ function describeState({ phase, generation, members, restarts, health }: Members
   const again = restarts.map(({ slot, atMs, isStarted }) =>
     isStarted ? ` starting: slot ${slot}` : ` again: slot ${slot} in ${atMs - nowMs} ms`,
   );
-  return `state ${phase} ${generation} [${members.map(describeMember).join(' ')}]${[...again, ...aside].join()}`;
+  const progress = `${state.step > 0 ? ` step ${state.step}` : ''}${stopping ? ' stopping' : ''}`;
+  const notes = [...again, ...aside, ...spares.map((id) => ` spare: ${id}`)];
+  return `state ${phase} ${generation} [${members.map(describeMember).join(' ')}]${progress}${notes.join()}`;
 }
 
 function describeMember(member: MemberState): string {
