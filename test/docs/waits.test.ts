@@ -3,8 +3,6 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { IDLE_STEP, phaseDeadlines, SLOW_SECONDS } from '../../apps/coordinator/src/cluster/health/hang/deadline.ts';
 import { LAST_CALL_MS } from '../../apps/coordinator/src/cluster/launchers/leader.ts';
-import { FIRST_CONNECT_MS } from '../../apps/coordinator/src/cluster/membership/broken-links.ts';
-import { RETURN_MS } from '../../apps/coordinator/src/cluster/membership/losing.ts';
 import { QUARANTINE_MS } from '../../apps/coordinator/src/cluster/membership/quarantine.ts';
 import {
   DEFAULT_TIMEOUTS,
@@ -28,9 +26,8 @@ function waits(timeouts: Timeouts): [words: string, seconds: number][] {
   return [
     ['have not met', LAUNCH_DEFAULTS.rendezvousTimeout],
     ['minimum of tasks', LAST_CALL_MS / 1000],
-    ['not reached the coordinator', joinTimeoutMs(timeouts) / 1000],
+    ['tried to reach', joinTimeoutMs(timeouts) / 1000],
     ['process group', Math.min(MAX_CONNECT_MS, CONNECT_TIMEOUT_FACTOR * peerTimeoutMs(timeouts)) / 1000],
-    ['no further attempt', FIRST_CONNECT_MS / 1000],
     ['on one machine', timeouts.heartbeatTimeoutMs / 1000],
     ['over a network', linkTimeoutMs(timeouts) / 1000],
     ['shard of the head', Math.max(SHARD_PATIENCE_MS, linkTimeoutMs(timeouts)) / 1000],
@@ -39,7 +36,6 @@ function waits(timeouts: Timeouts): [words: string, seconds: number][] {
     ['head is sharded', taskTimeoutMs(timeouts, true) / 1000],
     ['after a failover', silenceTimeouts(timeouts).silenceMs / 1000],
     ['opens its data', silenceTimeouts(timeouts).buildingSilenceMs / 1000],
-    ['still exists', RETURN_MS / 1000],
     ['missing workers', LAUNCH_DEFAULTS.workerWait],
     ['without a coordinator', LAUNCH_DEFAULTS.coordinatorWait],
     ['admits', LAUNCH_DEFAULTS.minDwell],

@@ -16,11 +16,10 @@ import {
   type MembershipState,
   type MemberState,
 } from './state.ts';
+import { joinTimeoutMs } from './timeouts.ts';
 
 /** A link counts as broken when this many process groups in a row have failed without a step. */
 const MIN_FAILURES = 2;
-/** The first step needs all workers, so a job fails when they have tried to connect for this long. */
-export const FIRST_CONNECT_MS = 60_000;
 const CODE = 'CIRCLET_COLLECTIVE_CONNECT';
 
 /** Abandons at once a group that a member reports as failed, and acts on a link that keeps failing. */
@@ -53,7 +52,8 @@ function countFailure({ failedGroups, phase, sinceMs }: MembershipState, nowMs: 
 
 /** Returns how long the workers keep trying a link that fails. */
 function patienceMs({ hasTrained, stopping, settings, prepared, lastCheckpoint }: MembershipState): number {
-  if (!hasTrained) return FIRST_CONNECT_MS;
+  // The first step needs all workers, so the job fails after this time.
+  if (!hasTrained) return joinTimeoutMs(settings);
   if (stopping) return 0;
   const { hasShardedHead, heartbeatTimeoutMs = 0, resumePath } = settings;
   if (!hasShardedHead || prepared?.source === -1) return heartbeatTimeoutMs;

@@ -19,6 +19,7 @@ import {
   withMember,
   withoutMember,
 } from './state.ts';
+import { returnTimeoutMs } from './timeouts.ts';
 
 // These functions decide what an elastic run does when it loses a worker. Each returns the next state and the effects
 // to perform. Usually the worker is removed, its restart is scheduled, and the others form a new process group.
@@ -27,8 +28,6 @@ import {
 // counted by place: `slot 2` for a local worker, and `host gpu-07` for one that joined by hand. A place that fails
 // repeatedly is quarantined, which keeps it out of training for a while.
 
-/** A silent worker whose process still exists has this long to return before it is replaced. */
-export const RETURN_MS = 30_000;
 /** Ends the message about a worker that is lost again after a restart. */
 const AGAIN = ', for the second time';
 
@@ -120,7 +119,9 @@ function countAndScheduleRestart(
   const isBlameless = isLeaving || areAllLost;
   const counted = isBlameless ? state : countFailure(state, join, nowMs, code);
   if (!isLocalWorker(state, member) || isLeaving || state.stopping) return counted;
-  const atMs = hasProcessEnded ? restartMs(counted.health, placeOf(join), nowMs) : nowMs + RETURN_MS;
+  const atMs = hasProcessEnded
+    ? restartMs(counted.health, placeOf(join), nowMs)
+    : nowMs + returnTimeoutMs(state.settings);
   return { ...counted, restarts: withRestart(counted, { slot: join.slot, atMs, reason }) };
 }
 

@@ -4,7 +4,6 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { formIfPossible } from './forming.ts';
 import { welcome } from './joining.ts';
-import { RETURN_MS } from './losing.ts';
 import {
   andThen,
   type Decision,
@@ -19,7 +18,7 @@ import {
   send,
   withMember,
 } from './state.ts';
-import { peerTimeoutMs } from './timeouts.ts';
+import { peerTimeoutMs, returnTimeoutMs } from './timeouts.ts';
 
 /**
  * Continues from the saved state of a dead coordinator. All members count as disconnected until they reconnect.
@@ -42,8 +41,8 @@ export function onTakenOver(state: MembershipState, alive: readonly number[], no
 
 /** Returns the schedule of worker restarts, corrected for the processes that the new coordinator cannot find. */
 function restartsAfterTakeover(state: MembershipState, alive: readonly number[], nowMs: number): Restart[] {
-  // The dead coordinator may have started a process without recording it. It gets `RETURN_MS` (30 s) to join.
-  const atMs = nowMs + RETURN_MS;
+  // The dead coordinator may have started a process without recording it. That process gets time to join.
+  const atMs = nowMs + returnTimeoutMs(state.settings);
   const restarts = state.restarts.map((restart) => {
     const isProcessMissing = restart.isStarted && !alive.includes(restart.slot);
     return isProcessMissing ? { ...restart, atMs, isStarted: false } : restart;

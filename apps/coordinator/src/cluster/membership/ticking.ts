@@ -21,9 +21,6 @@ import {
 } from './state.ts';
 import { isEvaluating } from './timeouts.ts';
 
-/** A worker has this long to leave a failed process group. A step ends at once, but an evaluation or save finishes. */
-const ABANDON_MS = 30_000;
-
 /** Handles a tick of the timer: it drops dead workers, restarts and admits others, and checks that enough are left. */
 export function onTick(state: MembershipState, nowMs: number, lostSlots: readonly number[] = []): Decision {
   for (const member of state.members) {
@@ -51,10 +48,10 @@ function whyLost(state: MembershipState, member: MemberState, nowMs: number): Lo
   if (silentMs > (isBusy ? settings.buildingSilenceMs : settings.silenceMs)) {
     return { code, how: `has sent no heartbeat for ${(silentMs / 1000).toFixed(0)} s`, isGone: false };
   }
-  const abandonMs = Math.max(ABANDON_MS, settings.silenceMs);
+  // A worker leaves a failed process group at once during a step, but it finishes an evaluation or a save first.
   const isInOldGeneration = phase === 'forming' && isInGeneration(member);
-  if (isInOldGeneration && nowMs - phaseStartMs > abandonMs) {
-    return { code, how: `has not left generation ${generation} within ${abandonMs / 1000} s`, isGone: false };
+  if (isInOldGeneration && nowMs - phaseStartMs > settings.silenceMs) {
+    return { code, how: `has not left generation ${generation} within ${settings.silenceMs / 1000} s`, isGone: false };
   }
   return null;
 }

@@ -31,13 +31,21 @@ export function peerTimeoutMs(timeouts: Partial<Timeouts>): number {
   return linkTimeoutMs(timeouts) + 3_000;
 }
 
-/** How long two tasks may be cut off from each other. A task's workers end with it, so it outlasts their own timeouts. */
-export function taskTimeoutMs(timeouts: Timeouts, hasShardedHead: boolean): number {
-  return Math.max(30_000, peerTimeoutMs(timeouts), hasShardedHead ? SHARD_PATIENCE_MS + 10_000 : 0);
+/** How long a process that is out of reach may take to come back. A worker is then replaced, and a task exits. */
+export function returnTimeoutMs(timeouts: Partial<Timeouts>): number {
+  return Math.max(30_000, peerTimeoutMs(timeouts));
 }
 
-/** How long a task's worker tries to reach the coordinator. The upper bound reports a firewall within three minutes. */
-export function joinTimeoutMs(timeouts: Timeouts): number {
+/** How long two tasks may be cut off from each other. A task's workers end with it, so it outlasts their own timeouts. */
+export function taskTimeoutMs(timeouts: Timeouts, hasShardedHead: boolean): number {
+  return Math.max(returnTimeoutMs(timeouts), hasShardedHead ? SHARD_PATIENCE_MS + 10_000 : 0);
+}
+
+/**
+ * How long a starting job's workers try to reach the coordinator, and then each other. The upper bound reports a firewall
+ * within three minutes.
+ */
+export function joinTimeoutMs(timeouts: Partial<Timeouts>): number {
   return Math.min(120_000, Math.max(60_000, peerTimeoutMs(timeouts)));
 }
 
@@ -46,7 +54,7 @@ export function joinTimeoutMs(timeouts: Timeouts): number {
  * while it trains, but cannot while it traces its graphs, evaluates, or opens its data on a disk that stalls for ten minutes.
  */
 export function silenceTimeouts(timeouts: Timeouts): { silenceMs: number; buildingSilenceMs: number } {
-  const silenceMs = Math.max(30_000, peerTimeoutMs(timeouts), 2 * timeouts.hangTimeoutMs);
+  const silenceMs = Math.max(returnTimeoutMs(timeouts), 2 * timeouts.hangTimeoutMs);
   return { silenceMs, buildingSilenceMs: Math.max(660_000, silenceMs) };
 }
 
