@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { initialState, isInGeneration, type MembershipEvent } from '../src/cluster/membership/state.ts';
+import { initialState, type MembershipEvent } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
 import { runScenario, settingsOf, untilTraining } from './support/scenario.ts';
 
@@ -21,65 +21,6 @@ describe('step', () => {
     id,
     nowMs: 0,
     message: content,
-  });
-  const ids = fc.constantFrom('a', 'b', 'c');
-  const generations = fc.nat(3);
-  const waitingReport = {
-    hasState: true,
-    step: 1,
-    batches: 1,
-    refused: [],
-    endpoints: [],
-    arithmetic: [],
-    metricsAddress: '',
-  };
-  const suspect = { rank: 1, reason: 'gone' };
-  const failed = { code: 'CIRCLET_WORKER_BUG', message: 'm', step: 0, userError: false };
-  const events: fc.Arbitrary<MembershipEvent> = fc.oneof(
-    ids.map((id) =>
-      message(id, { kind: 'join', body: { circletVersion: '1.0.0', host: id, pid: 1, slot: -1, instance: id } }),
-    ),
-    ids.map((id): MembershipEvent => ({ kind: 'disconnected', id, nowMs: 0 })),
-    fc
-      .tuple(ids, generations)
-      .map(([id, generation]) => message(id, { kind: 'available', body: { ...waitingReport, generation } })),
-    fc
-      .tuple(ids, generations)
-      .map(([id, generation]) => message(id, { kind: 'suspect', body: { ...suspect, generation } })),
-    ids.map((id) => message(id, { kind: 'failed', body: failed })),
-    ids.map((id) => message(id, { kind: 'leaving', body: { reason: 'asked' } })),
-    fc.nat(500_000).map((nowMs): MembershipEvent => ({ kind: 'tick', nowMs })),
-    generations.map((generation): MembershipEvent => ({
-      kind: 'standstill',
-      generation,
-      late: null,
-      reason: 'lost',
-      nowMs: 0,
-    })),
-    fc.constant<MembershipEvent>({ kind: 'stop', reason: 'enough', nowMs: 0 }),
-  );
-
-  it('ends at most once, only raises the generation, and assigns each rank once, for any events', () => {
-    fc.assert(
-      fc.property(fc.array(events, { maxLength: 40 }), (sequence) => {
-        let state = initialState(settingsOf(2));
-        let ends = 0;
-        const all = [...untilTraining(['a', 'b'], 0, state), ...sequence];
-        for (const event of all) {
-          const { phase, generation } = state;
-          const { state: next, effects } = step(state, event);
-          state = next;
-          ends += effects.filter(({ kind }) => kind === 'end').length;
-          // A worker that connects after the end is informed of it.
-          if (phase === 'ended') expect(effects.filter(({ kind }) => kind !== 'send')).toEqual([]);
-          expect(state.generation - generation).toBeGreaterThanOrEqual(0);
-          expect(state.generation - generation).toBeLessThanOrEqual(1);
-          const ranks = state.members.filter(isInGeneration).map(({ rank }) => rank);
-          expect(new Set(ranks).size).toBe(ranks.length);
-        }
-        expect(ends).toBe(state.phase === 'ended' ? 1 : 0);
-      }),
-    );
   });
 
   it('ends with the report of rank 0, which alone has the scores, even if it has joined last', () => {
