@@ -17,6 +17,7 @@ const ROOT = join(import.meta.dirname, '../..');
 const VERSION = '9.6.1';
 const STRYKER = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), `circlet/stryker-${VERSION}`);
 const PROGRAM = join(STRYKER, 'node_modules/@stryker-mutator/core/bin/stryker.js');
+const RUNNER = join(STRYKER, 'node_modules/@stryker-mutator/vitest-runner/dist/src/index.js');
 const NOT_COPIED = ['node_modules', '.git', '.nx', '.release', '.test-results', 'runs'];
 /** A project's tests should catch this percentage of the faults. */
 const MIN_SCORE = 90;
@@ -68,11 +69,10 @@ function copyWorkspace(copy) {
 /** Runs Stryker in one project of the copy, and returns whether the score is high enough. */
 function mutate(folder, files, { tests, jobs, keep }) {
   const options = {
-    testRunner: 'vitest',
-    plugins: [
-      join(STRYKER, 'node_modules/@stryker-mutator/vitest-runner/dist/src/index.js'),
-      join(import.meta.dirname, 'ignore-wording.mjs'),
-    ],
+    testRunner: 'warm',
+    plugins: [RUNNER, ...['warm-runner.mjs', 'ignore-wording.mjs'].map((name) => join(import.meta.dirname, name))],
+    // Vitest leaks a little memory in each run.
+    maxTestRunnerReuse: 100,
     ignorers: ['wording'],
     inPlace: true,
     disableTypeChecks: false,
@@ -88,7 +88,7 @@ function mutate(folder, files, { tests, jobs, keep }) {
     thresholds: { high: MIN_SCORE, low: MIN_SCORE, break: MIN_SCORE },
   };
   fs.writeFileSync(join(folder, 'stryker.config.json'), JSON.stringify(options));
-  const env = { ...process.env, CIRCLET_TEST_ROWS: '', NX_TASK_TARGET_TARGET: '' };
+  const env = { ...process.env, CIRCLET_TEST_ROWS: '', NX_TASK_TARGET_TARGET: '', CIRCLET_STRYKER_RUNNER: RUNNER };
   return spawnSync(process.execPath, [PROGRAM, 'run'], { cwd: folder, env, stdio: 'inherit' }).status === 0;
 }
 
