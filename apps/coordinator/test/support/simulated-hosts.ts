@@ -7,10 +7,11 @@ import {
   type LauncherEffect,
   type LauncherEvent,
   type LauncherState,
+  leaderOf,
 } from '../../src/cluster/launchers/ssh/launcher-state.ts';
-import type { TaskRole, TaskState } from '../../src/cluster/launchers/ssh/messages.ts';
+import { FORCE, type TaskRole, type TaskState } from '../../src/cluster/launchers/ssh/messages.ts';
 import type { JobStatus, StopRequest } from '../../src/cluster/run-folder/status-file.ts';
-import { cancelsEarlierJob, claimOf, hasWhatItNeeds } from '../../src/cluster/status/restart-rules.ts';
+import { cancelsEarlierJob, claimOf, hasWhatItNeeds, isIdleRunOf } from '../../src/cluster/status/restart-rules.ts';
 import type { RunFacts } from '../../src/cluster/status/run-facts.ts';
 
 type Untimed<Event> = Event extends unknown ? Omit<Event, 'nowMs'> : never;
@@ -19,11 +20,20 @@ const CHECKPOINT_STEPS = 50;
 const START_S = 3;
 const RENDEZVOUS_TIMEOUT_S = 600;
 const WORKER_WAIT_S = 60;
+const TASK_TIMEOUT_S = 30;
+const LOCK_TIMEOUT_S = 10;
+const PING_S = 2;
 
 /** The seconds until which a host has each fault. */
 export interface Host {
   downUntil: number;
   cutUntil: number;
+  /** It reaches neither the launcher nor the other hosts, but still its disks. */
+  isolatedUntil: number;
+  /** Its processes stand still, as in a virtual machine that is paused. */
+  frozenUntil: number;
+  /** A login works, but Circlet does not start. */
+  isBrokenUntil: number;
   refusesUntil: number;
   lacksDataUntil: number;
   isFullUntil: number;
@@ -34,14 +44,29 @@ interface RunFolder {
   savedStep: number;
   status: Pick<JobStatus, 'job' | 'phase' | 'startedAt'>;
   stopRequest: StopRequest | null;
+  /** The last coordinator that has taken the lock. */
+  writer?: Coordinator;
+}
+
+interface Coordinator {
+  readonly rank: number;
+  readonly attempt: number;
+  readonly folder: string;
+  step: number;
+  stalledS: number;
+  /** When it last wrote its status and its lock, and the longest time for which it has not. */
+  wroteS: number;
+  longestSilenceS: number;
 }
 
 interface Task {
   readonly role: TaskRole;
   readonly number: number;
+  readonly attempt: number;
   readonly startedS: number;
   state: TaskState;
   hasJoined: boolean;
+  cutOffS: number;
 }
 
 export interface Job {
@@ -56,8 +81,9 @@ export interface Job {
   readonly inbox: Untimed<LauncherEvent>[];
   readonly isConnected: boolean[];
   readonly tasks: (Task | undefined)[];
-  readonly hasStopFile: boolean[];
-  coordinator: { readonly rank: number; readonly folder: string; step: number; stalledS: number } | null;
+  readonly stopFiles: (string | undefined)[];
+  /** One whose host the launcher has given up may still exist beside the current one. */
+  readonly coordinators: Set<Coordinator>;
   exitCode: number | null;
   /** These record what has truly happened, for the invariants. */
   wasAsked: boolean;
@@ -71,6 +97,8 @@ export interface ClusterShape {
   /** Whether the job cannot train without any of its hosts, because of --min-workers. */
   readonly needsAll: boolean;
   readonly totalSteps: number;
+  /** Whether all hosts see the runs' folders. Otherwise each run is on the disk of one host. */
+  readonly sharesDisk: boolean;
 }
 
 export class SimulatedCluster {
@@ -83,6 +111,8 @@ export class SimulatedCluster {
   training: Job[] = [];
   /** The jobs that have trained from step 0 although they had a checkpoint. */
   readonly begunAnew: Job[] = [];
+  /** The kinds of the launchers' events and effects, and the rare situations, that have occurred. */
+  readonly seen = new Set<string>();
   readonly #shape: ClusterShape;
 
   constructor(shape: ClusterShape) {
@@ -90,6 +120,9 @@ export class SimulatedCluster {
     this.hosts = Array.from({ length: shape.numHosts }, () => ({
       downUntil: 0,
       cutUntil: 0,
+      isolatedUntil: 0,
+      frozenUntil: 0,
+      isBrokenUntil: 0,
       refusesUntil: 0,
       lacksDataUntil: 0,
       isFullUntil: 0,
@@ -109,8 +142,8 @@ export class SimulatedCluster {
       inbox: [],
       isConnected: targets.map(() => false),
       tasks: targets.map(() => undefined),
-      hasStopFile: targets.map(() => false),
-      coordinator: null,
+      stopFiles: targets.map(() => undefined),
+      coordinators: new Set(),
       exitCode: null,
       wasAsked: false,
       hasOpened: false,
@@ -122,17 +155,15 @@ export class SimulatedCluster {
   /** Sends SIGTERM to a host's tasks. */
   preempt(rank: number): void {
     for (const job of this.jobs.filter((one) => isAlive(one.tasks[rank]))) {
-      const endsJob = job.coordinator !== null && (job.coordinator.rank === rank || this.#shape.needsAll);
-      if (endsJob) this.#endJob(job, 75, 'preempted');
+      const coordinator = coordinatorOf(job, rank);
+      const endsJob = coordinator?.rank === rank || (this.#shape.needsAll && this.#isMember(job, rank, coordinator));
+      if (coordinator !== undefined && endsJob) this.#endJob(job, coordinator, 75, 'preempted');
       else exit(job.tasks[rank], 75);
     }
   }
 
   kill(rank: number): void {
-    for (const job of this.jobs) {
-      exit(job.tasks[rank], null);
-      if (job.coordinator?.rank === rank) job.coordinator = null;
-    }
+    for (const job of this.jobs) endTask(job, rank, null);
   }
 
   disconnect(rank: number): void {
@@ -144,10 +175,11 @@ export class SimulatedCluster {
 
   /** Empties a host's disk, with its runs and its records of tasks. */
   wipe(rank: number): void {
-    for (const [name, folder] of this.folders) if (folder.rank === rank) this.folders.delete(name);
+    for (const [name, folder] of this.folders)
+      if (folder.rank === rank && !this.#shape.sharesDisk) this.folders.delete(name);
     for (const job of this.jobs) {
       const [task, known] = [job.tasks[rank], job.launcher.hosts[rank]?.task];
-      job.hasStopFile[rank] = false;
+      job.stopFiles[rank] = undefined;
       if (task !== undefined && known?.end === undefined)
         task.state = { ...known, isIncomplete: true, end: { code: null } };
     }
@@ -165,62 +197,131 @@ export class SimulatedCluster {
   #runLauncher(job: Job): void {
     job.clockMs += 1_000;
     job.tasks.forEach((task, rank) => void (task !== undefined && job.isConnected[rank] && this.#report(job, rank)));
+    if (this.nowS % PING_S === 0) this.#look(job);
     job.inbox.push({ kind: 'tick' });
     for (const event of job.inbox.splice(0)) {
       const { state, effects } = decide(job.launcher, { ...event, nowMs: job.clockMs });
       job.launcher = state;
+      this.seen.add(`event ${event.kind}`);
       effects.forEach((effect) => this.#perform(job, effect));
     }
   }
 
+  /** While the run's host is away, the other hosts tell whether they find the run without a live coordinator. */
+  #look({ id, launcher, isConnected, inbox }: Job): void {
+    const { run, hosts, savedStep } = launcher;
+    if (run === null || [leaderOf(launcher), hosts[run.rank]].every((host) => host?.link === 'up')) return;
+    hosts.forEach((_, rank) => {
+      const seesIdleRun = isIdleRunOf(id, this.#factsOf(run.folder, rank), savedStep);
+      if (isConnected[rank]) inbox.push({ kind: 'looked', rank, seesIdleRun });
+    });
+  }
+
   #report(job: Job, rank: number): void {
     const { number, state } = job.tasks[rank] as Task;
-    const task = job.hasStopFile[rank] ? { ...state, stopReason: 'asked' } : state;
+    const task = job.stopFiles[rank] === undefined ? state : { ...state, stopReason: job.stopFiles[rank] };
     if (task !== job.launcher.hosts[rank]?.task) job.inbox.push({ kind: 'reported', rank, number, task });
   }
 
   #perform(job: Job, effect: LauncherEffect): void {
+    this.seen.add(`effect ${effect.kind}`);
     if (effect.kind === 'exit') job.exitCode = effect.code;
-    if (effect.kind === 'attempt') job.runDir ??= effect.runDir;
+    if (effect.kind === 'attempt') {
+      job.runDir ??= effect.runDir;
+      for (const { longestSilenceS } of job.coordinators) {
+        if (longestSilenceS < LOCK_TIMEOUT_S) throw new Error(`${job.id} gives up a coordinator that is at work`);
+        this.seen.add('a coordinator given up');
+      }
+    }
     if (!('rank' in effect)) return;
     const { rank } = effect;
     const host = this.hosts[rank] as Host;
     if (effect.kind === 'connect') {
-      const isAway = this.nowS < Math.max(host.downUntil, host.cutUntil);
-      job.isConnected[rank] = !isAway && this.nowS >= host.refusesUntil;
+      const isAway = this.nowS < Math.max(host.downUntil, host.cutUntil) || this.#isIsolated(rank);
+      const isRefused = this.nowS < host.refusesUntil;
+      job.isConnected[rank] = !isAway && !isRefused && this.nowS >= host.isBrokenUntil;
       if (job.isConnected[rank] && job.tasks[rank] !== undefined) this.#report(job, rank);
-      const why = { cause: isAway ? 'lost' : 'refused', code: 255, text: '' } as const;
+      const why = { cause: isAway ? 'lost' : isRefused ? 'refused' : 'remote', code: 255, text: '' } as const;
       job.inbox.push(job.isConnected[rank] ? { kind: 'connected', rank } : { kind: 'disconnected', rank, why });
     }
     if (effect.kind === 'start') {
       if (isAlive(job.tasks[rank])) throw new Error(`${job.id} starts a second task on host ${rank}`);
       const { role, number } = effect;
-      job.tasks[rank] = { role, number, startedS: this.nowS, state: { leader: role.leader }, hasJoined: false };
+      const [{ attempt }, state] = [job.launcher, { leader: role.leader }];
+      job.tasks[rank] = { role, number, attempt, startedS: this.nowS, state, hasJoined: false, cutOffS: 0 };
       if (!job.isConnected[rank]) exit(job.tasks[rank], 75);
       else if (this.nowS < host.isFullUntil) exit(job.tasks[rank], 1);
     }
     if (effect.kind === 'order' && job.isConnected[rank]) {
-      if (effect.order.kind === 'stop') job.hasStopFile[rank] = true;
-      else if (job.coordinator?.rank === rank) throw new Error(`${job.id} kills its coordinator`);
-      else exit(job.tasks[rank], null);
+      const coordinator = coordinatorOf(job, rank);
+      const isCurrentCoordinator = coordinator?.rank === rank && coordinator.attempt === job.launcher.attempt;
+      this.seen.add(`order ${effect.order.kind}`);
+      if (effect.order.kind === 'stop') job.stopFiles[rank] = effect.order.reason;
+      else if (isCurrentCoordinator) throw new Error(`${job.id} kills its coordinator`);
+      else endTask(job, rank, null);
     }
   }
 
   #runTasks(job: Job): void {
     const ageOf = (task: Task): number => this.nowS - task.startedS;
     job.tasks.forEach((task, rank) => {
-      if (!isAlive(task) || (task.hasJoined && job.coordinator !== null)) return;
-      if (task.hasJoined) return exit(task, 75);
-      if (job.hasStopFile[rank]) return exit(task, rank === 0 ? 0 : 75);
+      if (!isAlive(task) || this.#isFrozen(rank)) return;
+      if (job.stopFiles[rank] === FORCE) return endTask(job, rank, 130);
+      const coordinator = coordinatorOf(job, rank);
+      const isInTouch = coordinator !== undefined && this.#reaches(rank, coordinator.rank);
+      if (task.hasJoined) {
+        task.cutOffS = isInTouch ? 0 : task.cutOffS + 1;
+        if (coordinator === undefined || task.cutOffS > TASK_TIMEOUT_S) exit(task, 75);
+        return;
+      }
+      if (job.stopFiles[rank] !== undefined) return exit(task, rank === 0 ? 0 : 75);
       if (ageOf(task) === 1) this.#checkClaim(job, rank);
       if (ageOf(task) > RENDEZVOUS_TIMEOUT_S) return exit(task, 1);
-      if (!isAlive(task) || ageOf(task) < START_S || job.coordinator === null || !ranksOf(job).includes(rank)) return;
+      if (!isAlive(task) || ageOf(task) < START_S || !isInTouch) return;
       if (this.#lacksData(rank)) exit(task, 1);
       else task.hasJoined = true;
     });
-    const isWaiting = (task: Task | undefined): boolean => isAlive(task) && !task.hasJoined && ageOf(task) >= START_S;
-    if (job.coordinator !== null) this.#train(job, job.coordinator);
-    else if (ranksOf(job).every((rank) => isWaiting(job.tasks[rank]))) this.#openRun(job);
+    for (const coordinator of job.coordinators) this.#train(job, coordinator);
+    const isWaiting = (rank: number, _at: number, [first = 0]: number[]): boolean => {
+      const task = job.tasks[rank];
+      const hasArrived = !this.#isFrozen(rank) && this.#reaches(rank, first);
+      return isAlive(task) && !task.hasJoined && ageOf(task) >= START_S && hasArrived;
+    };
+    if (ranksOf(job).every(isWaiting)) this.#openRun(job);
+  }
+
+  #isFrozen(rank: number): boolean {
+    return this.nowS < (this.hosts[rank] as Host).frozenUntil;
+  }
+
+  #isIsolated(rank: number): boolean {
+    return this.#isFrozen(rank) || this.nowS < (this.hosts[rank] as Host).isolatedUntil;
+  }
+
+  #reaches(from: number, to: number): boolean {
+    return from === to || !(this.#isIsolated(from) || this.#isIsolated(to));
+  }
+
+  #isMember(job: Job, rank: number, coordinator: Coordinator | undefined): boolean {
+    const task = job.tasks[rank];
+    const hasJoined = isAlive(task) && task.hasJoined && task.attempt === coordinator?.attempt;
+    return hasJoined && this.#reaches(rank, coordinator.rank);
+  }
+
+  /** Returns what a host can tell of a folder's writer. It can look only for a process of its own. */
+  #writerOf({ writer }: RunFolder, rank: number): { isProcessAlive: boolean | null; ageMs: number } {
+    if (writer === undefined) return { isProcessAlive: false, ageMs: Infinity };
+    const exists = this.jobs.some(({ coordinators }) => coordinators.has(writer));
+    return { isProcessAlive: writer.rank === rank ? exists : null, ageMs: 1_000 * (this.nowS - writer.wroteS) };
+  }
+
+  #isLocked(folder: RunFolder | undefined, rank: number): boolean {
+    if (folder === undefined) return false;
+    const { isProcessAlive, ageMs } = this.#writerOf(folder, rank);
+    // A new job waits to see whether the lock is still being touched.
+    const isTouched =
+      ageMs <= 1_000 && this.jobs.some(({ coordinators }) => coordinators.has(folder.writer as Coordinator));
+    return isProcessAlive ?? isTouched;
   }
 
   #lacksData(rank: number): boolean {
@@ -229,11 +330,16 @@ export class SimulatedCluster {
 
   #factsOf(name: string | undefined, rank: number): RunFacts | null {
     const folder = this.folders.get(name ?? '');
-    if (folder?.rank !== rank) return null;
-    const isProcessAlive = this.jobs.some(({ id, coordinator }) => id === folder.status.job && coordinator !== null);
+    if (folder === undefined || (folder.rank !== rank && !this.#shape.sharesDisk)) return null;
     const stopRequest = folder.stopRequest?.job === folder.status.job ? folder.stopRequest : null;
     const launcher = { startedAt: timeOf(this.jobs.find(({ id }) => id === folder.status.job)?.typedS ?? 0) };
-    return { status: { ...folder.status, launcher }, stopRequest, isProcessAlive, ageMs: 0 } as RunFacts;
+    const checkpoint = { step: folder.savedStep };
+    return {
+      status: { ...folder.status, launcher },
+      stopRequest,
+      checkpoint,
+      ...this.#writerOf(folder, rank),
+    } as RunFacts;
   }
 
   /** Returns whether the task goes on. */
@@ -247,19 +353,21 @@ export class SimulatedCluster {
   }
 
   #openRun(job: Job): void {
-    const [own, resumed] = [this.folders.get(job.runDir ?? ''), this.folders.get(job.resume ?? '')];
-    const source = [own, resumed].find((folder) => folder !== undefined && folder.savedStep >= 0);
     const ranks = ranksOf(job);
+    const { sharesDisk } = this.#shape;
+    const [own, resumed] = [job.runDir, job.resume]
+      .map((name) => this.folders.get(name ?? ''))
+      .map((folder) => (sharesDisk || ranks.includes(folder?.rank ?? -1) ? folder : undefined));
+    const source = [own, resumed].find((folder) => folder !== undefined && folder.savedStep >= 0);
     const tasks = ranks.map((at) => job.tasks[at] as Task);
-    const rank = source?.rank ?? (ranks[0] as number);
+    const rank = (sharesDisk ? undefined : source?.rank) ?? (ranks[0] as number);
     const leader = job.tasks[rank] as Task;
     const failAll = (code: number): void => tasks.forEach((task) => exit(task, code));
     for (const task of tasks) [task.state, task.hasJoined] = [{ ...task.state, leader: { rank, host: '' } }, true];
     if (own !== undefined && source === own) leader.state = { ...leader.state, savedStep: own.savedStep };
     if (ranks.some((at) => this.#lacksData(at))) return failAll(this.#lacksData(rank) ? 2 : 1);
     if (!this.#checkClaim(job, rank)) return;
-    const isLocked = this.jobs.some(({ coordinator }) => coordinator?.folder === job.runDir);
-    if (isLocked) return failAll(2);
+    if (this.#isLocked(own, rank)) return failAll(2);
     const found = own === undefined ? 'nothing' : source === own ? 'checkpoint' : 'folder';
     if (!hasWhatItNeeds(leader.role.needs, found)) return failAll(1);
     if (job.resume !== undefined && source === undefined) return failAll(2);
@@ -268,9 +376,19 @@ export class SimulatedCluster {
     const step = source?.savedStep ?? 0;
     if (step === 0 && job.hadCheckpoint) this.begunAnew.push(job);
     const status = { job: job.id, phase: 'training', startedAt: timeOf(this.nowS) };
-    this.folders.set(name, { rank, savedStep: source?.savedStep ?? -1, status, stopRequest: own?.stopRequest ?? null });
-    if (resumed !== undefined && source !== own) this.#cancelEarlierJob(job, resumed, name);
-    job.coordinator = { rank, folder: name, step, stalledS: 0 };
+    const writer = {
+      rank,
+      attempt: leader.attempt,
+      folder: name,
+      step,
+      stalledS: 0,
+      wroteS: this.nowS,
+      longestSilenceS: 0,
+    };
+    const stopRequest = own?.stopRequest ?? null;
+    this.folders.set(name, { rank, savedStep: source?.savedStep ?? -1, status, stopRequest, writer });
+    if (resumed !== undefined && source !== own) this.#cancelEarlierJob(job, rank, resumed, name);
+    job.coordinators.add(writer);
     const shares = ranks.map((at) => ({ offer: { rank: at } as Offer, numWorkers: 1, address: '' }));
     const limits = { minWorkers: this.#shape.needsAll ? this.hosts.length : 1, waitMs: 1_000 * WORKER_WAIT_S };
     leader.state = { ...leader.state, runDir: name, hasTrained: true, shares, limits };
@@ -278,32 +396,41 @@ export class SimulatedCluster {
     job.hadCheckpoint ||= step > 0;
   }
 
-  #cancelEarlierJob(job: Job, resumed: RunFolder, resumedIn: string): void {
-    if (!cancelsEarlierJob(this.#factsOf(job.resume, resumed.rank) as RunFacts, timeOf(job.typedS))) return;
+  #cancelEarlierJob(job: Job, rank: number, resumed: RunFolder, resumedIn: string): void {
+    if (
+      !cancelsEarlierJob(
+        this.#factsOf(job.resume, this.#shape.sharesDisk ? rank : resumed.rank) as RunFacts,
+        timeOf(job.typedS),
+      )
+    )
+      return;
     resumed.stopRequest = { job: resumed.status.job, reason: 'resumed', resumedIn };
     // The user's resume is a request to the earlier job.
     for (const earlier of this.jobs) earlier.wasAsked ||= earlier.id === resumed.status.job;
   }
 
-  #train(job: Job, coordinator: NonNullable<Job['coordinator']>): void {
+  #train(job: Job, coordinator: Coordinator): void {
     const folder = this.folders.get(coordinator.folder) as RunFolder;
-    const members = job.tasks.filter((task) => isAlive(task) && task.hasJoined);
-    const hasStopFile = job.tasks.some((task, rank) => members.includes(task) && job.hasStopFile[rank]);
-    if (hasStopFile || folder.stopRequest?.job === job.id) return this.#endJob(job, 0, 'stopped');
+    coordinator.longestSilenceS = Math.max(coordinator.longestSilenceS, this.nowS - coordinator.wroteS);
+    if (this.#isFrozen(coordinator.rank)) return;
+    if (folder.writer !== coordinator) return this.#endJob(job, coordinator, 1, 'failed');
+    coordinator.wroteS = this.nowS;
+    const members = [...job.tasks.keys()].filter((rank) => this.#isMember(job, rank, coordinator));
+    const hasStopFile = members.some((rank) => job.stopFiles[rank] !== undefined);
+    if (hasStopFile || folder.stopRequest?.job === job.id) return this.#endJob(job, coordinator, 0, 'stopped');
     if (this.#shape.needsAll && members.length < this.hosts.length) {
-      if (++coordinator.stalledS > WORKER_WAIT_S) this.#endJob(job, 1, 'failed');
+      if (++coordinator.stalledS > WORKER_WAIT_S) this.#endJob(job, coordinator, 1, 'failed');
       return;
     }
     coordinator.stalledS = 0;
     this.training.push(job);
-    if (++coordinator.step % CHECKPOINT_STEPS === 0) this.#save(job);
+    if (++coordinator.step % CHECKPOINT_STEPS === 0) this.#save(job, coordinator);
     if (coordinator.step < this.#shape.totalSteps) return;
     this.isFinished = true;
-    this.#endJob(job, 0, 'complete');
+    this.#endJob(job, coordinator, 0, 'complete');
   }
 
-  #save(job: Job): void {
-    const { rank, folder, step } = job.coordinator as NonNullable<Job['coordinator']>;
+  #save(job: Job, { rank, folder, step }: Coordinator): void {
     const task = job.tasks[rank] as Task;
     if (step === 0) return;
     (this.folders.get(folder) as RunFolder).savedStep = step;
@@ -311,18 +438,33 @@ export class SimulatedCluster {
     job.hadCheckpoint = true;
   }
 
-  #endJob(job: Job, code: number, phase: string): void {
-    const { rank, folder: name } = job.coordinator as NonNullable<Job['coordinator']>;
-    const folder = this.folders.get(name) as RunFolder;
-    if (phase !== 'failed') this.#save(job);
+  #endJob(job: Job, coordinator: Coordinator, code: number, phase: string): void {
+    const folder = this.folders.get(coordinator.folder) as RunFolder;
+    if (folder.writer !== coordinator) {
+      this.seen.add('a lost lock');
+      return endTask(job, coordinator.rank, 1);
+    }
+    if (phase !== 'failed') this.#save(job, coordinator);
     folder.status = { ...folder.status, phase };
-    job.coordinator = null;
-    job.tasks.forEach((task, at) => {
-      if (!isAlive(task) || !task.hasJoined) return;
-      if (at !== rank && phase !== 'failed') task.state = { ...task.state, coordinatorCode: code };
+    job.coordinators.delete(coordinator);
+    job.tasks.forEach((task, rank) => {
+      if (task === undefined || !this.#isMember(job, rank, coordinator)) return;
+      if (rank !== coordinator.rank && phase !== 'failed') task.state = { ...task.state, coordinatorCode: code };
       exit(task, code);
     });
   }
+}
+
+/** Returns the coordinator that has the same secret as a host's task. */
+function coordinatorOf({ coordinators, tasks }: Job, rank: number): Coordinator | undefined {
+  for (const coordinator of coordinators) if (coordinator.attempt === tasks[rank]?.attempt) return coordinator;
+  return undefined;
+}
+
+/** Ends a host's task without a word to the others, and the coordinator if that task is it. */
+function endTask(job: Job, rank: number, code: number | null): void {
+  exit(job.tasks[rank], code);
+  for (const coordinator of job.coordinators) if (coordinator.rank === rank) job.coordinators.delete(coordinator);
 }
 
 /** Returns the ranks whose tasks have the secret of the current attempt. */

@@ -147,7 +147,14 @@ function isSuperseded({ hosts }: LauncherState): boolean {
 function noticeEnd(next: LauncherDecision, nowMs: number): void {
   const { state } = next;
   const code = coordinatorCode(state);
-  if (state.overMs !== null || (code === undefined && !isSuperseded(state) && !isCoordinatorGone(state, nowMs))) return;
+  const mayRun = code === undefined && !isSuperseded(state);
+  const { link, target } = leaderOf(state);
+  // A coordinator that was given up still has the run's lock if its host answers before the next attempt.
+  if (mayRun && link === 'up' && state.overMs !== null && state.attempt > 0 && state.stop === null) {
+    state.overMs = null;
+    log(next, 'note', `The coordinator on ${target} is still running, so the job continues without a restart.`);
+  }
+  if (state.overMs !== null || (mayRun && !isCoordinatorGone(state, nowMs))) return;
   state.overMs = nowMs;
   if (verdictOf(state) !== null) return;
   const delay = duration(delayMs(state.numRetries) / 1000);
