@@ -4,13 +4,13 @@ export { driveMembership, type MembershipDriver } from './cluster/job/membership
 export { ledgerEventHandlers } from './cluster/job/run-ledger.ts';
 export { auditLedger, keepLedger, readLedger, replay } from '@circlet/ledger';
 export { outageWindowMs } from './cluster/membership/disconnected.ts';
+export type { MembershipSettings } from './cluster/membership/settings.ts';
 export {
   hasCommitted,
   initialState,
   isFromMemberOrJoin,
   isInGeneration,
   type MembershipEvent,
-  type MembershipSettings,
   type MembershipState,
   type Outcome,
   type WorkerMessage,

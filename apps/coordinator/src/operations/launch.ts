@@ -6,7 +6,7 @@ import { takeDetachedTask } from '../cluster/launchers/ssh/detached-task.ts';
 import { launchOverSsh, type SshFlags } from '../cluster/launchers/ssh/launch.ts';
 import { idleNodesWarning, isScheduled, resolveTask, type Task } from '../cluster/launchers/task.ts';
 import { hangupWarning, wrapperWarning } from '../cluster/launchers/wrappers.ts';
-import type { ResumeCommand } from '../cluster/membership/state.ts';
+import type { ResumeCommand } from '../cluster/membership/settings.ts';
 import { eventReporter, jsonReporter } from '../cluster/output/json-reporter.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
 import { currentResumeCommand, setResumeCommand } from '../cluster/output/resume-command.ts';

@@ -1,12 +1,12 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { outageWindowMs } from '../../src/cluster/membership/disconnected.ts';
 import { withShardedHead } from '../../src/cluster/membership/sharded-head.ts';
+import type { MembershipSettings } from '../../src/cluster/membership/settings.ts';
 import {
   type Effect,
   initialState,
   isInGeneration,
   type MembershipEvent,
-  type MembershipSettings,
   type MembershipState,
   type MemberState,
   type WorkerMessage,

@@ -11,15 +11,8 @@ import {
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 import type { ObservedRun } from '../failover/durable-state.ts';
-import {
-  agreedPlan,
-  hasCommitted,
-  isInGeneration,
-  memberOf,
-  type MembershipState,
-  type Outcome,
-  ranksOf,
-} from '../membership/state.ts';
+import { memberOf, ranksOf } from '../membership/members.ts';
+import { agreedPlan, hasCommitted, isInGeneration, type MembershipState, type Outcome } from '../membership/state.ts';
 import { type Rate, rateMeter } from '../output/rate-meter.ts';
 import { stepRate } from '../output/step-rate.ts';
 import { type StepTime, stepTimeLine } from '../run-folder/step-time.ts';

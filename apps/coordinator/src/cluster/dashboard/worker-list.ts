@@ -1,12 +1,7 @@
 import type { WorkerFacts, WorkerState } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
-import {
-  removedMembers,
-  isInGeneration,
-  type MembershipState,
-  type MemberState,
-  countRemaining,
-} from '../membership/state.ts';
+import { removedMembers } from '../membership/members.ts';
+import { isInGeneration, type MembershipState, type MemberState, countRemaining } from '../membership/state.ts';
 
 /**
  * The dashboard's table of workers. A lost worker stays in it for a while, so that the user notices. A "generation" is

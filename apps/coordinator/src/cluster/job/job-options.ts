@@ -3,7 +3,7 @@ import type { PageAccess } from '@circlet/security';
 import type { PrefixLock } from '@circlet/storage';
 import type { DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { TaskShare } from './offer.ts';
-import type { MembershipSettings, XlaFailure } from '../membership/state.ts';
+import type { MembershipSettings, XlaFailure } from '../membership/settings.ts';
 import type { Timeouts } from '../membership/timeouts.ts';
 import type { RunLock } from '../run-folder/run-lock.ts';
 import type { JobLauncher } from '../run-folder/status-file.ts';

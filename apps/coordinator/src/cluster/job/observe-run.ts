@@ -8,14 +8,8 @@ import { type StrangerReason, strangerSentence } from '@circlet/security';
 import { XLA_TURNED_OFF } from '../output/event-text.ts';
 import type { ObservedRun } from '../failover/durable-state.ts';
 import { describeProcess } from '../membership/describe.ts';
-import {
-  agreedPlan,
-  type Failure,
-  removedMembers,
-  hasCommitted,
-  isInGeneration,
-  type MembershipState,
-} from '../membership/state.ts';
+import { removedMembers } from '../membership/members.ts';
+import { agreedPlan, type Failure, hasCommitted, isInGeneration, type MembershipState } from '../membership/state.ts';
 import { type Rate, rateMeter } from '../output/rate-meter.ts';
 import { replicaText } from '../output/replica-text.ts';
 import type { Report } from '../output/report.ts';

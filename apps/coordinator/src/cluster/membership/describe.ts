@@ -1,6 +1,7 @@
 import { basename, dirname } from 'node:path';
 import { quotedPath } from '@circlet/common';
-import type { MembershipState, MemberState, ResumeCommand } from './state.ts';
+import type { ResumeCommand } from './settings.ts';
+import type { MembershipState, MemberState } from './state.ts';
 
 /** Names a worker in a message, such as `rank 1 (pid 512 on gpu-01)`. */
 export function describe({ rank, join }: MemberState): string {

@@ -18,7 +18,9 @@ type Candidate = MemberState & { readonly waitingReport: NonNullable<MemberState
 /** Forms the next generation once all members have left the last one. It returns a state and effects. */
 export function formIfPossible(state: MembershipState, nowMs: number): Decision {
   const isBetweenGenerations = state.phase === 'forming' || state.phase === 'draining';
-  const isAwaited = (member: MemberState): boolean => isInGeneration(member) || isDisconnectedCandidate(member);
+  // A candidate that is disconnected could join as soon as it is back.
+  const isAwaited = (member: MemberState): boolean =>
+    isInGeneration(member) || (member.isDisconnected && isCandidate(member));
   if (!isBetweenGenerations || state.members.some(isAwaited)) return { state, effects: [] };
   // If one worker has finished, all have done the last step, and the others were only delayed while exiting.
   if (state.members.some(({ finished }) => finished !== null)) return concludeIfFinished(state);
@@ -31,7 +33,7 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
 /** Ends the quarantine of workers that have the last copy of the weights, because the other copies were lost since. */
 function withLastWeightsAdmitted(state: MembershipState, nowMs: number): MembershipState {
   const holders = state.members.filter(hasWeights);
-  if (holders.length === 0 || holders.some(({ quarantinedUntilMs }) => quarantinedUntilMs <= nowMs)) return state;
+  if (holders.some(({ quarantinedUntilMs }) => quarantinedUntilMs <= nowMs)) return state;
   const members = state.members.map((member) => (hasWeights(member) ? { ...member, quarantinedUntilMs: 0 } : member));
   return { ...state, members };
 }
@@ -65,10 +67,9 @@ function numRequiredWorkers({ hasTrained, stopping, settings }: MembershipState)
 
 /** Keeps waiting for workers, unless one with a slot leaves: before training starts, it would not be restarted. */
 function onTooFewToStart(state: MembershipState, leaving: readonly MemberState[]): Decision {
-  if (leaving.length === 0) return { state: { ...state, phase: 'forming' }, effects: [] };
   const isIrreplaceable = state.settings.restartsWorkers && leaving.some(({ join }) => join.slot >= 0);
   if (isIrreplaceable) return onStop(state, 'a worker was asked to leave, and without it there are too few');
-  return release({ ...state, phase: 'forming' }, leaving);
+  return release(state, leaving);
 }
 
 /** Keeps waiting for workers, unless one with weights leaves. A last generation with it then saves a checkpoint. */
@@ -94,16 +95,14 @@ export function candidatesOf(state: MembershipState, nowMs: number): Candidate[]
   const eligible = state.members
     .filter(isCandidate)
     .filter((member) => !member.isLeaving && !member.isDisconnected && !isQuarantined(state, member, nowMs));
-  const sortKeyOf = (member: Candidate, arrival: number): number[] => [
-    member.waitingReport.hasState ? 0 : 1,
-    member.rank < 0 ? Infinity : member.rank,
-    member.join.slot < 0 ? Infinity : member.join.slot,
-    arrival,
-  ];
-  return eligible
-    .map((member, arrival) => ({ member, order: sortKeyOf(member, arrival) }))
-    .sort((a, b) => compareLexicographic(a.order, b.order))
-    .map(({ member }) => member);
+  const noneLast = (index: number): number => (index < 0 ? Number.MAX_SAFE_INTEGER : index);
+  // The sort is stable, and the members are in the order of their arrival.
+  return eligible.sort(
+    (a, b) =>
+      Number(hasWeights(b)) - Number(hasWeights(a)) ||
+      noneLast(a.rank) - noneLast(b.rank) ||
+      noneLast(a.join.slot) - noneLast(b.join.slot),
+  );
 }
 
 /** A quarantine bans a worker for a while. One that has not trained yet also inherits the ban of its slot or host. */
@@ -201,11 +200,6 @@ function formationReason(
   return `${why}; weights were lost, so training restarts from ${start}`;
 }
 
-/** Returns whether a disconnected worker could join the next generation as soon as it reconnects. */
-function isDisconnectedCandidate({ isDisconnected, waitingReport, finished }: MemberState): boolean {
-  return isDisconnected && waitingReport !== null && finished === null;
-}
-
 function isCandidate(member: MemberState): member is Candidate {
   return member.waitingReport !== null && member.finished === null;
 }
@@ -228,11 +222,6 @@ function laggingRanks(chosen: readonly Candidate[]): number[] {
   return chosen.flatMap(({ waitingReport: { hasState, step, batches } }, rank) =>
     hasState && step === furthest?.step && batches === furthest.batches ? [] : [rank],
   );
-}
-
-function compareLexicographic(a: readonly number[], b: readonly number[]): number {
-  const at = a.findIndex((value, index) => value !== b[index]);
-  return at < 0 || (a[at] as number) < (b[at] as number) ? -1 : 1;
 }
 
 /** Counts the workers, including those that start or reconnect. `isEnough` also counts pending restarts. */

@@ -6,6 +6,7 @@ import { candidatesOf, formIfPossible, release } from './forming.ts';
 import { placeOf } from './quarantine.ts';
 import { abandon, lose } from './losing.ts';
 import { assignRanks, fullSize, withShardedHead } from './sharded-head.ts';
+import { withMember, withoutMember } from './members.ts';
 import {
   andThen,
   type Decision,
@@ -15,8 +16,6 @@ import {
   type MembershipState,
   type MemberState,
   send,
-  withMember,
-  withoutMember,
 } from './state.ts';
 import { peerTimeoutMs } from './timeouts.ts';
 

@@ -4,6 +4,7 @@ import { CUT_OFF, hasCurrentWeights } from './disconnected.ts';
 import { concludeIfFinished, end, fail } from './ending.ts';
 import { countWorkers, formIfPossible } from './forming.ts';
 import { quarantinedUntilMs, DEFAULT_MAX_FAILURES, placeOf, restartMs, withFailure } from './quarantine.ts';
+import { memberOf, withMember, withoutMember } from './members.ts';
 import {
   andThen,
   type Decision,
@@ -16,8 +17,6 @@ import {
   type MemberState,
   type Restart,
   send,
-  withMember,
-  withoutMember,
 } from './state.ts';
 import { returnTimeoutMs } from './timeouts.ts';
 
@@ -40,7 +39,7 @@ type SlotAndHost = Parameters<typeof placeOf>[0];
  */
 export function abandon(state: MembershipState, nowMs: number, reason: string): Decision {
   const { phase, generation } = state;
-  if (phase === 'forming' || phase === 'ended') return formIfPossible(state, nowMs);
+  if (phase === 'forming') return formIfPossible(state, nowMs);
   const messages = state.members.filter(isInGeneration).map(({ id }) => send(id, 'abandon', { generation, reason }));
   const abandoned: Decision = {
     state: { ...state, phase: 'forming', sinceMs: nowMs, cause: reason },
@@ -63,7 +62,7 @@ export function onExited(state: MembershipState, exit: Exit): Decision {
  * coordinator is only marked as away, and keeps training while it reconnects. Any other is lost at once.
  */
 export function onDisconnected(state: MembershipState, id: string, nowMs: number): Decision {
-  const member = state.members.find((other) => other.id === id);
+  const member = memberOf(state, id);
   if (member === undefined || member.finished !== null || member.isDisconnected) return { state, effects: [] };
   return hasCurrentWeights(member) || isLocalWorker(state, member)
     ? { state: withMember(state, { ...member, isDisconnected: true, connectionMs: nowMs }), effects: [] }

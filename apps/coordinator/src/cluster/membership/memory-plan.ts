@@ -1,13 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
-import {
-  type Decision,
-  type Effect,
-  log,
-  type MembershipSettings,
-  type MembershipState,
-  type MemberState,
-  send,
-} from './state.ts';
+import type { MembershipSettings } from './settings.ts';
+import { type Decision, type Effect, log, type MembershipState, type MemberState, send } from './state.ts';
 
 /**
  * Moves the run to a memory plan that needs less GPU memory, if a worker runs short before the first optimizer step. A

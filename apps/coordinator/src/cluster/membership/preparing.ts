@@ -3,17 +3,12 @@ import { dataDisagreement, type Disagreement, withCheckedCopies } from './data-a
 import { end, stopMessages } from './ending.ts';
 import { drainForLeavers, refuse } from './joining.ts';
 import { abandon } from './losing.ts';
-import {
-  andThen,
-  type Decision,
-  isInGeneration,
-  log,
-  type MembershipState,
-  type MemberState,
-  send,
-  withMember,
-  withoutMember,
-} from './state.ts';
+import { withMember, withoutMember } from './members.ts';
+import { andThen, type Decision, isInGeneration, log, type MembershipState, type MemberState, send } from './state.ts';
+
+type ReadyMember = MemberState & { readonly ready: ControlBodies['ready'] };
+/** A generation's members in the order of their ranks, once all are ready. */
+type ReadyGroup = [ReadyMember, ...ReadyMember[]];
 
 /**
  * Handles a worker's `ready` message in the coordinator's state machine. A generation starts to train, or is committed,
@@ -31,12 +26,12 @@ export function onReady(
   const updated = withMember(state, { ...member, ready, isOutdated: false });
   const isAwaited = (other: MemberState): boolean => other.ready === null && isInGeneration(other);
   if (updated.members.some(isAwaited)) return { state: updated, effects: [] };
-  const groupMembers = updated.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank);
+  const groupMembers = updated.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank) as ReadyGroup;
   const otherData = dataDisagreement(updated, groupMembers);
   if (otherData !== null) return onDisagreement(updated, nowMs, otherData);
-  const [first, ...others] = groupMembers as [MemberState, ...MemberState[]];
+  const [first, ...others] = groupMembers;
   for (const other of others) {
-    const difference = describeDisagreement(first, other);
+    const difference = describeDisagreement(first.ready, other.ready);
     if (difference === null) continue;
     const message = `rank ${first.rank} on ${first.join.host} and rank ${other.rank} on ${other.join.host} ${difference}`;
     return onDisagreement(updated, nowMs, { members: [other.hasTrained ? first : other], message });
@@ -45,13 +40,13 @@ export function onReady(
 }
 
 /** Starts training in the prepared process group, once all of its ranks are ready and agree. */
-function commit(state: MembershipState, nowMs: number, groupMembers: readonly MemberState[]): Decision {
+function commit(state: MembershipState, nowMs: number, groupMembers: ReadyGroup): Decision {
   const { generation, hasTrained: hasRunTrainedBefore } = state;
   const members = state.members.map((member) =>
     isInGeneration(member) ? { ...member, hasTrained: true, quarantinedUntilMs: 0 } : markOutdated(member),
   );
   // The step goes backwards if all workers have restored a checkpoint.
-  const step = groupMembers[0]?.ready?.firstStep ?? state.step;
+  const step = groupMembers[0].ready.firstStep;
   const running: MembershipState = {
     ...state,
     ...{ phase: 'running', members, step, hasTrained: true, sinceMs: nowMs },
@@ -64,12 +59,7 @@ function commit(state: MembershipState, nowMs: number, groupMembers: readonly Me
     effects: [
       ...groupMembers.map(({ id }) => send(id, 'commit', { generation })),
       hasRunTrainedBefore
-        ? log('generation committed', {
-            generation,
-            workers: groupMembers.length,
-            step: groupMembers[0]?.ready?.firstStep,
-            reason,
-          })
+        ? log('generation committed', { generation, workers: groupMembers.length, step, reason })
         : log('training started', { workers: groupMembers.length, reason }),
       ...(state.stopping ? stopMessages(running) : []),
     ],
@@ -101,12 +91,12 @@ function onDisagreement(state: MembershipState, nowMs: number, { members, messag
   return andThen(refused, (next) => abandon(next, nowMs, message));
 }
 
-function describeDisagreement({ ready: a }: MemberState, { ready: b }: MemberState): string | null {
-  if (a?.dataFingerprint !== b?.dataFingerprint) return 'see different data. Give all hosts the same files';
-  if (a?.firstBatch !== b?.firstBatch || a?.firstStep !== b?.firstStep) {
-    return `are at steps ${a?.firstStep} and ${b?.firstStep}. Report this as a bug`;
+function describeDisagreement(a: ControlBodies['ready'], b: ControlBodies['ready']): string | null {
+  if (a.dataFingerprint !== b.dataFingerprint) return 'see different data. Give all hosts the same files';
+  if (a.firstBatch !== b.firstBatch || a.firstStep !== b.firstStep) {
+    return `are at steps ${a.firstStep} and ${b.firstStep}. Report this as a bug`;
   }
-  return a?.planHash === b?.planHash
+  return a.planHash === b.planHash
     ? null
     : 'have compiled different graphs. Install the same release of circlet and TensorFlow on all hosts. ' +
         'With bf16, either all hosts or none must support it natively';

@@ -4,6 +4,7 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { formIfPossible } from './forming.ts';
 import { welcome } from './joining.ts';
+import { withMember } from './members.ts';
 import {
   andThen,
   type Decision,
@@ -16,7 +17,6 @@ import {
   type MemberState,
   type Restart,
   send,
-  withMember,
 } from './state.ts';
 import { peerTimeoutMs, returnTimeoutMs } from './timeouts.ts';
 

@@ -1,4 +1,5 @@
-import { type Decision, log, type MembershipSettings, type MembershipState, type MemberState } from './state.ts';
+import type { MembershipSettings } from './settings.ts';
+import { type Decision, log, type MembershipState, type MemberState } from './state.ts';
 
 /**
  * Fixes the world size at `numWorkers` for a classifier head whose class weights are split over the ranks, as in

@@ -1,5 +1,6 @@
 import type { ControlBodies, ControlKind } from '@circlet/protocol';
 import type { FailureRecord } from './quarantine.ts';
+import type { MembershipSettings } from './settings.ts';
 
 /**
  * The coordinator's record of one worker, from the time it joins. `ControlBodies['x']` is the content of the message
@@ -135,114 +136,12 @@ export interface Failure {
   readonly worker?: { readonly host: string; readonly pid: number; readonly how: string };
 }
 
-/** The command that resumes a run on the same hosts, without its `--resume`. */
-export interface ResumeCommand {
-  readonly line: string;
-  /** Whether the user named the run's folder, so that it continues there. */
-  readonly isInPlace: boolean;
-  /** The `--plugin` flags. */
-  readonly plugins?: readonly string[];
-  /** How the user must start it, as in `on every node, under Slurm`. */
-  readonly how?: string;
-}
-
 export interface Restart {
   readonly slot: number;
   readonly atMs: number;
   /** Whether the process has been started and has not joined yet. */
   readonly isStarted: boolean;
   readonly reason: string;
-}
-
-export interface MembershipSettings {
-  /** The number of workers that the first generation waits for. */
-  readonly numWorkers: number;
-  /** The host of each further worker that belongs to the job, but was absent when it restarted. */
-  readonly absentWorkers?: readonly string[];
-  /** The minimum size of later generations. */
-  readonly minWorkers: number;
-  /** Workers beyond these wait as spares. */
-  readonly maxWorkers: number;
-  /** A generation trains for at least this long before it is drained to admit new workers. */
-  readonly dwellMs: number;
-  /** How long the run waits with fewer than `minWorkers` before it ends. */
-  readonly waitMs: number;
-  /** This many failures within ten minutes quarantine a host or slot for five. The default is 3, and 0 turns it off. */
-  readonly maxFailures?: number;
-  /**
-   * Whether the classifier's weights are sharded, so that each rank has rows that no other has. Workers then keep their
-   * ranks, and all restore the last checkpoint when one is lost. The world size changes only by re-sharding: it falls
-   * when no replacement has come within `waitMs`, and rises again when workers return.
-   */
-  readonly hasShardedHead: boolean;
-  /** Whether the workers shard the head if its classes make it large. */
-  readonly isHeadOpen?: boolean;
-  /** The fewest workers that a sharded head is re-sharded over. Absent: it is never re-sharded. */
-  readonly minReshardWorkers?: number;
-  /** The number of workers that a sharded head began with, and grows back to. */
-  readonly maxReshardWorkers?: number;
-  /** Whether the coordinator started the workers that have slots, and restarts them. */
-  readonly restartsWorkers: boolean;
-  readonly circletVersion: string;
-  /** The hash of the code that every worker must run. Absent: any. */
-  readonly codeHash?: string;
-  /** Whether the run may resume from a checkpoint whose hash of the images differs. */
-  readonly allowsChangedImages?: boolean;
-  /** The command that a failure's message advises. Absent: the message names only the flags. */
-  readonly resumeCommand?: ResumeCommand;
-  /** The id of the job, which is the path of its run folder. */
-  readonly job: string;
-  readonly recipe: string;
-  /** The recipe for each value of `precision: auto`. Absent if the workers do not decide it. */
-  readonly autoRecipes?: Readonly<Record<'bf16' | 'fp32', string>>;
-  /** The kind of device that every worker must use. Absent: either. */
-  readonly device?: 'cpu' | 'gpu';
-  readonly runDirectory: string;
-  /** The `s3://` URL that the run folder is mirrored to. */
-  readonly runUrl?: string;
-  /** How long a worker tries to reconnect to a lost coordinator. */
-  readonly coordinatorWaitMs: number;
-  /** The value of `--port-range`. */
-  readonly portRange?: string | undefined;
-  /** A space and the sentence that names the `doctor` commands for this run's network. It is empty on one host. */
-  readonly networkTest?: string;
-  /** The checkpoint folder to resume from, or empty. */
-  readonly resumePath: string;
-  /** The number of micro-batches in a global batch. */
-  readonly numShards: number;
-  /** The micro-batch count and activation checkpointing in use, then leaner ones to try until the first step. */
-  readonly memoryPlans?: ControlBodies['welcome']['memoryPlans'];
-  /** This is present while the run may still turn XLA off. */
-  readonly xlaRetry?: XlaRetry | undefined;
-  /** Whether the run has turned XLA off, because it failed. */
-  readonly withoutXla?: boolean;
-  /** The last failure of XLA, in this run or in the one that it resumes. */
-  readonly xlaFailure?: XlaFailure | undefined;
-  /** Whether workers send a trace of every step. */
-  readonly trace: boolean;
-  /** The values of --heartbeat-timeout and --hang-timeout. When they are absent, the defaults apply. */
-  readonly heartbeatTimeoutMs?: number;
-  readonly hangTimeoutMs?: number;
-  /** The time between ZeroMQ's heartbeats on each connection. When it is absent, that of a small run applies. */
-  readonly pingIntervalMs?: number;
-  /** A training member that sends nothing for this long is lost. */
-  readonly silenceMs: number;
-  /** The same limit while a worker opens its data, compiles or evaluates, which blocks its event loop. */
-  readonly buildingSilenceMs: number;
-}
-
-interface XlaRetry {
-  /** All of the run's memory plans, from which it chooses again. */
-  readonly memoryPlans: NonNullable<MembershipSettings['memoryPlans']>;
-  /** Whether rank 0 has reported a step. */
-  readonly hasStepped: boolean;
-}
-
-/** run.json stores this under `xlaFailure`. */
-export interface XlaFailure {
-  /** The GPU model, driver and libraries. It is empty if the worker crashed before it could name them. */
-  readonly platform: string;
-  readonly error: string;
 }
 
 export type MembershipEvent =
@@ -421,63 +320,6 @@ export function hasCommitted(before: MembershipState, after: MembershipState): b
 /** Counts the workers that would remain without this one, leaving out those that are leaving or have finished. */
 export function countRemaining({ members }: MembershipState, id: string): number {
   return members.filter((other) => other.id !== id && !other.isLeaving && other.finished === null).length;
-}
-
-/** Every worker sends a heartbeat each second, so searching the list for each would take quadratic time. */
-const indexCache = new WeakMap<readonly MemberState[], ReadonlyMap<string, number>>();
-
-/** Returns each member's index by its id. */
-function indexByIdOf(members: readonly MemberState[]): ReadonlyMap<string, number> {
-  const indexById = indexCache.get(members) ?? new Map(members.map(({ id }, at) => [id, at]));
-  indexCache.set(members, indexById);
-  return indexById;
-}
-
-export function memberOf({ members }: MembershipState, id: string): MemberState | undefined {
-  return members[indexByIdOf(members).get(id) ?? -1];
-}
-
-/** Replaces the member with this id, whose rank must stay the same. The new list reuses the cached index. */
-export function withMember(state: MembershipState, member: MemberState): MembershipState {
-  const indexById = indexByIdOf(state.members);
-  const at = indexById.get(member.id);
-  if (at === undefined) return state;
-  const members = state.members.with(at, member);
-  indexCache.set(members, indexById);
-  return { ...state, members };
-}
-
-/** Returns the members of `before` that are missing from `after`. */
-export function removedMembers(before: MembershipState, after: MembershipState): MemberState[] {
-  if (before.members === after.members) return [];
-  const indexById = indexByIdOf(after.members);
-  // `withMember` passes the same cached map on to its new list, so an identical map means identical ids.
-  const hasSameIds = indexById === indexByIdOf(before.members);
-  return hasSameIds ? [] : before.members.filter(({ id }) => !indexById.has(id));
-}
-
-/** A worker's place in a generation. */
-interface RankPlace {
-  readonly id: string;
-  readonly rank: number;
-  readonly host: string;
-}
-
-/** The cache key is the index from `indexByIdOf`, because every heartbeat replaces the list but keeps its index. */
-const ranksCache = new WeakMap<object, readonly RankPlace[]>();
-
-/** Lists the members that have a rank. It returns the same array for as long as only `withMember` changes them. */
-export function ranksOf({ members }: MembershipState): readonly RankPlace[] {
-  const indexById = indexByIdOf(members);
-  const ranks =
-    ranksCache.get(indexById) ??
-    members.filter(({ rank }) => rank >= 0).map(({ id, rank, join: { host } }) => ({ id, rank, host }));
-  ranksCache.set(indexById, ranks);
-  return ranks;
-}
-
-export function withoutMember(state: MembershipState, id: string): MembershipState {
-  return { ...state, members: state.members.filter((member) => member.id !== id) };
 }
 
 export function send<K extends CoordinatorKind>(to: string, message: K, body: ControlBodies[K]): Effect {

@@ -8,16 +8,15 @@ import { retryWithLessMemory, withFinalMemoryPlan } from './memory-plan.ts';
 import { onReady } from './preparing.ts';
 import { onEventAfterEnd, onReconnected, onJoinedAgain, onTakenOver } from './reconnecting.ts';
 import { onStandstill } from './hangs.ts';
+import { memberOf, withMember } from './members.ts';
 import {
   type Decision,
   isInGeneration,
   log,
-  memberOf,
   type MembershipEvent,
   type MembershipState,
   type MemberState,
   send,
-  withMember,
   type WorkerMessage,
 } from './state.ts';
 import { onTick } from './ticking.ts';

@@ -3,15 +3,9 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { mayWorkWithoutXla } from '@circlet/tensorflow/hardware';
 import { startOver } from './memory-plan.ts';
-import {
-  type Decision,
-  log,
-  type MembershipEvent,
-  type MembershipState,
-  type MemberState,
-  withoutMember,
-  type XlaFailure,
-} from './state.ts';
+import { withoutMember } from './members.ts';
+import type { XlaFailure } from './settings.ts';
+import { type Decision, log, type MembershipEvent, type MembershipState, type MemberState } from './state.ts';
 
 /** TensorFlow and LLVM print such a line before they abort. */
 const FATAL_LINE = /^(F\d{4} |LLVM ERROR)/;

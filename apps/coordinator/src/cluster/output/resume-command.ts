@@ -1,5 +1,5 @@
 import { commandLine, quotedPath } from '@circlet/common';
-import type { ResumeCommand } from '../membership/state.ts';
+import type { ResumeCommand } from '../membership/settings.ts';
 
 let recorded: ResumeCommand | undefined;
 

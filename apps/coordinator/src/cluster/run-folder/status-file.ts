@@ -5,7 +5,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { processInfo } from '@circlet/common/system';
 import { z } from 'zod';
-import type { ResumeCommand } from '../membership/state.ts';
+import type { ResumeCommand } from '../membership/settings.ts';
 import { STATUS_FILE, STOP_FILE } from './file-names.ts';
 import { tryParseJson } from './json-file.ts';
 import { STEP_TIME, type StepTime } from './step-time.ts';

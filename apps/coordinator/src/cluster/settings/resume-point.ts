@@ -3,7 +3,7 @@ import { dirname, join, resolve } from 'node:path';
 import { readTextFile, UsageError } from '@circlet/common';
 import { pathExists } from '@circlet/common/internal';
 import { followLatest } from '@circlet/common/system';
-import type { XlaFailure } from '../membership/state.ts';
+import type { XlaFailure } from '../membership/settings.ts';
 import { MAX_WORKERS } from './parse-values.ts';
 import { TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';

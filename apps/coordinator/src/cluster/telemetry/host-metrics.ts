@@ -1,5 +1,6 @@
 import { Gauge, type Registry } from 'prom-client';
-import { type MembershipState, type MemberState, removedMembers } from '../membership/state.ts';
+import { removedMembers } from '../membership/members.ts';
+import type { MembershipState, MemberState } from '../membership/state.ts';
 import { isKeptOut, isWorking } from './run-state.ts';
 
 /** Registers the metrics by which an alert names the hosts of missing workers, and returns the function that updates them. */

@@ -2,7 +2,8 @@ import type { Recipe } from '@circlet/recipe';
 import { hostname } from 'node:os';
 import { Gauge, type Registry } from 'prom-client';
 import { fullSize } from '../membership/sharded-head.ts';
-import { type MembershipState, type MemberState, removedMembers } from '../membership/state.ts';
+import { removedMembers } from '../membership/members.ts';
+import type { MembershipState, MemberState } from '../membership/state.ts';
 import { hostMetrics } from './host-metrics.ts';
 import { countMissing, nextNumWanted, numConnected, type RunState, runStateOf } from './run-state.ts';
 

@@ -1,12 +1,7 @@
 import { isQuarantined } from '../membership/forming.ts';
 import { fullSize } from '../membership/sharded-head.ts';
-import {
-  isInGeneration,
-  isTraining,
-  type MembershipState,
-  type MemberState,
-  removedMembers,
-} from '../membership/state.ts';
+import { removedMembers } from '../membership/members.ts';
+import { isInGeneration, isTraining, type MembershipState, type MemberState } from '../membership/state.ts';
 import { isEvaluating } from '../membership/timeouts.ts';
 
 /** What a run is doing, as Prometheus is told. The last five states are final. A `preempted` job on `--hosts` or Kubernetes waits to be restarted, and a `resumed` one continues on another node. */
