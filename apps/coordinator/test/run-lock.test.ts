@@ -1,11 +1,22 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import fs, {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { naming, usageError } from '../../../vitest.matchers.ts';
+import { assertMayWrite } from '@circlet/common/internal/files';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { failure, naming, usageError } from '../../../vitest.matchers.ts';
 import { LOCK_FILE } from '../src/cluster/run-folder/file-names.ts';
 import { createRunDirectory } from '../src/cluster/run-folder/run-directory.ts';
-import { lockRun } from '../src/cluster/run-folder/run-lock.ts';
+import { assertNotRunningElsewhere, lockRun, seizeLock } from '../src/cluster/run-folder/run-lock.ts';
 
 let runs = '';
 let runDir = '';
@@ -65,5 +76,114 @@ describe('the lock of a run', () => {
     const results = await Promise.allSettled([lockRun(runDir, 20), lockRun(runDir, 20)]);
     results.forEach((result) => result.status === 'fulfilled' && result.value[Symbol.dispose]());
     expect(results.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
+  });
+});
+
+const NO_HEARTBEAT = 3_600_000;
+const lockPath = () => join(runDir, LOCK_FILE);
+
+function leaveLock(text: string): void {
+  mkdirSync(runDir, { recursive: true });
+  writeFileSync(lockPath(), text);
+}
+
+/** Makes the calls of a function of `node:fs` fail as on a failing disk, as far as `when` says so. */
+function failDisk(name: 'openSync' | 'writeFileSync', when = (..._args: unknown[]) => true): void {
+  const real = fs[name] as (...args: unknown[]) => never;
+  const spy = vi.spyOn(fs, name).mockImplementation((...args: unknown[]) => {
+    if (when(...args)) throw Object.assign(new Error('EIO'), { code: 'EIO' });
+    return real(...args);
+  });
+  syncBuiltinESMExports();
+  onTestFinished(() => (spy.mockRestore(), syncBuiltinESMExports()));
+}
+
+describe('a job that starts', () => {
+  it.each([
+    ['another host', `process ${process.pid} on elsewhere`],
+    ['this host, whose process id another program has now', `process ${process.pid} on ${hostname()}\nid\nlong ago\n`],
+    ['this host', `process 99999999 on ${hostname()}\nid\nundefined\n`],
+  ])('takes over from one that was killed on %s', async (_where, text) => {
+    leaveLock(text);
+    using lock = await lockRun(runDir, 1);
+    expect(lock.lostError()).toBeNull();
+    expect(readFileSync(lockPath(), 'utf8')).not.toBe(text);
+  });
+
+  it('does not wait if there is no lock, and removes only the folders that it has made', async () => {
+    const numListeners = process.listenerCount('exit');
+    (await lockRun(join(runDir, 'a/b'), NO_HEARTBEAT))[Symbol.dispose]();
+    expect([fs.readdirSync(runs), process.listenerCount('exit')]).toEqual([[], numListeners]);
+  });
+
+  it('marks its refusal, so that a scheduled job can wait for the earlier one', async () => {
+    using _lock = await lockRun(runDir, NO_HEARTBEAT);
+    await expect(lockRun(runDir)).rejects.toMatchObject({ isLocked: true });
+  });
+
+  it.each(['r', 'wx'])('fails for now if the disk fails to open the lock with "%s"', async (flag) => {
+    failDisk('openSync', (_path, given) => given === flag);
+    const error = await lockRun(runDir).catch((thrown: unknown) => thrown);
+    expect(error).toMatchObject({ name: 'NodeFaultError', cause: { code: 'EIO' } });
+  });
+});
+
+describe('the holder', () => {
+  it('keeps renewing its lock, so that other hosts see that it lives', async () => {
+    using _lock = await lockRun(runDir, 5);
+    utimesSync(lockPath(), 1, 1);
+    await expect.poll(() => statSync(lockPath()).mtimeMs, { interval: 5, timeout: 20_000 }).toBeGreaterThan(1_000);
+  });
+
+  it('names its successor, and stays out even if its own lock returns', async () => {
+    using lock = await lockRun(runDir, NO_HEARTBEAT);
+    const own = readFileSync(lockPath(), 'utf8');
+    leaveLock('process 7 on elsewhere\n');
+    expect(lock.lostError()?.message).toContain('process 7 on elsewhere');
+    leaveLock(own);
+    expect(() => assertMayWrite(runDir)).toThrow(failure('CIRCLET_COORDINATOR_SUPERSEDED'));
+  });
+
+  it('lets its process write to the folder after the run, when the lock is gone or another job’s', async () => {
+    (await lockRun(runDir, NO_HEARTBEAT))[Symbol.dispose]();
+    leaveLock('process 7 on elsewhere\n');
+    expect(() => assertMayWrite(runDir)).not.toThrow();
+  });
+});
+
+describe('a failover', () => {
+  it('seizes the lock at once, even in a process that has lost it before', async () => {
+    {
+      using _lost = await lockRun(runDir, NO_HEARTBEAT);
+      leaveLock('process 7 on elsewhere\n');
+    }
+    {
+      using lock = seizeLock(runDir);
+      expect(() => assertMayWrite(runDir)).not.toThrow();
+      leaveLock('process 8 on elsewhere\n');
+      expect(lock.lostError()).toEqual(failure('CIRCLET_COORDINATOR_SUPERSEDED'));
+    }
+    seizeLock(runDir)[Symbol.dispose]();
+    expect(fs.readdirSync(runDir)).toEqual([]);
+  });
+
+  it('goes on with a warning if it cannot write the lock', async () => {
+    failDisk('writeFileSync');
+    using lock = seizeLock(runDir);
+    expect([lock.lostError(), await lock.whenFailed]).toEqual([null, naming('cannot lock', 'EIO')]);
+  });
+
+  it('leaves a coordinator of this host to the test of its port', async () => {
+    await expect(assertNotRunningElsewhere(runDir)).resolves.toBeUndefined();
+    using _lock = await lockRun(runDir, NO_HEARTBEAT);
+    await expect(assertNotRunningElsewhere(runDir)).resolves.toBeUndefined();
+  });
+
+  it('is refused while a coordinator on another host renews the lock', async () => {
+    leaveLock('process 7 on elsewhere\n');
+    let seconds = 0;
+    const renewals = setInterval(() => utimesSync(lockPath(), ++seconds, seconds), 5);
+    onTestFinished(() => clearInterval(renewals));
+    await expect(assertNotRunningElsewhere(runDir)).rejects.toEqual(usageError('process 7 on elsewhere'));
   });
 });

@@ -95,6 +95,21 @@ describe.each([
   });
 });
 
+it('a folder may have a fence and a maker of room, from different owners and in any order', async () => {
+  using _fence = files.guardFolder(run, { assertMayWrite: () => undefined });
+  using _room = files.guardFolder(run, { makeRoom: () => true });
+  await files.mkdir(at('new'));
+  expect([fs.existsSync(at('new')), files.makeRoomAt(at('new'))]).toEqual([true, true]);
+});
+
+it('a log that a full disk keeps from being created fails with the disk’s error', () => {
+  const full = systemError({ code: 'ENOSPC' });
+  vi.spyOn(fs, 'appendFileSync').mockImplementationOnce(() => {
+    throw full;
+  });
+  expect(() => files.appendRecord(at('new'), 'first')).toThrow(full);
+});
+
 it('a full disk leaves no half record in a log', () => {
   vi.spyOn(fs, 'appendFileSync').mockImplementationOnce((path) => {
     fs.writeFileSync(path, 'old, ha');

@@ -1,13 +1,59 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { PortInUseError } from '../src/errors.ts';
 import { isPassingFault } from '../src/passing-faults.ts';
 import { checkPortRange, listenOnFreePort, networkTest, portsFor } from '../src/port-range.ts';
 
-it.each(['', '20000', '20099-20000', '20000-20008', '80-200', '65000-66000', '20000:20099'])(
-  'refuses the range %j',
-  (text) => {
-    expect(() => checkPortRange('--port-range', text)).toThrow('--port-range: expected FIRST-LAST');
+it.each([
+  '',
+  '20000',
+  '20099-20000',
+  '20000-20008',
+  '80-200',
+  '65000-66000',
+  '20000:20099',
+  ' 20000-20099',
+  '20000-20099.5',
+])('refuses the range %j', (text) => {
+  expect(() => checkPortRange('--port-range', text)).toThrow('--port-range: expected FIRST-LAST');
+});
+
+it.each(['1024-1033', '65526-65535'])('accepts the range %s', (text) => {
+  expect(checkPortRange('--port-range', text)).toBe(text);
+});
+
+it('lets the system choose the port if there is no range', async () => {
+  for (const range of [undefined, '']) {
+    expect(await listenOnFreePort('a worker', portsFor('worker', range), (port) => Promise.resolve(port))).toBe(0);
+  }
+});
+
+it('keeps the ports of coordinators from workers, and lets a coordinator take a worker’s if it must', () => {
+  const [ofCoordinators = [], ofWorkers = []] = (['coordinator', 'worker'] as const).map((server) =>
+    portsFor(server, '20000-20999'),
+  );
+  expect(portsFor('rendezvous', '20000-20999')).toEqual(Array.from({ length: 32 }, (_, at) => 20_000 + at));
+  expect(ofCoordinators.slice(0, 9)).toEqual(Array.from({ length: 9 }, (_, at) => 20_032 + at));
+  expect(ofCoordinators.slice(9).toSorted()).toEqual(ofWorkers.toSorted());
+  expect(Math.min(...ofWorkers)).toBe(20_041);
+});
+
+const systemError = (code: string) => Object.assign(new Error(code), { code });
+
+it.each([
+  ['Node’s error', systemError('EADDRINUSE')],
+  ['ZeroMQ’s error', systemError('EAGAIN')],
+  ['a wrapped error', new PortInUseError('a page', 'here', { cause: systemError('EADDRINUSE') })],
+])('tries a port again that a closed socket still holds, after %s', async (_what, error) => {
+  const listen = vi.fn<(port: number) => Promise<number>>().mockRejectedValueOnce(error).mockResolvedValue(7);
+  expect(await listenOnFreePort('a worker', [7], listen)).toBe(7);
+});
+
+it.each([systemError('EADDRNOTAVAIL'), new Error('a bug'), new PortInUseError('a page', 'here', {})])(
+  'does not blame the range for %s',
+  async (error) => {
+    await expect(listenOnFreePort('a worker', [7, 8], () => Promise.reject(error))).rejects.toBe(error);
   },
 );
 
@@ -40,8 +86,9 @@ it('names no doctor for the loopback', () => expect(networkTest('127.0.0.1', und
 
 it.each([
   ['10.0.0.1', undefined, 'tcp://10.0.0.1:29999', 'tcp://10.0.0.1:29999'],
+  ['10.0.0.1', '', 'tcp://10.0.0.1:29999', 'tcp://10.0.0.1:29999'],
   ['fd00::1', undefined, 'tcp://[fd00::1]:29999', 'tcp://[fd00::1]:29999'],
   ['a', '20000-20019', 'tcp://0.0.0.0:20019 --port-range=20000-20019', 'tcp://a:20019 --port-range=20000-20019'],
 ])('names the doctors that test %s with the range %s', (host, range, bind, peer) => {
-  expect(networkTest(host, range).match(/--[^']*/g)).toEqual([`--bind=${bind}`, `--peer=${peer}`]);
+  expect(networkTest(host, range).match(/doctor --[^']*/g)).toEqual([`doctor --bind=${bind}`, `doctor --peer=${peer}`]);
 });
