@@ -6,9 +6,11 @@ import type { Leaves } from './tree/subtree.ts';
  * `generation`, like a rendezvous round of torchelastic.
  *
  * A lane is an ordered stream of collective ops. All ranks must call the same ops in the same order on each lane, and
- * ops on different lanes may overlap. Every rank ends with the same bits. When an op's promise settles, the caller may
+ * ops on different lanes may overlap. Every rank ends with the same bits. When an op's promise resolves, the caller may
  * overwrite the buffer at once. After a rejection, a socket or the cipher may still read it, and holds a reference to it
- * for that long. So memory that the garbage collector does not manage must outlive all references to its array.
+ * for that long. So memory that the garbage collector does not manage must outlive all references to its array. In the
+ * security mode `plain`, do not write to such a buffer either, because a rank that has not yet learned of the failure
+ * would add the new values.
  */
 export interface Group extends AsyncDisposable {
   readonly rank: number;
