@@ -26,6 +26,10 @@ const GROUPS = {
     tests: ['test/cluster/firewall.*'],
     code: ['apps/coordinator/src/cluster/launchers', 'apps/worker/src/control', 'packages/collective/src/zeromq'],
   },
+  machines: {
+    tests: ['test/e2e/large-machines.*'],
+    code: ['packages/collective/src', 'packages/runtime/tensorflow/src/compile', 'apps/worker/src/elastic'],
+  },
   night: {
     tests: ['test/cluster/night.*', 'test/e2e/status.*', 'test/e2e/hosts.*'],
     code: [

@@ -26,6 +26,7 @@ jobs:
           - schedulers
           - kubernetes
           - firewall
+          - machines
           - night
           - absences
           - endurance

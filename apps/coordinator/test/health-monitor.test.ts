@@ -10,12 +10,13 @@ import { jsonReporter } from '../src/cluster/output/json-reporter.ts';
 import { coordinatorMetrics } from '../src/cluster/telemetry/metrics.ts';
 import { settingsOf, untilTraining } from './support/scenario.ts';
 
-/** Creates the health monitor of a run with two workers. */
+/** Creates the health monitor of a run, which has two workers by default. */
 function watched(
   nowMs: () => number,
   onPermanentHang: HealthMonitorDependencies['onPermanentHang'] = (reason) => expect.fail(reason),
+  numWorkers = 2,
 ) {
-  let state: MembershipState = initialState(settingsOf(2));
+  let state: MembershipState = initialState({ ...settingsOf(numWorkers), maxWorkers: 99, numShards: 8 * numWorkers });
   const files = new Map<string, string>();
   const warnings: string[] = [];
   const wanted: string[] = [];
@@ -41,7 +42,8 @@ function watched(
     decision.effects.forEach((effect) => effect.kind === 'log' && trouble.event(effect.event, effect.fields));
   };
   // No second passes before the first loss.
-  untilTraining(['w0@0', 'w1@1'], 0, state).forEach(happens);
+  const names = Array.from({ length: numWorkers }, (_, slot) => `w${slot}@${slot}`);
+  untilTraining(names, 0, state).forEach(happens);
   return { files, warnings, wanted, trouble, happens };
 }
 
@@ -77,6 +79,15 @@ it("writes the survivors' flight record when a worker is lost", async () => {
       { rank: 1, record: null },
     ],
   });
+});
+
+it.each([
+  { numWorkers: 64, numRecords: 2 },
+  { numWorkers: 65, numRecords: 1 },
+])('asks for $numRecords flight records when a run of $numWorkers loses two workers', ({ numWorkers, numRecords }) => {
+  const { wanted, happens } = watched(() => 0, undefined, numWorkers);
+  for (const slot of [1, 2]) happens({ kind: 'exited', slot, how: 'was killed', nowMs: 0 });
+  expect(wanted.filter((id) => id === 'w0')).toHaveLength(numRecords);
 });
 
 it('writes a flight record for a silent worker, but not for one that reports its error', () => {
