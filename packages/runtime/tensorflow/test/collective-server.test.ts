@@ -150,5 +150,8 @@ it.each([
     run.events.find((event) => event.isDequeue && event.op === op)!.end();
   }
   await nextTurn();
+  // No op may overtake the one that waits for the first.
+  run.events.find(({ op }) => op === 1)?.end();
+  await nextTurn();
   expect(run.started).toHaveLength(numAtOnce);
 });
