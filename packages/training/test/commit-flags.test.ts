@@ -1,9 +1,7 @@
 import type { OverrideValue } from '@circlet/recipe';
-import type { Port } from '@circlet/tensorflow';
 import { describe, expect, it } from 'vitest';
 import { firstInTest } from '../../../vitest.cases.ts';
 import type { CommitFlags } from '../src/index.ts';
-import { withCommitFlags } from '../src/step/commit-flags.ts';
 import { cluster } from './support/cluster.ts';
 import { batchOf } from './support/images.ts';
 import { tinyRecipe } from './support/tiny-recipe.ts';
@@ -60,17 +58,5 @@ describe('the commit flags', () => {
     expect(inFlight).toContain(buckets.at(-1));
     expect(buckets.slice(-6)).toEqual(expect.arrayContaining(inFlight));
     expect(gradientNorm).toBe(without?.gradientNorm);
-  });
-
-  it('are written once, between the starts of the last two buckets, and travel with the last alone', async () => {
-    const events: string[] = [];
-    const flags = { marks: new Float32Array(4), mark: () => void events.push('mark') };
-    const port = (name: string, lane: string) => ({ name, lane, kind: 'allReduce' }) as Port;
-    const ports = [port('bucket0', 'bulk'), port('bucket1', 'bulk'), port('norms', 'urgent')];
-    const allReduce = ({ name }: Port, buffers: readonly Float32Array[]) =>
-      Promise.resolve(void events.push(buffers.includes(flags.marks) ? `${name} with flags` : name));
-    const collectives = withCommitFlags({ allReduce } as never, { ports } as never, flags);
-    for (const each of ports) await collectives.allReduce(each, [new Float32Array(2)], new AbortController().signal);
-    expect(events).toEqual(['bucket0', 'mark', 'bucket1 with flags', 'norms']);
   });
 });

@@ -1,6 +1,13 @@
 import { memoryGroups } from '@circlet/collective';
+import type { Port } from '@circlet/tensorflow';
 import { describe, expect, it } from 'vitest';
-import { createCommitFlags, type StepDecisions, type StepRequests } from '../src/step/commit-flags.ts';
+import {
+  createCommitFlags,
+  deferredCommitFlags,
+  type StepDecisions,
+  type StepRequests,
+  withCommitFlags,
+} from '../src/step/commit-flags.ts';
 
 const signal = new AbortController().signal;
 
@@ -38,6 +45,13 @@ describe('the outcome of the commit flags', () => {
     expect(await vote(voters)).toEqual(voters.map(() => ({ ...NOTHING, differ: false, ...expected })));
   });
 
+  it('notices a difference in any one bit of the hash', async () => {
+    for (let bit = 0; bit < 32; bit++) {
+      const votes = await vote([{ hash: 0x5a5a5a5a }, { hash: 0x5a5a5a5a ^ (1 << bit) }]);
+      expect(votes, `bit ${bit}`).toMatchObject([{ differ: true }, { differ: true }]);
+    }
+  });
+
   it('hashes another slice in every step, and none on a single worker', async () => {
     const asked: number[] = [];
     const replica = {
@@ -51,5 +65,67 @@ describe('the outcome of the commit flags', () => {
     for (let step = 0; step < 4; step++) await createCommitFlags(2, { step, replica }, () => NOTHING);
     await createCommitFlags(1, { step: 4, replica }, () => NOTHING);
     expect(asked).toEqual([0, 1, 2, 0]);
+  });
+});
+
+describe('the commit flags in a graph', () => {
+  const port = (name: string, lane: string, kind = 'allReduce') => ({ name, lane, kind }) as Port;
+  const [NORMS, FIRST, LAST] = [port('norms', 'urgent'), port('bucket0', 'bulk'), port('bucket1', 'bulk')];
+
+  /** Returns the all-reduce of a graph with these ports, and what has happened in which order. */
+  function graph(ports: readonly Port[], hashing = () => Promise.resolve(new Int32Array(2))) {
+    const events: string[] = [];
+    const replica = { numSlices: 1, tensorsOf: () => [], hash: () => (events.push('hash'), hashing()) };
+    const flags = deferredCommitFlags(2, { step: 0, replica }, () => (events.push('requests'), NOTHING));
+    const allReduce = ({ name }: Port, buffers: readonly Float32Array[]) =>
+      Promise.resolve(void events.push(`${name} ${buffers.map(({ byteLength }) => byteLength).join('+')}`));
+    const plain = { allReduce } as never;
+    const collectives = withCommitFlags(plain, { ports } as never, flags);
+    const send = (each: Port) => collectives.allReduce(each, [new Float32Array(2)], signal);
+    return { send, events, flags, plain };
+  }
+
+  it('hash the weights once, from the first bucket on, and add 780 bytes to the last bucket', async () => {
+    const { send, events } = graph([NORMS, FIRST, LAST, port('embeddings', 'bulk', 'allGather'), NORMS]);
+    for (const each of [NORMS, FIRST, LAST, NORMS]) await send(each);
+    expect(events).toEqual(['norms 8', 'hash', 'bucket0 8', 'requests', 'bucket1 8+780', 'norms 8']);
+  });
+
+  it('hash the weights also if there is only one bucket', async () => {
+    const { send, events } = graph([LAST]);
+    await send(LAST);
+    expect(events).toEqual(['hash', 'requests', 'bucket1 8+780']);
+  });
+
+  it('stay out of a graph without buckets, as that of an early micro-batch is', async () => {
+    const { send, events } = graph([NORMS]);
+    await send(NORMS);
+    expect(events).toEqual(['norms 8']);
+  });
+
+  it('are optional', () => {
+    const { plain } = graph([]);
+    expect(withCommitFlags(plain, { ports: [LAST] } as never, undefined)).toBe(plain);
+  });
+
+  it('fail the last bucket if the weights cannot be hashed', async () => {
+    const { send } = graph([FIRST, LAST], () => Promise.reject(new Error('the device is lost')));
+    await send(FIRST);
+    await expect(send(LAST)).rejects.toThrow('the device is lost');
+  });
+
+  it('refuse to be marked without a hash, which would pass for equal weights', () => {
+    expect(() => graph([]).flags.mark()).toThrow('prepare()');
+  });
+
+  it('need no preparation if they are a program’s own', async () => {
+    const events: string[] = [];
+    const flags = { marks: new Float32Array(4), mark: () => void events.push('mark') };
+    const allReduce = ({ name }: Port, buffers: readonly Float32Array[]) =>
+      Promise.resolve(void events.push(buffers.includes(flags.marks) ? `${name} with flags` : name));
+    const ports = [FIRST, LAST, NORMS];
+    const collectives = withCommitFlags({ allReduce } as never, { ports } as never, flags);
+    for (const each of ports) await collectives.allReduce(each, [new Float32Array(2)], signal);
+    expect(events).toEqual(['bucket0', 'mark', 'bucket1 with flags', 'norms']);
   });
 });
