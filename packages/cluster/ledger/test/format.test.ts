@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
+import { failure, naming } from '../../../../vitest.matchers.ts';
 import { encodeRecord, NO_CHAIN, readLedger } from '../src/format.ts';
 import type { LedgerRecord } from '../src/record.ts';
 import { planned, rechained, recipeOf, stored } from './support/ledger.ts';
@@ -82,6 +82,36 @@ describe('readLedger', () => {
     ['a second format', { kind: 'ledger', format: 1 }],
   ])('finds %s, with a right checksum', (_what, record) => {
     expect(stored(rechained([...records.slice(0, 2), record as unknown as LedgerRecord])).damage?.record).toBe(3);
+  });
+
+  it.each([
+    ['steps', { kind: 'trained', ...of, steps: [1, 1], positions: [0, 4] }],
+    ['steps', { kind: 'abandoned', ...of, steps: [2, 1], positions: [0, 4] }],
+    ['run', { kind: 'trained', run: 0, generation: 1, steps: [0, 1], positions: [0, 4] }],
+    ['plan.seed', { ...records[1], plan: { ...planned(recipeOf(9)), seed: -1 } }],
+  ])('names the field %s of a record in which it is wrong: %$', (field, record) => {
+    const { damage } = stored(rechained([...records.slice(0, 2), record as unknown as LedgerRecord]));
+    expect(damage).toEqual({ record: 3, problem: naming(`${field}:`) });
+  });
+
+  it.each([
+    ['has no header', rechained(records.slice(1)), naming('format first', 'began')],
+    ['has a format that is no number', '{"kind":"ledger","format":"2"}\n', naming('begins with its checksum')],
+    ['is of another program', '{"kind":"model","format":2}\n', naming('begins with its checksum')],
+    ['has a wrong checksum', text.replace(/[0-9a-f]{16}/, '0'.repeat(16)), naming('0'.repeat(16))],
+    ['has a line beyond 1 MiB', `${'{"kind":"ledger","format":2}'.padEnd(2 ** 20 + 1)}\n`, naming(2 ** 20)],
+  ])('says so if the file %s', (_what, file, problem) => {
+    expect(stored(file)).toMatchObject({ records: [], damage: { record: 1, problem } });
+  });
+
+  it.each([
+    [undefined, 'class'],
+    ['name', 'name'],
+    ['folder', 'folder'],
+    ['image', 'image'],
+  ])('reads a plan that holds out by %s, which earlier releases did not record', (unseenBy, read) => {
+    const began = { ...records[1], plan: { ...planned(recipeOf(9)), unseenBy } } as LedgerRecord;
+    expect(stored(rechained(records.with(1, began))).records[1]).toMatchObject({ plan: { unseenBy: read } });
   });
 
   it('refuses a later format by name, whatever its checksums are', () => {
