@@ -1,6 +1,7 @@
 // The rule that decides between waiting, skipping and giving up, on a simulated clock.
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { isPassingFault } from '@circlet/common/internal';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { temporaryFolder } from '../../../vitest.folders.ts';
 import type { ImageLocation } from '../src/core/image-dataset.ts';
@@ -143,6 +144,32 @@ it('names a skipped image once, tries it again without a wait, and forgets the s
   expect([skipOf(file(0))?.reason, skipOf(file(1))]).toEqual(['EIO', undefined]);
   await read([file(0)], 0);
   expect(await read([file(0)], 50)).toEqual(after('read', 50));
+});
+
+it.each<[string, (at: number) => object]>([
+  ['a plugin', (id) => ({ kind: 'plugin', path: 'source', id: String(id) })],
+  ['a zip file', (at) => ({ kind: 'zip', path: 'a.zip', headerOffset: 4_096 * at })],
+])('tells the images of %s apart, and so waits for an outage of four', async (_what, locate) => {
+  const { read } = await disk({ isTraining: true });
+  expect(await read([0, 1, 2, 3].map(locate) as ImageLocation[], 50)).toEqual(after('read', 50));
+});
+
+it('warns at the first skip, which is a passing fault and says how long it has waited', async () => {
+  const { read, warnings, skipOf, readOrSkip } = await disk();
+  await vi.advanceTimersByTimeAsync(500_000);
+  await read([file(0)], Infinity, /* isMissing */ true);
+  expect(warnings.at(-1)).toMatch(/^Skipped "0\.png"/);
+  expect(skipOf(file(0))?.message).toMatch(/ for 1(\.\d+)? s\b/);
+  const failing = () => Promise.reject(errorWith({ code: 'EIO' }));
+  expect(await readOrSkip(file(0), failing).catch(isPassingFault)).toBe(true);
+});
+
+it('lets the error of a corrupt image pass at once, and does not count it against the disk', async () => {
+  const { read, readOrSkip } = await disk({ isTraining: true });
+  const corrupt = new Error('no PNG');
+  for (const location of files(4))
+    await expect(readOrSkip(location, () => Promise.reject(corrupt))).rejects.toBe(corrupt);
+  expect(await read([file(9)], Infinity)).toEqual(after('skipped', 10));
 });
 
 const errorWith = (fields: object) => Object.assign(new Error('failed'), fields);
