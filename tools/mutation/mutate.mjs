@@ -66,6 +66,15 @@ function copyWorkspace(copy) {
   fs.cpSync(ROOT, copy, { recursive: true, filter });
 }
 
+/** Stryker does not know which tests read a constant, so it would never try a fault that has survived there again. */
+function forgetSurvivingConstants(file) {
+  if (!fs.existsSync(file)) return;
+  const report = JSON.parse(fs.readFileSync(file, 'utf8'));
+  for (const source of Object.values(report.files))
+    source.mutants = source.mutants.filter((mutant) => !(mutant.static && mutant.status === 'Survived'));
+  fs.writeFileSync(file, JSON.stringify(report));
+}
+
 /** Runs Stryker in one project of the copy, and returns whether the score is high enough. */
 function mutate(folder, files, { tests, jobs, keep }) {
   const options = {
@@ -87,6 +96,7 @@ function mutate(folder, files, { tests, jobs, keep }) {
     clearTextReporter: { logTests: false, reportTests: false },
     thresholds: { high: MIN_SCORE, low: MIN_SCORE, break: MIN_SCORE },
   };
+  if (keep !== undefined) forgetSurvivingConstants(options.incrementalFile);
   fs.writeFileSync(join(folder, 'stryker.config.json'), JSON.stringify(options));
   const env = { ...process.env, CIRCLET_TEST_ROWS: '', NX_TASK_TARGET_TARGET: '', CIRCLET_STRYKER_RUNNER: RUNNER };
   return spawnSync(process.execPath, [PROGRAM, 'run'], { cwd: folder, env, stdio: 'inherit' }).status === 0;
