@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checkpointName, type JsonValue, writeCheckpoint } from '@circlet/checkpoint';
@@ -18,6 +18,7 @@ interface Saved {
 }
 
 const pathOf = (step: number, file = '') => join(run, 'checkpoints', checkpointName(step), file);
+const moveTo = (step: number, name: string) => renameSync(pathOf(step), join(run, 'checkpoints', name));
 const WITH_BEST = 'validation: { bestCheckpoint: true }';
 const bestOf = (steps: readonly number[]) => (step: number) => ({
   best: { step: steps.findLast((best) => best <= step) ?? 0 },
@@ -45,6 +46,42 @@ it.each<[string, Saved, number[]]>([
     [6],
   ],
   ['the newest complete one', { spoil: () => truncateSync(pathOf(6, 'model.safetensors'), 1) }, [5]],
+  ['the newest with all its files', { spoil: () => rmSync(pathOf(6, 'model.safetensors')) }, [5]],
+  ['the newest whose state is intact', { spoil: () => writeFileSync(pathOf(6, 'state.json'), '{"form') }, [5]],
+  ['the newest, if nothing names the latest', { spoil: () => rmSync(join(run, 'checkpoints/latest')) }, [6]],
+  [
+    'none from before the first validation, if the best is missing',
+    {
+      more: WITH_BEST,
+      progress: (step) => (step < 3 ? {} : { best: { step: 4 } }),
+      spoil: () => rmSync(pathOf(4), { recursive: true }),
+    },
+    [6],
+  ],
+  [
+    'no best of a future that the run has gone back from',
+    {
+      more: WITH_BEST,
+      progress: bestOf([1, 4]),
+      spoil: () => writeFileSync(join(run, 'checkpoints/latest'), checkpointName(2)),
+    },
+    [1, 2, 6],
+  ],
+  [
+    'what a resume or a user has set aside',
+    { spoil: () => (moveTo(1, 'step-000001.unreadable-7'), moveTo(2, 'kept-step-000002')) },
+    [1, 2, 6],
+  ],
+  [
+    'the newest of a run beyond a million steps',
+    { spoil: () => (rmSync(join(run, 'checkpoints/latest')), moveTo(5, 'step-999999'), moveTo(6, 'step-1000000')) },
+    [1_000_000],
+  ],
+  [
+    'all, if none is complete',
+    { spoil: () => [1, 2, 3, 4, 5, 6].forEach((step) => rmSync(pathOf(step, 'model.safetensors'))) },
+    [1, 2, 3, 4, 5, 6],
+  ],
   [
     'the one that the run has gone back to',
     { spoil: () => writeFileSync(join(run, 'checkpoints/latest'), checkpointName(2)) },
@@ -70,7 +107,10 @@ ${saved.more ?? ''}`;
     await writeCheckpoint(join(run, 'checkpoints'), { ...state, model: new Map(), optimizer: new Map() });
   }
   saved.spoil?.();
-  const steps = () => readdirSync(join(run, 'checkpoints')).flatMap((name) => /\d+/.exec(name)?.map(Number) ?? []);
+  const steps = () =>
+    readdirSync(join(run, 'checkpoints'))
+      .flatMap((name) => /\d+/.exec(name)?.map(Number) ?? [])
+      .sort((a, b) => a - b);
   const removed = steps().filter((step) => !left.includes(step));
   const warnings: string[] = [];
   using _room = makeRoomIn(run, (text) => warnings.push(text));

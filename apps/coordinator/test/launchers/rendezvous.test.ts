@@ -82,20 +82,26 @@ describe('the rendezvous', () => {
   it('warns of missing tasks, with the firewall and the doctor, and then waits on', async () => {
     const port = await freePort();
     const stop = watchForStop({ signal: new AbortController().signal, handlesSignals: false, emit: () => undefined });
-    const task = { launcher: 'test', rank: 0, size: 2, host: 'localhost', ports: [port], job: 'a' };
+    const task = { launcher: 'test', rank: 0, size: 2, host: 'node1', ports: [port], job: 'a' };
     const offer = offerOf({ job: 'a', options: { portRange: '20000-20019' } });
     const followers = await acceptFollowers(task, offer, SECRET, stop, 1);
     onTestFinished(() => followers.close(END));
     const warnings: string[] = [];
     const onWarning = (text: string): void => void (warnings.push(text), follower(port, {}));
     expect(await followers.gather(PATIENCE_MS, onWarning)).toHaveLength(2);
-    expect(warnings).toEqual([naming('firewall', 'doctor --peer=tcp://localhost:20019 --port-range=20000-20019')]);
+    expect(warnings).toEqual([naming('firewall', 'doctor --peer=tcp://node1:20019 --port-range=20000-20019')]);
   });
 
   it('gives up on a leader that is late with a code that is retried', async () => {
-    const error = await follower(await freePort(), {}, { timeoutMs: 0 }, 'localhost');
-    expect(error).toEqual(failure('CIRCLET_COORDINATOR_RENDEZVOUS', 'ECONNREFUSED', 'firewall', 'doctor --bind'));
+    const error = await follower(await freePort(), {}, { timeoutMs: 0 });
+    expect(error).toEqual(failure('CIRCLET_COORDINATOR_RENDEZVOUS', 'ECONNREFUSED', 'firewall'));
     expect(exitCodeOf(error)).toBe(1);
+  });
+
+  it('names the doctor that tests the way to a leader on another host', async () => {
+    // Without a secret, the task does not try to connect.
+    const secret = { ...fixedSecret(SECRET), read: () => null };
+    expect(await follower(1, {}, { secret, timeoutMs: 0 }, 'node1')).toEqual(refusal('doctor --peer=tcp://node1:'));
   });
 
   it('redirects a restarted task to the leader, but not the task of another job', async () => {
