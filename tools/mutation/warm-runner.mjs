@@ -36,7 +36,14 @@ function createPoolWorker(options) {
 
 function createRunner(injector) {
   const runner = createOriginal(injector);
-  const [init, mutantRun] = [runner.init.bind(runner), runner.mutantRun.bind(runner)];
+  const [init, runTests] = [runner.init.bind(runner), runner.mutantRun.bind(runner)];
+  // Stryker looks only at tests, and a file that the fault keeps from loading has none.
+  const mutantRun = async (options) => {
+    const result = await runTests(options);
+    const error = runner.ctx.state.getFiles().find((file) => file.result?.errors?.length > 0)?.result.errors[0];
+    if (result.status !== 'survived' || error === undefined) return result;
+    return { ...result, status: 'killed', killedBy: [], failureMessage: error.message };
+  };
   runner.init = async () => {
     await init();
     for (const { config } of runner.ctx.projects.filter((project) => !project.config.isolate)) {
