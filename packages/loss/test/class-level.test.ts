@@ -7,9 +7,12 @@ import {
   classCircleLoss,
   classHead,
   type ClassShard,
+  pairLossOfParts,
+  type PairLevelLoss,
   shardedClassHead,
   softmaxLoss,
   subCenterArcFaceLoss,
+  tripletLoss,
 } from '../src/index.ts';
 import { centralDifferences, circle, cosines, five, type Matrix } from './support/naive-circle.ts';
 import { deviation, evaluate, float2D, gaussianRows } from './support/tensors.ts';
@@ -136,4 +139,13 @@ it.each([
   [circleLoss({ reduction: 'pooled-triangle' }), { isPooled: true }],
 ])('Circle loss tells a trainer what it needs, and whether batches can be combined: %$', (loss, properties) => {
   expect({ ...loss, name: loss.name }).toMatchObject(properties);
+});
+
+it.each([
+  ['pooled Circle loss', circleLoss({ reduction: 'pooled' }), { acceptsMemory: true, isPooled: true }],
+  ['the triplet loss', tripletLoss(), { acceptsMemory: true, isPooled: false }],
+  ["a user's loss of two arguments", (_x: 0, _y: 0) => 0, { acceptsMemory: false, isPooled: false }],
+  ["a user's loss of three", (_x: 0, _y: 0, _memory: 0) => 0, { acceptsMemory: true, isPooled: false }],
+])('a loss of parts takes a memory, and is pooled, like the loss that it wraps: %s', (_what, loss, properties) => {
+  expect({ ...pairLossOfParts(loss as PairLevelLoss, { of: 2 }) }).toMatchObject(properties);
 });

@@ -144,6 +144,7 @@ describe('a coordinator on a silent host', () => {
     ['nothing else happens', () => undefined, [63]],
     ['another attempt to connect fails', ({ cut }) => cut(0), [63]],
     ['the status is written again', ({ send }) => send(looked(1, false)), []],
+    ['a host was out of sight since the look', ({ send, cut }) => (cut(2), send({ kind: 'connected', rank: 2 })), []],
     ['another task may still train with it', ({ report }) => report(2, {}), []],
     [
       'its host has answered since the look',

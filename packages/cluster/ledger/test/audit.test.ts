@@ -8,7 +8,7 @@ import { planOf } from '../src/plan.ts';
 import type { LedgerRecord, PositionPlan, Range } from '../src/record.ts';
 import { live, recipe, scripts, TOTAL, withRefusals } from './support/jobs.ts';
 import { GLOBAL_BATCH, Job, planned, rechained, recipeOf, stored } from './support/ledger.ts';
-import { first, HEADER, plan, resumed, second } from './support/records.ts';
+import { first, HEADER, plan, recordsOf, resumed, second } from './support/records.ts';
 
 const audit = (text: string, own = recipe): Audit => auditLedger(own, stored(text));
 const auditOf = (records: readonly LedgerRecord[], own = recipe): Audit => audit(rechained([HEADER, ...records]), own);
@@ -210,6 +210,11 @@ describe('the audit of the positions', () => {
   ])('names %j as %s', (positions, text) => {
     expect(describePositions(plan, positions)).toBe(text);
   });
+
+  it('counts batches from where a resume with another batch size has put them', () => {
+    const shifted = { ...plan, offsets: { steps: 0, samples: 6 } };
+    expect(describePositions(shifted, [10, 14])).toBe('positions 10 to 13 (epoch 0, batch 1)');
+  });
 });
 
 describe('the audit of a replaced image', () => {
@@ -287,6 +292,25 @@ describe('the audit of a replaced image', () => {
     const result = auditOf([first.began(0), first.trained(0, 5), ...records]);
     expect(jobFindings(result)).toMatchObject(findings);
     expect(result.replaced.map(({ position }) => position)).toEqual(listed);
+  });
+
+  it('is held to the start of its own generation, and not of an earlier one with the same number', () => {
+    const records = [
+      first.began(0),
+      first.trained(0, 5),
+      resumed.began(5),
+      resumed.replaced(19),
+      resumed.trained(5, 6),
+    ];
+    const third = recordsOf(3, 1);
+    const result = auditOf([
+      ...records,
+      third.began(4),
+      third.abandoned([4, 6], [16, 24]),
+      third.trained(4, TOTAL),
+      complete(third, 0),
+    ]);
+    expect(result.findings).toEqual([foreign(19)]);
   });
 
   it('quotes its name without the control characters that would reach a terminal', () => {
