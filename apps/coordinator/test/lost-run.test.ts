@@ -1,5 +1,5 @@
 import fs from 'node:fs';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runFolderServer } from '@circlet/checkpoint';
 import { ledgerFile } from '@circlet/ledger';
@@ -23,11 +23,11 @@ const directory = () => runDirectoryAt(run, null, () => new Date());
 const put = (name: string, text: string) => fs.writeFileSync(join(run, name), text);
 const contents = () => fs.readdirSync(run).map((name) => [name, fs.readFileSync(join(run, name), 'utf8')]);
 
-function statusOf(host: string) {
+function statusOf(host: string, pid = 7) {
   const time = new Date().toISOString();
   const figures = { step: null, totalSteps: null, loss: null, imagesPerSecond: null, secondsLeft: null };
   const unknown = { reason: null, launcher: null, hasLauncher: null, dashboard: null, url: null, resumeCommand: null };
-  const job = { job: host, phase: 'complete', mayBeRequeued: false, coordinator: { host, pid: 7 }, folder: run };
+  const job = { job: host, phase: 'complete', mayBeRequeued: false, coordinator: { host, pid }, folder: run };
   return JSON.stringify({ ...job, ...figures, ...unknown, startedAt: time, updatedAt: time, scores: [], hosts: [] });
 }
 
@@ -84,6 +84,21 @@ it('a run goes on if a user removes its lock', async () => {
   directory().write('new', '');
   expect(lock.lostError()).toBeNull();
 });
+
+it.each([
+  ['no job', null, false],
+  ['this job', [hostname(), process.pid], false],
+  ['another job of this host', [hostname(), process.pid + 1], true],
+  ['a job with the same process id on another host', ['elsewhere', process.pid], true],
+] as const)(
+  'a missing lock and the status of %s (%j) mean that the run is lost: %s',
+  async (_whose, writer, isLost) => {
+    using lock = await lockRun(run, NO_HEARTBEAT);
+    if (writer !== null) put('status.json', statusOf(writer[0], writer[1]));
+    fs.rmSync(join(run, LOCK_FILE));
+    expect(lock.lostError() !== null).toBe(isLost);
+  },
+);
 
 it('a lock that cannot be read fails the writes of that time, and not the run', async () => {
   using lock = await lockRun(run, NO_HEARTBEAT);

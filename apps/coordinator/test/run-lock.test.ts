@@ -116,6 +116,12 @@ describe('a job that starts', () => {
     expect([fs.readdirSync(runs), process.listenerCount('exit')]).toEqual([[], numListeners]);
   });
 
+  it('does not overwrite a lock that a rival has created since it looked', async () => {
+    const results = await Promise.allSettled([lockRun(runDir, NO_HEARTBEAT), lockRun(runDir, NO_HEARTBEAT)]);
+    results.forEach((result) => result.status === 'fulfilled' && result.value[Symbol.dispose]());
+    expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);
+  });
+
   it('marks its refusal, so that a scheduled job can wait for the earlier one', async () => {
     using _lock = await lockRun(runDir, NO_HEARTBEAT);
     await expect(lockRun(runDir)).rejects.toMatchObject({ isLocked: true });
@@ -142,6 +148,23 @@ describe('the holder', () => {
     expect(lock.lostError()?.message).toContain('process 7 on elsewhere');
     leaveLock(own);
     expect(() => assertMayWrite(runDir)).toThrow(failure('CIRCLET_COORDINATOR_SUPERSEDED'));
+  });
+
+  it.each([
+    ['its lock was removed', () => rmSync(lockPath()), true],
+    ['its run has removed its own folder', () => rmSync(runDir, { recursive: true }), false],
+    ['it has lost the run, which is an error', () => leaveLock('process 7 on elsewhere\n'), false],
+  ])('warns only of a lock that others could take, if %s', async (_why, change, isExpected) => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    const utimes = vi.spyOn(fs.promises, 'utimes').mockRejectedValue(Object.assign(new Error(), { code: 'ENOENT' }));
+    syncBuiltinESMExports();
+    onTestFinished(() => (utimes.mockRestore(), syncBuiltinESMExports()));
+    using lock = await lockRun(runDir, NO_HEARTBEAT);
+    change();
+    await vi.advanceTimersByTimeAsync(NO_HEARTBEAT);
+    const warning = await Promise.race([lock.whenFailed, new Promise(setImmediate)]);
+    expect(typeof warning === 'string').toBe(isExpected);
   });
 
   it('lets its process write to the folder after the run, when the lock is gone or another job’s', async () => {
