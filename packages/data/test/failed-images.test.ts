@@ -37,7 +37,7 @@ it('lists each image once, and gives up for good only on those that it has read'
 });
 
 it('blames the disk for a batch without a replacement only while it withholds an image', () => {
-  const errorAfter = (events: string) => play(events).images.noReplacementError().name;
+  const errorAfter = (events: string) => play(events).images.blame().name;
   expect(['corrupt 1, unread 2', 'corrupt 1, unread 2, loaded 2'].map(errorAfter)).toEqual([
     'DiskFaultError',
     'TooManyBrokenImagesError',

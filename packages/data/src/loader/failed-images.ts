@@ -9,8 +9,10 @@ interface SkippedImage {
 export class FailedImages {
   /** Lists each image once, with the reason of its first failure. */
   readonly skipped: SkippedImage[] = [];
-  /** An image is `unusable` for good if it is corrupt or shows no face. After a fault of the disk, it is tried again. */
-  readonly #states = new Map<number, 'unusable' | 'recovered' | DiskFaultError>();
+  /** Says of each listed image whether it is unusable for good, because it is corrupt or shows no face. */
+  readonly #isUnusable = new Map<number, boolean>();
+  /** The images that were skipped for a fault of the disk, and have not been read since. */
+  readonly #unread = new Map<number, DiskFaultError>();
   readonly #corrupt: SkippedImage[] = [];
   readonly #maxBroken: number;
 
@@ -19,36 +21,32 @@ export class FailedImages {
   }
 
   isUnusable(itemIndex: number): boolean {
-    return this.#states.get(itemIndex) === 'unusable';
+    return this.#isUnusable.get(itemIndex) === true;
   }
 
   noteLoaded(itemIndex: number): void {
-    if (typeof this.#states.get(itemIndex) === 'object') this.#states.set(itemIndex, 'recovered');
+    this.#unread.delete(itemIndex);
   }
 
   /** @throws TooManyBrokenImagesError, or DiskFaultError if images that may be intact exceed the limit */
   noteFailed(itemIndex: number, image: SkippedImage, diskFault: DiskFaultError | undefined): void {
     if (this.isUnusable(itemIndex)) return;
-    if (!this.#states.has(itemIndex)) this.skipped.push(image);
-    this.#states.set(itemIndex, diskFault ?? 'unusable');
+    if (!this.#isUnusable.has(itemIndex)) this.skipped.push(image);
+    this.#isUnusable.set(itemIndex, diskFault === undefined);
+    this.#unread.delete(itemIndex);
+    if (diskFault !== undefined) this.#unread.set(itemIndex, diskFault);
     // Most photos of a collection may show no face, and those do not count.
-    if (diskFault === undefined && image.reason === NO_FACE) return;
-    if (diskFault === undefined) this.#corrupt.push(image);
+    else if (image.reason !== NO_FACE) this.#corrupt.push(image);
     this.assertFewCorrupt();
-    const faults = this.#diskFaults();
-    if (this.#corrupt.length + faults.length > this.#maxBroken) throw faults[0] as DiskFaultError;
+    if (this.#corrupt.length + this.#unread.size > this.#maxBroken) throw this.blame();
   }
 
   assertFewCorrupt(): void {
     if (this.#corrupt.length > this.#maxBroken) throw new TooManyBrokenImagesError(this.#maxBroken, this.#corrupt);
   }
 
-  /** Returns the error for a batch in which no replacement could be loaded either. */
-  noReplacementError(): Error {
-    return this.#diskFaults()[0] ?? new TooManyBrokenImagesError(this.#maxBroken, this.skipped);
-  }
-
-  #diskFaults(): DiskFaultError[] {
-    return [...this.#states.values()].filter((state) => typeof state === 'object');
+  /** Returns the error of a loader that gives up. It blames the disk as long as that withholds an image. */
+  blame(): Error {
+    return this.#unread.values().next().value ?? new TooManyBrokenImagesError(this.#maxBroken, this.skipped);
   }
 }

@@ -185,7 +185,7 @@ export function imageLoader(
   function drawReplacement(itemIndex: number, position: LoadRequest['augment'], slot: number, attempt: number): number {
     // The batch that exceeded the limit may have been prefetched and then dropped, together with its error.
     failedImages.assertFewCorrupt();
-    if (attempt >= MAX_REPLACEMENT_DRAWS) throw failedImages.noReplacementError();
+    if (attempt >= MAX_REPLACEMENT_DRAWS) throw failedImages.blame();
     byClass ??= indexByClass(dataset);
     const randomKey = position === null ? [itemIndex] : [position.epoch, position.step, position.shard, slot];
     const sameClass = itemsOfClass(byClass, itemAt(itemIndex).classIndex);
