@@ -9,6 +9,7 @@ import {
   joinTimeoutMs,
   linkTimeoutMs,
   peerTimeoutMs,
+  RETURN_MS,
   silenceTimeouts,
   taskTimeoutMs,
   type Timeouts,
@@ -26,6 +27,7 @@ function waits(timeouts: Timeouts): [words: string, seconds: number][] {
   return [
     ['have not met', LAUNCH_DEFAULTS.rendezvousTimeout],
     ['minimum of tasks', LAST_CALL_MS / 1000],
+    ['still exists', RETURN_MS / 1000],
     ['tried to reach', joinTimeoutMs(timeouts) / 1000],
     ['process group', Math.min(MAX_CONNECT_MS, CONNECT_TIMEOUT_FACTOR * peerTimeoutMs(timeouts)) / 1000],
     ['on one machine', timeouts.heartbeatTimeoutMs / 1000],

@@ -25,7 +25,7 @@ import { overriddenRecipe, readRecipe } from '../../cluster/settings/effective-r
 import { deviceChoice, wholeNumber } from '../../cluster/settings/parse-values.ts';
 import { DEVICE, SET, TIMEOUT_FLAGS } from '../shared-flags.ts';
 import { parseTimeouts, type TimeoutFlags } from '../../operations/timeout-flags.ts';
-import { returnTimeoutMs, silenceTimeouts, type Timeouts } from '../../cluster/membership/timeouts.ts';
+import { RETURN_MS, silenceTimeouts, type Timeouts } from '../../cluster/membership/timeouts.ts';
 
 /** Flags of `chaos`, as text. */
 export interface ChaosFlags extends TimeoutFlags {
@@ -155,7 +155,7 @@ async function runTrial(
     compares: isDeterministic && flags.skipComparison !== true,
     // The built-in recipe's tensors are so small that oneDNN's overhead for each call would be most of a step.
     environment: flags.recipe === undefined ? { TF_ENABLE_ONEDNN_OPTS: '0' } : {},
-    patienceMs: silenceTimeouts(settings.timeouts).silenceMs + returnTimeoutMs(settings.timeouts) + REPLACEMENT_MS,
+    patienceMs: silenceTimeouts(settings.timeouts).silenceMs + RETURN_MS + REPLACEMENT_MS,
     progress,
     stop: stop.signal,
   });

@@ -18,7 +18,7 @@ import {
   type Restart,
   send,
 } from './state.ts';
-import { returnTimeoutMs } from './timeouts.ts';
+import { RETURN_MS } from './timeouts.ts';
 
 // These functions decide what an elastic run does when it loses a worker. Each returns the next state and the effects
 // to perform. Usually the worker is removed, its restart is scheduled, and the others form a new process group.
@@ -118,9 +118,7 @@ function countAndScheduleRestart(
   const isBlameless = isLeaving || areAllLost;
   const counted = isBlameless ? state : countFailure(state, join, nowMs, code);
   if (!isLocalWorker(state, member) || isLeaving || state.stopping) return counted;
-  const atMs = hasProcessEnded
-    ? restartMs(counted.health, placeOf(join), nowMs)
-    : nowMs + returnTimeoutMs(state.settings);
+  const atMs = hasProcessEnded ? restartMs(counted.health, placeOf(join), nowMs) : nowMs + RETURN_MS;
   return { ...counted, restarts: withRestart(counted, { slot: join.slot, atMs, reason }) };
 }
 

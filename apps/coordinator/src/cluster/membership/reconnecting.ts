@@ -18,7 +18,7 @@ import {
   type Restart,
   send,
 } from './state.ts';
-import { peerTimeoutMs, returnTimeoutMs } from './timeouts.ts';
+import { peerTimeoutMs, RETURN_MS } from './timeouts.ts';
 
 /**
  * Continues from the saved state of a dead coordinator. All members count as disconnected until they reconnect.
@@ -42,7 +42,7 @@ export function onTakenOver(state: MembershipState, alive: readonly number[], no
 /** Returns the schedule of worker restarts, corrected for the processes that the new coordinator cannot find. */
 function restartsAfterTakeover(state: MembershipState, alive: readonly number[], nowMs: number): Restart[] {
   // The dead coordinator may have started a process without recording it. That process gets time to join.
-  const atMs = nowMs + returnTimeoutMs(state.settings);
+  const atMs = nowMs + RETURN_MS;
   const restarts = state.restarts.map((restart) => {
     const isProcessMissing = restart.isStarted && !alive.includes(restart.slot);
     return isProcessMissing ? { ...restart, atMs, isStarted: false } : restart;

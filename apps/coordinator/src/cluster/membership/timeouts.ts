@@ -31,14 +31,17 @@ export function peerTimeoutMs(timeouts: Partial<Timeouts>): number {
   return linkTimeoutMs(timeouts) + 3_000;
 }
 
-/** How long a process that is out of reach may take to come back. A worker is then replaced, and a task exits. */
-export function returnTimeoutMs(timeouts: Partial<Timeouts>): number {
+/** A worker that counts as lost has this much longer to return, if its process may still exist. It is then replaced. */
+export const RETURN_MS = 30_000;
+
+/** How long a process may be out of reach before others give up on it. */
+function absenceTimeoutMs(timeouts: Timeouts): number {
   return Math.max(30_000, peerTimeoutMs(timeouts));
 }
 
 /** How long two tasks may be cut off from each other. A task's workers end with it, so it outlasts their own timeouts. */
 export function taskTimeoutMs(timeouts: Timeouts, hasShardedHead: boolean): number {
-  return Math.max(returnTimeoutMs(timeouts), hasShardedHead ? SHARD_PATIENCE_MS + 10_000 : 0);
+  return Math.max(absenceTimeoutMs(timeouts), hasShardedHead ? SHARD_PATIENCE_MS + 10_000 : 0);
 }
 
 /**
@@ -54,7 +57,7 @@ export function joinTimeoutMs(timeouts: Partial<Timeouts>): number {
  * while it trains, but cannot while it traces its graphs, evaluates, or opens its data on a disk that stalls for ten minutes.
  */
 export function silenceTimeouts(timeouts: Timeouts): { silenceMs: number; buildingSilenceMs: number } {
-  const silenceMs = Math.max(returnTimeoutMs(timeouts), 2 * timeouts.hangTimeoutMs);
+  const silenceMs = Math.max(absenceTimeoutMs(timeouts), 2 * timeouts.hangTimeoutMs);
   return { silenceMs, buildingSilenceMs: Math.max(660_000, silenceMs) };
 }
 
