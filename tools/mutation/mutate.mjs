@@ -43,8 +43,9 @@ function install() {
       stdio: 'inherit',
     });
   // The runner's peer dependency is the workspace's own Vitest.
-  fs.rmSync(join(STRYKER, 'node_modules/vitest'), { force: true });
-  fs.symlinkSync(join(ROOT, 'node_modules/vitest'), join(STRYKER, 'node_modules/vitest'));
+  const link = join(STRYKER, 'node_modules/vitest');
+  fs.symlinkSync(join(ROOT, 'node_modules/vitest'), `${link}.${process.pid}`);
+  fs.renameSync(`${link}.${process.pid}`, link);
 }
 
 /** Copies the workspace. The copy links to the installed packages, and its own projects link to each other. */

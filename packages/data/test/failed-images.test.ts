@@ -30,6 +30,11 @@ it.each([
   expect(play(events).error).toBe(error);
 });
 
+it('keeps failing for too many corrupt images, in case the first error was dropped with its batch', () => {
+  const { images } = play('corrupt 1, corrupt 2, corrupt 3');
+  expect(() => images.assertFewCorrupt()).toThrow('at most 2');
+});
+
 it('lists each image once, and gives up for good only on those that it has read', () => {
   const { images } = play('unread 0, loaded 0, unread 0, corrupt 1, loaded 1, faceless 2, loaded 3, faceless 3');
   expect(images.skipped.map(({ id }) => id)).toEqual(['0', '1', '2', '3']);

@@ -96,6 +96,12 @@ it.each([
   );
 });
 
+it('does not take files for deleted if their folder cannot be listed', async () => {
+  const { read } = await disk({ isTraining: true });
+  const missing = files(9).map((each) => ({ ...each, path: join(import.meta.filename, each.path) }));
+  expect((await read(missing, Infinity, /* isMissing */ true)).outcomes).toBe('DiskFaultError');
+});
+
 it('does not skip the last images of an outage', async () => {
   const { read } = await disk({ isTraining: true });
   expect(await read(files(4), [50, 50, 50, 55])).toEqual(after('read', 55));

@@ -30,7 +30,7 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-async function leader(port: number | number[], size = 2, own: Partial<Offer> = {}, minSize = size): Promise<Followers> {
+async function leader(port: number | number[], size = 2, own: Partial<Offer> = {}, minSize = size) {
   const stop = watchForStop({ signal: new AbortController().signal, handlesSignals: false, emit: () => undefined });
   const task = {
     launcher: 'test',
@@ -43,7 +43,7 @@ async function leader(port: number | number[], size = 2, own: Partial<Offer> = {
   };
   const followers = await acceptFollowers(task, offerOf({ size, job: 'a', ...own }), SECRET, stop, 1);
   onTestFinished(() => followers.close(END));
-  return followers;
+  return { ...followers, stop };
 }
 
 function follower(
@@ -147,6 +147,44 @@ describe('the rendezvous', () => {
     for await (const message of channel) expect(message.kind).toBe('refused');
     void follower(port, {});
     expect(await followers.gather(PATIENCE_MS)).toHaveLength(2);
+  });
+
+  it.each([
+    ['a stop that a person has asked for', { kind: 'stop', reason: 'why', isAsked: true }, 'why', true],
+    ['a preemption', { kind: 'stop', reason: 'why' }, 'why', false],
+    ['a task that leaves before the workers have started', { kind: 'leave', reason: 'why' }, 'why', false],
+    ['any other message', { kind: 'timeout', timeoutMs: 1, isAsked: true }, undefined, false],
+  ])('passes on from a task of the job only what ends it: %s', async (_what, message, reason, isAsked) => {
+    const port = await freePort();
+    const { stop } = await leader(port);
+    const channel = await connectToTask('127.0.0.1', port, SECRET, new AbortController().signal);
+    channel.send({ kind: 'offer', offer: offerOf({ rank: 1, job: 'a' }) });
+    channel.send(message as never);
+    // This stop shows that the leader has read the message. Only the first reason counts.
+    channel.send({ kind: 'stop', reason: 'the last message' });
+    await expect.poll(() => stop.signal.aborted, { interval: 2 }).toBe(true);
+    expect([stop.signal.reason, stop.isAsked]).toEqual([reason ?? 'the last message', isAsked]);
+    await channel.close();
+  });
+
+  it('refuses a task while the job ends, so that it joins the next one', async () => {
+    const port = await freePort();
+    (await leader(port)).stop.request('received SIGTERM');
+    expect(await follower(port, {}, { timeoutMs: 0 })).toEqual(refusal('is ending'));
+  });
+
+  it('hangs up on a connection that does not begin with an offer, or tells it of no leader', async () => {
+    const [ofLeader, ofFormer] = [await freePort(), await freePort()];
+    const { stop } = await leader(ofLeader);
+    const task = { launcher: 'test', rank: 0, size: 3, host: '127.0.0.1', ports: [ofFormer], job: 'a' };
+    using _redirect = await redirectLatecomers(task, { rank: 2, host: 'other' }, SECRET);
+    const answers = [];
+    for (const port of [ofLeader, ofFormer]) {
+      const channel = await connectToTask('127.0.0.1', port, SECRET, new AbortController().signal);
+      channel.send({ kind: 'stop', reason: 'a stranger' });
+      for await (const { kind } of channel) answers.push(kind);
+    }
+    expect([answers, stop.signal.aborted]).toEqual([['refused'], false]);
   });
 
   it('gives the place of a task to another only when its connection has ended', async () => {

@@ -96,6 +96,14 @@ describe('the task of a process', () => {
     expect(resolveTask(step, { portRange: '20000-20039' })?.ports).toEqual([20_000, 20_001, 20_002, 20_003]);
   });
 
+  it('meets at the documented port if it has no id, and above that port otherwise', () => {
+    const portOf = (more: object) =>
+      resolveTask({ RANK: '1', WORLD_SIZE: '2', MASTER_ADDR: 'a', ...more }, {})?.ports[0];
+    const base = portOf({}) ?? NaN;
+    const ofJobs = Array.from({ length: 200 }, (_, id) => portOf({ MASTER_PORT: String(id) }) ?? NaN);
+    expect([base, Math.min(...ofJobs) > base, Math.max(...ofJobs) < 29_999]).toEqual([24_000, true, true]);
+  });
+
   const byHand = { nodes: 2, nodeRank: 1, rendezvous: 'a' };
   const inRange = { ...byHand, portRange: '20000-20089' };
   const plain = { RANK: '1', WORLD_SIZE: '2', MASTER_ADDR: 'a' };
@@ -105,6 +113,14 @@ describe('the task of a process', () => {
     ['torchrun jobs', torchrun, { portRange: '20000-20089' }, { MASTER_PORT: '29504' }, {}, false],
     ['mpirun jobs', { ...mpi, PMIX_NAMESPACE: 'x' }, { rendezvous: 'a:7000' }, { PMIX_NAMESPACE: 'y' }, {}, false],
     ['jobs with master ports', plain, { portRange: '20000-20089' }, { MASTER_PORT: '29504' }, {}, false],
+    [
+      'Slurm jobs that start their tasks by hand',
+      { ...plain, SLURM_JOB_ID: '7' },
+      {},
+      { SLURM_JOB_ID: '8' },
+      {},
+      false,
+    ],
     ['Kubernetes Jobs', pod, { nodes: 2, portRange: '20000-20089' }, { CIRCLET_JOB_ID: 'uid' }, {}, false],
     ['jobs on --hosts', {}, { ...inRange, job: 'x' }, {}, { job: 'y' }, false],
     ['runs in a range', {}, { ...inRange, runDir: 'a' }, {}, { runDir: 'b' }, false],
