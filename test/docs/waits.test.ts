@@ -27,7 +27,6 @@ function waits(timeouts: Timeouts): [words: string, seconds: number][] {
   return [
     ['have not met', LAUNCH_DEFAULTS.rendezvousTimeout],
     ['minimum of tasks', LAST_CALL_MS / 1000],
-    ['still exists', RETURN_MS / 1000],
     ['tried to reach', joinTimeoutMs(timeouts) / 1000],
     ['process group', Math.min(MAX_CONNECT_MS, CONNECT_TIMEOUT_FACTOR * peerTimeoutMs(timeouts)) / 1000],
     ['on one machine', timeouts.heartbeatTimeoutMs / 1000],
@@ -38,6 +37,7 @@ function waits(timeouts: Timeouts): [words: string, seconds: number][] {
     ['head is sharded', taskTimeoutMs(timeouts, true) / 1000],
     ['after a failover', silenceTimeouts(timeouts).silenceMs / 1000],
     ['opens its data', silenceTimeouts(timeouts).buildingSilenceMs / 1000],
+    ['still exists', RETURN_MS / 1000],
     ['missing workers', LAUNCH_DEFAULTS.workerWait],
     ['without a coordinator', LAUNCH_DEFAULTS.coordinatorWait],
     ['admits', LAUNCH_DEFAULTS.minDwell],
