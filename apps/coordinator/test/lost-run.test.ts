@@ -90,15 +90,12 @@ it.each([
   ['this job', [hostname(), process.pid], false],
   ['another job of this host', [hostname(), process.pid + 1], true],
   ['a job with the same process id on another host', ['elsewhere', process.pid], true],
-] as const)(
-  'a missing lock and the status of %s (%j) mean that the run is lost: %s',
-  async (_whose, writer, isLost) => {
-    using lock = await lockRun(run, NO_HEARTBEAT);
-    if (writer !== null) put('status.json', statusOf(writer[0], writer[1]));
-    fs.rmSync(join(run, LOCK_FILE));
-    expect(lock.lostError() !== null).toBe(isLost);
-  },
-);
+] as const)('a missing lock and the status of %s decide whether the run is lost', async (_whose, writer, isLost) => {
+  using lock = await lockRun(run, NO_HEARTBEAT);
+  if (writer !== null) put('status.json', statusOf(writer[0], writer[1]));
+  fs.rmSync(join(run, LOCK_FILE));
+  expect(lock.lostError() !== null).toBe(isLost);
+});
 
 it('a lock that cannot be read fails the writes of that time, and not the run', async () => {
   using lock = await lockRun(run, NO_HEARTBEAT);
