@@ -7,18 +7,18 @@ const OWN = lockOf('this job');
 
 /** A lock that another job changes: `others` gives what the reads of these numbers, and the later ones, find. */
 function storeWith(others: Record<number, LockRecord | null>, more: Partial<LockStore> = {}) {
-  const store = {
-    record: null as LockRecord | null,
+  const store: LockStore & { record: LockRecord | null; numReads: number; waitedFor: string[] } = {
+    record: null,
     numReads: 0,
-    waitedFor: [] as string[],
+    waitedFor: [],
     read() {
       const change = others[store.numReads++];
       return (store.record = change === undefined ? store.record : change);
     },
-    write: () => ((store.record = OWN), 'written' as const),
-    isOwn: (text: string) => text === OWN.text,
-    isAlive: (): boolean | undefined => undefined,
-    onWait: (holder: string) => void store.waitedFor.push(holder),
+    write: () => ((store.record = OWN), 'written'),
+    isOwn: (text) => text === OWN.text,
+    isAlive: () => undefined,
+    onWait: (holder) => void store.waitedFor.push(holder),
     pollMs: 1,
     staleMs: NUM_POLLS,
     ...more,
