@@ -12,9 +12,14 @@ export function isLoopback(host: string): boolean {
   return /^(localhost|127(\.\d{1,3}){3}|::1|\[::1\]|lo)$/i.test(host);
 }
 
+/** Returns the host of `tcp://HOST:PORT`. */
+export function hostOf(endpoint: string): string {
+  return endpoint.replace(/^tcp:\/\//, '').replace(/:[^:]*$/, '');
+}
+
 /** Whether a ZeroMQ endpoint, such as `tcp://HOST:PORT` or `ipc://PATH`, can only be reached from its own machine. */
 export function isLocalEndpoint(endpoint: string): boolean {
-  return endpoint.startsWith('ipc:') || isLoopback(endpoint.replace(/^tcp:\/\//, '').replace(/:[^:]*$/, ''));
+  return endpoint.startsWith('ipc:') || isLoopback(hostOf(endpoint));
 }
 
 /**

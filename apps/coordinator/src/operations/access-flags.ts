@@ -1,4 +1,5 @@
 import { UsageError } from '@circlet/common';
+import { hostOf } from '@circlet/common/internal';
 import { isLoopback, type PageFlags, SECURITY_MODES, type SecurityMode } from '@circlet/security';
 import type { AccessOptions } from '../cluster/security/job-security.ts';
 
@@ -42,9 +43,4 @@ export function accessWarning({ mode }: AccessOptions, bind: string): string | n
     `--security=plain on ${hostOf(bind)} lets anyone who reaches this address join, ` +
     'read and change the training. Omit the flag unless nobody else is on this network.'
   );
-}
-
-/** Returns the host of `tcp://HOST:PORT`. */
-function hostOf(bind: string): string {
-  return bind.replace(/^tcp:\/\//, '').replace(/:[^:]*$/, '');
 }
