@@ -7,7 +7,6 @@ import { lacksRoom, mkdir, openToWrite, rm, withRoom, writeFileSync } from '@cir
 import { flushPath, rename } from '@circlet/common/system';
 import { adoptCheckpoint, linkOrCopy } from '../adopt-checkpoint.ts';
 import {
-  becomeWriter,
   checkpointFolder,
   checkpointName,
   listCheckpoints,
@@ -16,12 +15,11 @@ import {
   removeLeftovers,
   type RetentionOptions,
 } from '../checkpoint-folder.ts';
-import { CheckpointDamagedError, CheckpointMissingError, CheckpointUnreadableError } from '../errors.ts';
+import { CheckpointDamagedError } from '../errors.ts';
 import { fileDigest } from '../file-digest.ts';
-import { lastGoodCheckpoint } from '../last-good.ts';
-import { readCheckpointState } from '../read-checkpoint.ts';
 import { verifyCheckpoint } from '../verify-checkpoint.ts';
 import { publishDraft } from '../write-checkpoint.ts';
+import { chooseCheckpoint, locateCheckpoint } from './choose-checkpoint.ts';
 import {
   CHECKPOINT_FILES,
   CHUNK_BYTES,
@@ -116,13 +114,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     return { path, step, sizes, sha256: (await fileDigest(join(path, 'state.json'), /* fromDisk */ false)).sha256 };
   }
 
-  async function locate(step: number): Promise<string> {
-    const local = await listCheckpoints(checkpoints);
-    const resumed = resumePath === '' ? [] : await checkpointsOfResumed(resumePath);
-    const found = [...local, ...resumed].find((checkpoint) => checkpoint.step === step);
-    if (found === undefined) throw new CheckpointMissingError(join(checkpoints, checkpointName(step)));
-    return found.path;
-  }
+  const locate = (step: number): Promise<string> => locateCheckpoint(checkpoints, resumePath, step);
 
   const digestOf = async (name: string): Promise<string> =>
     (await fileDigest(join(runDirectory, name), /* fromDisk */ false)).sha256;
@@ -154,25 +146,8 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
       writeFileSync(permitPath(runDirectory, upload), '');
     },
     async resume() {
-      // This deletes the half-written checkpoints of earlier writers, and returns an error that describes each.
-      const unfinished = await becomeWriter(checkpoints);
-      const notes = unfinished.map(({ message }) => ({ level: 'warn', text: `skipped a checkpoint: ${message}` }));
-      const source = (await listCheckpoints(checkpoints)).length > 0 ? checkpoints : resumePath;
-      if (source === '') return { notes };
-      // If `source` contains no checkpoints, it is itself the one that the user named, and there is no fallback.
-      if ((await listCheckpoints(source)).length === 0) {
-        return { ...(await offer(source, (await readCheckpointState(source)).step)), notes };
-      }
-      const { checkpoint, steppedOver } = await lastGoodCheckpoint(source);
-      notes.push(...steppedOver.map(({ message }) => ({ level: 'warn', text: `skipped a checkpoint: ${message}` })));
-      if (source === checkpoints && steppedOver.length > 0)
-        notes.push(...(await fallBackTo(checkpoint.path, steppedOver)));
-      const reason =
-        steppedOver.length === 0
-          ? 'it is the latest checkpoint, and its checksums match'
-          : 'it is the latest intact checkpoint';
-      notes.push({ level: 'note', text: `resuming from ${checkpoint.path}: ${reason}` });
-      return { ...(await offer(checkpoint.path, checkpoint.step)), notes };
+      const { checkpoint, notes } = await chooseCheckpoint(checkpoints, resumePath);
+      return checkpoint === null ? { notes } : { ...(await offer(checkpoint.path, checkpoint.step)), notes };
     },
     async find({ step = 0 }) {
       const path = await locate(step);
@@ -292,26 +267,6 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
   };
 }
 
-/**
- * Makes an intact checkpoint the `latest`, which is never deleted. It renames the later ones that could not be read, because
- * they may be intact too, and under their own names the run would replace or prune them.
- */
-async function fallBackTo(intact: string, problems: readonly Error[]): Promise<NonNullable<FileAnswer['notes']>> {
-  const notes: { level: string; text: string }[] = await pointLatestAt(dirname(intact), basename(intact)).then(
-    () => [],
-    (error: unknown) => [{ level: 'warn', text: `${intact} could not be marked as the latest: ${messageOf(error)}` }],
-  );
-  for (const { path } of problems.filter((problem) => problem instanceof CheckpointUnreadableError)) {
-    const aside = `${path}.unreadable-${Date.now()}`;
-    const text = await rename(path, aside).then(
-      () => `${path} was moved to ${aside}; delete it if you do not need it`,
-      (error: unknown) => `${path} may be replaced, because it could not be moved aside: ${messageOf(error)}`,
-    );
-    notes.push({ level: 'warn', text });
-  }
-  return notes;
-}
-
 function allowedName(name: string, place: 'checkpoint' | 'run folder'): string {
   if (place === 'checkpoint' ? CHECKPOINT_FILES.includes(name) : RUN_FILE.test(name)) return name;
   throw new Error(`'${readable(name, 100)}' is not a file of a ${place}`);
@@ -333,25 +288,4 @@ async function sizeOf(path: string): Promise<number> {
 async function assertDigest(path: string, expected: string): Promise<void> {
   const { sha256 } = await fileDigest(path, /* fromDisk */ false);
   if (sha256 !== expected) throw new Error(`${basename(path)} arrived with SHA-256 ${sha256} instead of ${expected}`);
-}
-
-/**
- * Lists the resumed run's checkpoints. A run from before score fingerprints may have left its best one in the folder of
- * a still earlier run, whose path its checkpoints name.
- */
-async function checkpointsOfResumed(resumePath: string): Promise<{ readonly step: number; readonly path: string }[]> {
-  // `resumePath` is either one checkpoint, which has a state, or a folder of checkpoints.
-  const named = await readCheckpointState(resumePath).catch(() => null);
-  const found =
-    named === null
-      ? await listCheckpoints(resumePath)
-      : [{ step: named.step, path: resumePath }, ...(await listCheckpoints(dirname(resumePath)))];
-  const bests = [];
-  for (const { path } of found) {
-    const state = await readCheckpointState(path).catch(() => null);
-    const progress = state?.metadata['progress'] as { best?: { step?: unknown; path?: unknown } | null } | undefined;
-    const { step, path: bestPath } = progress?.best ?? {};
-    if (typeof step === 'number' && typeof bestPath === 'string') bests.push({ step, path: bestPath });
-  }
-  return [...found, ...bests];
 }
