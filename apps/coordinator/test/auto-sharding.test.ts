@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { initialState, type MembershipState, type WorkerMessage } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
-import { settingsOf } from './support/scenario.ts';
+import { settingsOf } from './support/membership-events.ts';
 
 /** Three workers join a run of two that has room for four. */
 function formed(shardedHead: boolean): MembershipState {

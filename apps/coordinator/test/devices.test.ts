@@ -4,7 +4,7 @@ import { numWorkersOf } from '../src/cluster/settings/defaults.ts';
 import { deviceWarnings, workerDevices } from '../src/cluster/run-folder/worker-devices.ts';
 import { type Decision, initialState, type MembershipState } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
-import { emptyReady, settingsOf } from './support/scenario.ts';
+import { emptyReady, settingsOf } from './support/membership-events.ts';
 
 const AMPERE = { device: 'gpu', nativeBf16: true };
 const VOLTA = { device: 'gpu', nativeBf16: false };

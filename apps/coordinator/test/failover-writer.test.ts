@@ -6,7 +6,7 @@ import { readState, stateFile } from '../src/cluster/failover/state-file.ts';
 import { failoverWriter, type FailoverWriterDependencies } from '../src/cluster/job/failover-writer.ts';
 import { driveMembership } from '../src/cluster/job/membership-driver.ts';
 import { initialState } from '../src/cluster/membership/state.ts';
-import { settingsOf } from './support/scenario.ts';
+import { settingsOf } from './support/membership-events.ts';
 
 let folder: string;
 beforeEach(() => {

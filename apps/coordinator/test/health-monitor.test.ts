@@ -8,7 +8,7 @@ import { initialState, type MembershipEvent, type MembershipState } from '../src
 import { step } from '../src/cluster/membership/step.ts';
 import { jsonReporter } from '../src/cluster/output/json-reporter.ts';
 import { coordinatorMetrics } from '../src/cluster/telemetry/metrics.ts';
-import { settingsOf, untilTraining } from './support/scenario.ts';
+import { settingsOf, untilTraining } from './support/membership-events.ts';
 
 /** Creates the health monitor of a run, which has two workers by default. */
 function watched(

@@ -4,7 +4,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { initialState, type MembershipEvent } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
-import { runScenario, settingsOf, untilTraining } from './support/scenario.ts';
+import { settingsOf, untilTraining } from './support/membership-events.ts';
+import { runScenario } from './support/scenario.ts';
 
 const folder = join(import.meta.dirname, 'scenarios');
 

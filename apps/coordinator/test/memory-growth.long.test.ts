@@ -22,7 +22,7 @@ import { tensorboardLog } from '../src/cluster/telemetry/tensorboard/tensorboard
 import { coordinatorMetrics } from '../src/cluster/telemetry/metrics.ts';
 import { scrapeTargets } from '../src/cluster/telemetry/scrape-targets.ts';
 import { runTimeline } from '../src/cluster/telemetry/timeline/run-timeline.ts';
-import { emptyProgress, settingsOf, untilTraining } from './support/scenario.ts';
+import { emptyProgress, settingsOf, untilTraining } from './support/membership-events.ts';
 import { density, trace } from './support/worker-messages.ts';
 
 setFlagsFromString('--expose-gc');

@@ -6,7 +6,7 @@ import {
   type WorkerMessage,
 } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
-import { settingsOf } from './support/scenario.ts';
+import { settingsOf } from './support/membership-events.ts';
 
 const PLANS = [
   { numShards: 2, checkpointing: false },

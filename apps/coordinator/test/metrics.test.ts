@@ -3,7 +3,7 @@ import { withShardedHead } from '../src/cluster/membership/sharded-head.ts';
 import { initialState, type MembershipEvent } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
 import { type CoordinatorMetrics, coordinatorMetrics } from '../src/cluster/telemetry/metrics.ts';
-import { emptyProgress, eventOf, settingsOf, untilTraining } from './support/scenario.ts';
+import { emptyProgress, eventOf, settingsOf, untilTraining } from './support/membership-events.ts';
 
 /** The series of a metric that are not 0, by one of their labels. */
 async function seriesOf({ registry }: CoordinatorMetrics, name: string, label: string): Promise<unknown[][]> {

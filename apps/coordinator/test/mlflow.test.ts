@@ -7,7 +7,7 @@ import { naming, usageError } from '../../../vitest.matchers.ts';
 import { mlflowClient, mlflowTarget, type MlflowTarget } from '../src/cluster/telemetry/mlflow/client.ts';
 import type { Transport } from '../src/cluster/telemetry/mlflow/transport.ts';
 import { mlflowLog } from '../src/cluster/telemetry/mlflow/mlflow-log.ts';
-import { emptyProgress } from './support/scenario.ts';
+import { emptyProgress } from './support/membership-events.ts';
 
 afterEach(() => void vi.useRealTimers());
 

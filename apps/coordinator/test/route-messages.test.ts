@@ -2,7 +2,7 @@ import type { ControlMessage } from '@circlet/protocol';
 import { expect, it } from 'vitest';
 import { type MessageReceivers, messageRouter } from '../src/cluster/job/route-messages.ts';
 import { initialState, type MembershipEvent } from '../src/cluster/membership/state.ts';
-import { settingsOf } from './support/scenario.ts';
+import { settingsOf } from './support/membership-events.ts';
 
 it('distinguishes a worker that was declared lost from an unauthorized peer', () => {
   const heard: string[] = [];

@@ -8,7 +8,7 @@ import { naming } from '../../../vitest.matchers.ts';
 import { type RunLedger, runLedger } from '../src/cluster/job/run-ledger.ts';
 import { initialState, type MembershipState } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
-import { emptyProgress, emptyReady, settingsOf, untilTraining } from './support/scenario.ts';
+import { emptyProgress, emptyReady, settingsOf, untilTraining } from './support/membership-events.ts';
 
 const recipe = recipeOf(6);
 const { dataFingerprint, numImages, stepsPerEpoch, totalSteps } = planned(recipe);

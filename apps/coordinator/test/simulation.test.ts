@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { initialState, withFixedSize } from '../src/simulation.ts';
-import { settingsOf } from './support/scenario.ts';
+import { settingsOf } from './support/membership-events.ts';
 
 it('understands the released name of a sharded head', () => {
   const released = { ...settingsOf(2), hasFixedSize: false };

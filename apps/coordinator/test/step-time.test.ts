@@ -7,7 +7,7 @@ import { findStraggler } from '../src/cluster/health/stragglers/find-straggler.t
 import { accumulateTimings, emptyTimings } from '../src/cluster/health/stragglers/rank-timings.ts';
 import { rateMeter } from '../src/cluster/output/rate-meter.ts';
 import { addStepTimes, listParts, NO_STEP_TIME, secondsOf } from '../src/cluster/run-folder/step-time.ts';
-import { emptyProgress } from './support/scenario.ts';
+import { emptyProgress } from './support/membership-events.ts';
 
 /** What the ranks measure in a step whose all-reduce takes `network` once all of them have arrived. */
 function measured(ranks: readonly (readonly [data: number, compute: number])[], network: number): RankStep[] {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { collapseDetector, noGradientDetector, type SymptomDetector } from '../src/cluster/health/symptoms.ts';
 import { watchLearning } from '../src/cluster/job/watch-learning.ts';
-import { emptyProgress } from './support/scenario.ts';
+import { emptyProgress } from './support/membership-events.ts';
 
 function verdicts(detect: SymptomDetector, phases: readonly (readonly [number, object])[], firstStep = 0): boolean[] {
   return phases

@@ -12,7 +12,7 @@ import { decodeState, encodeState } from '../../src/cluster/failover/state-forma
 import { runDirectoryAt } from '../../src/cluster/run-folder/run-directory.ts';
 import { removeFailoverFiles } from '../../src/cluster/job/run-files.ts';
 import { initialState } from '../../src/cluster/membership/state.ts';
-import { settingsOf } from '../support/scenario.ts';
+import { settingsOf } from '../support/membership-events.ts';
 
 let folder = '';
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'circlet-state-'))));

@@ -16,7 +16,7 @@ import { hostProcessTree } from '../../src/cluster/processes/process-tree.ts';
 import { initialState } from '../../src/cluster/membership/state.ts';
 import { figureProgress } from '../../src/cli/commands/figures.ts';
 import { readRun } from '../../src/cluster/report/read-run.ts';
-import { settingsOf } from '../support/scenario.ts';
+import { settingsOf } from '../support/membership-events.ts';
 import { trainedRun, type TrainedRunOptions } from '../support/trained-run.ts';
 
 const recipe = parseRecipe(presetText('emoji-quickstart'));

@@ -4,7 +4,7 @@ import { cpuWatch } from '../../src/cluster/health/hang/cpu-watch.ts';
 import { phaseDeadlines } from '../../src/cluster/health/hang/deadline.ts';
 import { type HangListeners, hangWatch } from '../../src/cluster/health/hang/hang-watch.ts';
 import { summaryOf } from '../support/hang.ts';
-import { emptyProgress } from '../support/scenario.ts';
+import { emptyProgress } from '../support/membership-events.ts';
 
 describe('deadlines', () => {
   const afterSteps = (...durations: readonly number[]): number => {

@@ -9,7 +9,7 @@ import { step as decide } from '../../src/cluster/membership/step.ts';
 import { readRun } from '../../src/cluster/report/read-run.ts';
 import { keepHistory } from '../../src/cluster/telemetry/history/keep-history.ts';
 import { readHistory } from '../../src/cluster/telemetry/history/read-history.ts';
-import { emptyProgress, settingsOf, untilTraining } from '../support/scenario.ts';
+import { emptyProgress, settingsOf, untilTraining } from '../support/membership-events.ts';
 import { trainedRun } from '../support/trained-run.ts';
 
 const [STEPS, BATCH, SAVE_EVERY, FLOPS_PER_STEP] = [120, 8, 10, 1_000];

@@ -9,7 +9,7 @@ import { keepHistory } from '../../src/cluster/telemetry/history/keep-history.ts
 import { MAX_HISTORY_BYTES, MAX_HISTORY_ROWS } from '../../src/cluster/telemetry/history/limits.ts';
 import { initialState } from '../../src/cluster/membership/state.ts';
 import { step as decide } from '../../src/cluster/membership/step.ts';
-import { emptyProgress, settingsOf, untilTraining } from '../support/scenario.ts';
+import { emptyProgress, settingsOf, untilTraining } from '../support/membership-events.ts';
 import { trainedRun } from '../support/trained-run.ts';
 
 const written = (folder: string) => {

@@ -14,7 +14,7 @@ import {
   type WorkerMessage,
 } from '../../src/cluster/membership/state.ts';
 import { ModelWorker } from './model-worker.ts';
-import { settingsOf } from './scenario.ts';
+import { settingsOf } from './membership-events.ts';
 
 export const STEPS = 7;
 /** This many ticks of half a second exceed the time that a member has to reconnect. */

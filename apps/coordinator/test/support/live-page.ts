@@ -9,7 +9,7 @@ import { driveMembership, type MembershipDriver } from '../../src/cluster/job/me
 import { initialState } from '../../src/cluster/membership/state.ts';
 import { coordinatorMetrics, type CoordinatorMetrics } from '../../src/cluster/telemetry/metrics.ts';
 import { serveRun } from '../../src/cluster/job/endpoints.ts';
-import { emptyProgress, emptyReady, settingsOf, untilTraining } from './scenario.ts';
+import { emptyProgress, emptyReady, settingsOf, untilTraining } from './membership-events.ts';
 
 export const PAGE_TOKEN = 'a-token-of-this-test-0123456789';
 

@@ -1,7 +1,7 @@
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
 import { planned, recipeOf } from '../../../../packages/cluster/ledger/test/support/ledger.ts';
 import type { WorkerMessage } from '../../src/cluster/membership/state.ts';
-import { emptyProgress, emptyReady } from './scenario.ts';
+import { emptyProgress, emptyReady } from './membership-events.ts';
 
 type Stage = 'joining' | 'waiting' | 'forming' | 'ready' | 'training' | 'finished' | 'gone';
 

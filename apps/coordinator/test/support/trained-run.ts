@@ -5,7 +5,7 @@ import { presetText } from '@circlet/recipe';
 import { initialState } from '../../src/cluster/membership/state.ts';
 import { step as decide } from '../../src/cluster/membership/step.ts';
 import { keepHistory } from '../../src/cluster/telemetry/history/keep-history.ts';
-import { emptyProgress, settingsOf, untilTraining } from './scenario.ts';
+import { emptyProgress, settingsOf, untilTraining } from './membership-events.ts';
 
 /** A folder as a run leaves it, without training anything. */
 export interface TrainedRun extends Disposable {
