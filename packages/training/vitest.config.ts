@@ -4,4 +4,4 @@ import { circletVitestConfig } from '../../vitest.config.base.ts';
 process.env['UV_THREADPOOL_SIZE'] = '48';
 
 // Test files share a process, so each starts TensorFlow with `testRuntime` and restores any global state that it changes.
-export default circletVitestConfig('training', { isolate: false });
+export default circletVitestConfig('training', { isolate: false, setupFiles: ['../../vitest.skips.ts'] });

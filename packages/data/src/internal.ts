@@ -4,7 +4,7 @@ export { squareOfFile } from './copies/fingerprints.ts';
 export { pixelDigest } from './image/pixel-digest.ts';
 export { escapedLabel, ESCAPES_COLUMN } from './formats/table/label-cells.ts';
 export { throwIfStorageFault } from './core/disk-faults.ts';
-export { lastSkip, readOrSkip, skipOf } from './core/read-or-skip.ts';
+export { forgetSkips, lastSkip, readOrSkip, skipOf } from './core/read-or-skip.ts';
 export { maybeContentDigest } from './image/digest.ts';
 export { currentDiskFault, dataExists, retryRead, retryReadSync, watchDisk } from './core/retry-read.ts';
 export { RunCache } from './core/run-cache.ts';

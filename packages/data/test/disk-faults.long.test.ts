@@ -7,7 +7,7 @@ import { gzipSync } from 'node:zlib';
 import { isStorageOutage } from '@circlet/common';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { failure } from '../../../vitest.matchers.ts';
-import { lastSkip, noteRead } from '../src/core/read-or-skip.ts';
+import { lastSkip } from '../src/core/read-or-skip.ts';
 import { watchDisk } from '../src/core/retry-read.ts';
 import { imageDigests, openDataset, prepareDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
@@ -82,8 +82,6 @@ vi.mock('node:fs/promises', async (original) => {
 afterEach(() => {
   Object.assign(disk, { root: '\0', fails: () => false, isBad: () => false, code: 'EIO', errno: -5 });
   vi.unstubAllEnvs();
-  // This test's failures stop counting.
-  for (let read = 0; read < 64; read++) noteRead({ kind: 'file', path: '' });
 });
 
 const [first, second] = [flatGrey(1), flatGrey(2)];

@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { isPassingFault } from '@circlet/common/internal';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { temporaryFolder } from '../../../vitest.folders.ts';
 import type { ImageLocation } from '../src/core/image-dataset.ts';
 import type { DiskWatcher } from '../src/core/retry-read.ts';
@@ -15,6 +15,8 @@ beforeEach(() => {
   vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '100');
 });
 afterEach(() => void (vi.useRealTimers(), vi.unstubAllEnvs()));
+// The next test file must not get the modules that have the simulated clock and this file's watcher.
+afterAll(() => void vi.resetModules());
 
 const file = (number: number): ImageLocation => ({ kind: 'file', path: `${number}.png` });
 const record = (offset: number): ImageLocation => ({ kind: 'recordio', path: 'train.rec', offset });

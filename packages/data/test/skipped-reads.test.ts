@@ -5,7 +5,6 @@ import { isStorageOutage } from '@circlet/common';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
 import { imageFingerprints } from '../src/copies/fingerprints.ts';
-import { noteRead } from '../src/core/read-or-skip.ts';
 import { watchDisk } from '../src/core/retry-read.ts';
 import { RunCache } from '../src/core/run-cache.ts';
 import { imageDigests, imageLoader, openDataset, prepareDataset, subset } from '../src/index.ts';
@@ -17,9 +16,8 @@ let onWarning = (): void => undefined;
 beforeEach(() => {
   vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '0');
   onWarning = () => undefined;
-  watchDisk({ warn: () => onWarning() });
-  // The failures of the previous test stop counting.
-  for (let read = 0; read < 64; read++) noteRead({ kind: 'file', path: '' });
+  const watch = watchDisk({ warn: () => onWarning() });
+  return () => watch[Symbol.dispose]();
 });
 afterEach(() => void vi.unstubAllEnvs());
 

@@ -1,4 +1,4 @@
 import { circletVitestConfig } from '../../../vitest.config.base.ts';
 
 // Test files share a process, so a file must restore whatever global state it changes, and must not use `vi.mock`.
-export default circletVitestConfig('inference', { isolate: false });
+export default circletVitestConfig('inference', { isolate: false, setupFiles: ['../../../vitest.skips.ts'] });

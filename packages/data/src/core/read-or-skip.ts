@@ -50,6 +50,13 @@ export function lastSkip(): DiskFaultError | undefined {
   return latest;
 }
 
+/** Forgets every failed read, as a new process would. Tests that share a process need this. */
+export function forgetSkips(): void {
+  failing.clear();
+  skips.clear();
+  [latest, skippedAt, waitedOutAt, hasDeletedFiles] = [undefined, -1, -1, false];
+}
+
 /** Counts a successful read. */
 export function noteRead(location: ImageLocation): void {
   numReads++;
