@@ -189,7 +189,7 @@ it.each([
   [false, errorWith({ code: 'ENOENT' })],
   [false, errorWith({ code: 'ERR_INVALID_URL' })],
   [false, new Error('EIO: i/o error')],
-])("takes a plugin's error for the disk's by its type alone: %s for %o", async (isFault, error) => {
+])("takes a plugin's error for the disk's by its type alone: %s in row %$", async (isFault, error) => {
   const { diskFaultOf } = await import('../src/core/disk-faults.ts');
   expect(diskFaultOf(error) !== null).toBe(isFault);
 });
