@@ -263,6 +263,8 @@ describe.skipIf(!hasWeed)(`S3${WITHOUT_WEED}`, () => {
     await using failed = circlet(args, { cwd: place.path });
     expect((await failed.ended).code, failed.output).toBe(1);
     vi.stubEnv('CIRCLET_S3_RETRY_SECONDS', '600');
+    // The SDK's own retries would hide so short an outage from Circlet.
+    vi.stubEnv('AWS_MAX_ATTEMPTS', '1');
     let numCut = 0;
     server.isCut = (line) => line.includes('.crec') && ++numCut <= 8;
     expect(lastJson(await run(place, args))).toMatchObject({ images: 48, broken: 0 });
