@@ -78,8 +78,8 @@ it('passes over a port that is in use, and names the flag when all are', async (
   };
   const taken = await listen(0);
   expect(await listenOnFreePort('a worker', [taken, 0], listen)).not.toBe(taken);
-  await expect(listenOnFreePort('a worker', [taken], listen)).rejects.toThrow('widen --port-range');
-  expect(await listenOnFreePort('a worker', [taken], listen).catch(isPassingFault)).toBe(true);
+  const error = await listenOnFreePort('a worker', [taken], listen).catch((thrown: unknown) => thrown);
+  expect([String(error), isPassingFault(error)]).toEqual([expect.stringContaining('widen --port-range'), true]);
 });
 
 it('names no doctor for the loopback', () => expect(networkTest('127.0.0.1', undefined)).toBe(''));
