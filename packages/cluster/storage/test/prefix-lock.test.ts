@@ -131,8 +131,10 @@ it('costs an upload no request while the heartbeats succeed', async () => {
   for (let second = 0; second < 60; second++) {
     await pass(1);
     link.requests.length = 0;
-    await lock.confirm();
+    const confirmed = lock.confirm();
+    await pass(0);
     expect(link.requests).toEqual([]);
+    await confirmed;
   }
 });
 
@@ -167,7 +169,7 @@ it('stops a job that is cut off well before its successor may write, and keeps i
   const first = await holder();
   first.link.before = outage;
   const second = job();
-  while ((await first.mayWrite()) === true);
+  for (let turn = 0; (await first.mayWrite()) === true; turn++) expect(turn).toBeLessThan(200);
   const stoppedMs = Date.now();
   expect(await second.mayWrite()).toBe(true);
   expect(Date.now() - stoppedMs).toBeGreaterThan(8_000);
