@@ -12,7 +12,7 @@ import { assertHasInitialWeights, recipeText } from '../src/cluster/settings/eff
 import { resumePoint } from '../src/cluster/settings/resume-point.ts';
 import { earlierAttempt } from '../src/cluster/launchers/restart.ts';
 import { coordinatorMetrics } from '../src/cluster/telemetry/metrics.ts';
-import { exitCodeOf } from '../src/errors.ts';
+import { exitCodeOf, isNodeFault } from '../src/errors.ts';
 
 const coded = (code: string, cause?: unknown) => Object.assign(new Error(code, { cause }), { code });
 const PASSING = ['EIO', 'ESTALE', 'ENOSPC', 'EDQUOT', 'EMFILE', 'ETIMEDOUT', 'ECONNRESET', 'EHOSTUNREACH', 'EAI_AGAIN'];
@@ -26,6 +26,26 @@ describe('the exit code', () => {
   ])('of %s is 2 unless a timeout, a connection or an I/O error has caused it', (code) => {
     for (const cause of PASSING) expect(exitCodeOf(coded(code, coded('other', coded(cause)))), cause).toBe(1);
     for (const cause of ['ENOENT', 'EACCES', 'EISDIR']) expect(exitCodeOf(coded(code, coded(cause))), cause).toBe(2);
+  });
+
+  it.each([
+    [2, 'wrong input', 'RECIPE_INVALID DATA_FORMAT BACKBONE_OPTIONS EMBEDDER_MODEL PREDICTION_PROFILE INDEX_INPUT'],
+    [2, 'a wrong setting', 'SECURITY_JOIN_TOKEN STORAGE_USAGE HUB_NOT_FOUND HUB_OFFLINE TENSORFLOW_DEVICE'],
+    [2, 'code or a file that cannot be used', 'TENSORFLOW_TRACE_VALUE COORDINATOR_STATE_VERSION INDEX_FORMAT'],
+    [1, 'a lost peer', 'COLLECTIVE_PEER_LOST COORDINATOR_RENDEZVOUS COORDINATOR_SUPERSEDED COORDINATOR_WORKER_LOST'],
+    [1, 'a service or a download', 'HUB_UNAVAILABLE HUB_CHECKSUM INDEX_BUSY INDEX_UNAVAILABLE TENSORFLOW_INSTALL'],
+  ])('is %i for %s', (expected, _what, names) => {
+    for (const name of names.split(' ')) expect(exitCodeOf(coded(`CIRCLET_${name}`)), name).toBe(expected);
+  });
+
+  it.each([
+    [true, 'its GPU', 'TENSORFLOW_DEVICE WORKER_GPU_UNUSABLE WORKER_OTHER_ARITHMETIC'],
+    [true, 'its installation', 'TENSORFLOW_INSTALL TENSORFLOW_LOAD TENSORFLOW_MISSING DATA_DECODER_START'],
+    [true, 'its disk', 'CHECKPOINT_WRITE DATA_CACHE HUB_CACHE STORAGE_LOCAL_DISK'],
+    [false, 'the command', 'COORDINATOR_USAGE RECIPE_INVALID DATA_FORMAT CHECKPOINT_DAMAGED STORAGE_USAGE'],
+  ])('lets a scheduler try another node (%s) for a fault of %s', (expected, _what, names) => {
+    for (const error of names.split(' ').map((name) => coded(`CIRCLET_${name}`)))
+      expect([error, coded('other', error)].map(isNodeFault), error.code).toEqual([expected, expected]);
   });
 
   it('is 1 for checkpoints that cannot be read, and 2 for damaged ones', async () => {

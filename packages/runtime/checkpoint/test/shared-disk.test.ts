@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -68,6 +68,39 @@ describe('a worker that was replaced', () => {
       expect(readdirSync(run)).not.toContain('.writer-7');
     }
   });
+});
+
+it('a new permit revokes every other one, and spares the files that only look like one', async () => {
+  const others = ['.writer-7.txt', 'copy.writer-7'];
+  await worker().save(1);
+  const [first] = readdirSync(run).filter((name) => name.startsWith('.writer-'));
+  for (const name of others) writeFileSync(join(run, name), '');
+  await worker().save(2);
+  expect(readdirSync(run)).toEqual(expect.arrayContaining(others));
+  expect(readdirSync(run)).not.toContain(first);
+});
+
+it('a worker that gets no permit writes nothing', async () => {
+  const folder = runFolderClient(run, ({ operation }) =>
+    Promise.resolve(operation === 'claim' ? { errorCode: 'EIO', error: 'the disk fails' } : { isShared: true }),
+  );
+  await expect(folder.saveFile('model.safetensors', (path) => writeWhole(path, ''))).rejects.toThrow('the disk fails');
+  expect(readdirSync(run)).toEqual([]);
+});
+
+it('a worker that cannot read its permit writes nothing, and blames no successor', async () => {
+  const write = (path: string) => {
+    const permit = join(
+      run,
+      readdirSync(run).find((name) => name.startsWith('.writer-'))!,
+    );
+    rmSync(permit);
+    // Nobody can open a link to itself.
+    symlinkSync(permit, permit);
+    return writeWhole(path, '');
+  };
+  await expect(worker().folder.saveFile('model.safetensors', write)).rejects.toThrow('ELOOP');
+  expect(readdirSync(run)).not.toContain('model.safetensors');
 });
 
 it('a worker keeps its permit when it saves a file during a checkpoint', async () => {
