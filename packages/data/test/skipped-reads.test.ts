@@ -1,5 +1,14 @@
 // An image that was skipped for a fault of the disk leaves no lasting trace.
-import { readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { isStorageOutage } from '@circlet/common';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
@@ -110,6 +119,28 @@ it('keeps a whole prepared set although an image of its source can no longer be 
   const whole = await disk.prepare('set');
   disk.fail(3);
   expect(await disk.prepare('set')).toEqual(whole);
+});
+
+it('locks a complete set, and warns of its new fingerprint, only if it writes the set again', async () => {
+  await using disk = await photos();
+  const events: string[] = [];
+  using _watch = watchDisk({ warn: (text) => text.includes('fingerprint') && events.push('warning') });
+  const prepare = async () => {
+    events.length = 0;
+    const folder = join(disk.path, 'set');
+    const onProgress = () => {
+      if (existsSync(join(folder, '.preparing.lock'))) events.push('lock');
+    };
+    await prepareDataset(disk.dataset, { folder, onProgress });
+    return [...new Set(events)];
+  };
+  disk.fail(2);
+  expect([await prepare(), await prepare()]).toEqual([['lock'], []]);
+  disk.mend(2);
+  expect(await prepare()).toEqual(['warning', 'lock']);
+  // Nothing can be locked in a read-only folder, for which this stands.
+  mkdirSync(join(disk.path, 'set/.preparing.lock'));
+  await expect(disk.prepare('set')).resolves.toMatchObject({ images: 12 });
 });
 
 it('does not give up a stored image for one that it had left out', async () => {
