@@ -1,9 +1,10 @@
 import { microBatchCount, paperNames, presetNames } from '@circlet/recipe';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { microBatchesFor, overriddenRecipe, readRecipe } from '../src/cluster/settings/effective-recipe.ts';
+import { microBatchesFor, overriddenRecipe, readRecipe, recipeText } from '../src/cluster/settings/effective-recipe.ts';
 import {
   assumedNodes,
+  batchAdvice,
   batchNormWarning,
   batchWarnings,
   idleGpusWarning,
@@ -85,6 +86,22 @@ it.each([...presetNames, ...paperNames()])('leaves nothing to warn of once %s fo
     }
   }
   expect(numFollowed).toBeGreaterThan(0);
+});
+
+it.each([
+  ['optimizer.learningRate=0.2', '--lr=0.6 --set=schedule.warmupEpochs=4.'],
+  ['schedule.warmupSteps=1000', '--set=schedule.warmupEpochs=4 --set=schedule.warmupSteps=0.'],
+  [`schedule.warmupSteps=${faces.schedule.warmupSteps}`, '--set=schedule.warmupSteps=0.'],
+])('tells a flag from the recipe’s own value, also without --batch-size: %s', (setting, flags) => {
+  const recipe = recipeOf('face-r100', undefined, [setting]);
+  const launch = { flags: { set: [setting] }, text: recipeText('face-r100'), written: recipe, recipe };
+  const { original } = batchAdvice(launch as never);
+  expect(idleGpusWarning(original, recipe, { numWorkers: 64, numShards: 64 })).toContain(flags);
+});
+
+it('advises on a recipe that only its flags complete', () => {
+  const launch = { flags: { batchSize: 512 }, text: 'name: partial', written: faces, recipe: faces };
+  expect(batchAdvice(launch as never)).toEqual({ original: faces, rateAdvice: null });
 });
 
 it('counts the images of the busiest GPU', () => {

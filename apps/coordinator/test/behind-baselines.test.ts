@@ -22,6 +22,7 @@ it.each<[string, object, RegExp[]]>([
   ],
   ['a lead within the interval', { margins, rawPixels: scored(0.42, 0.3) }, [/not clearly better/]],
   ['a small lead near the top', { scores: scored(0.99, 0.9), rawPixels: scored(0.97, 0.9) }, []],
+  ['a manifold lead near the bottom', { scores: scored(0.04, 0.02), rawPixels: scored(0.005, 0.002) }, []],
   ['two perfect scores', { scores: scored(1, 1), rawPixels: scored(1, 1) }, []],
   [
     'a poor result of train',

@@ -1,21 +1,36 @@
 // Advises on a batch size that does not suit the learning rate, the number of workers or batch norm. It never changes the batch.
 import { counted } from '@circlet/common/format';
-import { isBuiltIn, parseWrittenRecipe, type Recipe, type WrittenRecipe } from '@circlet/recipe';
+import { isBuiltIn, parseWrittenRecipe, type Recipe, RecipeInvalidError, type WrittenRecipe } from '@circlet/recipe';
+import { flagValues } from '../cluster/settings/recipe-overrides.ts';
 import { batchNormSize } from '../cluster/settings/resume-changes.ts';
 import { rateAdvice, rateNote } from './rate-advice.ts';
 import type { ResolvedLaunch } from './resolve-launch.ts';
 
+type Launch = Pick<ResolvedLaunch, 'flags' | 'text' | 'written' | 'recipe'>;
+
 export interface BatchAdvice {
-  /** The recipe with its own batch size, which --batch-size replaces. */
-  readonly beforeBatchFlag: WrittenRecipe;
+  /** The recipe without flags, whose rate and warm-up suit its own batch size. */
+  readonly original: WrittenRecipe;
   /** A note that the learning rate or the warm-up does not suit --batch-size, or null. */
   readonly rateAdvice: string | null;
 }
 
-export function batchAdvice({ flags, text, written: recipeWithFlags, recipe }: ResolvedLaunch): BatchAdvice {
-  if (flags.batchSize === undefined) return { beforeBatchFlag: recipeWithFlags, rateAdvice: null };
-  const beforeBatchFlag = parseWrittenRecipe(text, flags.plugin);
-  return { beforeBatchFlag, rateAdvice: rateNote(beforeBatchFlag, recipe) };
+export function batchAdvice(launch: Launch): BatchAdvice {
+  const original = originalRecipe(launch);
+  return { original, rateAdvice: launch.flags.batchSize === undefined ? null : rateNote(original, launch.recipe) };
+}
+
+function originalRecipe({ flags, text, written }: Launch): WrittenRecipe {
+  try {
+    const original = parseWrittenRecipe(text, flags.plugin);
+    // A flag's warm-up steps are the user's own, even if they equal the recipe's.
+    if (!('schedule.warmupSteps' in flagValues(flags))) return original;
+    return { ...original, schedule: { ...original.schedule, warmupSteps: 0 } };
+  } catch (error) {
+    // The file may be complete only with the flags.
+    if (error instanceof RecipeInvalidError) return written;
+    throw error;
+  }
 }
 
 /** A GPU is assumed to wait for the host's kernel launches with fewer images than this, unless they are large. */

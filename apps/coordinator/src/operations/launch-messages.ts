@@ -21,7 +21,7 @@ const EMULATED_BF16_WARNING =
 export async function printCheck(
   launch: ResolvedLaunch,
   options: JobOptions,
-  { beforeBatchFlag, rateAdvice }: BatchAdvice,
+  { original, rateAdvice }: BatchAdvice,
 ): Promise<void> {
   const { recipe, device, gpus, numWorkers, isPrecisionOpen: workersChoosePrecision } = launch;
   const log = launchLog(launch);
@@ -29,8 +29,7 @@ export async function printCheck(
   const numGpuNodes = usesGpus ? assumedNodes(numWorkers) : null;
   if (rateAdvice !== null) log('note', rateAdvice);
   if (recipe.data.source === null) log('note', 'The recipe names no data, so it cannot train without --data=PATH.');
-  for (const warning of await batchWarnings(beforeBatchFlag, recipe, options, numGpuNodes))
-    log('warn', `warning: ${warning}`);
+  for (const warning of await batchWarnings(original, recipe, options, numGpuNodes)) log('warn', `warning: ${warning}`);
   process.stdout.write(
     formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, workersChoosePrecision ? 'auto' : recipe.precision),
   );
@@ -40,7 +39,7 @@ export async function printCheck(
 export async function printStart(
   launch: ResolvedLaunch,
   options: JobOptions,
-  { beforeBatchFlag, rateAdvice }: BatchAdvice,
+  { original, rateAdvice }: BatchAdvice,
 ): Promise<void> {
   const { reporter, recipe, resume, group, gpus, gpuWarning, numWorkers } = launch;
   printIntroduction(options, reporter);
@@ -50,7 +49,7 @@ export async function printStart(
   for (const warning of [
     gpuWarning,
     weightsWarning,
-    ...(await batchWarnings(beforeBatchFlag, recipe, options, numGpuNodes)),
+    ...(await batchWarnings(original, recipe, options, numGpuNodes)),
     accessWarning(options.access, options.bind),
     pageWarning(options.metrics),
   ]) {

@@ -3,7 +3,7 @@ import { formatScore } from '@circlet/common/format';
 
 const METRICS = { recallAt1: 'Recall@1', mapAtR: 'mAP@R' } as const;
 
-/** A lead over raw pixels counts if it closes this share of their gap to a perfect score. */
+/** A lead over raw pixels counts if it closes this share of their gap to a perfect score, or doubles their score. */
 const MIN_SHARE_OF_GAP = 0.05;
 
 type Scores = Readonly<Record<string, number>> | null;
@@ -47,7 +47,7 @@ export function behindBaselines(report: Scored): string[] {
   const behindPixels = withPixels.filter(({ isBehind }) => isBehind);
   const remedy = hasCompeted
     ? 'Train longer, or start from another model (--pretrained).'
-    : `With few photos, fine-tune a pretrained model instead: ${commandLine('train')} PHOTOS. Otherwise train longer, lower --lr, or lengthen the warm-up.`;
+    : `With few photos, try ${commandLine('train')} PHOTOS, which chooses how to fine-tune a pretrained model. Otherwise train longer, lower --lr, or lengthen the warm-up.`;
   if (behindPixels.length > 0) {
     remarks.push(`This model is behind raw pixels, which need no training, in ${list(behindPixels)}. ${remedy}`);
   } else if (withPixels.length > 0 && !withPixels.some(({ isAhead }) => isAhead)) {
@@ -70,7 +70,7 @@ function compare(report: Scored, baseline: Baseline): Comparison[] {
     return {
       text: `${metric} (${ownText} against ${otherText})`,
       isBehind: other - own > interval && ownText !== otherText,
-      isAhead: own === 1 || own - other > Math.max(interval, MIN_SHARE_OF_GAP * (1 - other)),
+      isAhead: own === 1 || own - other > Math.max(interval, Math.min(other, MIN_SHARE_OF_GAP * (1 - other))),
     };
   });
 }
