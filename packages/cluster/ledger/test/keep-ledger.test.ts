@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import { auditLedger } from '../src/audit.ts';
 import { keepLedger } from '../src/keep-ledger.ts';
 import type { LedgerRecord } from '../src/record.ts';
-import { memoryStore, planned, recipeOf, stored } from './support/ledger.ts';
+import { GLOBAL_BATCH, memoryStore, planned, recipeOf, stored } from './support/ledger.ts';
 
 const recipe = recipeOf(1_000_000);
 const beginning = { folder: 'run', workers: 2, generation: 1, step: 0, batches: 0, plan: planned(recipe) };
@@ -88,5 +89,20 @@ describe('keepLedger', () => {
     keeper.replaced([{ position: 0, image: 'a', replacement: 'b', reason: 'x'.repeat(1_000_000) }]);
     expect(store.text.length).toBeLessThan(2_000);
     expect(stored(store.text).damage).toBeNull();
+  });
+
+  it('writes under 200 kB for 1,000,000 steps with a checkpoint every 1,000, and the audit of it proves them', () => {
+    const { clock, store, keeper } = kept();
+    keeper.begin(beginning);
+    for (let step = 0; step < 1_000_000; step++) {
+      keeper.trained({ step, batch: step });
+      clock.nowMs += 100;
+      keeper.tick();
+      if ((step + 1) % 1_000 === 0) keeper.record();
+    }
+    keeper.end('complete');
+    expect(store.text.length).toBeLessThan(200_000);
+    const result = auditLedger(recipe, stored(store.text));
+    expect(result).toMatchObject({ isProven: true, trainedPositions: 1_000_000 * GLOBAL_BATCH });
   });
 });
