@@ -11,5 +11,6 @@ export default circletVitestConfig('test', {
   // A test here is several programs, each with threads for every core, that wait for one another for half of their time: two files
   // at a time, and within a file at most two tests, where it says so.
   maxWorkers: 2,
+  isolate: false,
   maxConcurrency: 2,
 });

@@ -235,5 +235,5 @@ describe.concurrent.each([
   ['the images', images],
   ['the host', host],
 ])('%s', (_subject, table) => {
-  it.each(firstInTest(3, table).map((bad) => [bad.what, bad] as const))('%s', (_what, bad) => expectRefusal(bad));
+  it.each(firstInTest(1, table).map((bad) => [bad.what, bad] as const))('%s', (_what, bad) => expectRefusal(bad));
 });

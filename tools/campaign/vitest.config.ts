@@ -1,3 +1,4 @@
 import { circletVitestConfig } from '../../vitest.config.base.ts';
 
-export default circletVitestConfig('campaign');
+// Test files share a process, so a file must restore whatever global state it changes, and must not use `vi.mock`.
+export default circletVitestConfig('campaign', { isolate: false });

@@ -6,7 +6,6 @@ import { recordWarnings } from './support/warnings.ts';
 
 const { circleLoss, layersAccuracy, layersLoss, layersTargets, pkSampler, recallAt1, validationOrder } = library;
 const warnings = recordWarnings();
-await tf.setBackend('cpu');
 
 const [P, K] = [16, 4];
 const batchSize = P * K;

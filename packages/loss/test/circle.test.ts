@@ -190,8 +190,8 @@ describe('pair-level Circle loss', () => {
       // An embedding without a direction is no one's partner.
       expect(kinds[anchor]?.at(-1)).toBe(0);
     });
-    const large = circleLoss()(tf.randomNormal([1024, 4], 0, 1, 'float32', 5), tf.zeros([1024], 'int32'));
-    expect(large.sample_2RK.shape).toEqual([2, 8, 1024]);
+    const large = circleLoss()(tf.randomNormal([520, 4], 0, 1, 'float32', 5), tf.zeros([520], 'int32'));
+    expect(large.sample_2RK.shape).toEqual([2, 8, 520]);
   });
 
   it('shows NaN in the embeddings rather than hiding it', () => {

@@ -7,7 +7,6 @@ import { recordWarnings, useDevice } from './support/warnings.ts';
 const { arcFaceLoss, classCircleLoss, classHead, cosineHead, layersLoss, layersTargets } = library;
 const warnings = recordWarnings();
 const saying = (pattern: RegExp): string => expect.stringMatching(pattern) as string;
-await tf.setBackend('cpu');
 
 const dense = (units: number, seed: number, more = {}) =>
   tf.layers.dense({ units, kernelInitializer: tf.initializers.glorotNormal({ seed }), ...more });

@@ -9,7 +9,6 @@ import { deviation, float2D } from './support/tensors.ts';
 const { circleLoss, crossBatchMemory, multiSimilarityLoss, pairLossOfParts, tripletLoss } = library;
 const { capacity, dimension, batches, cases } = recorded;
 const SIZE = { capacity, dimension };
-await tf.setBackend('cpu');
 
 describe.each(['wasm', 'cpu'])('a cross-batch memory on the %s backend', (backend) => {
   beforeAll(async () => void (await tf.setBackend(backend)));

@@ -5,7 +5,6 @@ import { recordWarnings, useDevice } from './support/warnings.ts';
 
 const { arcFaceLoss, circleLoss, classCircleLoss, classHead, classHeadOfParts, layersLoss, shardedClassHead } = library;
 
-await tf.setBackend('cpu');
 const embeddings = tf.randomNormal([8, 6], 0, 1, 'float32', 3);
 const weights = tf.randomNormal([4, 6], 0, 1, 'float32', 4);
 const labels = [0, 0, 1, 1, 2, 2, 3, 3];

@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { arithmeticOf, locateRuntime, startRuntime } from '../src/index.ts';
+import { arithmeticOf } from '../src/index.ts';
+import { testRuntime } from './support/engine.ts';
 
 describe('arithmeticOf', () => {
   it("describes the host reproducibly, and changes with oneDNN's settings", () => {
-    const runtime = startRuntime({ directory: locateRuntime().directory, intraOpThreads: 1, logLevel: 3 });
+    const runtime = { ...testRuntime(), options: { intraOpThreads: 1, interOpThreads: 2 } };
     const lines = arithmeticOf(runtime);
     expect(lines.map((line) => line.slice(0, line.indexOf(':')))).toEqual([
       'processor',

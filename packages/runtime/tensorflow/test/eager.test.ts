@@ -5,12 +5,13 @@ import type { TfjsBackend } from '../src/backend/backend-contract.ts';
 import { registerTfjsBackend } from '../src/backend/tfjs-backend.ts';
 import { DT } from '../src/dtypes.ts';
 import { HandleTable } from '../src/eager/handle-table.ts';
-import { startRuntime, type Runtime } from '../src/runtime.ts';
+import type { Runtime } from '../src/runtime.ts';
+import { testRuntime } from './support/engine.ts';
 
 let runtime: Runtime;
 let tfjs: TfjsBackend;
 beforeAll(async () => {
-  runtime = startRuntime({ intraOpThreads: 2 });
+  runtime = testRuntime();
   tfjs = registerTfjsBackend(runtime);
   await tf.setBackend('tensorflow');
 });
@@ -142,8 +143,11 @@ it('leaks no handle and reuses ids over 20,000 ops, including gradients', () => 
     tidyStep();
   }
   expect({ handles: numHandles(), tensors: tf.memory().numTensors }).toEqual(before);
-  const id = tfjs.eager.createTensor([], DT.FLOAT, [1]);
-  tfjs.eager.deleteTensor(id);
-  expect(id).toBeLessThan(1_000);
+  const [id, nextId] = [1, 2].map((value) => {
+    const created = tfjs.eager.createTensor([], DT.FLOAT, [value]);
+    tfjs.eager.deleteTensor(created);
+    return created;
+  });
+  expect(nextId).toBe(id);
   tf.dispose([weights, input]);
 });

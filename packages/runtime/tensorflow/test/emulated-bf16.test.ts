@@ -1,10 +1,12 @@
 import * as ops from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
-import { describe, expect, it } from 'vitest';
-import { numbers, runOnce, testEngine } from './support/engine.ts';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { numbers, runOnce, testEngine, testRuntime } from './support/engine.ts';
 
-// A process has one runtime, and this file's runtime emulates bf16.
-const engine = testEngine(true);
+// A process has one runtime, so these tests switch it to emulation and back.
+beforeAll(() => void Object.assign(testRuntime(), { emulatesBf16: true }));
+afterAll(() => void Object.assign(testRuntime(), { emulatesBf16: false }));
+const engine = testEngine();
 
 const SIDE = 32;
 const x = { shape: [SIDE, SIDE], values: numbers(SIDE * SIDE, 1) };

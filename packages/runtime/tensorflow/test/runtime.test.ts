@@ -71,6 +71,7 @@ describe('startRuntime', () => {
         product: [...product],
         version: runtime.version,
         devices: runtime.devices.map(({ type }) => type),
+        emulatesBf16: runtime.emulatesBf16,
         same: attempt(options),
         other: attempt({ ...options, intraOpThreads: 1 }),
       }));
@@ -100,8 +101,10 @@ describe('startRuntime', () => {
   });
 
   it('starts with every option', async () => {
-    const options = { interOpThreads: 2, gpuMemoryFraction: 0.5, gpuMemoryGrowth: true, xla: true };
-    expect(await starter.start([JSON.stringify(options)]).ended).toMatchObject({ code: 0, stderr: '' });
+    const options = { interOpThreads: 2, gpuMemoryFraction: 0.5, gpuMemoryGrowth: true, xla: true, emulateBf16: true };
+    const { code, stdout, stderr } = await starter.start([JSON.stringify(options)]).ended;
+    expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+    expect(JSON.parse(stdout)).toMatchObject({ emulatesBf16: true });
   });
 
   it.each(

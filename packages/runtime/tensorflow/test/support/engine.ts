@@ -4,13 +4,18 @@ import { locateRuntime } from '../../src/install/location.ts';
 import { type Runtime, startRuntime } from '../../src/runtime.ts';
 import { tensorflowEngine } from '../../src/tensorflow-engine.ts';
 
-/** Starts a runtime that behaves alike on every CPU: by default it uses TensorFlow's real bf16, however slow. */
-export function testRuntime(emulateBf16 = false): Runtime {
-  return startRuntime({ directory: locateRuntime().directory, intraOpThreads: 2, interOpThreads: 2, emulateBf16 });
+/** Starts the one runtime of the test process. It behaves alike on every CPU, because it uses TensorFlow's real bf16, however slow. */
+export function testRuntime(): Runtime {
+  return startRuntime({
+    directory: locateRuntime().directory,
+    intraOpThreads: 2,
+    interOpThreads: 2,
+    emulateBf16: false,
+  });
 }
 
-export function testEngine(emulateBf16?: boolean): Engine {
-  return tensorflowEngine(testRuntime(emulateBf16));
+export function testEngine(): Engine {
+  return tensorflowEngine(testRuntime());
 }
 
 /** Compiles a body, runs it once, and returns the values of its outputs. */
