@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { firstInTest } from '../../../../vitest.cases.ts';
 import { auditLedger } from '../src/audit.ts';
 import { keepLedger } from '../src/keep-ledger.ts';
 import type { LedgerRecord } from '../src/record.ts';
@@ -91,18 +92,27 @@ describe('keepLedger', () => {
     expect(stored(store.text).damage).toBeNull();
   });
 
-  it('writes under 200 kB for 1,000,000 steps with a checkpoint every 1,000, and the audit of it proves them', () => {
-    const { clock, store, keeper } = kept();
-    keeper.begin(beginning);
-    for (let step = 0; step < 1_000_000; step++) {
-      keeper.trained({ step, batch: step });
-      clock.nowMs += 100;
-      keeper.tick();
-      if ((step + 1) % 1_000 === 0) keeper.record();
-    }
-    keeper.end('complete');
-    expect(store.text.length).toBeLessThan(200_000);
-    const result = auditLedger(recipe, stored(store.text));
-    expect(result).toMatchObject({ isProven: true, trainedPositions: 1_000_000 * GLOBAL_BATCH });
-  });
+  it.each(
+    firstInTest(1, [
+      [6, 20_000],
+      [200, 1_000_000],
+    ]),
+  )(
+    'writes under %i kB for %i steps with a checkpoint every 1,000, and the audit of it proves them',
+    (kB, numSteps) => {
+      const longRecipe = recipeOf(numSteps);
+      const { clock, store, keeper } = kept();
+      keeper.begin({ ...beginning, plan: planned(longRecipe) });
+      for (let step = 0; step < numSteps; step++) {
+        keeper.trained({ step, batch: step });
+        clock.nowMs += 100;
+        keeper.tick();
+        if ((step + 1) % 1_000 === 0) keeper.record();
+      }
+      keeper.end('complete');
+      expect(store.text.length).toBeLessThan(1_000 * kB);
+      const result = auditLedger(longRecipe, stored(store.text));
+      expect(result).toMatchObject({ isProven: true, trainedPositions: numSteps * GLOBAL_BATCH });
+    },
+  );
 });
