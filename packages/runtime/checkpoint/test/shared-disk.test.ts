@@ -18,6 +18,7 @@ afterEach(() => {
 });
 
 const latest = () => readFileSync(join(run, 'checkpoints/latest'), 'utf8').trim();
+const permitName = () => readdirSync(run).find((name) => name.startsWith('.writer-'))!;
 
 function worker({ makeRoom = (): boolean => false, isShared = true } = {}) {
   const { answer } = runFolderServer({ runDirectory: run, resumePath: '', makeRoom });
@@ -31,10 +32,7 @@ function worker({ makeRoom = (): boolean => false, isShared = true } = {}) {
 
 describe('a worker that was replaced', () => {
   // The successor's claim comes from another process.
-  const replace = () => {
-    const [permit = ''] = readdirSync(run).filter((name) => name.startsWith('.writer-'));
-    rmSync(join(run, permit));
-  };
+  const replace = () => rmSync(join(run, permitName()));
 
   it('does not finish the checkpoint that it has begun', async () => {
     const { folder, save } = worker();
@@ -73,7 +71,7 @@ describe('a worker that was replaced', () => {
 it('a new permit revokes every other one, and spares the files that only look like one', async () => {
   const others = ['.writer-7.txt', 'copy.writer-7'];
   await worker().save(1);
-  const [first] = readdirSync(run).filter((name) => name.startsWith('.writer-'));
+  const first = permitName();
   for (const name of others) writeFileSync(join(run, name), '');
   await worker().save(2);
   expect(readdirSync(run)).toEqual(expect.arrayContaining(others));
@@ -90,10 +88,7 @@ it('a worker that gets no permit writes nothing', async () => {
 
 it('a worker that cannot read its permit writes nothing, and blames no successor', async () => {
   const write = (path: string) => {
-    const permit = join(
-      run,
-      readdirSync(run).find((name) => name.startsWith('.writer-'))!,
-    );
+    const permit = join(run, permitName());
     rmSync(permit);
     // Nobody can open a link to itself.
     symlinkSync(permit, permit);
