@@ -6,7 +6,7 @@ import type { ImageBatch } from '@circlet/data';
 import type { ControlBodies } from '@circlet/protocol';
 import { parseRecipe } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
-import { createTrainer, createCommitFlags, type Trainer, type TrainerOptions } from '@circlet/training';
+import { createTrainer, createCommitFlags, type Trainer } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
 import { describe, expect, it } from 'vitest';
 import { testRuntime } from '../../../packages/recognition/inference/test/support/runtime.ts';
@@ -16,8 +16,8 @@ import { stepPhases } from '../src/loop/phases.ts';
 import { initialProgress } from '../src/loop/progress.ts';
 import { train } from '../src/loop/train.ts';
 import type { LoopExit } from '../src/loop/training-loop.ts';
+import { LINEAR, WEIGHT } from './support/linear-network.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
-import * as tf from '@tensorflow/tfjs-core';
 
 // Workers with real engines over real sockets, in one process so that a test can reach the memory of one of them: a bit of it is
 // flipped through the trainer's own snapshot and restore.
@@ -31,30 +31,6 @@ optimizer: { kind: sgd, learningRate: 0.05, momentum: 0.9 }
 epochs: 1
 `);
 const STEPS = 8;
-const WEIGHT = 'fc.weight';
-
-/** One linear layer, because replicas of any network are hashed and copied alike. */
-const LINEAR: NonNullable<TrainerOptions['network']> = {
-  name: 'linear',
-  inputShape: [16, 16, 1],
-  embeddingDimension: 8,
-  parameters: [
-    {
-      name: WEIGHT,
-      shape: [256, 8],
-      role: 'weight',
-      trainable: true,
-      initializer: { kind: 'normal', standardDeviation: 0.1 },
-    },
-  ],
-  buffers: [],
-  folded: [],
-  forward(images_BHWC, { parameters }) {
-    const flat_BF: tf.Tensor2D = tf.reshape(images_BHWC, [-1, 256]);
-    const embeddings_BD: tf.Tensor2D = tf.matMul(flat_BF, parameters[WEIGHT] as tf.Tensor2D);
-    return { embeddings_BD, features_BD: embeddings_BD };
-  },
-};
 
 interface Flip {
   readonly rank: number;

@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { type Group, memoryGroups } from '@circlet/collective';
-import { retryRead } from '@circlet/data/internal';
+import { retryRead, watchDisk } from '@circlet/data/internal';
 import { deferredCommitFlags, type StepRequests, type Trainer, type TrainingBatch } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
 import { describe, expect, it } from 'vitest';
@@ -9,10 +9,10 @@ import type { ControlLink } from '../src/control/control-link.ts';
 import { interruptibly, ReadsFailed, reportDiskWaits, shareInterruption } from '../src/loop/failed-reads.ts';
 import { stepPhases } from '../src/loop/phases.ts';
 import { initialProgress } from '../src/loop/progress.ts';
-import { train } from '../src/loop/train.ts';
 import type { TrainingLoop } from '../src/loop/training-loop.ts';
 import { ValidationStopped } from '../src/loop/validation.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
+import { trainOneAtATime as train } from './support/one-at-a-time.ts';
 
 const { signal } = new AbortController();
 const OUTAGE = Object.assign(new Error('/data does not answer'), { isOutage: true });
@@ -186,6 +186,22 @@ describe('work that differs between the ranks', () => {
       );
     });
     expect(await Promise.all(ends)).toMatchObject(expected);
+  });
+
+  it('fails at once on a rank that is still waiting for the disk which another has given up on', async () => {
+    let [isWaiting, isOver] = [false, false];
+    using _watch = watchDisk({ onWait: () => (isWaiting = true), warn() {}, isStopped: () => isOver });
+    const prefetch = retryRead('/data/2.png', () => {
+      throw Object.assign(new Error('stale file handle'), { code: 'ESTALE' });
+    }).catch(() => undefined);
+    await expect.poll(() => isWaiting).toBe(true);
+    const ends = memoryGroups(2, { generation: 1 }).map((group) =>
+      shareInterruption({ group, signal }, group.rank === 0 ? null : OUTAGE).catch((error: unknown) => error),
+    );
+    const [first] = await Promise.all(ends);
+    isOver = true;
+    await prefetch;
+    expect(first).toMatchObject({ fault: failure({ isOutage: true }, '/data/2.png') });
   });
 });
 

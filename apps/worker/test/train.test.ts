@@ -5,9 +5,9 @@ import { NotFiniteError } from '../src/errors.ts';
 import { stepPhases } from '../src/loop/phases.ts';
 import { decodeProgress, encodeProgress, initialProgress } from '../src/loop/progress.ts';
 import { ValidationStopped } from '../src/loop/validation.ts';
-import { train } from '../src/loop/train.ts';
 import type { TrainingLoop } from '../src/loop/training-loop.ts';
 import { type FakeTrainer, fakeTrainer } from './support/fake-trainer.ts';
+import { trainOneAtATime as train } from './support/one-at-a-time.ts';
 
 interface Script {
   readonly totalSteps: number;
@@ -252,6 +252,14 @@ describe('the training loop', () => {
     const progress = decodeProgress(encodeProgress(loop.progress), 3);
     expect(await train({ ...loop, progress, validation: validation(null) })).toBe('complete');
     expect(validated).toEqual([1, 2, 3, 4, 5].slice(0, script.totalSteps));
+  });
+
+  it('makes up for a postponed validation in a generation that continues from the same state', async () => {
+    const { trainer, loop } = rehearse({ totalSteps: 3, stopsAfter: 2 });
+    const validated: number[] = [];
+    loop.validation.run = () => Promise.resolve(void validated.push(trainer.step));
+    expect([await train(loop), await train(loop)]).toEqual(['stopped', 'complete']);
+    expect(validated).toEqual([1, 2, 3]);
   });
 
   it('saves the best validation at once', async () => {

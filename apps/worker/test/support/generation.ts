@@ -1,0 +1,177 @@
+// Runs a generation on two ranks in one process. The data, trainers, collectives and run folder are real, and only the
+// coordinator is played by the test.
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { memoryGroups } from '@circlet/collective';
+import { writeSynthetic } from '@circlet/data';
+import { applyOverrides, parseRecipe } from '@circlet/recipe';
+import { tensorflowEngine } from '@circlet/tensorflow';
+import { createTrainer, type StepRequests, type Trainer } from '@circlet/training';
+import { readSafetensors } from '@circlet/training/checkpoint';
+import { openTrainingData, type TrainingData } from '@circlet/training/loader';
+import { afterAll, beforeAll } from 'vitest';
+import { testRuntime } from '../../../../packages/recognition/inference/test/support/runtime.ts';
+import { checkpointEvents, checkpointSaves } from '../../src/checkpoint/checkpoints.ts';
+import type { ControlLink } from '../../src/control/control-link.ts';
+import { initialRankState } from '../../src/elastic/rank-state.ts';
+import { replicaCheck, replicaEvidence } from '../../src/elastic/replica-check.ts';
+import { NotFiniteError } from '../../src/errors.ts';
+import { ReadsFailed } from '../../src/loop/failed-reads.ts';
+import { type GenerationOptions, trainGeneration } from '../../src/loop/train-generation.ts';
+import { flightRecord } from '../../src/telemetry/flight-record.ts';
+import { workerMetrics } from '../../src/telemetry/metrics.ts';
+import { LINEAR, WEIGHT } from './linear-network.ts';
+import { sharedRunFolder } from './run-folder.ts';
+
+const RECIPE = parseRecipe(`
+name: linear
+model: { backbone: iresnet, inputShape: [16, 16, 1], embeddingDimension: 8 }
+losses: [{ kind: class-circle, gamma: 16, margin: 0.25 }]
+batch: { global: 8 }
+optimizer: { kind: sgd, learningRate: 0.05 }
+checkpoints: { everySteps: 100, keep: 100 }
+validation: { everyEpochs: 0 }
+precision: fp32
+epochs: 1
+`);
+
+export interface Rank {
+  readonly rank: number;
+  readonly trainer: Trainer;
+  readonly data: TrainingData;
+  readonly link: { stopRequested: boolean };
+  readonly clock: { nowMs: number };
+  readonly rankState: GenerationOptions['rankState'];
+  readonly memory: GenerationOptions['memory'];
+  /** The messages to the coordinator. */
+  readonly sent: { kind: string; body: Record<string, unknown> }[];
+  /** The weights after each step. */
+  readonly weights: Map<number, Float32Array>;
+  requests(): Partial<StepRequests>;
+}
+
+let root = '';
+let shared: { data: TrainingData; trainer: Trainer }[] = [];
+
+/**
+ * Builds each rank's data and trainer once for the calling test file, because starting the decoders and tracing the graphs takes
+ * seconds. An epoch has six steps.
+ */
+export function useWorkers(): void {
+  beforeAll(async () => {
+    root = mkdtempSync(join(tmpdir(), 'circlet-generation-'));
+    await writeSynthetic(join(root, 'images'), 'sop', { train: 12, unseen: 4, imagesPerClass: 4 });
+    const build = async (rank: number) => {
+      const data = await openTrainingData(RECIPE, join(root, 'images'), 2);
+      const trainer = createTrainer({
+        ...{ engine: tensorflowEngine(testRuntime()), recipe: RECIPE, network: LINEAR },
+        ...{ group: null, place: { rank, size: 2 }, numShards: 2, numClasses: 12, totalSteps: 6, stepsPerEpoch: 6 },
+      });
+      return { data, trainer };
+    };
+    shared = await Promise.all([0, 1].map(build));
+  });
+  afterAll(async () => {
+    for (const part of shared.flatMap(({ data, trainer }) => [data, trainer])) await part[Symbol.asyncDispose]();
+    rmSync(root, { recursive: true });
+  });
+}
+
+/** Prepares two workers for a new run. */
+export function twoWorkers(overrides: Record<string, unknown> = {}) {
+  const recipe = applyOverrides(RECIPE, overrides);
+  const runDirectory = mkdtempSync(join(root, 'run-'));
+  const workers = [0, 1].map((rank) => worker(rank, recipe, runDirectory));
+  let generation = 0;
+  return {
+    ranks: workers.map(({ self }) => self) as [Rank, Rank],
+    runDirectory,
+    /** Returns each rank's result or error. */
+    train: () =>
+      Promise.all(
+        memoryGroups(2, { generation: ++generation }).map((group) =>
+          workers[group.rank]!.train(group).catch((error: unknown) => error),
+        ),
+      ),
+    /** Returns the step and the number of batches drawn of each checkpoint. */
+    checkpoints: () =>
+      readdirSync(runDirectory, { recursive: true, encoding: 'utf8' })
+        .filter((file) => file.endsWith('state.json'))
+        .sort()
+        .map((file) => JSON.parse(readFileSync(join(runDirectory, file), 'utf8')) as Saved)
+        .map(({ step, metadata }) => [step, metadata.progress.position]),
+    model: async () => (await readSafetensors(join(runDirectory, 'model.safetensors'))).tensors.get(WEIGHT)?.values,
+  };
+}
+
+interface Saved {
+  readonly step: number;
+  readonly metadata: { readonly progress: { readonly position: number } };
+}
+
+function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
+  // A test may replace the methods of these views.
+  const data = Object.create(shared[rank]!.data) as TrainingData;
+  const trainer = Object.create(shared[rank]!.trainer) as Trainer;
+  const { stepsPerEpoch } = data.sampler;
+  trainer.startOver();
+  const self: Rank = {
+    rank,
+    trainer,
+    data,
+    link: { stopRequested: false },
+    clock: { nowMs: 0 },
+    rankState: { ...initialRankState(), hasState: true },
+    memory: { features: new Map(), testScores: new Map() },
+    sent: [],
+    weights: new Map(),
+    requests: () => ({}),
+  };
+  const apply = trainer.apply.bind(trainer);
+  trainer.apply = async (pending) => {
+    await apply(pending);
+    self.weights.set(trainer.step, (await trainer.snapshot()).tensors.get(WEIGHT)!.values);
+  };
+  const link = Object.assign(self.link, {
+    send: (kind: string, body: Record<string, unknown>) => self.sent.push({ kind, body }),
+    expect: () => Promise.resolve(self.sent.findLast(({ kind }) => kind === 'settled')?.body),
+    checkpointGranted: () => self.sent.push({ kind: 'checkpointGranted', body: {} }),
+    setPhase: () => undefined,
+    setProgress: () => undefined,
+    onPhaseWanted: () => undefined,
+    sendHeartbeat: () => undefined,
+  }) as unknown as ControlLink;
+  const { rankState, memory, clock } = self;
+  const [metrics, runFolder, nowMs] = [workerMetrics(), sharedRunFolder(runDirectory), () => clock.nowMs];
+  const events = checkpointEvents(link, metrics);
+  const saves = checkpointSaves({
+    ...{ recipe, stepsPerEpoch, progress: rankState.progress, runFolder, nowMs, events },
+    patienceMs: 600_000,
+  });
+  const runCache = { adopt: () => Promise.resolve() };
+  const stepTiming = { step: () => undefined, flush: () => undefined };
+  const lasting = {
+    worker: { recipe, data, engine: { description: '' }, runCache, verificationSets: [], arithmetic: [], metrics },
+    welcome: { numShards: 2, runDirectory },
+    observers: { metrics, timeline: null, flight: flightRecord(nowMs), stepTiming },
+    ...{ trainer, link, rankState, memory, saves, runFolder },
+  } as unknown as GenerationOptions;
+  const train = async (group: GenerationOptions['group']) => {
+    const { signal } = new AbortController();
+    trainer.regroup(group);
+    const replicas = replicaCheck({
+      ...{ trainer, group, rankState, gpuName: '', ended: signal, keepEvidence: replicaEvidence(runFolder) },
+      onDifference: (difference) => link.send('replicasDiffered', difference),
+    });
+    const readRequests = () => ({ stop: link.stopRequested, save: false, regroup: false, ...self.requests() });
+    try {
+      return await trainGeneration({ ...lasting, group, replicas, readRequests, signal });
+    } catch (error) {
+      // The other rank would otherwise wait for this one until the test times out.
+      if (!(error instanceof ReadsFailed || error instanceof NotFiniteError)) group.abort(String(error));
+      throw error;
+    }
+  };
+  return { self, train };
+}

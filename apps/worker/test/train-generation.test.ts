@@ -1,0 +1,112 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { keyedRandom } from '@circlet/data';
+import { describe, expect, it } from 'vitest';
+import { failure } from '../../../vitest.matchers.ts';
+import { type Rank, twoWorkers, useWorkers } from './support/generation.ts';
+
+useWorkers();
+
+const bodies = ({ sent }: Rank, wanted: string) => sent.filter(({ kind }) => kind === wanted).map(({ body }) => body);
+
+it('trains every step once across a change of workers, and leaves the last weights as the model', async () => {
+  const run = twoWorkers({ 'checkpoints.everySteps': 4 });
+  const [first, second] = run.ranks;
+  second.requests = () => ({ regroup: second.trainer.step === 1 });
+  expect(await run.train()).toEqual([null, null]);
+  expect(existsSync(join(run.runDirectory, 'model.safetensors'))).toBe(false);
+
+  expect(await run.train()).toMatchObject(Array(2).fill({ step: 6, complete: true, model: { step: 6 } }));
+  expect(bodies(first, 'progress').map(({ step, batch }) => [step, batch])).toEqual(
+    [0, 1, 2, 3, 4, 5].map((step) => [step, step]),
+  );
+  expect(bodies(second, 'progress')).toEqual([]);
+  expect(second.weights).toEqual(first.weights);
+  expect(await run.model()).toEqual(first.weights.get(6));
+  expect(run.checkpoints()).toEqual([
+    [4, 4],
+    [6, 6],
+  ]);
+  for (const rank of run.ranks) {
+    expect(bodies(rank, 'settled').map(({ batches }) => batches)).toEqual([4, 6]);
+    expect(bodies(rank, 'totals')).toHaveLength(1);
+  }
+  expect(bodies(first, 'evaluation')).toMatchObject([
+    { what: 'unseen', step: 6, numImages: 16 },
+    { what: 'raw-pixels', numImages: 16 },
+  ]);
+  expect(existsSync(join(run.runDirectory, 'trained-on.json'))).toBe(true);
+});
+
+it("saves by rank 0's clock alone", async () => {
+  const run = twoWorkers();
+  for (const { rank, clock, trainer } of run.ranks)
+    Object.defineProperty(clock, 'nowMs', { get: () => (trainer.step < (rank === 0 ? 3 : 1) ? 0 : 600_000) });
+  run.ranks[1].requests = () => ({ stop: run.ranks[1].trainer.step === 4 });
+  expect(await run.train()).toMatchObject(Array(2).fill({ step: 5, complete: false }));
+  expect(run.checkpoints().map(([step]) => step)).toEqual([4, 5]);
+});
+
+it('remembers the batches that it has skipped, and fails at the limit once the ledger has them', async () => {
+  const run = twoWorkers({ 'optimizer.maxRefused': 2 });
+  for (const { trainer, rankState } of run.ranks) {
+    const gradients = trainer.gradients.bind(trainer);
+    trainer.gradients = async (...args) =>
+      Object.assign(await gradients(...args), { finite: [0, 2].includes(rankState.progress.position) });
+  }
+  expect(await run.train()).toEqual(Array(2).fill(failure('CIRCLET_WORKER_NOT_FINITE', run.runDirectory)));
+  for (const rank of run.ranks) {
+    const skipped = [1, 3, 4].map((batch) => ({ batch }));
+    expect([rank.rankState.refused, bodies(rank, 'batchRefused')]).toMatchObject([skipped, skipped]);
+    expect(bodies(rank, 'settled')).toMatchObject([{ batches: 5 }]);
+  }
+});
+
+it('trains on no stand-in for a batch that one rank cannot read, and saves the steps before it', async () => {
+  const run = twoWorkers();
+  const { data } = run.ranks[1];
+  const outage = Object.assign(new Error('/data does not answer'), { isOutage: true });
+  const batches = data.batches.bind(data);
+  // The first batch has no earlier one that could stand in for it.
+  for (const unreadable of [0, 3]) {
+    data.batches = (index) => (index === unreadable ? Promise.reject(outage) : batches(index));
+    expect(await run.train()).toMatchObject([{ fault: null }, { fault: outage }]);
+    expect(run.ranks.map(({ trainer }) => trainer.step)).toEqual([unreadable, unreadable]);
+    expect(run.checkpoints()).toEqual(unreadable === 0 ? [] : [[3, 3]]);
+  }
+});
+
+describe("the run's model", () => {
+  /** Makes the embeddings of all other steps noise, so that they validate worse. */
+  function scoreWellAt(goodSteps: readonly number[], { trainer, rank }: Rank) {
+    const features = trainer.features.bind(trainer);
+    trainer.features = async (images, count) => {
+      const [values, random] = [await features(images, count), keyedRandom(rank)];
+      return goodSteps.includes(trainer.step) ? values : values.map(() => random.between(-1, 1));
+    };
+  }
+
+  it.each([
+    { what: 'the best validation', good: [4], end: { step: 6, model: { step: 4, bestStep: 4 } } },
+    { what: 'the last step, if that beats it', good: [6], end: { step: 6, model: { step: 6, bestStep: 4 } } },
+    { what: 'the best validation after a stop', good: [4], stopsAt: 4, end: { step: 5, model: { step: 4 } } },
+    { what: 'the best validation after an early stop', good: [2], every: 2, end: { step: 4, model: { step: 2 } } },
+  ])('has the weights of $what', async ({ good, stopsAt, every = 4, end }) => {
+    const validation = { everySteps: every, bestCheckpoint: true, earlyStop: { patience: 1 } };
+    const run = twoWorkers({ validation });
+    for (const rank of run.ranks) {
+      scoreWellAt(good, rank);
+      rank.requests = () => ({ stop: rank.trainer.step === stopsAt });
+    }
+    const [result] = await run.train();
+    expect(result).toMatchObject({ ...end, complete: stopsAt === undefined });
+    expect(await run.model()).toEqual(run.ranks[0].weights.get(end.model.step));
+    expect(run.checkpoints().map(([step]) => step)).toEqual([every, end.step]);
+    // Training cannot go on from the weights of an earlier step.
+    expect(run.ranks.map(({ rankState }) => rankState.hasState)).toEqual(Array(2).fill(end.model.step === end.step));
+    // The reported scores are those of the model, and not of the noise.
+    const { evaluation } = (result as { model: { evaluation: { step: number; scores: { value: number }[] } } }).model;
+    expect(evaluation.step).toBe(end.model.step);
+    expect(evaluation.scores[0]?.value).toBeGreaterThan(0.5);
+  });
+});
