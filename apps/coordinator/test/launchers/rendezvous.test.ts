@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
 import { connectToTask } from '../../src/cluster/launchers/channel.ts';
 import { follow } from '../../src/cluster/launchers/follower.ts';
@@ -164,6 +164,24 @@ describe('the rendezvous', () => {
     channel.send({ kind: 'stop', reason: 'the last message' });
     await expect.poll(() => stop.signal.aborted, { interval: 2 }).toBe(true);
     expect([stop.signal.reason, stop.isAsked]).toEqual([reason ?? 'the last message', isAsked]);
+    await channel.close();
+  });
+
+  it('lets a task leave during training without ending the job', async () => {
+    const port = await freePort();
+    const followers = await leader(port);
+    const channel = await connectToTask('127.0.0.1', port, SECRET, new AbortController().signal);
+    channel.send({ kind: 'offer', offer: offerOf({ rank: 1, job: 'a' }) });
+    await followers.gather(PATIENCE_MS);
+    const release = vi.fn(() => true);
+    const run = { threads: 1, token: null, hasTrained: () => true, taskTimeoutMs: () => PATIENCE_MS, release };
+    // The leader's own task gets no worker, so that no process starts.
+    const group = followers.group(undefined);
+    Object.assign(group.own, { numWorkers: 0 });
+    group.startWorkers({ numWorkers: 2 } as never, { exited() {}, line() {} }, run);
+    channel.send({ kind: 'leave', rank: 1, reason: 'why' });
+    await expect.poll(() => release.mock.calls, { interval: 2 }).toEqual([[[1], 'why']]);
+    expect(followers.stop.signal.aborted).toBe(false);
     await channel.close();
   });
 
