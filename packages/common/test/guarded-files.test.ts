@@ -95,6 +95,15 @@ describe.each([
   });
 });
 
+it('gives up on a write when a guard that asks another process finds no room', async () => {
+  const answers = [true, false];
+  using _guard = files.guardFolder(run, { makeRoom: () => Promise.resolve(answers.shift() ?? false) });
+  const full = systemError({ code: 'ENOSPC' });
+  const write = vi.fn().mockRejectedValueOnce(full).mockRejectedValueOnce(full);
+  await expect(files.withRoom(at('new'), write)).rejects.toBe(full);
+  expect(write).toHaveBeenCalledTimes(2);
+});
+
 it('a folder may have a fence and a maker of room, from different owners and in any order', async () => {
   using _fence = files.guardFolder(run, { assertMayWrite: () => undefined });
   using _room = files.guardFolder(run, { makeRoom: () => true });

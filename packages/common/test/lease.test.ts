@@ -54,6 +54,15 @@ describe('a job that starts', () => {
       ]);
   });
 
+  it('gives the write of a rival who has seen the same stale lock time to arrive', async () => {
+    const store = storeWith({ 0: lockOf('a') }, { isAlive: (text) => text === lockOf('b').text });
+    store.write = () => {
+      setTimeout(() => (store.record = lockOf('b')));
+      return ((store.record = OWN), 'written');
+    };
+    expect(await takeLock(store, 'runs/x')).toMatch(/runs\/x.*, b\./);
+  });
+
   it('says for whom it waits, and waits no longer than a lock takes to go stale', async () => {
     const store = storeWith({ 0: lockOf('a') });
     expect(await watchLock(store)).toEqual({ record: lockOf('a'), holder: null });

@@ -11,7 +11,7 @@ vi.mock('node:timers/promises', () => ({ setTimeout: (ms: number) => new Promise
 
 beforeEach(() => {
   vi.resetModules();
-  vi.useFakeTimers({ toFake: ['setTimeout', 'setInterval', 'clearInterval', 'performance'] });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] });
   vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '100');
 });
 afterEach(() => void (vi.useRealTimers(), vi.unstubAllEnvs()));
@@ -193,3 +193,35 @@ it.each([
   const { diskFaultOf } = await import('../src/core/disk-faults.ts');
   expect(diskFaultOf(error) !== null).toBe(isFault);
 });
+
+it.each([
+  ['a brief outage', 0, 90, after('scanned', 90)],
+  ['a lasting outage', 0, Infinity, after('DiskFaultError', 100)],
+  // An attempt that runs for a while shows that the disk was back, so the first few begin a new wait.
+  [
+    'a file that always fails late',
+    10,
+    Infinity,
+    { outcomes: 'DiskFaultError', seconds: expect.closeTo(170, -2) as number },
+  ],
+])(
+  'a scan of the whole data set starts over, and waits out %s only up to the limit',
+  async (_what, scanSeconds, seconds, end) => {
+    const shown: boolean[] = [];
+    await disk({ onWait: (fault) => shown.push(fault !== null) });
+    const { retryScan } = await import('../src/core/retry-read.ts');
+    const beginMs = performance.now();
+    const elapsed = () => (performance.now() - beginMs) / 1000;
+    let outcomes: string | undefined;
+    void retryScan('images', async () => {
+      await new Promise((wake) => setTimeout(wake, 1000 * scanSeconds));
+      if (elapsed() < seconds) throw Object.assign(new Error('stale file handle'), { code: 'ESTALE' });
+      return 'scanned';
+    })
+      .catch((error: Error) => error.name)
+      .then((outcome) => (outcomes = outcome));
+    while (outcomes === undefined && elapsed() < 1_000) await vi.advanceTimersByTimeAsync(250);
+    expect({ outcomes, seconds: elapsed() }).toEqual(end);
+    expect(shown.slice(-2)).toEqual([true, false]);
+  },
+);
