@@ -296,6 +296,22 @@ describe('generationCheckpoints', () => {
     expect(saved.length).toBe(2);
   });
 
+  it.each(['best', 'asked'] as const)(
+    "saves for the reason '%s' during the backoff after a failed write",
+    async (reason) => {
+      const { checkpoints, saved, advance } = writer();
+      writeFileSync(join(folder, 'checkpoints'), 'a file where a folder should be');
+      await advance(1);
+      await checkpoints.save('due');
+      await checkpoints.finish();
+      rmSync(join(folder, 'checkpoints'));
+      await advance(1);
+      await checkpoints.save(reason);
+      await checkpoints.finish();
+      expect(saved).toEqual([naming('step-000002')]);
+    },
+  );
+
   it('always attempts the last checkpoint, whose failure fails a stopped run but not a complete one', async () => {
     for (const occasion of ['complete', 'stopped'] as const) {
       const { checkpoints, missed, advance } = writer();

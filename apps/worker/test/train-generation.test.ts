@@ -1,8 +1,8 @@
-import { existsSync } from 'node:fs';
+import { existsSync, mkdirSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { keyedRandom } from '@circlet/data';
+import { DataOptionsError, keyedRandom } from '@circlet/data';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
+import { failure, naming } from '../../../vitest.matchers.ts';
 import { type Rank, twoWorkers, useWorkers } from './support/generation.ts';
 
 useWorkers();
@@ -32,8 +32,8 @@ it('trains every step once across a change of workers, and leaves the last weigh
     expect(bodies(rank, 'totals')).toHaveLength(1);
   }
   expect(bodies(first, 'evaluation')).toMatchObject([
-    { what: 'unseen', step: 6, numImages: 16 },
-    { what: 'raw-pixels', numImages: 16 },
+    { what: 'unseen', step: 6, numImages: 15 },
+    { what: 'raw-pixels', numImages: 15 },
   ]);
   expect(existsSync(join(run.runDirectory, 'trained-on.json'))).toBe(true);
 });
@@ -45,6 +45,14 @@ it("saves by rank 0's clock alone", async () => {
   run.ranks[1].requests = () => ({ stop: run.ranks[1].trainer.step === 4 });
   expect(await run.train()).toMatchObject(Array(2).fill({ step: 5, complete: false }));
   expect(run.checkpoints().map(([step]) => step)).toEqual([4, 5]);
+});
+
+it('saves no checkpoint whose steps the ledger may lack', async () => {
+  const run = twoWorkers({ 'checkpoints.everySteps': 2 });
+  const unconfirmed = new Error('the coordinator has not confirmed its ledger');
+  for (const { link } of run.ranks) link.expect = () => Promise.reject(unconfirmed);
+  expect(await run.train()).toContain(unconfirmed);
+  expect(run.checkpoints()).toEqual([]);
 });
 
 it('remembers the batches that it has skipped, and fails at the limit once the ledger has them', async () => {
@@ -76,13 +84,80 @@ it('trains on no stand-in for a batch that one rank cannot read, and saves the s
   }
 });
 
-describe("the run's model", () => {
-  /** Makes the embeddings of all other steps noise, so that they validate worse. */
-  function scoreWellAt(goodSteps: readonly number[], { trainer, rank }: Rank) {
+describe('an evaluation', () => {
+  const evaluated = (rank: Rank, wanted: string) => bodies(rank, 'evaluation').filter(({ what }) => what === wanted);
+
+  it('is skipped by all ranks if one cannot embed its share, and training goes on', async () => {
+    const run = twoWorkers({ validation: { everySteps: 2, earlyStop: { patience: 1 } } });
+    const [first, { trainer }] = run.ranks;
     const features = trainer.features.bind(trainer);
-    trainer.features = async (images, count) => {
-      const [values, random] = [await features(images, count), keyedRandom(rank)];
-      return goodSteps.includes(trainer.step) ? values : values.map(() => random.between(-1, 1));
+    trainer.features = (...args) =>
+      trainer.step < 6 ? Promise.reject(new DataOptionsError(['no image is readable'])) : features(...args);
+    expect(await run.train()).toMatchObject(Array(2).fill({ step: 6, complete: true }));
+    expect(new Set(evaluated(first, 'unseen').map(({ step }) => step))).toEqual(new Set([6]));
+    expect(bodies(run.ranks[1], 'note')).toEqual(
+      [2, 4].map((step) => ({ level: 'warn', text: naming(`step ${step}`, 'no image is readable') })),
+    );
+  });
+
+  it('does not use what an abandoned generation has computed for the same step', async () => {
+    const run = twoWorkers();
+    run.ranks[0].memory.features.set('step 6', { test: null });
+    await run.train();
+    expect(evaluated(run.ranks[0], 'unseen')).toMatchObject([{ step: 6, numImages: 15 }]);
+  });
+
+  it.each([
+    { everySteps: 0, validated: [], verified: [6] },
+    { everySteps: 4, validated: [4], verified: [4, 6] },
+  ])('scores the verification sets at $verified, and validates only at $validated', async (expected) => {
+    const run = twoWorkers({ validation: { everySteps: expected.everySteps, everyEpochs: 0, bestCheckpoint: false } });
+    for (const { verificationSets } of run.ranks) {
+      verificationSets.push({
+        name: 'pairs',
+        items: Int32Array.of(0, 1, 2),
+        embed: (_trainer: unknown, items_N: Int32Array) =>
+          Promise.resolve({ items_N, embeddings_ND: new Float32Array(8 * items_N.length) }),
+        score: () => Promise.resolve({ accuracy: 0.75, accuracyStandardError: 0.5 }),
+      });
+    }
+    const scored = { numImages: 3, scores: [{ name: 'pairs', value: 0.75, margin: 0.98 }] };
+    expect(await run.train()).toMatchObject([{ model: { verification: { ...scored, step: 6 } } }, { complete: true }]);
+    expect(evaluated(run.ranks[0], 'verification')).toMatchObject(
+      expected.verified.map((step) => ({ ...scored, step })),
+    );
+    // The last scores are those of the finished model.
+    expect(evaluated(run.ranks[0], 'unseen').map(({ step }) => step)).toEqual([...expected.validated, 6]);
+  });
+});
+
+describe("the run's model", () => {
+  it('is written once the disk allows it, while the other ranks wait', async () => {
+    const run = twoWorkers();
+    const obstacle = join(run.runDirectory, 'model.safetensors');
+    mkdirSync(obstacle);
+    const ending = run.train();
+    await expect.poll(() => bodies(run.ranks[0], 'note')).toContainEqual({ level: 'warn', text: naming(obstacle) });
+    rmdirSync(obstacle);
+    expect(await ending).toMatchObject(Array(2).fill({ complete: true }));
+    expect(await run.model()).toEqual(run.ranks[0].weights.get(6));
+  });
+
+  /** Makes each test image's embedding name its class at these steps, and makes it noise at all others. */
+  function scoreWellAt(goodSteps: readonly number[], { trainer, data, rank }: Rank) {
+    const test = data.test!;
+    let labels: ArrayLike<number> = [];
+    const load = async (items: Int32Array) => {
+      const batch = await test.load(items);
+      labels = batch.labels;
+      return batch;
+    };
+    Object.defineProperty(data, 'test', { value: { ...test, load } });
+    trainer.features = (_images, count) => {
+      const random = keyedRandom(rank);
+      const valueAt = (_: unknown, at: number) =>
+        goodSteps.includes(trainer.step) ? Number(labels[Math.floor(at / 8)]! % 8 === at % 8) : random.between(-1, 1);
+      return Promise.resolve(Float32Array.from({ length: 8 * count }, valueAt));
     };
   }
 
@@ -107,6 +182,6 @@ describe("the run's model", () => {
     // The reported scores are those of the model, and not of the noise.
     const { evaluation } = (result as { model: { evaluation: { step: number; scores: { value: number }[] } } }).model;
     expect(evaluation.step).toBe(end.model.step);
-    expect(evaluation.scores[0]?.value).toBeGreaterThan(0.5);
+    expect(evaluation.scores[0]?.value).toBe(1);
   });
 });

@@ -78,6 +78,12 @@ describe('validation', () => {
     expect(both.map(({ validation }) => validation.hasStalled)).toEqual([true, true]);
   });
 
+  it('is patient anew after each improvement', async () => {
+    const both = validations([0.5, 0.25, 0.75, 0.25]);
+    await runAll(both, 4);
+    expect(both.map(({ validation }) => validation.hasStalled)).toEqual([false, false]);
+  });
+
   it('stops early if training does not beat the model that it started from', async () => {
     const both = validations([0.25, 0.5], {}, 0.75);
     expect((await runAll(both, 2)).flat()).not.toContain(true);

@@ -40,7 +40,8 @@ export interface Rank {
   readonly rank: number;
   readonly trainer: Trainer;
   readonly data: TrainingData;
-  readonly link: { stopRequested: boolean };
+  readonly link: { stopRequested: boolean; expect?: () => Promise<unknown> };
+  readonly verificationSets: unknown[];
   readonly clock: { nowMs: number };
   readonly rankState: GenerationOptions['rankState'];
   readonly memory: GenerationOptions['memory'];
@@ -56,17 +57,17 @@ let shared: { data: TrainingData; trainer: Trainer }[] = [];
 
 /**
  * Builds each rank's data and trainer once for the calling test file, because starting the decoders and tracing the graphs takes
- * seconds. An epoch has six steps.
+ * seconds. An epoch has six steps, and the 15 test images do not divide evenly.
  */
 export function useWorkers(): void {
   beforeAll(async () => {
     root = mkdtempSync(join(tmpdir(), 'circlet-generation-'));
-    await writeSynthetic(join(root, 'images'), 'sop', { train: 12, unseen: 4, imagesPerClass: 4 });
+    await writeSynthetic(join(root, 'images'), 'sop', { train: 16, unseen: 5, imagesPerClass: 3 });
     const build = async (rank: number) => {
       const data = await openTrainingData(RECIPE, join(root, 'images'), 2);
       const trainer = createTrainer({
         ...{ engine: tensorflowEngine(testRuntime()), recipe: RECIPE, network: LINEAR },
-        ...{ group: null, place: { rank, size: 2 }, numShards: 2, numClasses: 12, totalSteps: 6, stepsPerEpoch: 6 },
+        ...{ group: null, place: { rank, size: 2 }, numShards: 2, numClasses: 16, totalSteps: 6, stepsPerEpoch: 6 },
       });
       return { data, trainer };
     };
@@ -121,6 +122,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
     trainer,
     data,
     link: { stopRequested: false },
+    verificationSets: [],
     clock: { nowMs: 0 },
     rankState: { ...initialRankState(), hasState: true },
     memory: { features: new Map(), testScores: new Map() },
@@ -142,7 +144,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
     onPhaseWanted: () => undefined,
     sendHeartbeat: () => undefined,
   }) as unknown as ControlLink;
-  const { rankState, memory, clock } = self;
+  const { rankState, memory, clock, verificationSets } = self;
   const [metrics, runFolder, nowMs] = [workerMetrics(), sharedRunFolder(runDirectory), () => clock.nowMs];
   const events = checkpointEvents(link, metrics);
   const saves = checkpointSaves({
@@ -152,7 +154,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
   const runCache = { adopt: () => Promise.resolve() };
   const stepTiming = { step: () => undefined, flush: () => undefined };
   const lasting = {
-    worker: { recipe, data, engine: { description: '' }, runCache, verificationSets: [], arithmetic: [], metrics },
+    worker: { recipe, data, engine: { description: '' }, runCache, verificationSets, arithmetic: [], metrics },
     welcome: { numShards: 2, runDirectory },
     observers: { metrics, timeline: null, flight: flightRecord(nowMs), stepTiming },
     ...{ trainer, link, rankState, memory, saves, runFolder },
