@@ -1,4 +1,5 @@
-import { readFile, rm } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
@@ -77,8 +78,9 @@ const requireExternals = {
 const keepModuleUrls = {
   name: 'keep-module-urls',
   setup({ onLoad }) {
-    onLoad({ filter: WORKSPACE_FILE }, async ({ path }) => {
-      const text = await readFile(path, 'utf8');
+    onLoad({ filter: WORKSPACE_FILE }, ({ path }) => {
+      // esbuild asks for hundreds of files at once, which a job's limit on open files may not allow.
+      const text = readFileSync(path, 'utf8');
       if (!text.includes('import.meta.')) return undefined;
       const [, name = '', file = ''] = WORKSPACE_FILE.exec(path.replaceAll('\\', '/')) ?? [];
       const moduleUrl = `new URL('${file.replace(/ts$/, 'js')}', import.meta.resolve('@circlet/${name}'))`;
