@@ -5,8 +5,8 @@ import { applyOverrides, formatRecipe, type OverrideValue, parseRecipe, type Rec
 import type { HeldOut } from '@circlet/training/loader';
 import { expect, it } from 'vitest';
 import { temporaryFolder } from '../../../vitest.folders.ts';
-import { naming } from '../../../vitest.matchers.ts';
-import { resumedBest, scoreFingerprint } from '../src/checkpoint/best-score.ts';
+import { failure, naming } from '../../../vitest.matchers.ts';
+import { openBestCheckpoint, resumedBest, scoreFingerprint } from '../src/checkpoint/best-score.ts';
 import { decodeProgress } from '../src/loop/progress.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 
@@ -125,4 +125,15 @@ it.each<[Omit<Situation, 'hasFingerprint'>, object]>([
 
 it('keeps the score of a job that could not hash its images', async () => {
   expect(await resume({ hasFingerprint: true, wasHashed: false })).toMatchObject({ best: { step: 2 }, logged: [] });
+});
+
+it('does not take a checkpoint for the best one if its step was trained again and scored otherwise', async () => {
+  await using folder = await temporaryFolder();
+  const best = { step: 2, score: 0.5 };
+  const state = { step: 2, epoch: 1, recipe: '', sampler: null, random: null, metadata: { progress: { best } } };
+  await writeCheckpoint(checkpointFolder(folder.path), { ...state, model: new Map(), optimizer: new Map() });
+  const open = (score: number) => openBestCheckpoint(sharedRunFolder(folder.path), { ...best, score }, {});
+  await using same = await open(0.5);
+  expect(same.path).toEqual(naming(checkpointName(2)));
+  await expect(open(0.75)).rejects.toThrow(failure('CIRCLET_CHECKPOINT_DAMAGED', 'step 2'));
 });

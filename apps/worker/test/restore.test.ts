@@ -44,6 +44,17 @@ async function restored(path = folder, onProgress?: (fraction: number) => void) 
   return { step: trainer.step, told };
 }
 
+it.each([
+  ['optimizer/momentum/weight', false],
+  ['optimizer/first/weight', true],
+])("tells whether Adam's moments start anew in a trainer that has %s", async (name, hasNewMoments) => {
+  const trainer = fakeTrainer();
+  const tensors = new Map((await trainer.snapshot()).tensors).set(name, { shape: [1], values: Float32Array.of(0) });
+  trainer.snapshot = () => Promise.resolve({ step: 0, tensors });
+  await using checkpoint = await sharedRunFolder(join(run, 'next'), folder).checkpointToResume(() => undefined);
+  expect(await restoreAll(trainer, group, checkpoint)).toMatchObject({ hasNewMoments });
+});
+
 describe('assertSameArithmetic', () => {
   const written = ['processor: x64', 'threads: 1'];
 
