@@ -21,6 +21,11 @@ describe('decodeProgress', () => {
     expect(decodeProgress(encodeProgress(initialProgress()), 0)).toEqual(initialProgress());
   });
 
+  it('leaves the best score of an earlier release without a fingerprint, so that it is migrated', () => {
+    const best = { step: 3, score: 0.5 };
+    expect(decodeProgress({ best }, 8).best).toStrictEqual(best);
+  });
+
   it.each<JsonValue | undefined>([
     undefined,
     null,
@@ -29,6 +34,10 @@ describe('decodeProgress', () => {
     [],
     { position: -1, best: [], validationsSinceBest: 0.5 },
     { position: '9', best: { step: 3, score: 'high', path: 7 }, validationsSinceBest: null },
+    { sparedSteps: [-1, '2'], pretrained: { source: '/weights.pth' }, clock: { stepOffset: 1 } },
+    { pretrained: { sha256: 'a1' }, firstModel: { score: 0.25, promisingScore: 0.2 } },
+    { firstModel: { sha256: 'b2', promisingScore: 0.2 } },
+    { firstModel: { sha256: 'b2', score: 0.25 } },
   ])('ignores the malformed fields of %j', (value) => {
     expect(decodeProgress(value, 0)).toEqual(initialProgress());
   });

@@ -2,7 +2,7 @@ import { memoryGroups } from '@circlet/collective';
 import type { RetrievalScores } from '@circlet/evaluation';
 import { describe, expect, it } from 'vitest';
 import { initialProgress } from '../src/loop/progress.ts';
-import { periodicValidation } from '../src/loop/validation.ts';
+import { isWorseThan, periodicValidation } from '../src/loop/validation.ts';
 
 describe('validation', () => {
   type Settings = Parameters<typeof periodicValidation>[0]['settings'];
@@ -78,6 +78,20 @@ describe('validation', () => {
     expect(both.map(({ validation }) => validation.hasStalled)).toEqual([true, true]);
   });
 
+  it('counts a validation that was skipped neither as the best nor towards an early stop', async () => {
+    const both = validations([0.5, NaN, NaN]);
+    await runAll(both, 3);
+    expect(both.map(({ progress }) => [progress.best?.step, progress.validationsSinceBest])).toEqual(
+      Array(2).fill([10, 0]),
+    );
+  });
+
+  it('counts promising scores towards an early stop once the starting score is beaten', async () => {
+    const both = validations([0.75, 0.45, 0.45], {}, 0.5, 0.4);
+    await runAll(both, 3);
+    expect(both.map(({ validation }) => validation.hasStalled)).toEqual([true, true]);
+  });
+
   it('is patient anew after each improvement', async () => {
     const both = validations([0.5, 0.25, 0.75, 0.25]);
     await runAll(both, 4);
@@ -108,4 +122,28 @@ describe('validation', () => {
     );
     expect(due).toEqual(expected);
   });
+
+  it.each([
+    [{ everyEpochs: 1 }, [7, 17]],
+    [{ everySteps: 8 }, [8, 16]],
+  ])('is due as %o says after another batch size has moved the ends of the epochs', (changed, expected) => {
+    const { progress, validation } = validations([], changed)[0]!;
+    Object.assign(progress, { clock: { stepOffset: 3 } });
+    expect(Array.from({ length: 20 }, (_, at) => at + 1).filter((step) => validation.isDue(step))).toEqual(expected);
+  });
+});
+
+it.each([
+  ['its metric falls', 0.49, 0.8, 1_000, true],
+  ['nothing changes', 0.5, 0.8, 1_000, false],
+  ['Recall@1 falls by two points', 0.6, 0.78, 1_000, true],
+  ['Recall@1 falls by half a point', 0.6, 0.795, 1_000, false],
+  ['Recall@1 falls by one query of ten', 0.6, 0.7, 10, false],
+  ['Recall@1 falls by two queries of ten', 0.6, 0.6, 10, true],
+])('tells whether training has made a model worse if %s', (_what, map, recallAt1, numQueries, isWorse) => {
+  const [trained, pretrained] = [
+    { map, recallAt1, numQueries },
+    { map: 0.5, recallAt1: 0.8 },
+  ] as RetrievalScores[];
+  expect(isWorseThan(trained!, pretrained!, { metric: 'map' } as never)).toBe(isWorse);
 });
