@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { DataOptionsError, keyedRandom } from '@circlet/data';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { failure, naming } from '../../../vitest.matchers.ts';
 import { type Rank, twoWorkers, useWorkers } from './support/generation.ts';
 
@@ -132,15 +132,17 @@ describe('an evaluation', () => {
 });
 
 describe("the run's model", () => {
-  it('is written once the disk allows it, while the other ranks wait', async () => {
+  it('is written once the disk allows it, and each attempt has all ranks, which may hold shards', async () => {
     const run = twoWorkers();
     const obstacle = join(run.runDirectory, 'model.safetensors');
     mkdirSync(obstacle);
+    const holds = run.ranks.map(({ trainer }) => vi.spyOn(trainer, 'hold'));
     const ending = run.train();
     await expect.poll(() => bodies(run.ranks[0], 'note')).toContainEqual({ level: 'warn', text: naming(obstacle) });
     rmdirSync(obstacle);
     expect(await ending).toMatchObject(Array(2).fill({ complete: true }));
     expect(await run.model()).toEqual(run.ranks[0].weights.get(6));
+    expect(holds[1]).toHaveBeenCalledTimes(holds[0]!.mock.calls.length);
   });
 
   /** Makes each test image's embedding name its class at these steps, and makes it noise at all others. */

@@ -87,6 +87,32 @@ describe('a host that stays away', () => {
     ]);
   });
 
+  it('is awaited if it has the run’s folder in place of the first host', () => {
+    const { report, cut, wait, all } = launcher();
+    const leader = { rank: 1, host: '10.0.0.1' };
+    report(0, { leader });
+    report(1, { ...opened(2, 1), leader });
+    cut(1);
+    report(0, exited(75, { leader, coordinatorCode: 75 }));
+    wait(100);
+    expect(all('start')).toEqual([]);
+  });
+
+  it('does not stay the leader in an attempt that begins without it', () => {
+    const { send, report, cut, wait, all } = launcher();
+    const leader = { rank: 1, host: '10.0.0.1' };
+    report(0, { leader });
+    report(1, { ...opened(2, 1), leader });
+    cut(1);
+    report(0, exited(75, { leader, coordinatorCode: 75 }));
+    send(looked(0));
+    wait(100);
+    expect(all('start')).toMatchObject([{ rank: 0 }]);
+    report(0, exited(0, TRAINED));
+    wait(100);
+    expect(all('exit')).toMatchObject([{ code: 0 }]);
+  });
+
   it('keeps half of the restarts for its return, because the others may lack the memory', () => {
     const { send, report, cut, wait, all } = trainingJob(2, 1);
     cut(1);
