@@ -17,6 +17,8 @@ it('trains every step once across a change of workers, and leaves the last weigh
   expect(existsSync(join(run.runDirectory, 'model.safetensors'))).toBe(false);
 
   expect(await run.train()).toMatchObject(Array(2).fill({ step: 6, complete: true, model: { step: 6 } }));
+  // A rank that left earlier would end the group while rank 0 scores the model.
+  expect(run.messagesAtExit).toEqual(Array(2).fill(expect.arrayContaining(['evaluation'])));
   expect(bodies(first, 'progress').map(({ step, batch }) => [step, batch])).toEqual(
     [0, 1, 2, 3, 4, 5].map((step) => [step, step]),
   );
@@ -98,6 +100,12 @@ describe('an evaluation', () => {
     expect(bodies(run.ranks[1], 'note')).toEqual(
       [2, 4].map((step) => ({ level: 'warn', text: naming(`step ${step}`, 'no image is readable') })),
     );
+  });
+
+  it('covers every image in a deterministic run, which divides them in whole blocks', async () => {
+    const run = twoWorkers({ deterministic: true, threads: 2, 'batch.microBatchSize': 4 });
+    await run.train();
+    expect(evaluated(run.ranks[0], 'unseen')).toMatchObject([{ numImages: 15 }]);
   });
 
   it('does not use what an abandoned generation has computed for the same step', async () => {

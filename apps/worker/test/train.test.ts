@@ -292,6 +292,7 @@ describe('the training loop', () => {
       const announced: string[] = [];
       loop.validation.run = () => {
         loop.progress.best = { step: trainer.step, score: 0.5 };
+        loop.progress.validationsSinceBest++;
         return trainer.step === 2 ? Promise.reject(error) : Promise.resolve();
       };
       const phases = stepPhases((step, phase) => announced.push(`${step} ${phase}`));
@@ -302,7 +303,7 @@ describe('the training loop', () => {
       const { loop, occasions, settled, announced } = failing(new ReadsFailed(outage));
       await expect(train(loop)).rejects.toMatchObject({ fault: outage });
       expect({ settled, occasions }).toEqual({ settled: [2], occasions: ['asked', 'finish'] });
-      expect(loop.progress).toMatchObject({ best: { step: 1 }, isValidationPostponed: true });
+      expect(loop.progress).toMatchObject({ best: { step: 1 }, validationsSinceBest: 1, isValidationPostponed: true });
       expect(announced.slice(-3)).toEqual(['1 validation', '1 replica audit', '1 checkpoint']);
     });
 

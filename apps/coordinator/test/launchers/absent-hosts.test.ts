@@ -108,9 +108,10 @@ describe('a host that stays away', () => {
     send(looked(0));
     wait(100);
     expect(all('start')).toMatchObject([{ rank: 0 }]);
-    report(0, exited(0, TRAINED));
+    // The launcher must watch the new coordinator's task to notice its end.
+    report(0, { ...opened(2, 1), ...KILLED });
     wait(100);
-    expect(all('exit')).toMatchObject([{ code: 0 }]);
+    expect(all('start')).toMatchObject([{ rank: 0 }, { rank: 0 }]);
   });
 
   it('keeps half of the restarts for its return, because the others may lack the memory', () => {

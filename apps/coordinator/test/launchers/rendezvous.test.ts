@@ -12,6 +12,7 @@ import type { Offer } from '../../src/cluster/job/offer.ts';
 import { fixedSecret, sharedSecret, takeSecret } from '../../src/cluster/launchers/secret.ts';
 import { watchForStop } from '../../src/cluster/launchers/task-stop.ts';
 import { exitCodeOf } from '../../src/errors.ts';
+import type { Absence } from '../../src/cluster/launchers/placement.ts';
 import { eventReporter } from '../../src/cluster/output/json-reporter.ts';
 import { offerOf } from '../support/offer.ts';
 
@@ -30,7 +31,7 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-async function leader(port: number | number[], size = 2, own: Partial<Offer> = {}, minSize = size) {
+async function leader(port: number | number[], size = 2, own: Partial<Offer> = {}, minSize = size, absence?: Absence) {
   const stop = watchForStop({ signal: new AbortController().signal, handlesSignals: false, emit: () => undefined });
   const task = {
     launcher: 'test',
@@ -40,6 +41,7 @@ async function leader(port: number | number[], size = 2, own: Partial<Offer> = {
     host: '127.0.0.1',
     ports: [port].flat(),
     job: own.job ?? 'a',
+    ...(absence && { absence }),
   };
   const followers = await acceptFollowers(task, offerOf({ size, job: 'a', ...own }), SECRET, stop, 1);
   onTestFinished(() => followers.close(END));
@@ -246,6 +248,15 @@ describe('the rendezvous', () => {
     void follower(port, { rank: 3, size: 4 });
     expect((await followers.gather(PATIENCE_MS))?.map(({ rank }) => rank)).toEqual([0, 3]);
     expect(followers.group(undefined)).toMatchObject({ numTasks: 2, numWorkers: 2 });
+  });
+
+  it('does not wait for the tasks of hosts that the job has restarted without', async () => {
+    const absence = { offers: [offerOf({ rank: 1, size: 2 })], ownAddress: '127.0.0.1' };
+    const followers = await leader(await freePort(), 2, {}, 2, absence);
+    expect(await new Promise((resolve) => void followers.gather(PATIENCE_MS, resolve).then(resolve))).toMatchObject([
+      { rank: 0 },
+    ]);
+    expect(followers.group(undefined)).toMatchObject({ numTasks: 2, absentWorkers: ['a'] });
   });
 
   it('ends when a task is stopped before all have connected', async () => {

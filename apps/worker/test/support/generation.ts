@@ -85,14 +85,19 @@ export function twoWorkers(overrides: Record<string, unknown> = {}) {
   const runDirectory = mkdtempSync(join(root, 'run-'));
   const workers = [0, 1].map((rank) => worker(rank, recipe, runDirectory));
   let generation = 0;
+  const messagesAtExit: string[][] = [];
   return {
     ranks: workers.map(({ self }) => self) as [Rank, Rank],
     runDirectory,
+    /** The kinds of messages that rank 0 had sent when each rank last left a generation. */
+    messagesAtExit,
     /** Returns each rank's result or error. */
     train: () =>
       Promise.all(
         memoryGroups(2, { generation: ++generation }).map((group) =>
-          workers[group.rank]!.train(group).catch((error: unknown) => error),
+          workers[group.rank]!.train(group)
+            .catch((error: unknown) => error)
+            .finally(() => (messagesAtExit[group.rank] = workers[0]!.self.sent.map(({ kind }) => kind))),
         ),
       ),
     /** Returns the step and the number of batches drawn of each checkpoint. */
