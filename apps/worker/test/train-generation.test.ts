@@ -49,10 +49,17 @@ it("saves by rank 0's clock alone", async () => {
   expect(run.checkpoints().map(([step]) => step)).toEqual([4, 5]);
 });
 
-it('saves no checkpoint whose steps the ledger may lack', async () => {
+it.each([
+  ['saves no checkpoint', true],
+  ['names no file of skipped batches', false],
+])('%s before the coordinator has confirmed its ledger', async (_what, finite) => {
   const run = twoWorkers({ 'checkpoints.everySteps': 2 });
   const unconfirmed = new Error('the coordinator has not confirmed its ledger');
-  for (const { link } of run.ranks) link.expect = () => Promise.reject(unconfirmed);
+  for (const { link, trainer } of run.ranks) {
+    const gradients = trainer.gradients.bind(trainer);
+    trainer.gradients = async (...args) => Object.assign(await gradients(...args), { finite });
+    link.expect = () => Promise.reject(unconfirmed);
+  }
   expect(await run.train()).toContain(unconfirmed);
   expect(run.checkpoints()).toEqual([]);
 });

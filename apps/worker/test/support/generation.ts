@@ -22,6 +22,7 @@ import { type GenerationOptions, trainGeneration } from '../../src/loop/train-ge
 import { flightRecord } from '../../src/telemetry/flight-record.ts';
 import { workerMetrics } from '../../src/telemetry/metrics.ts';
 import { LINEAR, WEIGHT } from './linear-network.ts';
+import { oneAtATime } from './one-at-a-time.ts';
 import { sharedRunFolder } from './run-folder.ts';
 
 const RECIPE = parseRecipe(`
@@ -173,7 +174,14 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
     });
     const readRequests = () => ({ stop: link.stopRequested, save: false, regroup: false, ...self.requests() });
     try {
-      return await trainGeneration({ ...lasting, group, replicas, readRequests, signal });
+      return await oneAtATime((slow) =>
+        trainGeneration({
+          ...{ ...lasting, group, replicas, readRequests, signal },
+          worker: { ...lasting.worker, runCache: slow(lasting.worker.runCache, 'adopt') },
+          trainer: slow(trainer, 'gradients', 'features'),
+          runFolder: slow(runFolder, 'saveFile'),
+        }),
+      );
     } catch (error) {
       // The other rank would otherwise wait for this one until the test times out.
       if (!(error instanceof ReadsFailed || error instanceof NotFiniteError)) group.abort(String(error));

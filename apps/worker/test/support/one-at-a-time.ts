@@ -3,14 +3,17 @@ import { expect } from 'vitest';
 import { train } from '../../src/loop/train.ts';
 import type { LoopExit, TrainingLoop } from '../../src/loop/training-loop.ts';
 
+/** Returns a view of a part, in which the named methods take a while. */
+export type Slow = <Part extends object>(part: Part, ...methods: (keyof Part & string)[]) => Part;
+
 /**
- * Runs the training loop with parts that take a while, as the real ones do. It fails if one begins, or the loop ends, while
- * another is under way: they share the weights and the collectives, so the loop must wait for each.
+ * Runs a rank's work, and fails if one of its slow methods begins, or the work ends, while another is under way. They share the
+ * weights, the collectives and the run's folder, so the work must wait for each.
  */
-export async function trainOneAtATime(loop: TrainingLoop): Promise<LoopExit> {
+export async function oneAtATime<Result>(work: (slow: Slow) => Promise<Result>): Promise<Result> {
   let running: string | null = null;
   const overlaps: string[] = [];
-  const slow = <Part extends object>(part: Part, ...methods: (keyof Part & string)[]): Part => {
+  const slow: Slow = (part, ...methods) => {
     const delayed = methods.map((name) => {
       const value = async (...args: unknown[]) => {
         if (running !== null) overlaps.push(`${name} began during ${running}`);
@@ -24,17 +27,24 @@ export async function trainOneAtATime(loop: TrainingLoop): Promise<LoopExit> {
       };
       return [name, { value }] as const;
     });
-    return Object.create(part, Object.fromEntries(delayed)) as Part;
+    return Object.create(part, Object.fromEntries(delayed)) as typeof part;
   };
   try {
+    return await work(slow);
+  } finally {
+    expect({ overlaps, running }).toEqual({ overlaps: [], running: null });
+  }
+}
+
+/** Runs the training loop with parts that take a while, as the real ones do. */
+export function trainOneAtATime(loop: TrainingLoop): Promise<LoopExit> {
+  return oneAtATime((slow) => {
     const parts = {
       trainer: slow(loop.trainer, 'gradients', 'apply'),
       validation: slow(loop.validation, 'run'),
       checkpoints: slow(loop.checkpoints, 'save', 'finish'),
       replicas: slow(loop.replicas, 'settle'),
     };
-    return await train(slow({ ...loop, ...parts }, 'barrier', 'shareInterruption', 'flushSkippedBatches'));
-  } finally {
-    expect({ overlaps, running }).toEqual({ overlaps: [], running: null });
-  }
+    return train(slow({ ...loop, ...parts }, 'barrier', 'shareInterruption', 'flushSkippedBatches'));
+  });
 }

@@ -27,6 +27,11 @@ const range = (length: number, from = 0): number[] => Array.from({ length }, (_,
 const sum = (terms: readonly number[]): number => terms.reduce((total, term) => total + term, 0);
 const bfloat16Of = (value: number): number => new Uint16Array(Float32Array.of(value).buffer)[1]!;
 
+/** Returns the values in the middle of a larger buffer, as a tensor's are. */
+function viewOf<T extends Values>(Type: new (values: number[]) => T, values: readonly number[]): T {
+  return new Type([99, 99, ...values, 99]).subarray(2, -1) as T;
+}
+
 const valuesOf = ({ length, value }: Draw, rank: number) => range(length).map((index) => value(rank, index));
 const termsOf = ({ length, value }: Draw, numRanks: number) =>
   range(length).map((index) => range(numRanks).map((rank) => value(rank, index)));
@@ -50,7 +55,7 @@ function allReduce(draw: Draw): Op {
   const expected = termsOf(draw, draw.size).map(combine[operation]);
   const tolerance = operation === 'mean' ? 2 ** (wire === 'bf16' ? -8 : -22) : 0;
   return async (group, options, own) => {
-    const actual = own(Float32Array.from(valuesOf(draw, group.rank)));
+    const actual = own(viewOf(Float32Array, valuesOf(draw, group.rank)));
     await group.allReduce(cutAt(actual, cuts), { ...options, operation, wire });
     return { actual, expected, tolerance };
   };
@@ -71,9 +76,12 @@ function allReduceTree(draw: Draw): Op {
   const leaves = counts.map((count, rank) => ({ first: sum(counts.slice(0, rank)), count }));
   const [terms, cuts] = [termsOf(draw, sum(counts)), cutsOf(draw)];
   return async (group, options, own) => {
-    const sums = subtreesOf(sum(counts), [leaves[group.rank]!]).map(({ begin, end }) =>
-      own(Float32Array.from(terms, (ofLeaves) => sum(ofLeaves.slice(begin, end)))),
+    const subtrees = subtreesOf(sum(counts), [leaves[group.rank]!]);
+    const all = viewOf(
+      Float32Array,
+      subtrees.flatMap(({ begin, end }) => terms.map((ofLeaves) => sum(ofLeaves.slice(begin, end)))),
     );
+    const sums = subtrees.map((_, at) => own(all.subarray(at * draw.length, (at + 1) * draw.length)));
     const tensors = sums.map((values) => cutAt(values, cuts));
     await group.allReduceTree(tensors, { ...options, leaves });
     return { actual: sums.at(-1)!, expected: terms.map(sum) };
@@ -85,7 +93,10 @@ function allGather(draw: Draw): Op {
   const blocks = indices.map((block, rank) => block.map((index) => draw.value(rank, index)));
   const Type = draw.schedule.pick([Float32Array, Float32Array, Uint8Array]);
   return async (group, options, own) => {
-    const [local, out] = [own(new Type(blocks[group.rank]!)), own(new Type(draw.length))];
+    const [local, out] = [
+      own(viewOf<Float32Array | Uint8Array>(Type, blocks[group.rank]!)),
+      own(viewOf<Float32Array | Uint8Array>(Type, Array<number>(draw.length).fill(0))),
+    ];
     return { actual: await group.allGather(local, counts, { ...options, out }), expected: blocks.flat() };
   };
 }
@@ -95,7 +106,7 @@ function reduceScatter(draw: Draw): Op {
   const sums = termsOf(draw, draw.size).map(sum);
   return async (group, options, own) => {
     const input = valuesOf(draw, group.rank);
-    const buffer = own(Float32Array.from(input));
+    const buffer = own(viewOf(Float32Array, input));
     const result = own(await group.reduceScatter(buffer, counts, options));
     // The input must be unchanged.
     return { actual: [...result, ...buffer], expected: [...indices[group.rank]!.map((at) => sums[at]!), ...input] };
@@ -105,7 +116,7 @@ function reduceScatter(draw: Draw): Op {
 function broadcast(draw: Draw): Op {
   const root = draw.schedule.below(draw.size);
   return async (group, options, own) => {
-    const actual = own(Float32Array.from(valuesOf(draw, group.rank)));
+    const actual = own(viewOf(Float32Array, valuesOf(draw, group.rank)));
     await group.broadcast(actual, root, options);
     return { actual, expected: valuesOf(draw, root) };
   };
@@ -114,7 +125,7 @@ function broadcast(draw: Draw): Op {
 function sendToRoot(draw: Draw): Op {
   const source = draw.schedule.below(draw.size);
   return async (group, options, own) => {
-    const actual = own(Float32Array.from(valuesOf(draw, group.rank)));
+    const actual = own(viewOf(Float32Array, valuesOf(draw, group.rank)));
     await group.sendToRoot(actual, source, options);
     return { actual, expected: valuesOf(draw, group.rank === 0 ? source : group.rank) };
   };
