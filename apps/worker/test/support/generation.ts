@@ -178,7 +178,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
         trainGeneration({
           ...{ ...lasting, group, replicas, readRequests, signal },
           worker: { ...lasting.worker, runCache: slow(lasting.worker.runCache, 'adopt') },
-          trainer: slow(trainer, 'gradients', 'features'),
+          trainer: slow(trainer, 'gradients', 'features', 'embed'),
           runFolder: slow(runFolder, 'saveFile'),
         }),
       );
