@@ -42,14 +42,14 @@ export function eagerEngine(backendName: string): Engine {
 type OnBackend = <T>(body: () => T) => T;
 
 function onBackend<T>(name: string, body: () => T): T {
-  // This is undefined until a backend has been used.
-  const previousBackend = tf.getBackend() as string | undefined;
+  // This is undefined until a backend has been used, and null once the active one has been removed.
+  const previousBackend = tf.getBackend() as string | null | undefined;
   // This is synchronous, because the backend is ready.
   void tf.setBackend(name);
   try {
     return body();
   } finally {
-    if (previousBackend !== undefined) {
+    if (previousBackend != null) {
       void tf.setBackend(previousBackend);
     }
   }

@@ -1,11 +1,11 @@
 import '@tensorflow/tfjs-backend-wasm';
 import * as ops from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, it, vi } from 'vitest';
 import { failure } from '../../../../vitest.matchers.ts';
 import { eagerEngine } from '../src/eager-engine.ts';
 import type { DeviceTensor, Engine, ProgramDefinition, ProgramScope } from '../src/engine.ts';
-import { numbers, testEngine } from './support/engine.ts';
+import { numbers, runOnce, testEngine } from './support/engine.ts';
 
 // The engine contract, on every engine there is.
 
@@ -230,4 +230,23 @@ it('the eager engine needs a ready backend, and rejects collective ops', async (
   await expect(program.run({ x }, { collectives })).rejects.toThrow(failure('CIRCLET_TENSORFLOW_PROGRAM'));
   const signal = AbortSignal.abort();
   await expect(program.run({ x }, { signal })).rejects.toMatchObject({ code: 'CIRCLET_TENSORFLOW_ABANDONED' });
+});
+
+it.each([
+  ['compiled', testEngine],
+  ['op by op', () => eagerEngine('tensorflow')],
+])('%s runs after the active backend was removed, as the recording of a graph does', async (_name, make) => {
+  testEngine();
+  const engine = make();
+  tf.registerBackend('removed', () => Object.assign(new tf.KernelBackend(), { dispose: () => undefined }));
+  await tf.setBackend('removed');
+  tf.removeBackend('removed');
+  using switches = vi.spyOn(tf.engine(), 'setBackend');
+  expect(
+    await runOnce(engine, { x: { shape: [4, 4], values: x } }, ({ inputs }) => ({ y: tf.neg(inputs['x']!) })),
+  ).toEqual({
+    y: x.map((value) => -value),
+  });
+  // Nothing awaits these promises, so a rejected one would end the process.
+  await Promise.all(switches.mock.results.map(({ value }) => value as Promise<boolean>));
 });

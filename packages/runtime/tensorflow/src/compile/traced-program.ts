@@ -133,8 +133,8 @@ function newTrace(
 
 /** Runs `body` with its tfjs ops recorded in the program's graph, which is deleted if `body` throws. */
 function whileTracing<T>(tfjs: TfjsBackend, program: ActiveProgram, body: () => T): T {
-  // This is undefined until a backend has been used.
-  const previousBackend = tf.getBackend() as string | undefined;
+  // This is undefined until a backend has been used, and null once the active one has been removed.
+  const previousBackend = tf.getBackend() as string | null | undefined;
   // tfjs tracks symbolic tensors too. This scope disposes them, even if the body throws.
   tf.engine().startScope('trace');
   try {
@@ -146,7 +146,7 @@ function whileTracing<T>(tfjs: TfjsBackend, program: ActiveProgram, body: () => 
     throw error;
   } finally {
     tf.engine().endScope();
-    if (previousBackend !== undefined) void tf.setBackend(previousBackend);
+    if (previousBackend != null) void tf.setBackend(previousBackend);
   }
 }
 
