@@ -43,7 +43,10 @@ describe('a worker that exits', () => {
       { exited: (...end) => ends.push(end), line: () => undefined },
     );
     await workers.ended();
-    const lines = [expect.stringMatching(/heap out of memory|javascript OOM/), naming('batch.microBatchSize')];
+    const lines = [
+      expect.stringMatching(/JavaScript (heap )?out of memory|javascript OOM/),
+      naming('batch.microBatchSize'),
+    ];
     expect(ends).toEqual([[0, naming('memory'), true, lines]]);
   });
 
