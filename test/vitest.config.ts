@@ -11,6 +11,7 @@ export default circletVitestConfig('test', {
   // A test here is several programs, each with threads for every core, that wait for one another for half of their time: two files
   // at a time, and within a file at most two tests, where it says so.
   maxWorkers: 2,
-  isolate: false,
   maxConcurrency: 2,
+  // Test files share a process, so a file must restore whatever global state it changes, and must not use `vi.mock`.
+  isolate: false,
 });

@@ -41,7 +41,7 @@ export interface Rank {
   readonly rank: number;
   readonly trainer: Trainer;
   readonly data: TrainingData;
-  readonly link: { stopRequested: boolean; expect?: () => Promise<unknown> };
+  readonly link: { expect?: () => Promise<unknown> };
   readonly verificationSets: unknown[];
   readonly clock: { nowMs: number };
   readonly rankState: GenerationOptions['rankState'];
@@ -127,7 +127,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
     rank,
     trainer,
     data,
-    link: { stopRequested: false },
+    link: {},
     verificationSets: [],
     clock: { nowMs: 0 },
     rankState: { ...initialRankState(), hasState: true },
@@ -144,7 +144,8 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
   const link = Object.assign(self.link, {
     send: (kind: string, body: Record<string, unknown>) => self.sent.push({ kind, body }),
     expect: () => Promise.resolve(self.sent.findLast(({ kind }) => kind === 'settled')?.body),
-    checkpointGranted: () => self.sent.push({ kind: 'checkpointGranted', body: {} }),
+    stopRequested: false,
+    checkpointGranted: () => undefined,
     setPhase: () => undefined,
     setProgress: () => undefined,
     onPhaseWanted: () => undefined,
@@ -172,7 +173,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
       ...{ trainer, group, rankState, gpuName: '', ended: signal, keepEvidence: replicaEvidence(runFolder) },
       onDifference: (difference) => link.send('replicasDiffered', difference),
     });
-    const readRequests = () => ({ stop: link.stopRequested, save: false, regroup: false, ...self.requests() });
+    const readRequests = () => ({ stop: false, save: false, regroup: false, ...self.requests() });
     try {
       return await oneAtATime((slow) =>
         trainGeneration({
