@@ -146,4 +146,3 @@ describe('the training loop', () => {
     expect(trainer.step).toBe(2);
   });
 });
-

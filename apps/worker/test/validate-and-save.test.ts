@@ -113,5 +113,4 @@ describe('the training loop', () => {
     expect(await train(loop)).toBe('complete');
     expect(saved).toEqual([2, 4]);
   });
-
 });

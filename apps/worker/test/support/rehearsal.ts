@@ -128,4 +128,3 @@ export function rehearse(script: Script): Rehearsal {
   };
   return { trainer, loop, saved, occasions, positions, refused, applied, settled };
 }
-
