@@ -49,6 +49,7 @@ for (const [path, parent] of Object.entries(lock.packages)) {
     }
   }
 }
-lock.packages = Object.fromEntries(Object.entries(lock.packages).sort(([a], [b]) => (a < b ? -1 : 1)));
+// This is npm's own order, so that `npm install` leaves the file as it is.
+lock.packages = Object.fromEntries(Object.entries(lock.packages).sort(([a], [b]) => a.localeCompare(b, 'en')));
 writeFileSync(file, `${JSON.stringify(lock, null, 2)}\n`);
 console.log(`added ${added.length}: ${added.join(', ')}`);

@@ -1,4 +1,4 @@
-import { circletVitestConfig } from '../vitest.config.base.ts';
+import { circletVitestConfig } from '../tools/testing/vitest-config.ts';
 
 // Three ranks in one process block up to three pool threads each. A worker's program needs more, and still restarts itself.
 process.env['UV_THREADPOOL_SIZE'] = '12';
@@ -12,6 +12,4 @@ export default circletVitestConfig('test', {
   // at a time, and within a file at most two tests, where it says so.
   maxWorkers: 2,
   maxConcurrency: 2,
-  // Test files share a process, so a file must restore whatever global state it changes, and must not use `vi.mock`.
-  isolate: false,
 });

@@ -1,4 +1,3 @@
-import { circletVitestConfig } from '../../vitest.config.base.ts';
+import { circletVitestConfig } from '../../tools/testing/vitest-config.ts';
 
-// These tests leave no global state behind, so their files share a process, which saves its start-up for each file.
-export default circletVitestConfig('collective', { isolate: false, setupFiles: ['test/support/setup.ts'] });
+export default circletVitestConfig('collective', { setupFiles: ['test/support/setup.ts'] });

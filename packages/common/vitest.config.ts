@@ -1,3 +1,3 @@
-import { circletVitestConfig } from '../../vitest.config.base.ts';
+import { circletVitestConfig } from '../../tools/testing/vitest-config.ts';
 
-export default circletVitestConfig('common', { isolate: false });
+export default circletVitestConfig('common');

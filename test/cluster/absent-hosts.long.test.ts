@@ -1,5 +1,5 @@
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { temporaryPlace } from '../e2e/support/place.ts';
 import { kill } from '../e2e/support/program.ts';
 import { ENDLESS } from '../e2e/support/recipe.ts';

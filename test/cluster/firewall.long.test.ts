@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { naming } from '@circlet/testing/matchers';
 import { beforeEach, expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { temporaryPlace } from '../e2e/support/place.ts';
 import { kill, type RunningProgram } from '../e2e/support/program.ts';
 import { beginsWith, endlessRun } from './support/attempts.ts';

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { until } from '../e2e/support/deadline.ts';
 import { type Place, temporaryPlace } from '../e2e/support/place.ts';
 import { entries, type RunningProgram } from '../e2e/support/program.ts';

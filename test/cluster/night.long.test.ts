@@ -1,7 +1,7 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { until } from '../e2e/support/deadline.ts';
 import type { RunEvent } from '../e2e/support/events.ts';
 import { withoutOuterNx } from '../e2e/support/nx.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { type Place, temporaryPlace } from '../e2e/support/place.ts';
 import { circlet, entries, type ProgramOptions, start } from '../e2e/support/program.ts';
 import { twoNodes, whyNot } from './support/nodes.ts';

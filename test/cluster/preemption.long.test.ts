@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { npxNx } from '../e2e/support/nx.ts';
 import { temporaryPlace } from '../e2e/support/place.ts';
 import { circlet, untilAllGone, worker } from '../e2e/support/program.ts';

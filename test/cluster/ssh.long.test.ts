@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { until } from '../e2e/support/deadline.ts';
 import { parseEvents } from '../e2e/support/events.ts';
 import { NX, withoutOuterNx } from '../e2e/support/nx.ts';

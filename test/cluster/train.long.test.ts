@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseWrittenRecipe } from '@circlet/recipe';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { writeImageFolder } from '../e2e/support/images.ts';
 import { writeModel } from '../e2e/support/model.ts';
 import { type Place, temporaryPlace } from '../e2e/support/place.ts';

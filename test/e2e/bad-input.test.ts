@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { join } from 'node:path';
+import { firstInTest } from '@circlet/testing/cases';
 import { afterAll, describe, it } from 'vitest';
-import { firstInTest } from '../../vitest.cases.ts';
 import { type BadInput, expectRefusal, launching, options, type Start, typing } from './support/bad-input.ts';
 import type { Place } from './support/place.ts';
 import { circlet, entries, start, worker } from './support/program.ts';

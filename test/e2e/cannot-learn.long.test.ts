@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { temporaryPlace } from './support/place.ts';
 import { circlet } from './support/program.ts';
 import { launch, reportOf, succeeded } from './support/runs.ts';

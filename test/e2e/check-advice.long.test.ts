@@ -1,5 +1,5 @@
+import { naming } from '@circlet/testing/matchers';
 import { afterAll, expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { temporaryPlace } from './support/place.ts';
 import { circlet } from './support/program.ts';
 

@@ -1,8 +1,8 @@
 import { copyFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { beginsWith } from '../cluster/support/attempts.ts';
 import { temporaryPlace } from './support/place.ts';
 import { kill, worker } from './support/program.ts';

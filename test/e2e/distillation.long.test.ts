@@ -1,7 +1,7 @@
 import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { temporaryPlace } from './support/place.ts';
 import { circlet } from './support/program.ts';
 import { launch, reportOf, run, succeeded } from './support/runs.ts';

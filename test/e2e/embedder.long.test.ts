@@ -1,9 +1,9 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { findChromium, openBrowser } from '@circlet/testing/browser';
 import sharp, { type Sharp } from 'sharp';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { findChromium, openBrowser } from '../../apps/coordinator/test/support/browser.ts';
 import { DEADLINE_MS } from './support/deadline.ts';
 import { writeModel } from './support/model.ts';
 import { type Place, temporaryPlace } from './support/place.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FlightRecordFile } from '@circlet/protocol';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { temporaryPlace } from './support/place.ts';
 import { kill, type LiveProcess, type RunningProgram, untilAllGone } from './support/program.ts';
 import { ENDLESS } from './support/recipe.ts';

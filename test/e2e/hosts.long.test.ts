@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { cpSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it, vi } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { environmentOf } from '../cluster/support/sshd.ts';
 import { DEADLINE_MS } from './support/deadline.ts';
 import { withLocalSsh } from './support/local-ssh.ts';

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { flagsOf, printedBy, wholeHelp } from './support/help.ts';
 import { npxNx, NX, withoutOuterNx } from './support/nx.ts';
 import { type Place, temporaryPlace } from './support/place.ts';

@@ -1,9 +1,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { locateTensorflow } from '@circlet/tensorflow';
+import { startMockHub } from '@circlet/testing/mock-hub';
+import { startMockS3 } from '@circlet/testing/mock-s3';
 import { describe, expect, it } from 'vitest';
-import { startMockHub } from '../../packages/cluster/storage/test/mock-hub.ts';
-import { startMockS3 } from '../../packages/cluster/storage/test/mock-s3.ts';
 import { expectFinding, findingsIn } from './support/findings.ts';
 import { type Place, temporaryPlace } from './support/place.ts';
 import { entries, start, workspace } from './support/program.ts';

@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { freePort } from '@circlet/testing/free-port';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { get, until } from './support/deadline.ts';
 import { type EventPattern, matches, parseEvents } from './support/events.ts';
-import { freePort } from './support/free-port.ts';
 import { withLocalSsh } from './support/local-ssh.ts';
 import { NX, withoutOuterNx } from './support/nx.ts';
 import { type Place, temporaryPlace } from './support/place.ts';

@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, realpathSync, renameSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../vitest.matchers.ts';
 import { expectProven, expectSavedOnStop } from '../cluster/support/attempts.ts';
 import { exitCodes, slurmTask } from '../cluster/support/tasks.ts';
 import { until } from './support/deadline.ts';

@@ -9,12 +9,12 @@ import {
   tensorOf,
   type Value,
 } from '@circlet/backbone/onnx';
+import { temporaryFolder } from '@circlet/testing/folders';
 import { decodeOnnxGraph, decodeOnnxTensor } from '@circlet/weights';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, describe, expect, it } from 'vitest';
 import { OPS } from '../../packages/runtime/onnx/src/ops/index.ts';
 import { numbers } from '../../packages/runtime/tensorflow/test/support/engine.ts';
-import { temporaryFolder } from '../../vitest.folders.ts';
 import { type HostTensor, mapValues, runCompiled } from './support.ts';
 
 // ONNX's own tests run twice: folded as constants, and compiled by TensorFlow with gradients. The package `onnx` generates

@@ -10,6 +10,7 @@ import {
   parseWrittenRecipe,
   resolvePlugins,
 } from '@circlet/recipe';
+import { shardsOf } from '@circlet/testing/images';
 import {
   copyState,
   latestCheckpoint,
@@ -21,7 +22,6 @@ import {
 import * as tf from '@tensorflow/tfjs';
 import { afterAll, describe, expect, it } from 'vitest';
 import { type Cluster, cluster, largestDifference } from '../../packages/training/test/support/cluster.ts';
-import { shardsOf } from '../../packages/training/test/support/images.ts';
 import { temporaryPlace } from '../e2e/support/place.ts';
 import { workspace } from '../e2e/support/program.ts';
 

@@ -5,12 +5,12 @@ import { checkpointName, readCheckpoint, writeCheckpoint } from '@circlet/checkp
 import { type ImageDataset, imageLoader, openDataset, prepareDataset } from '@circlet/data';
 import { openCachedFolder, PREFIX_LOCK, s3Folder } from '@circlet/storage';
 import { locateRuntime } from '@circlet/tensorflow';
+import { contentOf, tensor } from '@circlet/testing/checkpoint-content';
+import { failure } from '@circlet/testing/matchers';
+import { standInDetector, standInPhoto } from '@circlet/testing/stand-in-detector';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { localModel, withLocalRuns } from '../../apps/coordinator/src/cluster/storage/download-run.ts';
 import { runMirror } from '../../apps/coordinator/src/cluster/storage/run-mirror.ts';
-import { contentOf, tensor } from '../../packages/runtime/checkpoint/test/support/checkpoint-content.ts';
-import { standInDetector, standInPhoto } from '../../packages/runtime/weights/test/support/stand-in-detector.ts';
-import { failure } from '../../vitest.matchers.ts';
 import { auditOf } from '../e2e/support/audit.ts';
 import { until } from '../e2e/support/deadline.ts';
 import { type Place, temporaryPlace } from '../e2e/support/place.ts';

@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import '@tensorflow/tfjs'; // the cpu backend
 import { parseRecipe } from '@circlet/recipe';
+import { embed } from '@circlet/testing/embed';
+import { pattern } from '@circlet/testing/golden-values';
 import { readSafetensors, writeSafetensors } from '@circlet/training/checkpoint';
 import { buildNetwork } from '@circlet/training/network';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { importWeights } from '../../apps/coordinator/src/cli/commands/import.ts';
-import { pattern } from '../../packages/backbone/test/support/pattern.ts';
-import { embed } from '../../packages/runtime/weights/test/support/embed.ts';
 import { pytorchTensors } from '../../packages/runtime/weights/test/support/pytorch-tensors.ts';
 
 // Strides and pooling are in no file of weights: the recipe has to say them. What PyTorch embeds: packages/runtime/weights/test/golden/networks.py.

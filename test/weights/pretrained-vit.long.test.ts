@@ -5,10 +5,10 @@ import { type Network, vit } from '@circlet/backbone';
 import type { TensorMap } from '@circlet/checkpoint';
 import { HubModel } from '@circlet/storage';
 import { locateRuntime, registerTfjsBackend, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
+import { embedWithOnnxRuntime } from '@circlet/testing/onnx-runtime';
 import { exportNetwork, matchWeights, readWeights } from '@circlet/weights';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { embedWithOnnxRuntime } from '../../packages/runtime/weights/test/support/onnx-runtime.ts';
 import { embedderOf } from './embedder.ts';
 
 // These tests download two models from the Hugging Face Hub. golden/vit_pretrained.py wrote what transformers gives for them.

@@ -14,13 +14,13 @@ import {
   withProjection,
 } from '@circlet/backbone';
 import { locateRuntime, registerTfjsBackend, startRuntime } from '@circlet/tensorflow';
+import { pattern, plausibleTensors } from '@circlet/testing/network-values';
+import { attention, networkOf, rearranged } from '@circlet/testing/plugin-networks';
 import { exportNetwork } from '@circlet/weights';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createSavedModels, type SavedModels } from '../../packages/runtime/tensorflow/src/eager/saved-models.ts';
 import { tensorflow } from '../../packages/runtime/weights/generated/saved_model.js';
-import { attention, networkOf, rearranged } from '../../packages/runtime/weights/test/support/plugin-networks.ts';
-import { pattern, plausibleTensors } from '../../packages/runtime/weights/test/support/values.ts';
 
 // What TensorFlow makes of a SavedModel that was exported, as TF_LoadSessionFromSavedModel loads it, beside the network's own forward pass.
 const folder = mkdtempSync(join(tmpdir(), 'circlet-saved-'));

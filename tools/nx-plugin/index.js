@@ -84,7 +84,7 @@ function targetsOf(root, workspaceRoot) {
       cache: true,
       // Above the coordinator, `^install` would find the command of that name, which starts a second build beside this one.
       dependsOn: ['build', '^build', usesCoordinator ? INSTALL_TENSORFLOW : '^install'],
-      inputs: ['default', '^production', { env: 'CIRCLET_TEST_SEED' }, { env: 'CIRCLET_TEST_ROWS' }],
+      inputs: ['testing', '^production'],
     };
     if (hasLongTests(join(workspaceRoot, root === 'test' ? root : join(root, 'test')))) {
       targets['test-long'] = {
@@ -102,7 +102,7 @@ function targetsOf(root, workspaceRoot) {
       cache: true,
       // The type-aware rules read the sources of imported projects.
       dependsOn: ['generate', '^generate'],
-      inputs: ['default', '^production', '{workspaceRoot}/eslint.*.js'],
+      inputs: ['testing', '^production', '{workspaceRoot}/eslint.*.js'],
     };
   }
   if (root === BENCH) Object.assign(targets, benchTargets(workspaceRoot));

@@ -1,5 +1,5 @@
+import { naming, usageError } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming, usageError } from '../../../vitest.matchers.ts';
 import { accessOptions, accessWarning } from '../src/operations/access-flags.ts';
 
 const flags = { metricsHost: '127.0.0.1', tokenMinutes: 60 };

@@ -1,7 +1,7 @@
 import { styleFor } from '@circlet/common';
 import { auditLedger } from '@circlet/ledger';
+import { Job, recipeOf, stored } from '@circlet/testing/ledger';
 import { describe, expect, it } from 'vitest';
-import { Job, recipeOf, stored } from '../../../packages/cluster/ledger/test/support/ledger.ts';
 import { formatAudit } from '../src/cli/output/audit-text.ts';
 
 const recipe = recipeOf(100);

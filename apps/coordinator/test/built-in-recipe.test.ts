@@ -1,6 +1,6 @@
 import { applyOverrides } from '@circlet/recipe';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { defaultRecipe, withStoredValues } from '../src/cluster/settings/built-in-recipe.ts';
 import { overriddenRecipe, readRecipe } from '../src/cluster/settings/effective-recipe.ts';
 import { augmentationNote } from '../src/operations/augmentation-note.ts';

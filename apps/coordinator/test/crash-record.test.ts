@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type Crash, describeCrash, spawnRecorded } from '@circlet/common';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { startModelProcess } from '../src/cluster/processes/model-process.ts';
 
 /** Runs code in a process of its own, which then sends itself a signal. */

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
+import { usageError } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { usageError } from '../../../vitest.matchers.ts';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
 import { command as launch } from '../src/cli/commands/launch.ts';
 import { command as prepare } from '../src/cli/commands/prepare.ts';

@@ -1,7 +1,7 @@
 import { parseRecipe } from '@circlet/recipe';
+import { failStatOf } from '@circlet/testing/folders';
+import { usageError } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { failStatOf } from '../../../vitest.folders.ts';
-import { usageError } from '../../../vitest.matchers.ts';
 import { effectiveRecipe } from '../src/cluster/settings/effective-recipe.ts';
 
 const recipe = parseRecipe(`name: tiny

@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { applyOverrides, presetText } from '@circlet/recipe';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { failure, usageError } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../vitest.folders.ts';
-import { failure, usageError } from '../../../vitest.matchers.ts';
 import {
   effectiveRecipe,
   assertHasInitialWeights,

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { styleFor } from '@circlet/common';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { numWorkersOf, threadsOf } from '../src/cluster/settings/defaults.ts';
 import { formatExplanation } from '../src/cli/commands/explain-env.ts';
 import { explainEnvironment, type LaunchFacts } from '../src/cluster/launchers/explain.ts';

@@ -1,6 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { type FlightMember, flightRecords } from '../src/cluster/health/flight-records.ts';
 
 const member = (rank: number): FlightMember => ({ id: `w${rank}`, rank, host: 'here', pid: 100 + rank });

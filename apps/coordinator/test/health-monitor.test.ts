@@ -1,6 +1,6 @@
 import type { ControlMessage } from '@circlet/protocol';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { healthMonitor, type HealthMonitorDependencies } from '../src/cluster/health/health-monitor.ts';
 import { membershipClock } from '../src/cluster/job/job.ts';
 import type { RunDirectory } from '../src/cluster/run-folder/run-directory.ts';

@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checkpointName, type JsonValue, writeCheckpoint } from '@circlet/checkpoint';
 import { makeRoomAt } from '@circlet/common/internal/files';
+import { naming } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { makeRoomIn } from '../src/cluster/run-folder/make-room.ts';
 
 let run = '';

@@ -11,8 +11,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '@circlet/common';
+import { usageError } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { usageError } from '../../../vitest.matchers.ts';
 import { createRunDirectory } from '../src/cluster/run-folder/run-directory.ts';
 
 let base = '';

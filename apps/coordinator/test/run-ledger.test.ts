@@ -2,9 +2,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { auditLedger, ledgerOf } from '@circlet/ledger';
+import { planned, recipeOf } from '@circlet/testing/ledger';
+import { naming } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { planned, recipeOf } from '../../../packages/cluster/ledger/test/support/ledger.ts';
-import { naming } from '../../../vitest.matchers.ts';
 import { type RunLedger, runLedger } from '../src/cluster/job/run-ledger.ts';
 import { initialState, type MembershipState } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';

@@ -1,8 +1,8 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { type RemoteRuns, remoteRuns, UnreachableError } from '../src/cluster/launchers/ssh/remote-runs.ts';
 import type { JobStatus } from '../src/cluster/run-folder/status-file.ts';
 import { readRunFacts } from '../src/cluster/status/run-facts.ts';

@@ -1,7 +1,7 @@
 import { EventEmitter } from 'node:events';
 import type { ProcessInfo } from '@circlet/common/system';
+import { naming } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import type { ProcessTree } from '../src/cluster/processes/process-tree.ts';
 import { ancestorsOf } from '../src/cluster/processes/process-tree.ts';
 import { onStopRequests } from '../src/cluster/processes/stop-requests.ts';

@@ -1,8 +1,8 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { naming, usageError } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { naming, usageError } from '../../../vitest.matchers.ts';
 import { keepTokenFile } from '../src/cluster/security/token-file.ts';
 
 let folder = '';

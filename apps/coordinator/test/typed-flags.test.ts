@@ -1,8 +1,8 @@
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Recipe } from '@circlet/recipe';
+import { failure, usageError } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure, usageError } from '../../../vitest.matchers.ts';
 import { resolveOptions } from '../src/resolve-options.ts';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
 import { loadCommand } from '../src/cli/commands.ts';

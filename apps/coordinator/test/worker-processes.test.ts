@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { Router } from 'zeromq';
-import { naming } from '../../../vitest.matchers.ts';
 import { hostProcessTree } from '../src/cluster/processes/process-tree.ts';
 import { startWorkers } from '../src/cluster/processes/worker-processes.ts';
 

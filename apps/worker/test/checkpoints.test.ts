@@ -6,9 +6,9 @@ import { type CheckpointMirror, runFolderClient, runFolderServer } from '@circle
 import { type Group, memoryGroups } from '@circlet/collective';
 import type { ImageDataset, PlannedSampler } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
+import { naming } from '@circlet/testing/matchers';
 import { readCheckpoint, readCheckpointState, type Trainer } from '@circlet/training';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import {
   type CheckpointDependencies,
   checkpointSaves,

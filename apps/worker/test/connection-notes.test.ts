@@ -1,6 +1,6 @@
 import type { CollectivePlan } from '@circlet/collective';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { connectionNotes } from '../src/elastic/generation-work.ts';
 
 const plan: CollectivePlan = {

@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { type ControlBodies, type ControlKind, decodeControl, decodeEnvelope, encodeControl } from '@circlet/protocol';
+import { naming } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Router } from 'zeromq';
-import { naming } from '../../../vitest.matchers.ts';
 import { joinCoordinator } from '../src/control/control-link.ts';
 import { CoordinatorGoneError } from '../src/errors.ts';
 

@@ -1,9 +1,9 @@
 import type { ImageBatch, ImageDataset, Item } from '@circlet/data';
 import { embedItems, engineSimilarity, scoreUnseen } from '@circlet/inference';
 import { tensorflowEngine } from '@circlet/tensorflow';
+import { testRuntime } from '@circlet/testing/runtime';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
-import { testRuntime } from '../../../packages/recognition/inference/test/support/runtime.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 
 describe('embedItems', () => {

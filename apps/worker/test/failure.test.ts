@@ -1,6 +1,6 @@
 import { WorkerUsageError } from '@circlet/common';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { failureOf } from '../src/control/failure.ts';
 
 /** What this throws. */

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readModelMetadata, runFolderClient, runFolderServer, writeCheckpoint } from '@circlet/checkpoint';
+import { naming } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { type FinishContext, finishTraining } from '../src/loop/finish.ts';
 import { initialProgress } from '../src/loop/progress.ts';
 import { sharedRunFolder } from './support/run-folder.ts';

@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Group, memoryGroups } from '@circlet/collective';
 import { parseRecipe } from '@circlet/recipe';
+import { naming } from '@circlet/testing/matchers';
 import { buildNetwork, type StateTensor, type Trainer } from '@circlet/training';
 import { exportNetwork, writeWeights } from '@circlet/weights';
 import { afterAll, expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { loadInitialWeights } from '../src/elastic/initial-weights.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 

@@ -2,8 +2,8 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { encodeJoinToken, newKeyPair } from '@circlet/security';
+import { failure, naming, workerUsageError } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure, naming, workerUsageError } from '../../../vitest.matchers.ts';
 import { joinKeys, readJoinToken } from '../src/control/join-keys.ts';
 
 const token = {

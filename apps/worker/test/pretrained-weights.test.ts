@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { runFolderClient, runFolderServer, type TensorMap, writeSafetensors } from '@circlet/checkpoint';
 import { numElements } from '@circlet/common';
 import { parseRecipe } from '@circlet/recipe';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { naming } from '@circlet/testing/matchers';
 import { buildNetwork } from '@circlet/training';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../vitest.folders.ts';
-import { naming } from '../../../vitest.matchers.ts';
 import { readPretrained, recordPretrained, resumedPretrained } from '../src/selection/pretrained-weights.ts';
 
 it("knows the pretrained weights by their hash, on a rank 0 without the coordinator's disk", async () => {

@@ -11,9 +11,9 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Group, memoryGroups } from '@circlet/collective';
+import { failure, naming } from '@circlet/testing/matchers';
 import { beginCheckpoint, saveCheckpoint } from '@circlet/training';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { assertSameArithmetic, restoreAll } from '../src/checkpoint/restore.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 import { sharedRunFolder } from './support/run-folder.ts';

@@ -6,9 +6,9 @@ import {
   type Recipe,
   totalSteps,
 } from '@circlet/recipe';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
 import { scheduleFactor } from '../../../packages/training/src/optimizer/schedule.ts';
-import { failure } from '../../../vitest.matchers.ts';
 import { headLayoutNote, remainingStepsNote, resumedProgress, type SavedRun } from '../src/checkpoint/resume.ts';
 import { initialProgress, type Progress } from '../src/loop/progress.ts';
 

@@ -1,10 +1,10 @@
 import { hostname } from 'node:os';
 import { type Group, memoryGroups } from '@circlet/collective';
 import { retryRead, watchDisk } from '@circlet/data/internal';
+import { failure, naming } from '@circlet/testing/matchers';
 import { deferredCommitFlags, type StepRequests, type Trainer, type TrainingBatch } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
 import { describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import type { ControlLink } from '../src/control/control-link.ts';
 import { interruptibly, ReadsFailed, reportDiskWaits, shareInterruption } from '../src/loop/failed-reads.ts';
 import { stepPhases } from '../src/loop/phases.ts';

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { DataOptionsError, keyedRandom } from '@circlet/data';
+import { failure, naming } from '@circlet/testing/matchers';
 import { describe, expect, it, vi } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { type Rank, twoWorkers, useWorkers } from './support/generation.ts';
 
 useWorkers();

@@ -1,5 +1,5 @@
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { NotFiniteError } from '../src/errors.ts';
 import { trainOneAtATime as train } from './support/one-at-a-time.ts';
 import { rehearse } from './support/rehearsal.ts';

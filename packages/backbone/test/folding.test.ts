@@ -1,8 +1,8 @@
 import '@tensorflow/tfjs';
+import { pattern } from '@circlet/testing/golden-values';
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, expect, it } from 'vitest';
 import { bnInception, initialBuffers, initialParameters, iresnet, type Network, resnet50, vit } from '../src/index.ts';
-import { pattern } from './support/pattern.ts';
 
 beforeAll(async () => {
   tf.env().set('PROD', true);

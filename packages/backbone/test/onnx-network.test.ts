@@ -1,4 +1,5 @@
 import type { RecomputingBackend } from '@circlet/ops';
+import { pattern } from '@circlet/testing/golden-values';
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type ForwardContext, initialBuffers, initialParameters } from '../src/index.ts';
@@ -12,7 +13,6 @@ import {
   type Value,
 } from '../src/onnx/index.ts';
 import { buildGraph, type GraphBuilder } from './support/onnx-graph.ts';
-import { pattern } from './support/pattern.ts';
 
 // test/onnx checks the ops and whole models against ONNX Runtime and PyTorch. These tests check what a network adds to
 // them, and their reference is the graph as it is written, run on one of its own batches after the other.

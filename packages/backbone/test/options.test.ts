@@ -1,7 +1,7 @@
 import '@tensorflow/tfjs-backend-cpu';
+import { failure, naming } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import {
   abe,
   bier,

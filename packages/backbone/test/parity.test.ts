@@ -1,6 +1,7 @@
+import { firstInTest } from '@circlet/testing/cases';
+import { pattern } from '@circlet/testing/golden-values';
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { firstInTest } from '../../../vitest.cases.ts';
 import type { ForwardContext } from '../src/index.ts';
 import { build, golden } from './support/golden.ts';
 import {
@@ -15,7 +16,6 @@ import {
   titled,
   useCpuBackend,
 } from './support/parity.ts';
-import { pattern } from './support/pattern.ts';
 
 beforeAll(useCpuBackend);
 

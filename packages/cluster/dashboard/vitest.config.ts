@@ -1,4 +1,3 @@
-import { circletVitestConfig } from '../../../vitest.config.base.ts';
+import { circletVitestConfig } from '../../../tools/testing/vitest-config.ts';
 
-// Test files share a process, so a file must restore whatever global state it changes, and must not use `vi.mock`.
-export default circletVitestConfig('dashboard', { isolate: false });
+export default circletVitestConfig('dashboard');

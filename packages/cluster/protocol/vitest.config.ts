@@ -1,4 +1,3 @@
-import { circletVitestConfig } from '../../../vitest.config.base.ts';
+import { circletVitestConfig } from '../../../tools/testing/vitest-config.ts';
 
-// These tests leave no global state behind, so their files share a process, which saves its start-up for each file.
-export default circletVitestConfig('protocol', { isolate: false });
+export default circletVitestConfig('protocol');

@@ -1,4 +1,4 @@
-import { circletVitestConfig } from '../../../vitest.config.base.ts';
+import { circletVitestConfig } from '../../../tools/testing/vitest-config.ts';
 
 // One test uses `vi.mock`, which needs a process of its own.
-export default circletVitestConfig('storage');
+export default circletVitestConfig('storage', { isolate: true });

@@ -1,5 +1,5 @@
+import { failure } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { memoryGroups } from '../src/index.ts';
 
 const CODE = 'CIRCLET_COLLECTIVE_ARGUMENT';

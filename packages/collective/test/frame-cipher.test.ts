@@ -1,9 +1,9 @@
 import { createDecipheriv, hkdfSync } from 'node:crypto';
 import { FRAME } from '@circlet/protocol';
 import { newKeyPair } from '@circlet/security';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it, vi } from 'vitest';
 import { Pull } from 'zeromq';
-import { failure } from '../../../vitest.matchers.ts';
 import { CIPHERS, DIRECT_FROM_BYTES, nodeAead, POOLED_FROM_BYTES, runAead } from '../src/zeromq/aead.ts';
 import { frameDecryptor, frameEncryptor, FRAMES_PER_KEY, senderOf } from '../src/zeromq/frame-cipher.ts';
 import { laneGuard } from '../src/zeromq/lane-guard.ts';

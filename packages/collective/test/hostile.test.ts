@@ -2,9 +2,9 @@ import { closeSync, mkdtempSync, openSync, rmSync, writeFileSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { encodeFrame, FRAME } from '@circlet/protocol';
+import { naming } from '@circlet/testing/matchers';
 import type { Pull } from 'zeromq';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { openRegion } from '../src/shared-memory/region.ts';
 import { readLane } from '../src/zeromq/pull-lane.ts';
 

@@ -1,6 +1,6 @@
 import { createConnection, createServer, type AddressInfo, type Socket } from 'node:net';
+import { failure } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { bindLanes, connectGroup } from '../src/index.ts';
 import { LIVENESS_INDEX } from '../src/zeromq/lane-sockets.ts';
 

@@ -1,6 +1,6 @@
+import { failure, naming } from '@circlet/testing/matchers';
 import { Push } from 'zeromq';
 import { describe, expect, it, vi } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { ALGORITHMS } from '../src/all-reduce/algorithm.ts';
 import { bindLanes, connectGroup, type Group, memoryGroups } from '../src/index.ts';
 import { memoryTransports } from '../src/memory-transport.ts';

@@ -1,5 +1,5 @@
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import {
   bindLanes,
   type Calibration,

@@ -2,10 +2,10 @@ import { createHash } from 'node:crypto';
 import { createConnection } from 'node:net';
 import { encodeFrame, FRAME } from '@circlet/protocol';
 import { frameSealer, newKeyPair, passwordOptions, type SecurityMode, type StrangerReason } from '@circlet/security';
+import { failure } from '@circlet/testing/matchers';
+import { beforeDeadline } from '@circlet/testing/waits';
 import { describe, expect, it } from 'vitest';
 import { Context, Pull, Push, Router } from 'zeromq';
-import { failure } from '../../../vitest.matchers.ts';
-import { beforeDeadline } from '../../../vitest.waits.ts';
 import { bindLanes, connectGroup, type Group } from '../src/index.ts';
 import { KEY_INDEX } from '../src/zeromq/lane-sockets.ts';
 

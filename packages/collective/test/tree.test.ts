@@ -1,6 +1,6 @@
+import { failure } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { addUp, CollectiveArgumentError, type Group, type Leaves, memoryGroups, subtreesOf } from '../src/index.ts';
 import { bitsOf, onAllRanks, transports } from './support/groups.ts';
 

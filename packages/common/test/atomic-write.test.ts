@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryFolder } from '@circlet/testing/folders';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../vitest.folders.ts';
 import { replaceFile, replaceFileSync } from '../src/index.ts';
 
 type Replace = (path: string, write: (partial: string) => void) => Promise<void>;

@@ -2,8 +2,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { join } from 'node:path';
+import { temporaryFolder } from '@circlet/testing/folders';
 import { afterEach, expect, it, vi } from 'vitest';
-import { temporaryFolder } from '../../../vitest.folders.ts';
 import { followLatest, linkFolder, processInfo, tryFileLock } from '../src/system/index.ts';
 
 afterEach(() => vi.restoreAllMocks());

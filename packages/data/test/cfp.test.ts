@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import { failure, naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { type ImageDataset, openDataset, prepareDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 import { cfpFiles } from './support/samples.ts';

@@ -5,15 +5,15 @@ import { constants } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { isStorageOutage } from '@circlet/common';
+import { failure } from '@circlet/testing/matchers';
+import { tar } from '@circlet/testing/tar';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { lastSkip } from '../src/core/read-or-skip.ts';
 import { watchDisk } from '../src/core/retry-read.ts';
 import { imageDigests, openDataset, prepareDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
 import { SAMPLES } from './support/samples.ts';
-import { tar } from './support/tar.ts';
 import { zip } from './support/zip.ts';
 
 const disk = vi.hoisted(() => {

@@ -1,8 +1,8 @@
 // Which errors say something about a file, and which only about its disk.
 import { constants } from 'node:os';
 import { join } from 'node:path';
+import { temporaryFolder } from '@circlet/testing/folders';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../vitest.folders.ts';
 import { diskFaultOf, FailedRead, pathExists, readOr } from '../src/core/disk-faults.ts';
 import { DataCacheError, DataStorageError, DiskFaultError } from '../src/errors.ts';
 

@@ -1,9 +1,9 @@
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Pixels } from '@circlet/pixels';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../vitest.folders.ts';
-import { failure } from '../../../vitest.matchers.ts';
 import { alignedFace, type Detector, type Face, findFaces, withFaces } from '../src/faces/index.ts';
 import { alignFace, FACE_TEMPLATE, imageLoader, NO_FACE, openDataset, prepareDataset } from '../src/index.ts';
 

@@ -1,7 +1,7 @@
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
+import { failure, naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { openDataset, openFolder, splitClasses } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';

@@ -1,7 +1,7 @@
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { failure } from '@circlet/testing/matchers';
 import { afterEach, expect, it, vi } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { imageLoader, openDataset } from '../src/index.ts';
 import { tree } from './support/trees.ts';
 

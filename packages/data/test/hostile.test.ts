@@ -1,8 +1,8 @@
 import { mkdir, symlink, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { deflateRawSync } from 'node:zlib';
+import { failure, naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { decodeImage } from '../src/image/decode.ts';
 import { imageReader } from '../src/image/read-image.ts';
 import { openFolder, openZip } from '../src/index.ts';

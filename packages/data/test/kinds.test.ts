@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { kindOfFile, kindOfFolder } from '../src/formats/kinds.ts';
 import { openDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';

@@ -1,8 +1,9 @@
 import { appendFileSync, linkSync, mkdirSync, readdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { failure } from '@circlet/testing/matchers';
+import { tar } from '@circlet/testing/tar';
 import fc from 'fast-check';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { distinctImages, findCopies } from '../src/copies/index.ts';
 import { TextSet } from '../src/core/columns.ts';
 import { imageDataset, type ImageDataset } from '../src/core/image-dataset.ts';
@@ -18,7 +19,6 @@ import { recordTraining } from '../src/record/index.ts';
 import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
 import { SAMPLES } from './support/samples.ts';
-import { tar } from './support/tar.ts';
 
 const contentsOf = ({ items, locate }: Pick<ImageDataset, 'items' | 'locate'>) =>
   items.map((item, index) => [{ ...item }, locate(index)]);

@@ -2,9 +2,9 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { failure, naming } from '@circlet/testing/matchers';
 import sharp from 'sharp';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { decodeImage } from '../src/image/decode.ts';
 import { fitsInCache, imageCache } from '../src/image/image-cache.ts';
 import {

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryFolder } from '@circlet/testing/folders';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../vitest.folders.ts';
 import { imageLoader, openDataset, splitClasses } from '../src/index.ts';
 import { zip } from './support/zip.ts';
 

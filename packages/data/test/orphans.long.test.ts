@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
+import { beforeDeadline } from '@circlet/testing/waits';
 import { describe, expect, it } from 'vitest';
-import { beforeDeadline } from '../../../vitest.waits.ts';
 import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
 import { isGone, until } from './support/until.ts';

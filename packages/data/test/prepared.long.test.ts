@@ -1,8 +1,8 @@
 import { renameSync } from 'node:fs';
 import { readFile, readdir, stat, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { walkShard } from '../src/formats/prepared/walk-shard.ts';
 import { imageReader } from '../src/image/read-image.ts';
 import {

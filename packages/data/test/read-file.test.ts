@@ -1,7 +1,7 @@
 import { truncate } from 'node:fs/promises';
 import { join } from 'node:path';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { imageFileReader } from '../src/image/read-file.ts';
 import { MAX_IMAGE_BYTES } from '../src/limits.ts';
 import { tempFolder } from './support/files.ts';

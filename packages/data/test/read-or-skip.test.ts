@@ -2,8 +2,8 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { isPassingFault } from '@circlet/common/internal';
+import { temporaryFolder } from '@circlet/testing/folders';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { temporaryFolder } from '../../../vitest.folders.ts';
 import type { ImageLocation } from '../src/core/image-dataset.ts';
 import type { DiskWatcher } from '../src/core/retry-read.ts';
 

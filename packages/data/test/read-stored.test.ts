@@ -1,8 +1,8 @@
 // Which errors of a listed image are blamed on the image for good, and which on its disk.
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryFolder } from '@circlet/testing/folders';
 import { expect, it, onTestFinished } from 'vitest';
-import { temporaryFolder } from '../../../vitest.folders.ts';
 import { diskFaultOf } from '../src/core/disk-faults.ts';
 import type { ImageLocation } from '../src/core/image-dataset.ts';
 import { storedReader } from '../src/image/read-stored.ts';

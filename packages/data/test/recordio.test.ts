@@ -1,5 +1,5 @@
+import { failure, naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { imageRecord as headerOf } from '../src/formats/recordio/image-record.ts';
 import { openRecordIO } from '../src/formats/recordio/open-recordio.ts';
 import { readRecord } from '../src/formats/recordio/framing.ts';

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { failure, naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { readMat } from '../src/formats/mat/read-mat.ts';
 import { shortListNotes } from '../src/formats/published-lists.ts';
 import { type ImageDataset, openDataset, splitByParts } from '../src/index.ts';

@@ -1,6 +1,6 @@
+import { naming } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import {
   createSampler,
   type PkPlan,

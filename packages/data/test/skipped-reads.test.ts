@@ -11,8 +11,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { isStorageOutage } from '@circlet/common';
+import { failure, naming } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { imageFingerprints } from '../src/copies/fingerprints.ts';
 import { watchDisk } from '../src/core/retry-read.ts';
 import { RunCache } from '../src/core/run-cache.ts';

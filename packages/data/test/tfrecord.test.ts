@@ -1,5 +1,5 @@
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { crc32c } from '../src/formats/tfrecord/crc32c.ts';
 import { firstValuesOf } from '../src/formats/tfrecord/example.ts';
 import { imageReader } from '../src/image/read-image.ts';

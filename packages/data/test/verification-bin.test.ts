@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
+import { failure, naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { memorySource } from '../src/formats/pickle/byte-source.ts';
 import { readPickle } from '../src/formats/pickle/read-pickle.ts';
 import { imageReader } from '../src/image/read-image.ts';

@@ -1,10 +1,10 @@
 import { join } from 'node:path';
+import { tar } from '@circlet/testing/tar';
 import { expect, it } from 'vitest';
 import { imageRecord, recordIo } from '../src/formats/synthetic/write-record-io.ts';
 import { openDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
-import { tar } from './support/tar.ts';
 
 const shard = tar([
   { name: 'a.cls', data: '1' },

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
+import { failure } from '@circlet/testing/matchers';
+import { tar, tarHeader } from '@circlet/testing/tar';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { openWindow } from '../src/core/window.ts';
 import { tarMembers } from '../src/formats/webdataset/tar.ts';
 import { imageReader } from '../src/image/read-image.ts';
@@ -8,7 +9,6 @@ import { openDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
 import { published } from './support/published.ts';
-import { tar, tarHeader } from './support/tar.ts';
 
 const shape = { height: 4, width: 4, channels: 1 } as const;
 const sample = (key: string, label: string, value: number) => [

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
+import { failure, naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { openDataset, openFolder, openZip } from '../src/index.ts';
 import { imageReader } from '../src/image/read-image.ts';
 import { tempFolder } from './support/files.ts';

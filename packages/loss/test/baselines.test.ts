@@ -1,7 +1,7 @@
+import { failure } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs-core';
 import '@tensorflow/tfjs';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import {
   abeLoss,
   bierLoss,

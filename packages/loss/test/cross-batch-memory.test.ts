@@ -1,7 +1,7 @@
+import { failure, naming } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs';
 import '@tensorflow/tfjs-backend-wasm';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import * as library from '../src/index.ts';
 import recorded from './golden/torch-memory.json' with { type: 'json' };
 import { deviation, float2D } from './support/tensors.ts';

@@ -1,6 +1,6 @@
+import { failure } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs';
 import { describe, expect, it, vi } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import * as library from '../src/index.ts';
 import { recordWarnings, useDevice } from './support/warnings.ts';
 

@@ -1,6 +1,6 @@
 import '@tensorflow/tfjs';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { circleLoss, type PairMining, unifiedLoss } from '../src/index.ts';
 import { circle, cosines, five } from './support/naive-circle.ts';
 import { deviation, evaluate, gaussianRows } from './support/tensors.ts';

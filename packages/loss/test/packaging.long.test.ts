@@ -1,12 +1,12 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { checkPackage, createPackageFromTarballData } from '@arethetypeswrong/core';
+import { findChromium } from '@circlet/testing/browser';
 import { build } from 'esbuild';
 import { publint } from 'publint';
 import { formatMessage } from 'publint/utils';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { createContext, runInContext } from 'node:vm';
-import { findChromium } from '../../../apps/coordinator/test/support/browser.ts';
 import manifest from '../package.json' with { type: 'json' };
 import { type Consumer, installed, pack, readmeExamples, temporaryFolder } from './support/packed-package.ts';
 import { goldenProgram } from './support/packed-golden.ts';

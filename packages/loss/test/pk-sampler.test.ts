@@ -1,7 +1,7 @@
+import { failure } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { pkSampler } from '../src/index.ts';
 
 const sorted = Array.from({ length: 48 }, (_, index) => Math.floor(index / 8));

@@ -1,7 +1,7 @@
+import { failure, naming, type Named } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs-core';
 import '@tensorflow/tfjs';
 import { describe, expect, it } from 'vitest';
-import { failure, naming, type Named } from '../../../vitest.matchers.ts';
 import {
   amSoftmaxLoss,
   arcFaceLoss,

@@ -1,6 +1,6 @@
+import { failure } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { failure } from '../../../vitest.matchers.ts';
 import { readYaml } from '../src/index.ts';
 
 it.each([

@@ -1,5 +1,5 @@
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { applyOverrides, missingWeights, paperNames, parseRecipe, presetNames, presetText } from '../src/index.ts';
 
 const warningOf = (preset: string, overrides: Parameters<typeof applyOverrides>[1] = {}) =>

@@ -1,5 +1,5 @@
+import { failure } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { applyOverrides, formatRecipe, type OverrideValue, parseRecipe, presetText } from '../src/index.ts';
 
 const recipe = parseRecipe(presetText('emoji-quickstart'));

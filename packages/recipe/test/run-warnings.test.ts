@@ -1,5 +1,5 @@
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { applyOverrides, paperNames, parseRecipe, presetNames, presetText } from '../src/index.ts';
 import { dryRunWarnings, lossWarnings, runLengthWarnings } from '../src/internal.ts';
 

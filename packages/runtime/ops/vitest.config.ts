@@ -1,3 +1,3 @@
-import { circletVitestConfig } from '../../../vitest.config.base.ts';
+import { circletVitestConfig } from '../../../tools/testing/vitest-config.ts';
 
-export default circletVitestConfig('ops');
+export default circletVitestConfig('ops', { isolate: true });

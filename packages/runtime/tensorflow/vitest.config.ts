@@ -1,7 +1,6 @@
-import { circletVitestConfig } from '../../../vitest.config.base.ts';
+import { circletVitestConfig } from '../../../tools/testing/vitest-config.ts';
 
 // Several ranks in one process block up to three pool threads each; libuv reads this when a test process starts.
 process.env['UV_THREADPOOL_SIZE'] = '16';
 
-// Test files share a process, so each starts TensorFlow with `testRuntime` and restores any global state that it changes.
-export default circletVitestConfig('tensorflow', { isolate: false });
+export default circletVitestConfig('tensorflow');

@@ -1,9 +1,9 @@
 import type { OverrideValue } from '@circlet/recipe';
+import { firstInTest } from '@circlet/testing/cases';
+import { batchOf } from '@circlet/testing/images';
 import { describe, expect, it } from 'vitest';
-import { firstInTest } from '../../../vitest.cases.ts';
 import type { CommitFlags } from '../src/index.ts';
 import { cluster } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { tinyRecipe } from './support/tiny-recipe.ts';
 
 const batch = batchOf({ size: 16, numClasses: 4, pixels: 64, seed: 1 });

@@ -1,9 +1,9 @@
 import { type Group, memoryGroups } from '@circlet/collective';
 import { type Engine, tensorflowEngine } from '@circlet/tensorflow';
+import { batchOf } from '@circlet/testing/images';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { allReduceCheck } from '../src/index.ts';
 import { cluster, largestDifference, testRuntime } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 // On a GPU the host sees a copy of a tensor. CIRCLET_COPY_HOST_VIEWS=1 makes that so on a CPU, where the arithmetic is real.

@@ -1,9 +1,9 @@
 import { memoryGroups } from '@circlet/collective';
 import type { OverrideValue } from '@circlet/recipe';
+import { batchOf, shardsOf } from '@circlet/testing/images';
 import { describe, expect, it } from 'vitest';
 import { type PendingStep, assignMicroBatches, type Trainer } from '../src/index.ts';
 import { cluster } from './support/cluster.ts';
-import { batchOf, shardsOf } from './support/images.ts';
 import { tinyNetwork } from './support/tiny-network.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 

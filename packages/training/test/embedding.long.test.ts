@@ -1,11 +1,11 @@
 import { iresnet, type Network, resnet50 } from '@circlet/backbone';
 import { type Engine, tensorflowEngine } from '@circlet/tensorflow';
+import { batchOf } from '@circlet/testing/images';
 import type * as tf from '@tensorflow/tfjs-core';
 import { expect, it } from 'vitest';
 import { createTrainer, type TrainerState } from '../src/index.ts';
 import { normalise } from '../src/step/forward.ts';
 import { testRuntime } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 const COUNT = 32;

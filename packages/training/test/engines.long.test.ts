@@ -1,9 +1,9 @@
 import { tensorflowEngine } from '@circlet/tensorflow';
+import { batchOf, shardsOf } from '@circlet/testing/images';
 import { expect, it } from 'vitest';
 import { createTrainer } from '../src/index.ts';
 import { largestDifference, testRuntime } from './support/cluster.ts';
 import { eagerEngine } from './support/eager-engine.ts';
-import { batchOf, shardsOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 /** Of the smallest size there is. */

@@ -1,10 +1,10 @@
 import { tensorflowEngine } from '@circlet/tensorflow';
+import { firstInTest } from '@circlet/testing/cases';
+import { batchOf, shardsOf } from '@circlet/testing/images';
 import { expect, it } from 'vitest';
-import { firstInTest } from '../../../vitest.cases.ts';
 import { createTrainer } from '../src/index.ts';
 import { largestDifference, testRuntime } from './support/cluster.ts';
 import { eagerEngine } from './support/eager-engine.ts';
-import { batchOf, shardsOf } from './support/images.ts';
 import { tinyNetwork } from './support/tiny-network.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 

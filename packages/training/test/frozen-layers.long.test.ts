@@ -1,8 +1,8 @@
+import { temporaryFolder } from '@circlet/testing/folders';
+import { batchOf } from '@circlet/testing/images';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../vitest.folders.ts';
 import { latestCheckpoint, restoreCheckpoint, saveCheckpoint, type TrainerState } from '../src/index.ts';
 import { type Cluster, cluster, largestDifference } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 const STEM = ['conv1', 'bn1', 'prelu1'];

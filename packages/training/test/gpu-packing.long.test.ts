@@ -1,8 +1,8 @@
 import { applyOverrides, parseRecipe } from '@circlet/recipe';
+import { batchOf } from '@circlet/testing/images';
 import { expect, it } from 'vitest';
 import type { TrainerState } from '../src/index.ts';
 import { cluster, largestDifference } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 
 /** The last convolutions have more than 4,096 values, so only a GPU keeps them in flat variables. */
 const RECIPE = parseRecipe(`

@@ -1,10 +1,10 @@
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { batchOf } from '@circlet/testing/images';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
 import type { PendingStep } from '../src/index.ts';
 import { cluster, testRuntime } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { countingRuntime } from './support/native-objects.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 

@@ -1,9 +1,9 @@
 import type { Engine } from '@circlet/tensorflow';
+import { batchOf } from '@circlet/testing/images';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import type { PendingStep, TrainerState } from '../src/index.ts';
 import { cluster, largestDifference } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { tinyNetwork } from './support/tiny-network.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 

@@ -1,12 +1,12 @@
 import type { OverrideValue } from '@circlet/recipe';
 import type { Variable } from '@circlet/tensorflow';
+import { firstInTest } from '@circlet/testing/cases';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { batchOf } from '@circlet/testing/images';
 import { describe, expect, it } from 'vitest';
-import { firstInTest } from '../../../vitest.cases.ts';
-import { temporaryFolder } from '../../../vitest.folders.ts';
 import { copyState, latestCheckpoint, restoreCheckpoint, saveCheckpoint, type TrainerState } from '../src/index.ts';
 import { LOSS_SCALING, lossScaling } from '../src/step/loss-scaling.ts';
 import { type Cluster, cluster, largestDifference } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 type Overrides = Readonly<Record<string, OverrideValue>>;

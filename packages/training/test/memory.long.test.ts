@@ -1,12 +1,12 @@
 import { circleLoss } from '@circlet/loss';
+import { firstInTest } from '@circlet/testing/cases';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { batchOf } from '@circlet/testing/images';
 import * as tf from '@tensorflow/tfjs-core';
 import '@tensorflow/tfjs-backend-cpu';
 import { describe, expect, it } from 'vitest';
-import { firstInTest } from '../../../vitest.cases.ts';
-import { temporaryFolder } from '../../../vitest.folders.ts';
 import { copyState, latestCheckpoint, restoreCheckpoint, saveCheckpoint, type TrainerState } from '../src/index.ts';
 import { type Cluster, cluster } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 const ABOUT = { epoch: 1, recipe: 'name: tiny\n', sampler: null, random: null, metadata: {} };

@@ -1,8 +1,8 @@
+import { batchOf } from '@circlet/testing/images';
 import * as tf from '@tensorflow/tfjs-core';
 import { expect, it } from 'vitest';
 import type { PendingStep } from '../src/index.ts';
 import { cluster, testRuntime } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { countingRuntime } from './support/native-objects.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 

@@ -1,8 +1,8 @@
 import type { Network } from '@circlet/backbone';
+import { batchOf } from '@circlet/testing/images';
 import * as tf from '@tensorflow/tfjs-core';
 import { expect, it } from 'vitest';
 import { cluster } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { tinyNetwork } from './support/tiny-network.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 

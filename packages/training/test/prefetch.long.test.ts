@@ -1,10 +1,10 @@
 import type { OverrideValue } from '@circlet/recipe';
+import { batchOf, shardsOf } from '@circlet/testing/images';
+import { failure } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { deferredCommitFlags, type Trainer, type TrainingBatch } from '../src/index.ts';
 import { cluster } from './support/cluster.ts';
-import { batchOf, shardsOf } from './support/images.ts';
 import { tinyRecipe } from './support/tiny-recipe.ts';
 
 const NUM_STEPS = 5;

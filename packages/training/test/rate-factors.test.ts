@@ -1,7 +1,7 @@
+import { batchOf } from '@circlet/testing/images';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import { cluster } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 async function afterOneStep(optimizer: Parameters<typeof tinyRecipe>[0] & object) {

@@ -1,8 +1,8 @@
 import type { Engine } from '@circlet/tensorflow';
+import { batchOf } from '@circlet/testing/images';
 import { describe, expect, it } from 'vitest';
 import type { PendingStep, TrainerState } from '../src/index.ts';
 import { cluster, largestDifference } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 type Overrides = Parameters<typeof tinyRecipe>[0];

@@ -1,10 +1,10 @@
 import { type Group, memoryGroups } from '@circlet/collective';
 import { type Engine, tensorflowEngine } from '@circlet/tensorflow';
 import type { OverrideValue } from '@circlet/recipe';
+import { batchOf, shardsOf } from '@circlet/testing/images';
 import { describe, expect, it } from 'vitest';
 import { createTrainer, assignMicroBatches, type PendingStep, type Trainer } from '../src/index.ts';
 import { largestDifference, testRuntime } from './support/cluster.ts';
-import { batchOf, shardsOf } from './support/images.ts';
 import { tinyNetwork } from './support/tiny-network.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 

@@ -1,11 +1,11 @@
 import { type Group, memoryGroups } from '@circlet/collective';
 import { bitHashOf } from '@circlet/ops';
 import { type Engine, tensorflowEngine } from '@circlet/tensorflow';
+import { batchOf } from '@circlet/testing/images';
 import { describe, expect, it } from 'vitest';
 import { compareReplicas, copyState, createTrainer, mustHaveEqualReplicas, type Trainer } from '../src/index.ts';
 import { numReplicaSlices, sliceReplica } from '../src/replica/replica-slices.ts';
 import { cluster, testRuntime } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { tinyNetwork } from './support/tiny-network.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 

@@ -1,9 +1,9 @@
+import { batchOf } from '@circlet/testing/images';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
 import type { PendingStep, TrainerState } from '../src/index.ts';
 import { shardsAnchors } from '../src/objective/sharded-anchors.ts';
 import { cluster, largestDifference } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 const SIZE = 24;

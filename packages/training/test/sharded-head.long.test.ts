@@ -1,12 +1,12 @@
+import { firstInTest } from '@circlet/testing/cases';
+import { batchOf } from '@circlet/testing/images';
+import { failure } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { firstInTest } from '../../../vitest.cases.ts';
-import { failure } from '../../../vitest.matchers.ts';
 import type { StateTensor, TrainerState } from '../src/index.ts';
 import { sampleHead } from '../src/objective/head-sample.ts';
 import { planHead } from '../src/plan/head-plan.ts';
 import { type Cluster, cluster } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 const NUM_CLASSES = 11;

@@ -1,9 +1,10 @@
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { memoryGroups } from '@circlet/collective';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { batchOf } from '@circlet/testing/images';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../vitest.folders.ts';
-import { naming } from '../../../vitest.matchers.ts';
 import {
   beginCheckpoint,
   lastGoodCheckpoint,
@@ -17,7 +18,6 @@ import {
 } from '../src/index.ts';
 import { rowsOfAllRanks, copyLocalRows, fullShape } from '../src/state/sharded-rows.ts';
 import { type Cluster, cluster, type ClusterOptions } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 const NUM_CLASSES = 11;

@@ -1,10 +1,10 @@
 import { tensorflowEngine } from '@circlet/tensorflow';
+import { firstInTest } from '@circlet/testing/cases';
+import { batchOf, shardsOf } from '@circlet/testing/images';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { failure } from '../../../vitest.matchers.ts';
-import { firstInTest } from '../../../vitest.cases.ts';
 import { createTrainer, modelTensors, type TrainerOptions, type TrainerState } from '../src/index.ts';
 import { cluster, testRuntime } from './support/cluster.ts';
-import { batchOf, shardsOf } from './support/images.ts';
 import { tinyNetwork } from './support/tiny-network.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 

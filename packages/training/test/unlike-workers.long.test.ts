@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
+import { batchOf, shardsOf } from '@circlet/testing/images';
 import { expect, it, onTestFinished } from 'vitest';
-import { batchOf, shardsOf } from './support/images.ts';
 
 /** The network is wide enough that TensorFlow divides the sums of its gradient norm among threads. Every step is clipped. */
 const RECIPE = `

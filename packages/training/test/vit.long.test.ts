@@ -1,10 +1,10 @@
 import type { OverrideValue } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
+import { batchOf, shardsOf } from '@circlet/testing/images';
 import { expect, it } from 'vitest';
 import { createTrainer } from '../src/index.ts';
 import { largestDifference, testRuntime } from './support/cluster.ts';
 import { eagerEngine } from './support/eager-engine.ts';
-import { batchOf, shardsOf } from './support/images.ts';
 import { tinyRecipe } from './support/tiny-recipe.ts';
 
 const MODEL = {

@@ -1,9 +1,9 @@
 import type { Network } from '@circlet/backbone';
+import { firstInTest } from '@circlet/testing/cases';
+import { batchOf } from '@circlet/testing/images';
 import { describe, expect, it } from 'vitest';
-import { firstInTest } from '../../../vitest.cases.ts';
 import { type TrainerState } from '../src/index.ts';
 import { cluster, largestDifference } from './support/cluster.ts';
-import { batchOf } from './support/images.ts';
 import { tinyNetwork } from './support/tiny-network.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 

@@ -4,10 +4,10 @@
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
+import { tar } from '@circlet/testing/tar';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { insightFace } from '../../../packages/data/src/formats/synthetic/write-record-io.ts';
-import { tar } from '../../../packages/data/test/support/tar.ts';
 import { canCompile, faultyDisk } from '../support/faulty-disk.ts';
 import { patternImage } from '../support/images.ts';
 import { writeModel } from '../support/model.ts';

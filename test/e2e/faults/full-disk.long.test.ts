@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../vitest.matchers.ts';
 import { temporaryPlace } from '../support/place.ts';
 import { entries, start } from '../support/program.ts';
 import { ENDLESS } from '../support/recipe.ts';

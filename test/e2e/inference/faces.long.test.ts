@@ -1,11 +1,11 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { locateRuntime } from '@circlet/tensorflow';
+import { failure, naming } from '@circlet/testing/matchers';
+import { standInDetector, standInPhoto } from '@circlet/testing/stand-in-detector';
 import { readSafetensors } from '@circlet/training';
 import { group as groupImages, type GroupResult, type Identification, loadModel, openIndex } from 'circlet';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
-import { standInDetector, standInPhoto } from '../../../packages/runtime/weights/test/support/stand-in-detector.ts';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { temporaryPlace } from '../support/place.ts';
 import { circlet } from '../support/program.ts';
 import { lastJson, run } from '../support/runs.ts';

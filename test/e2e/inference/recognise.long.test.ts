@@ -1,8 +1,8 @@
 import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { failure, naming } from '@circlet/testing/matchers';
 import { type Identification, type IndexItem, loadModel, openIndex, type Suspect } from 'circlet';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { failure, naming } from '../../../vitest.matchers.ts';
 import { patternImage } from '../support/images.ts';
 import { writeModel } from '../support/model.ts';
 import { type Place, temporaryPlace } from '../support/place.ts';

@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { freePort } from '@circlet/testing/free-port';
 import { get, until } from './deadline.ts';
-import { freePort } from './free-port.ts';
 import type { Place } from './place.ts';
 import { start, workspace } from './program.ts';
 

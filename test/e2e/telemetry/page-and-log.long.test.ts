@@ -1,5 +1,5 @@
+import { findChromium, openBrowser } from '@circlet/testing/browser';
 import { expect, it } from 'vitest';
-import { findChromium, openBrowser } from '../../../apps/coordinator/test/support/browser.ts';
 import { connectionIs, openDashboard, shownNumber, shownStep } from '../support/page.ts';
 import { temporaryPlace } from '../support/place.ts';
 import { worker } from '../support/program.ts';

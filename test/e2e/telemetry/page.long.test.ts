@@ -1,5 +1,5 @@
+import { findChromium, openBrowser } from '@circlet/testing/browser';
 import { expect, it } from 'vitest';
-import { findChromium, openBrowser } from '../../../apps/coordinator/test/support/browser.ts';
 import { connectionIs, openDashboard, shownStep } from '../support/page.ts';
 import { temporaryPlace } from '../support/place.ts';
 import { circlet, kill, type LiveProcess, untilAllGone } from '../support/program.ts';

@@ -1,10 +1,10 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { freePort } from '@circlet/testing/free-port';
 import { describe, expect, it } from 'vitest';
 import { annotationQueries, queries } from '../../docs/support/dashboard.ts';
 import { DEADLINE_MS, getText, until } from '../support/deadline.ts';
-import { freePort } from '../support/free-port.ts';
 import { temporaryPlace } from '../support/place.ts';
 import { circlet, kill, type LiveProcess, type RunningProgram, worker } from '../support/program.ts';
 import { DEPLOY, hasPrometheus, type Prometheus, RULES, startPrometheus } from '../support/prometheus.ts';

@@ -1,10 +1,10 @@
 import { styleFor } from '@circlet/common';
 import { brokenPromises, formatTrial } from '@circlet/diagnostics';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
 import { growthOf } from '../../../../packages/cluster/diagnostics/src/chaos/growth.ts';
 import type { TrialResult } from '../../../../packages/cluster/diagnostics/src/chaos/trial.ts';
 import type { Vitals } from '../../../../packages/cluster/diagnostics/src/chaos/vitals.ts';
-import { naming } from '../../../../vitest.matchers.ts';
 import { isBitwiseReproducible } from '../../src/cli/commands/chaos.ts';
 
 const planned = { step: 40, fault: { kind: 'kill', victim: 2 }, waitsForAll: false, draw: 0 } as const;

@@ -1,5 +1,5 @@
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import { PAGE_TOKEN, serveLiveRun, type ServedRun } from '../support/live-page.ts';
 
 async function act(run: ServedRun, what: string, body: object = {}): Promise<[status: number, text: string]> {

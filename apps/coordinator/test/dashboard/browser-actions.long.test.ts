@@ -1,6 +1,6 @@
+import { findChromium, openBrowser } from '@circlet/testing/browser';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { findChromium, openBrowser } from '../support/browser.ts';
 import { PAGE_TOKEN, serveLiveRun } from '../support/live-page.ts';
 import { DESKTOP, fullRun, opened, text, until } from '../support/open-page.ts';
 

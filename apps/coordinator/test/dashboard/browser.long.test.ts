@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
+import { findChromium, openBrowser } from '@circlet/testing/browser';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { findChromium, openBrowser } from '../support/browser.ts';
 import { PAGE_TOKEN, serveLiveRun, type ServedRun } from '../support/live-page.ts';
 import { DESKTOP, fullRun, opened, text, until } from '../support/open-page.ts';
 import { pace, trace, waitsFor } from '../support/worker-messages.ts';

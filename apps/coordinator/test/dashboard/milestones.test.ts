@@ -1,5 +1,5 @@
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import { withSteps } from '../../src/cluster/run-folder/run-events.ts';
 import { milestones } from '../../src/cluster/dashboard/milestones.ts';
 

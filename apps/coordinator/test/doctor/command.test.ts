@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
+import { usageError } from '@circlet/testing/matchers';
 import { afterAll, expect, it } from 'vitest';
-import { usageError } from '../../../../vitest.matchers.ts';
 import { doctor, type DoctorFlags } from '../../src/cli/commands/doctor.ts';
 
 const usual: DoctorFlags = { hosts: '2', patience: '60', runs: 'runs' };

@@ -2,9 +2,9 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, sta
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { newJobKeys } from '@circlet/security';
+import { failure, naming, usageError } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
 import type { DurableState } from '../../src/cluster/failover/durable-state.ts';
 import { readKeys, removeKeys, writeKeys } from '../../src/cluster/failover/keys-file.ts';
 import { claimIncarnation, readState, stateFile } from '../../src/cluster/failover/state-file.ts';

@@ -1,7 +1,7 @@
 import { auditLedger } from '@circlet/ledger';
+import { stored } from '@circlet/testing/ledger';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { stored } from '../../../../packages/cluster/ledger/test/support/ledger.ts';
 import { type Incident, KillableRun, recipe, STEPS } from '../support/killable-run.ts';
 
 const drained: Incident = (run) => {

@@ -1,5 +1,5 @@
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import { findHang, type Hang, type RankStatus, type Waiting } from '../../src/cluster/health/hang/find-hang.ts';
 import { hangText } from '../../src/cluster/health/hang/hang-text.ts';
 import { summaryOf } from '../support/hang.ts';

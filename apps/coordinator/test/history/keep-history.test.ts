@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { naming, usageError } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
 
-import { naming, usageError } from '../../../../vitest.matchers.ts';
 import { HISTORY_FILE } from '../../src/cluster/run-folder/file-names.ts';
 import { parseHistory } from '../../src/cluster/telemetry/history/history-format.ts';
 import { keepHistory } from '../../src/cluster/telemetry/history/keep-history.ts';

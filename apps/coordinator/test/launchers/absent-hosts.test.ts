@@ -1,5 +1,5 @@
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import { exited, KILLED, launcher, opened, TRAINED } from '../support/launcher.ts';
 
 function trainingJob(numHosts: number, minWorkers: number) {

@@ -1,5 +1,5 @@
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import type { Disconnection } from '../../src/cluster/launchers/ssh/connection.ts';
 import { decide, MAX_RETRIES } from '../../src/cluster/launchers/ssh/decide.ts';
 import { initialLauncher } from '../../src/cluster/launchers/ssh/launcher-state.ts';

@@ -1,5 +1,5 @@
+import { usageError } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { usageError } from '../../../../vitest.matchers.ts';
 import type { Offer } from '../../src/cluster/job/offer.ts';
 import { electLeader, placeWorkers } from '../../src/cluster/launchers/placement.ts';
 import { offerOf } from '../support/offer.ts';

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { naming, usageError } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { naming, usageError } from '../../../../vitest.matchers.ts';
 import { overruledFlagsWarning } from '../../src/cluster/launchers/overruled-flags.ts';
 import { disconnectionOf } from '../../src/cluster/launchers/ssh/connection.ts';
 import { hostsOf } from '../../src/cluster/launchers/ssh/host-list.ts';

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { usageError } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { usageError } from '../../../../vitest.matchers.ts';
 import { allocatedCores } from '../../src/cluster/settings/defaults.ts';
 import { idleNodesWarning, parseRendezvous, resolveTask } from '../../src/cluster/launchers/task.ts';
 

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { applyOverrides, presetText } from '@circlet/recipe';
+import { failure, naming, usageError } from '@circlet/testing/matchers';
+import { type Layer, port, standInModel } from '@circlet/testing/stand-in-model';
 import { buildNetwork } from '@circlet/training/network';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import { type Layer, port, standInModel } from '../../../../packages/runtime/weights/test/support/stand-in-model.ts';
-import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
 import { recipeWithPretrained } from '../../src/operations/pretrained/fill-recipe.ts';
 import type { RecipeFlags } from '../../src/cluster/settings/recipe-overrides.ts';
 

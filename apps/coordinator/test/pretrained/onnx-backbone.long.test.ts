@@ -2,9 +2,9 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:f
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { applyOverrides, formatRecipe, presetText } from '@circlet/recipe';
+import { failure, naming, usageError } from '@circlet/testing/matchers';
+import { startMockHub } from '@circlet/testing/mock-hub';
 import { afterAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { startMockHub } from '../../../../packages/cluster/storage/test/mock-hub.ts';
-import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
 import { graphTraits, lowerLayers } from '../../src/operations/auto-recipe/graph-traits.ts';
 import { exportModel } from '../../src/cli/commands/export.ts';
 import { convertWeights } from '../../src/operations/import-weights.ts';
@@ -71,7 +71,7 @@ describe('an ONNX file as pretrained weights', () => {
     const text = `${TRAINING}model: { backbone: resnet18, width: 0.0625, inputShape: [16, 16, 3] }`;
     const { buildNetwork } = await import('@circlet/training/network');
     const { exportNetwork } = await import('@circlet/weights');
-    const { plausibleTensors } = await import('../../../../packages/runtime/weights/test/support/values.ts');
+    const { plausibleTensors } = await import('@circlet/testing/network-values');
     const [written, pretrained] = [await fill(text, {}), join(home, 'resnet.onnx')];
     const network = buildNetwork(written.model);
     const options = { format: 'onnx', fold: false, version: '1', metadata: {} } as const;

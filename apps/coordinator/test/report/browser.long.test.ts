@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { parseRecipe, presetText } from '@circlet/recipe';
 import { composeFigures, type FigureFacts, type RunFacts } from '@circlet/report';
+import { findChromium, openBrowser } from '@circlet/testing/browser';
 import type { Browser, BrowserContextOptions } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { figureFacts } from '../../src/operations/figures/figure-data.ts';
 import { planFigures } from '../../src/operations/figures/plan.ts';
 import { readRun } from '../../src/cluster/report/read-run.ts';
 import { pageStyle, writePage, writeReport } from '../../src/cluster/report/write-report.ts';
-import { findChromium, openBrowser } from '../support/browser.ts';
 import { trainedRun } from '../support/trained-run.ts';
 
 const chromium = findChromium();

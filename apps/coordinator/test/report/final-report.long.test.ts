@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseRecipe, presetText } from '@circlet/recipe';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import type { Report } from '../../src/cluster/output/report.ts';
 import type { Reporter } from '../../src/cluster/output/reporter.ts';
 import { writeFinalReport } from '../../src/cluster/job/final-report.ts';

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { presetText } from '@circlet/recipe';
+import { failure, naming, usageError } from '@circlet/testing/matchers';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
-import { failure, naming, usageError } from '../../../../vitest.matchers.ts';
 import { report } from '../../src/cli/commands/report.ts';
 import { exitCodeOf } from '../../src/errors.ts';
 import { readRun } from '../../src/cluster/report/read-run.ts';

@@ -1,6 +1,6 @@
+import { naming } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import { findStraggler, STAY_RATIO } from '../../src/cluster/health/stragglers/find-straggler.ts';
 import type { HostLoad, RankTimings } from '../../src/cluster/health/stragglers/rank-timings.ts';
 

@@ -1,6 +1,6 @@
+import { naming } from '@circlet/testing/matchers';
 import type { Registry } from 'prom-client';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import { observeStragglers } from '../../src/cluster/health/stragglers/observe-stragglers.ts';
 import type { TimingReport } from '../../src/cluster/health/stragglers/rank-timings.ts';
 import {

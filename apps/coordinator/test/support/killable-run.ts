@@ -1,6 +1,6 @@
 import { keepLedger, type LedgerKeeper } from '@circlet/ledger';
 import type { ControlBodies } from '@circlet/protocol';
-import { memoryStore, planned, recipeOf, stored } from '../../../../packages/cluster/ledger/test/support/ledger.ts';
+import { memoryStore, planned, recipeOf, stored } from '@circlet/testing/ledger';
 import type { DurableState } from '../../src/cluster/failover/durable-state.ts';
 import { decodeState, encodeState } from '../../src/cluster/failover/state-format.ts';
 import { driveMembership, type MembershipDriver } from '../../src/cluster/job/membership-driver.ts';

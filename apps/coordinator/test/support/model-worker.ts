@@ -1,5 +1,5 @@
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
-import { planned, recipeOf } from '../../../../packages/cluster/ledger/test/support/ledger.ts';
+import { planned, recipeOf } from '@circlet/testing/ledger';
 import type { WorkerMessage } from '../../src/cluster/membership/state.ts';
 import { emptyProgress, emptyReady } from './membership-events.ts';
 

@@ -14,7 +14,6 @@ import {
   resnet34,
   resnet50,
 } from '../../src/index.ts';
-import { pattern } from './pattern.ts';
 
 export interface GoldenCase {
   readonly options: { readonly family: keyof typeof FAMILIES; readonly inputShape: readonly [number, number, number] };
@@ -69,21 +68,4 @@ const FAMILIES = {
 export function build({ options }: GoldenCase): Network {
   const { family, ...rest } = options;
   return FAMILIES[family](rest);
-}
-
-/** The value that golden/generate.py gives a parameter or running statistic. */
-export function goldenValue(name: string, tensor: number, shape: readonly number[]): Float32Array {
-  const values = pattern(
-    tensor,
-    shape.reduce((a, b) => a * b, 1),
-  );
-  if (name.endsWith('running_mean')) return values.map((v) => 0.1 * v);
-  if (name.endsWith('running_var')) return values.map((v) => 1 + 0.5 * v);
-  if (name === 'pool.p') return values.map((v) => 3 + 0.5 * v);
-  if (shape.length >= 2) {
-    const numIn = shape.slice(0, -1).reduce((a, b) => a * b, 1);
-    return values.map((v) => v * Math.sqrt(3 / numIn));
-  }
-  if (name.includes('prelu')) return values.map((v) => 0.25 + 0.1 * v);
-  return values.map((v) => (name.endsWith('bias') ? 0.2 * v : 1 + 0.3 * v));
 }

@@ -1,9 +1,9 @@
 import '@tensorflow/tfjs'; // the cpu backend and the gradients of tfjs's own ops, which tfjs-core alone does not register
+import { goldenValue, pattern } from '@circlet/testing/golden-values';
 import * as tf from '@tensorflow/tfjs-core';
 import { expect } from 'vitest';
 import { type ForwardContext, type Network } from '../../src/index.ts';
-import { build, golden, type GoldenCase, goldenValue } from './golden.ts';
-import { pattern } from './pattern.ts';
+import { build, golden, type GoldenCase } from './golden.ts';
 
 /**
  * PyTorch computed in float64, the cpu backend in float32. Some fifty layers, with batch norms over as few as 4 values per

@@ -1,10 +1,10 @@
+import { GLOBAL_BATCH, rechained, stored } from '@circlet/testing/ledger';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Audit, auditLedger } from '../src/audit.ts';
 import { readLedger } from '../src/format.ts';
 import type { LedgerRecord, Range } from '../src/record.ts';
 import { live, recipe, scripts } from './support/jobs.ts';
-import { GLOBAL_BATCH, rechained, stored } from './support/ledger.ts';
 
 const audit = (text: string): Audit => auditLedger(recipe, stored(text));
 

@@ -1,13 +1,13 @@
 import type { Recipe } from '@circlet/recipe';
+import { GLOBAL_BATCH, Job, planned, rechained, recipeOf, stored } from '@circlet/testing/ledger';
+import { naming } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import { type Audit, auditLedger } from '../src/audit.ts';
 import { describePositions } from '../src/finding.ts';
 import { planOf } from '../src/plan.ts';
 import type { LedgerRecord, PositionPlan, Range } from '../src/record.ts';
 import { live, recipe, scripts, TOTAL, withRefusals } from './support/jobs.ts';
-import { GLOBAL_BATCH, Job, planned, rechained, recipeOf, stored } from './support/ledger.ts';
 import { first, HEADER, plan, recordsOf, resumed, second } from './support/records.ts';
 
 const audit = (text: string, own = recipe): Audit => auditLedger(own, stored(text));

@@ -1,9 +1,9 @@
+import { planned, rechained, recipeOf, stored } from '@circlet/testing/ledger';
+import { failure, naming } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import { encodeRecord, NO_CHAIN, readLedger } from '../src/format.ts';
 import type { LedgerRecord } from '../src/record.ts';
-import { planned, rechained, recipeOf, stored } from './support/ledger.ts';
 
 const of = { run: 1, generation: 1 };
 const records: readonly LedgerRecord[] = [

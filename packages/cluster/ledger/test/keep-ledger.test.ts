@@ -1,9 +1,9 @@
+import { firstInTest } from '@circlet/testing/cases';
+import { GLOBAL_BATCH, memoryStore, planned, recipeOf, stored } from '@circlet/testing/ledger';
 import { describe, expect, it } from 'vitest';
-import { firstInTest } from '../../../../vitest.cases.ts';
 import { auditLedger } from '../src/audit.ts';
 import { keepLedger } from '../src/keep-ledger.ts';
 import type { LedgerRecord } from '../src/record.ts';
-import { GLOBAL_BATCH, memoryStore, planned, recipeOf, stored } from './support/ledger.ts';
 
 const recipe = recipeOf(1_000_000);
 const beginning = { folder: 'run', workers: 2, generation: 1, step: 0, batches: 0, plan: planned(recipe) };

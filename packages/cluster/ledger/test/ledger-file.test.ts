@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '@circlet/common';
 import { guardFolder } from '@circlet/common/internal/files';
+import { Job, planned, recipeOf } from '@circlet/testing/ledger';
+import { naming, usageError } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { naming, usageError } from '../../../../vitest.matchers.ts';
 import { auditLedger } from '../src/audit.ts';
 import { keepLedger } from '../src/keep-ledger.ts';
 import { ledgerFile, ledgerOf } from '../src/ledger-file.ts';
-import { Job, planned, recipeOf } from './support/ledger.ts';
 
 describe('ledgerFile', () => {
   let folder = '';

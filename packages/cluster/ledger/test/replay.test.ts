@@ -1,5 +1,5 @@
+import { type Named, naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { type Named, naming } from '../../../../vitest.matchers.ts';
 import type { LedgerRecord } from '../src/record.ts';
 import { replay } from '../src/replay.ts';
 import { first, HEADER, recordsOf, resumed, second } from './support/records.ts';

@@ -1,7 +1,7 @@
+import { memoryStore, rechained, stored } from '@circlet/testing/ledger';
 import { describe, expect, it } from 'vitest';
 import { keepLedger } from '../src/keep-ledger.ts';
 import type { LedgerRecord } from '../src/record.ts';
-import { memoryStore, rechained, stored } from './support/ledger.ts';
 import { first, HEADER, plan, resumed, second } from './support/records.ts';
 
 const NAN = { loss: Number.NaN, gradientNorm: 1 };

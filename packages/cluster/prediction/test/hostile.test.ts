@@ -1,5 +1,5 @@
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { parseProfile } from '../src/index.ts';
 
 const exchange = { name: 'bucket', kind: 'allReduce', lane: 'bulk', bytes: 4_000, readySeconds: 0.1 };

@@ -1,5 +1,5 @@
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import { type MeasuredStep, parseProfile, stepRecorder } from '../src/index.ts';
 
 const facts = {

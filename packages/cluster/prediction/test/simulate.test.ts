@@ -1,6 +1,6 @@
+import { failure, naming } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import { ScenarioError } from '../src/errors.ts';
 import { simulate } from '../src/simulate.ts';
 import { expectedMaximum } from '../src/scenario.ts';

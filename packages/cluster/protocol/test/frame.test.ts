@@ -1,6 +1,6 @@
+import { failure } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { decodeFrame, encodeFrame, FRAME, type FrameHeader } from '../src/index.ts';
 
 const u32 = fc.nat(0xffff_ffff);

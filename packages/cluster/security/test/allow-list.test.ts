@@ -1,7 +1,7 @@
 import { createConnection } from 'node:net';
+import { beforeDeadline } from '@circlet/testing/waits';
 import { describe, expect, it } from 'vitest';
 import { Pull, Push } from 'zeromq';
-import { beforeDeadline } from '../../../../vitest.waits.ts';
 import {
   allowList,
   type Admit,

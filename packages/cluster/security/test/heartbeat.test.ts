@@ -1,8 +1,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { beforeDeadline } from '@circlet/testing/waits';
 import { describe, expect, it } from 'vitest';
 import { Pull } from 'zeromq';
-import { beforeDeadline } from '../../../../vitest.waits.ts';
 import { heartbeat } from '../src/index.ts';
 
 /** More than ZeroMQ's receiving queue takes when nothing is said about it. */

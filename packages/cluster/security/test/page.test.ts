@@ -5,9 +5,9 @@ import { request as tlsRequest } from 'node:https';
 import { createConnection } from 'node:net';
 import { networkInterfaces, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { failure } from '@circlet/testing/matchers';
+import { beforeDeadline } from '@circlet/testing/waits';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
-import { beforeDeadline } from '../../../../vitest.waits.ts';
 import { type PageOptions, type PageRoutes, servePage, textPage } from '../src/index.ts';
 import { PATIENT_LIMITS } from './support/limits.ts';
 

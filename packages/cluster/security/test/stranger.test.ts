@@ -1,5 +1,5 @@
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import { countStrangers, STRANGER_REASONS, strangerSentence } from '../src/index.ts';
 
 it('counts every rejection, and logs the 1st, 10th and 100th of each reason', () => {

@@ -5,12 +5,12 @@ import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
+import { failure } from '@circlet/testing/matchers';
+import { originOf } from '@circlet/testing/mock-hub';
+import { type MockS3, startMockS3 } from '@circlet/testing/mock-s3';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { awsSettings } from '../src/aws-settings.ts';
 import { s3Folder } from '../src/index.ts';
-import { originOf } from './mock-hub.ts';
-import { type MockS3, startMockS3 } from './mock-s3.ts';
 
 let store: MockS3;
 beforeEach(async () => void (store = await startMockS3()));

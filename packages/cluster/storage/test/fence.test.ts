@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { type MockS3, startMockS3 } from '@circlet/testing/mock-s3';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { StorageLockedError } from '../src/errors.ts';
 import { lockPrefix, PREFIX_LOCK, s3Folder } from '../src/index.ts';
-import { type MockS3, startMockS3 } from './mock-s3.ts';
 
 let store: MockS3;
 beforeEach(async () => (store = await startMockS3()));

@@ -14,10 +14,10 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ownerTag } from '@circlet/common/shared-cache';
+import { etagOf, type MockHub, originOf, startMockHub } from '@circlet/testing/mock-hub';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { hubSettings } from '../src/hub/settings.ts';
 import { HubModel, hubUrlOf, parseHubUrl } from '../src/index.ts';
-import { etagOf, type MockHub, originOf, startMockHub } from './mock-hub.ts';
 
 // Waits are recorded and cut short.
 const waitsMs = vi.hoisted((): number[] => []);

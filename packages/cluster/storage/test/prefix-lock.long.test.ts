@@ -1,8 +1,8 @@
 import { ownerTag } from '@circlet/common/shared-cache';
+import { failure } from '@circlet/testing/matchers';
+import { type MockS3, startMockS3 } from '@circlet/testing/mock-s3';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { lockPrefix, PREFIX_LOCK } from '../src/index.ts';
-import { type MockS3, startMockS3 } from './mock-s3.ts';
 
 const KEY = `/bucket/run/${PREFIX_LOCK}`;
 const OTHER_HOST = 'process 1 on elsewhere\n';

@@ -3,8 +3,8 @@ import { setMaxListeners } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
 import { ownerTag } from '@circlet/common/shared-cache';
+import { failure, naming } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import { lockPrefix } from '../src/prefix-lock.ts';
 import { s3Client } from '../src/s3-client.ts';
 

@@ -1,5 +1,5 @@
+import { failure } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { parseS3Url } from '../src/index.ts';
 
 it.each([

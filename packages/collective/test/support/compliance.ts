@@ -1,5 +1,5 @@
+import { failure, naming } from '@circlet/testing/matchers';
 import { expect, it, vi } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import { GroupAbortedError, type Group } from '../../src/index.ts';
 import { algorithms, bitsOf, cutAt, type MakeGroups, onAllRanks } from './groups.ts';
 

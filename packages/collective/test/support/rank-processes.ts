@@ -1,8 +1,8 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
+import { beforeDeadline } from '@circlet/testing/waits';
 import { expect } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
-import { beforeDeadline } from '../../../../vitest.waits.ts';
 
 /** One rank in a process of its own. */
 interface RankProcess {

@@ -1,8 +1,9 @@
 import { mkdir, readdir, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
+import { failure, naming } from '@circlet/testing/matchers';
+import { tar, tarHeader } from '@circlet/testing/tar';
 import { describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import { imageReader } from '../../src/image/read-image.ts';
 import {
   contactSheet,
@@ -14,7 +15,6 @@ import {
   summarizeSplits,
 } from '../../src/index.ts';
 import { flatGrey } from '../support/images.ts';
-import { tar, tarHeader } from '../support/tar.ts';
 import { labelsOf, skipCounts, tree } from '../support/trees.ts';
 import { zip } from '../support/zip.ts';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import {
   countTrainedClasses,
   type DatasetSplit,

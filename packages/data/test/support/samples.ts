@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
+import { tar } from '@circlet/testing/tar';
 import { insightFace } from '../../src/formats/synthetic/write-record-io.ts';
 import type { DatasetKind } from '../../src/index.ts';
 import { FACE_TEMPLATE } from '../../src/transforms/align/align-face.ts';
 import { flatGrey } from './images.ts';
-import { tar } from './tar.ts';
 import { exampleOf, feature, record } from './tf-record.ts';
 
 type Files = Readonly<Record<string, string | Uint8Array>>;

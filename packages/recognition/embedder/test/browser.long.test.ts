@@ -3,13 +3,13 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { findChromium, openBrowser } from '@circlet/testing/browser';
+import { naming } from '@circlet/testing/matchers';
 import { build } from 'esbuild';
 import type { Browser, Page } from 'playwright-core';
 import sharp from 'sharp';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import { decodeImage } from '../../../data/src/image/decode.ts';
-import { findChromium, openBrowser } from '../../../../apps/coordinator/test/support/browser.ts';
 import { writeTinyModel } from './support/exported-model.ts';
 
 const chromium = findChromium();

@@ -3,10 +3,10 @@ import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { findChromium } from '@circlet/testing/browser';
 import { type Browser, type BrowserContextOptions, chromium as launcher } from 'playwright-core';
 import sharp from 'sharp';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { findChromium } from '../../../../apps/coordinator/test/support/browser.ts';
 import { writePage } from '../src/write-page.ts';
 import { writeTinyModel } from './support/exported-model.ts';
 

@@ -2,8 +2,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { naming } from '@circlet/testing/matchers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import { writePage } from '../src/write-page.ts';
 import { writeTinyModel } from './support/exported-model.ts';
 

@@ -1,6 +1,6 @@
+import { failure } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { similarity } from '../src/index.ts';
 
 it('returns the cosine, whatever the norms', () => {

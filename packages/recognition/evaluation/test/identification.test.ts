@@ -1,6 +1,6 @@
+import { failure } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { evaluateIdentification } from '../src/index.ts';
 import { cosines, flat, ranking } from './support/naive.ts';
 

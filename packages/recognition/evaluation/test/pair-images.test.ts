@@ -1,5 +1,5 @@
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { locatePairs, parsePairList } from '../src/index.ts';
 
 const list = parsePairList('2 1\nAda_L 2 11\nAda_L 2 Bo 1\nAda_L 11 1\nBo 1 Ada_L 1');

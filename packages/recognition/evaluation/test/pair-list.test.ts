@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { parsePairList } from '../src/index.ts';
 
 describe('parsePairList', () => {

@@ -1,6 +1,6 @@
+import { failure, naming } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import { evaluateTemplatePairs, templateEmbeddings } from '../src/index.ts';
 import { flat } from './support/naive.ts';
 

@@ -2,8 +2,8 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { temporaryFolder } from '@circlet/testing/folders';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
 import { openIndex } from '../src/index.ts';
 import { randomVector, range, vectorModel } from './support/inputs.ts';
 

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { failure, naming } from '@circlet/testing/matchers';
 import sharp from 'sharp';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import { type EmbeddedFace, type IndexModel, openIndex } from '../src/index.ts';
 import { photo, pixelModel, randomVector, range, sideBySide, vectorModel, view, views } from './support/inputs.ts';
 

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { keyedRandom } from '@circlet/data';
+import { temporaryFolder } from '@circlet/testing/folders';
 import Database from 'libsql';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
 import { openIndex } from '../src/index.ts';
 import { photo, randomVector, range, vectorModel } from './support/inputs.ts';
 

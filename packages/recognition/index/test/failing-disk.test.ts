@@ -1,8 +1,8 @@
 import { isStorageOutage } from '@circlet/common';
 import { watchDisk } from '@circlet/data/internal';
+import { failStatOf } from '@circlet/testing/folders';
+import { failure } from '@circlet/testing/matchers';
 import { expect, it, vi } from 'vitest';
-import { failStatOf } from '../../../../vitest.folders.ts';
-import { failure } from '../../../../vitest.matchers.ts';
 import { imageBytes, maybeImageBytes } from '../src/inputs.ts';
 import { goneTest } from '../src/known-photos.ts';
 

@@ -1,9 +1,9 @@
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fingerprintOfFile, matchFingerprints } from '@circlet/data/copies';
+import { temporaryFolder } from '@circlet/testing/folders';
 import sharp from 'sharp';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
 import { groupPhotos, type IndexModel, openIndex } from '../src/index.ts';
 import { curatorOf } from '../src/internal.ts';
 import { labelParts } from '../src/label-parts.ts';

@@ -1,5 +1,5 @@
+import { temporaryFolder } from '@circlet/testing/folders';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
 import { type ImageIndex, openIndex } from '../src/index.ts';
 import { range, vectorModel, view, views } from './support/inputs.ts';
 

@@ -1,7 +1,7 @@
 import type { Threshold } from '@circlet/common/threshold';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
-import { naming } from '../../../../vitest.matchers.ts';
 import { openIndex } from '../src/index.ts';
 import { photo, pixelModel, range, vectorModel, view, views } from './support/inputs.ts';
 

@@ -1,6 +1,6 @@
+import { temporaryFolder } from '@circlet/testing/folders';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
-import { naming } from '../../../../vitest.matchers.ts';
 import { type NewItem, openIndex } from '../src/index.ts';
 import { randomVector, range, vectorModel, view, views } from './support/inputs.ts';
 

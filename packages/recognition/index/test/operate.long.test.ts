@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { copyFileSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { failure } from '@circlet/testing/matchers';
 import Database from 'libsql';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
-import { failure } from '../../../../vitest.matchers.ts';
 import { openIndex } from '../src/index.ts';
 import { photo, pixelModel, randomVector, range, tagged, vectorModel, view, views } from './support/inputs.ts';
 

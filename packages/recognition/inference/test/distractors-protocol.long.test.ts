@@ -5,12 +5,12 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import type { ImageDataset } from '@circlet/data';
 import type { RocCurve } from '@circlet/evaluation';
 import { tensorflowEngine } from '@circlet/tensorflow';
+import { failure, naming, workerUsageError } from '@circlet/testing/matchers';
+import { testRuntime } from '@circlet/testing/runtime';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { failure, naming, workerUsageError } from '../../../../vitest.matchers.ts';
 import type { Embedded } from '../src/embed/embed-items.ts';
 import { distractorsProtocol } from '../src/evaluate/distractors-protocol.ts';
 import { type DistractorShare, distractorShareOf } from '../src/evaluate/protocol-flags.ts';
-import { testRuntime } from './support/runtime.ts';
 
 /** Two of each of three persons, and distractors for three blocks of 4,096. */
 const NUM_PROBES = 6;

@@ -1,12 +1,12 @@
 import { FACE_TEMPLATE } from '@circlet/data';
 import { decodePixels, detectorFileOf, findFaces } from '@circlet/data/faces';
 import { tensorflowEngine } from '@circlet/tensorflow';
+import { failure } from '@circlet/testing/matchers';
+import { testRuntime } from '@circlet/testing/runtime';
+import { standInDetector, standInPhoto } from '@circlet/testing/stand-in-detector';
 import { detectorNetwork } from '@circlet/weights';
 import { expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
-import { standInDetector, standInPhoto } from '../../../runtime/weights/test/support/stand-in-detector.ts';
 import { faceDetector } from '../src/faces.ts';
-import { testRuntime } from './support/runtime.ts';
 
 it.each([
   ['of any size', {}, null],

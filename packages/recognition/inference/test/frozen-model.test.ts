@@ -1,9 +1,9 @@
 import { parseRecipe } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
+import { failure } from '@circlet/testing/matchers';
+import { testRuntime } from '@circlet/testing/runtime';
 import { createTrainer, frozenEmbedder, HEAD, modelTensors } from '@circlet/training';
 import { expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
-import { testRuntime } from './support/runtime.ts';
 
 it('embeds as a trainer does, with folded batch norms, a whitening and a padded last batch', async () => {
   const recipe = parseRecipe(`

@@ -2,8 +2,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type ImageDataset, openDataset } from '@circlet/data';
+import { failure, workerUsageError } from '@circlet/testing/matchers';
 import { afterAll, describe, expect, it } from 'vitest';
-import { failure, workerUsageError } from '../../../../vitest.matchers.ts';
 import { protocolOf, type ProtocolOptions } from '../src/evaluate/protocols.ts';
 import { NO_OPTIONS } from './support/protocol-options.ts';
 

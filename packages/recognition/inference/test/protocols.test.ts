@@ -4,15 +4,15 @@ import { join } from 'node:path';
 import type { ImageDataset, Part } from '@circlet/data';
 import { rocOfScores } from '@circlet/evaluation';
 import { tensorflowEngine } from '@circlet/tensorflow';
+import { workerUsageError } from '@circlet/testing/matchers';
+import { testRuntime } from '@circlet/testing/runtime';
 import { describe, expect, it } from 'vitest';
-import { workerUsageError } from '../../../../vitest.matchers.ts';
 import { mirrorImages } from '../src/embed/mirror-images.ts';
 import { writeCurve } from '../src/evaluate/evaluate.ts';
 import { itemsOfPart, measuredItems, queriesAndGallery } from '../src/evaluate/measured-items.ts';
 import { kList, reRankingOf } from '../src/evaluate/protocol-flags.ts';
 import { protocolOf, type ProtocolOptions } from '../src/evaluate/protocols.ts';
 import { NO_OPTIONS } from './support/protocol-options.ts';
-import { testRuntime } from './support/runtime.ts';
 
 const setOf = (parts: (Part | undefined)[], name = 'set'): ImageDataset =>
   ({

@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import { appendFile, cp, mkdir, readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { contentOf, tensor } from '@circlet/testing/checkpoint-content';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { failure, naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import {
   latestCheckpoint,
   listCheckpoints,
@@ -15,7 +16,6 @@ import {
   type TensorSource,
   writeCheckpoint,
 } from '../src/index.ts';
-import { contentOf, tensor } from './support/checkpoint-content.ts';
 
 const names = async (folder: string): Promise<string[]> => (await readdir(folder)).sort();
 

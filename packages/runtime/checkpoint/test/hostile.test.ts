@@ -1,11 +1,11 @@
 import { createHash } from 'node:crypto';
 import { mkdir, readFile, rm, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { contentOf } from '@circlet/testing/checkpoint-content';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { failure, naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import { latestCheckpoint, readCheckpoint, readSafetensors, writeCheckpoint } from '../src/index.ts';
-import { contentOf } from './support/checkpoint-content.ts';
 
 /** Forges a state with changed fields and a matching checksum. */
 async function rewriteState(path: string, change: (body: Record<string, unknown>) => unknown): Promise<void> {

@@ -1,9 +1,9 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { contentOf } from '@circlet/testing/checkpoint-content';
+import { temporaryFolder } from '@circlet/testing/folders';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
 import { lastGoodCheckpoint, readCheckpoint, writeCheckpoint } from '../src/index.ts';
-import { contentOf } from './support/checkpoint-content.ts';
 import { drawn, SEED, writeAndDie } from './support/killed-writer.ts';
 
 const OLD = { step: 1, first: 1 };

@@ -1,10 +1,10 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { contentOf } from '@circlet/testing/checkpoint-content';
+import { temporaryFolder } from '@circlet/testing/folders';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
 import { outputOf, startChild } from './support/child.ts';
 import { lastGoodCheckpoint, latestCheckpoint, readCheckpoint, writeCheckpoint } from '../src/index.ts';
-import { contentOf } from './support/checkpoint-content.ts';
 import { drawn, writeAndDie } from './support/killed-writer.ts';
 
 const OLD = { step: 1, first: 1 };

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { tensor } from '@circlet/testing/checkpoint-content';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { failure, naming } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import { readSafetensors, type TensorMap, writeSafetensors } from '../src/index.ts';
-import { tensor } from './support/checkpoint-content.ts';
 
 const golden = (name: string): string => join(import.meta.dirname, 'golden', name);
 

@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { writeWhole } from '@circlet/common';
 import { isPassingFault } from '@circlet/common/internal';
 import { guardFolder } from '@circlet/common/internal/files';
+import { contentOf } from '@circlet/testing/checkpoint-content';
+import { failure } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { draftCheckpoint, readCheckpoint, runFolderClient, runFolderServer, writeCheckpoint } from '../src/index.ts';
-import { contentOf } from './support/checkpoint-content.ts';
 
 let run = '';
 beforeEach(() => (run = mkdtempSync(join(tmpdir(), 'circlet-shared-'))));

@@ -3,8 +3,9 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { contentOf, tensor } from '@circlet/testing/checkpoint-content';
+import { failure, naming } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import {
   type CheckpointContent,
   type CheckpointReference,
@@ -17,7 +18,6 @@ import {
   writeCheckpoint,
 } from '../src/index.ts';
 import { CHUNK_BYTES } from '../src/transfer/messages.ts';
-import { contentOf, tensor } from './support/checkpoint-content.ts';
 
 type Send = (request: FileRequest) => Promise<FileAnswer>;
 

@@ -1,8 +1,8 @@
 import '@tensorflow/tfjs';
 import { registerMissingGradients } from '@circlet/ops';
+import { failure } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs-core';
 import { expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { graphFunction, type OnnxGraph, type OnnxNode, type OnnxTensor, tensorOf, type Value } from '../src/index.ts';
 
 // ONNX's own node tests (test/onnx) need Python, and have only the newest op set and no sequences.

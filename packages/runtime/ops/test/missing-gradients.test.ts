@@ -1,6 +1,6 @@
+import { failure } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { conv2d, registerMissingGradients } from '../src/index.ts';
 import { useBackend } from './support/backends.ts';
 import { expectClose, expectGradient, numbers } from './support/numbers.ts';

@@ -1,6 +1,6 @@
+import { failure } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import * as ops from '../src/index.ts';
 import { useBackend } from './support/backends.ts';
 import { expectClose, expectGradient, numbers } from './support/numbers.ts';

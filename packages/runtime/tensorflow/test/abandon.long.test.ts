@@ -1,8 +1,8 @@
 import * as ops from '@circlet/ops';
+import { failure, naming } from '@circlet/testing/matchers';
+import { beforeDeadline } from '@circlet/testing/waits';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it, vi } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
-import { beforeDeadline } from '../../../../vitest.waits.ts';
 import { registerTfjsBackend } from '../src/backend/tfjs-backend.ts';
 import type { Pointer } from '../src/c-api/declarations.ts';
 import { call } from '../src/compile/call.ts';

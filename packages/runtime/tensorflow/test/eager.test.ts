@@ -1,6 +1,6 @@
+import { failure } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import type { TfjsBackend } from '../src/backend/backend-contract.ts';
 import { registerTfjsBackend } from '../src/backend/tfjs-backend.ts';
 import { DT } from '../src/dtypes.ts';

@@ -1,8 +1,8 @@
 import '@tensorflow/tfjs-backend-wasm';
 import * as ops from '@circlet/ops';
+import { failure } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { eagerEngine } from '../src/eager-engine.ts';
 import type { DeviceTensor, Engine, ProgramDefinition, ProgramScope } from '../src/engine.ts';
 import { numbers, runOnce, testEngine } from './support/engine.ts';

@@ -1,5 +1,5 @@
+import { firstInTest } from '@circlet/testing/cases';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { firstInTest } from '../../../../vitest.cases.ts';
 import { program, type Program } from './support/program.ts';
 
 // These tests need their own process, because they depend on its thread pool's size or on how it exits.

@@ -1,7 +1,7 @@
 import * as ops from '@circlet/ops';
+import { failure } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it, vi } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import type { Collectives, Port, PortTimes, ProgramDefinition, ProgramScope } from '../src/engine.ts';
 import { registerTfjsBackend } from '../src/backend/tfjs-backend.ts';
 import { numbers, testEngine, testRuntime } from './support/engine.ts';

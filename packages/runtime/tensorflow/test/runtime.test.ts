@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { firstInTest } from '@circlet/testing/cases';
+import { naming } from '@circlet/testing/matchers';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
-import { firstInTest } from '../../../../vitest.cases.ts';
 import { findSymbol } from '../src/c-api/log-level.ts';
 import { filterLogLines } from '../src/c-api/quiet-stderr.ts';
 import { checkSessionOptions, encodeConfigProto } from '../src/config-proto.ts';

@@ -1,7 +1,7 @@
 import * as ops from '@circlet/ops';
+import { failure } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs-core';
 import { expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import type { ProgramScope } from '../src/engine.ts';
 import { testEngine } from './support/engine.ts';
 

@@ -1,7 +1,7 @@
 import * as ops from '@circlet/ops';
+import { failure } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs-core';
 import { expect, it, vi } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import type { ProgramDefinition } from '../src/engine.ts';
 import { numbers, runOnce, testEngine, testRuntime } from './support/engine.ts';
 import { dumbGroup } from './support/ranks.ts';

@@ -1,7 +1,7 @@
 import * as ops from '@circlet/ops';
+import { firstInTest } from '@circlet/testing/cases';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
-import { firstInTest } from '../../../../vitest.cases.ts';
 import { numbers, runOnce, testEngine } from './support/engine.ts';
 
 // Compiled graphs use Winograd's algorithm for these convolutions. Eager calls use TensorFlow's direct kernels, which

@@ -2,13 +2,13 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fromLayersModel, type Network, nn } from '@circlet/backbone';
+import { embed } from '@circlet/testing/embed';
+import { pattern, plausibleTensors } from '@circlet/testing/network-values';
+import { attention, DIMENSION, networkOf, rearranged, SIDE } from '@circlet/testing/plugin-networks';
 import * as tf from '@tensorflow/tfjs';
 import * as ort from 'onnxruntime-web';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { exportNetwork } from '../src/index.ts';
-import { embed } from './support/embed.ts';
-import { attention, DIMENSION, networkOf, rearranged, SIDE } from './support/plugin-networks.ts';
-import { pattern, plausibleTensors } from './support/values.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-export-'));
 const BATCH = 2;

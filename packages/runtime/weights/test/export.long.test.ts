@@ -17,18 +17,18 @@ import {
   vit,
   withProjection,
 } from '@circlet/backbone';
+import { firstInTest } from '@circlet/testing/cases';
+import { embed } from '@circlet/testing/embed';
+import { pattern, plausibleTensors } from '@circlet/testing/network-values';
+import { embedWithOnnxRuntime } from '@circlet/testing/onnx-runtime';
 import { loadGraphModel } from '@tensorflow/tfjs';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { firstInTest } from '../../../../vitest.cases.ts';
 import { exportNetwork } from '../src/index.ts';
 import { foldBatchNorms } from '../src/graph/fold-batch-norms.ts';
 import { inOrder } from '../src/graph/graph.ts';
 import { recordNetwork } from '../src/graph/record-network.ts';
 import { encodeOnnx } from '../src/onnx/write-onnx.ts';
-import { embed } from './support/embed.ts';
-import { embedWithOnnxRuntime } from './support/onnx-runtime.ts';
-import { pattern, plausibleTensors } from './support/values.ts';
 
 beforeAll(async () => {
   tf.env().set('PROD', true); // no advice to install another backend

@@ -1,8 +1,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { failure, naming } from '@circlet/testing/matchers';
 import { afterAll, describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import { readWeights, type WeightsError } from '../src/index.ts';
 import {
   dictionaryPickle,

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { abe, bnInception, iresnet, mgn, type Network, resnet50 } from '@circlet/backbone';
 import { type NamedTensor, type TensorMap, writeSafetensors } from '@circlet/checkpoint';
+import { naming } from '@circlet/testing/matchers';
+import { bitsOf, plausibleTensors } from '@circlet/testing/network-values';
 import { afterAll, describe, expect, it } from 'vitest';
-import { naming } from '../../../../vitest.matchers.ts';
 import { matchWeights, readWeights, WeightsMismatchError, writeWeights, type WeightNames } from '../src/index.ts';
 import { torchFile } from './support/torch-file.ts';
-import { bitsOf, plausibleTensors } from './support/values.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-weights-'));
 afterAll(() => rmSync(folder, { recursive: true }));

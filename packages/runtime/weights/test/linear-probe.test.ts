@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { iresnet, vit, withLinearProbe, withProjection } from '@circlet/backbone';
+import { plausibleTensors } from '@circlet/testing/network-values';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { matchWeights, readWeights, writeWeights } from '../src/index.ts';
-import { plausibleTensors } from './support/values.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-probe-'));
 afterAll(() => rmSync(folder, { recursive: true }));

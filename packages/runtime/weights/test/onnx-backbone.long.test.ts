@@ -5,15 +5,15 @@ import '@tensorflow/tfjs'; // the cpu backend
 import { type Network, resnet18, vit, withLinearProbe, withProjection } from '@circlet/backbone';
 import { readSafetensors, type TensorMap } from '@circlet/checkpoint';
 import { numElements } from '@circlet/common';
+import { embed } from '@circlet/testing/embed';
+import { failure } from '@circlet/testing/matchers';
+import { bitsOf, pattern, plausibleTensors } from '@circlet/testing/network-values';
+import { embedWithOnnxRuntime } from '@circlet/testing/onnx-runtime';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { failure } from '../../../../vitest.matchers.ts';
 import { exportNetwork, matchWeights, onnxBackbone, packBackbone, readOnnxModel } from '../src/index.ts';
 import { readWeights, writeStateDict } from '../src/index.ts';
 import type { OnnxBackboneOptions } from '../src/onnx/stored-backbone.ts';
-import { embed } from './support/embed.ts';
-import { embedWithOnnxRuntime } from './support/onnx-runtime.ts';
-import { bitsOf, pattern, plausibleTensors } from './support/values.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-onnx-backbone-'));
 beforeAll(() => tf.setBackend('cpu'));

@@ -4,14 +4,14 @@ import { join } from 'node:path';
 import '@tensorflow/tfjs'; // the cpu backend
 import { iresnet, type Network, resnet50 } from '@circlet/backbone';
 import { decodeTensor, onnx } from '@circlet/onnx/format';
+import { embed } from '@circlet/testing/embed';
+import { pattern } from '@circlet/testing/golden-values';
+import { failure, naming } from '@circlet/testing/matchers';
+import { plausibleTensors } from '@circlet/testing/network-values';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
-import { pattern } from '../../../backbone/test/support/pattern.ts';
 import { exportNetwork, matchWeights, readWeights } from '../src/index.ts';
-import { embed } from './support/embed.ts';
 import { evaluateOnnx } from './support/evaluate-onnx.ts';
-import { plausibleTensors } from './support/values.ts';
 
 beforeAll(async () => {
   tf.env().set('PROD', true); // no advice to install another backend

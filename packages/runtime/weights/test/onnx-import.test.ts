@@ -3,10 +3,10 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { iresnet, resnet50 } from '@circlet/backbone';
 import { decodeTensor, onnx } from '@circlet/onnx/format';
+import { failure, naming } from '@circlet/testing/matchers';
+import { bitsOf, plausibleTensors } from '@circlet/testing/network-values';
 import { afterAll, expect, it } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import { exportNetwork, matchWeights, readWeights } from '../src/index.ts';
-import { bitsOf, plausibleTensors } from './support/values.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'circlet-onnx-'));
 afterAll(() => rmSync(folder, { recursive: true }));

@@ -1,10 +1,10 @@
 import '@tensorflow/tfjs';
 import { numElements } from '@circlet/common';
 import { floatTensor, graphOf, type onnx } from '@circlet/onnx/format';
+import { plausibleTensors } from '@circlet/testing/network-values';
 import { expect, it } from 'vitest';
 import { stateDictProblem, toStateDict } from '../src/onnx/backbone-weights.ts';
 import { type OnnxBackbone, onnxBackbone, packBackbone } from '../src/onnx/stored-backbone.ts';
-import { plausibleTensors } from './support/values.ts';
 
 const inputShape = [1, 1, 3] as const;
 const NORM = ['weight', 'bias', 'running_mean', 'running_var'];

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import '@tensorflow/tfjs'; // the cpu backend
 import { iresnet, resnet50 } from '@circlet/backbone';
 import { readSafetensors, writeSafetensors } from '@circlet/checkpoint';
+import { embed } from '@circlet/testing/embed';
+import { pattern } from '@circlet/testing/golden-values';
+import { bitsOf } from '@circlet/testing/network-values';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { pattern } from '../../../backbone/test/support/pattern.ts';
 import { matchWeights, readWeights, writeWeights } from '../src/index.ts';
-import { embed } from './support/embed.ts';
 import { pytorchTensors } from './support/pytorch-tensors.ts';
-import { bitsOf } from './support/values.ts';
 
 const golden = (name: string): string => join(import.meta.dirname, 'golden', name);
 

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { iresnet, type Network, resnet50 } from '@circlet/backbone';
 import { type NamedTensor, type TensorMap, writeSafetensors } from '@circlet/checkpoint';
+import { failure, naming } from '@circlet/testing/matchers';
+import { bitsOf } from '@circlet/testing/network-values';
 import { afterAll, describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import { describeMatch, matchWeights, readWeights, type WeightsFile } from '../src/index.ts';
 import { pytorchTensors } from './support/pytorch-tensors.ts';
-import { bitsOf } from './support/values.ts';
 
 const golden = join(import.meta.dirname, 'golden', 'trainers');
 const folder = mkdtempSync(join(tmpdir(), 'circlet-weights-'));

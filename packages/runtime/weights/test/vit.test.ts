@@ -5,10 +5,10 @@ import { crc32 } from 'node:zlib';
 import '@tensorflow/tfjs'; // the cpu backend and the gradients
 import { type Network, vit, type VitOptions } from '@circlet/backbone';
 import { type NamedTensor, type TensorMap, writeSafetensors } from '@circlet/checkpoint';
+import { bitsOf, pattern, plausibleTensors } from '@circlet/testing/network-values';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { matchWeights, readWeights, type WeightNames, type WeightsFile, writeWeights } from '../src/index.ts';
-import { bitsOf, pattern, plausibleTensors } from './support/values.ts';
 
 /** golden/vit.py writes these. */
 interface GoldenCase {

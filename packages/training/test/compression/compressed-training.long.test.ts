@@ -1,8 +1,9 @@
 import { memoryGroups } from '@circlet/collective';
 import { applyOverrides, formatRecipe, type OverrideValue, parseRecipe, presetText } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { batchOf, shardsOf } from '@circlet/testing/images';
 import { describe, expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../vitest.folders.ts';
 import {
   copyState,
   latestCheckpoint,
@@ -17,7 +18,6 @@ import { allReducedParameters, planTraining } from '../../src/plan/training-plan
 import { totalsLength } from '../../src/step/gradient-programs.ts';
 import { LOSS_SCALING } from '../../src/step/loss-scaling.ts';
 import { type Cluster, cluster, largestDifference, testRuntime } from '../support/cluster.ts';
-import { batchOf, shardsOf } from '../support/images.ts';
 import { LOSSES, tinyRecipe } from '../support/tiny-recipe.ts';
 
 type Overrides = Readonly<Record<string, OverrideValue>>;

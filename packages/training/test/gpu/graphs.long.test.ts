@@ -2,11 +2,11 @@
 // GPU runs those graphs without numbers, so these tests run them on the CPU, which they list as a GPU.
 import { applyOverrides, type OverrideValue } from '@circlet/recipe';
 import type { Device } from '@circlet/tensorflow';
+import { batchOf } from '@circlet/testing/images';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { TrainerState } from '../../src/index.ts';
 import { cluster, testRuntime } from '../support/cluster.ts';
 import { updateError } from '../support/gpu-step.ts';
-import { batchOf } from '../support/images.ts';
 import { LOSSES, tinyRecipe } from '../support/tiny-recipe.ts';
 
 type Overrides = Readonly<Record<string, OverrideValue>>;

@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { applyOverrides, type OverrideValue, parseRecipe } from '@circlet/recipe';
+import { failure, naming } from '@circlet/testing/matchers';
 import { afterAll, describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../../vitest.matchers.ts';
 import { openTrainingData } from '../../src/loader/training-data.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'circlet-checks-'));

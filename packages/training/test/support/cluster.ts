@@ -3,6 +3,7 @@ import { type Group, memoryGroups } from '@circlet/collective';
 import type { ImageBatch } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
 import { type Engine, locateRuntime, type Runtime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
+import { shardsOf } from '@circlet/testing/images';
 import {
   type CommitFlags,
   createTrainer,
@@ -11,7 +12,6 @@ import {
   type Trainer,
   type TrainerState,
 } from '../../src/index.ts';
-import { shardsOf } from './images.ts';
 import { tinyNetwork } from './tiny-network.ts';
 
 export interface ClusterOptions {

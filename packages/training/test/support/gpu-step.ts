@@ -1,7 +1,7 @@
 import { applyOverrides, type OverrideValue, parseRecipe } from '@circlet/recipe';
+import { batchOf } from '@circlet/testing/images';
 import { type PendingStep, createCommitFlags, type TrainerState } from '../../src/index.ts';
 import { cluster } from './cluster.ts';
-import { batchOf } from './images.ts';
 
 /** The last convolutions have more than 4,096 values, and so has the head, whose number of values is odd. */
 const RECIPE = parseRecipe(`

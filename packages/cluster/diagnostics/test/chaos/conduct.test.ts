@@ -1,5 +1,5 @@
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../../../../vitest.matchers.ts';
 import { injectFaults } from '../../src/chaos/inject-faults.ts';
 import type { LaunchedRun } from '../../src/chaos/launched-run.ts';
 import { initialView } from '../../src/chaos/run-view.ts';

@@ -5,8 +5,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { naming } from '../../../../../vitest.matchers.ts';
 import { leftoversOf, snapshotHost } from '../../src/chaos/leftovers.ts';
 import { performFault, type FaultTarget } from '../../src/chaos/perform-fault.ts';
 import type { PlannedFault } from '../../src/chaos/plan-faults.ts';

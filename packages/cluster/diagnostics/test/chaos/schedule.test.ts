@@ -1,5 +1,5 @@
+import { usageError } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { usageError } from '../../../../../vitest.matchers.ts';
 import { parseSchedule, RANDOM_KINDS } from '../../src/chaos/parse-schedule.ts';
 import { planFaults } from '../../src/chaos/plan-faults.ts';
 import { describeFault } from '../../src/chaos/schedule.ts';

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
 import { Pull, Push } from 'zeromq';
-import { naming } from '../../../../../vitest.matchers.ts';
 import { corruptNextFrame } from '../../src/chaos/corrupt-frame.ts';
 import { dropLink } from '../../src/chaos/drop-link.ts';
 

@@ -1,6 +1,6 @@
 import { styleFor } from '@circlet/common';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { naming } from '../../../../../vitest.matchers.ts';
 import { formatFindings } from '../../src/doctor/findings-text.ts';
 import { loopbackFinding } from '../../src/doctor/machine/examine.ts';
 import { startEcho } from '../../src/doctor/network/echo.ts';

@@ -1,6 +1,6 @@
 import type { GpuSelection } from '@circlet/tensorflow/hardware';
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../../../vitest.matchers.ts';
 import type { MachineInfo } from '../../src/doctor/machine/machine-info.ts';
 import { parseGpus } from '../../src/doctor/machine/gpu-facts.ts';
 import { gpuFindings } from '../../src/doctor/machine/gpu-findings.ts';

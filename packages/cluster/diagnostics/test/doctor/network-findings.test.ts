@@ -1,5 +1,5 @@
+import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { naming } from '../../../../../vitest.matchers.ts';
 import { decodeMessage, encodeMessage, type HostCard } from '../../src/doctor/network/messages.ts';
 import { networkFindings } from '../../src/doctor/network/network-findings.ts';
 import { roundsOf } from '../../src/doctor/network/lead.ts';

@@ -1,6 +1,6 @@
+import { GLOBAL_BATCH, planned } from '@circlet/testing/ledger';
 import type { PositionPlan, Range, RecordOf } from '../../src/record.ts';
 import { recipe } from './jobs.ts';
-import { GLOBAL_BATCH, planned } from './ledger.ts';
 
 export const HEADER: RecordOf<'ledger'> = { kind: 'ledger', format: 1 };
 export const plan = planned(recipe);

@@ -2,10 +2,10 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { failure, naming } from '@circlet/testing/matchers';
 import sharp from 'sharp';
 import { expect, it } from 'vitest';
-import { temporaryFolder } from '../../../../../vitest.folders.ts';
-import { failure, naming } from '../../../../../vitest.matchers.ts';
 import { type IndexItem, isIndex, openIndex } from '../../src/index.ts';
 import { curatorOf } from '../../src/internal.ts';
 import { openStore } from '../../src/open-store.ts';

@@ -1,6 +1,6 @@
 import type { ImageDataset, LoadRequest } from '@circlet/data';
+import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure } from '../../../../../vitest.matchers.ts';
 import { blockImagesOf, type EmbeddedBlock, embeddedBlocks } from '../../src/embed/embed-images.ts';
 import { withMirrorImages } from '../../src/embed/mirror-images.ts';
 

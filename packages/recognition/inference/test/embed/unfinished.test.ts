@@ -12,8 +12,8 @@ import {
 } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { failure, naming, workerUsageError } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure, naming, workerUsageError } from '../../../../../vitest.matchers.ts';
 import { describeSettingsChange } from '../../src/embed/about.ts';
 import type { LayoutName } from '../../src/embed/layout.ts';
 import { openEmbeddings } from '../../src/embed/unfinished.ts';

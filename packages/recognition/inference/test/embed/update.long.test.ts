@@ -13,9 +13,9 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { initialBuffers, initialParameters } from '@circlet/backbone';
 import { parseRecipe } from '@circlet/recipe';
+import { workerUsageError } from '@circlet/testing/matchers';
 import { buildNetwork, writeSafetensors } from '@circlet/training';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
-import { workerUsageError } from '../../../../../vitest.matchers.ts';
 import { type EmbedFlags, embedImages, type EmbedProgress } from '../../src/embed/embed.ts';
 import { openEmbeddingsFile } from '../../src/search/embedding-index.ts';
 

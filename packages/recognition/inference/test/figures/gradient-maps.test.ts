@@ -1,9 +1,9 @@
 import { circleLoss, classCircleLoss, tripletLoss } from '@circlet/loss';
 import { tensorflowEngine } from '@circlet/tensorflow';
+import { testRuntime } from '@circlet/testing/runtime';
 import { describe, expect, it } from 'vitest';
 import { computeGradientMaps } from '../../src/figures/gradient-maps.ts';
 import { classGradients, pairGradients, type State } from '../../src/figures/toy-gradients.ts';
-import { testRuntime } from '../support/runtime.ts';
 
 const STATES: readonly State[] = [
   { positive: 0.8, negative: 0.8 },

@@ -1,8 +1,8 @@
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { failure, type Named, naming, workerUsageError } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure, type Named, naming, workerUsageError } from '../../../../../vitest.matchers.ts';
 import { jsonLines } from '../../src/embed/json-lines.ts';
 import type { LayoutName } from '../../src/embed/layout.ts';
 import { openEmbeddings } from '../../src/embed/unfinished.ts';

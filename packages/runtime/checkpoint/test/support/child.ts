@@ -3,8 +3,8 @@ import { createHash, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { beforeDeadline } from '@circlet/testing/waits';
 import { build } from 'esbuild';
-import { beforeDeadline } from '../../../../../vitest.waits.ts';
 
 /**
  * Runs a program that uses the checkpoint sources in a Node of its own, which can be killed or given a file size limit.

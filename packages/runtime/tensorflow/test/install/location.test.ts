@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { cacheFolder } from '@circlet/common';
+import { failure } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { failure } from '../../../../../vitest.matchers.ts';
 import {
   COMPLETE_MARK,
   installDirectory,

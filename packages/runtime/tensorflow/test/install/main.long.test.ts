@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { naming } from '@circlet/testing/matchers';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { naming } from '../../../../../vitest.matchers.ts';
 import { TENSORFLOW_VERSION } from '../../src/install/location.ts';
 import { chooseWheel, probeMachine } from '../../src/install/platform.ts';
 import { tensorflowWheel, writeWheels } from '../support/fake-wheels.ts';

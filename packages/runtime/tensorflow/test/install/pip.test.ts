@@ -1,8 +1,8 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
+import { failure } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure } from '../../../../../vitest.matchers.ts';
 import { announcedBytes, explainPipFailure, findPython } from '../../src/install/pip.ts';
 
 describe('findPython', () => {

@@ -1,5 +1,5 @@
+import { failure, naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failure, naming } from '../../../../../vitest.matchers.ts';
 import { cudaRequirements } from '../../src/install/install.ts';
 import { chooseWheel, compareVersions, type Machine, withFlavour } from '../../src/install/platform.ts';
 

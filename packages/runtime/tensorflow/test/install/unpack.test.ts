@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs
 import { execFileSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { failure } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { failure } from '../../../../../vitest.matchers.ts';
 import { cudaRequirements } from '../../src/install/install.ts';
 import { unpackWheel } from '../../src/install/unpack.ts';
 

@@ -1,8 +1,8 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { beforeDeadline } from '@circlet/testing/waits';
 import { build } from 'esbuild';
-import { beforeDeadline } from '../../../../../vitest.waits.ts';
 
 const packageRoot = join(import.meta.dirname, '../..');
 

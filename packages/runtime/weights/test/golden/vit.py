@@ -14,7 +14,7 @@ SHARED = dict(hidden_size=12, num_hidden_layers=12, num_attention_heads=3, patch
 
 
 def pattern(name, shape):
-    """The same values as `pattern(crc32(name) % 100000, length)` of support/values.ts."""
+    """The same values as `pattern(crc32(name) % 100000, length)` of tools/testing/network-values.ts."""
     state, values = (zlib.crc32(name.encode()) % 100000 * 2654435761 + 1) % 2**32 or 1, []
     for _ in range(math.prod(shape)):
         state ^= state << 13 & 0xFFFFFFFF

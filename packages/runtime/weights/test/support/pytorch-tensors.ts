@@ -1,6 +1,6 @@
 import type { Network } from '@circlet/backbone';
 import type { NamedTensor, TensorMap } from '@circlet/checkpoint';
-import { goldenValue } from '../../../../backbone/test/support/golden.ts';
+import { goldenValue } from '@circlet/testing/golden-values';
 import { nameMapOf, type WeightNames } from '../../src/name-maps.ts';
 
 /** The tensors of a network in PyTorch's layouts and with names of another program, with the values that golden/networks.py gives them. */

@@ -1,6 +1,6 @@
 import { numElements } from '@circlet/common';
 import { FLOAT, floatTensor, integer, integers, onnx } from '@circlet/onnx/format';
-import { pattern } from './values.ts';
+import { pattern } from './network-values.ts';
 
 /** An op whose first input is the previous one's output. A list of numbers is an initializer with a value for each channel. */
 export type Layer = readonly [opType: string, ...operands: (readonly number[])[]];

@@ -1,9 +1,14 @@
+import {
+  encodeRecord,
+  keepLedger,
+  type LedgerKeeper,
+  type LedgerRecord,
+  NO_CHAIN,
+  planOf,
+  type PositionPlan,
+  readLedger,
+} from '@circlet/ledger';
 import { parseRecipe, type Recipe } from '@circlet/recipe';
-import { encodeRecord, NO_CHAIN, readLedger, type StoredLedger } from '../../src/format.ts';
-import { keepLedger, type LedgerKeeper } from '../../src/keep-ledger.ts';
-import type { LedgerStore } from '../../src/ledger-file.ts';
-import { planOf } from '../../src/plan.ts';
-import type { LedgerRecord, PositionPlan } from '../../src/record.ts';
 
 const STEPS_PER_EPOCH = 3;
 export const GLOBAL_BATCH = 4;
@@ -26,19 +31,19 @@ export function planned(recipe: Recipe): PositionPlan {
 }
 
 /** A ledger's file, in memory. */
-export function memoryStore(history = ''): LedgerStore & { readonly text: string } {
+export function memoryStore(history = '') {
   let text = history;
   return {
     get text() {
       return text;
     },
-    append: (more) => void (text += more),
+    append: (more: string) => void (text += more),
     sync: () => undefined,
     [Symbol.dispose]: () => undefined,
   };
 }
 
-export function stored(text: string): StoredLedger {
+export function stored(text: string) {
   return readLedger('ledger.jsonl', Buffer.from(text));
 }
 

@@ -1,4 +1,4 @@
-import type { CheckpointContent, NamedTensor } from '../../src/index.ts';
+import type { CheckpointContent, NamedTensor } from '@circlet/checkpoint';
 
 export function tensor(shape: number[], first = 0): NamedTensor {
   const length = shape.reduce((a, b) => a * b, 1);

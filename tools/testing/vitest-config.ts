@@ -44,7 +44,7 @@ export function circletVitestConfig(name: string, overrides: ViteUserConfig['tes
   // `.ci/run` names the files whose turn it is not, relative to the workspace.
   const waiting = process.env['CIRCLET_TEST_EXCLUDE']?.match(/\S+/g) ?? [];
   const excluded = [...waiting, ...(process.platform === 'win32' ? POSIX_TESTS : [])].map((file) =>
-    relative('.', fileURLToPath(new URL(file, import.meta.url))).replaceAll('\\', '/'),
+    relative('.', fileURLToPath(new URL(`../../${file}`, import.meta.url))).replaceAll('\\', '/'),
   );
   // Nx sets FORCE_COLOR. Beside a user's NO_COLOR, every child process of a test would print a warning about it.
   if (process.env['NO_COLOR'] !== undefined) delete process.env['FORCE_COLOR'];
@@ -55,8 +55,11 @@ export function circletVitestConfig(name: string, overrides: ViteUserConfig['tes
     test: {
       name,
       pool: 'forks',
+      // Test files share a process, because importing the modules anew for each file costs more than the tests do. A file must
+      // therefore restore whatever global state it changes, start TensorFlow with `testRuntime`, and not use `vi.mock`.
+      isolate: false,
       server: { deps: { external: [BUILT_FILE] } },
-      globalSetup: [fileURLToPath(new URL('tools/nx-plugin/generate-protobuf.mjs', import.meta.url))],
+      globalSetup: [fileURLToPath(new URL('../nx-plugin/generate-protobuf.mjs', import.meta.url))],
       include: ['test/**/*.test.ts'],
       exclude: [...configDefaults.exclude, ...excluded, ...(isLong ? [] : ['**/*.long.test.ts'])],
       passWithNoTests: excluded.length > 0,
