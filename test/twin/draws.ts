@@ -32,7 +32,12 @@ export async function writeDraws(run: string): Promise<Model> {
     number
   >;
   await using dataset = await openDataset(recipe.data.source ?? '');
-  const { sampler, split } = splitForTraining(dataset, recipe, shards);
+  const { sampler, split } = splitForTraining(dataset, recipe, 1);
+  const { global } = recipe.batch;
+  const microBatchSizes =
+    global % shards === 0
+      ? sectionSizes(global, shards)
+      : sectionSizes(global, workers).flatMap((share) => sectionSizes(share, shards / workers));
   const { stepsPerEpoch } = sampler;
   const numClasses = split.train.classes.length;
 
@@ -40,8 +45,9 @@ export async function writeDraws(run: string): Promise<Model> {
   for (let step = 0; step < totalSteps(recipe, stepsPerEpoch); step++) {
     const position = [Math.floor(step / stepsPerEpoch), step % stepsPerEpoch] as const;
     const [images, labels]: [ImageDraws[], number[]] = [[], []];
-    for (let shard = 0; shard < shards; shard++) {
-      for (const [index, item] of sampler.shard(...position, shard).entries()) {
+    const batch = [...sampler.shard(...position, 0)];
+    for (const [shard, size] of microBatchSizes.entries()) {
+      for (const [index, item] of batch.splice(0, size).entries()) {
         const random = (use: number): RandomStream => keyedRandom(recipe.seed, use, ...position, shard, index);
         images.push(await drawImage(recipe, split.train, item, random));
         labels.push((split.train.items.at(item) as Item).classIndex);
@@ -55,7 +61,7 @@ export async function writeDraws(run: string): Promise<Model> {
     const ranks = Array.from({ length: workers }, (_, rank) => rank);
     steps.push({ images, sampledClasses: recipe.head.sampleRate < 1 ? ranks.flatMap(classesOf) : null });
   }
-  writeFileSync(join(run, 'draws.json'), JSON.stringify({ recipe, stepsPerEpoch, numMicroBatches: shards, steps }));
+  writeFileSync(join(run, 'draws.json'), JSON.stringify({ recipe, stepsPerEpoch, microBatchSizes, steps }));
 
   const wholeHead = recipe.losses.every(isPairLevel) ? null : planHead(recipe, numClasses, 0, 1);
   const model = buildModel(buildNetwork(recipe.model), recipe, wholeHead);
@@ -65,6 +71,11 @@ export async function writeDraws(run: string): Promise<Model> {
   );
   await writeSafetensors(join(run, 'initial.safetensors'), new Map(tensors), {});
   return model;
+}
+
+/** Returns the sizes of `torch.tensor_split`. */
+function sectionSizes(total: number, sections: number): number[] {
+  return Array.from({ length: sections }, (_, index) => Math.ceil((total - index) / sections));
 }
 
 async function drawImage(

@@ -48,7 +48,7 @@ def replay(run: Path) -> Iterator[dict]:
     draws = json.loads((run / "draws.json").read_text())
     recipe = Recipe(draws["recipe"])
     has_head = any(loss["kind"] != "pair-circle" for loss in draws["recipe"]["losses"])
-    twin = Twin(recipe, has_head, draws["stepsPerEpoch"], draws["numMicroBatches"])
+    twin = Twin(recipe, has_head, draws["stepsPerEpoch"], draws["microBatchSizes"])
     images = TrainingImages(recipe)
     pretrained = recipe["model.initialWeights"]
     recipe.refuse_unread_keys()

@@ -46,12 +46,17 @@ export async function replay(run: string): Promise<StepReport[]> {
   return steps as StepReport[];
 }
 
-/** Trains with two workers and a checkpoint after every step, and lets PyTorch take each step again. */
+/** Trains with two workers unless the flags name others, and with a checkpoint after every step, and lets PyTorch take each step again. */
 export async function trainAndReplay(name: string, flags: readonly string[], patches: readonly Patch[] = []) {
   const run = join(place.path, name);
   const { env, unapplied } = patching(patches, `${run}-patch`);
-  const common = ['--workers=2', '--device=cpu', '--precision=fp32', '--skip-embeddings', `--run-dir=${run}`];
-  await using program = launch(place, [...flags, ...common, ...set({ 'checkpoints.keepEverySteps': 1 })], env);
+  const workers = flags.some((flag) => flag.startsWith('--workers=')) ? [] : ['--workers=2'];
+  const common = ['--device=cpu', '--precision=fp32', '--skip-embeddings', `--run-dir=${run}`];
+  await using program = launch(
+    place,
+    [...workers, ...flags, ...common, ...set({ 'checkpoints.keepEverySteps': 1 })],
+    env,
+  );
   await succeeded(program);
   expect(unapplied(), 'the patches whose text is no longer in the build').toEqual([]);
   const model = await writeDraws(run);

@@ -25,10 +25,10 @@ class Step:
 
 
 class Twin:
-    def __init__(self, recipe: Recipe, has_head: bool, steps_per_epoch: int, num_micro_batches: int) -> None:
+    def __init__(self, recipe: Recipe, has_head: bool, steps_per_epoch: int, micro_batch_sizes: list[int]) -> None:
         self.network = build_network(recipe)
         self.loss = build_loss(recipe)
-        self.micro_batch_size = recipe["batch.global"] // (1 if recipe["model.batchNorm"] == "synchronised" else num_micro_batches)
+        self.micro_batch_sizes = [recipe["batch.global"]] if recipe["model.batchNorm"] == "synchronised" else micro_batch_sizes
         roles = {name: role_of(self.network, name) for name, each in self.network.named_parameters() if each.requires_grad}
         self.optimizer = Optimizer(recipe, roles | ({HEAD: "head"} if has_head else {}), steps_per_epoch)
 
@@ -47,15 +47,15 @@ class Twin:
         return Step(loss.item(), norm.item(), state | updated | statistics, scales)
 
     def embed(self, state: dict[str, Tensor], images_BCHW: Tensor) -> tuple[Tensor, dict[str, Tensor]]:
-        """Each micro-batch has its own batch statistics. The new running statistics are the mean over the micro-batches."""
+        """Each micro-batch has its own batch statistics. The new running statistics give every image the same weight."""
         parameters = {name: state[name] for name, _ in self.network.named_parameters()}
         names = [name for name, _ in self.network.named_buffers() if not name.endswith("num_batches_tracked")]
         embeddings, buffers = [], []
-        for micro_batch in images_BCHW.split(self.micro_batch_size):
+        for micro_batch in images_BCHW.split(self.micro_batch_sizes):
             buffers.append({name: state[name].clone() for name in names})
             output = torch.func.functional_call(self.network, parameters | buffers[-1], micro_batch)
             embeddings.append(output[0] if isinstance(output, tuple) else output)
-        means = {name: torch.stack([each[name] for each in buffers]).mean(0) for name in names}
+        means = {name: sum(each[name] * size for each, size in zip(buffers, self.micro_batch_sizes)) / len(images_BCHW) for name in names}
         return torch.cat(embeddings), means if self.network.training else {}
 
     def update_scales(self, state: dict, gradients: dict, updated: dict, step: int) -> dict[str, Tensor]:

@@ -8,6 +8,7 @@ import { faceDetector, openVerificationSets, type VerificationSet } from '@circl
 import { activePlugins, mustMatchPlugins } from '@circlet/plugins';
 import type { ControlBodies } from '@circlet/protocol';
 import { parseStoredRecipe, type Recipe, scheduledSteps, shardedIfLarge, withMemoryPlan } from '@circlet/recipe';
+import type { BatchDivision } from '@circlet/recipe/internal';
 import { isLoopback, type Page, type PageAccess, registryPage, SecurityError, servePage } from '@circlet/security';
 import {
   arithmeticOf,
@@ -28,7 +29,7 @@ import { openTrainingData, type TrainingData } from '@circlet/training/loader';
 import { detectorFileOf, type FaceDataset, withFaces } from '@circlet/data/faces';
 import type { ControlLink } from './control/control-link.ts';
 import { fileRequests } from './control/file-requests.ts';
-import { assertPlanFits, availableGpuBytes } from './fit-memory.ts';
+import { assertPlanFits, assertShareFits, availableGpuBytes } from './fit-memory.ts';
 import { prepareRecord } from './run-record.ts';
 import { attachTeacher } from './teacher.ts';
 import { watchGpus } from './telemetry/gpu-metrics.ts';
@@ -78,6 +79,8 @@ export interface BuiltWorker extends AsyncDisposable {
   readonly xla: XlaFallback;
   /** @throws PlanTooLargeError if the run should use more gradient accumulation or activation checkpointing */
   assertFitsGpu(): void;
+  /** Makes the trainer divide the batch as a generation does. @throws ShareTooLarge */
+  setShares(shares: BatchDivision['shares'], place: Place): void;
   /** Makes the trainer and the data follow the run's clock, which comes with its checkpoint or from a peer. */
   setClock(clock: StepClock | undefined): void;
   /** Returns the trainer. If the class weights are sharded, another rank or world size builds a new one. */
@@ -181,6 +184,8 @@ export async function buildWorker(
   let trainer: Trainer | undefined;
   let lastPlace: Place | undefined;
   let clock = UNSHIFTED_CLOCK;
+  let { shares } = welcome;
+  let plannedBytes = Infinity;
   const trainerOptions = {
     engine,
     // Only the trainer sees the fallback, so checkpoints and models keep the recipe as the user wrote it.
@@ -191,6 +196,7 @@ export async function buildWorker(
     stepsPerEpoch: data.sampler.stepsPerEpoch,
     clock: () => clock,
   };
+  const division = { numShards: welcome.numShards, shares: () => shares };
   return {
     recipe,
     data,
@@ -217,8 +223,14 @@ export async function buildWorker(
       const canChangePlan = memoryPlans.length > 1 && trainer === undefined;
       if (availableBytes === null || !canChangePlan) return;
       reportPhase('estimating the GPU memory');
-      const place = { rank: welcome.rank, size: welcome.worldSize };
-      assertPlanFits({ ...trainerOptions, place }, memoryPlans, availableBytes);
+      const size = shares?.plannedWorkers ?? welcome.worldSize;
+      const place = { rank: Math.min(welcome.rank, size - 1), size };
+      plannedBytes = assertPlanFits({ ...trainerOptions, place }, memoryPlans, availableBytes);
+    },
+    setShares(next, place) {
+      shares = next;
+      if (availableBytes !== null)
+        assertShareFits({ ...trainerOptions, ...division, place }, plannedBytes, availableBytes);
     },
     // Embedding uses neither classes nor micro-batches, so both counts are placeholders.
     createEmbedder: (other) =>
@@ -231,7 +243,7 @@ export async function buildWorker(
       }
       lastPlace = place;
       // The trainer gets its process group later, through `regroup`.
-      trainer ??= createTrainer({ ...trainerOptions, group: null, place, numShards: welcome.numShards });
+      trainer ??= createTrainer({ ...trainerOptions, ...division, group: null, place });
       return trainer;
     },
     async [Symbol.asyncDispose]() {

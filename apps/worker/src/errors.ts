@@ -106,6 +106,9 @@ export class OutOfMemoryError extends CircletError {
   }
 }
 
+/** This generation's micro-batches do not fit into the worker's memory. It keeps its weights for a generation with smaller ones. */
+export class ShareTooLarge extends Error {}
+
 /** Quotes the error's first line. The further lines of TensorFlow's message only describe its graph. */
 export function describeOutOfMemory(cause: Error): string {
   return `ran out of memory (${cause.message.split('\n', 1).join()})`;

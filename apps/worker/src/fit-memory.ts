@@ -1,8 +1,10 @@
 import { CircletError } from '@circlet/common';
 import { type MemoryPlan, withMemoryPlan } from '@circlet/recipe';
+import { canShrink, largestMicroBatch } from '@circlet/recipe/internal';
 import { gpusOf, type Runtime } from '@circlet/tensorflow';
 import { runNvidiaSmi } from '@circlet/tensorflow/hardware';
 import { estimateMemory, type TrainerOptions, TrainingPlanError } from '@circlet/training';
+import { ShareTooLarge } from './errors.ts';
 
 /** If no plan seems to fit, plans that need at most this multiple of the smallest estimate count as equally small. */
 const SIMILAR_SIZE = 1.1;
@@ -16,10 +18,14 @@ export class PlanTooLargeError extends CircletError {
   readonly nextMemoryPlan: number;
 
   constructor(neededBytes: number, availableBytes: number, nextMemoryPlan: number) {
-    const [needed, available] = [neededBytes, availableBytes].map((bytes) => (bytes / 2 ** 30).toFixed(1));
-    super(`would need about ${needed} GiB of GPU memory, and has ${available} GiB`);
+    super(describeShortage(neededBytes, availableBytes));
     this.nextMemoryPlan = nextMemoryPlan;
   }
+}
+
+function describeShortage(neededBytes: number, availableBytes: number): string {
+  const [needed, available] = [neededBytes, availableBytes].map((bytes) => (bytes / 2 ** 30).toFixed(1));
+  return `would need about ${needed} GiB of GPU memory, and has ${available} GiB`;
 }
 
 /** Returns how much memory TensorFlow can allocate on its GPU, or null on a CPU and where that is unknown. */
@@ -38,13 +44,14 @@ export async function availableGpuBytes(runtime: Runtime, uuid: string | undefin
  * is tried anyway, because the estimate is cautious.
  *
  * @param plans - The plan in use, followed by fallbacks that are meant to need less and less memory.
+ * @returns The estimated bytes of the plan in use.
  * @throws PlanTooLargeError naming the plan that the run should move to
  */
 export function assertPlanFits(
   options: Omit<TrainerOptions, 'group' | 'numShards'>,
   plans: readonly MemoryPlan[],
   availableBytes: number,
-): void {
+): number {
   const estimates: number[] = [];
   for (const plan of plans) {
     try {
@@ -61,4 +68,25 @@ export function assertPlanFits(
   const limit = smallest <= availableBytes ? availableBytes : SIMILAR_SIZE * smallest;
   const fitting = estimates.findIndex((bytes) => bytes <= limit);
   if (fitting > 0) throw new PlanTooLargeError(estimates[0] as number, availableBytes, fitting);
+  return estimates[0] as number;
+}
+
+/**
+ * Checks that micro-batches that are larger than the planned ones fit into this worker's GPU, before they are compiled.
+ *
+ * @param plannedBytes - The estimate for the planned micro-batches, or Infinity if this worker has made none.
+ * @throws ShareTooLarge
+ */
+export function assertShareFits(
+  options: Omit<TrainerOptions, 'group'>,
+  plannedBytes: number,
+  availableBytes: number,
+): void {
+  const { recipe, numShards, place: { size } = { size: 1 } } = options;
+  const division = { numShards, shares: options.shares?.() };
+  const growth = largestMicroBatch(recipe.batch.global, division, size) / Math.ceil(recipe.batch.global / numShards);
+  // The memory grows at most in proportion to the images, which usually spares a recovery the estimate's trace.
+  if (growth <= 1 || growth * plannedBytes <= availableBytes || !canShrink(recipe, division, size)) return;
+  const neededBytes = estimateMemory(options);
+  if (neededBytes > availableBytes) throw new ShareTooLarge(describeShortage(neededBytes, availableBytes));
 }

@@ -1,11 +1,11 @@
 import { RecipeBatchError } from './errors.ts';
 import { needsPlugin } from './plugins.ts';
 import type { Recipe } from './recipe.ts';
+import { minMicroBatch } from './shares.ts';
 
 /**
- * Returns the number of micro-batches in a global batch: `batch.global / batch.shardSize`, or else the fewest
- * equal micro-batches that give each initial worker one. For example, 128 samples on 3 workers make 4 micro-batches of
- * 32. When workers later join or leave, the micro-batches are reassigned and keep their size.
+ * Returns the number of equal micro-batches in a global batch: `batch.global / batch.shardSize`, or else the fewest
+ * that give each worker one. For example, 128 samples on 3 workers make 4 micro-batches of 32.
  *
  * @throws RecipeBatchError (`CIRCLET_RECIPE_BATCH`) if the micro-batches would be unequal, or workers outnumber samples
  */
@@ -38,8 +38,6 @@ export interface MemoryPlan {
   readonly checkpointing: boolean;
 }
 
-/** Batch norm's statistics are too noisy below this many images, so no smaller micro-batch is chosen for the user. */
-const MIN_BATCH_NORM_IMAGES = 8;
 /** These backbones have BN-Inception's three stages. All other built-in ones have four. */
 const THREE_STAGES: readonly string[] = ['bn-inception', 'abe', 'hdc', 'bier'];
 
@@ -48,8 +46,15 @@ const THREE_STAGES: readonly string[] = ['bn-inception', 'abe', 'hdc', 'bier'];
  * and then with ever smaller micro-batches too. Checkpointing comes first, because it does not change the result.
  *
  * @param isRecomputeSet - Whether the user has set `model.recompute`, even to an empty list.
+ * @param numWorkers - If this is given, the smaller plans give all workers equally many micro-batches, whose sizes may
+ * differ by one image. Otherwise their micro-batches have one size.
  */
-export function memoryPlans(recipe: Recipe, numMicroBatches: number, isRecomputeSet: boolean): MemoryPlan[] {
+export function memoryPlans(
+  recipe: Recipe,
+  numMicroBatches: number,
+  isRecomputeSet: boolean,
+  numWorkers?: number,
+): MemoryPlan[] {
   const { model, batch } = recipe;
   const plans = [{ numShards: numMicroBatches, checkpointing: false }];
   if (model.linearProbe === true) return plans;
@@ -57,11 +62,11 @@ export function memoryPlans(recipe: Recipe, numMicroBatches: number, isRecompute
   if (checkpointing) plans.push({ numShards: numMicroBatches, checkpointing });
   // Micro-batches keep their size if the user has chosen it, or if smaller ones would save nothing.
   if (batch.shardSize !== null || allAtOnceSetting(recipe) !== null) return plans;
-  const minSize = model.batchNorm === 'frozen' || model.backbone === 'vit' ? 1 : MIN_BATCH_NORM_IMAGES;
+  const minSize = minMicroBatch(recipe);
   let lastPlannedCount = numMicroBatches;
   for (let count = 2 * numMicroBatches; count * minSize <= batch.global; count += 1) {
-    // The next plan takes the smallest divisor of the global batch that at least doubles the number of micro-batches.
-    if (count < 2 * lastPlannedCount || batch.global % count !== 0) continue;
+    const divides = numWorkers === undefined ? batch.global % count === 0 : count % numWorkers === 0;
+    if (count < 2 * lastPlannedCount || !divides) continue;
     plans.push({ numShards: count, checkpointing });
     lastPlannedCount = count;
   }
@@ -84,7 +89,7 @@ export function gpuMemoryAdvice(recipe: Recipe, plan: MemoryPlan): string {
   const stages = withMemoryPlan(recipe, { ...plan, checkpointing: true }).model.recompute;
   const canCheckpoint =
     !plan.checkpointing && model.recompute.length < stages.length && !needsPlugin('backbone', model.backbone);
-  const size = batch.global / plan.numShards;
+  const size = Math.ceil(batch.global / plan.numShards);
   const setting = allAtOnceSetting(recipe);
   return [
     setting !== null && `turn off ${setting}, which runs all micro-batches at once`,

@@ -5,3 +5,11 @@ export { dryRunWarnings, lossWarnings, runLengthWarnings } from './run-warnings.
 export { howToTrainFurther } from './training-length.ts';
 export { recipeFingerprint, type ScoreFingerprint, whyIncomparable } from './score-fingerprint.ts';
 export { isPermanentCheckpoint } from './permanent-checkpoints.ts';
+export {
+  type BatchDivision,
+  canShrink,
+  largestMicroBatch,
+  microBatchesAt,
+  type Shares,
+  unevenDealCost,
+} from './shares.ts';

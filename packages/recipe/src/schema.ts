@@ -59,7 +59,7 @@ const recipe = z.strictObject({
     .strictObject({
       global: count.describe('Global batch size: the number of images per optimizer step, over all workers.'),
       shardSize: optionalCount.describe(
-        'Micro-batch size. A worker with several micro-batches uses gradient accumulation. null gives each initial worker one micro-batch, or more if its GPU is too small.',
+        'Micro-batch size. A worker with several micro-batches uses gradient accumulation. null gives all workers equal shares of the batch, also when workers join or leave. A share is one micro-batch, or several if a GPU is too small.',
       ),
       keepActivations: z
         .boolean()

@@ -70,8 +70,8 @@ export function createTrainer(options: TrainerOptions): Trainer {
   const prefetcher = new Prefetcher(engine);
   let step = 0;
 
-  // The gradient graphs are compiled lazily, because the process group may not exist yet. `store` caches those of every
-  // world size so far, and `stepsByPhase` runs them in the current group.
+  // The gradient graphs are compiled lazily, because the process group may not exist yet. `store` caches those of recent
+  // world sizes, and `stepsByPhase` runs them in the current group.
   const store = programStore();
   let currentGroup = group;
   let stepsByPhase: Partial<Record<Phase, GradientStep>> = {};
@@ -126,6 +126,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
       plan = planTraining(options, next);
       currentGroup = next;
       stepsByPhase = {};
+      store.trim();
       prefetcher[Symbol.dispose]();
     },
     // This compiles one missing graph for another world size, to speed up a later resize, and returns whether it did.

@@ -1,6 +1,8 @@
 // Advises on a batch size that does not suit the learning rate, the number of workers or batch norm. It never changes the batch.
 import { counted } from '@circlet/common/format';
 import { isBuiltIn, parseWrittenRecipe, type Recipe, RecipeInvalidError, type WrittenRecipe } from '@circlet/recipe';
+import { unevenDealCost } from '@circlet/recipe/internal';
+import { ENOUGH_CLASSES } from '../cluster/settings/micro-batches.ts';
 import { flagValues } from '../cluster/settings/recipe-overrides.ts';
 import { batchNormSize } from '../cluster/settings/resume-changes.ts';
 import { rateAdvice, rateNote } from './rate-advice.ts';
@@ -65,27 +67,25 @@ export function assumedNodes(numGpus: number): number {
   return Math.ceil(numGpus / GPUS_PER_NODE);
 }
 
-/** Says what it costs if some workers get fewer micro-batches than others. It returns null if all get equally many. */
+/** Says what fixed micro-batches cost if they do not divide among the workers, and how to avoid it. */
 export function unevenBatchWarning(
   recipe: Recipe,
   { numWorkers, numShards }: Division,
   minImagesEach = 1,
 ): string | null {
   const { batch } = recipe;
-  if (numShards % numWorkers === 0) return null;
-  const [size, most] = [batch.global / numShards, Math.ceil(numShards / numWorkers)];
-  const lostPercent = Math.max(1, Math.round(100 * (1 - numShards / (most * numWorkers))));
-  // The micro-batch size stays if the user has set it, or if a resumed run keeps it although the batch divides evenly.
-  const keepsSize = batch.shardSize !== null || batch.global % numWorkers === 0;
-  const unit = batchUnit(recipe, numWorkers * (keepsSize ? size : 1));
+  const cost = unevenDealCost(batch.global, numShards, numWorkers);
+  if (cost === null) return null;
+  const unfix = recipe.deterministic
+    ? ''
+    : ' --set=batch.microBatchSize=null would give the workers equal shares of this batch.';
+  // Only a resumed run has fixed micro-batches without a set size.
+  if (batch.shardSize === null) return cost + unfix;
+  const unit = batchUnit(recipe, numWorkers * batch.shardSize);
   const below = unit * Math.floor(batch.global / unit);
   const smallest = Math.max(2 * imagesPerClass(recipe), minImagesEach * numWorkers);
   const fitting = [below, below + unit].filter((images) => images >= smallest);
-  return (
-    `The batch of ${batch.global} images has ${numShards} micro-batches of ${size}, which do not divide among ${numWorkers} workers. ` +
-    `The others wait for the workers that compute ${most}, which costs about ${lostPercent}% of the speed. ` +
-    `${fitting.map((images) => `--batch-size=${images}`).join(' or ')} would keep all workers busy.`
-  );
+  return `${cost} ${fitting.map((images) => `--batch-size=${images}`).join(' or ')} would keep all workers busy.${unfix}`;
 }
 
 function imagesPerClass({ data }: Recipe): number {
@@ -98,9 +98,6 @@ function batchUnit(recipe: Recipe, numImages: number): number {
   while (unit % imagesPerClass(recipe) !== 0) unit += numImages;
   return unit;
 }
-
-/** Batch norm costs accuracy over fewer classes than this (docs/scale/scaling.md#more-workers-and-accuracy). */
-const ENOUGH_CLASSES = 16;
 
 /**
  * Returns a warning if the micro-batches leave batch norm too few images or classes, and otherwise null.
@@ -134,6 +131,9 @@ export async function batchNormWarning(
 /** Returns the flags that give each micro-batch enough images, and each worker a micro-batch. */
 function largerMicroBatches(recipe: Recipe, numWorkers: number): string {
   const { batch } = recipe;
+  // Equal shares need no fixed size, which would only make them unequal when a worker is lost.
+  if (batch.shardSize === null && batch.global < ENOUGH_CLASSES * numWorkers)
+    return `--batch-size=${batchUnit(recipe, ENOUGH_CLASSES * numWorkers)} or --workers=${Math.floor(batch.global / ENOUGH_CLASSES)}`;
   let size = ENOUGH_CLASSES;
   while (batch.global % size !== 0) size += 1;
   const flag = `--set=batch.microBatchSize=${size}`;
@@ -173,7 +173,7 @@ export function idleGpusWarning(
   const { batch } = recipe;
   const enough = enoughImages(recipe, numNodes);
   if (numGpus === 1 || batch.global >= enough * numGpus) return null;
-  const busiest = (Math.ceil(numShards / numGpus) * batch.global) / numShards;
+  const busiest = Math.ceil((Math.ceil(numShards / numGpus) * batch.global) / numShards);
   const share =
     busiest < enough
       ? `none of them more than ${counted(busiest, 'image')}`
@@ -181,7 +181,7 @@ export function idleGpusWarning(
 
   const gpusPerNode = Math.ceil(numGpus / numNodes);
   const suits = (count: number): boolean =>
-    (batch.global / (batch.shardSize ?? 1)) % count === 0 &&
+    (batch.shardSize === null || (batch.global / batch.shardSize) % count === 0) &&
     batch.global >= count * enoughImages(recipe, Math.ceil(count / gpusPerNode));
   let fewer = numGpus - 1;
   while (fewer > 1 && !suits(fewer)) fewer -= 1;

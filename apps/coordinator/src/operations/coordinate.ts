@@ -17,7 +17,8 @@ import { codeHash } from '@circlet/worker/tasks';
 import type { Caller } from '../caller.ts';
 import type { LocalWorkers } from '../cluster/processes/worker-processes.ts';
 import { autoBf16BucketMegabytes, threadsOf } from '../cluster/settings/defaults.ts';
-import { assertHasInitialWeights, microBatchesFor } from '../cluster/settings/effective-recipe.ts';
+import { assertHasInitialWeights } from '../cluster/settings/effective-recipe.ts';
+import { microBatchesFor, workerLimits } from '../cluster/settings/micro-batches.ts';
 import { flagValues, type KeyValues } from '../cluster/settings/recipe-overrides.ts';
 import { cameraOrderWarning } from '../cluster/settings/batch-order.ts';
 import { batchNormNote, chosenChanges, describeChanges, explainRefusal } from '../cluster/settings/resume-changes.ts';
@@ -158,7 +159,7 @@ function buildJob(
     device,
     numWorkers,
     numShards: numMicroBatches,
-    memoryPlans: memoryPlans(recipe, numMicroBatches, 'model.recompute' in flagValues(flags)),
+    memoryPlans: memoryPlans(recipe, numMicroBatches, 'model.recompute' in flagValues(flags), numWorkers),
     membership: { ...membershipOptions(recipe, flags, numWorkers, numMicroBatches), isHeadOpen },
     xlaFailure: resume?.xlaFailure,
     timeouts: parseTimeouts(flags, process.env),
@@ -184,13 +185,13 @@ function buildJob(
   return { options, userValues };
 }
 
-/** Returns the size of a resumed run's micro-batches, unless a worker could not accumulate several of them. */
-function keptMicroBatchSize({ recipe, resume }: ResolvedLaunch): number | null | undefined {
-  const runsAllAtOnce = recipe.batch.keepActivations || recipe.model.batchNorm === 'synchronised';
-  return runsAllAtOnce || hasOneGatheredInput(recipe) ? resume?.microBatchSize : null;
+/** A resumed run keeps its micro-batches on its own number of workers, unless a flag sets their size or unsets it. */
+function keptMicroBatchSize({ flags, resume, numWorkers }: ResolvedLaunch): number | null {
+  if (resume === null || 'batch.shardSize' in flagValues(flags)) return null;
+  return (resume.workers ?? numWorkers) === numWorkers ? resume.microBatchSize : null;
 }
 
-/** Gradient caching needs all losses over the global batch to take the same input. */
+/** Tells whether all losses over the global batch take the same input. Gradient caching otherwise gathers twice as much. */
 function hasOneGatheredInput(recipe: Recipe): boolean {
   const inputs = recipe.losses.filter((loss) => recipe.head.sharded || isPairLevel(loss)).map(({ input }) => input);
   return new Set(teacherLoss(recipe) === 'similarity' ? [...inputs, 'embeddings'] : inputs).size <= 1;
@@ -274,10 +275,8 @@ function membershipOptions(
   numMicroBatches: number,
 ): JobOptions['membership'] {
   const minWorkers = wholeNumber('--min-workers', flags.minWorkers ?? 1, 1, numWorkers);
-  const maxWorkers =
-    flags.maxWorkers === undefined
-      ? numMicroBatches
-      : wholeNumber('--max-workers', flags.maxWorkers, numWorkers, numMicroBatches);
+  const { byDefault, atMost } = workerLimits(recipe, numWorkers, numMicroBatches);
+  const maxWorkers = wholeNumber('--max-workers', flags.maxWorkers ?? byDefault, numWorkers, atMost);
   return {
     minWorkers,
     maxWorkers,

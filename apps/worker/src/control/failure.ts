@@ -47,7 +47,7 @@ export function proposesRetry({ nextMemoryPlan, xlaPlatform }: Failure): boolean
  * which TensorFlow reports as TF_ABORTED (10) like every oneDNN error. A convolution for whose workspace there is no
  * room fails with another status, and quotes the allocator.
  */
-function isOutOfMemory(error: unknown): error is Error {
+export function isOutOfMemory(error: unknown): error is Error {
   const { code, status, message } = error as Error & { readonly code?: string; readonly status?: number };
   if (code !== 'CIRCLET_TENSORFLOW_OPERATION') return message === 'Array buffer allocation failed';
   // TensorFlow has the same status for a full disk and for other resources of the system.

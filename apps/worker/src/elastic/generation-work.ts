@@ -127,7 +127,14 @@ async function synchronizeState(self: Participant, generation: Generation): Prom
     await unlessAborted(saves.settled(), signal);
     rankState.hasState = false;
   }
-  const trainer = await worker.trainerAt({ rank, size: members.length });
+  const place = { rank, size: members.length };
+  try {
+    worker.setShares(prepare.shares, place);
+  } finally {
+    // Estimating a larger share blocks the event loop. If one rank ended the generation meanwhile, the others would seem lost.
+    if (place.size < (prepare.shares?.plannedWorkers ?? 0)) await group.barrier({ name: 'shares', signal });
+  }
+  const trainer = await worker.trainerAt(place);
   self.trainer = trainer;
   trainer.regroup(group);
 
@@ -270,7 +277,7 @@ async function train(
   });
   const observers = { metrics: worker.metrics, timeline: self.timeline ?? self.dashboardTimeline, flight, stepTiming };
   const parts = { worker, trainer, welcome, link, observers, rankState, memory, saves, runFolder };
-  return await trainGeneration({ ...parts, group, replicas, readRequests, signal });
+  return await trainGeneration({ ...parts, shares: prepare.shares, group, replicas, readRequests, signal });
 }
 
 /** Returns log lines with the all-reduce algorithms, and a warning if local workers cannot share memory. */

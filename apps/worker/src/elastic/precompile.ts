@@ -7,8 +7,8 @@ const TRACE_DELAY_MS = 20;
 
 /**
  * Compiles the graphs for neighboring world sizes ahead of time, so that a resize does not wait for a compilation. It
- * tries one rank fewer, then one more, then two fewer (a lost host), and compiles at most one graph in each step. The
- * world size cannot exceed the number of micro-batches, and with `hasShardedHead` it cannot change at all.
+ * tries one rank fewer, then one more, then two fewer (a lost host), and compiles at most one graph in each step. A
+ * run seldom grows beyond its planned number of micro-batches, and with `hasShardedHead` a resize builds a new trainer.
  *
  * @param announce - Reports that the event loop is about to block. Its result is disposed of after the compilation.
  * @returns A function to call whenever a step has started to compute its gradients.
@@ -25,7 +25,7 @@ export function precompileForResize(
 ): () => void {
   const sizes = hasShardedHead
     ? []
-    : [size - 1, size + 1, size - 2].filter((count) => count >= 1 && count <= numMicroBatches);
+    : [size - 1, size + 1, size - 2].filter((count) => count >= 1 && count <= Math.max(size, numMicroBatches));
   let steps = 0;
   let isDone = false;
   return () => {

@@ -29,8 +29,8 @@ export type MembershipEvent =
   | { readonly kind: 'commit'; readonly generation: number }
   | { readonly kind: 'abandon'; readonly generation: number; readonly reason: string }
   | { readonly kind: 'drain'; readonly generation: number }
-  /** A collective op failed on this worker. `rank` is the suspected peer, or −1 if there is none. */
-  | { readonly kind: 'broken'; readonly rank: number; readonly reason: string }
+  /** A collective op failed on this worker, or its share did not fit. `rank` is the suspected peer, or −1 if there is none. */
+  | ({ readonly kind: 'broken' } & Omit<ControlBodies['suspect'], 'generation'>)
   /** All ranks agreed to leave the generation after the step. */
   | { readonly kind: 'drained' }
   /** The worker has stopped its work for the generation, and has closed the process group. */
@@ -104,12 +104,12 @@ export function step(state: MembershipState, event: MembershipEvent): Membership
       return { state: { ...state, stage: 'closing' }, effects: [{ kind: 'cancel', reason: event.reason }] };
     case 'broken': {
       if (!isInGroup) return unchanged(state);
-      const { rank, reason } = event;
+      const { kind: _, ...report } = event;
       return {
         state: { ...state, stage: 'closing' },
         effects: [
-          { kind: 'send', message: 'suspect', body: { generation, rank, reason } },
-          { kind: 'cancel', reason },
+          { kind: 'send', message: 'suspect', body: { generation, ...report } },
+          { kind: 'cancel', reason: report.reason },
         ],
       };
     }

@@ -1,6 +1,7 @@
 import { unlessAborted } from '@circlet/common/internal/waiting';
 import type { TrainingBatch } from '@circlet/training';
-import { NotFiniteError, ReplicasUnsteadyError } from '../errors.ts';
+import { isOutOfMemory } from '../control/failure.ts';
+import { describeOutOfMemory, NotFiniteError, ReplicasUnsteadyError, ShareTooLarge } from '../errors.ts';
 import type { StepFacts, StepVerdict } from './decide-step.ts';
 import { asInterruption } from './failed-reads.ts';
 import type { StepResult } from './step-result.ts';
@@ -54,14 +55,17 @@ export class Steps {
     return { step, index, microBatches: loaded, diskFault: null };
   }
 
-  /** Runs the forward and backward passes, which all-reduce the gradients but change no weight. @throws ReadsFailed */
+  /** Runs the forward and backward passes, which all-reduce the gradients but change no weight. @throws ReadsFailed, ShareTooLarge */
   async computeAndAllReduce(batch: Batch): Promise<Gradients> {
-    const { trainer, data, phases, signal, hasShardedHead = false } = this.#loop;
+    const { trainer, data, phases, signal, hasShardedHead = false, canShrink = false } = this.#loop;
     const { pending, agreed } = await phases.run('gradients', batch.step, async () => {
       const commitFlags = await this.#loop.nextCommitFlags(/* mustStop */ batch.diskFault !== null);
       const computing = trainer.gradients(batch.microBatches, signal, commitFlags, data.peek?.(batch.index + 1));
       this.#loop.precompileForResize();
-      return { pending: await computing, agreed: commitFlags.outcome() };
+      const pending = await computing.catch((error: unknown) => {
+        throw canShrink && isOutOfMemory(error) ? new ShareTooLarge(describeOutOfMemory(error)) : error;
+      });
+      return { pending, agreed: commitFlags.outcome() };
     });
     try {
       const isIncomplete = agreed.stop && (await this.#loop.shareInterruption(batch.diskFault));

@@ -4,6 +4,7 @@ import type { Group } from '@circlet/collective';
 import { engineSimilarity } from '@circlet/inference';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { isPairLevel } from '@circlet/recipe';
+import { type BatchDivision, canShrink, microBatchesAt, unevenDealCost } from '@circlet/recipe/internal';
 import {
   assignMicroBatches,
   deferredCommitFlags,
@@ -11,6 +12,7 @@ import {
   type TrainingBatch,
   type StepRequests,
 } from '@circlet/training';
+import { countRows, microBatchRows, type Rows } from '@circlet/training/internal';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { scoreFingerprint } from '../checkpoint/best-score.ts';
@@ -56,6 +58,7 @@ export interface GenerationOptions {
   readonly saves: BackgroundSaves;
   readonly runFolder: RunFolder;
   readonly group: Group;
+  readonly shares?: BatchDivision['shares'];
   /** Checks that all ranks have equal weights and optimizer state. */
   readonly replicas: ReplicaCheck;
   /** Returns this rank's current requests to stop, to save a checkpoint or to leave for the next generation. */
@@ -71,11 +74,10 @@ export interface GenerationOptions {
  * @returns The `finished` message for the coordinator, or null if the ranks left for the next generation.
  */
 export async function trainGeneration(options: GenerationOptions): Promise<ControlBodies['finished'] | null> {
-  const { worker, trainer, welcome, observers, rankState, memory: evaluationCache, group, signal } = options;
-  const localMicroBatches = assignMicroBatches(welcome.numShards, group.size)[group.rank] ?? { first: 0, count: 0 };
-  worker.data.deal(localMicroBatches);
+  const { worker, trainer, observers, rankState, memory: evaluationCache, group, signal } = options;
+  const ownRows = takeShare(options);
   const beginMs = performance.now();
-  const { reporting, profile } = createTelemetry(options, localMicroBatches.count);
+  const { reporting, profile } = createTelemetry(options, countRows(ownRows));
   const evaluation = createEvaluationContext(options);
   // An earlier generation may have had other weights at the same step, so cached features are dropped.
   forgetSteps(evaluationCache);
@@ -95,7 +97,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   });
   const validation = createValidation(options, evaluation, reporting, verification);
 
-  const ending = await runLoop(options, reporting, { validation, checkpoints }).finally(() =>
+  const ending = await runLoop(options, reporting, { validation, checkpoints }, ownRows).finally(() =>
     observers.stepTiming.flush(),
   );
   // `drained` means that the ranks stopped after a step, to form the next generation.
@@ -127,10 +129,28 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   return { step, modelPath, trainSeconds, complete, skippedImages, model };
 }
 
+/** Makes the data load this rank's share of each batch, and returns the rows of its micro-batches. */
+function takeShare({ worker, welcome: { numShards }, shares, link, group }: GenerationOptions): Rows[] {
+  const { global } = worker.recipe.batch;
+  const numMicroBatches = microBatchesAt({ numShards, shares }, group.size);
+  const range = assignMicroBatches(numMicroBatches, group.size)[group.rank] ?? { first: 0, count: 0 };
+  const rows = microBatchRows(global, numMicroBatches, group.size).slice(range.first, range.first + range.count);
+  worker.data.deal(range, rows);
+  // The coordinator has warned of the first generation's deal.
+  const cost = group.rank === 0 && group.generation > 1 ? unevenDealCost(global, numMicroBatches, group.size) : null;
+  if (cost !== null) link.send('note', { level: 'note', text: cost });
+  return rows;
+}
+
 type PeriodicTasks = Pick<TrainingLoop, 'validation' | 'checkpoints'>;
 
 /** Runs the training loop, with its callbacks connected to the coordinator and the process group. */
-function runLoop(options: GenerationOptions, reporting: StepReporting, tasks: PeriodicTasks): Promise<LoopExit> {
+function runLoop(
+  options: GenerationOptions,
+  reporting: StepReporting,
+  tasks: PeriodicTasks,
+  ownRows: readonly Rows[],
+): Promise<LoopExit> {
   const { worker, trainer, welcome, link, observers, rankState, group, replicas, signal } = options;
   const { data, recipe } = worker;
   const world = { size: group.size, numMicroBatches: welcome.numShards, hasShardedHead: recipe.head.sharded };
@@ -146,6 +166,7 @@ function runLoop(options: GenerationOptions, reporting: StepReporting, tasks: Pe
     data,
     progress: rankState.progress,
     hasShardedHead: recipe.head.sharded,
+    canShrink: canShrink(recipe, { numShards: welcome.numShards, shares: options.shares }, group.size),
     replicas,
     signal,
     onLoaded: reporting.onLoaded,
@@ -169,20 +190,19 @@ function runLoop(options: GenerationOptions, reporting: StepReporting, tasks: Pe
     nextCommitFlags: (mustStop) =>
       Promise.resolve(deferredCommitFlags(group.size, trainer, mustStop ? withStop : readRequests)),
     shareInterruption: (own) => shareInterruption({ group, signal, isStopped: () => link.stopRequested }, own),
-    blankBatches: () => blankBatches(options),
+    blankBatches: () => blankBatches(options, ownRows),
   });
 }
 
 /** Returns this rank's micro-batches with black images. Cached features and a teacher's embeddings have no such stand-in. */
-function blankBatches({ worker, trainer, welcome, group }: GenerationOptions): TrainingBatch[] | undefined {
+function blankBatches({ worker, trainer }: GenerationOptions, ownRows: readonly Rows[]): TrainingBatch[] | undefined {
   if (trainer.stem !== undefined || worker.recipe.teacher != null) return undefined;
-  const { shape, sampler } = worker.data;
-  const blank = (): TrainingBatch => ({
-    images: new Uint8Array(sampler.shardSize * shape.height * shape.width * shape.channels),
-    labels: new Int32Array(sampler.shardSize),
-    items: new Int32Array(sampler.shardSize),
-  });
-  return Array.from({ length: assignMicroBatches(welcome.numShards, group.size)[group.rank]?.count ?? 0 }, blank);
+  const { shape } = worker.data;
+  return ownRows.map(({ count }) => ({
+    images: new Uint8Array(count * shape.height * shape.width * shape.channels),
+    labels: new Int32Array(count),
+    items: new Int32Array(count),
+  }));
 }
 
 function reportPhase({ link, observers }: GenerationOptions, step: number, phase: string): void {
@@ -192,11 +212,10 @@ function reportPhase({ link, observers }: GenerationOptions, step: number, phase
 
 /** Reports each step to the coordinator, to profile.json and to the dashboard's similarity histogram. */
 function createTelemetry(
-  { worker, trainer, welcome, link, observers, runFolder, group }: GenerationOptions,
-  numLocalMicroBatches: number,
+  { worker, trainer, link, observers, runFolder, group }: GenerationOptions,
+  imagesPerStep: number,
 ): { reporting: StepReporting; profile: StepRecord } {
   const { data, recipe, threads, engine } = worker;
-  const imagesPerStep = numLocalMicroBatches * (recipe.batch.global / welcome.numShards);
   const workload = { images: imagesPerStep, rank: group.rank, flops: trainer.flopsPerStep ?? 0 };
   const reporting = stepReporting(link, observers, data, recipe, workload);
   const density = densityReporter({

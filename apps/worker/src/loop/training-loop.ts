@@ -27,6 +27,8 @@ export interface TrainingLoop {
   readonly checkpoints: Checkpoints;
   /** Whether the head is sharded. Its ranks can only be regrouped through a checkpoint, so they save before they leave. */
   readonly hasShardedHead?: boolean;
+  /** Whether the next generation would have smaller micro-batches, if these do not fit into memory. */
+  readonly canShrink?: boolean;
   /** Its `settle` compares the ranks' copies of the weights, and repairs those that differ. */
   readonly replicas: ReplicaCheck;
   /** Compiles graphs for neighboring world sizes while the step runs. */

@@ -41,7 +41,7 @@ export interface ControlBodies {
   readonly join: FieldsWithOptional<circlet.control.Join, 'hardware' | 'codeHash'>;
   readonly available: FieldsWithOptional<circlet.control.Available, 'shardedHead'>;
   readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute' | 'offsets' | 'data'>;
-  readonly suspect: Fields<circlet.control.Suspect>;
+  readonly suspect: FieldsWithOptional<circlet.control.Suspect, 'lacksMemory'>;
   readonly leaving: Fields<circlet.control.Leaving>;
   readonly progress: FieldsWithOptional<circlet.control.Progress, 'waitedSeconds' | 'meanBatchCosine'>;
   readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice'>;
@@ -77,9 +77,9 @@ export interface ControlBodies {
   readonly fileAnswer: FieldsWithId<circlet.control.FileAnswer>;
   readonly welcome: FieldsWithOptional<
     circlet.control.Welcome,
-    'memoryPlans' | 'isHeadOpen' | 'withoutXla' | 'xlaFailedOn' | 'resumePath' | 'portRange'
+    'memoryPlans' | 'isHeadOpen' | 'withoutXla' | 'xlaFailedOn' | 'resumePath' | 'portRange' | 'shares'
   >;
-  readonly prepare: FieldsWithOptional<circlet.control.Prepare, 'data' | 'allowsChangedImages'>;
+  readonly prepare: FieldsWithOptional<circlet.control.Prepare, 'data' | 'allowsChangedImages' | 'shares'>;
   readonly commit: Fields<circlet.control.Commit>;
   readonly abandon: Fields<circlet.control.Abandon>;
   readonly drain: Fields<circlet.control.Drain>;

@@ -89,6 +89,11 @@ export interface ProgramDefinition {
   /** Whether `allReduce` and `allGather` of `@circlet/ops` reach other ranks. If not, they return their inputs. */
   readonly ports: boolean;
   /**
+   * Whether the collective ops start in the order in which they were traced, and not by their depth in the graph. All ranks
+   * must set this if their batch sizes differ, because the depths then may too. Default: false.
+   */
+  readonly portsInTraceOrder?: boolean;
+  /**
    * Whether an abandoned run stops early. Default: true. Short programs set it to false, because the checks for
    * cancellation keep TensorFlow from fusing convolutions and matrix products with the ops that follow them.
    */

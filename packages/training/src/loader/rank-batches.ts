@@ -1,5 +1,5 @@
 import { type ImageDataset, type ImageLoader, type Item, placeOfStep, type PlannedSampler } from '@circlet/data';
-import type { MicroBatchRange } from '../plan/micro-batch-plan.ts';
+import { countRows, type MicroBatchRange, type Rows } from '../plan/micro-batch-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
 import type { FeatureCache } from './feature-cache.ts';
 
@@ -10,8 +10,11 @@ export const PREFETCHED_BATCHES = 3;
  * position is a global batch's index in the sampler's stream, counted over all epochs.
  */
 export interface RankBatches {
-  /** Assigns this rank a new range of micro-batches, and drops what was prefetched for the old one. */
-  deal(assignedRange: MicroBatchRange): void;
+  /**
+   * Assigns this rank a new range of micro-batches, and drops what was prefetched for the old one.
+   * @param rows - The images of each of them. Default: those of the sampler's own micro-batches.
+   */
+  deal(assignedRange: MicroBatchRange, rows?: readonly Rows[]): void;
   /** Returns this rank's micro-batches for a step of the global batch order, and prefetches the following steps. */
   batches(position: number): Promise<TrainingBatch[]>;
   /**
@@ -34,8 +37,8 @@ interface RankBatchesOptions {
   /** The run ends before this position. */
   readonly endPosition: () => number;
   readonly loader: ImageLoader;
-  /** This many micro-batches are prefetched beyond {@link PREFETCHED_BATCHES}, to keep additional decoders busy. */
-  readonly extraMicroBatches: number;
+  /** This many images are prefetched beyond {@link PREFETCHED_BATCHES}, to keep additional decoders busy. */
+  readonly extraImages: number;
   /** Returns the cache of the frozen layers' output, which replaces the loader if there is one. */
   readonly currentCache: () => FeatureCache | undefined;
   /** Adds the teacher's embeddings to a step's micro-batches, if the run has a teacher. */
@@ -43,14 +46,17 @@ interface RankBatchesOptions {
 }
 
 export function rankBatches(options: RankBatchesOptions): RankBatches {
-  const { train, sampler, globalBatch, endPosition, loader, extraMicroBatches, currentCache, withTeacher } = options;
-  let assignedRange: MicroBatchRange = { first: 0, count: 0 };
-  const requests = (position: number, { first, count } = assignedRange) => {
+  const { train, sampler, globalBatch, endPosition, loader, extraImages, currentCache, withTeacher } = options;
+  const { shardSize } = sampler;
+  const samplerRows = ({ first, count }: MicroBatchRange): Rows[] =>
+    Array.from({ length: count }, (_, index) => ({ first: (first + index) * shardSize, count: shardSize }));
+  let assigned: { readonly first: number; readonly rows: readonly Rows[] } = { first: 0, rows: [] };
+  const requests = (position: number, { first, rows } = assigned) => {
     const { epoch, step } = placeOfStep(sampler, position);
-    return Array.from({ length: count }, (_, index) => {
-      const microBatch = first + index;
-      return { items: sampler.shard(epoch, step, microBatch), augment: { epoch, step, shard: microBatch } };
-    });
+    return rows.map((each, index) => ({
+      items: itemsOfRows(sampler, epoch, step, each),
+      augment: { epoch, step, shard: first + index },
+    }));
   };
   let prefetchedUpTo = -1;
   /** The last batch is kept, so that a retried step need not load it again. */
@@ -62,8 +68,8 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       : Promise.all(requests(position).map((request) => loader.load(request)));
   let replaced: ReplacedImage[] = [];
   return {
-    deal(range) {
-      assignedRange = range;
+    deal(range, rows = samplerRows(range)) {
+      assigned = { first: range.first, rows };
       prefetchedUpTo = -1;
       latestLoaded = null;
       peeked = null;
@@ -74,7 +80,7 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       if (latestLoaded?.position === position) return latestLoaded.batches;
       const cache = currentCache();
       const numStepsToPrefetch =
-        cache !== undefined ? 0 : PREFETCHED_BATCHES + Math.ceil(extraMicroBatches / Math.max(1, assignedRange.count));
+        cache !== undefined ? 0 : PREFETCHED_BATCHES + Math.ceil(extraImages / Math.max(1, countRows(assigned.rows)));
       for (
         let next = Math.max(position, prefetchedUpTo + 1);
         next < Math.min(position + numStepsToPrefetch, endPosition());
@@ -83,7 +89,7 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
         requests(next).forEach((request) => loader.prefetch(request));
         prefetchedUpTo = next;
       }
-      const rangeAtStart = assignedRange;
+      const assignedAtStart = assigned;
       const requested = requests(position);
       let loaded: TrainingBatch[] = [];
       // The loader works in parallel. The cache does not, because a miss runs the frozen layers, one batch at a time.
@@ -91,9 +97,9 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       else for (const { items } of requested) loaded.push(await cache.load(items));
       loaded = await withTeacher(loaded);
       // The rank got a new range during the load, so this step was abandoned and nothing is recorded.
-      if (rangeAtStart !== assignedRange) return loaded;
-      requested.forEach(({ items, augment: { shard: microBatch } }, index) => {
-        const firstSample = position * globalBatch + microBatch * sampler.shardSize;
+      if (assignedAtStart !== assigned) return loaded;
+      requested.forEach(({ items }, index) => {
+        const firstSample = position * globalBatch + (assigned.rows[index] as Rows).first;
         const loadedItems = loaded[index]?.items ?? items;
         replaced.push(...replacedImages(firstSample, items, loadedItems, train.items, loader.skipped));
       });
@@ -115,9 +121,10 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
     itemsFrom(position, range) {
       // A Set could hold only 2²⁴ images.
       const [planned, isPlanned] = [new Int32Array(train.items.length), new Uint8Array(train.items.length)];
+      const wanted = range && { first: range.first, rows: samplerRows(range) };
       let count = 0;
       for (let next = position; next < endPosition() && count < planned.length; next++) {
-        for (const item of requests(next, range).flatMap(({ items }) => [...items])) {
+        for (const item of requests(next, wanted).flatMap(({ items }) => [...items])) {
           if (isPlanned[item] === 0) planned[count++] = item;
           isPlanned[item] = 1;
         }
@@ -125,6 +132,18 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       return planned.slice(0, count);
     },
   };
+}
+
+/** Returns some images of a global batch, which may lie in several of the sampler's own micro-batches. */
+function itemsOfRows(sampler: PlannedSampler, epoch: number, step: number, { first, count }: Rows): Int32Array {
+  const items = new Int32Array(count);
+  for (let filled = 0; filled < count;) {
+    const row = first + filled;
+    const rest = sampler.shard(epoch, step, Math.floor(row / sampler.shardSize)).subarray(row % sampler.shardSize);
+    items.set(rest.subarray(0, count - filled), filled);
+    filled += rest.length;
+  }
+  return items;
 }
 
 /** A corrupt image, and the image that was trained in its place. */

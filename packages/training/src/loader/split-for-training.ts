@@ -51,7 +51,9 @@ export function splitForTraining(
     train: more.length === 0 ? allTrain : { ...allTrain, notes: [...allTrain.notes, ...notes] },
   };
   const weights = weightedSets.map(({ images, weight }) => ({ numClasses: images.classes.length, weight }));
-  const plan = samplerPlan(recipe, recipe.batch.global / numMicroBatches, weights);
+  const { global } = recipe.batch;
+  // A sampler cuts only equal micro-batches. `rankBatches` cuts any others from the whole batch.
+  const plan = samplerPlan(recipe, global % numMicroBatches === 0 ? global / numMicroBatches : global, weights);
   const checked = checkTrainingData(recipe, split, () => createSampler(split.train, plan));
   const warnings = [
     ...checked.warnings,

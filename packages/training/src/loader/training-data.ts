@@ -112,7 +112,7 @@ export async function openTrainingData(
 
   const { augmentation, maxBroken, resize } = recipe.data;
   const shape = shapeOf(recipe);
-  const extraMicroBatches = Math.ceil(((decoders - 1) * IMAGES_PER_DECODER) / sampler.shardSize);
+  const extraImages = (decoders - 1) * IMAGES_PER_DECODER;
   const loader = imageLoader(split.train, {
     processes: decoders,
     shape,
@@ -121,7 +121,7 @@ export async function openTrainingData(
     augment: augmentOptions(augmentation, source),
     transforms: recipe.data.transforms,
     // This limit on queued micro-batches is never reached, because a rank queues only its own.
-    prefetch: (PREFETCHED_BATCHES + 1) * numMicroBatches + extraMicroBatches,
+    prefetch: (PREFETCHED_BATCHES + 1) * recipe.batch.global + extraImages,
     maxBroken,
   });
   const caches = featureCaches();
@@ -139,13 +139,13 @@ export async function openTrainingData(
     globalBatch: recipe.batch.global,
     endPosition: () => lastStep() + stepOffset,
     loader,
-    extraMicroBatches,
+    extraImages,
     currentCache: () => caches.get(split.train),
     withTeacher: async (batches) => (await teacher?.addTo(batches)) ?? batches,
   });
 
   const isPartlyFrozen = cachesFeatures(recipe) && recipe.model.linearProbe !== true;
-  const drawnItems = (): Int32Array => rankLoader.itemsFrom(0, { first: 0, count: numMicroBatches });
+  const drawnItems = (): Int32Array => rankLoader.itemsFrom(0, { first: 0, count: sampler.numShards });
   const isUnderOneEpoch = lastStep() < sampler.stepsPerEpoch;
 
   return {

@@ -82,7 +82,8 @@ export function lossOfGraph(
 
 /**
  * Computes the class-level losses. If they have buffers, each micro-batch of the graph is evaluated separately from the
- * step's old values, so that the result does not depend on the world size. A buffer changes by the micro-batches' mean.
+ * step's old values, so that the result does not depend on the world size. A buffer changes by the micro-batches' mean,
+ * weighted by their sizes.
  */
 function localClassLosses(
   plan: TrainingPlan,
@@ -90,7 +91,7 @@ function localClassLosses(
   parameters: Tensors,
   labels_B: tf.Tensor1D,
 ): Term {
-  const { losses, recipe, samplesInGraph, microBatchSize, numMicroBatches } = plan;
+  const { losses, recipe, samplesInGraph, microBatchSize } = plan;
   const evaluate = (batch: NetworkOutputs, labels: tf.Tensor1D): Term =>
     withLossTensors(parameters, () =>
       classObjective(losses.classLevel, batch, parameters[HEAD] as tf.Tensor2D, labels, recipe.batch.global),
@@ -104,7 +105,7 @@ function localClassLosses(
     });
     const results = terms.map(({ result }) => result);
     const meanChange = (name: string): tf.Tensor =>
-      tf.div(tf.addN(terms.map(({ changes }) => changes[name] as tf.Tensor)), numMicroBatches);
+      tf.div(tf.addN(terms.map(({ changes }) => changes[name] as tf.Tensor)), recipe.batch.global / microBatchSize);
     return {
       result: { ...sumOfObjectives(results), statistics: tf.addN(results.map(({ statistics }) => statistics)) },
       changes: Object.fromEntries(Object.keys(terms[0]?.changes ?? {}).map((name) => [name, meanChange(name)])),
@@ -160,10 +161,20 @@ function allGatheredObjective(
   });
 }
 
+/** Returns the outputs whose gradient is cached. If the losses take both embeddings and features, they lie side by side. */
+export function cachedOutputs(plan: TrainingPlan, outputs: NetworkOutputs): tf.Tensor2D {
+  const taken = batchLossInputs(plan).map((input) => outputs[input]);
+  return taken.length === 1 ? (taken[0] as tf.Tensor2D) : fp32(() => tf.concat(taken, 1));
+}
+
+/** Returns the number of columns of {@link cachedOutputs}. */
+export function cachedWidth(plan: TrainingPlan): number {
+  return batchLossInputs(plan).length * plan.model.network.embeddingDimension;
+}
+
 /** Backpropagates the gradients that an earlier pass cached, like `embeddings.backward(gradient)`. The value is 0. */
 function cachedGlobalLoss(plan: TrainingPlan, outputs: NetworkOutputs, parameters: Tensors, inputs: Tensors): Term {
-  // Under gradient caching, all global losses take the same network output, so the list has one entry.
-  const local_BD = outputs[batchLossInputs(plan)[0] as LossInput];
+  const local_BD = cachedOutputs(plan, outputs);
   return fp32(() => {
     // The gradient of Σ x · g with respect to x is g.
     let surrogate: tf.Scalar = tf.sum(tf.mul(local_BD, inputs['embeddingGradients'] as tf.Tensor));

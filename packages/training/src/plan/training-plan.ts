@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import type { Network } from '@circlet/backbone';
 import type { Group } from '@circlet/collective';
 import { memoryOf, type MemoryRecipe, type Recipe, teacherLoss } from '@circlet/recipe';
+import { microBatchesAt, type Shares } from '@circlet/recipe/internal';
 import type { Engine, Program } from '@circlet/tensorflow';
 import { matrixStacks } from '../compression/matrix-stacks.ts';
 import type { Compression } from '../compression/power-sgd.ts';
@@ -11,7 +12,7 @@ import { type AnchorShard, shardsAnchors } from '../objective/sharded-anchors.ts
 import { buildNetwork } from './build-network.ts';
 import type { StepClock } from '../optimizer/step-clock.ts';
 import { type HeadPlan, planHead } from './head-plan.ts';
-import { assignMicroBatches, type MicroBatchRange } from './micro-batch-plan.ts';
+import { assignMicroBatches, countRows, type MicroBatchRange, microBatchRows } from './micro-batch-plan.ts';
 import { buildModel, HEAD, type Model } from './model.ts';
 
 /** A worker's rank and the world size. */
@@ -31,8 +32,10 @@ export interface TrainerOptions {
   readonly network?: Network;
   /** The number of classes in the training data. */
   readonly numClasses: number;
-  /** The number of micro-batches in the global batch. */
+  /** The number of micro-batches in the global batch. It must divide the batch, or be a multiple of the world size. */
   readonly numShards: number;
+  /** Is read for every process group. With shares, `numShards` holds only for their planned world size. */
+  readonly shares?: () => Shares | undefined;
   /** The length of the learning rate schedule. */
   readonly totalSteps: number;
   readonly stepsPerEpoch: number;
@@ -77,7 +80,12 @@ export interface TrainingPlan {
   readonly anchors: AnchorShard | null;
   /** The number of micro-batches in the global batch. */
   readonly numMicroBatches: number;
+  /** The sizes of this rank's micro-batches, which differ by at most one. */
+  readonly microBatchSizes: readonly number[];
+  /** The size of a graph's micro-batches. It is the first and largest one's, unless `planOfGraph` has chosen another. */
   readonly microBatchSize: number;
+  /** Whether the micro-batches of the global batch differ in size, so that the ranks' graphs may differ in depth. */
+  readonly sizesDiffer: boolean;
   readonly rank: number;
   /** The micro-batches of each rank. */
   readonly ranks: readonly MicroBatchRange[];
@@ -104,13 +112,16 @@ export interface TrainingPlan {
  * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) if the recipe cannot be trained with this many workers
  */
 export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, place: Place | null): TrainingPlan {
-  const { recipe, numClasses, numShards: numMicroBatches, network = buildNetwork(recipe.model, recipe.seed) } = options;
+  const { recipe, numClasses, numShards, network = buildNetwork(recipe.model, recipe.seed) } = options;
   const { rank, size } = place ?? { rank: 0, size: 1 };
   const { embeddingDimension } = network;
   const { global } = recipe.batch;
+  const shares = options.shares?.();
+  const numMicroBatches = microBatchesAt({ numShards, shares }, size);
   const ranks = assignMicroBatches(numMicroBatches, size);
   const localMicroBatches = ranks[rank];
-  if (global % numMicroBatches !== 0) {
+  const sizesDiffer = global % numMicroBatches !== 0;
+  if (sizesDiffer && (numMicroBatches % size !== 0 || numMicroBatches > global)) {
     throw new TrainingPlanError(
       `batch.global ${global} cannot be split into ${numMicroBatches} equal micro-batches; change batch.global or batch.microBatchSize`,
     );
@@ -120,10 +131,24 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
       `${size} workers need a micro-batch each, but the batch has only ${numMicroBatches}; use fewer workers or a smaller batch.microBatchSize`,
     );
   }
-  const microBatchSize = global / numMicroBatches;
-  const rowCounts = ranks.map(({ count }) => count * microBatchSize);
-  const split = { numMicroBatches, microBatchSize, rank, ranks, localMicroBatches, rowCounts };
-  const { accumulates, graphsDiffer, ...accumulation } = planAccumulation(recipe, split);
+  const allRows = microBatchRows(global, numMicroBatches, size);
+  const rowsOf = ({ first, count }: MicroBatchRange) => allRows.slice(first, first + count);
+  const microBatchSizes = rowsOf(localMicroBatches).map(({ count }) => count);
+  const microBatchSize = microBatchSizes[0] as number;
+  const rowCounts = ranks.map((range) => countRows(rowsOf(range)));
+  const split = {
+    numMicroBatches,
+    microBatchSizes,
+    microBatchSize,
+    sizesDiffer,
+    rank,
+    ranks,
+    localMicroBatches,
+    rowCounts,
+  };
+  // At any other than the planned world size, a share has several micro-batches only because it does not fit at once.
+  const isResized = shares !== undefined && shares.plannedWorkers !== size;
+  const { accumulates, graphsDiffer, ...accumulation } = planAccumulation(recipe, split, !isResized && !sizesDiffer);
 
   const { sampler } = recipe.data;
   const spreadImagesPerClass =
@@ -139,7 +164,8 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const weightsPerClass = losses.classLevel[0]?.loss.weightsPerClass ?? 1;
   const head = losses.classLevel.length === 0 ? null : planHead(recipe, numClasses, rank, size, weightsPerClass);
   const teacher = planDistillation(recipe);
-  const gathering = planGathering(batchLossInputs({ losses, head, teacher }), accumulates);
+  const gathering =
+    batchLossInputs({ losses, head, teacher }).length === 0 ? 'none' : accumulates ? 'cached' : 'direct';
 
   // Ranks can divide a pair loss's anchors only if their graphs are alike. Otherwise their collective ops, which start
   // in the order of their depth in the graph, could start in different orders.
@@ -165,22 +191,37 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   };
 }
 
+/** Returns the plan of one of the graphs that a rank runs in a step. */
+export function planOfGraph(plan: TrainingPlan, graphIndex: number): TrainingPlan {
+  const size = plan.microBatchSizes[graphIndex] as number;
+  return size === plan.microBatchSize ? plan : { ...plan, microBatchSize: size, samplesInGraph: size };
+}
+
+/** Tells whether every forward pass communicates, and not only a step's last graph. */
+export function syncsBatchNorm({ recipe, hasCollectives }: TrainingPlan): boolean {
+  return hasCollectives && recipe.model.batchNorm === 'synchronised';
+}
+
 /**
  * A rank with 3 micro-batches of 32 samples computes a step in one of three ways:
  * - With SyncBatchNorm it runs its graph once, with one forward pass of 96 samples.
  * - With `batch.keepActivations` it runs it once, with 3 passes of 32. A rank with 2 then has a different graph.
  * - By default it runs it 3 times, and accumulates the gradients.
+ *
+ * @param mayRunAtOnce - If this is false, the rank accumulates in any case. SyncBatchNorm then spans one micro-batch of
+ * each rank, as in PyTorch.
  */
 function planAccumulation(
   recipe: Recipe,
   split: Pick<TrainingPlan, 'numMicroBatches' | 'microBatchSize' | 'ranks' | 'localMicroBatches'>,
+  mayRunAtOnce: boolean,
 ): Pick<TrainingPlan, 'accumulationSteps' | 'samplesInGraph' | 'passesInGraph'> & {
   accumulates: boolean;
   graphsDiffer: boolean;
 } {
   const { numMicroBatches, microBatchSize, ranks } = split;
   const { count } = split.localMicroBatches;
-  if (recipe.model.batchNorm === 'synchronised') {
+  if (mayRunAtOnce && recipe.model.batchNorm === 'synchronised') {
     return {
       accumulationSteps: 1,
       samplesInGraph: count * microBatchSize,
@@ -190,7 +231,7 @@ function planAccumulation(
     };
   }
   // Deterministic mode accumulates single micro-batches, so that the bits do not depend on the world size.
-  if (recipe.batch.keepActivations && !recipe.deterministic) {
+  if (mayRunAtOnce && recipe.batch.keepActivations && !recipe.deterministic) {
     const graphsDiffer = numMicroBatches % ranks.length !== 0;
     return {
       accumulationSteps: 1,
@@ -231,16 +272,6 @@ function checkedMemory(recipe: Recipe, numClasses: number): MemoryRecipe | null 
     );
   }
   return memory;
-}
-
-function planGathering(gatheredOutputs: readonly LossInput[], accumulates: boolean): Gathering {
-  if (gatheredOutputs.length === 0) return 'none';
-  if (accumulates && gatheredOutputs.length > 1) {
-    throw new TrainingPlanError(
-      'with gradient accumulation, losses over the global batch cannot mix embeddings and features as inputs; choose one, give each worker one micro-batch, or set batch.keepActivations',
-    );
-  }
-  return accumulates ? 'cached' : 'direct';
 }
 
 function planDistillation(recipe: Recipe): Distillation | null {

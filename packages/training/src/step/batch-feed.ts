@@ -9,7 +9,7 @@ import type { Group } from '@circlet/collective';
 import { numElements } from '@circlet/common';
 import type { DeviceTensor, Engine } from '@circlet/tensorflow';
 import { BatchShapeError } from '../errors.ts';
-import type { TrainingPlan } from '../plan/training-plan.ts';
+import { planOfGraph, type TrainingPlan } from '../plan/training-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
 import { imagesSpec } from './forward.ts';
 import { batchesByGraph, concatenatedImages, concatenatedLabels } from './host-arrays.ts';
@@ -63,7 +63,7 @@ export class BatchFeed implements Disposable {
   #startUpload(index: number): void {
     const batches = batchesByGraph(this.#plan, this.#microBatches)[index];
     if (batches === undefined || this.#uploads.has(index)) return;
-    const [spec, images] = [imagesSpec(this.#plan), concatenatedImages(batches)];
+    const [spec, images] = [imagesSpec(planOfGraph(this.#plan, index)), concatenatedImages(batches)];
     const upload = this.#engine.uploadAsync?.(spec, images) ?? Promise.resolve(this.#engine.upload(spec, images));
     upload.catch(noop); // The graph that needs them reports the failure.
     this.#uploads.set(index, upload);
@@ -121,20 +121,21 @@ export class Prefetcher implements Disposable {
 function noop(): void {}
 
 function assertFitsPlan(microBatches: readonly TrainingBatch[], plan: TrainingPlan): void {
-  const { localMicroBatches, microBatchSize, rank } = plan;
-  const wrong = microBatches.find(({ labels }) => labels.length !== microBatchSize);
-  if (microBatches.length !== localMicroBatches.count || wrong !== undefined) {
-    const sizes = microBatches.map(({ labels }) => labels.length).join(', ');
+  const { microBatchSizes, rank } = plan;
+  const sizes = microBatches.map(({ labels }) => labels.length).join(', ');
+  if (sizes !== microBatchSizes.join(', ')) {
+    const expected = plan.sizesDiffer ? microBatchSizes.join(', ') : plan.microBatchSize;
     throw new BatchShapeError(
-      `rank ${rank} expected ${localMicroBatches.count} micro-batches of ${microBatchSize} images, got ${microBatches.length} (${sizes}); ask the sampler for this rank's micro-batches`,
+      `rank ${rank} expected ${microBatchSizes.length} micro-batches of ${expected} images, got ${microBatches.length} (${sizes}); ask the sampler for this rank's micro-batches`,
     );
   }
   const imageShape = imagesSpec(plan).shape.slice(1);
-  const numValues = microBatchSize * numElements(imageShape);
-  const misshapen = microBatches.find(({ images }) => images.length !== numValues);
+  const valuesEach = numElements(imageShape);
+  const misshapen = microBatches.find(({ images, labels }) => images.length !== labels.length * valuesEach);
   if (misshapen !== undefined) {
+    const size = misshapen.labels.length;
     throw new BatchShapeError(
-      `rank ${rank} expected ${numValues} values for ${microBatchSize} images of the shape [${imageShape.join(', ')}], got ${misshapen.images.length}; resize the images to the model's input`,
+      `rank ${rank} expected ${size * valuesEach} values for ${size} images of the shape [${imageShape.join(', ')}], got ${misshapen.images.length}; resize the images to the model's input`,
     );
   }
 }

@@ -94,8 +94,10 @@ function copiesForLaterMicroBatches(plan: TrainingPlan, scope: ProgramScope, tra
 /** Concatenates the values that are summed over all micro-batches and ranks, and disposes of the kept ones. */
 function packTotals(plan: TrainingPlan, loss: tf.Tensor, sideOutputs: SideOutputs): tf.Tensor {
   const { lossStatistics, batchNormStatistics, lossBufferChanges, unitVectorSum } = sideOutputs;
-  // This factor turns the sum of batch norm's statistics into a mean. SyncBatchNorm has one term for each rank.
-  const share = plan.recipe.model.batchNorm === 'synchronised' ? 1 / plan.ranks.length : 1 / plan.numMicroBatches;
+  // This factor turns the sum of batch norm's statistics into a mean in which every image has the same weight. If
+  // SyncBatchNorm spans the global batch, each rank has one term, which is already that mean.
+  const spansBatch = plan.recipe.model.batchNorm === 'synchronised' && plan.accumulationSteps === 1;
+  const share = spansBatch ? 1 / plan.ranks.length : plan.microBatchSize / plan.recipe.batch.global;
   const totals = fp32(() =>
     tf.concat([
       tf.reshape(loss, [1]),

@@ -6,12 +6,12 @@ import { batchObjective } from '../objective/batch-loss.ts';
 import { memoryIn } from '../objective/cross-batch-memory.ts';
 import { TEACHER, teacherInput } from '../objective/distillation.ts';
 import { withLossTensors } from '../objective/loss-state.ts';
-import { type LossInput, specsOf } from '../objective/losses.ts';
+import { specsOf } from '../objective/losses.ts';
 import { NUM_STATISTICS } from '../objective/objective.ts';
-import { PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
+import { cachedOutputs, cachedWidth, PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
 import { compilesPasses } from '../plan/fusion.ts';
 import { HEAD } from '../plan/model.ts';
-import { batchLossInputs, type TrainingPlan } from '../plan/training-plan.ts';
+import { batchLossInputs, syncsBatchNorm, type TrainingPlan } from '../plan/training-plan.ts';
 import type { BatchFeed } from './batch-feed.ts';
 import { forwardPasses, imagesSpec } from './forward.ts';
 import { gradientName, headRowsInput, parameterInStep, SIMILARITIES } from './gradient-programs.ts';
@@ -31,7 +31,7 @@ export interface CachedGradients {
   readonly lossUpdates: Float32Array | null;
   /** If the class weights are sharded: this rank's gradient, which the caller disposes, and the total norm². */
   readonly head: { readonly gradient: DeviceTensor; readonly squaredNorm: number } | null;
-  /** The [B, D] embeddings of the global batch. */
+  /** The [B, D] embeddings or features of the global batch that the pair-level losses take. */
   readonly embeddings: Float32Array;
   /** The timings of the collective ops in the loss's graph. It has some if the ranks divide the loss's work. */
   readonly collectiveTimes: readonly PortTimes[];
@@ -66,21 +66,26 @@ export type Waited = <T>(gathered: Promise<T>) => Promise<T>;
 
 export function gradientCache(
   plan: TrainingPlan,
-  { embedding, batchLoss }: { readonly embedding: Program; readonly batchLoss: Program },
+  { embedding, batchLoss }: { readonly embedding: readonly Program[]; readonly batchLoss: Program },
   group: Group | null,
   waited: Waited,
 ): GradientCache {
-  const collectives = batchLoss.ports.length > 0 && group !== null ? groupCollectives(group, 'fp32') : undefined;
-  const dimension = plan.model.network.embeddingDimension;
-  const counts = plan.rowCounts.map((rows) => rows * dimension);
+  const collectives = group === null ? undefined : groupCollectives(group, 'fp32');
+  const width = cachedWidth(plan);
+  const counts = plan.rowCounts.map((rows) => rows * width);
   const localOffset = counts.slice(0, plan.rank).reduce((sum, count) => sum + count, 0);
   return {
     async compute(feed, { labels, headRows, teacher, dropoutSeeds }, signal) {
       const options = signal === undefined ? {} : { signal };
+      const collectiveTimes: PortTimes[] = [];
+      const onPort = (times: PortTimes): void => {
+        if (times.port.lane === 'urgent') collectiveTimes.push(times);
+      };
+      const runOptions = { ...options, ...(collectives && { collectives, onPort }) };
       const parts: Float32Array[] = [];
-      for (let index = 0; index < plan.accumulationSteps; index++) {
+      for (const [index, program] of embedding.entries()) {
         using images = await feed.takeImages(index);
-        const outputs = await embedding.run({ images, dropoutSeeds: dropoutSeeds(index) }, options);
+        const outputs = await program.run({ images, dropoutSeeds: dropoutSeeds(index) }, runOptions);
         parts.push(await readAndDispose(outputs['embeddings']));
       }
       const local = concatenatedFloats(parts);
@@ -88,14 +93,7 @@ export function gradientCache(
         group === null
           ? local
           : await waited(group.allGather(local, counts, { name: 'embeddings', lane: 'urgent', ...options }));
-      const collectiveTimes: PortTimes[] = [];
-      const onPort = (times: PortTimes): void => {
-        if (times.port.lane === 'urgent') collectiveTimes.push(times);
-      };
-      const outputs = await batchLoss.run(
-        { embeddings, labels, ...headRows, ...teacher },
-        { ...options, ...(collectives === undefined ? {} : { collectives, onPort }) },
-      );
+      const outputs = await batchLoss.run({ embeddings, labels, ...headRows, ...teacher }, runOptions);
       const gradients = await readAndDispose(outputs['gradients']);
       return {
         loss: (await readAndDispose(outputs['loss']))[0] as number,
@@ -104,11 +102,18 @@ export function gradientCache(
         localGradients: gradients.slice(localOffset, localOffset + (counts[plan.rank] as number)),
         lossUpdates: PAIR_LOSS_UPDATES in outputs ? await readAndDispose(outputs[PAIR_LOSS_UPDATES]) : null,
         head: await readHeadGradient(outputs),
-        embeddings,
+        embeddings: firstColumns(embeddings, width, plan.model.network.embeddingDimension),
         collectiveTimes,
       };
     },
   };
+}
+
+function firstColumns(matrix: Float32Array, width: number, count: number): Float32Array {
+  if (count === width) return matrix;
+  return concatenatedFloats(
+    Array.from({ length: matrix.length / width }, (_, row) => matrix.subarray(row * width, row * width + count)),
+  );
 }
 
 /** Compiles the first pass, which embeds a micro-batch in training mode without gradients. */
@@ -121,16 +126,15 @@ export function compileTrainingEmbedding(
   return engine.compile({
     name: 'training-embedding',
     precision: recipe.precision,
-    ports: false,
+    ports: syncsBatchNorm(plan),
+    portsInTraceOrder: plan.sizesDiffer,
     inputs: { images: imagesSpec(plan), dropoutSeeds: { shape: [passesInGraph, 2], dtype: 'int32' } },
     variables: parameters,
     // The gradient graph repeats this pass, and should round alike.
     xla: compilesPasses(recipe, engine),
     body: ({ inputs, variables }) => {
       const { outputs } = fusible(() => forwardPasses(plan, [variables], inputs));
-      // All of these losses take the same output: either the final embeddings or the features before the neck.
-      const [input] = batchLossInputs(plan) as [LossInput];
-      return { embeddings: outputs[input] };
+      return { embeddings: cachedOutputs(plan, outputs) };
     },
   });
 }
@@ -149,7 +153,7 @@ export function compileBatchLoss(
   parameters: Readonly<Record<string, Variable>>,
   memoryVariables: Readonly<Record<string, Variable>>,
 ): Program {
-  const { recipe, model, head } = plan;
+  const { recipe, head } = plan;
   const { global } = recipe.batch;
   const sharded = head?.sharded === true;
   const specs = specsOf(plan.losses.pairLevel);
@@ -161,8 +165,9 @@ export function compileBatchLoss(
     name: 'batch-loss',
     precision: 'fp32',
     ports: plan.hasCollectives && ranksShareWork,
+    portsInTraceOrder: plan.sizesDiffer,
     inputs: {
-      embeddings: { shape: [global, model.network.embeddingDimension], dtype: 'float32' },
+      embeddings: { shape: [global, cachedWidth(plan)], dtype: 'float32' },
       labels: { shape: [global], dtype: 'int32' },
       ...headRowsInput(plan),
       ...teacherInput(plan, 'similarity'),
@@ -172,7 +177,7 @@ export function compileBatchLoss(
       let statistics: tf.Tensor1D = tf.zeros([NUM_STATISTICS]);
       // For plots, this holds the similarities of R anchors to K partners, and each pair's mark as positive or not.
       let sample_2RK: tf.Tensor3D = tf.zeros([2, 0, 0]);
-      const [input] = batchLossInputs(plan) as [LossInput];
+      const names = batchLossInputs(plan);
       const memory = memoryIn(plan, scope.variables);
       const lossTensors = Object.fromEntries(specs.map(({ name }) => [name, scope.variables[name] as tf.Tensor]));
       const embeddings = scope.inputs['embeddings'] as tf.Tensor2D;
@@ -187,9 +192,11 @@ export function compileBatchLoss(
           memory,
           teacher_BE: scope.inputs[TEACHER],
         };
+        const parts = names.length === 1 ? [embeddings] : tf.split<tf.Tensor2D>(embeddings, names.length, 1);
+        const gathered = Object.fromEntries(names.map((name, index) => [name, parts[index]]));
         // These statistics are not all-reduced later, so they are not divided by the number of ranks.
         const { result: objective, changes } = withLossTensors(lossTensors, () =>
-          batchObjective(plan, { [input]: embeddings }, lossInputs, /* numRanks */ 1),
+          batchObjective(plan, gathered, lossInputs, /* numRanks */ 1),
         );
         // tfjs disposes every tensor that a differentiated function does not return, unless it is kept.
         for (const [name, change] of Object.entries(changes)) updates[name] = tf.keep(change);

@@ -6,12 +6,12 @@ import { BATCH_EMBEDDINGS } from '../objective/cross-batch-memory.ts';
 import { teacherInput } from '../objective/distillation.ts';
 import { NUM_STATISTICS } from '../objective/objective.ts';
 import { specsOf } from '../objective/losses.ts';
-import { PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
+import { cachedWidth, PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
 import { isAligned, isUsedIn16Bits } from '../optimizer/parameter-groups.ts';
 import { gradientBuckets } from '../plan/buckets.ts';
 import { compilesPasses, usesXla } from '../plan/fusion.ts';
 import { HEAD, type Model, numValues } from '../plan/model.ts';
-import type { TrainingPlan } from '../plan/training-plan.ts';
+import { syncsBatchNorm, type TrainingPlan } from '../plan/training-plan.ts';
 import { flatVariablesOf } from '../state/flat-variables.ts';
 import { forwardAndBackward } from './forward-backward.ts';
 import { imagesSpec } from './forward.ts';
@@ -71,7 +71,8 @@ export function compileGradients(
   return engine.compile({
     name: `gradients${position.first ? '-first' : ''}${position.last ? '-last' : ''}`,
     precision: plan.recipe.precision,
-    ports: plan.hasCollectives && position.last,
+    ports: (plan.hasCollectives && position.last) || syncsBatchNorm(plan),
+    portsInTraceOrder: plan.sizesDiffer,
     inputs: inputSpecs(plan, position),
     variables: parameters,
     xla: usesXla(plan.recipe, engine),
@@ -116,7 +117,7 @@ function inputSpecs(plan: TrainingPlan, position: MicroBatchPosition): Record<st
   }
   if (plan.gathering === 'cached') {
     // An earlier graph has computed the gradients of the embeddings, and the updates of the pair losses' own tensors.
-    inputs['embeddingGradients'] = { shape: [samplesInGraph, model.network.embeddingDimension], dtype: 'float32' };
+    inputs['embeddingGradients'] = { shape: [samplesInGraph, cachedWidth(plan)], dtype: 'float32' };
     const numUpdates = numValues(specsOf(plan.losses.pairLevel));
     if (numUpdates > 0) inputs[PAIR_LOSS_UPDATES] = { shape: [numUpdates], dtype: 'float32' };
   }

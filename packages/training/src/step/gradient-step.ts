@@ -88,7 +88,9 @@ export function gradientStep(
   const take = ({ key, compile }: NeededProgram): Program => store.take(key, compile);
   const programs = needed.gradients.map(take);
   const cachePrograms =
-    needed.cache === null ? null : { embedding: take(needed.cache.embedding), batchLoss: take(needed.cache.batchLoss) };
+    needed.cache === null
+      ? null
+      : { embedding: needed.cache.embedding.map(take), batchLoss: take(needed.cache.batchLoss) };
   const gatherWait = { ms: 0 };
   const awaitAndTime: Waited = async (gathered) => {
     const beginMs = performance.now();
@@ -106,8 +108,7 @@ export function gradientStep(
     planHash: planHash(plan, programs.at(-1) as Program),
     flops: flopsOf([
       ...programs,
-      // The caching pass executes its embedding graph once for each accumulation step.
-      ...(cachePrograms === null ? [] : [...programs.map(() => cachePrograms.embedding), cachePrograms.batchLoss]),
+      ...(cachePrograms === null ? [] : [...cachePrograms.embedding, cachePrograms.batchLoss]),
     ]),
     run: (microBatches, options) => computeGradients(context, microBatches, options),
   };
@@ -186,9 +187,9 @@ async function executeGraphs(
     if (isLast) Object.assign(values, compressionInputs);
 
     const beginMs = performance.now();
-    // In deterministic mode, every graph hands its gradients to the tree. Otherwise only the last graph communicates, as
+    // In deterministic mode, every graph hands its gradients to the tree. Otherwise only the last graph sends them, as
     // with DDP's `no_sync`. Either way, `withCommitFlags` only appends the flags to the last gradient bucket.
-    const graphCollectives = tree?.collectives(index) ?? (isLast ? collectives : undefined);
+    const graphCollectives = tree?.collectives(index) ?? collectives;
     const program = programs[index] as Program;
     const outputs = await program.run(values, {
       ...(signal && { signal }),

@@ -4,7 +4,7 @@ import type { DeviceTensor, HostArray } from '@circlet/tensorflow';
 import { BatchShapeError } from '../errors.ts';
 import { TEACHER } from '../objective/distillation.ts';
 import { sampleHead } from '../objective/head-sample.ts';
-import { PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
+import { cachedWidth, PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
 import type { TrainingPlan } from '../plan/training-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
 import type { BatchFeed } from './batch-feed.ts';
@@ -82,8 +82,9 @@ export function inputsOfGraph(
 function cachedInputs(cached: CachedGradients, graphIndex: number, plan: TrainingPlan): Record<string, HostArray> {
   // `lossUpdates` has the gradients and buffer changes of the losses' own tensors, or is null if they have none.
   const { localGradients, lossUpdates } = cached;
-  const length = localGradients.length / plan.accumulationSteps;
-  const embeddingGradients = localGradients.slice(graphIndex * length, (graphIndex + 1) * length);
+  const offsetOf = (index: number): number =>
+    cachedWidth(plan) * plan.microBatchSizes.slice(0, index).reduce((sum, size) => sum + size, 0);
+  const embeddingGradients = localGradients.slice(offsetOf(graphIndex), offsetOf(graphIndex + 1));
   if (lossUpdates === null) return { embeddingGradients };
   // The updates already cover the global batch, so only one graph adds them to the sum.
   const isFirst = plan.rank === 0 && graphIndex === 0;

@@ -1,5 +1,5 @@
 import type { Engine, Program } from '@circlet/tensorflow';
-import type { TrainingPlan } from '../plan/training-plan.ts';
+import { planOfGraph, syncsBatchNorm, type TrainingPlan } from '../plan/training-plan.ts';
 import type { TrainingVariables } from '../state/variables.ts';
 import { compileBatchLoss, compileTrainingEmbedding } from './gradient-cache.ts';
 import { compileGradients, type MicroBatchPosition } from './gradient-programs.ts';
@@ -11,9 +11,9 @@ export interface NeededProgram {
   readonly compile: () => Program;
 }
 
-/** Gradient caching adds two graphs: one embeds a micro-batch, and one computes the loss of the global batch. */
+/** Gradient caching adds a graph that embeds each micro-batch, and one that computes the loss of the global batch. */
 export interface CachePrograms {
-  readonly embedding: NeededProgram;
+  readonly embedding: readonly NeededProgram[];
   readonly batchLoss: NeededProgram;
 }
 
@@ -35,14 +35,16 @@ export function stepPrograms(
   // A loss gets the global batch by an all-gather in the gradient graph (`direct`), or by gradient caching (`cached`).
   const { gathering, accumulationSteps, recipe, hasCollectives, anchors: pairLossShard } = plan;
   // The graph that computes that loss also reads the cross-batch memory.
-  const gradientsAt = (position: MicroBatchPosition): NeededProgram => ({
-    key: gradientsKey(plan, position),
+  const gradientsAt = (graph: TrainingPlan, position: MicroBatchPosition): NeededProgram => ({
+    key: gradientsKey(graph, position),
     compile: () =>
-      compileGradients(engine, plan, gathering === 'direct' ? { ...parameters, ...memory } : parameters, position),
+      compileGradients(engine, graph, gathering === 'direct' ? { ...parameters, ...memory } : parameters, position),
   });
+  const graphs = Array.from({ length: accumulationSteps }, (_, index) => planOfGraph(plan, index));
   // In deterministic mode the gradients are accumulated outside the graphs, so each graph is both first and last.
-  const gradients = Array.from({ length: accumulationSteps }, (_, index) =>
+  const gradients = graphs.map((graph, index) =>
     gradientsAt(
+      graph,
       recipe.deterministic
         ? { first: true, last: true }
         : { first: index === 0, last: index === accumulationSteps - 1 },
@@ -50,10 +52,10 @@ export function stepPrograms(
   );
   if (gathering !== 'cached') return { gradients, cache: null };
   const cache = {
-    embedding: {
-      key: JSON.stringify(['embedding', ...batchLayout(plan)]),
-      compile: () => compileTrainingEmbedding(engine, plan, parameters),
-    },
+    embedding: graphs.map((graph) => ({
+      key: JSON.stringify(['embedding', syncsBatchNorm(plan), ...batchLayout(graph)]),
+      compile: () => compileTrainingEmbedding(engine, graph, parameters),
+    })),
     batchLoss: {
       key: JSON.stringify(['batch loss', hasCollectives, pairLossShard, ...batchLayout(plan)]),
       compile: () => compileBatchLoss(engine, plan, parameters, memory),
@@ -72,15 +74,15 @@ function gradientsKey(plan: TrainingPlan, position: MicroBatchPosition): string 
 
 /** Returns the part of every key that says how the batch is divided among graphs and ranks. */
 function batchLayout(plan: TrainingPlan): unknown[] {
-  const { gathering, rank, samplesInGraph, passesInGraph, rowCounts: samplesByRank } = plan;
+  const { gathering, rank, samplesInGraph, microBatchSize, sizesDiffer, rowCounts: samplesByRank } = plan;
   const dependsOnRank = gathering === 'direct' || plan.head?.sharded === true;
-  return [gathering, samplesInGraph, passesInGraph, dependsOnRank ? [rank, ...samplesByRank] : []];
+  return [gathering, samplesInGraph, microBatchSize, sizesDiffer, dependsOnRank ? [rank, ...samplesByRank] : []];
 }
 
 /** Compiles the first of these graphs that the store lacks, and returns whether there was one. */
 export function compileNext(store: ProgramStore, needed: readonly StepPrograms[]): boolean {
   const all = needed.flatMap(({ gradients, cache }) =>
-    cache === null ? gradients : [...gradients, cache.embedding, cache.batchLoss],
+    cache === null ? gradients : [...gradients, ...cache.embedding, cache.batchLoss],
   );
   const missing = all.find(({ key }) => !store.has(key));
   if (missing === undefined) return false;

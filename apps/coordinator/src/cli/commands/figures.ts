@@ -1,13 +1,13 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { duration, EXIT, progressDisplay, type ProgressStream, UsageError } from '@circlet/common';
-import { applyOverrides } from '@circlet/recipe';
+import { applyOverrides, microBatchCount } from '@circlet/recipe';
 import { claims, composeFigures, type FigureFacts, type RunFacts } from '@circlet/report';
 import { chooseGpus, type DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { Command } from '../command.ts';
 import { defaultRecipe } from '../../cluster/settings/built-in-recipe.ts';
 import { autoPrecision, numWorkersOf } from '../../cluster/settings/defaults.ts';
-import { effectiveRecipe, microBatchesFor, readRecipe } from '../../cluster/settings/effective-recipe.ts';
+import { effectiveRecipe, readRecipe } from '../../cluster/settings/effective-recipe.ts';
 import type { RecipeFlags } from '../../cluster/settings/recipe-overrides.ts';
 import { deviceChoice, MAX_WORKERS, wholeNumber } from '../../cluster/settings/parse-values.ts';
 import { DEVICE, SET, THREADS } from '../shared-flags.ts';
@@ -131,7 +131,7 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
   const baseRecipe = effectiveRecipe(readRecipe(recipeName, autoDtype), flags, autoDtype);
   // A fixed micro-batch size gives all runs the same BatchNorm statistics with any number of workers.
   const recipe = applyOverrides(baseRecipe, {
-    'batch.shardSize': baseRecipe.batch.global / microBatchesFor(baseRecipe, numWorkers),
+    'batch.shardSize': baseRecipe.batch.global / microBatchCount(baseRecipe, numWorkers),
   });
   const plan = planFigures({ recipe, level, gammas, margins });
   assertReplaceable(join(out, 'report'));

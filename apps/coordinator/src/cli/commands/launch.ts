@@ -184,7 +184,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'max-workers',
         value: 'N',
-        help: 'Most workers that train, while others wait as spares; default: one for each micro-batch',
+        help: 'Most workers that train, while others wait as spares; default: one for every 16 images of the batch, or for each micro-batch of a set size',
         parse: integer(1),
       },
       {

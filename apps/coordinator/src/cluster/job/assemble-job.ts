@@ -255,7 +255,7 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
   const numWorkers = options.numWorkers - absentWorkers.length;
   const { local, membership, circletVersion, resumePath, numShards, trace } = options;
   const { device = 'auto', isPrecisionOpen = false, memoryPlans = [] } = options;
-  const { xla, deterministic } = options.recipe;
+  const { xla, deterministic, batch } = options.recipe;
   const recipeIn = (precision: 'bf16' | 'fp32'): string => formatJobRecipe(options, precision);
   const settings: MembershipSettings = {
     numWorkers,
@@ -273,6 +273,9 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     ...(options.runUrl === undefined ? {} : { runUrl: options.runUrl }),
     resumePath,
     numShards,
+    ...(batch.shardSize === null && {
+      shares: { globalBatch: batch.global, plannedWorkers: options.numWorkers, tooLarge: 0 },
+    }),
     memoryPlans,
     // A user who has asked for XLA gets its error instead.
     ...(xla === undefined && !deterministic ? { xlaRetry: { memoryPlans, hasStepped: false } } : {}),

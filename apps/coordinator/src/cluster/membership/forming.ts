@@ -139,7 +139,14 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
     ...(state.data && { data: state.data }),
     ...(state.settings.allowsChangedImages && { allowsChangedImages: true }),
   };
-  const prepared = { generation, members: peers, ...startingPoint(state, chosen), ...images };
+  const { shares } = state.settings;
+  const prepared = {
+    generation,
+    members: peers,
+    ...startingPoint(state, chosen),
+    ...images,
+    ...(shares && { shares }),
+  };
   const rankOf = new Map(chosen.map(({ id }, rank) => [id, rank]));
   const members = state.members.map((member) => {
     const rank = rankOf.get(member.id) ?? -1;

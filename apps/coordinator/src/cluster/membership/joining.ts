@@ -96,6 +96,7 @@ export function welcome(state: MembershipState, id: string, join: ControlBodies[
     coordinatorWaitSeconds: coordinatorWaitMs / 1000,
     peerTimeoutMs: peerTimeoutMs(state.settings),
     ...(state.settings.portRange !== undefined && { portRange: state.settings.portRange }),
+    ...(state.settings.shares && { shares: state.settings.shares }),
     ...(state.settings.isHeadOpen && { isHeadOpen: true }),
     ...(state.settings.resumePath !== '' && { resumePath: state.settings.resumePath }),
   });

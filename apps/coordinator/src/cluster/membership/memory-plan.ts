@@ -1,6 +1,9 @@
 import type { ControlBodies } from '@circlet/protocol';
+import { largestMicroBatch } from '@circlet/recipe/internal';
+import { describe } from './describe.ts';
+import { abandon } from './losing.ts';
 import type { MembershipSettings } from './settings.ts';
-import { type Decision, type Effect, log, type MembershipState, type MemberState, send } from './state.ts';
+import { andThen, type Decision, type Effect, log, type MembershipState, type MemberState, send } from './state.ts';
 
 /**
  * Moves the run to a memory plan that needs less GPU memory, if a worker runs short before the first optimizer step. A
@@ -24,6 +27,34 @@ export function retryWithLessMemory(
   const reason = `a worker on ${host} ${summary || message}`;
   const chosen = log('memory plan chosen', { microBatches: numShards, activationCheckpointing: checkpointing, reason });
   return startOver(state, { ...settings, numShards, memoryPlans }, reason, chosen);
+}
+
+/**
+ * Forms the generation again with smaller micro-batches, because those of its number of workers do not fit. The workers
+ * keep their weights, and later generations avoid that size too.
+ */
+export function onShareTooLarge(
+  state: MembershipState,
+  reporter: MemberState,
+  nowMs: number,
+  { generation, reason: shortage }: ControlBodies['suspect'],
+): Decision {
+  const { settings, prepared } = state;
+  const shares = prepared?.shares;
+  // Several ranks usually report the same generation.
+  if (generation !== prepared?.generation || shares === undefined || shares.tooLarge !== settings.shares?.tooLarge)
+    return { state, effects: [] };
+  const workers = prepared.members.length;
+  const tooLarge = largestMicroBatch(shares.globalBatch, settings, workers);
+  const next = { ...settings, shares: { ...shares, tooLarge } };
+  const reason = `with ${tooLarge} images at once, ${describe(reporter)} ${shortage}`;
+  const microBatchSize = largestMicroBatch(shares.globalBatch, next, workers);
+  const shrunk = {
+    // A peer may have reported the group as broken, which is no fault of the network.
+    state: { ...state, settings: next, failedGroups: undefined },
+    effects: [log('micro-batches reduced', { workers, microBatchSize, reason })],
+  };
+  return andThen(shrunk, (updated) => abandon(updated, nowMs, 'the micro-batches were too large'));
 }
 
 /** Tells all workers to join again, so that they get these settings. They lose their weights. */

@@ -1,4 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
+import type { Shares } from '@circlet/recipe/internal';
 
 /** What the user and the launcher have decided. A run changes some of it, as when it re-shards its head or turns XLA off. */
 export interface MembershipSettings {
@@ -55,8 +56,10 @@ export interface MembershipSettings {
   readonly networkTest?: string;
   /** The checkpoint folder to resume from, or empty. */
   readonly resumePath: string;
-  /** The number of micro-batches in a global batch. */
+  /** The number of micro-batches in a global batch, with the planned number of workers. */
   readonly numShards: number;
+  /** What other numbers of workers divide the batch by. Absent: they deal out the same micro-batches. */
+  readonly shares?: Shares;
   /** The micro-batch count and activation checkpointing in use, then leaner ones to try until the first step. */
   readonly memoryPlans?: ControlBodies['welcome']['memoryPlans'];
   /** This is present while the run may still turn XLA off. */

@@ -4,7 +4,7 @@ import { concludeIfFinished, onStop } from './ending.ts';
 import { withCheckpointOutcome } from './growing.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
 import { onDisconnected, onExited, onFailed } from './losing.ts';
-import { retryWithLessMemory, withFinalMemoryPlan } from './memory-plan.ts';
+import { onShareTooLarge, retryWithLessMemory, withFinalMemoryPlan } from './memory-plan.ts';
 import { onReady } from './preparing.ts';
 import { onEventAfterEnd, onReconnected, onJoinedAgain, onTakenOver } from './reconnecting.ts';
 import { onStandstill } from './hangs.ts';
@@ -77,7 +77,7 @@ function onMessage(
     case 'ready':
       return onReady(updated, member, nowMs, message.body);
     case 'suspect':
-      return onSuspect(updated, member, nowMs, message.body);
+      return (message.body.lacksMemory === true ? onShareTooLarge : onSuspect)(updated, member, nowMs, message.body);
     case 'leaving':
       return onLeaving(updated, member, nowMs, message.body.reason);
     // Once a step is applied, the memory plan can no longer change.

@@ -43,6 +43,10 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
       `${asText(microBatches)} micro-batch${microBatches === 1 ? '' : 'es'} in each step. The global batch stays the same.`,
     reason: asText(reason),
   }),
+  'micro-batches reduced': ({ microBatchSize, reason }) => ({
+    text: `To fit into memory, each worker computes its share in micro-batches of at most ${asText(microBatchSize)} images. The global batch stays the same, and batch norm sees fewer images at once.`,
+    reason: asText(reason),
+  }),
   'xla turned off': ({ reason }) => ({ kind: 'warning', text: XLA_TURNED_OFF, reason: asText(reason) }),
   'head sharded': ({ workers }) => ({
     text: `The head is large, so it is sharded over ${asText(workers)} workers.`,

@@ -21,6 +21,7 @@ export function defaultRecipe(flags: RecipeFlags, stored: Recipe | null = null):
 
 /** These keys of built-in recipes have other values in an earlier release. */
 const REVISED_KEYS: readonly (readonly [recipes: RegExp, keys: readonly string[]])[] = [
+  [/^market-r18$/, ['batch.shardSize']],
   [/^paper\/table4-.*-circle$/, ['data.sampler', 'freezeBackbone.steps']],
   [/^paper\/table5-.*-(abe|hdc)$/, ['losses', 'optimizer.learningRate', 'optimizer.rateFactors', 'optimizer.clipNorm']],
 ];
@@ -33,8 +34,8 @@ export function withStoredValues<F extends RecipeFlags>(flags: F, name: string, 
   const [, keys] = REVISED_KEYS.find(([recipes]) => recipes.test(name)) ?? [];
   const given = flagValues(flags);
   if (keys === undefined || stored.name !== (given['name'] ?? readRecipe(name).name)) return flags;
-  const { data, freezeBackbone, losses, optimizer } = stored;
-  const values = valuesByKey({ data, freezeBackbone, losses, optimizer });
+  const { batch, data, freezeBackbone, losses, optimizer } = stored;
+  const values = valuesByKey({ batch, data, freezeBackbone, losses, optimizer });
   const kept = keys.filter((key) => !(key in given)).map((key) => `${key}=${JSON.stringify(values[key])}`);
   return { ...flags, set: [...kept, ...(flags.set ?? [])] };
 }

@@ -19,7 +19,6 @@ import {
   parseWrittenRecipe,
   presetText,
   type Recipe,
-  microBatchCount,
   type WrittenRecipe,
 } from '@circlet/recipe';
 import { isHubUrl, isS3Url } from '@circlet/storage';
@@ -96,31 +95,6 @@ export function effectiveRecipe(recipe: WrittenRecipe, flags: RecipeFlags, auto:
 /** Applies the flags to a recipe and resolves every `auto`. @throws UsageError, RecipeInvalidError */
 export function overriddenRecipe(recipe: WrittenRecipe, flags: RecipeFlags, autoDtype: Recipe['precision']): Recipe {
   return applyOverrides(withFlags(recipe, flags), /* further overrides */ {}, autoDtype);
-}
-
-/**
- * Returns the number of micro-batches of a global batch for this many workers.
- * @param resumedSize - The size of the resumed run's micro-batches. Batch norm's statistics depend on it, so it is kept
- * as nearly as the batch and the workers allow.
- * @throws UsageError if a worker would have nothing to do; RecipeBatchError
- */
-export function microBatchesFor(recipe: Recipe, numWorkers: number, resumedSize: number | null = null): number {
-  const { global, shardSize } = recipe.batch;
-  const numMicroBatches = microBatchCount(recipe, numWorkers);
-  if (numMicroBatches < numWorkers) {
-    throw new UsageError(
-      `--workers: expected at most ${numMicroBatches}, got ${numWorkers}. ` +
-        `Each worker needs a micro-batch of ${shardSize} images; ` +
-        'a smaller batch.microBatchSize makes more micro-batches.',
-    );
-  }
-  if (shardSize !== null || resumedSize === null) return numMicroBatches;
-  const distance = (count: number): number => Math.abs(Math.log(global / count / resumedSize));
-  let nearest = numMicroBatches;
-  for (let count = numMicroBatches + 1; count <= global; count++) {
-    if (global % count === 0 && distance(count) < distance(nearest)) nearest = count;
-  }
-  return nearest;
 }
 
 /** Resolves the path of the initial weights, because workers may start in another folder and `runs/latest` moves. */

@@ -25,6 +25,7 @@ export function chosenChanges(stored: Recipe, recipe: Recipe, written: WrittenRe
 export interface SavedRun extends ResumePoint {
   /** The checkpoint's own recipe, even if the run's recipe.yaml has been edited since. */
   readonly trainedRecipe: Recipe;
+  /** The mean size of its micro-batches. */
   readonly microBatchSize: number | null;
   /** The run's folder if it has a model, and else the checkpoint's, as after a kill. */
   readonly weights: string;
@@ -38,11 +39,14 @@ export async function savedRun(resume: ResumePoint): Promise<SavedRun> {
   const state = path === undefined ? null : await readCheckpointState(path).catch(() => null);
   const recipe = state === null ? stored : parseStoredRecipe(state.recipe);
   const plannedSize = (state?.sampler as Partial<SamplerState> | null | undefined)?.plan?.shardSize;
+  // A sampler knows only equal micro-batches, so run.json decides, unless it describes a job with another batch size.
+  const jobSize = resume.shards === null ? null : stored.batch.global / resume.shards;
+  const isSameBatch = stored.batch.global === recipe.batch.global;
   return {
     ...resume,
     // A checkpoint also has the activation checkpointing that its workers chose for their hardware.
     trainedRecipe: { ...recipe, model: { ...recipe.model, recompute: stored.model.recompute } },
-    microBatchSize: plannedSize ?? (resume.shards === null ? null : stored.batch.global / resume.shards),
+    microBatchSize: (isSameBatch ? jobSize : null) ?? plannedSize ?? jobSize,
     weights: existsSync(join(resume.run, 'model.safetensors')) ? resume.run : (path ?? resume.run),
   };
 }
@@ -107,14 +111,14 @@ export function batchNormNote(saved: SavedRun, recipe: Recipe, numMicroBatches: 
   if (before === null || after === null || before === after) return null;
   const isChosen = recipe.batch.shardSize !== null || recipe.model.batchNorm !== saved.trainedRecipe.model.batchNorm;
   const remedy =
-    isChosen || recipe.model.batchNorm === 'synchronised'
+    isChosen || recipe.model.batchNorm === 'synchronised' || after < before || recipe.batch.global % before !== 0
       ? ''
-      : ` To keep their number, give each worker at least ${before} images of a batch that is a multiple of ${before}.`;
+      : ` To keep their number, pass --set=batch.microBatchSize=${before}.`;
   return `Batch norm now computes its statistics over ${after} images, and no longer over ${before}.${remedy}`;
 }
 
-/** Returns null if the network computes no batch statistics. */
+/** Returns the fewest images that batch norm sees at once, or null if the network computes no batch statistics. */
 export function batchNormSize({ model, batch }: Recipe, microBatchSize: number | null): number | null {
   if (model.batchNorm === 'frozen' || model.backbone === 'vit' || model.linearProbe === true) return null;
-  return model.batchNorm === 'synchronised' ? batch.global : microBatchSize;
+  return model.batchNorm === 'synchronised' ? batch.global : microBatchSize && Math.floor(microBatchSize);
 }

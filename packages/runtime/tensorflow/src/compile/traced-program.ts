@@ -82,7 +82,7 @@ export function traceProgram(
     if (trace.xla.compilesProducts && runtime.hasUnwantedTf32 === true) throw new DeviceError(UNWANTED_TF32);
     const outputs = outputsOf(trace, tfjs, returned);
     const updates = variableAccess.finish();
-    const collectiveOrder = firstTrace?.collectiveOrder ?? collectiveStartOrder(trace, collectiveGraph);
+    const collectiveOrder = firstTrace?.collectiveOrder ?? collectiveStartOrder(trace, collectiveGraph, definition);
     const collectives = collectiveOrder.map((index) => collectiveGraph.ops[index] as CollectiveNode);
     if (gpusOf(runtime).length > 0 && definition.ports) orderBuckets(trace.graph, collectives);
     const hash = firstTrace?.hash ?? trace.hash();
@@ -194,9 +194,13 @@ function outputsOf(trace: Trace, tfjs: TfjsBackend, returned: Record<string, tf.
  * Returns the indices of the collective ops in the order in which they start, which is normally by depth in the graph.
  * XLA's fusion adds dependencies that depths miss, but only on earlier ops, so the order of creation is safe then.
  */
-function collectiveStartOrder(trace: Trace, { ops }: CollectiveGraph): number[] {
+function collectiveStartOrder(
+  trace: Trace,
+  { ops }: CollectiveGraph,
+  { portsInTraceOrder = false }: ProgramDefinition,
+): number[] {
   const hasCollectiveAmongFusedOps = trace.xla.reachesCollectives;
-  const sorted = hasCollectiveAmongFusedOps ? ops : startOrder(ops);
+  const sorted = hasCollectiveAmongFusedOps || portsInTraceOrder ? ops : startOrder(ops);
   return sorted.map((op) => ops.indexOf(op));
 }
 

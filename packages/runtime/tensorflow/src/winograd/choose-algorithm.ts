@@ -22,6 +22,12 @@ const MIN_CONVOLUTION_FLOPS = 0.5e9;
 const ALGORITHMS_VERSION = 2;
 
 /**
+ * The choice for each convolution that this process trains, whatever the number of images. The graphs for other numbers of
+ * workers reuse it, because they are traced beside a running step or during a recovery, where timing would mislead or delay.
+ */
+const trainingChoices = new Map<string, string | null>();
+
+/**
  * Traces a function into a graph with the faster algorithm, Winograd's or the direct one, for each 3×3 convolution,
  * like `cudnn.benchmark` (docs/contribute/design-notes.md#winograd-convolutions). The choice changes neither the
  * graph's hash nor the order of its collective ops.
@@ -38,7 +44,10 @@ export function traceForThisCpu(runtime: Runtime, tfjs: TfjsBackend, definition:
     if (first.flops < MIN_PROGRAM_FLOPS || flops < MIN_CONVOLUTION_FLOPS) return false;
     const file = join(choicesFolder(runtime), `${key}-${convolution.hasGradients ? 'training' : 'inference'}`);
     const benchmark = (): string => (isDirectFaster(runtime, tfjs, convolution) ? 'direct' : 'winograd');
-    return cachedChoice(file, benchmark) === 'direct';
+    if (!convolution.hasGradients) return cachedChoice(file, benchmark) === 'direct';
+    const layer = join(dirname(file), convolution.size.slice(1).join('x'));
+    if (existsSync(file) || !trainingChoices.has(layer)) trainingChoices.set(layer, cachedChoice(file, benchmark));
+    return trainingChoices.get(layer) === 'direct';
   });
   if (direct.length === 0) return first;
   first.graph.delete();
