@@ -3,8 +3,8 @@ import { FULL_GPU } from './patches.ts';
 import { describeTwin, expectAgreement, FACE, set, trainAndReplay } from './run-twin.ts';
 
 describeTwin(() => {
-  it('agrees with face-r100 on WebDataset shards, with Partial FC and the micro-batches that auto-fit chooses', async () => {
-    const flags = [...FACE, '--data=face-shards', '--batch-size=32', '--epochs=3'];
+  it('agrees with face-r100 on WebDataset shards, with Partial FC and the unequal micro-batches that auto-fit chooses', async () => {
+    const flags = [...FACE, '--data=face-shards', '--batch-size=35', '--epochs=3'];
     // With this floor, about half of the initial class weights decay.
     const floor = { 'optimizer.headDecayFloor': 0.02 };
     const more = set({ 'model.depth': 18, 'head.sharded': true, 'head.sampleRate': 0.5, ...floor });

@@ -16,6 +16,11 @@ describeTwin(() => {
     expectAgreement((await trainAndReplay('reid', flags)).steps, 3);
   });
 
+  it('agrees on three workers with unequal shares', async () => {
+    const flags = [...REID, ...PHOTOS, ...RESNET, '--batch-size=16', ...set({ 'schedule.warmupEpochs': 1 })];
+    expectAgreement((await trainAndReplay('shares', [...flags, '--workers=3'])).steps, 3);
+  });
+
   it('agrees with retrieval', async () => {
     const flags = [...RETRIEVAL, ...PHOTOS, ...RESNET, '--batch-size=20'];
     expectAgreement((await trainAndReplay('retrieval', flags)).steps, 3);
@@ -55,7 +60,10 @@ describeTwin(() => {
     const augmentation = { ...shipped.data.augmentation, grey: 0.1, blur: 2 };
     const model = { ...shipped.model, width: 0.0625 };
     const recipe = { ...shipped, model, precision: 'fp32', data: { ...shipped.data, source: 'photos', augmentation } };
-    writeFileSync(join(place.path, 'draws.json'), JSON.stringify({ recipe, stepsPerEpoch: 1, numMicroBatches: 2 }));
+    writeFileSync(
+      join(place.path, 'draws.json'),
+      JSON.stringify({ recipe, stepsPerEpoch: 1, microBatchSizes: [8, 8] }),
+    );
     await expect(replay(place.path)).rejects.toThrow(
       'does not implement data.augmentation.grey=0.1, data.augmentation.blur=2.',
     );

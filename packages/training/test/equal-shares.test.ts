@@ -118,6 +118,7 @@ function drawCase([name, loss]: [string, { kind: string }], index: number): Case
     pick(false, true),
     {
       losses,
+      ...(name === 'n-pair' && { 'data.sampler': { P: 16, K: 2 } }),
       // Proxy-Anchor compares each class with the whole batch.
       'head.sharded': name === 'proxy-anchor' || ((!isPair || losses.length > 1) && pick(false, true)),
       'model.batchNorm': pick('per-shard', 'synchronised'),
