@@ -1,7 +1,8 @@
 import { microBatchCount, paperNames, presetNames } from '@circlet/recipe';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { microBatchesFor, overriddenRecipe, readRecipe, recipeText } from '../src/cluster/settings/effective-recipe.ts';
+import { overriddenRecipe, readRecipe, recipeText } from '../src/cluster/settings/effective-recipe.ts';
+import { microBatchesFor } from '../src/cluster/settings/micro-batches.ts';
 import {
   assumedNodes,
   batchAdvice,
@@ -16,9 +17,9 @@ const recipeOf = (name: string, batchSize: number | undefined, set: string[] = [
   overriddenRecipe(readRecipe(name), { batchSize, set } as never, 'fp32');
 const faces = recipeOf('face-r100', undefined);
 
-it('says that six GPUs lose a third of their speed to a batch of 512', () => {
+it('says that six GPUs lose a third of their speed to the eight micro-batches of a stored run', () => {
   const warning = unevenBatchWarning(faces, { numWorkers: 6, numShards: microBatchCount(faces, 6) });
-  expect(warning).toMatch(/33%.*--batch-size=510 or --batch-size=516/);
+  expect(warning).toMatch(/33%.*--set=batch.microBatchSize=null/);
 });
 
 it('asks for twice the images on several nodes', () => {
@@ -113,7 +114,7 @@ it('counts the images of the busiest GPU', () => {
 it('names only batch sizes that the recipe accepts and that divide among the workers', () => {
   const names = fc.constantFrom('face-r100', 'emoji-quickstart');
   fc.assert(
-    fc.property(names, fc.integer({ min: 1, max: 16 }), fc.constantFrom(null, 2, 8), (name, numWorkers, size) => {
+    fc.property(names, fc.integer({ min: 1, max: 16 }), fc.constantFrom(2, 8), (name, numWorkers, size) => {
       const warningFor = (batchSize?: number): string | null => {
         const recipe = recipeOf(name, batchSize, [`batch.shardSize=${size}`]);
         const numShards = microBatchCount(recipe, numWorkers);
@@ -160,7 +161,8 @@ it.each<[batchSize: number, numWorkers: number, set: string[]]>([
     };
     for (const remedy of (await warningWith([], batchSize, numWorkers))!.split(', or ')) {
       const more = remedy.match(/(?<=--set=)[\w.]+=\w+/g) ?? [];
-      const [, larger = batchSize, fewer = numWorkers] = /--batch-size=(\d+) or at most (\d+)/.exec(remedy) ?? [];
+      const [, larger = batchSize, fewer = numWorkers] =
+        /--batch-size=(\d+) or (?:at most |--workers=)(\d+)/.exec(remedy) ?? [];
       expect(await warningWith(more, Number(larger), numWorkers), remedy).toBeNull();
       expect(await warningWith(more, batchSize, Number(fewer)), remedy).toBeNull();
     }

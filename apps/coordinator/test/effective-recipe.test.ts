@@ -9,48 +9,12 @@ import {
   effectiveRecipe,
   assertHasInitialWeights,
   readRecipe,
-  microBatchesFor,
   writtenRecipe,
 } from '../src/cluster/settings/effective-recipe.ts';
 import { listenAddress, wholeNumber } from '../src/cluster/settings/parse-values.ts';
 import { resumePoint } from '../src/cluster/settings/resume-point.ts';
 
 const quickstart = readRecipe('emoji-quickstart');
-
-describe('shardsFor', () => {
-  it.each([
-    [1, 128],
-    [2, 64],
-    // 128 cannot be cut into three equal shards: four, of which one worker runs two.
-    [3, 32],
-    [4, 32],
-    [5, 16],
-    [128, 1],
-  ])("splits the quick start's batch for %i workers into micro-batches of %i", (workers, shardSize) => {
-    expect(microBatchesFor(quickstart, workers)).toBe(128 / shardSize);
-  });
-
-  it('refuses more workers than samples', () => {
-    expect(() => microBatchesFor(quickstart, 129)).toThrow(failure('CIRCLET_RECIPE_BATCH', 'batch.global', 129, 128));
-  });
-
-  it.each([
-    ['as they were, for fewer workers', 1, {}, 2],
-    ['anew, for more workers', 3, {}, 4],
-    ['into fewer, for half the batch', 1, { 'batch.global': 64, 'data.sampler': 'shuffled' }, 1],
-    ['into more, for twice the batch', 2, { 'batch.global': 256, 'data.sampler': 'shuffled' }, 4],
-    ['into those of the nearest size', 1, { 'batch.global': 129, 'data.sampler.P': 43, 'data.sampler.K': 3 }, 3],
-    ['as the recipe says', 1, { 'batch.shardSize': 32 }, 4],
-  ])('splits the batch of a resumed run that had two micro-batches of 64 %s', (_how, workers, changes, expected) => {
-    expect(microBatchesFor(applyOverrides(quickstart, changes), workers, 64)).toBe(expected);
-  });
-
-  it('refuses more workers than the recipe has micro-batches', () => {
-    expect(() => microBatchesFor(applyOverrides(quickstart, { 'batch.shardSize': 64 }), 3, 4)).toThrow(
-      usageError('--workers', 'batch.microBatchSize', 2, 64, 3),
-    );
-  });
-});
 
 describe('effectiveRecipe', () => {
   it('makes the path of the initial weights absolute, and reports missing ones', () => {
