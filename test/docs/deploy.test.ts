@@ -2,16 +2,19 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { coordinatorMetrics } from '../../apps/coordinator/src/cluster/telemetry/metrics.ts';
+import { workerMetrics } from '../../apps/worker/src/telemetry/metrics.ts';
 import { generatedFiles } from '../../tools/monitoring/src/files.ts';
 import { annotationQueries, panels, queries } from './support/dashboard.ts';
-import { declaredMetrics, root } from './support/metrics.ts';
+import { root } from './support/markdown.ts';
 
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
 
 const rules = read('tools/deploy/prometheus/rules/circlet.yml');
 // Comments may speak of whatever they like, and `circlet_docs` is a label.
 const asked = [...queries, ...annotationQueries, rules.replaceAll(/^ *#.*$|circlet_docs/gm, '')];
-const metrics = new Map([...declaredMetrics('coordinator'), ...declaredMetrics('worker')]);
+const registered = [coordinatorMetrics(), workerMetrics()].flatMap(({ registry }) => registry.getMetricsAsArray());
+const metrics = new Map(registered.map(({ name, labelNames }) => [name, labelNames as string[]]));
 const recorded = [...rules.matchAll(/record: (circlet:\w+)/g)].map(([, name = '']) => name);
 
 /** Metrics as expressions name them; of a histogram one of its series. */

@@ -74,6 +74,8 @@ function coordinator(root: string) {
     ...{ incarnation: 1, superseded: (error) => warn(error.message), onStranger: warn, membership, ledger, observer },
     tensorboard: tensorboardLog({ folder: directory.path, resumedRun: null, hyperparameters: () => ({}), warn }),
     ...{ history, live, metrics, targets: scrapeTargets(), health, send: () => undefined, timeMs: nowMs },
+    warn,
+    stepTime: { message: () => undefined },
     files: { answer: () => Promise.resolve({}) },
     stragglers: observeStragglers(reporter, metrics, directory.log),
     timeline: runTimeline({ path: undefined, numSteps: 200 }),

@@ -1,11 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { networkNote, networkRemedy } from '../src/cluster/health/step-time/remedies.ts';
+import { hostsOf, inputRemedy, networkNote, networkRemedy } from '../src/cluster/health/step-time/remedies.ts';
 import { type RankStep, splitStep } from '../src/cluster/health/step-time/split-steps.ts';
 import { watchStepTime } from '../src/cluster/health/step-time/watch-step-time.ts';
 import { findStraggler } from '../src/cluster/health/stragglers/find-straggler.ts';
 import { accumulateTimings, emptyTimings } from '../src/cluster/health/stragglers/rank-timings.ts';
-import { rateMeter } from '../src/cluster/output/rate-meter.ts';
+import { describeEvent } from '../src/cluster/output/event-text.ts';
+import { rateMeter, rateNow } from '../src/cluster/output/rate-meter.ts';
 import { addStepTimes, listParts, NO_STEP_TIME, secondsOf } from '../src/cluster/run-folder/step-time.ts';
 import { emptyProgress } from './support/membership-events.ts';
 
@@ -28,6 +29,7 @@ function paceOf(lastStep: number, steps: readonly RankStep[]) {
     computeSeconds: sum('compute'),
     dataByStep: steps.map(({ data }) => data),
     waitByStep: steps.map(({ wait }) => wait),
+    compilingSteps: steps.flatMap(({ hasCompiled }, at) => (hasCompiled ? lastStep + 1 - steps.length + at : [])),
     restByStep: steps.map(({ compute }) => compute),
   };
 }
@@ -101,7 +103,7 @@ describe('the account of a step', () => {
       ),
       { slowerWorker: 3 },
     ],
-    ['one worker, which has no network', [{ data: 3, compute: 1, wait: 0.1 }], { images: 3 }],
+    ['one worker, which has no network', [{ data: 3, compute: 1, wait: 0.1 }], { images: 3, computing: 1.1 }],
   ])('gives %s the time that it adds', (_cause, ranks, added) => {
     expect(splitStep(ranks)).toEqual({ ...NO_STEP_TIME, steps: 1, computing: 1, ...added });
   });
@@ -125,11 +127,14 @@ describe('the account of a step', () => {
 /** Lets two hosts report steps, in messages that cover different steps. */
 function watched(numSteps: number, stepAt: (step: number) => RankStep[]) {
   const [notes, warnings]: [string[], string[]] = [[], []];
-  let total = NO_STEP_TIME;
+  const sums = { total: NO_STEP_TIME, passed: NO_STEP_TIME, nowMs: 0 };
+  const shown: unknown[] = [];
   const watch = watchStepTime({
     reporter: { note: (text) => notes.push(text), warn: (text) => warnings.push(text) },
-    log: () => undefined,
-    onSteps: (time) => (total = addStepTimes(total, time)),
+    log: (event, fields = {}) => void shown.push(describeEvent(event, fields)?.text ?? []),
+    onSteps: (time) => (sums.total = addStepTimes(sums.total, time)),
+    onTimePassed: (time) => (sums.passed = addStepTimes(sums.passed, time)),
+    nowMs: () => sums.nowMs,
     isJoinedByHand: false,
     environment: {},
   });
@@ -143,7 +148,7 @@ function watched(numSteps: number, stepAt: (step: number) => RankStep[]) {
       watch.pace({ generation: 1, members }, id, report);
     }
   }
-  return { notes, warnings, total, recent: watch.recent };
+  return { notes, warnings, shown: shown.flat(), total: sums.total, recent: watch.recent, watch, members, sums };
 }
 
 describe('a run', () => {
@@ -177,7 +182,7 @@ describe('a run', () => {
     );
     expect(notes).toEqual([
       'The gradients travel through eth0 (10.0.0.1) on a, eth0 (10.0.0.2) on b.',
-      'A step takes 1.1 s: 91 % computing, 0 % waiting for images, 9 % waiting for the network, 0 % waiting for a slower worker.',
+      'A step takes 1.1 s (mean of the last 11 steps): 91 % computing, 0 % waiting for images, 9 % waiting for the network, 0 % waiting for a slower worker.',
     ]);
     expect(warnings).toEqual([]);
     expect(total.steps).toBe(99);
@@ -243,14 +248,109 @@ describe('a run', () => {
     ).toEqual([]);
   });
 
+  const stalled = (data: number) => new Array<RankStep>(2).fill({ data, wait: 0, compute: 1 });
+
+  it('leaves out a later step in which one rank compiles', () => {
+    const compiling = [
+      { data: 0, compute: 1, wait: 9 },
+      { data: 0, compute: 10, wait: 0, hasCompiled: true },
+    ];
+    expect(watched(20, (step) => (step === 4 ? compiling : healthy)).total).toMatchObject({
+      steps: 18,
+      slowerWorker: 0,
+    });
+  });
+
   it.each([
-    ['keeps up easily', 0.5, 'input'],
-    ['is nearly as slow', 3.8, undefined],
-  ])("names a worker that waits for images only if the other's loader %s", (_how, loading, cause) => {
-    const timings = starved(1).map((step, rank) =>
-      accumulateTimings(emptyTimings(rank, 'a'), { ...paceOf(0, [step]), loadingSeconds: rank === 1 ? 4 : loading }),
+    [15, 15, 1],
+    [120, 200, 1],
+    [5, 200, 0],
+  ])('with a stall of %i s after every %i steps warns %i times, and sees no cure', (seconds, period, count) => {
+    const { notes, warnings } = watched(2_000, (step) => (step % period === 0 ? stalled(seconds) : healthy));
+    expect([notes.length, warnings.length]).toEqual([2, count]);
+  });
+
+  it('tells the log and the pages of a wait, of its cure and of its return', () => {
+    const { notes, warnings, shown } = watched(300, (step) => (step < 50 || step > 250 ? stalled(3) : healthy));
+    expect(notes[2]).toMatch(/now spend only 0 % of each step waiting for images/);
+    expect(warnings).toHaveLength(2);
+    expect(shown).toEqual([warnings[0], notes[2], warnings[1]]);
+  });
+
+  it.each([
+    ['evaluation', 'validation', { validationSeconds: 600 }, 0],
+    ['checkpoint', 'checkpoint', { checkpointSeconds: 600 }, 0],
+    ['waiting for data', 'images', { dataByStep: [600] }, 599],
+  ] as const)('counts a long phase "%s" while it lasts, and only once', (phase, part, reported, openSeconds) => {
+    const { watch, members, sums } = watched(10, () => healthy);
+    watch.message({ kind: 'progress', body: emptyProgress });
+    while (sums.nowMs < 599_000) {
+      sums.nowMs += 500;
+      watch.message({ kind: 'heartbeat', body: { step: 10, phase, residentBytes: 0, shareDone: 0 } });
+    }
+    expect([sums.passed[part], watch.recent![part], watch.openSeconds]).toEqual([599, 599, openSeconds]);
+    watch.message({ kind: 'progress', body: emptyProgress });
+    for (const { id } of members)
+      watch.pace({ generation: 1, members }, id, { ...paceOf(10, [healthy[0]!]), ...reported });
+    expect([sums.passed[part], watch.recent![part], sums.total[part]]).toEqual([600, 600, 600]);
+  });
+});
+
+describe('the straggler', () => {
+  const stragglerOf = (
+    ...ranks: { data?: number; compute?: number; loading?: number; images?: number; host?: string }[]
+  ) => {
+    const steps = measured(
+      ranks.map(({ data = 0, compute = 1 }) => [data, compute]),
+      0,
     );
-    expect(findStraggler(timings)?.cause).toBe(cause);
+    return findStraggler(
+      ranks.map(({ loading = 0, images = 32, host = 'a' }, rank) =>
+        accumulateTimings(emptyTimings(rank, host), {
+          ...paceOf(0, [steps[rank]!]),
+          loadingSeconds: loading,
+          imagesPerStep: images,
+        }),
+      ),
+    );
+  };
+  const starved = { data: 3, loading: 4, host: 'b' };
+
+  it.each([
+    ['keeps up easily', { loading: 0.5 }, 'input'],
+    ['is slow too, but clearly faster', { loading: 2.8 }, 'input'],
+    ['is nearly as slow', { loading: 3.8 }, undefined],
+    ['is as slow for half of the images', { loading: 2, images: 16, compute: 0.5 }, undefined],
+  ])(
+    "is judged by the loaders' times when a worker waits for images, and the other's loader %s",
+    (_how, other, cause) => {
+      expect(stragglerOf(other, starved)?.cause).toBe(cause);
+    },
+  );
+
+  it('is the host if its workers share a slow disk', () => {
+    expect(stragglerOf({ loading: 2.8 }, { loading: 2.8 }, starved, starved)?.who).toBe('host b');
+  });
+
+  it('is no worker that only has more images', () => {
+    const shares = fc.array(fc.integer({ min: 1, max: 4 }), { minLength: 2 });
+    fc.assert(
+      fc.property(shares, fc.nat(5), fc.constantFrom(1, 4 / 3), (counts, overhead, repeated) => {
+        const ranks = counts.map((count) => ({
+          images: 32 * count,
+          compute: overhead + count * (count > 1 ? repeated : 1),
+        }));
+        expect(stragglerOf(...ranks)).toBeNull();
+      }),
+    );
+  });
+
+  it.each([
+    ['more', { images: 64, compute: 4 }],
+    ['one more of the', { images: 33, compute: 1.4 }],
+    ['fewer', { images: 16, compute: 1.4 }],
+  ])('is a slow device that has %s images', (_share, slow) => {
+    expect(stragglerOf({}, slow)).toMatchObject({ rank: 1, cause: 'compute' });
   });
 });
 
@@ -262,6 +362,19 @@ describe('the remedy for a slow network', () => {
     expect(networkRemedy(hosts, launched)).toMatch(/--rendezvous=ADDRESS; a also has ib0 \(10.1.0.1\)/);
     expect(networkRemedy(hosts, { ...launched, isJoinedByHand: true })).toMatch(/join, as --host=ADDRESS/);
     expect(networkRemedy([{ name: 'a', interfaces: [] }], launched)).not.toContain('ADDRESS');
+  });
+
+  it.each([
+    ['free cores', {}, false, true],
+    ['processes that queue', { cpuPressure: 0.6 }, true, false],
+    ['a high load', { cpuPressure: -1, load: 12 }, true, false],
+    ['one core', { cores: 1 }, true, false],
+    ['one core and a full link', { cores: 1, edges: [{ to: 1, share: 0.8 }] }, true, true],
+  ])('fits a host with %s', (_what, state, namesCores, offersCard) => {
+    const found = hostsOf([{ id: 'a', host: 'a', rank: 0 }], [{ ...paceOf(0, []), ...hosts[0], ...state }]);
+    for (const remedy of [networkRemedy(found, launched), inputRemedy(found)])
+      expect(remedy.includes('scarce on a')).toBe(namesCores);
+    expect(networkRemedy(found, launched).includes('ib0')).toBe(offersCard);
   });
 
   it("says that NCCL's variable has no effect", () => {
@@ -298,6 +411,12 @@ describe('the speed and the time left', () => {
       const rate = rateAfter([...steps(1_000 - numAfter, 1), validated, ...steps(numAfter, 1)]);
       expect(rate.recentImagesPerSecond).toBeCloseTo(10 / 1.3);
     }
+  });
+
+  it('follow a stall while it lasts', () => {
+    const rate = rateAfter(steps(100, 1));
+    expect([0.9, 31, 100].map((seconds) => rateNow(rate, 10, seconds).recentImagesPerSecond)).toEqual([10, 5, 0.1]);
+    expect(rateNow(rate, 10, 31).recentSecondsLeft).toBe(2 * rate.recentSecondsLeft);
   });
 
   it('are known for steps that take longer than that minute', () => {

@@ -77,13 +77,21 @@ describe('totals over workers', () => {
     expect(await seconds()).toBe(`circlet_workers_cpu_seconds_total ${13 + 998}`);
   });
 
-  it('ignore unknown metrics and labels, invalid values and excess series', async () => {
+  it('keep a negative gauge', async () => {
+    const registry = new Registry();
+    expect(
+      workerTotals(registry).receive('a 1', { totals: [of('circlet_workers_gpu_temperature_celsius', -5)] }),
+    ).toEqual([]);
+    expect(await lines(registry)).toContain('circlet_workers_gpu_temperature_celsius -5');
+  });
+
+  it('leave out unknown metrics and labels, invalid values and excess series, with one warning each', async () => {
     const registry = new Registry();
     const totals = workerTotals(registry);
     const edges = Array.from({ length: 5_000 }, (_, rank) =>
       of('circlet_workers_edge_waiting_seconds_total', 1, String(rank), '0'),
     );
-    totals.receive('a 1', {
+    const report = {
       totals: [
         of('constructor', 1),
         of('circlet_steps_total', 1),
@@ -93,7 +101,10 @@ describe('totals over workers', () => {
         of('circlet_workers_waiting_seconds_total', 1, 'x'.repeat(100)),
         ...edges,
       ],
-    });
+    };
+    const warnings = [/constructor/, /flops_total.*NaN/, /0 labels instead of 1/, /4096 series/];
+    expect(totals.receive('a 1', report)).toEqual(warnings.map((pattern): unknown => expect.stringMatching(pattern)));
+    expect(totals.receive('a 1', report)).toEqual([]);
     const page = await lines(registry);
     expect(page.filter((line) => line.startsWith('circlet_workers_edge'))).toHaveLength(4_096);
     expect(page).toContain('circlet_workers_flops_total 0');

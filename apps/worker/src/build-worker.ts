@@ -178,7 +178,7 @@ export async function buildWorker(
     recipe.teacher && (await attachTeacher(data, recipe, openRunFolder(), engine).catch(stopServerAndThrow));
   const isGpu = gpusOf(runtime).length > 0;
   metrics.setPeakFlops(await measurePeakFlops(engine, recipe.precision, isGpu));
-  const gpuPolling = isGpu ? watchGpus(device?.gpu?.board.index, metrics.parts.gpus.read) : null;
+  const gpuPolling = isGpu ? watchGpus(device?.gpu?.board.index, metrics.setGpus) : null;
   const availableBytes = await availableGpuBytes(runtime, device?.gpu?.uuid);
 
   let trainer: Trainer | undefined;

@@ -73,7 +73,7 @@ describe('the totals that a worker sends', () => {
     metrics.wait({ ...wait, kind: 'send', peer: 0, endMs: 125 });
     // Once another has gone, it has the rank of the one that it waited for.
     metrics.setRank(1, 2);
-    metrics.parts.gpus.read(parseGpuReadings('0, 50, 1, 2, 60, 100\n'));
+    metrics.setGpus(parseGpuReadings('0, 50, 1, 2, 60, 100\n'));
 
     const told = new Map(
       (await totalsOf(metrics)).map(({ metric, labels, value }) => [`${metric} ${labels.join(' ')}`, value]),
@@ -105,7 +105,7 @@ it('has a summary of under 100 series, however many buckets, peers and ranks a w
   metrics.step({ seconds, ...times, loss: Infinity, learningRate: 0.1, images: 8, skipped: 0, flops: 1 });
   STRANGER_REASONS.forEach(metrics.countRejection);
   for (const outcome of ['saved', 'failed', 'left out'] as const) metrics.checkpoint(outcome, 1);
-  metrics.parts.gpus.read(parseGpuReadings('0, 97, 40536, 81559, 61, 412.10'));
+  metrics.setGpus(parseGpuReadings('0, 97, 40536, 81559, 61, 412.10'));
   for (let index = 0; index < 60; index++) {
     metrics.setRank(index, index);
     const op = { name: `bucket${index}`, lane: index % 2 === 0 ? 'bulk' : 'urgent', beginMs: 0, endMs: 1_000 } as const;
@@ -125,4 +125,22 @@ it('has a summary of under 100 series, however many buckets, peers and ranks a w
       `circlet_worker_rank{${run}} 59`,
     ]),
   );
+});
+
+it("has the process's CPU time in its summary", async () => {
+  const used = () => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
+  const metrics = workerMetrics();
+  for (let scrape = 0; scrape < 2; scrape++) {
+    const before = used();
+    const scraped = Number(/^process_cpu_seconds_total\S* (\S+)/m.exec(await metricsSummary(metrics))?.[1]);
+    expect(scraped).toBeGreaterThanOrEqual(before);
+    expect(scraped).toBeLessThanOrEqual(used());
+  }
+});
+
+it('drops the readings of a GPU that no longer answers', async () => {
+  const metrics = workerMetrics();
+  metrics.setGpus(parseGpuReadings('0, 97, 40536, 81559, 61, 412.10'));
+  metrics.setGpus([]);
+  expect(await metricsSummary(metrics)).not.toMatch(/^circlet_gpu/m);
 });

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from './metrics.ts';
+import { root } from './markdown.ts';
 
 export interface Panel {
   readonly title: string;
@@ -18,6 +18,19 @@ const dashboard = JSON.parse(readFileSync(join(root, 'tools/deploy/grafana/dashb
 
 /** The panels of the shipped Grafana dashboard, including those of its collapsed rows. */
 export const panels = dashboard.panels.flatMap((panel) => (panel.type === 'row' ? (panel.panels ?? []) : panel));
+
+let row = 'Overview';
+/** The queries of each panel, by the titles of its row and of itself, as in `Is it fast? / Images per second`. */
+export const queriesByPanel = new Map(
+  dashboard.panels.flatMap((panel) => {
+    if (panel.type === 'row') row = panel.title;
+    const own = panel.type === 'row' ? (panel.panels ?? []) : [panel];
+    return own.map(
+      ({ title, type, targets = [] }) =>
+        [`${row} / ${title}${type === 'table' ? ' table' : ''}`, targets.map(({ expr }) => expr)] as const,
+    );
+  }),
+);
 
 export const annotationQueries = dashboard.annotations.list.map(({ expr }) => expr);
 

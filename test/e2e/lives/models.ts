@@ -89,6 +89,8 @@ export async function expectRightModel(place: Place, life: Life): Promise<void> 
   const isLast = report.modelStep === report.steps;
   if (!isLast) expect(bits, 'the best model has the bits that were validated').toBe(chosen?.bits);
   if (!validation.bestCheckpoint) return;
+  if (life.ending === 'stopped' && !isLast && chosen?.isOfTestImages === true)
+    expect(stated, 'a model keeps its score through later jobs').toBe(chosen.scores[metric]);
   const isStatedByValidation = life.ending === 'complete' && validation.classEvery === undefined;
   const score = isStatedByValidation ? stated : chosen?.scores[metric];
   if (!isLast || chosen?.competes === true) {

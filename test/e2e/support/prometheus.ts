@@ -17,8 +17,8 @@ export interface Sample {
 }
 
 export interface Prometheus extends AsyncDisposable {
-  /** Returns the samples of an expression now. */
-  query(expression: string): Promise<readonly Sample[]>;
+  /** Returns the samples of an expression now, or at a Unix time. */
+  query(expression: string, seconds?: number): Promise<readonly Sample[]>;
   /** Waits until an expression has samples. */
   untilTrue(expression: string): Promise<readonly Sample[]>;
   /** Returns the rules whose last evaluation failed. */
@@ -53,8 +53,8 @@ export async function startPrometheus(place: Place, metricsPort: number, rules =
     if (error !== undefined) throw new Error(`${decodeURIComponent(path)}: ${error}`);
     return data;
   };
-  const query: Prometheus['query'] = async (expression) =>
-    (await ask<{ result: Sample[] }>(`query?query=${encodeURIComponent(expression)}`)).result;
+  const query: Prometheus['query'] = async (expression, seconds) =>
+    (await ask<{ result: Sample[] }>(`query?query=${encodeURIComponent(expression)}&time=${seconds ?? ''}`)).result;
   return {
     query,
     untilTrue: (expression) =>

@@ -18,11 +18,17 @@ spec:
           expr: rate(circlet_images_total[1m]) or rate(circlet_images_total[3m])
         - record: circlet:steps_per_second
           expr: rate(circlet_steps_total[1m]) or rate(circlet_steps_total[3m])
-        # Where the time of a step goes, as in the log and the report. The shares add up to 1.
+        # Where the time of a step goes, without the pauses between steps. The shares add up to 1.
         - record: circlet:step_time_share
           expr: |
             rate(circlet_step_time_seconds_total[3m])
               / on (run, instance) group_left () (sum by (run, instance) (rate(circlet_step_time_seconds_total[3m])) > 0)
+        # The same with validations and checkpoints, as in the log and the report. A run of an earlier release has only the steps.
+        - record: circlet:time_share
+          expr: |
+            rate(circlet_training_seconds_total[3m])
+              / on (run, instance) group_left () (sum by (run, instance) (rate(circlet_training_seconds_total[3m])) > 0)
+              or on (run, instance) circlet:step_time_share
         # A run of an earlier release has only the mean wait of its workers.
         - record: circlet:input_wait_share
           expr: |
@@ -208,15 +214,20 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: '{{ $labels.run }}: the workers wait for data for {{ $value | humanizePercentage }} of the time'
-            action: Raise --decoders, use faster storage, or prepare the data.
+            action: Raise --decoders and give them free cores, use faster storage, or prepare the data.
             runbook_url: '{{ with $externalLabels.circlet_docs }}{{ . }}/troubleshooting.md#training-is-slow{{ end }}'
+        # More workers wait longer even on a good network, so the limit is 30% for 8 workers, and rises by ten points with each
+        # doubling. It is 50% if the number of workers is unknown.
         - alert: CircletNetworkTooSlow
-          expr: circlet:step_time_share{part="network"} > 0.25
+          expr: |
+            circlet:step_time_share{part="network"}
+              > on (run, instance) group_left () clamp(log2(max by (run, instance) (max_over_time(circlet_workers[3m]))) / 10, 0.25, 0.75)
+            or (circlet:step_time_share{part="network"} > 0.5 unless on (run, instance) max_over_time(circlet_workers[3m]))
           for: 5m
           labels: { severity: warning }
           annotations:
             summary: '{{ $labels.run }}: the workers wait for the network for {{ $value | humanizePercentage }} of each step'
-            action: The log names the interfaces in use. Choose a faster one with --rendezvous=ADDRESS, or raise --batch-size.
+            action: The log names the interfaces in use, and hosts whose cores are scarce. Give the job more cores, choose a faster network with --rendezvous=ADDRESS, or raise --batch-size.
             runbook_url: '{{ with $externalLabels.circlet_docs }}{{ . }}/troubleshooting.md#training-is-slow{{ end }}'
         - alert: CircletStrangers
           expr: sum by (run, instance) (increase(circlet_strangers_total[10m])) > 100

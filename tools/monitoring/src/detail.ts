@@ -34,15 +34,15 @@ const LEARNING = [
 
 const SPEED = [
   graph('Images per second', 'short', '', [ofRun('circlet:images_per_second')]),
-  graph('Step time by phase', 's', 'The median duration of each phase on rank 0.', [
-    `histogram_quantile(0.5, sum by (run, phase, le) (${rate(ofRun('circlet_step_duration_seconds_bucket'))}))`,
+  graph('Step time by phase', 's', 'The mean duration of each phase on rank 0.', [
+    `${rate(ofRun('circlet_step_duration_seconds_sum'))} / ${rate(ofRun('circlet_step_duration_seconds_count'))}`,
     '{{phase}}',
   ]),
   graph(
     'Where the time goes',
     'percentunit',
-    'The fraction of a step spent computing, or waiting for images, the network or a slower worker.',
-    [ofRun('circlet:step_time_share'), '{{part}}'],
+    'The fraction of the time spent computing, waiting for images, the network or a slower worker, and in validations and checkpoints.',
+    [ofRun('circlet:time_share'), '{{part}}'],
   ),
   graph(
     'Fraction of peak FLOP/s',

@@ -155,3 +155,28 @@ it('the report of an older folder leaves out the figures that it lacks', async (
   expect(pageOf()).toContain('Images trained</th><td>–<');
   expect(pageOf()).not.toContain('over the whole training');
 });
+
+it("the report has the last job's account beside that of all jobs, with the pauses that an earlier release has stored", async () => {
+  using run = await trainedRun({ steps: 40 });
+  const { folder } = run;
+  const stored = JSON.parse(readFileSync(join(folder, 'history.json'), 'utf8')) as { work: object };
+  const stepTime = { steps: 10, computing: 10, images: 30, network: 0, slowerWorker: 0 };
+  const work = { ...stored.work, stepTime, phaseSeconds: { validation: 10 } };
+  writeFileSync(join(folder, 'history.json'), JSON.stringify({ ...stored, work }));
+  for (const images of [30, 0]) {
+    const job = keepHistory({
+      folder,
+      resumedRun: folder,
+      before: null,
+      totals: { valuesOf: () => [] },
+      nowMs: () => 0,
+      warn: (text) => expect.unreachable(text),
+    });
+    job.stepTime({ ...stepTime, images });
+    await job.save();
+  }
+  const { page } = composeReport([readRun(folder)], { styleSheet: '', made: '', hourlyPrice: null });
+  expect(page).toContain('>waiting for images</th><td>60 %');
+  expect(page).toContain('>validating</th><td>10 %');
+  expect(page).toContain('>last job: waiting for images</th><td>0 %');
+});

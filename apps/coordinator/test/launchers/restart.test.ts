@@ -134,6 +134,12 @@ describe('--hosts', () => {
     });
   });
 
+  it('passes NCCL’s choice of a network on, so that the coordinator can say what replaces it', () => {
+    expect(forwardedVariables({ NCCL_SOCKET_IFNAME: 'ib0', NCCL_DEBUG: 'INFO' }, {})).toEqual({
+      NCCL_SOCKET_IFNAME: 'ib0',
+    });
+  });
+
   it('passes MLflow’s variables on only with --mlflow, and never those of the launcher’s own build', () => {
     const environment = { MLFLOW_TRACKING_TOKEN: 't', CIRCLET_BUILD: 'b', CIRCLET_NX_WORDS: '[]' };
     expect(forwardedVariables(environment, {})).toEqual({});

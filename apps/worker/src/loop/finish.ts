@@ -127,11 +127,15 @@ async function finishStopped(
   const model = { path: await writeModel(context), step: trainer.step };
   // The report must not name a checkpoint that is gone, nor call other weights of its step the best ones.
   if (outcome === 'lost' || (outcome === 'skipped' && mayDownload)) return { ...model, bestStep: 0 };
-  const scores = outcome === 'restored' ? memory.testScores.get(model.step) : undefined;
+  if (best === null || outcome !== 'restored') return model;
+  const note = selectionNote(context, 1);
+  const conventions = note === null ? [] : [`${SELECTION}: ${note}`];
+  const bestModel = { ...model, best: { metric: metricOf(context.recipe.validation), score: best.score, conventions } };
+  const scores = memory.testScores.get(model.step);
   // After a return to a checkpoint, the remembered scores may be those of an abandoned step with the same number.
-  if (scores === undefined || scoreOf(context, scores) !== best?.score) return model;
+  if (scores === undefined || scoreOf(context, scores) !== best.score) return bestModel;
   return {
-    ...model,
+    ...bestModel,
     evaluation: scoresMessage('unseen', model.step, withSelectionNote(context, scores, 1), data.split),
   };
 }

@@ -97,9 +97,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   });
   const validation = createValidation(options, evaluation, reporting, verification);
 
-  const ending = await runLoop(options, reporting, { validation, checkpoints }, ownRows).finally(() =>
-    observers.stepTiming.flush(),
-  );
+  const ending = await runLoop(options, reporting, { validation, checkpoints }, ownRows);
   // `drained` means that the ranks stopped after a step, to form the next generation.
   if (ending === 'drained') return null;
 
@@ -160,6 +158,7 @@ function runLoop(
     return group.rank === 0 && isDueByTime(recipe.checkpoints, options.saves) ? { ...requests, save: true } : requests;
   };
   const withStop = (): StepRequests => ({ ...readRequests(), stop: true });
+  const phases = stepPhases((step, phase) => reportPhase(options, step, phase), observers.timeline?.phase);
   return train({
     ...tasks,
     trainer,
@@ -184,14 +183,14 @@ function runLoop(
     },
     precompileForResize: precompileForResize(trainer, world, signal, () => announceCompiling(link, observers.flight)),
     onCheckpointAgreed: () => link.checkpointGranted(),
-    phases: stepPhases((step, phase) => reportPhase(options, step, phase), observers.timeline?.phase),
+    phases,
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
     // Each step all-reduces these flags, so that all ranks act on any rank's requests after the same step.
     nextCommitFlags: (mustStop) =>
       Promise.resolve(deferredCommitFlags(group.size, trainer, mustStop ? withStop : readRequests)),
     shareInterruption: (own) => shareInterruption({ group, signal, isStopped: () => link.stopRequested }, own),
     blankBatches: () => blankBatches(options, ownRows),
-  });
+  }).finally(() => observers.stepTiming.flush(phases.take()));
 }
 
 /** Returns this rank's micro-batches with black images. Cached features and a teacher's embeddings have no such stand-in. */

@@ -20,6 +20,8 @@ export interface FlightRecord {
   overridePhase(label: string): Disposable;
   /** The label that is reported instead of the current phase, or null. */
   readonly override: string | null;
+  /** Tells whether a label has replaced the phase at any time since `sinceMs`. */
+  wasOverridden(sinceMs: number): boolean;
   /** Records a collective op that has started. */
   collective(activity: Readonly<CollectiveActivity>): void;
   /** Returns the current phase, its idle time and the pending waits, for the coordinator's hang detection. */
@@ -60,6 +62,7 @@ export function flightRecord(nowMs: () => number): FlightRecord {
   });
   let current = newPhase('building', nowMs());
   const overrides: string[] = [];
+  let overrideEndMs = -Infinity;
   const append = (activity: RingEntry['activity']): void => {
     ring[next] = { generation, step, activity };
     next = (next + 1) % CAPACITY;
@@ -87,10 +90,11 @@ export function flightRecord(nowMs: () => number): FlightRecord {
       return {
         [Symbol.dispose]() {
           overrides.splice(overrides.indexOf(label), 1);
-          current.movedMs = nowMs();
+          current.movedMs = overrideEndMs = nowMs();
         },
       };
     },
+    wasOverridden: (sinceMs) => overrides.length > 0 || overrideEndMs > sinceMs,
     get override() {
       return overrides.at(-1) ?? null;
     },

@@ -1,5 +1,4 @@
-import { execFile } from 'node:child_process';
-import { Gauge, type Registry } from 'prom-client';
+import { runNvidiaSmi } from '@circlet/tensorflow/hardware';
 
 /** One GPU's row in the output of `nvidia-smi`. A value is null if the driver does not report it. */
 export interface GpuReading {
@@ -12,15 +11,6 @@ export interface GpuReading {
   readonly watts: number | null;
 }
 
-export interface GpuMetrics {
-  /** Takes in nvidia-smi's readings, and sets the gauges below to them. */
-  read(gpus: readonly GpuReading[]): void;
-  readonly utilization: Gauge;
-  readonly memory: Gauge;
-  readonly temperature: Gauge;
-  readonly power: Gauge;
-}
-
 /** Each query starts a process and takes about 50 ms. */
 const INTERVAL_MS = 5_000;
 const QUERY_TIMEOUT_MS = 4_000;
@@ -28,45 +18,14 @@ const QUERY_TIMEOUT_MS = 4_000;
 /** `parseGpuReadings` expects these columns in this order. */
 const QUERY = 'index,utilization.gpu,memory.used,memory.total,temperature.gpu,power.draw';
 
-/** Registers the Prometheus gauges of the GPUs. */
-export function gpuMetrics(registry: Registry): GpuMetrics {
-  const gauge = (name: string, help: string, labelNames = ['gpu']): Gauge =>
-    new Gauge({ name, help, labelNames, registers: [registry] });
-  const utilization = gauge(
-    'circlet_gpu_utilization_ratio',
-    'Fraction of time in which a kernel was running on the GPU, as nvidia-smi reports it.',
-  );
-  const memory = gauge('circlet_gpu_memory_bytes', 'GPU memory that is "used" by any process, and in "total".', [
-    'gpu',
-    'state',
-  ]);
-  const temperature = gauge('circlet_gpu_temperature_celsius', 'Temperature of the GPU.');
-  const power = gauge('circlet_gpu_power_watts', 'Power draw of the GPU.');
-  return {
-    utilization,
-    memory,
-    temperature,
-    power,
-    read(gpus) {
-      for (const { index: gpu, utilization: fraction, usedBytes, totalBytes, celsius, watts } of gpus) {
-        if (fraction !== null) utilization.set({ gpu }, fraction);
-        if (usedBytes !== null) memory.set({ gpu, state: 'used' }, usedBytes);
-        if (totalBytes !== null) memory.set({ gpu, state: 'total' }, totalBytes);
-        if (celsius !== null) temperature.set({ gpu }, celsius);
-        if (watts !== null) power.set({ gpu }, watts);
-      }
-    },
-  };
-}
-
-/** Polls `nvidia-smi` for the given GPU, or for all of them. A query that fails reports nothing. */
+/** Polls `nvidia-smi` for the given GPU, or for all of them. A query that fails reports no GPU. */
 export function watchGpus(visible: string | undefined, onReadings: (gpus: readonly GpuReading[]) => void): Disposable {
   const ids = visible === undefined || visible === '' ? [] : [`--id=${visible}`];
   const query = (): void => {
     const args = [...ids, `--query-gpu=${QUERY}`, '--format=csv,noheader,nounits'];
-    execFile('nvidia-smi', args, { timeout: QUERY_TIMEOUT_MS }, (error, text) => {
-      if (error === null) onReadings(parseGpuReadings(text));
-    });
+    void runNvidiaSmi(args, process.env, { timeoutMs: QUERY_TIMEOUT_MS })
+      .then(parseGpuReadings, () => [])
+      .then(onReadings);
   };
   query();
   const timer = setInterval(query, INTERVAL_MS).unref();

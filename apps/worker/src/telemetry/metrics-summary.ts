@@ -1,10 +1,9 @@
+import { WORKER_METRICS } from '@circlet/protocol/internal';
 import type { MetricValueWithName } from 'prom-client';
 import type { WorkerMetrics } from './metrics.ts';
 
 /** The summary adds up the series that differ only in these labels. `rank` changes whenever a worker joins or leaves. */
 const SUMMED_LABELS = ['bucket', 'peer', 'rank'];
-/** The summary keeps only these metrics of the Node process. */
-const PROCESS_METRICS = ['process_cpu_seconds_total', 'process_resident_memory_bytes'];
 
 /**
  * Formats a worker's metrics in Prometheus's text format, with a number of series that depends neither on the model nor
@@ -12,9 +11,8 @@ const PROCESS_METRICS = ['process_cpu_seconds_total', 'process_resident_memory_b
  */
 export async function metricsSummary({ registry, run }: WorkerMetrics): Promise<string> {
   const families: string[] = [];
-  for (const { name } of registry.getMetricsAsArray()) {
-    const isKept = name.startsWith('circlet_') || PROCESS_METRICS.includes(name);
-    const metric = isKept ? await registry.getSingleMetric(name)?.get() : undefined;
+  for (const { name } of Object.values(WORKER_METRICS)) {
+    const metric = await registry.getSingleMetric(name)?.get();
     if (metric === undefined) continue;
     const sums = new Map<string, number>();
     for (const { metricName = name, labels, value } of metric.values as MetricValueWithName<string>[]) {

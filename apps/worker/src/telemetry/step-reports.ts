@@ -38,7 +38,7 @@ const MAX_IMAGES_PER_MESSAGE = 512;
  */
 export function stepReporting(
   link: ControlLink,
-  { metrics, timeline, stepTiming }: StepObservers,
+  { metrics, timeline, flight, stepTiming }: StepObservers,
   data: TrainingData,
   recipe: Recipe,
   local: { readonly images: number; readonly rank: number; readonly flops: number },
@@ -67,7 +67,9 @@ export function stepReporting(
         flops,
       });
       timeline?.applied(step, pending);
-      stepTiming.step(step, seconds, pending);
+      // Only a compilation overrides a phase.
+      const hasCompiled = flight.wasOverridden(pending.beginMs - 1000 * (seconds['waiting for data'] ?? 0));
+      stepTiming.step(step, seconds, pending, { images, hasCompiled });
       if (!isRankZero) return;
       link.send('progress', {
         step,

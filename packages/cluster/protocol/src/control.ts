@@ -50,7 +50,8 @@ export interface ControlBodies {
   readonly failed: FieldsWithOptional<circlet.control.Failed, 'nextMemoryPlan' | 'summary' | 'xlaPlatform'>;
   readonly crashed: Fields<circlet.control.Crashed>;
   readonly finished: Omit<Fields<circlet.control.Finished>, 'model'> & {
-    readonly model?: Omit<Fields<circlet.control.SavedModel>, 'evaluation' | 'verification'> & {
+    readonly model?: Omit<Fields<circlet.control.SavedModel>, 'evaluation' | 'verification' | 'best'> & {
+      readonly best?: Fields<circlet.control.BestValidation>;
       readonly verification?: ControlBodies['evaluation'];
       readonly evaluation?: ControlBodies['evaluation'];
     };
@@ -68,7 +69,15 @@ export interface ControlBodies {
   readonly comeBack: Fields<circlet.control.ComeBack>;
   readonly pace: FieldsWithOptional<
     circlet.control.Pace,
-    'dataByStep' | 'waitByStep' | 'restByStep' | 'loadingSeconds' | 'interfaces'
+    | 'dataByStep'
+    | 'waitByStep'
+    | 'restByStep'
+    | 'loadingSeconds'
+    | 'interfaces'
+    | 'compilingSteps'
+    | 'validationSeconds'
+    | 'checkpointSeconds'
+    | 'imagesPerStep'
   >;
   readonly totals: Fields<circlet.control.Totals>;
   readonly density: Fields<circlet.control.Density>;

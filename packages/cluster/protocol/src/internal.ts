@@ -1,2 +1,10 @@
 // Helpers for Circlet's other packages. Nothing here is promised to users.
 export { SHARD_PATIENCE_MS } from './shard-patience.ts';
+export {
+  TOTAL_METRICS,
+  type TotalMetric,
+  WORKER_METRICS,
+  type WorkerMetric,
+  type WorkerMetricKey,
+  type WorkerMetricLabel,
+} from './worker-metrics.ts';

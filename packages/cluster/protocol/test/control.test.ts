@@ -51,7 +51,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
   }),
   welcomeBack: fc.record({ sequence: u32, peerTimeoutMs: u32 }),
   heard: fc.record({ sequence: u32 }),
-  suspect: fc.record({ generation: u32, rank: fc.integer({ min: -1 }), reason: text }),
+  suspect: fc.record({ generation: u32, rank: fc.integer({ min: -1 }), reason: text, lacksMemory: fc.boolean() }),
   leaving: fc.record({ reason: text }),
   ready: fc.record({
     planHash: text,
@@ -200,6 +200,10 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     waitByStep: fc.array(fc.float({ noNaN: true })),
     restByStep: fc.array(fc.float({ noNaN: true })),
     loadingSeconds: double,
+    compilingSteps: fc.array(u32),
+    validationSeconds: double,
+    checkpointSeconds: double,
+    imagesPerStep: u32,
     interfaces: texts,
   }),
   density: fc.record({

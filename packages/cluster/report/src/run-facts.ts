@@ -103,7 +103,9 @@ export interface WorkFacts {
     readonly steps: number;
     readonly parts: readonly { readonly words: string; readonly seconds: number; readonly percentage: number }[];
   } | null;
-  /** The total time of rank 0 in each phase that `stepTime` does not cover, such as validation. */
+  /** The same for the last job alone, if the run has had several. */
+  readonly jobStepTime?: WorkFacts['stepTime'];
+  /** The total time of rank 0 in each phase, for a run without `stepTime`. */
   readonly phases: readonly { readonly phase: string; readonly seconds: number }[];
 }
 

@@ -40,7 +40,7 @@ describe('the report of a run', () => {
     const outcome = { kind: 'failed', text: 'no space left' } as const;
     const { page } = composeReport([runOf('a', { outcome, scores: null, rawPixels: null })], options);
     expect(page).toContain('no space left');
-    expect(page).toContain('Nothing was evaluated');
+    expect(page).toContain('has not scored its saved model');
   });
 });
 

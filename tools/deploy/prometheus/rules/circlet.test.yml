@@ -236,6 +236,7 @@ tests:
   # One run waits for its network, and the other for its images, for half of each step.
   - interval: 1m
     input_series:
+      - { series: 'circlet_workers{run="link", instance="c"}', values: '16x10' }
       - { series: 'circlet_step_time_seconds_total{run="link", instance="c", part="computing"}', values: '0+30x10' }
       - { series: 'circlet_step_time_seconds_total{run="link", instance="c", part="images"}', values: '0x10' }
       - { series: 'circlet_step_time_seconds_total{run="link", instance="c", part="network"}', values: '0+30x10' }
@@ -243,6 +244,10 @@ tests:
       - { series: 'circlet_step_time_seconds_total{run="disk", instance="d", part="images"}', values: '0+30x10' }
       - { series: 'circlet_step_time_seconds_total{run="disk", instance="d", part="network"}', values: '0+6x10' }
     promql_expr_test:
+      # Like runs of an earlier release, these have no circlet_training_seconds_total.
+      - expr: count(circlet:time_share == circlet:step_time_share)
+        eval_time: 9m
+        exp_samples: [{ labels: '{}', value: 6 }]
       - expr: round(circlet:input_wait_share, 0.5)
         eval_time: 9m
         exp_samples:

@@ -19,7 +19,7 @@ export function formatStatus(summary: RunSummary, style: Style): string {
   const rows: (readonly [string, string | null])[] = [
     ['Step', `${stepText(summary) ?? 'none yet'}${summary.loss === null ? '' : `, loss ${summary.loss.toFixed(3)}`}`],
     ['Speed', imagesPerSecond === null ? unknownSpeed : `${formatSpeed(imagesPerSecond)} images/s`],
-    ['Step time', stepTime && describeStepTime(stepTime)],
+    ['Step time', stepTime && describeStepTime(stepTime, summary.stepTimeSpan)],
     ['Time left', secondsLeft === null ? unknownSpeed : duration(secondsLeft)],
     ['Scores', summary.scores.length === 0 && summary.updatedAt !== null ? 'none yet' : null],
     ...summary.scores.map((score) => ['Scores', scoreText(score)] as const),

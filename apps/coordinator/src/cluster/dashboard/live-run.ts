@@ -13,7 +13,7 @@ import type { Recipe } from '@circlet/recipe';
 import type { ObservedRun } from '../failover/durable-state.ts';
 import { memberOf, ranksOf } from '../membership/members.ts';
 import { agreedPlan, hasCommitted, isInGeneration, type MembershipState, type Outcome } from '../membership/state.ts';
-import { type Rate, rateMeter } from '../output/rate-meter.ts';
+import { type Rate, rateMeter, rateNow } from '../output/rate-meter.ts';
 import { stepRate } from '../output/step-rate.ts';
 import { type StepTime, stepTimeLine } from '../run-folder/step-time.ts';
 import { withVerificationRow } from '../telemetry/history/verification-rows.ts';
@@ -61,8 +61,8 @@ export interface LiveRunOptions {
   readonly isTraced: boolean;
   /** The data from before a resume or failover, or null for a new run. */
   readonly earlier: EarlierRun | null;
-  /** Returns where the time of the last minute's steps went. */
-  readonly stepTime?: () => StepTime | null;
+  /** Says where the time of the last minute went, and how long the step that is under way has taken. */
+  readonly stepTime?: { readonly recent: StepTime | null; readonly openSeconds: number };
 }
 
 /** This interval looks live. More frequent updates would cost time without a visible gain. */
@@ -99,7 +99,9 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   const status = (): RunStatus => {
     const { phase, generation, stopping, step, members, settings, tooFewSinceMs } = state();
     const numJoined = members.length;
-    const stepTime = options.stepTime?.() ?? null;
+    const stepTime = options.stepTime?.recent ?? null;
+    const rate =
+      speed && rateNow(speed, recipe.batch.global, ending === null ? (options.stepTime?.openSeconds ?? 0) : 0);
     const waitingText =
       tooFewSinceMs !== null || (phase === 'forming' && numJoined < settings.numWorkers)
         ? `${numJoined} of ${settings.numWorkers} workers are here`
@@ -111,9 +113,9 @@ export function liveRun(options: LiveRunOptions): LiveRun {
       stopping,
       steps: step,
       epoch,
-      imagesPerSecond: speed?.recentImagesPerSecond ?? null,
-      remainingSeconds: speed?.recentSecondsLeft ?? 0,
-      stepTime: stepTime === null ? '' : stepTimeLine(stepTime),
+      imagesPerSecond: rate?.recentImagesPerSecond ?? null,
+      remainingSeconds: rate?.recentSecondsLeft ?? 0,
+      stepTime: stepTime === null ? '' : stepTimeLine(stepTime, 'recent'),
       lastCheckpointStep: eventLog.lastCheckpointStep,
     };
   };
@@ -233,9 +235,9 @@ export function liveRun(options: LiveRunOptions): LiveRun {
           return onEvaluation(body);
         case 'heartbeat':
           workers.receive(from, body);
-          return feed.touch('workers');
+          return feed.touch('workers', 'status');
         case 'pace':
-          ring.pace(ranksOf(state()), rankOfSender(), body);
+          if (body.steps > 0) ring.pace(ranksOf(state()), rankOfSender(), body);
           return feed.touch('edges', 'status');
         case 'whereabouts':
           return ring.whereabouts(ranksOf(state()).length, rankOfSender(), body);

@@ -140,6 +140,8 @@ function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders
     reporter,
     log: directory.log,
     onSteps: (time) => [metrics, history].forEach((part) => part.stepTime(time)),
+    onTimePassed: metrics.timePassed,
+    nowMs: context.timeMs,
     isJoinedByHand: options.local === null,
     environment: process.env,
   });
@@ -193,7 +195,7 @@ function startDashboard(
     tokenFile: pageTokenFile,
     wantTimeline: (id, step) => control.send(id, 'timelineWanted', { step }),
     isTraced: timeline !== null,
-    stepTime: () => stepTime.recent,
+    stepTime,
   });
 }
 

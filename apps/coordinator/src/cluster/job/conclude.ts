@@ -15,6 +15,7 @@ import { TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
 import { describeFraming } from '../settings/framing.ts';
 import { MODEL } from '../storage/bucket-layout.ts';
 import { coversWholeRun } from '../telemetry/history/read-history.ts';
+import { withEarlierScores } from './earlier-scores.ts';
 import { writeFinalReport, type FinalReportOptions } from './final-report.ts';
 import type { Job } from './job.ts';
 import { waitForExit } from './local-workers.ts';
@@ -86,13 +87,14 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
   const { generation, settings } = job.membership.state;
   const { first: firstPlan } = observer;
   if (firstPlan === null) throw new RunFailedError('the workers finished without a plan; report this as a bug');
-  const evaluation = outcome.finished.model?.evaluation ?? null;
+  const reported = withEarlierScores(outcome.finished, directory.path, job.warn);
+  const evaluation = reported.model?.evaluation ?? null;
   if (evaluation?.choice?.hasPretrainedInput === true) adoptPretrainedInput(job);
   // A worker times only generations that it was in. With several, the observer's total is used.
-  const finished = generation === 1 ? outcome.finished : { ...outcome.finished, trainSeconds: observer.trainSeconds };
+  const finished = generation === 1 ? reported : { ...reported, trainSeconds: observer.trainSeconds };
   history.ended(finished.trainSeconds);
   await history.save();
-  const { trainSeconds = 0, images, stepTime } = history.work;
+  const { trainSeconds = 0, images, stepTime, jobStepTime } = history.work;
   const report = buildReport({
     // The workers' hardware may have decided the recipe's precision since the start.
     recipe: parseStoredRecipe(settings.recipe),
@@ -102,6 +104,7 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
     finished,
     wholeRun: firstPlan.firstStep === 0 || coversWholeRun(history.curves) ? { trainSeconds, images } : null,
     stepTime: ifMeasured(stepTime),
+    jobStepTime: ifMeasured(jobStepTime),
     agreed: firstPlan,
     lastLoss: observer.last?.loss ?? null,
     unseen: evaluation,

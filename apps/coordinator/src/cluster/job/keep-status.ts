@@ -6,6 +6,7 @@ import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
 import { replaceFileSync } from '@circlet/common';
 import { writeFileSync } from '@circlet/common/internal/files';
 import { type PrefixLock, s3Folder } from '@circlet/storage';
+import { rateNow } from '../output/rate-meter.ts';
 import { ifMeasured } from '../run-folder/step-time.ts';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
 import {
@@ -144,7 +145,7 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
     }
     for (const member of members) hostNames.add(member.join.host);
     const numWorkers = countByHost(membership.state, (member) => isWorking(membership.state, member));
-    const { rate } = observer;
+    const rate = observer.rate && rateNow(observer.rate, options.recipe.batch.global, job.stepTime.openSeconds);
     const phase = end?.failure === undefined ? metrics.run.state() : 'failed';
     const stopReason = ended?.outcome.kind === 'cancelled' ? ended.reason : stopping ? cause : null;
     const isModelWaiting = job.live.workers().some((worker) => worker.phase === MODEL_WAIT_PHASE);
@@ -167,6 +168,7 @@ function statusReader(job: Job, id: string): (end?: { readonly failure: string |
       recentImagesPerSecond: rate?.recentImagesPerSecond ?? null,
       recentSecondsLeft: rate?.recentSecondsLeft ?? null,
       stepTime: ended === null ? job.stepTime.recent : ifMeasured(job.history.work.stepTime),
+      stepTimeSpan: ended === null ? 'recent' : 'all jobs',
       scores: [...scores.values()],
       hosts: [...hostNames].sort().map((name) => ({ name, workers: numWorkers.get(name) ?? 0 })),
       workers: metrics.run.workers(),

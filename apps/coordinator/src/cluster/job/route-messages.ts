@@ -26,6 +26,7 @@ export interface MessageReceivers {
   readonly superseded: (error: Error) => void;
   /** Counts a message from an unauthorized peer. */
   readonly onStranger: OnStranger;
+  readonly warn: (text: string) => void;
   readonly membership: MembershipDriver;
   readonly ledger: RunLedger;
   readonly observer: RunObserver;
@@ -79,6 +80,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
       const { id } = message.body;
       return void receivers.files.answer(message.body).then((answer) => send(from, 'fileAnswer', { ...answer, id }));
     }
+    receivers.stepTime.message(message);
     live.message(from, message);
     const isOnlyForHealth = health.message(from, message);
     if (isOnlyForHealth) return;
@@ -89,7 +91,8 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
       case 'trace':
         return void timeline?.add(from, message.body);
       case 'totals':
-        if (member !== undefined) metrics.totals.receive(member.join.instance, message.body);
+        if (member !== undefined)
+          metrics.totals.receive(member.join.instance, message.body).forEach((text) => receivers.warn(text));
         return;
       case 'metricsText':
         return receivers.relay.received(from, message.body.text, message.body.isSummary === true);

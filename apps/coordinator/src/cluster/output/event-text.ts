@@ -22,14 +22,17 @@ type Fields = Readonly<Record<string, unknown>>;
  */
 export function describeEvent(event: string, fields: Fields): EventDescription | null {
   const describe = Object.hasOwn(DESCRIBERS, event) ? DESCRIBERS[event] : undefined;
-  if (describe === undefined) return null;
-  const { kind = 'info', text, reason = '', advice = '' } = describe(fields);
+  const description = describe?.(fields) ?? null;
+  if (description === null) return null;
+  const { kind = 'info', text, reason = '', advice = '' } = description;
   return { kind, text, reason, advice };
 }
 
 type PartialDescription = Partial<EventDescription> & Pick<EventDescription, 'text'>;
 
-const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription>> = {
+const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription | null>> = {
+  note: ({ level, text }) => (level === 'warn' ? { kind: 'warning', text: asText(text) } : null),
+  'wait is over': ({ text }) => ({ kind: 'good', text: asText(text) }),
   'worker joined': ({ host, pid, joined, expected }) => ({
     kind: 'good',
     text: `A worker joined from ${asText(host)} (pid ${asText(pid)}), so ${asText(joined)}${Number(joined) > Number(expected) ? '' : ` of ${asText(expected)}`} are here.`,

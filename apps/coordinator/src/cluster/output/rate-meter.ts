@@ -57,5 +57,23 @@ export function rateMeter(): (progress: Progress, run: RunShape, nowMs: number) 
   };
 }
 
+/**
+ * Lowers the recent speed while a step is overdue, because `rateMeter` hears nothing during a stall. The speed never
+ * falls below that of a step which would end now, so the time left stays finite.
+ *
+ * @param images - The images of one step.
+ * @param openSeconds - How long the step that is under way has taken so far.
+ */
+export function rateNow(rate: Rate, images: number, openSeconds: number): Rate {
+  const usualSeconds = images / rate.recentImagesPerSecond;
+  if (!(openSeconds > usualSeconds)) return rate;
+  const factor = Math.max(1 - (openSeconds - usualSeconds) / RECENT_SECONDS, usualSeconds / openSeconds);
+  return {
+    ...rate,
+    recentImagesPerSecond: rate.recentImagesPerSecond * factor,
+    recentSecondsLeft: rate.recentSecondsLeft / factor,
+  };
+}
+
 /** Two reports that arrive together must not give an infinite speed. */
 const MIN_STEP_SECONDS = 1e-4;

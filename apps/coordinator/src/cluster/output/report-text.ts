@@ -12,7 +12,7 @@ import { stepTimeLine } from '../run-folder/step-time.ts';
 
 /** Formats the summary that ends a run's log. @param page - The path of the HTML report, or null if there is none. */
 export function formatReport(report: Report, directory: string, style: Style, page: string | null = null): string {
-  const { devices = [], wholeRun, stepTime } = report;
+  const { devices = [], wholeRun, stepTime, jobStepTime } = report;
   const { trainSeconds, imagesPerSecond } = wholeRun ?? report;
   const lines = [
     '',
@@ -21,7 +21,8 @@ export function formatReport(report: Report, directory: string, style: Style, pa
       `${report.precision}, ${formatSpeed(imagesPerSecond)} images/s${wholeRun === null ? ' (the time and the speed are those of this job alone)' : ''}`,
   ];
   if (devices.length > 0) lines.push(`Computed on ${describeDevices(devices)}`);
-  if (stepTime != null) lines.push(stepTimeLine(stepTime));
+  if (stepTime != null && stepTime.steps !== jobStepTime?.steps) lines.push(stepTimeLine(stepTime, 'all jobs'));
+  if (jobStepTime != null) lines.push(stepTimeLine(jobStepTime, 'this job'));
   lines.push(...candidateLines(report, style));
   lines.push(...scoreLines(report, style));
   lines.push(...verificationLines(report, style));

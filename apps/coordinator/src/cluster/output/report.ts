@@ -30,6 +30,8 @@ export interface Report {
   } | null;
   /** Where the time of the steps went, in all jobs that have measured it. It is null after a single step. */
   readonly stepTime?: StepTime | null;
+  /** The same for the last job alone. */
+  readonly jobStepTime?: StepTime | null;
   readonly loss: number | null;
   /** The saved model's metrics on held-out images. A stopped run has them only if it validated that model on those images. */
   readonly scores: Readonly<Record<string, number>> | null;
@@ -115,6 +117,7 @@ export interface ReportInputs {
   readonly agreed: ControlBodies['ready'];
   readonly wholeRun?: { readonly trainSeconds: number; readonly images: number } | null;
   readonly stepTime?: StepTime | null;
+  readonly jobStepTime?: StepTime | null;
   readonly lastLoss: number | null;
   /** The evaluation of the saved model on the held-out images. */
   readonly unseen: ControlBodies['evaluation'] | null;
@@ -153,6 +156,7 @@ export function buildReport(inputs: ReportInputs): Report {
       imagesPerSecond: wholeRun.trainSeconds > 0 ? wholeRun.images / wholeRun.trainSeconds : 0,
     },
     stepTime: inputs.stepTime ?? null,
+    jobStepTime: inputs.jobStepTime ?? null,
     loss: inputs.lastLoss,
     scores: scoresOf(testEvaluation),
     ...(inputs.pretrained == null ? {} : { pretrained: scoresOf(inputs.pretrained) }),

@@ -1,7 +1,7 @@
 import type { Progress } from './reporter.ts';
 
 /** The phases of a step. Validation and checkpoints come between steps. */
-export const STEP_PHASES: ReadonlySet<string> = new Set(['waiting for data', 'gradients', 'apply']);
+const STEP_PHASES: ReadonlySet<string> = new Set(['waiting for data', 'gradients', 'apply']);
 
 /** Returns the duration of one step, or 0 if its phases were not reported. */
 export function stepSeconds({ seconds }: Pick<Progress, 'seconds'>): number {

@@ -7,7 +7,6 @@ import { phaseWords } from '@circlet/dashboard';
 import { MAX_PROFILE_BYTES, parseProfile } from '@circlet/prediction';
 import { MAX_RECIPE_BYTES, missingWeights, parseStoredRecipe, withoutGraph } from '@circlet/recipe';
 import type { Curves, RunFacts, WorkFacts } from '@circlet/report';
-import { STEP_PHASES } from '../output/step-rate.ts';
 import { ifMeasured, listParts } from '../run-folder/step-time.ts';
 import { HISTORY_FILE } from '../run-folder/file-names.ts';
 import type { RunHistory } from '../telemetry/history/history-format.ts';
@@ -155,8 +154,9 @@ function workOf(report: StoredReport | null, curveHistory: RunHistory | null, is
   const { work } = curveHistory ?? {};
   const trainSeconds = Math.max(work?.trainSeconds ?? 0, report?.trainSeconds ?? 0);
   const stepTime = ifMeasured(work?.stepTime);
+  const ofJob = work?.jobStepTime?.steps === stepTime?.steps ? null : ifMeasured(work?.jobStepTime);
   // `gradients` mixes computing with the waits for other ranks, so it is left out even where there is no account.
-  const isShown = (phase: string): boolean => (stepTime === null ? phase !== 'gradients' : !STEP_PHASES.has(phase));
+  const isShown = (phase: string): boolean => stepTime === null && phase !== 'gradients';
   const phases = Object.entries(work?.phaseSeconds ?? {}).filter(([phase]) => isShown(phase));
   return {
     isPartial: curveHistory === null ? isResumed : !coversWholeRun(curveHistory),
@@ -168,6 +168,7 @@ function workOf(report: StoredReport | null, curveHistory: RunHistory | null, is
     flops: work?.flops || null,
     limitPerWorker: work?.limitPerWorker ?? null,
     stepTime: stepTime && { steps: stepTime.steps, parts: listParts(stepTime) },
+    jobStepTime: ofJob && { steps: ofJob.steps, parts: listParts(ofJob) },
     phases: phases.map(([phase, seconds]) => ({ phase: phaseWords(phase), seconds })),
   };
 }

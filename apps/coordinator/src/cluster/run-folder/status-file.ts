@@ -59,6 +59,7 @@ export interface JobStatus {
   readonly recentSecondsLeft?: number | null | undefined;
   /** Where the time of the last minute's steps went, or that of the whole run's once the job has ended. */
   readonly stepTime?: StepTime | null | undefined;
+  readonly stepTimeSpan?: 'recent' | 'all jobs' | undefined;
   /** The latest scores on the `validation` classes, the `verification` sets and the `held-out` classes. */
   readonly scores: readonly { on: string; step: number; values: Readonly<Record<string, number | null>> }[];
   /** The number of connected workers of each host that has had one. */
@@ -109,6 +110,7 @@ const JOB_STATUS = z.object({
   recentImagesPerSecond: FIGURE.optional(),
   recentSecondsLeft: FIGURE.optional(),
   stepTime: STEP_TIME.nullable().optional(),
+  stepTimeSpan: z.enum(['recent', 'all jobs']).optional(),
   scores: z.array(z.object({ on: z.string(), step: z.number(), values: z.record(z.string(), FIGURE) })),
   hosts: z.array(z.object({ name: z.string(), workers: z.number() })),
   workers: z.object({ wanted: z.number(), missing: z.number() }).optional(),

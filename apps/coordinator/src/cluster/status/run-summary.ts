@@ -44,6 +44,8 @@ export interface RunSummary extends Pick<JobStatus, 'step' | 'totalSteps' | 'los
   readonly recentImagesPerSecond: number | null;
   readonly recentSecondsLeft: number | null;
   readonly stepTime: StepTime | null;
+  /** Says whether `stepTime` covers about the last minute, or the whole run. */
+  readonly stepTimeSpan: 'recent' | 'all jobs';
   /** The number of workers that a running job lacks. */
   readonly missingWorkers: number | null;
   /** Why a running job cannot save its checkpoints or its model. */
@@ -106,6 +108,7 @@ export function summarize(view: RunView): RunSummary {
     recentImagesPerSecond: state === 'training' ? (status?.recentImagesPerSecond ?? null) : null,
     recentSecondsLeft: state === 'training' ? (status?.recentSecondsLeft ?? null) : null,
     stepTime: ifMeasured(status?.stepTime ?? undefined),
+    stepTimeSpan: status?.stepTimeSpan ?? (isActive ? 'recent' : 'all jobs'),
     scores: status?.scores ?? [],
     hosts: status?.hosts ?? [],
     missingWorkers: isActive && isLive(facts) ? (status?.workers?.missing ?? null) : null,

@@ -3,7 +3,7 @@ import { MAX_VERIFICATION_SETS } from '@circlet/recipe';
 import { STRANGER_REASONS, type StrangerReason } from '@circlet/security';
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { ERROR_CODES } from '../../error-codes.ts';
-import { STEP_PARTS, type StepTime } from '../run-folder/step-time.ts';
+import { ALL_PARTS, STEP_PARTS, type StepTime } from '../run-folder/step-time.ts';
 import { type ClusterMetrics, clusterMetrics, boundedLabel } from './cluster-metrics.ts';
 import { type LastScrape, lastScrape } from './last-scrape.ts';
 import { type RunMetrics, runMetrics } from './run-metrics.ts';
@@ -21,6 +21,8 @@ export interface CoordinatorMetrics {
   setRunLabel(run: string): void;
   progress(progress: ControlBodies['progress']): void;
   stepTime(time: StepTime): void;
+  /** Adds time that has passed, which may be a part of a pause or a wait that still goes on. */
+  timePassed(time: StepTime): void;
   failure(code: string): void;
   /** Counts a rejected unauthorized peer. */
   stranger(reason: StrangerReason): void;
@@ -62,7 +64,12 @@ export function coordinatorMetrics(): CoordinatorMetrics {
   });
   const stepTime = counter(
     'circlet_step_time_seconds_total',
-    'Time of the training steps by part: "computing", or waiting for "images", the "network" or a "slowerWorker". The parts add up to the whole, and are those of the log and the report.',
+    'Time of the training steps by part: "computing", or waiting for "images", the "network" or a "slowerWorker". The parts add up to the steps, without the pauses between them.',
+    ['part'],
+  );
+  const trainingTime = counter(
+    'circlet_training_seconds_total',
+    'Time on the clock by part, as in the log and the report: the four parts of the steps, and the pauses for a "validation" or a "checkpoint". A long pause or wait for images counts while it lasts.',
     ['part'],
   );
   const loss = gauge('circlet_loss', 'Mean loss over the global batch of the last step.');
@@ -177,7 +184,8 @@ export function coordinatorMetrics(): CoordinatorMetrics {
         stepSeconds.observe({ phase: boundedLabel(STEP_PHASES, phase) }, seconds),
       );
     },
-    stepTime: (time) => STEP_PARTS.forEach((part) => stepTime.inc({ part }, time[part])),
+    stepTime: (time) => STEP_PARTS.forEach((part) => stepTime.inc({ part }, time[part] ?? 0)),
+    timePassed: (time) => ALL_PARTS.forEach((part) => trainingTime.inc({ part }, time[part] ?? 0)),
     failure: (code) => errors.inc({ code: boundedLabel(ERROR_CODES, code) }),
     stranger: (reason) => unauthorized.inc({ reason }),
     hang: (cause) => hangs.inc({ cause }),

@@ -1,11 +1,15 @@
-import type { ControlBodies } from '@circlet/protocol';
+import { type ControlBodies, readable } from '@circlet/protocol';
+import { TOTAL_METRICS, type TotalMetric, WORKER_METRICS } from '@circlet/protocol/internal';
 import { Counter, Gauge, type Registry } from 'prom-client';
 import { MAX_LABEL_CHARACTERS, MAX_SERIES } from './limits.ts';
 
 /** Aggregates the workers' metrics in the coordinator's registry, so that Prometheus needs only one scrape address. */
 export interface WorkerTotals {
-  /** Replaces a worker's values. `workerId` identifies the worker across reconnections. */
-  receive(workerId: string, totals: ControlBodies['totals']): void;
+  /**
+   * Replaces a worker's values. `workerId` identifies the worker across reconnections.
+   * @returns A warning for each metric of which a value is left out for the first time.
+   */
+  receive(workerId: string, totals: ControlBodies['totals']): string[];
   /** Marks a worker as gone. Its counters still count, but its gauges do not. */
   gone(workerId: string): void;
   /** Returns each worker's total of a metric. Counters include workers that are gone. */
@@ -14,97 +18,12 @@ export interface WorkerTotals {
   waitsBySender(): ReadonlyMap<string, number>;
 }
 
-/** How a metric's values are combined over workers. `counter` is a sum that includes departed workers. */
-type Reduction = 'counter' | 'sum' | 'mean' | 'max';
+type Reduction = TotalMetric['reduction'];
 
-interface TotalMetric {
-  readonly reduction: Reduction;
-  readonly help: string;
-  readonly labels: readonly string[];
-}
-
-/** The metrics that workers may report. Any other is ignored. */
-const METRICS: Readonly<Record<string, TotalMetric>> = {
-  circlet_workers_phase_seconds_total: {
-    reduction: 'counter',
-    help: 'Time spent in each phase of a step, summed over workers.',
-    labels: ['phase'],
-  },
-  circlet_workers_waiting_seconds_total: {
-    reduction: 'counter',
-    help: 'Time spent waiting for "data" or for other "workers", summed over workers.',
-    labels: ['for'],
-  },
-  circlet_workers_all_reduce_seconds_total: {
-    reduction: 'counter',
-    help: 'Gradient all-reduce time, summed over workers: "hidden" overlaps the backward pass, and "exposed" follows it.',
-    labels: ['part'],
-  },
-  circlet_workers_collective_seconds_total: {
-    reduction: 'counter',
-    help: 'Time spent in collective ops by algorithm, summed over workers.',
-    labels: ['algorithm'],
-  },
-  circlet_workers_collective_bus_bytes_total: {
-    reduction: 'counter',
-    help: 'Bus bytes of collective ops, summed over workers. Divide by their seconds for the mean bus bandwidth per rank.',
-    labels: ['algorithm'],
-  },
-  circlet_workers_edge_waiting_seconds_total: {
-    reduction: 'counter',
-    help: 'Time that rank "to" waited in collective ops for data from rank "from".',
-    labels: ['from', 'to'],
-  },
-  circlet_workers_flops_total: {
-    reduction: 'counter',
-    help: 'Floating-point operations of convolutions and matrix products in applied steps, summed over workers.',
-    labels: [],
-  },
-  circlet_workers_hardware_limit_flops: {
-    reduction: 'sum',
-    help: 'Measured peak FLOP/s of large matrix products, summed over the current workers.',
-    labels: [],
-  },
-  circlet_workers_broken_images: {
-    reduction: 'sum',
-    help: 'Unreadable images that were skipped, summed over workers.',
-    labels: [],
-  },
-  circlet_workers_strangers_total: {
-    reduction: 'counter',
-    help: 'Connections, frames and HTTP requests that workers rejected as unauthorized or malformed.',
-    labels: ['reason'],
-  },
-  circlet_workers_resident_bytes: {
-    reduction: 'sum',
-    help: 'Resident memory, summed over worker processes.',
-    labels: [],
-  },
-  circlet_workers_cpu_seconds_total: {
-    reduction: 'counter',
-    help: 'CPU time, summed over worker processes.',
-    labels: [],
-  },
-  circlet_workers_gpu_memory_bytes: {
-    reduction: 'sum',
-    help: 'GPU memory that is "used" by any process, and in "total", summed over the GPUs of all workers.',
-    labels: ['state'],
-  },
-  circlet_workers_gpu_utilization_ratio: {
-    reduction: 'mean',
-    help: 'GPU utilization from 0 to 1, averaged over the GPUs of all workers.',
-    labels: [],
-  },
-  circlet_workers_gpu_temperature_celsius: { reduction: 'max', help: 'Temperature of the hottest GPU.', labels: [] },
-  circlet_workers_gpu_power_watts: {
-    reduction: 'sum',
-    help: 'Power draw, summed over the GPUs of all workers.',
-    labels: [],
-  },
-};
+const METRICS = new Map(TOTAL_METRICS.map((total) => [total.name, total]));
 
 /** This metric has about ten series for each rank, and more after every resize. */
-export const EDGE_METRIC = `circlet_workers_edge_waiting_seconds_total`;
+export const EDGE_METRIC: string = WORKER_METRICS.collectiveWaiting.total.name;
 
 /** Beyond this many departed workers, the counters of the oldest are merged into one sum. */
 const MAX_DEPARTED = 512;
@@ -119,6 +38,8 @@ export function workerTotals(registry: Registry): WorkerTotals {
   const departed = new Set<string>();
   /** The merged counters of the oldest departed workers. */
   const archived = new Map<string, ValuesByLabels>();
+  /** The metrics that have drawn a warning. All unknown ones count as `undefined`, which bounds the warnings. */
+  const warnedOf = new Set<TotalMetric | undefined>();
   const reportsOf = (metric: string, reduction: Reduction): ValuesByLabels[] => {
     const all: ValuesByLabels[] = [];
     const before = archived.get(metric);
@@ -141,7 +62,8 @@ export function workerTotals(registry: Registry): WorkerTotals {
     return new Map([...joined].map(([key, values]) => [key, reduce(values, reduction)]));
   };
 
-  for (const [name, { reduction, help, labels }] of Object.entries(METRICS)) {
+  for (const { name, reduction, help, source, labels: labelSources } of TOTAL_METRICS) {
+    const labels = Object.keys(labelSources);
     const labelsOf = (key: string): Record<string, string> => {
       const values = JSON.parse(key) as string[];
       return Object.fromEntries(labels.map((label, index) => [label, values[index] ?? '']));
@@ -160,8 +82,8 @@ export function workerTotals(registry: Registry): WorkerTotals {
         ...options,
         collect() {
           this.reset();
-          // A reset leaves a 0, which would pass for a reading on hosts without a GPU.
-          if (name.includes('_gpu_')) this.remove({});
+          // A reset leaves a 0, which would pass for a reading where no worker has a series, as without a GPU.
+          if (source.labels !== undefined && labels.length === 0) this.remove({});
           reduceMetric(name, reduction).forEach((value, key) => this.set(labelsOf(key), value));
         },
       });
@@ -170,7 +92,7 @@ export function workerTotals(registry: Registry): WorkerTotals {
 
   const archive = (workerId: string): void => {
     for (const [metric, values] of reported.get(workerId) ?? []) {
-      if (METRICS[metric]?.reduction !== 'counter') continue;
+      if (METRICS.get(metric)?.reduction !== 'counter') continue;
       const sums = archived.get(metric) ?? new Map<string, number[]>();
       values.forEach((workerValues, key) =>
         sums.set(key, [reduce([...(sums.get(key) ?? []), ...workerValues], 'sum')]),
@@ -185,17 +107,23 @@ export function workerTotals(registry: Registry): WorkerTotals {
     receive(workerId, { totals }) {
       departed.delete(workerId);
       const values = new Map<string, ValuesByLabels>();
+      const warnings: string[] = [];
       for (const { metric, labels, value } of totals) {
-        const definition = Object.hasOwn(METRICS, metric) ? METRICS[metric] : undefined;
-        const fits =
-          definition?.labels.length === labels.length && labels.every(({ length }) => length <= MAX_LABEL_CHARACTERS);
-        if (!fits || !Number.isFinite(value) || value < 0) continue;
+        const definition = METRICS.get(metric);
         const series = values.get(metric) ?? new Map<string, number[]>();
         const key = JSON.stringify(labels);
-        if (series.size < MAX_SERIES || series.has(key)) series.set(key, [...(series.get(key) ?? []), value]);
-        values.set(metric, series);
+        const isFull = series.size >= MAX_SERIES && !series.has(key);
+        const fault = isFull ? `it has more than ${MAX_SERIES} series` : whyInvalid(definition, labels, value);
+        if (fault === null) values.set(metric, series.set(key, [...(series.get(key) ?? []), value]));
+        else if (!warnedOf.has(definition)) {
+          warnedOf.add(definition);
+          warnings.push(
+            `The metric ${readable(metric, MAX_LABEL_CHARACTERS)} lacks a worker's value, because ${fault}. Training is not affected, and /metrics/workers has each worker's own series.`,
+          );
+        }
       }
       reported.set(workerId, values);
+      return warnings;
     },
     gone(workerId) {
       if (!reported.has(workerId)) return;
@@ -214,11 +142,20 @@ export function workerTotals(registry: Registry): WorkerTotals {
       return sums;
     },
     valuesOf(metric) {
-      const definition = Object.hasOwn(METRICS, metric) ? METRICS[metric] : undefined;
+      const definition = METRICS.get(metric);
       if (definition === undefined) return [];
       return reportsOf(metric, definition.reduction).map((values) => reduce([...values.values()].flat(), 'sum'));
     },
   };
+}
+
+function whyInvalid(definition: TotalMetric | undefined, labels: readonly string[], value: number): string | null {
+  if (definition === undefined) return 'this build does not declare it';
+  const numLabels = Object.keys(definition.labels).length;
+  if (labels.length !== numLabels) return `the value has ${labels.length} labels instead of ${numLabels}`;
+  if (labels.some(({ length }) => length > MAX_LABEL_CHARACTERS))
+    return `a label has more than ${MAX_LABEL_CHARACTERS} characters`;
+  return Number.isFinite(value) && (value >= 0 || definition.reduction !== 'counter') ? null : `it cannot be ${value}`;
 }
 
 function reduce(values: readonly number[], reduction: Reduction): number {

@@ -10,11 +10,17 @@ type TimingReport = ControlBodies['pace'];
 /** Reports this rank's step timings regularly, from which the coordinator finds out what the steps wait for. */
 export interface StepTimingReporter {
   /** Adds an optimizer step. `pending` has the timings of its gradient computation. */
-  step(step: number, secondsByPhase: Readonly<Record<string, number>>, pending: GradientTimings): void;
-  /** Sends the steps that have not been reported yet. */
-  flush(): void;
+  step(step: number, secondsByPhase: SecondsByPhase, pending: GradientTimings, work: StepWork): void;
+  /** Sends what has not been reported yet, with the phases that have followed the last step. */
+  flush(secondsByPhase?: SecondsByPhase): void;
 }
 
+interface StepWork {
+  readonly images: number;
+  readonly hasCompiled: boolean;
+}
+
+type SecondsByPhase = Readonly<Record<string, number>>;
 type GradientTimings = Pick<PendingStep, 'seconds' | 'exchanges'>;
 
 export interface StepTimingDependencies {
@@ -31,7 +37,8 @@ export interface StepTimingDependencies {
 }
 
 /** The times of one step, in seconds. */
-interface StepTimes {
+interface StepTimes extends StepWork {
+  readonly step: number;
   readonly all: number;
   readonly data: number;
   readonly wait: number;
@@ -43,10 +50,19 @@ export function reportStepTiming(dependencies: StepTimingDependencies): StepTimi
   const { send, load, queues, loadingSeconds = () => 0, interfaces = [], nowMs, intervalMs } = dependencies;
   let steps: StepTimes[] = [];
   let lastStep = 0;
+  let lastStepMs = Infinity;
+  let [validationSeconds, checkpointSeconds] = [0, 0];
   let [lastMs, lastLoadingSeconds] = [nowMs(), loadingSeconds()];
-  const sum = (key: keyof StepTimes): number => steps.reduce((total, times) => total + times[key], 0);
-  const flush = (): void => {
-    if (steps.length === 0) return;
+  const sum = (key: Exclude<keyof StepTimes, 'hasCompiled'>): number =>
+    steps.reduce((total, times) => total + times[key], 0);
+  /** Counts the pauses among these phases, and returns their length. The replicas are compared before each checkpoint. */
+  const addPauses = ({ validation = 0, checkpoint = 0, 'replica audit': audit = 0 }: SecondsByPhase): number => {
+    validationSeconds += validation;
+    checkpointSeconds += checkpoint + audit;
+    return validation + checkpoint + audit;
+  };
+  const flush = (secondsByPhase: SecondsByPhase = {}): void => {
+    if (addPauses(secondsByPhase) === 0 && steps.length === 0) return;
     send({
       ...load(),
       steps: steps.length,
@@ -61,18 +77,27 @@ export function reportStepTiming(dependencies: StepTimingDependencies): StepTimi
       restByStep: steps.map(({ all, data, wait }) => Math.max(0, all - data - wait)),
       loadingSeconds: loadingSeconds() - lastLoadingSeconds,
       interfaces,
+      compilingSteps: steps.filter(({ hasCompiled }) => hasCompiled).map(({ step }) => step),
+      validationSeconds,
+      checkpointSeconds,
+      imagesPerStep: steps.at(-1)?.images ?? 0,
     });
+    [validationSeconds, checkpointSeconds] = [0, 0];
     [steps, lastMs, lastLoadingSeconds] = [[], nowMs(), loadingSeconds()];
   };
   return {
-    step(step, secondsByPhase, pending) {
-      // Validation and checkpoints happen between steps.
+    step(step, secondsByPhase, pending, work) {
+      // The clock also covers the worker's own work between the phases, such as its reports.
+      const elapsed = (nowMs() - lastStepMs) / 1000 - addPauses(secondsByPhase);
+      lastStepMs = nowMs();
       const { 'waiting for data': data = 0, gradients = 0, apply = 0 } = secondsByPhase;
       const { forwardBackward, allReduceWait } = pending.seconds;
       const wait = secondsInCollectives(pending);
       const buckets = pending.exchanges.filter(({ lane }) => lane === 'bulk');
       steps.push({
-        all: data + gradients + apply,
+        ...work,
+        step,
+        all: Math.max(elapsed, data + gradients + apply),
         data,
         wait,
         compute: Math.max(0, forwardBackward + allReduceWait - wait) + apply,

@@ -33,16 +33,21 @@ export function effortSection(runs: readonly RunFacts[], hourlyPrice: number | n
 
 /** Shows where the time of the steps went, and how long the pauses between them took. */
 function timeTable(runs: readonly RunFacts[]): Markup | null {
-  const cellsOfRun = runs.map(({ work: { stepTime, phases } }) => {
+  const cellsOfRun = runs.map(({ work: { stepTime, jobStepTime, phases } }) => {
     const cells = new Map<string, string>();
-    for (const { words, percentage, seconds } of stepTime?.parts ?? [])
-      cells.set(words, `${percentage} % (${duration(seconds)})`);
-    if (stepTime != null) cells.set('measured steps', figure(stepTime.steps, 12));
+    const addAccount = (prefix: string, account: WorkFacts['stepTime']): void => {
+      if (account == null) return;
+      for (const { words, percentage, seconds } of account.parts)
+        cells.set(`${prefix}${words}`, `${percentage} % (${duration(seconds)})`);
+      cells.set(`${prefix}measured steps`, figure(account.steps, 12));
+    };
+    addAccount('', stepTime);
+    addAccount('last job: ', jobStepTime);
     for (const { phase, seconds } of phases) cells.set(`rank 0: ${phase}`, duration(seconds));
     return cells;
   });
   const names = [...new Set(cellsOfRun.flatMap((cells) => [...cells.keys()]))];
   if (names.length === 0) return null;
   const rows = names.map((name) => ({ name, cells: cellsOfRun.map((cells) => cells.get(name) ?? '–') }));
-  return markup`<h3 class="aside">Where the time of a step goes</h3>${runTable('Where the time of a step goes', runs, rows)}`;
+  return markup`<h3 class="aside">Where the time of a step goes, over all jobs and without the steps that compile</h3>${runTable('Where the time of a step goes', runs, rows)}`;
 }

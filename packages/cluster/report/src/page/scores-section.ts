@@ -49,7 +49,10 @@ export function scoresSection(runs: readonly RunFacts[]): Markup | null {
   const keys = [...new Set(columns.flatMap(({ scores }) => Object.keys(scores ?? {})))];
   if (keys.length === 0) {
     if (runs.some(({ verification }) => verification !== undefined)) return null;
-    return markup`<section class="card"><h2>Results</h2><p class="aside">Nothing was evaluated: the run was stopped early, or it has no held-out images.</p></section>`;
+    const why = runs.some(({ curves }) => curves.validations.step.length > 0)
+      ? 'The run has not scored its saved model on the held-out images. The curves show its validations.'
+      : 'Nothing was evaluated: the run was stopped early, or it has no held-out images.';
+    return markup`<section class="card"><h2>Results</h2><p class="aside">${why}</p></section>`;
   }
   const rows = keys.map((key) => ({
     name: SCORE_NAMES[key] ?? key,

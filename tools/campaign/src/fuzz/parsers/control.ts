@@ -196,6 +196,10 @@ const BODIES: ControlBodies = {
     waitByStep: [0.25, 0.5],
     restByStep: [0.5, 0.5],
     loadingSeconds: 0.5,
+    compilingSteps: [3],
+    validationSeconds: 2,
+    checkpointSeconds: 0.25,
+    imagesPerStep: 16,
     interfaces: ['eth0 (10.0.0.1)'],
   },
   welcome: {

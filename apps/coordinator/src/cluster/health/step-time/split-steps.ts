@@ -1,5 +1,5 @@
 import { median } from '@circlet/common';
-import type { StepTime } from '../../run-folder/step-time.ts';
+import { NO_STEP_TIME, type StepTime } from '../../run-folder/step-time.ts';
 import type { TimingReport } from '../stragglers/rank-timings.ts';
 
 /** The seconds that one rank spent on one step. */
@@ -8,6 +8,7 @@ export interface RankStep {
   /** The wait for collective ops, which includes that for the other ranks to reach them. */
   readonly wait: number;
   readonly compute: number;
+  readonly hasCompiled?: boolean;
 }
 
 /**
@@ -22,11 +23,15 @@ export function splitStep(ranks: readonly RankStep[]): StepTime {
     'lower',
   );
   const longestCompute = most(({ compute }) => compute);
+  const shortestWait = ranks.reduce((min, { wait }) => Math.min(min, wait), Infinity);
+  // A single worker has no network, and waits only for its own device.
+  const isAlone = ranks.length === 1;
   return {
+    ...NO_STEP_TIME,
     steps: 1,
-    computing,
+    computing: isAlone ? computing + shortestWait : computing,
     images: most(({ data, compute }) => data + compute) - longestCompute,
-    network: ranks.length === 1 ? 0 : ranks.reduce((min, { wait }) => Math.min(min, wait), Infinity),
+    network: isAlone ? 0 : shortestWait,
     slowerWorker: longestCompute - computing,
   };
 }
@@ -36,26 +41,37 @@ const MAX_INCOMPLETE_STEPS = 65_536;
 
 /**
  * Returns a function that takes the reports of a process group's ranks, and returns the steps that a report completes.
- * They are split one by one, because sums would hide ranks that are late in turn.
+ * They are split one by one, because sums would hide ranks that are late in turn. The group's first step is left
+ * out, and so is every step in which any rank has compiled a graph.
  */
 export function stepSplitter(worldSize: number): (report: TimingReport) => StepTime[] {
   const incomplete = new Map<number, RankStep[]>();
   let isFirstStep = true;
-  return ({ lastStep, dataByStep = [], waitByStep = [], restByStep = [] }) => {
+  return ({ lastStep, dataByStep = [], waitByStep = [], restByStep = [], compilingSteps = [] }) => {
     const completed: StepTime[] = [];
     for (const [at, compute] of restByStep.entries()) {
       const step = lastStep + 1 - restByStep.length + at;
       const ranks = incomplete.get(step) ?? [];
-      ranks.push({ data: seconds(dataByStep[at]), wait: seconds(waitByStep[at]), compute: seconds(compute) });
+      ranks.push({
+        data: seconds(dataByStep[at]),
+        wait: seconds(waitByStep[at]),
+        compute: seconds(compute),
+        hasCompiled: compilingSteps.includes(step),
+      });
       incomplete.set(step, ranks);
       if (ranks.length < worldSize) continue;
       incomplete.delete(step);
-      if (!isFirstStep) completed.push(splitStep(ranks));
+      if (!isFirstStep && !ranks.some(({ hasCompiled }) => hasCompiled)) completed.push(splitStep(ranks));
       isFirstStep = false;
     }
     if (incomplete.size > MAX_INCOMPLETE_STEPS) incomplete.clear();
     return completed;
   };
+}
+
+/** Returns the pauses between a report's steps. */
+export function pausesOf({ validationSeconds, checkpointSeconds }: TimingReport): StepTime {
+  return { ...NO_STEP_TIME, validation: seconds(validationSeconds), checkpoint: seconds(checkpointSeconds) };
 }
 
 function seconds(reported: number = 0): number {

@@ -1,96 +1,133 @@
 import { percent } from '@circlet/common/internal/rounded';
+import type { ControlMessage } from '@circlet/protocol';
+import { RECENT_SECONDS } from '../../output/rate-meter.ts';
 import type { Reporter } from '../../output/reporter.ts';
+import type { RunDirectory } from '../../run-folder/run-directory.ts';
 import {
   addStepTimes,
+  combineStepTimes,
   ifMeasured,
-  listParts,
   NO_STEP_TIME,
+  PART_WORDS,
   secondsOf,
+  STEP_PARTS,
   type StepTime,
   stepTimeLine,
 } from '../../run-folder/step-time.ts';
-import { RECENT_SECONDS } from '../../output/rate-meter.ts';
-import type { RunDirectory } from '../../run-folder/run-directory.ts';
 import type { TimingReport } from '../stragglers/rank-timings.ts';
 import type { Member } from '../stragglers/watch.ts';
-import { type HostFacts, INPUT_REMEDY, type NetworkChoice, networkNote, networkRemedy } from './remedies.ts';
-import { stepSplitter } from './split-steps.ts';
+import { type Wait, type WaitChange, waitDetector, WAITS } from './large-waits.ts';
+import { OpenStep } from './open-step.ts';
+import { hostsOf, inputRemedy, type NetworkChoice, networkNote, networkRemedy } from './remedies.ts';
+import { pausesOf, stepSplitter } from './split-steps.ts';
 
-/** Keeps the one account of where the steps' time goes, and tells the user about large waits. */
+/** Keeps the one account of where the training's time goes, and tells the user about large waits. */
 export interface StepTimeWatch {
   /** Adds the step timings of the worker `from`, which is one of the `members` of a numbered process group. */
   pace(group: { generation: number; members: readonly Member[] }, from: string, report: TimingReport): void;
-  /** The steps of about the last minute, or null before any. */
+  /** Takes any message of a worker, to follow the step that is under way. */
+  message(message: ControlMessage): void;
+  /** The account of about the last minute, or null before any step. */
   readonly recent: StepTime | null;
+  /** How long the step that is under way has taken so far, without validations and checkpoints. */
+  readonly openSeconds: number;
 }
 
 export interface StepTimeDependencies extends NetworkChoice {
   readonly reporter: Pick<Reporter, 'note' | 'warn'>;
   readonly log: RunDirectory['log'];
-  /** Receives each step once, for the metrics and the run's history. */
+  /** Receives each step and each pause once, when it has ended. */
   readonly onSteps: (time: StepTime) => void;
+  /** Receives the same time, but that of a long pause or wait for images while it passes. */
+  readonly onTimePassed: (time: StepTime) => void;
+  readonly nowMs: () => number;
 }
 
-/** Steps are judged in rounds of at least this length. A wait must be large in two in a row, so one stall draws no warning. */
+/** Steps are judged in rounds of at least this length. */
 const ROUND = { steps: 3, seconds: 5 };
-/** A wait is large from this share of the steps' time. The alert `CircletNetworkTooSlow` has the same threshold. */
-const LARGE_SHARE = 0.25;
 
 export function watchStepTime(dependencies: StepTimeDependencies): StepTimeWatch {
-  const { reporter, log, onSteps } = dependencies;
+  const { reporter, log, onSteps, onTimePassed, nowMs } = dependencies;
   let generation = -1;
   let split = stepSplitter(0);
-  let interfaces: (readonly string[])[] = [];
-  const rounds: StepTime[] = [];
+  let lastReports: TimingReport[] = [];
+  let openStep: OpenStep | null = null;
   let openRound = NO_STEP_TIME;
+  const rounds: StepTime[] = [];
+  /** The time that the workers have reported, and the time that `onTimePassed` has received, which may be ahead of it. */
+  let [reported, passed] = [NO_STEP_TIME, NO_STEP_TIME];
+  const detectors = WAITS.map((wait) => ({ wait, detect: waitDetector(wait) }));
   const said = new Set<string>();
 
-  const sayOnce = (topic: string, level: 'note' | 'warn', text: () => string | null): void => {
-    if (said.has(topic)) return;
-    const line = text();
-    if (line === null) return;
+  const noteOnce = (topic: string, textOf: () => string | null): void => {
+    const text = said.has(topic) ? null : textOf();
+    if (text === null) return;
     said.add(topic);
-    log('note', { level: level === 'warn' ? 'warn' : 'info', text: line });
-    reporter[level](line);
+    log('note', { level: 'info', text });
+    reporter.note(text);
   };
-  const hostsOf = (members: readonly Member[]): HostFacts[] => {
-    const byRank = members.toSorted((a, b) => a.rank - b.rank);
-    const hosts = byRank.map(({ rank, host }) => ({ name: host, interfaces: interfaces[rank] ?? [] }));
-    return [...new Map(hosts.map((host) => [`${host.name} ${host.interfaces[0]}`, host])).values()];
-  };
-  const judge = (lastTwo: readonly StepTime[], members: readonly Member[]): void => {
-    const both = lastTwo.reduce(addStepTimes);
-    sayOnce('account', 'note', () => stepTimeLine(both));
-    for (const { part, words, percentage } of listParts(both)) {
-      // The straggler detector names a slower worker, with its remedy.
-      if (part !== 'images' && part !== 'network') continue;
-      if (lastTwo.some((round) => round[part] < LARGE_SHARE * secondsOf(round))) continue;
-      const remedy = (): string => (part === 'images' ? INPUT_REMEDY : networkRemedy(hostsOf(members), dependencies));
-      sayOnce(part, 'warn', () => `The workers spend ${percent(percentage / 100)} of each step ${words}. ${remedy()}`);
+  const announce = (wait: Wait, { isLarge, share }: WaitChange, members: readonly Member[]): void => {
+    const spent = `${percent(share)} of each step ${PART_WORDS[wait]}`;
+    if (!isLarge) {
+      const text = `The workers now spend only ${spent}.`;
+      log('wait is over', { wait, text });
+      return reporter.note(text);
     }
+    const hosts = hostsOf(members, lastReports);
+    const text = `The workers spend ${spent}. ${wait === 'images' ? inputRemedy(hosts) : networkRemedy(hosts, dependencies)}`;
+    log('note', { level: 'warn', text });
+    reporter.warn(text);
+  };
+  const addToRound = (time: StepTime, members: readonly Member[]): void => {
+    openRound = addStepTimes(openRound, time);
+    if (openRound.steps < ROUND.steps || secondsOf(openRound, STEP_PARTS) < ROUND.seconds) return;
+    for (const { wait, detect } of detectors) {
+      const change = detect(openRound, members.length);
+      if (change !== null) announce(wait, change, members);
+    }
+    rounds.push(openRound);
+    openRound = NO_STEP_TIME;
+    while (secondsOf(rounds.slice(1).reduce(addStepTimes, NO_STEP_TIME)) >= RECENT_SECONDS) rounds.shift();
+  };
+  const passTo = (total: StepTime): void => {
+    onTimePassed(combineStepTimes(total, passed, (now, before) => Math.max(0, now - before)));
+    passed = combineStepTimes(total, passed, Math.max);
   };
 
   return {
     pace({ generation: current, members }, from, report) {
       const member = members.find(({ id }) => id === from);
       if (member === undefined) return;
-      if (current !== generation) [generation, split, interfaces] = [current, stepSplitter(members.length), []];
-      interfaces[member.rank] = report.interfaces ?? [];
-      const steps = split(report);
-      if (steps.length === 0) return;
-      sayOnce('interfaces', 'note', () => networkNote(hostsOf(members), dependencies));
-      onSteps(steps.reduce(addStepTimes));
-      for (const step of steps) {
-        openRound = addStepTimes(openRound, step);
-        if (openRound.steps < ROUND.steps || secondsOf(openRound) < ROUND.seconds) continue;
-        rounds.push(openRound);
-        openRound = NO_STEP_TIME;
-        if (rounds.length >= 2) judge(rounds.slice(-2), members);
-        while (secondsOf(rounds.slice(1).reduce(addStepTimes, NO_STEP_TIME)) >= RECENT_SECONDS) rounds.shift();
+      if (current !== generation) {
+        [generation, split, lastReports] = [current, stepSplitter(members.length), []];
+        // No worker will report the step that the last process group has abandoned.
+        reported = passed;
       }
+      lastReports[member.rank] = report;
+      // All ranks pause together, and rank 0 has the most to do meanwhile.
+      const times = member.rank === 0 ? [pausesOf(report), ...split(report)] : split(report);
+      if (times.length === 0) return;
+      const sum = times.reduce(addStepTimes);
+      onSteps(sum);
+      reported = addStepTimes(reported, sum);
+      passTo(reported);
+      if (sum.steps > 0) noteOnce('interfaces', () => networkNote(hostsOf(members, lastReports), dependencies));
+      if (reported.steps >= 2 * ROUND.steps && secondsOf(reported) >= 2 * ROUND.seconds)
+        noteOnce('account', () => stepTimeLine(reported, 'recent'));
+      for (const time of times) addToRound(time, members);
+    },
+    message({ kind, body }) {
+      if (kind === 'progress') openStep = new OpenStep(nowMs());
+      // A worker is ready when a new process group has formed. The time that this took belongs to no part.
+      if (kind === 'ready') openStep?.skipTo(nowMs());
+      if (kind !== 'heartbeat' || openStep?.heard(body.phase, nowMs()) !== true) return;
+      passTo(addStepTimes(reported, openStep.time));
     },
     get recent() {
-      return ifMeasured(rounds.reduce(addStepTimes, openRound));
+      return ifMeasured([...rounds, openRound].reduce(addStepTimes, openStep?.time ?? NO_STEP_TIME));
+    },
+    get openSeconds() {
+      return openStep?.seconds(nowMs()) ?? 0;
     },
   };
 }

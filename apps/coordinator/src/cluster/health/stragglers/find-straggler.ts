@@ -7,7 +7,7 @@ import type { RankTimings } from './rank-timings.ts';
 export interface Straggler {
   readonly rank: number;
   readonly cause: Cause;
-  /** Names the slow part, such as `rank 3`, the link `edge 1→2`, or `host c` if a whole host is busy. */
+  /** Names the slow part, such as `rank 3`, the link `edge 1→2`, or `host c` if a whole host is busy or loads slowly. */
   readonly who: string;
   /** The slowdown relative to the median rank, or to the median link. */
   readonly ratio: number;
@@ -20,17 +20,18 @@ export const ENTER_RATIO = 1.25;
 export const STAY_RATIO = 1.12;
 /** A straggler must delay the others by at least this fraction of a step. */
 const MIN_STEP_FRACTION = 0.05;
-/** A rank whose images are being loaded for this fraction of the time could not train much faster either. */
-const STARVED_FRACTION = 0.6;
+/** With a pair-level loss, a rank with several micro-batches may repeat their forward passes, unlike a rank with one. */
+const SECOND_PASS_FACTOR = 4 / 3;
 /** A link that is busy for less than this fraction of the time is not the bottleneck. */
-const MIN_BUSY_FRACTION = 0.4;
+export const MIN_BUSY_FRACTION = 0.4;
 /** A link this many times slower than the median one is slow. */
 const EDGE_RATIO = 2;
 /** Any of these marks a host as busy: its load average per core, or the fraction of time spent waiting or stolen. */
-const BUSY = { loadPerCore: 1.25, cpuPressure: 0.3, cpuSteal: 0.05 };
+export const BUSY = { loadPerCore: 1.25, cpuPressure: 0.3, cpuSteal: 0.05 };
 
 const dataWaitPerStep = ({ dataSeconds, steps }: RankTimings): number => dataSeconds / steps;
 const computePerStep = ({ computeSeconds, steps }: RankTimings): number => computeSeconds / steps;
+const loadingPerStep = ({ loadingSeconds = 0, steps }: RankTimings): number => loadingSeconds / steps;
 
 /**
  * Finds the straggler over a round of steps, or returns null. The all-reduce makes every rank's step equally long, so
@@ -49,16 +50,28 @@ function slowRank(timings: readonly RankTimings[], minRatio: number): Straggler 
   const localSeconds = ({ dataSeconds, computeSeconds, steps }: RankTimings): number =>
     (dataSeconds + computeSeconds) / steps;
   const slowest = timings.reduce((a, b) => (localSeconds(b) > localSeconds(a) ? b : a));
-  const others = timings.filter((timing) => timing !== slowest);
-  const typical = lowerMedian(timings.map(localSeconds));
+  const others = timings.filter((timing) => timing !== slowest).map((timing) => withShareOf(slowest, timing));
+  const typical = lowerMedian([slowest, ...others].map(localSeconds));
   const ratio = localSeconds(slowest) / typical;
   const isNoticeable = localSeconds(slowest) - typical >= MIN_STEP_FRACTION * (slowest.seconds / slowest.steps);
   const isSlow = ratio >= minRatio;
   if (!isSlow || !isNoticeable) return null;
   const straggler = diagnose(slowest, others, ratio);
   // If all ranks get their images equally slowly, only one waits for them, and the others catch up while they wait for it.
-  const othersLoading = lowerMedian(others.map(({ loadingSeconds = 0, seconds }) => loadingSeconds / seconds));
-  return straggler.cause === 'input' && othersLoading >= STARVED_FRACTION ? null : straggler;
+  // So the loaders' own times decide.
+  const loadsAsFast = loadingPerStep(slowest) < minRatio * lowerMedian(others.map(loadingPerStep));
+  return straggler.cause === 'input' && loadsAsFast ? null : straggler;
+}
+
+/** Returns the longest that a rank would take with the images of `busier`, which is not to blame for having more. */
+function withShareOf(busier: RankTimings, timing: RankTimings): RankTimings {
+  const factor = (busier.imagesPerStep ?? 1) / (timing.imagesPerStep ?? 1);
+  if (factor <= 1) return timing;
+  return {
+    ...timing,
+    computeSeconds: timing.computeSeconds * factor * (factor >= 2 ? SECOND_PASS_FACTOR : 1),
+    loadingSeconds: (timing.loadingSeconds ?? 0) * factor,
+  };
 }
 
 /** The cause is `input` if most of the delay is a wait for data, `host` if the host is overloaded, or `compute`. */
@@ -72,8 +85,10 @@ function diagnose(slowest: RankTimings, others: readonly RankTimings[], ratio: n
     const fraction = (timing: RankTimings): number => timing.dataSeconds / timing.seconds;
     const text =
       `${where} waits for data ${percent(fraction(slowest))} of its time, ` +
-      `and the others ${percent(lowerMedian(others.map(fraction)))}: image decoding there does not keep up`;
-    return { rank, cause: 'input', who: `rank ${rank}`, ratio, text };
+      `and the others ${percent(lowerMedian(others.map(fraction)))}: reading or decoding its images is slower`;
+    // The ranks of a host share its disk, and take turns at being the slowest.
+    const isOneOfSeveral = others.some((other) => other.host === host) && others.some((other) => other.host !== host);
+    return { rank, cause: 'input', who: isOneOfSeveral ? `host ${host}` : `rank ${rank}`, ratio, text };
   }
   const computeRatio = computePerStep(slowest) / typicalCompute;
   const slower = `${where} takes ${computeRatio.toFixed(1)} times as long as the median to compute`;

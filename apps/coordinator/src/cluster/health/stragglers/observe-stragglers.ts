@@ -16,7 +16,7 @@ export interface StragglerObserver {
 
 const REMEDIES = {
   input: 'Check the storage and the free cores of that host, or raise --decoders.',
-  compute: "Check that device's temperature and clock speed, or train without it.",
+  compute: "Check that device's temperature and clock speed, and that the worker has free cores, or train without it.",
   host: 'Stop the other programs on that host, or train without it.',
   network: `Look for other traffic on that link, and measure it with '${commandLine('doctor')} --bind=tcp://HOST:PORT'.`,
 };

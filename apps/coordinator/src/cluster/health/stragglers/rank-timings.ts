@@ -14,6 +14,8 @@ export interface RankTimings {
   readonly computeSeconds: number;
   /** How long its images were being read or decoded, beside the steps. */
   readonly loadingSeconds?: number;
+  /** Its share of the global batch. */
+  readonly imagesPerStep?: number | undefined;
   readonly exchangedBytes: number;
   /** How long data was in flight to each other rank. */
   readonly busySeconds: ReadonlyMap<number, number>;
@@ -48,6 +50,7 @@ export function accumulateTimings(sums: RankTimings, timing: TimingReport): Rank
     dataSeconds: sums.dataSeconds + timing.dataSeconds,
     computeSeconds: sums.computeSeconds + timing.computeSeconds,
     loadingSeconds: (sums.loadingSeconds ?? 0) + (timing.loadingSeconds ?? 0),
+    imagesPerStep: timing.imagesPerStep || sums.imagesPerStep,
     exchangedBytes: sums.exchangedBytes + timing.exchangedBytes,
     busySeconds,
     load: { load, cores: Math.max(1, cores), cpuPressure, cpuSteal },

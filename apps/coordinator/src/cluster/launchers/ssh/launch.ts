@@ -112,6 +112,8 @@ const HUB_VARIABLE = /^HF_(TOKEN|ENDPOINT|HUB_(OFFLINE|ETAG_TIMEOUT|DOWNLOAD_TIM
 const LOCAL_VARIABLE = /^CIRCLET_(BUILD|NX_\w+)$/;
 /** The second of these decides which GPUs the numbers of the first mean. */
 const GPU_VARIABLES = ['CUDA_VISIBLE_DEVICES', 'CUDA_DEVICE_ORDER'];
+/** These variables have no effect. The coordinator says so when it finds one, and names the flag that replaces it. */
+const INTERFACE_VARIABLE = /^(NCCL|GLOO)_SOCKET_IFNAME$/;
 /** A proxy that this machine reaches, as at 127.0.0.1, may be out of a host's reach. */
 const PROXY_VARIABLE = /^(?:https?|all|no)_proxy$/i;
 
@@ -121,6 +123,7 @@ export function forwardedVariables(environment: NodeJS.ProcessEnv, flags: object
   const isForwarded = (name: string): boolean =>
     (name.startsWith('CIRCLET_') && !LOCAL_VARIABLE.test(name)) ||
     GPU_VARIABLES.includes(name) ||
+    INTERFACE_VARIABLE.test(name) ||
     (name.startsWith('AWS_') && uses('s3://')) ||
     (name.startsWith('MLFLOW_') && 'mlflow' in flags) ||
     (HUB_VARIABLE.test(name) && uses('hf://'));

@@ -40,6 +40,8 @@ export interface HistoryWork {
   /** Rank 0's time in each phase. */
   readonly phaseSeconds: Readonly<Record<string, number>>;
   readonly stepTime?: StepTime | undefined;
+  /** The last job's part of `stepTime`. */
+  readonly jobStepTime?: StepTime | undefined;
   /** The totals of the jobs before the last one. A coordinator that takes that job over adds its workers' reports to them. */
   readonly earlierJobs?: JobTotals | undefined;
 }
@@ -80,7 +82,15 @@ async function formatSeries<C extends Columns>(series: SeriesData<C>): Promise<s
 /** Parses and validates history.json. @throws UsageError */
 export function parseHistory(text: string, path: string): RunHistory {
   const remedy = 'move the file away to build the report without curves';
-  return parseJson(text, path, { what: 'the history of a run', schema, remedy });
+  const history = parseJson(text, path, { what: 'the history of a run', schema, remedy });
+  return { ...history, work: withPauses(history.work) };
+}
+
+/** An earlier release has recorded the pauses between steps only among the phases. */
+function withPauses(work: HistoryWork): HistoryWork {
+  if (work.stepTime === undefined) return work;
+  const { validation = 0, checkpoint = 0, 'replica audit': audit = 0 } = work.phaseSeconds;
+  return { ...work, stepTime: { validation, checkpoint: checkpoint + audit, ...work.stepTime } };
 }
 
 const amount = z.number().nonnegative();
@@ -119,6 +129,7 @@ const schema = z.object({
     limitPerWorker: amount.nullable(),
     phaseSeconds: z.record(z.string(), amount),
     stepTime: STEP_TIME.optional(),
+    jobStepTime: STEP_TIME.optional(),
     earlierJobs: z
       .object({ trainSeconds: amount, processorSeconds: amount.nullable(), flops: amount.nullable() })
       .optional(),

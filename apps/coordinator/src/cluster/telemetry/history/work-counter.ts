@@ -1,4 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
+import { WORKER_METRICS } from '@circlet/protocol/internal';
 import { addStepTimes, NO_STEP_TIME, type StepTime } from '../../run-folder/step-time.ts';
 import type { WorkerTotals } from '../worker-totals.ts';
 import type { HistoryWork, JobTotals } from './history-format.ts';
@@ -18,7 +19,7 @@ export class WorkCounter {
 
   /** @param isSameJob - Whether `saved` includes the beginning of this job, as after a failover. */
   constructor(saved: HistoryWork, isSameJob: boolean) {
-    this.#work = saved;
+    this.#work = isSameJob ? saved : { ...saved, jobStepTime: undefined };
     const { trainSeconds = 0, processorSeconds, flops } = saved;
     const none = { trainSeconds: 0, processorSeconds: 0, flops: 0 };
     this.#earlierJobs = isSameJob ? (saved.earlierJobs ?? none) : { trainSeconds, processorSeconds, flops };
@@ -45,7 +46,12 @@ export class WorkCounter {
   }
 
   stepTime(time: StepTime): void {
-    this.#work = { ...this.#work, stepTime: addStepTimes(this.#work.stepTime ?? NO_STEP_TIME, time) };
+    const { stepTime = NO_STEP_TIME, jobStepTime = NO_STEP_TIME } = this.#work;
+    this.#work = {
+      ...this.#work,
+      stepTime: addStepTimes(stepTime, time),
+      jobStepTime: addStepTimes(jobStepTime, time),
+    };
   }
 
   ended(jobSeconds: number, worldSize: number): void {
@@ -59,11 +65,11 @@ export class WorkCounter {
       const earlier = this.#earlierJobs[key];
       return earlier === null ? null : Math.max(this.#work[key] ?? 0, earlier + sum(totals.valuesOf(metric)));
     };
-    const limits = totals.valuesOf('circlet_workers_hardware_limit_flops').filter((value) => value > 0);
+    const limits = totals.valuesOf(WORKER_METRICS.peakFlops.total.name).filter((value) => value > 0);
     this.#work = {
       ...this.#work,
-      processorSeconds: total('processorSeconds', 'circlet_workers_cpu_seconds_total'),
-      flops: total('flops', 'circlet_workers_flops_total'),
+      processorSeconds: total('processorSeconds', WORKER_METRICS.cpuSeconds.total.name),
+      flops: total('flops', WORKER_METRICS.flops.total.name),
       limitPerWorker: limits.length > 0 ? sum(limits) / limits.length : this.#work.limitPerWorker,
       earlierJobs: this.#earlierJobs,
     };

@@ -1,0 +1,42 @@
+import { NO_STEP_TIME, PAUSES, secondsOf, type StepPart, type StepTime } from '../../run-folder/step-time.ts';
+
+const PART_OF_PHASE = new Map<string, StepPart>([
+  ['waiting for data', 'images'],
+  ['validation', 'validation'],
+  ['evaluation', 'validation'],
+  ['replica audit', 'checkpoint'],
+  ['checkpoint', 'checkpoint'],
+]);
+
+/**
+ * Follows the time since the last step by the workers' heartbeats. A worker reports a step only when it has ended, which
+ * a long validation or a stalled disk may put off for many minutes.
+ */
+export class OpenStep {
+  /** The parts that are known so far. */
+  time: StepTime = NO_STEP_TIME;
+  readonly #beginMs: number;
+  #lastHeardMs: number;
+
+  constructor(nowMs: number) {
+    this.#beginMs = this.#lastHeardMs = nowMs;
+  }
+
+  /** Takes a worker's phase, and returns whether that has added to `time`. */
+  heard(phase: string, nowMs: number): boolean {
+    const part = PART_OF_PHASE.get(phase);
+    if (part === undefined) return false;
+    this.time = { ...this.time, [part]: (this.time[part] ?? 0) + (nowMs - this.#lastHeardMs) / 1000 };
+    this.#lastHeardMs = nowMs;
+    return true;
+  }
+
+  skipTo(nowMs: number): void {
+    this.#lastHeardMs = nowMs;
+  }
+
+  /** Returns how long the step has taken so far, without the pauses before it. */
+  seconds(nowMs: number): number {
+    return (nowMs - this.#beginMs) / 1000 - secondsOf(this.time, PAUSES);
+  }
+}
