@@ -1,6 +1,6 @@
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
-import { folderOrder, noCycle } from './eslint.no-cycle.js';
+import { folderOrder, noCycle } from './tools/eslint/import-rules.mjs';
 import generateProtobuf from './tools/nx-plugin/generate-protobuf.mjs';
 
 // The type-aware rules need the generated declarations, and ESLint can run without Nx.

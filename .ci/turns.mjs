@@ -70,7 +70,7 @@ const GROUPS = {
     ],
   },
   account: {
-    tests: ['test/e2e/shared-account.*'],
+    tests: ['test/e2e/shared-account.*', 'test/e2e/debugging.*'],
     code: [
       'packages/common/src',
       'packages/runtime/tensorflow/src/xla-cache.ts',

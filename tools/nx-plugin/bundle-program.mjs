@@ -45,6 +45,8 @@ export async function bundleProgram(script, plugins = []) {
     format: 'esm',
     target: 'node20',
     banner: { js: BANNER },
+    sourcemap: true,
+    sourcesContent: false,
     logLevel: 'warning',
     plugins: [...plugins, requireExternals, keepModuleUrls],
   });

@@ -23,9 +23,15 @@ export default function generateProtobuf() {
  * @param {string} project
  */
 function generateProject(project) {
-  if (!fs.existsSync(join(project, 'proto'))) return;
+  const list = (/** @type {string} */ path) => (fs.existsSync(path) ? fs.readdirSync(path) : []);
   const folder = join(project, 'generated');
-  for (const file of fs.readdirSync(join(project, 'proto')).filter((name) => name.endsWith('.proto'))) {
+  const files = list(join(project, 'proto')).filter((name) => name.endsWith('.proto'));
+  // A hidden folder may belong to a task that runs at the same time.
+  const stale = list(folder).filter(
+    (name) => !name.startsWith('.') && !files.includes(name.replace(/(?:js|d\.ts)$/, 'proto')),
+  );
+  for (const name of stale) fs.rmSync(join(folder, name), { recursive: true, force: true });
+  for (const file of files) {
     const source = join(project, 'proto', file);
     const hash = createHash('sha256');
     for (const input of [source, SCRIPT, PBJS_MANIFEST]) hash.update(fs.readFileSync(input));

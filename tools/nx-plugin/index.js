@@ -15,12 +15,13 @@
  * This file is plain JavaScript, because on Node 20 Nx needs extra loaders for a plugin in TypeScript.
  */
 const { existsSync, readdirSync, readFileSync } = require('node:fs');
-const { dirname, join } = require('node:path');
+const { dirname, join, posix } = require('node:path');
 const { executors } = require('./executors/executors.json');
 
 const BENCH = 'tools/bench';
 const RECIPES = 'packages/recipe/recipes';
 const INSTALL_TENSORFLOW = { projects: ['tensorflow'], target: 'install' };
+const LINT_SETTINGS = ['eslint.config.js', 'tsconfig.*.json', 'tools/eslint/*'];
 const GRACE_PERIOD_MS = 600_000;
 
 /** Nx runs a command with cmd.exe on Windows, and with sh elsewhere. */
@@ -61,8 +62,9 @@ function targetsOf(root, workspaceRoot) {
     // With `isolatedDeclarations`, a file's JavaScript and declarations follow from that file alone. So the build needs neither to
     // check types nor to read imports, which would take most of its time.
     const emit = configs.map((config) => `tsc -p ${config} --noCheck --noResolve`);
+    const prune = `node ${posix.relative(root, 'tools/nx-plugin/prune-output.mjs')}`;
     targets['build'] = {
-      ...run([...emit, ...(has('scripts/bundle.mjs') ? ['node scripts/bundle.mjs'] : [])].join(' && ')),
+      ...run([prune, ...emit, ...(has('scripts/bundle.mjs') ? ['node scripts/bundle.mjs'] : [])].join(' && ')),
       cache: true,
       dependsOn: ['generate', '^build'],
       inputs: ['production', '^production', '{workspaceRoot}/tools/nx-plugin/*'],
@@ -102,7 +104,7 @@ function targetsOf(root, workspaceRoot) {
       cache: true,
       // The type-aware rules read the sources of imported projects.
       dependsOn: ['generate', '^generate'],
-      inputs: ['testing', '^production', '{workspaceRoot}/eslint.*.js'],
+      inputs: ['testing', '^production', ...LINT_SETTINGS.map((glob) => `{workspaceRoot}/${glob}`)],
     };
   }
   if (root === BENCH) Object.assign(targets, benchTargets(workspaceRoot));

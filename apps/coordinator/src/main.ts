@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import { CIRCLET_VERSION, errorText, EXIT, resetSignals } from '@circlet/common';
+import { withSourceStack } from '@circlet/common/internal';
 import { fitAddressSpace, withLimits } from '@circlet/common/system';
 import { parseOptions, parserOf } from './cli/command.ts';
 import { recordResumeCommand } from './cli/record-resume-command.ts';
@@ -16,6 +17,7 @@ resetSignals();
 process.stdout.on('error', () => undefined);
 process.stderr.on('error', () => undefined);
 process.on('uncaughtExceptionMonitor', (error) => {
+  withSourceStack(error);
   const explained = withLimits(String(error));
   if (explained !== String(error)) process.stderr.write(`${explained}\n`);
 });

@@ -2,6 +2,7 @@
 // This entry point runs one task, such as training or evaluating, which argv or the parent process names.
 import { once } from 'node:events';
 import { errorText, EXIT, resetSignals, startCrashRecord } from '@circlet/common';
+import { withSourceStack } from '@circlet/common/internal';
 import { fitAddressSpace, withLimits } from '@circlet/common/system';
 import { enlargeNativeStacks } from '@circlet/tensorflow/hardware';
 import { CommanderError } from 'commander';
@@ -15,6 +16,7 @@ resetSignals();
 startCrashRecord();
 enlargeNativeStacks();
 fitAddressSpace();
+process.on('uncaughtExceptionMonitor', withSourceStack);
 process.on('disconnect', endWithParent);
 // A closed terminal or pipe must not end the worker.
 process.stdout.on('error', () => undefined);

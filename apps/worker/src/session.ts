@@ -1,4 +1,5 @@
 import { errorText, EXIT } from '@circlet/common';
+import { withSourceStack } from '@circlet/common/internal';
 import { onFolderWarning } from '@circlet/common/internal/folders';
 import type { ControlBodies } from '@circlet/protocol';
 import { selectedDevice } from '@circlet/tensorflow/hardware';
@@ -56,6 +57,7 @@ export class Session {
         this.#warn(text);
         return { kind: 'exit', code: EXIT.PREEMPTED };
       }
+      withSourceStack(error);
       failure = selectedDevice()?.gpu == null ? failureOf(error) : gpuFailureOf(error, this.welcome);
       this.#timeline?.flush();
       link.send('failed', { ...failure, step: 0 });

@@ -9,6 +9,7 @@ import { hostname } from 'node:os';
 import { basename, delimiter, dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { installedDigest } from '../../../tools/nx-plugin/installed-digest.mjs';
 import { sourceDigest } from '../../../tools/nx-plugin/source-digest.mjs';
 import { projectFolders, ROOT } from '../../../tools/nx-plugin/workspace.mjs';
 import { stageProgram, writeManifest } from './layout.mjs';
@@ -108,7 +109,7 @@ async function currentSnapshot(build = buildWithNx) {
 }
 
 function snapshotFolder() {
-  return join(SNAPSHOTS, sourceDigest(ROOT, projectFolders(), SHARED_SOURCES).slice(0, 16));
+  return join(SNAPSHOTS, installedDigest(sourceDigest(ROOT, projectFolders(), SHARED_SOURCES)).slice(0, 16));
 }
 
 async function buildWithNx() {
@@ -140,7 +141,7 @@ function copyBuild(folder) {
     if (name === 'partial' || Date.now() - fs.statSync(path).mtimeMs > UNUSED_MS) fs.rmSync(path, { recursive: true });
   }
   const partial = join(SNAPSHOTS, 'partial');
-  stageProgram(partial);
+  stageProgram(partial, ROOT);
   writeManifest(partial, { type: 'module', imports: { '#dist/*': './dist/*' } });
   fs.renameSync(partial, folder);
 }

@@ -1,3 +1,5 @@
+import { withSourceStack } from './source-stack.ts';
+
 /** The base of Circlet's errors. docs/reference/errors.md says what to do about each code. */
 export abstract class CircletError extends Error {
   abstract readonly code: `CIRCLET_${string}`;
@@ -67,6 +69,7 @@ export function messageOf(error: unknown): string {
 
 /** Returns what a program prints for an error that ends it: the code and message of Circlet's own errors, and the stack of others. */
 export function errorText(error: unknown): string {
-  const { code, message, stack } = error as { code?: unknown; message: string; stack?: string };
-  return typeof code === 'string' && code.startsWith('CIRCLET_') ? `error ${code}: ${message}` : (stack ?? message);
+  const { code, message } = error as { code?: unknown; message: string };
+  if (typeof code === 'string' && code.startsWith('CIRCLET_')) return `error ${code}: ${message}`;
+  return withSourceStack(error as Error).stack ?? message;
 }

@@ -13,3 +13,4 @@ export { isPassingFault, pathExists } from './passing-faults.ts';
 export { checkPortRange, FIREWALL_ADVICE, listenOnFreePort, networkTest, portsFor } from './port-range.ts';
 export { HAS_TCP_TIMEOUTS } from './system/features.ts';
 export { closeAfterSilence } from './system/tcp.ts';
+export { withSourceStack } from './source-stack.ts';

@@ -11,5 +11,7 @@ await build({
   platform: 'node',
   format: 'esm',
   target: 'node20',
+  sourcemap: true,
+  sourcesContent: false,
   logLevel: 'warning',
 });

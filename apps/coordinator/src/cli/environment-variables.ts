@@ -17,6 +17,8 @@ export const ENVIRONMENT_VARIABLES: Readonly<Record<string, string | null>> = {
   CIRCLET_FORKED_RANK: null,
   CIRCLET_HANG_TIMEOUT: 'The default of `--hang-timeout`, in seconds.',
   CIRCLET_HEARTBEAT_TIMEOUT: 'The default of `--heartbeat-timeout`, in seconds.',
+  CIRCLET_INSPECT_PORT:
+    'Lets a debugger attach to the training workers, on 127.0.0.1. Worker N listens on this port plus N, or on any free port with 0, and worker 0 waits for the debugger. `--heartbeat-timeout` and `--hang-timeout` then default to a day.',
   CIRCLET_JOB_ID: null,
   CIRCLET_NX_PASSES_HANGUP: null,
   CIRCLET_OVER_SSH: null,

@@ -12,7 +12,8 @@ const MIN_SECONDS = 1;
 const MAX_SECONDS = 86_400;
 
 /**
- * Each timeout comes from its flag, else from `stored`, else from the environment, else from the defaults.
+ * Each timeout comes from its flag, else from `stored`, else from the environment, else from the defaults. While workers are
+ * debugged, one without a flag is a day.
  *
  * @param stored - The settings of a run whose dead coordinator this one replaces.
  * @throws UsageError
@@ -24,6 +25,8 @@ export function parseTimeouts(
 ): Timeouts {
   const choose = (key: keyof Timeouts, seconds: number | undefined, variable: string): number => {
     if (seconds !== undefined) return Math.round(1000 * seconds);
+    // A worker at a breakpoint looks like one that hangs.
+    if (environment['CIRCLET_INSPECT_PORT']) return 1000 * MAX_SECONDS;
     // An empty variable counts as unset, as it does in a shell.
     const text = environment[variable];
     return stored[key] ?? (text ? Math.round(1000 * timeoutSeconds(variable, text)) : DEFAULT_TIMEOUTS[key]);

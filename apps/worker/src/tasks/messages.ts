@@ -1,6 +1,6 @@
 // A task is one job of a worker process, such as training or evaluating. The parent process sends a request over the IPC channel,
 // and gets progress events and then a result or an error back. Lines for people go to the standard output.
-import { isPassingFault } from '@circlet/common/internal';
+import { isPassingFault, withSourceStack } from '@circlet/common/internal';
 import type { Threshold } from '@circlet/common/threshold';
 import type { LabelFlags, Pixels } from '@circlet/data';
 import type { Face } from '@circlet/data/faces';
@@ -85,7 +85,7 @@ type SentError = Error & { readonly code: string | undefined; readonly isPassing
 
 /** Returns the fields of an error as a plain object, because the IPC channel would drop its code and causes. */
 export function sentError(error: unknown): SentError {
-  const { name, code, message, stack = message } = error as NodeJS.ErrnoException;
+  const { name, code, message, stack = message } = withSourceStack(error) as NodeJS.ErrnoException;
   return { name, code, message, stack, isPassing: isPassingFault(error) };
 }
 

@@ -3,6 +3,7 @@ import { pageAccess, pageWarning } from '@circlet/security';
 import { codeHash } from '../code-hash.ts';
 import { readJoinToken, waitForFile } from '../control/join-keys.ts';
 import { killSelf } from '../kill-self.ts';
+import { openInspector } from '../open-inspector.ts';
 import type { TaskName, TaskOptions, TaskProgress, TaskRequest, TaskResult } from './messages.ts';
 
 type OnProgress = (progress: TaskProgress) => void;
@@ -73,6 +74,7 @@ async function join(options: TaskOptions<'join'>): Promise<number> {
   if (slot >= 0) starter = options.supervised === true ? 'job-node' : 'coordinator';
   // A coordinator's own worker outlives it, to wait for a successor.
   if (starter === 'coordinator') process.off('disconnect', endWithParent);
+  openInspector(process.env, Math.max(0, slot));
   await loadPlugins(options.plugin);
   recordPhase('joining');
   const leave = leaveOnSignals(starter);

@@ -1,5 +1,6 @@
 import { writeSync } from 'node:fs';
 import { messageOf, onStopSignals, resetSignals } from '@circlet/common';
+import { withSourceStack } from '@circlet/common/internal';
 import { fitAddressSpace } from '@circlet/common/system';
 import { isPluginError, mustMatchPlugins, usePlugins } from '@circlet/plugins';
 import { diskFaultOf } from '../core/disk-faults.ts';
@@ -23,6 +24,7 @@ import { CHILD_DESCRIPTOR, pixelSender } from './shared-memory.ts';
 function main(): void {
   fitAddressSpace();
   resetSignals();
+  process.on('uncaughtExceptionMonitor', withSourceStack);
   setSharpLoader((load) => {
     try {
       const sharp = load();

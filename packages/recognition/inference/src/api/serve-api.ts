@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { onStopSignals } from '@circlet/common';
+import { withSourceStack } from '@circlet/common/internal';
 import { colourFile } from '@circlet/dashboard';
 import { DecoderStartError } from '@circlet/data';
 import { recognitionPage } from '@circlet/api-page';
@@ -104,7 +105,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   const onFailure = (error: unknown): void => {
     // Without decoders every request would fail while /health says ok, so the server exits and its supervisor can restart it.
     if (error instanceof DecoderStartError) stopping.abort(error);
-    else warn((error as Error).stack ?? String(error));
+    else warn(withSourceStack(error as Error).stack ?? String(error));
   };
   // The listeners stay, because a terminal's Ctrl-C arrives twice: directly, and through the parent process.
   onStopSignals(() => stopping.abort());

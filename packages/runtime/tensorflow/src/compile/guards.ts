@@ -157,6 +157,6 @@ function currentStack(): string {
 
 const URL_QUERY = /\?[\w-]+=\w+(?=:\d)/;
 
-/** This matches frames in node_modules, Circlet's builds, tfjs, the tensorflow and ops packages, and Node itself. */
+/** This matches frames in node_modules, Circlet's builds and the sources that it traces, tfjs, and Node itself. */
 const LIBRARY_FRAME =
-  /node_modules[\\/]|[\\/](?:packages|apps)[\\/](?:(?:cluster|recognition|runtime)[\\/])?\w+[\\/]dist[\\/]|[\\/]tfjs-\w+[\\/]|[\\/](?:packages[\\/]runtime|@circlet)[\\/](?:tensorflow|ops)[\\/](?:src|dist)[\\/]|\(?node:|<anonymous>|\bnative\b/;
+  /node_modules[\\/]|[\\/](?:packages|apps)[\\/](?:(?:cluster|recognition|runtime)[\\/])?\w+[\\/]dist[\\/]|[\\/]packages[\\/](?:backbone|loss|training)[\\/]src[\\/]|[\\/]tfjs-\w+[\\/]|[\\/](?:packages[\\/]runtime|@circlet)[\\/](?:tensorflow|ops)[\\/](?:src|dist)[\\/]|\(?node:|<anonymous>|\bnative\b/;
