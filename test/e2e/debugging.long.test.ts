@@ -98,7 +98,7 @@ it('stops at a breakpoint in the source of the training loop, and loses no worke
   client.close();
   await succeeded(program);
   expect(reportOf(program)).toMatchObject({ complete: true, steps: 3 });
-  expect(program.log.filter(({ event }) => /generation|lost|hang/.test(event))).toEqual([]);
+  expect(program.log.filter(({ event }) => /committed|lost|hang/.test(event))).toEqual([]);
 });
 
 it('ends at Ctrl-C while a worker waits for its debugger', async () => {

@@ -13,3 +13,5 @@ export {
   type Shares,
   unevenDealCost,
 } from './shares.ts';
+export type { UpdateContext } from './optimizers/optimizer.ts';
+export { optimizerOf, OPTIMIZERS } from './optimizers/table.ts';

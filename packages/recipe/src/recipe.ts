@@ -1,6 +1,8 @@
 import type { VitRecipe } from '@circlet/backbone/built-ins';
+import { DATASET_KINDS } from '@circlet/common/internal/dataset-kinds';
 import type { OptionValues } from '@circlet/plugins';
 import type { LossRecipe } from './loss-schema.ts';
+import type { OptimizerChoice } from './optimizers/table.ts';
 
 /**
  * A training configuration with all defaults filled in. A user writes a subset of it as YAML, and `schema.ts` describes
@@ -114,32 +116,8 @@ export interface ModelRecipe {
   readonly onnx?: { readonly output?: string | undefined; readonly graph?: string | undefined } | undefined;
 }
 
-/** The dataset formats of @circlet/data, which this package does not import. A test keeps the two lists equal. */
-export const DATA_KINDS = [
-  'auto',
-  'emoji',
-  'folder',
-  'zip',
-  'tar',
-  'table',
-  'prepared',
-  'recordio',
-  'lst',
-  'verification-bin',
-  'market1501',
-  'msmt17',
-  'cuhk03',
-  'cub',
-  'cars196',
-  'sop',
-  'in-shop',
-  'cfp-fp',
-  'cfp-ff',
-  'ijb',
-  'megaface',
-  'webdataset',
-  'tfrecord',
-] as const;
+/** The dataset formats of @circlet/data, and `auto`, which detects the format. */
+export const DATA_KINDS: readonly ['auto', ...typeof DATASET_KINDS] = ['auto', ...DATASET_KINDS];
 
 export type DataKind = (typeof DATA_KINDS)[number];
 
@@ -238,7 +216,7 @@ export interface DataRecipe {
 
 export type ParameterGroup = 'weight' | 'bias' | 'norm-scale' | 'norm-offset' | 'prelu' | 'head';
 
-interface CommonOptimizerKeys {
+export interface CommonOptimizerKeys {
   readonly learningRate: number;
   /** Learning rate multipliers for the parameters whose names begin with `layer`. */
   readonly rateFactors: readonly { readonly layer: string; readonly factor: number }[];
@@ -254,11 +232,7 @@ interface CommonOptimizerKeys {
   readonly maxRefused: number;
 }
 
-export type OptimizerRecipe = CommonOptimizerKeys &
-  (
-    | { readonly kind: 'sgd'; readonly momentum: number; readonly nesterov: boolean }
-    | { readonly kind: 'adam' | 'adamw'; readonly beta1: number; readonly beta2: number; readonly epsilon: number }
-  );
+export type OptimizerRecipe = CommonOptimizerKeys & OptimizerChoice;
 
 interface Warmup {
   readonly warmupEpochs: number;

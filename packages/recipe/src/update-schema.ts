@@ -1,9 +1,10 @@
 // These schemas validate a recipe's `optimizer` and `schedule`, which together define the weight update.
 import * as z from 'zod';
-import { type OptimizerRecipe, type ScheduleRecipe } from './recipe.ts';
+import { OPTIMIZERS } from './optimizers/table.ts';
+import { type CommonOptimizerKeys, type OptimizerRecipe, type ScheduleRecipe } from './recipe.ts';
 import { count, fraction, nonNegative, nonNegativeInt, positive } from './value-schemas.ts';
 
-const commonOptimizerKeys = {
+const commonOptimizerKeys: { [Key in keyof Required<CommonOptimizerKeys>]: z.ZodType<CommonOptimizerKeys[Key]> } = {
   learningRate: positive.describe('Peak learning rate, which the schedule scales.'),
   rateFactors: z
     .array(
@@ -50,23 +51,14 @@ const commonOptimizerKeys = {
     ),
 };
 
-const beta = nonNegative.lt(1);
+const optimizerSchemas = Object.entries(OPTIMIZERS).map(([kind, { description, options }]): z.ZodObject =>
+  z.strictObject({ kind: z.literal(kind).describe(description), ...commonOptimizerKeys, ...options }),
+);
 
-export const optimizerSchema: z.ZodType<OptimizerRecipe> = z.discriminatedUnion('kind', [
-  z.strictObject({
-    kind: z.literal('sgd').describe('SGD with momentum, like torch.optim.SGD.'),
-    ...commonOptimizerKeys,
-    momentum: nonNegative.lt(1).default(0.9).describe('Momentum factor.'),
-    nesterov: z.boolean().default(false).describe('Uses Nesterov momentum.'),
-  }),
-  z.strictObject({
-    kind: z.enum(['adam', 'adamw']).describe('Adam or AdamW, like those of torch.optim.'),
-    ...commonOptimizerKeys,
-    beta1: beta.default(0.9).describe('Decay rate of the first moment.'),
-    beta2: beta.default(0.999).describe('Decay rate of the second moment.'),
-    epsilon: positive.default(1e-8).describe('Term that is added to the denominator for numerical stability.'),
-  }),
-]);
+export const optimizerSchema = z.discriminatedUnion(
+  'kind',
+  optimizerSchemas as [z.ZodObject],
+) as z.ZodType as z.ZodType<OptimizerRecipe>;
 
 export const DEFAULT_WARMUP_FROM = 0.01;
 

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { OptimizerRecipe, ParameterGroup } from '@circlet/recipe';
+import { OPTIMIZERS } from '@circlet/recipe/internal';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import { describe, expect, it } from 'vitest';
 import { optimizerStep } from '../src/optimizer/optimizer-step.ts';
@@ -70,6 +71,18 @@ const engines = {
   // A GPU flattens Adam's variables too.
   "TensorFlow with a GPU's flat variables": { ...tensorflowEngine(testRuntime()), usesGpu: true },
 };
+
+it('has a case from PyTorch for every optimizer', () => {
+  expect(new Set(Object.values(golden.cases).map(({ options }) => options.kind))).toEqual(
+    new Set(Object.keys(OPTIMIZERS)),
+  );
+});
+
+it("lets no optimizer resume a part of another one's state", () => {
+  const states = new Set(Object.values(OPTIMIZERS).map(({ slots }) => slots.join()));
+  const names = [...states].flatMap((state) => state.split(','));
+  expect(names).toEqual([...new Set(names)]);
+});
 
 describe.each(Object.entries(engines))(
   'on %s, optimizers follow PyTorch under a rate that changes at every step',

@@ -1,6 +1,7 @@
 // Chooses the learning rate and the warm-up for a batch size other than the recipe's own.
 // docs/scale/scaling.md#larger-batches-and-accuracy has the evidence.
 import type { Recipe, WrittenRecipe } from '@circlet/recipe';
+import { optimizerOf } from '@circlet/recipe/internal';
 
 /** The SGD runs that InsightFace has published (recognition/arcface_torch/configs), all of which have 20 epochs. */
 const PUBLISHED_RUNS = [
@@ -83,7 +84,7 @@ function largestKnownBatch({ batch }: WrittenRecipe): number {
  */
 function rateScale(original: WrittenRecipe, { optimizer }: Recipe, batch: number): number {
   const known = Math.min(batch, largestKnownBatch(original));
-  if (optimizer.kind !== 'sgd') return Math.sqrt(known);
+  if (optimizerOf(optimizer).rateScaling === 'sqrt') return Math.sqrt(known);
   const below = PUBLISHED_RUNS.findLast((run) => run.batch < known) ?? { batch: 0, rate: 0 };
   const above = PUBLISHED_RUNS.find((run) => run.batch >= known);
   if (above === undefined) return LARGEST_RUN.rate;

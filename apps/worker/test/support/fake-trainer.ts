@@ -17,6 +17,7 @@ export function fakeTrainer(isFinite: (batch: number) => boolean = () => true): 
       return step;
     },
     numParameters: 1,
+    gradientShapes: [[1]],
     flopsPerStep: null,
     planHash: 'fake',
     gradients(_shards, _signal, commitFlags) {
@@ -29,9 +30,9 @@ export function fakeTrainer(isFinite: (batch: number) => boolean = () => true): 
     },
     discard: () => void log.push(`discard ${step}`),
     embedInTrainingMode: () => Promise.resolve(new Float32Array()),
-    // An image's embedding is its first pixel.
-    embed: (images, count) =>
-      Promise.resolve(Float32Array.from(images.filter((_, i) => i % (images.length / count) === 0))),
+    embed,
+    features: embed,
+    loadWeights: () => void log.push('load weights'),
     snapshot: () => Promise.resolve({ step, tensors: new Map(stateAt(step)) }),
     hold: () => ({
       step,
@@ -56,6 +57,10 @@ export function fakeTrainer(isFinite: (batch: number) => boolean = () => true): 
     [Symbol.asyncDispose]: () => Promise.resolve(),
   };
 }
+
+/** An image's embedding is its first pixel. */
+const embed: Trainer['embed'] = (images, count) =>
+  Promise.resolve(Float32Array.from(images.filter((_, i) => i % (images.length / count) === 0)));
 
 function stateAt(step: number) {
   return Object.entries({ weight: step, 'average/weight': step / 2, 'optimizer/momentum/weight': -step }).map(

@@ -120,7 +120,7 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
     trained({ step, batch }) {
       if (current === null) return;
       const begin = positionOfBatch(current.plan, batch);
-      // Every rank reports each step, so this one may be recorded already.
+      // Only rank 0 reports steps. One that it reports again is recorded once.
       if (begin < current.position) return;
       const steps: Range = [step, step + 1];
       const positions: Range = [begin, begin + current.plan.globalBatch];

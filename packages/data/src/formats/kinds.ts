@@ -1,5 +1,6 @@
 import { type Dirent, readdirSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
+import { DATASET_KINDS } from '@circlet/common/internal/dataset-kinds';
 import { pathExists } from '../core/disk-faults.ts';
 import { isImageName, isSystemFile } from '../core/file-names.ts';
 import { READER_VERSION, type ReaderVersion } from '../core/reader-version.ts';
@@ -7,31 +8,7 @@ import { DataKindError, FormatUnsupportedError } from '../errors.ts';
 import { asDataError } from './folder.ts';
 import { MANIFEST } from './prepared/manifest.ts';
 
-/** docs/train/data.md describes these data set formats. */
-export const DATASET_KINDS = [
-  'emoji',
-  'folder',
-  'zip',
-  'tar',
-  'table',
-  'prepared',
-  'recordio',
-  'lst',
-  'verification-bin',
-  'market1501',
-  'msmt17',
-  'cuhk03',
-  'cub',
-  'cars196',
-  'sop',
-  'in-shop',
-  'cfp-fp',
-  'cfp-ff',
-  'ijb',
-  'megaface',
-  'webdataset',
-  'tfrecord',
-] as const;
+export { DATASET_KINDS };
 
 export type DatasetKind = (typeof DATASET_KINDS)[number];
 

@@ -1,5 +1,6 @@
 import { fusible } from '@circlet/ops';
 import type { OptimizerRecipe, Recipe } from '@circlet/recipe';
+import { optimizerOf } from '@circlet/recipe/internal';
 import type { DeviceTensor, Engine, HostArray, Program, ProgramScope, TensorSpec } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { memoryStep } from '../objective/cross-batch-memory.ts';
@@ -19,7 +20,7 @@ import {
 import { pack, unpack } from '../step/packing.ts';
 import type { ParameterGroup } from './parameter-groups.ts';
 import { type StepClock, UNSHIFTED_CLOCK } from './step-clock.ts';
-import { updateGroup, type UpdateScalars } from './update-rules.ts';
+import { updateGroup, type UpdateScalars } from './update-group.ts';
 
 export interface StepValues {
   /** The number of this step, from 0. */
@@ -40,12 +41,6 @@ export interface OptimizerStep extends Disposable {
    */
   run(inputs: Readonly<Record<string, DeviceTensor | HostArray>>, values: StepValues): Promise<void>;
 }
-
-/**
- * The numbers that change from step to step are one input vector, which costs one copy and needs no new graph.
- * `step` is Adam's update count t, and its bias corrections are 1 / (1 − β₁ᵗ) and √(1 − β₂ᵗ).
- */
-const SCALARS = ['learningRate', 'gradientScale', 'step', 'firstCorrection', 'secondCorrection'] as const;
 
 /** PyTorch's default: running ← 0.9 · running + 0.1 · batch. */
 const BATCH_NORM_MOMENTUM = 0.1;
@@ -98,17 +93,14 @@ function gradientScales(
   return [clipHead ? scale : 1, scale];
 }
 
-/** Returns the values of {@link SCALARS}. Adam's two bias corrections are computed here, in double precision. */
+/** Returns the numbers that change from step to step. They are one input vector, which costs one copy and needs no new graph. */
 function scalarValues(
   optimizer: OptimizerRecipe,
   learningRate: number,
   gradientScale: number,
   numUpdates: number,
 ): number[] {
-  const corrections =
-    optimizer.kind === 'sgd'
-      ? [1, 1]
-      : [1 / (1 - optimizer.beta1 ** numUpdates), Math.sqrt(1 - optimizer.beta2 ** numUpdates)];
+  const corrections = optimizerOf(optimizer).biasCorrections.map((correction) => correction(optimizer, numUpdates));
   return [learningRate, gradientScale, numUpdates, ...corrections];
 }
 
@@ -132,7 +124,7 @@ function compileUpdate(
     xla,
     inputs: {
       // The classifier's scalars come first, and then the backbone's.
-      scalars: float32([2 * SCALARS.length]),
+      scalars: float32([2 * scalarValues(recipe.optimizer, 0, 1, 1).length]),
       [TOTALS]: float32([totalsLength(model)]),
       ...Object.fromEntries(groups.map((group) => [gradientName(group.name), float32(gradientShape(plan, group))])),
       ...headRowsInput(plan),
@@ -175,12 +167,14 @@ function scalarAt(vector: tf.Tensor, index: number): tf.Tensor {
 }
 
 function unpackScalars(vector: tf.Tensor): [head: UpdateScalars, backbone: UpdateScalars] {
-  const scalarsAt = (offset: number) =>
-    Object.fromEntries(SCALARS.map((name, index) => [name, scalarAt(vector, offset + index)])) as Record<
-      keyof UpdateScalars,
-      tf.Tensor
-    >;
-  return [scalarsAt(0), scalarsAt(SCALARS.length)];
+  const length = vector.size / 2;
+  const scalarsAt = (offset: number): UpdateScalars => {
+    const [learningRate, gradientScale, step, ...corrections] = Array.from({ length }, (_, index) =>
+      scalarAt(vector, offset + index),
+    );
+    return { learningRate, gradientScale, step, corrections } as UpdateScalars;
+  };
+  return [scalarsAt(0), scalarsAt(length)];
 }
 
 /** Moves the running statistics towards the batch statistics, which were averaged over all ranks together with the loss. */

@@ -1,4 +1,5 @@
 import type { OptimizerRecipe } from '@circlet/recipe';
+import { optimizerOf } from '@circlet/recipe/internal';
 import type { Engine } from '@circlet/tensorflow';
 import { TrainingPlanError } from '../errors.ts';
 import { HEAD, isInLayer, type Model, type ModelParameter, numValues, rateFactorOf } from '../plan/model.ts';
@@ -25,8 +26,7 @@ const ALIGNED_VALUES = 32;
 
 /** Returns the groups of all trainable parameters. */
 export function parameterGroups({ parameters }: Model, optimizer: OptimizerRecipe, engine: Engine): ParameterGroup[] {
-  // On a CPU, vectorized square roots may round differently from scalar ones, so flattening could change Adam's bits.
-  const canFlatten = optimizer.kind === 'sgd' || engine.usesGpu === true;
+  const canFlatten = optimizerOf(optimizer).canFlattenOnCpu || engine.usesGpu === true;
   const groups = new Map<string, ParameterGroup & { parameters: ModelParameter[] }>();
   for (const parameter of parameters.filter(({ trainable }) => trainable)) {
     // A parameter's own `group` is its role, such as 'weight' or 'bias', and not one of the groups made here.

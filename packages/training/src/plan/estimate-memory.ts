@@ -1,4 +1,5 @@
 import { fp32 } from '@circlet/ops';
+import { optimizerOf } from '@circlet/recipe/internal';
 import type { Engine, TensorSpec } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { batchObjective } from '../objective/batch-loss.ts';
@@ -28,8 +29,7 @@ export function estimateMemory(options: Omit<TrainerOptions, 'group'>): number {
   const plan = planTraining(options, options.place ?? null);
   const { recipe, model } = plan;
   const numTrainable = numValues(model.parameters.filter(({ trainable }) => trainable));
-  const numMoments = recipe.optimizer.kind === 'sgd' ? 1 : 2;
-  const copiesPerWeight = numMoments + (recipe.movingAverage === null ? 0 : 1);
+  const copiesPerWeight = optimizerOf(recipe.optimizer).slots.length + (recipe.movingAverage === null ? 0 : 1);
   const numState = numValues(model.parameters) + copiesPerWeight * numTrainable;
   // Gradients are summed or packed into a second copy, and PowerSGD compression keeps two more.
   const gradientCopies = plan.compression === null ? 2 : 4;

@@ -6,7 +6,7 @@ import { LOSS_SCALING } from '../step/loss-scaling.ts';
 import type { StateTensor, Trainer } from '../trainer.ts';
 import { copyLocalRows, fullShape } from './sharded-rows.ts';
 import { modelTensors } from './trainer-state.ts';
-import { averageName, isAdamMoment } from './variables.ts';
+import { averageName, isCorrectedMoment } from './variables.ts';
 
 type Tensors = ReadonlyMap<string, StateTensor>;
 
@@ -79,8 +79,8 @@ async function restoreTensors(
       ? await readAndSend(tensors, group, path, targetOf, copyPiece)
       : await receive(group, sizeOf, copyPiece);
   // All layers share one bias correction, which is right only if all their moments start together.
-  const hasNewMoments = [...missing].some(isAdamMoment);
-  if (hasNewMoments) tensors.forEach(({ values }, name) => isAdamMoment(name) && values.fill(0));
+  const hasNewMoments = [...missing].some(isCorrectedMoment);
+  if (hasNewMoments) tensors.forEach(({ values }, name) => isCorrectedMoment(name) && values.fill(0));
   for (const name of missing) {
     const { values } = tensors.get(name) as StateTensor;
     const weights = name.startsWith(EMA_PREFIX) ? tensors.get(name.slice(EMA_PREFIX.length)) : undefined;

@@ -1,4 +1,5 @@
 import { memoryOf, type Recipe } from '@circlet/recipe';
+import { optimizerOf, OPTIMIZERS } from '@circlet/recipe/internal';
 import type { Engine, Variable } from '@circlet/tensorflow';
 import { memorySpecs } from '../objective/cross-batch-memory.ts';
 import { type ParameterGroup, parameterGroups } from '../optimizer/parameter-groups.ts';
@@ -35,26 +36,24 @@ export interface TrainingVariables extends Disposable {
 export const BUFFERS = 'flat/buffers';
 
 /** A slot is a tensor that the optimizer keeps for each parameter. */
-const SLOTS: Readonly<Record<Recipe['optimizer']['kind'], readonly string[]>> = {
-  sgd: ['momentum'],
-  adam: ['first', 'second'],
-  adamw: ['first', 'second'],
-};
-
 export function slotName(slot: string, parameter: string): string {
   return `optimizer/${slot}/${parameter}`;
 }
 
-export function slotNames({ kind }: Recipe['optimizer'], parameter: string): string[] {
-  return SLOTS[kind].map((slot) => slotName(slot, parameter));
+export function slotNames(optimizer: Recipe['optimizer'], parameter: string): string[] {
+  return optimizerOf(optimizer).slots.map((slot) => slotName(slot, parameter));
 }
 
 export function averageName(parameter: string): string {
   return `average/${parameter}`;
 }
 
-export function isAdamMoment(name: string): boolean {
-  return SLOTS.adam.some((slot) => name.startsWith(slotName(slot, '')));
+/** Returns whether a variable is a slot of an optimizer with a bias correction, such as one of Adam's moments. */
+export function isCorrectedMoment(name: string): boolean {
+  return Object.values(OPTIMIZERS).some(
+    ({ slots, biasCorrections }) =>
+      biasCorrections.length > 0 && slots.some((slot) => name.startsWith(slotName(slot, ''))),
+  );
 }
 
 /** Creates all variables with their initial values. */

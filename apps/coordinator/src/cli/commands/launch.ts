@@ -1,5 +1,6 @@
 import { section } from '@circlet/common';
 import { presetNames } from '@circlet/recipe';
+import { OPTIMIZERS } from '@circlet/recipe/internal';
 import type { Command } from '../command.ts';
 import { FACE_FLAGS } from '../face-flags.ts';
 import {
@@ -75,7 +76,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         help: 'Global batch size over all workers; a P×K sampler keeps its K, and the learning rate stays as it is',
         parse: integer(1),
       },
-      { name: 'optimizer', value: 'NAME', help: 'Optimizer: sgd, adam or adamw' },
+      { name: 'optimizer', value: 'NAME', help: `Optimizer: ${Object.keys(OPTIMIZERS).join(', ')}` },
       { name: 'weight-decay', value: 'RATE', help: 'Weight decay of the optimizer', parse: recipeValue },
       { name: 'image-size', value: 'N|HxW', help: 'Size in pixels to which images are resized' },
       { name: 'embedding-dim', value: 'N', help: 'Number of dimensions of an embedding', parse: recipeValue },
