@@ -62,11 +62,12 @@ const GROUPS = {
     code: ['packages/data/src', 'packages/training/src/loader', 'apps/worker/src/loop'],
   },
   waits: {
-    tests: ['test/e2e/slow-runs.*', 'test/e2e/whole-run.*'],
+    tests: ['test/e2e/slow-runs.*', 'test/e2e/whole-run.*', 'test/e2e/telemetry/panels.*'],
     code: [
       'apps/coordinator/src/cluster/health',
-      'apps/coordinator/src/cluster/telemetry/history',
+      'apps/coordinator/src/cluster/telemetry',
       'apps/worker/src/telemetry',
+      'tools/monitoring',
     ],
   },
   account: {
