@@ -54,7 +54,9 @@ describe('the defaults of launch', () => {
 
   it.each([
     [5, resume, ['0'], 5, naming('--workers')],
-    [undefined, resume, ['0'], 3, naming('runs/a')],
+    [undefined, resume, ['0'], 1, naming('GPU')],
+    [undefined, resume, ['0', '1', '2', '3'], 3, naming('runs/a')],
+    [undefined, resume, [], 3, naming('runs/a')],
     [undefined, { ...resume, workers: null }, ['0', '2'], 2, naming('GPU')],
     [undefined, null, [], 2, naming('cores')],
   ])('workers: %j, %j, %j', (flag, resumed, gpus, value, because) => {

@@ -23,6 +23,7 @@ import {
   tensorflowEngine,
 } from '@circlet/tensorflow';
 import { defaultDecoders, selectedDevice } from '@circlet/tensorflow/hardware';
+import { replacedLibrariesNote } from '@circlet/tensorflow/internal';
 import { createTrainer, type Trainer } from '@circlet/training';
 import { type StepClock, UNSHIFTED_CLOCK } from '@circlet/training/internal';
 import { openTrainingData, type TrainingData } from '@circlet/training/loader';
@@ -209,6 +210,7 @@ export async function buildWorker(
       ...verificationSets.flatMap(({ warnings }) => warnings),
       teacher?.warning ?? null,
       isGpu ? compilationNote(cudaFacts()) : null,
+      isGpu ? replacedLibrariesNote(directory, process.env) : null,
     ].filter((note) => note !== null),
     compute: computeOf(runtime, recipe, decoders),
     arithmetic: deterministic ? arithmeticOf(runtime) : [],

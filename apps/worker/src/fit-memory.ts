@@ -2,9 +2,9 @@ import { CircletError } from '@circlet/common';
 import { type MemoryPlan, withMemoryPlan } from '@circlet/recipe';
 import { canShrink, largestMicroBatch } from '@circlet/recipe/internal';
 import { gpusOf, type Runtime } from '@circlet/tensorflow';
-import { runNvidiaSmi } from '@circlet/tensorflow/hardware';
 import { estimateMemory, type TrainerOptions, TrainingPlanError } from '@circlet/training';
 import { ShareTooLarge } from './errors.ts';
+import { freeMibOf } from './own-device.ts';
 
 /** If no plan seems to fit, plans that need at most this multiple of the smallest estimate count as equally small. */
 const SIMILAR_SIZE = 1.1;
@@ -16,10 +16,13 @@ export class PlanTooLargeError extends CircletError {
   readonly code = 'CIRCLET_WORKER_OUT_OF_MEMORY';
   /** The index of the plan that the run should move to. */
   readonly nextMemoryPlan: number;
+  /** Whether that plan seems too large as well. */
+  readonly fitsNoPlan: boolean;
 
-  constructor(neededBytes: number, availableBytes: number, nextMemoryPlan: number) {
+  constructor(neededBytes: number, availableBytes: number, nextMemoryPlan: number, fitsNoPlan = false) {
     super(describeShortage(neededBytes, availableBytes));
     this.nextMemoryPlan = nextMemoryPlan;
+    this.fitsNoPlan = fitsNoPlan;
   }
 }
 
@@ -34,9 +37,8 @@ export async function availableGpuBytes(runtime: Runtime, uuid: string | undefin
   if (limit === undefined || uuid === undefined) return null;
   if (limit > 0) return limit;
   // An allocator without a pool (TF_GPU_ALLOCATOR=cuda_malloc) has no limit of its own.
-  const query = [`--id=${uuid}`, '--query-gpu=memory.free', '--format=csv,noheader,nounits'];
-  const freeMiB = Number.parseInt(await runNvidiaSmi(query, process.env, {}).catch(() => ''), 10);
-  return Number.isNaN(freeMiB) ? null : Math.max(0, freeMiB - RESERVED_MIB) * 2 ** 20;
+  const freeMiB = await freeMibOf(uuid);
+  return freeMiB === null ? null : Math.max(0, freeMiB - RESERVED_MIB) * 2 ** 20;
 }
 
 /**
@@ -67,7 +69,8 @@ export function assertPlanFits(
   const smallest = Math.min(...estimates);
   const limit = smallest <= availableBytes ? availableBytes : SIMILAR_SIZE * smallest;
   const fitting = estimates.findIndex((bytes) => bytes <= limit);
-  if (fitting > 0) throw new PlanTooLargeError(estimates[0] as number, availableBytes, fitting);
+  if (fitting > 0)
+    throw new PlanTooLargeError(estimates[0] as number, availableBytes, fitting, smallest > availableBytes);
   return estimates[0] as number;
 }
 

@@ -4,13 +4,13 @@ import { hostForOthers } from '@circlet/common';
 import { networkTest } from '@circlet/common/internal';
 import { hostAndPort, MAX_CONTROL_BYTES, routeTo } from '@circlet/protocol';
 import { decodeJoinToken, isLoopback, type JoinToken, registryText } from '@circlet/security';
-import { hasNativeBf16, selectedDevice } from '@circlet/tensorflow/hardware';
 import { type BuildOptions, buildWorker, type BuiltWorker } from './build-worker.ts';
 import { type ControlLink, joinCoordinator } from './control/control-link.ts';
 import { rejectionLog } from './control/unauthorized-peers.ts';
 import { participate, type ParticipateOptions } from './elastic/participate.ts';
 import { CoordinatorGoneError, CoordinatorUnreachableError, RunAbortedError } from './errors.ts';
 import { reportDiskWaits } from './loop/failed-reads.ts';
+import type { OwnDevice } from './own-device.ts';
 import { Session } from './session.ts';
 import type { Joined } from './tasks/supervise-worker.ts';
 import { metricsSummary } from './telemetry/metrics-summary.ts';
@@ -18,6 +18,7 @@ import { sendTotals } from './telemetry/send-totals.ts';
 
 export interface JoinOptions extends Omit<ParticipateOptions, keyof PeerSecurity>, BuildOptions {
   readonly coordinator: string;
+  readonly device: OwnDevice;
   /** This host's own `--port-range`, which replaces the run's. */
   readonly portRange?: string | undefined;
   /** The index of this worker among those that its coordinator started, or −1 if a user started it. */
@@ -94,6 +95,7 @@ async function buildAndTrain(
   cache: WorkerCache,
   { rejections, mode }: PeerSecurity,
 ): Promise<void> {
+  if (options.device.fault !== undefined) throw options.device.fault;
   const { link, welcome } = session;
   using _diskWaits = reportDiskWaits(link);
   // Before the first step, `precision: auto`, the gradient accumulation and XLA may change with the workers that join.
@@ -154,7 +156,17 @@ async function hostForPeers(coordinator: string): Promise<string | undefined> {
 
 /** Connects to the coordinator. Returns null if the user asks the worker to leave before the answer arrives. */
 async function join(
-  { coordinator, slot, patienceMs, peerTimeoutMs, circletVersion, codeHash = '', leave, portRange }: JoinOptions,
+  {
+    coordinator,
+    slot,
+    patienceMs,
+    peerTimeoutMs,
+    circletVersion,
+    codeHash = '',
+    leave,
+    portRange,
+    device,
+  }: JoinOptions,
   instance: string,
   token: JoinToken | null,
   isRejoining: boolean,
@@ -162,8 +174,7 @@ async function join(
   // A worker that the coordinator started must tell it that it leaves, or it would be started again.
   const cancel = slot < 0 ? leave : undefined;
   try {
-    const gpu = selectedDevice()?.gpu ?? null;
-    const hardware = { device: gpu === null ? 'cpu' : 'gpu', nativeBf16: hasNativeBf16(gpu === null ? [] : [gpu]) };
+    const { hardware } = device;
     const self = { circletVersion, codeHash, host: hostname(), pid: process.pid, slot, instance, hardware };
     return await joinCoordinator(coordinator, self, patienceMs, token, peerTimeoutMs, cancel);
   } catch (error) {

@@ -52,7 +52,7 @@ export function xlaFallback(
 /** Names what decides whether XLA works. Its flags name the CUDA compiler, and the library path can replace any library. */
 async function describePlatform({ version }: Runtime): Promise<string> {
   const { driverCuda, cudnn } = cudaFacts();
-  const query = ['--query-gpu=driver_version', '--format=csv,noheader'];
+  const query = [`--id=${selectedDevice()?.gpu?.board.index}`, '--query-gpu=driver_version', '--format=csv,noheader'];
   const [driver = ''] = (await runNvidiaSmi(query, process.env, {}).catch(() => 'unknown')).split('\n');
   const variables = ['XLA_FLAGS', 'LD_LIBRARY_PATH'].map((name) => `${name}=${process.env[name] ?? ''}`);
   const libraries = `CUDA ${driverCuda}, TensorFlow ${version}, cuDNN ${cudnn}`;

@@ -1,6 +1,5 @@
 import type { Engine } from '@circlet/tensorflow';
 import { batchOf } from '@circlet/testing/images';
-import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
 import type { PendingStep, TrainerState } from '../src/index.ts';
 import { cluster, largestDifference } from './support/cluster.ts';
@@ -115,12 +114,10 @@ describe('kept activations', () => {
       losses: [{ ...LOSSES['pair-circle'], input: 'features' }, LOSSES.softmax],
       'head.sharded': true,
     } as const;
-    await expect(trained(overrides, 1, 2, false)).rejects.toThrow(
-      failure('CIRCLET_TRAINING_PLAN', 'batch.keepActivations'),
-    );
     // In this network they are the same tensor.
     const one = { losses: [LOSSES['pair-circle'], LOSSES.softmax], 'head.sharded': true } as const;
-    mustAgree(await trained(one, 1, 2, false), await trained(overrides, 1, 2, true));
+    const expected = await trained(one, 1, 2, false);
+    for (const keeps of [false, true]) mustAgree(expected, await trained(overrides, 1, 2, keeps));
   });
 });
 

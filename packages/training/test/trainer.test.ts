@@ -415,8 +415,8 @@ describe('state', () => {
 describe('invalid plans and batches', () => {
   it.each([
     [
-      'a batch that does not divide into micro-batches',
-      { numShards: 3 },
+      'a number of micro-batches that suits neither the batch nor the ranks',
+      { numShards: 3, place: { rank: 0, size: 2 } },
       {},
       failure('CIRCLET_TRAINING_PLAN', 'batch.global', 16, 3),
     ],

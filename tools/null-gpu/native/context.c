@@ -19,6 +19,7 @@ Handle new_handle(void) {
 Status cuDevicePrimaryCtxRetain(Handle *context, int ordinal) {
   int index = index_of_ordinal(ordinal);
   if (index < 0) return ERROR_INVALID_DEVICE;
+  if (index == integer_setting("NULL_GPU_FULL", -1)) return ERROR_OUT_OF_MEMORY;
   *context = &contexts[ordinal];
   log_event("context", index, "\"ordinal\":%d", ordinal);
   return SUCCESS;

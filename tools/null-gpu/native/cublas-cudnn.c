@@ -53,19 +53,47 @@ RETURNS(cublasGetStream_v2, Stream *, *(Stream **)handle)
 
 enum { CUDNN_MAJOR = 9, CUDNN_MINOR = 10, WORKSPACE_BYTES = 256 };
 
-size_t cudnnGetVersion(void) { return 10000 * CUDNN_MAJOR + 100 * CUDNN_MINOR; }
+static int cudnn_minor(void) { return integer_setting("NULL_GPU_CUDNN_MINOR", CUDNN_MINOR); }
+
+size_t cudnnGetVersion(void) { return 10000 * CUDNN_MAJOR + 100 * cudnn_minor(); }
 size_t cudnnGetCudartVersion(void) { return 12090; }
 
 Status cudnnGetProperty(int property, int *value) {
   enum { MAJOR_VERSION, MINOR_VERSION };
-  *value = property == MAJOR_VERSION ? CUDNN_MAJOR : property == MINOR_VERSION ? CUDNN_MINOR : 0;
+  *value = property == MAJOR_VERSION ? CUDNN_MAJOR : property == MINOR_VERSION ? cudnn_minor() : 0;
   return SUCCESS;
 }
 
 Status cudnnCreate(Stream ***library) { return create_library(library); }
 Status cudnnSetStream(Stream **library, Stream *stream) { return set_stream(library, stream); }
 
-CREATES_HANDLE(cudnnCreateTensorDescriptor)
+// A tensor's descriptor holds only its number of images.
+
+Status cudnnCreateTensorDescriptor(int **descriptor) {
+  *descriptor = calloc(1, sizeof **descriptor);
+  return SUCCESS;
+}
+
+Status cudnnDestroyTensorDescriptor(int *descriptor) {
+  free(descriptor);
+  return SUCCESS;
+}
+
+Status cudnnSetTensorNdDescriptor(int *descriptor, int type, int rank, const int *sizes) {
+  *descriptor = sizes[0];
+  return SUCCESS;
+}
+
+Status cudnnBatchNormalizationForwardTrainingEx(Stream **library, int mode, int operations, void *alpha, void *beta,
+                                                const int *x) {
+  return submit(*library, (Work){PRODUCT, __func__, .num_images = *x});
+}
+
+Status cudnnBatchNormalizationBackwardEx(Stream **library, int mode, int operations, void *data_alpha, void *data_beta,
+                                         void *weight_alpha, void *weight_beta, const int *x) {
+  return submit(*library, (Work){PRODUCT, __func__, .num_images = 2 * *x});
+}
+
 CREATES_HANDLE(cudnnCreateFilterDescriptor)
 CREATES_HANDLE(cudnnCreateConvolutionDescriptor)
 CREATES_HANDLE(cudnnCreateActivationDescriptor)

@@ -73,6 +73,8 @@ typedef struct {
   // A fill repeats the lowest `element_size` bytes of `value`.
   uint32_t value, element_size;
   Graph *graph;
+  // A batch norm counts its images once in the forward pass, and twice in the backward pass.
+  int num_images;
 } Work;
 
 // Queues work, or records it if the stream is being captured. A null stream is the default stream.

@@ -8,7 +8,7 @@
 #include "null-gpu.h"
 
 // These are nvidia-smi's own exit codes.
-enum { EXIT_INVALID_ARGUMENT = 2, EXIT_NOT_FOUND = 6 };
+enum { EXIT_INVALID_ARGUMENT = 2, EXIT_NOT_FOUND = 6, EXIT_LOST = 15 };
 
 typedef struct {
   char value[TEXT_SIZE];
@@ -84,6 +84,13 @@ int main(int argc, char **argv) {
     else if (option == 'f') format = optarg;
     else if (option == 'a') return 0;  // No process is ever listed.
     else if (option != 'L') return EXIT_INVALID_ARGUMENT;
+  }
+
+  int lost = integer_setting("NULL_GPU_LOST", -1);
+  if (lost >= 0 && is_selected(ids, lost)) {
+    printf("Unable to determine the device handle for GPU 0000:%02X:00.0: GPU is lost.  Reboot the system to recover this GPU\n",
+           gpu_pci_bus(lost));
+    return EXIT_LOST;
   }
 
   int num_printed = 0;

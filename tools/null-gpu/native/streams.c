@@ -25,11 +25,12 @@ static Stream default_stream;
 static double queue_done_us[QUEUE_LENGTH], all_done_us;
 static unsigned num_queued;
 static pthread_mutex_t clock_lock = PTHREAD_MUTEX_INITIALIZER;
-static double kernel_us, product_us, copied_mb_us;
+static double kernel_us, product_us, copied_mb_us, image_us;
 
 __attribute__((constructor)) static void read_speeds(void) {
   kernel_us = number_setting("NULL_GPU_KERNEL_US", 0);
   product_us = number_setting("NULL_GPU_PRODUCT_US", 0);
+  image_us = number_setting("NULL_GPU_BATCH_NORM_IMAGE_US", 0);
   copied_mb_us = number_setting("NULL_GPU_COPIED_MB_US", 0);
 }
 
@@ -54,7 +55,8 @@ static double perform(const Work *work) {
   if (work->kind == GRAPH) return sum_over_nodes(work->graph, perform);
   if (work->kind == COPY || work->kind == FILL) write_memory(work);
   bool crosses_bus = work->kind == COPY && (gpu_of_address(work->to) < 0 || gpu_of_address(work->from) < 0);
-  return crosses_bus ? copied_mb_us * work->bytes / 1e6 : work->kind == PRODUCT ? product_us : kernel_us;
+  if (work->kind == PRODUCT) return product_us + image_us * work->num_images;
+  return crosses_bus ? copied_mb_us * work->bytes / 1e6 : kernel_us;
 }
 
 static double num_kernels(const Work *work) {

@@ -9,6 +9,8 @@ export interface DeviceTimes {
   readonly kernelUs: number;
   /** Each megabyte of a copy between the host and the device. */
   readonly copiedMegabyteUs: number;
+  /** Each image in a batch norm of cuDNN, and twice that in its backward pass. A step's time then follows its images. */
+  readonly batchNormImageUs?: number;
 }
 
 /** The simulated host. */
@@ -32,6 +34,12 @@ export interface NullGpuOptions {
   readonly computeCapability?: string;
   /** The CUresult with which cuInit fails while nvidia-smi still lists the GPUs, for example 803 for a mismatched driver. */
   readonly initError?: number;
+  /** The index of a GPU that has fallen off the bus, so that nvidia-smi fails whenever it is asked about that one. */
+  readonly lostGpu?: number;
+  /** The index of a GPU that another program has filled, so that CUDA cannot open it. */
+  readonly fullGpu?: number;
+  /** The minor version of cuDNN 9. Default: 10. */
+  readonly cudnnMinor?: number;
   /** The index of the GPU that CUDA enumerates first unless CUDA_DEVICE_ORDER is PCI_BUS_ID. Default: 0. */
   readonly fastestGpu?: number;
   /** Hosts with different numbers have different UUIDs, so their workers do not compete for GPUs. Default: 0. */
@@ -85,12 +93,16 @@ export function nullGpuEnvironment(installation: Installation, options: NullGpuO
     NULL_GPU_DRIVER: options.driverVersion ?? '',
     NULL_GPU_CAPABILITY: options.computeCapability ?? '',
     NULL_GPU_INIT_ERROR: String(options.initError ?? ''),
+    NULL_GPU_LOST: String(options.lostGpu ?? ''),
+    NULL_GPU_FULL: String(options.fullGpu ?? ''),
+    NULL_GPU_CUDNN_MINOR: String(options.cudnnMinor ?? ''),
     NULL_GPU_FASTEST: String(options.fastestGpu ?? ''),
     NULL_GPU_HOST: String(options.host ?? ''),
     NULL_GPU_TIMING: options.timing === true ? '1' : '',
     NULL_GPU_PRODUCT_US: String(deviceTimes?.productUs ?? ''),
     NULL_GPU_KERNEL_US: String(deviceTimes?.kernelUs ?? ''),
     NULL_GPU_COPIED_MB_US: String(deviceTimes?.copiedMegabyteUs ?? ''),
+    NULL_GPU_BATCH_NORM_IMAGE_US: String(deviceTimes?.batchNormImageUs ?? ''),
     NULL_GPU_FAILING_CALL: failingCall === undefined ? '' : `${failingCall.name}:${failingCall.status}`,
     NULL_GPU_LOG: options.logFolder ?? '',
   };

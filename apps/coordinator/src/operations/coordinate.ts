@@ -12,7 +12,6 @@ import {
 } from '@circlet/recipe/internal';
 import { pageAccess } from '@circlet/security';
 import { isS3Url, lockPrefix } from '@circlet/storage';
-import type { Gpu } from '@circlet/tensorflow/hardware';
 import { codeHash } from '@circlet/worker/tasks';
 import type { Caller } from '../caller.ts';
 import type { LocalWorkers } from '../cluster/processes/worker-processes.ts';
@@ -136,7 +135,7 @@ function buildJob(
   s3Lock: JobOptions['prefixLock'],
 ): { options: JobOptions; userValues: KeyValues } {
   const { userFlags, flags, command, scheduled, group: taskGroup, earlier: earlierAttempt, resume } = launch;
-  const { recipe, written: recipeWithAutoValues, device, gpus, numWorkers } = launch;
+  const { recipe, written: recipeWithAutoValues, device, gpuIds, numWorkers } = launch;
   const numMicroBatches = microBatchesFor(recipe, numWorkers, keptMicroBatchSize(launch));
   const isHeadOpen =
     isHeadLayoutOpen(recipeWithAutoValues) && suitsShardedHead(recipe, flags, numWorkers, numMicroBatches);
@@ -146,7 +145,7 @@ function buildJob(
   const resumedAttempt = earlierAttempt?.resume == null ? null : earlierAttempt;
   const isUserRecipe = userFlags.recipeText !== undefined || (flags.recipe !== undefined && existsSync(flags.recipe));
   const userValues = userValuesOf(flags, isUserRecipe ? launch.text : null);
-  const usesGpus = gpus.length > 0 || device === 'gpu';
+  const usesGpus = (taskGroup?.own.gpus ?? gpuIds).length > 0 || device === 'gpu';
   const bf16BucketMegabytes = autoBf16BucketMegabytes(resume, usesGpus, userValues);
   const options: JobOptions = {
     recipe,
@@ -174,7 +173,7 @@ function buildJob(
     bind,
     scheduled: scheduled && { ...scheduled, group: taskGroup },
     resumesInPlace: earlierAttempt !== null,
-    local: command === 'launch' ? localWorkers(recipe, numWorkers, gpus, flags, taskGroup) : null,
+    local: command === 'launch' ? localWorkers(recipe, numWorkers, gpuIds, flags, taskGroup) : null,
     access: accessOptions(flags, isOneHost ? null : bind),
     metrics: pageAccess(flags, flags.metricsPort),
     mlflow: mlflowTarget(flags.mlflow, process.env),
@@ -237,7 +236,7 @@ function ignoredFlagWarnings(
 function localWorkers(
   { threads }: Recipe,
   numWorkers: number,
-  gpus: readonly Gpu[],
+  gpuIds: readonly string[],
   { tensorflowLog = false }: LaunchFlags,
   group: TaskGroup | null,
 ): LocalWorkers {
@@ -247,7 +246,7 @@ function localWorkers(
   }
   return {
     threads: threadsOf(threads, undefined, numWorkers).value,
-    gpus: gpus.slice(0, numWorkers).map(({ id }) => id),
+    gpus: gpuIds.slice(0, numWorkers),
     verbose: tensorflowLog,
   };
 }

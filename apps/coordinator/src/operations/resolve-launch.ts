@@ -3,7 +3,13 @@
 // finds its own earlier attempt in --run-dir. That attempt's checkpoint wins over --resume.
 import { UsageError } from '@circlet/common';
 import type { Recipe, WrittenRecipe } from '@circlet/recipe';
-import { chooseGpus, type DeviceChoice, type Gpu } from '@circlet/tensorflow/hardware';
+import {
+  chooseGpus,
+  type DeviceChoice,
+  type DeviceError,
+  type Gpu,
+  type GpuSelection,
+} from '@circlet/tensorflow/hardware';
 import { type SavedRun, savedRun } from '../cluster/settings/resume-changes.ts';
 import { withBatchOrder } from '../cluster/settings/batch-order.ts';
 import { defaultRecipe, withStoredValues } from '../cluster/settings/built-in-recipe.ts';
@@ -97,6 +103,8 @@ interface Start extends LaunchRequest {
 interface Hardware {
   readonly device: DeviceChoice;
   readonly gpus: readonly Gpu[];
+  /** The entries of CUDA_VISIBLE_DEVICES that workers get: those of `gpus`, and then those of dead GPUs. */
+  readonly gpuIds: readonly string[];
   readonly gpuWarning: string | null;
   /** The number of workers, unless the recipe is a linear probe. */
   readonly usualWorkers: number;
@@ -183,14 +191,22 @@ async function findHardware({ flags, command, scheduled, earlier, plan, group, r
   const isForOtherHost = flags.check === true && device === 'gpu';
   const localDevice = isForOtherHost ? 'auto' : device;
   // With `serve`, this host's GPUs do not matter: each worker brings its own.
-  const { gpus, problem: gpuWarning } = await chooseGpus(command === 'serve' ? 'cpu' : localDevice, process.env);
+  const selection = await chooseGpus(command === 'serve' ? 'cpu' : localDevice, process.env).catch(
+    (error: DeviceError): GpuSelection => {
+      // A task without a working GPU still coordinates the others.
+      if (group === null || error.fault !== 'driver') throw error;
+      return { gpus: [], numInstalled: 0, problem: error.message };
+    },
+  );
+  const { gpus, dead = [], problem: gpuWarning } = selection;
+  const gpuIds = [...gpus.map(({ id }) => id), ...dead];
   // A restarted job may have other nodes than its earlier attempt.
   const isRestartedJob = earlier !== null && scheduled !== undefined;
-  const usualWorkers = group?.numWorkers ?? numWorkersOf(flags.workers, isRestartedJob ? null : resume, gpus).value;
+  const usualWorkers = group?.numWorkers ?? numWorkersOf(flags.workers, isRestartedJob ? null : resume, gpuIds).value;
   const { value: hostPrecision } = autoPrecision(resume, gpus.slice(0, usualWorkers));
   const isDryRunOfTrain = flags.check === true && plan !== undefined;
   const mayTrainElsewhere = command === 'serve' || group !== null || isForOtherHost || isDryRunOfTrain;
-  return { device, gpus, gpuWarning, usualWorkers, hostPrecision, mayTrainElsewhere };
+  return { device, gpus, gpuIds, gpuWarning, usualWorkers, hostPrecision, mayTrainElsewhere };
 }
 
 /** Reads the recipe, applies the flags, and fills in its pretrained model, teacher, plugins and face detector. */

@@ -38,6 +38,21 @@ it('divides --workers evenly, within the cores of a task', () => {
   expect(placed([task('a', [], { maxCores: 4 }), task('b', [])], 3)).toEqual(['0+2 [] 2', '2+1 [] 16']);
 });
 
+it('gives no GPU a second of the --workers while another has none', () => {
+  const uneven = [task('a', [0, 1, 2]), task('b', [0])];
+  const counts = (offers: Offer[], total: number) => placeWorkers(offers, total).map(({ numWorkers }) => numWorkers);
+  expect([2, 3, 4, 8].map((total) => counts(uneven, total))).toEqual([
+    [1, 1],
+    [2, 1],
+    [3, 1],
+    [6, 2],
+  ]);
+  // The number of GPUs behind a dead driver is unknown.
+  const dead = (rank: number) => offerOf({ rank, gpus: [{ id: '0', uuid: '' }], problem: 'no driver' });
+  expect(counts([task('a', [0, 1]), dead(1)], 6)).toEqual([2, 4]);
+  expect(placeWorkers([task('a', [0, 1]), dead(1), dead(2)])).toHaveLength(3);
+});
+
 it('refuses tasks that would have no GPU or no worker', () => {
   const crowd = [task('a', [0]), task('a', [0])];
   expect(() => placeWorkers(crowd)).toThrow(usageError('2 tasks', '--workers'));

@@ -12,9 +12,13 @@ type Failure = Omit<ControlBodies['failed'], 'step'>;
 /** Describes the error that has ended a worker, for the coordinator process that supervises the workers. */
 export function failureOf(thrown: unknown, memoryAdvice: string = LESS_MEMORY): Failure {
   const error = isOutOfMemory(thrown) ? new OutOfMemoryError(thrown, memoryAdvice) : thrown;
-  const { code = 'CIRCLET_WORKER_BUG', message, stack } = error as Error & { code?: string };
+  const { code = 'CIRCLET_WORKER_BUG', message, stack, fault } = error as Error & { code?: string; fault?: string };
   const isKnown = code.startsWith('CIRCLET_') && code !== 'CIRCLET_WORKER_BUG';
-  return { code, message: withLimits(isKnown ? message : (stack ?? message)), userError: isUserError(error) };
+  return {
+    code,
+    message: withLimits(isKnown ? message : (stack ?? message)),
+    userError: isUserError(error) && fault !== 'driver',
+  };
 }
 
 /** Describes a GPU worker's error. If it ran out of memory, `nextMemoryPlan` is the index of the plan to try next. */
@@ -22,7 +26,8 @@ export function gpuFailureOf(
   thrown: unknown,
   { recipe, numShards, memoryPlans = [] }: ControlBodies['welcome'],
 ): Failure {
-  if (thrown instanceof PlanTooLargeError) return { ...failureOf(thrown), nextMemoryPlan: thrown.nextMemoryPlan };
+  if (thrown instanceof PlanTooLargeError)
+    return { ...failureOf(thrown), nextMemoryPlan: thrown.nextMemoryPlan, fitsNoPlan: thrown.fitsNoPlan };
   if (thrown instanceof DefaultXlaError)
     return { ...failureOf(thrown), xlaPlatform: thrown.platform, summary: thrown.reason };
   if (!isOutOfMemory(thrown)) return failureOf(thrown);

@@ -17,6 +17,7 @@ import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import type { EvaluationMemory } from '../loop/evaluation.ts';
 import { decodeProgress, encodeProgress } from '../loop/progress.ts';
 import { trainGeneration } from '../loop/train-generation.ts';
+import { prepareRecord } from '../run-record.ts';
 import { resumedPretrained } from '../selection/pretrained-weights.ts';
 import type { FlightRecord } from '../telemetry/flight-record.ts';
 import type { StepTimeline } from '../telemetry/step-timeline.ts';
@@ -215,9 +216,12 @@ function checkImages({ worker: { data }, log }: Participant, prepare: Generation
   );
 }
 
-function startNewRun(self: Participant, { group, signal }: Generation): ReturnType<typeof initializeWeights> {
+async function startNewRun(self: Participant, { group, signal }: Generation): ReturnType<typeof initializeWeights> {
   const { trainer, link, runFolder, memory, log } = self;
-  const { createEmbedder, data, recipe } = self.worker;
+  const { createEmbedder, data, recipe, verificationSets } = self.worker;
+  // The worker that was expected to be rank 0 does this earlier, unless the run has started without it.
+  if (group.rank === 0 && self.welcome.rank !== 0)
+    for (const text of await prepareRecord(data, verificationSets, self.welcome, link)) log('warn', text);
   const shared = { createEmbedder, data, recipe, link, runFolder, memory, log, onProgress: link.setProgress, signal };
   return initializeWeights({ ...shared, trainer, group });
 }

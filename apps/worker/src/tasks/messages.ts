@@ -34,6 +34,8 @@ export interface JoinTaskOptions extends PageFlags {
   readonly peerTimeoutMs?: number | undefined;
   /** Makes the worker ignore signals and end with its parent, which is one node's process of a multi-node job. */
   readonly supervised?: boolean;
+  /** If its parent has assigned the worker a GPU, these are all GPUs that it has assigned. */
+  readonly hostGpus?: readonly string[];
 }
 
 interface Tasks {

@@ -86,13 +86,17 @@ async function join(options: TaskOptions<'join'>): Promise<number> {
   const patienceMs = 1000 * options.patience;
   if (tokenFile !== undefined) await waitForFile(tokenFile, patienceMs, leave);
   if (leave.aborted && starter === 'user') return 0;
-  const { selectDevice } = await import('@circlet/tensorflow/hardware');
-  await selectDevice(options.device ?? 'auto', { training: { threads }, warn: printWarning });
+  const { takeDevice } = await import('../own-device.ts');
+  const device = await takeDevice(
+    options.device ?? 'auto',
+    { training: { threads }, warn: printWarning },
+    options.hostGpus,
+  );
   const { joinRun } = await import('../join.ts');
   const token = readJoinToken({ file: tokenFile, environment: process.env, warn: printWarning });
   const settings = { coordinator, host, portRange, data, threads, decoders, slot, peerTimeoutMs, metrics, patienceMs };
   const code = { circletVersion: CIRCLET_VERSION, codeHash: codeHash() };
-  return joinRun({ ...settings, ...code, token, leave, print: printLine, printWarning });
+  return joinRun({ ...settings, ...code, device, token, leave, print: printLine, printWarning });
 }
 
 /**

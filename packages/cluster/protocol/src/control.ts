@@ -38,7 +38,9 @@ type FieldsWithId<T> = { readonly id: number } & Partial<Fields<T>>;
 
 /** The body of each control message between a worker and the coordinator. proto/control.proto explains them. */
 export interface ControlBodies {
-  readonly join: FieldsWithOptional<circlet.control.Join, 'hardware' | 'codeHash'>;
+  readonly join: Omit<FieldsWithOptional<circlet.control.Join, 'codeHash'>, 'hardware'> & {
+    readonly hardware?: FieldsWithOptional<circlet.control.Hardware, 'gpu'>;
+  };
   readonly available: FieldsWithOptional<circlet.control.Available, 'shardedHead'>;
   readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute' | 'offsets' | 'data'>;
   readonly suspect: FieldsWithOptional<circlet.control.Suspect, 'lacksMemory'>;
@@ -47,7 +49,10 @@ export interface ControlBodies {
   readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice'>;
   readonly checkpointSaved: Fields<circlet.control.CheckpointSaved>;
   readonly heartbeat: FieldsWithOptional<circlet.control.Heartbeat, 'cpuSeconds'>;
-  readonly failed: FieldsWithOptional<circlet.control.Failed, 'nextMemoryPlan' | 'summary' | 'xlaPlatform'>;
+  readonly failed: FieldsWithOptional<
+    circlet.control.Failed,
+    'nextMemoryPlan' | 'summary' | 'xlaPlatform' | 'fitsNoPlan'
+  >;
   readonly crashed: Fields<circlet.control.Crashed>;
   readonly finished: Omit<Fields<circlet.control.Finished>, 'model'> & {
     readonly model?: Omit<Fields<circlet.control.SavedModel>, 'evaluation' | 'verification' | 'best'> & {

@@ -112,6 +112,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     nextMemoryPlan: u32,
     summary: text,
     xlaPlatform: text,
+    fitsNoPlan: fc.boolean(),
   }),
   finished: fc.record({
     step: u32,

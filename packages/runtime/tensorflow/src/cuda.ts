@@ -1,4 +1,6 @@
 import koffi from 'koffi';
+import { OperationError } from './errors.ts';
+import { tryOr } from './try-or.ts';
 
 /** What CUDA's own libraries report in this process. nvidia-smi can differ, for example under a forward-compatibility package. */
 export interface CudaFacts {
@@ -36,6 +38,33 @@ export function cudaFacts(): CudaFacts {
     capability: Number(capability.join('.')),
     cudnn: `${Math.floor(cudnn / 10_000)}.${Math.floor((cudnn % 10_000) / 100)}.${cudnn % 100}`,
   };
+}
+
+const TF_UNAVAILABLE = 14;
+
+/**
+ * Opens and closes the first visible GPU. TensorFlow would abort the process for one that is full, faulty or reserved. It
+ * reports a missing driver or GPU itself.
+ *
+ * @throws OperationError
+ */
+export function assertGpuOpens(): void {
+  const driver = tryOr(() => koffi.load('libcuda.so.1'), null);
+  if (driver === null) return;
+  const call = (declaration: string, ...args: unknown[]): number =>
+    driver.func(`int ${declaration}`)(...args) as number;
+  const device = new Int32Array(1);
+  if (call('cuInit(int)', 0) !== 0 || call('cuDeviceGet(void *, int)', device, 0) !== 0) return;
+  const status = call('cuDevicePrimaryCtxRetain(void *, int)', new BigUint64Array(1), device[0]);
+  if (status === 0) return void call('cuDevicePrimaryCtxRelease_v2(int)', device[0]);
+  const text: (string | null)[] = [null];
+  call('cuGetErrorString(int, _Out_ const char **)', status, text);
+  throw new OperationError(
+    'CUDA cannot open the GPU',
+    TF_UNAVAILABLE,
+    `${text[0] ?? 'unknown error'} (error ${status})`,
+    null,
+  );
 }
 
 /** Returns why the driver cannot load TensorFlow's kernels on this GPU and what to do, or null if it can. */

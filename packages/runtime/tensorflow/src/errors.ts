@@ -27,6 +27,8 @@ export class DeviceError extends TensorFlowError {
   readonly code = 'CIRCLET_TENSORFLOW_DEVICE';
   /** This is set when the driver does not answer, and undefined when the user's choice of devices is the cause. */
   declare readonly fault?: 'driver';
+  /** If the fault is that of single GPUs, these are their entries for CUDA_VISIBLE_DEVICES. */
+  declare readonly dead?: readonly string[];
 }
 
 /** TensorFlow refused or failed an operation; `status` is its TF_Code. */

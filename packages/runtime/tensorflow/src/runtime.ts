@@ -3,7 +3,8 @@ import type { LogLevel } from './c-api/log-level.ts';
 import type { CApi, Pointer } from './c-api/declarations.ts';
 import { maxBlockedThreads, threadBudget, type ThreadBudget } from './compile/thread-budget.ts';
 import { encodeConfigProto, checkSessionOptions, type SessionOptions } from './config-proto.ts';
-import { cudaFacts, driverProblem } from './cuda.ts';
+import { assertGpuOpens, cudaFacts, driverProblem } from './cuda.ts';
+import { cudnnProblem } from './cuda-libraries.ts';
 import { bundledCompiler, preferBundledCompiler } from './cuda-compiler.ts';
 import { DeviceError, RuntimeStartedError } from './errors.ts';
 import { processorHasBf16 } from './hardware/bf16.ts';
@@ -87,7 +88,7 @@ let started: Runtime | undefined;
  * @throws RuntimeOptionsError naming every option out of its range
  * @throws RuntimeMissingError when no directory is given and TensorFlow is not installed
  * @throws RuntimeLoadError when the libraries cannot be opened
- * @throws DeviceError when the GPU's driver is too old for TensorFlow's kernels
+ * @throws DeviceError when the GPU's driver or the user's cuDNN is too old for TensorFlow
  * @throws RuntimeStartedError when it already runs with other options
  */
 export function startRuntime(options: RuntimeOptions): Runtime {
@@ -115,6 +116,7 @@ export function startRuntime(options: RuntimeOptions): Runtime {
   const blockingThreads = threadBudget(maxBlockedThreads(process.env['UV_THREADPOOL_SIZE']));
   // A GPU's ops form a chain, so a spinning thread only takes the next one from the thread that has its data in the cache.
   const expectsGpu = gpu === undefined ? bundledCompiler(directory) !== null : gpu !== null;
+  if (expectsGpu) assertGpuOpens();
   const configProto = encodeConfigProto({ threadsSpin: !expectsGpu, ...options });
   const contextOptions = api.TFE_NewContextOptions();
   const context = checked(api, 'TFE_NewContext', (status) => {
@@ -124,7 +126,7 @@ export function startRuntime(options: RuntimeOptions): Runtime {
   api.TFE_DeleteContextOptions(contextOptions);
   const devices = listDevices(api, context);
   const cuda = gpusOf({ devices }).length > 0 ? cudaFacts() : null;
-  const problem = cuda === null ? null : driverProblem(cuda);
+  const problem = cuda === null ? null : (driverProblem(cuda) ?? cudnnProblem(cuda.cudnn, directory, process.env));
   if (problem !== null) throw new DeviceError(problem);
   started = {
     api,

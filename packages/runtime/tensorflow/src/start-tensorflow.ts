@@ -59,7 +59,7 @@ export function startTensorflow(options: StartOptions): Runtime {
   } catch (cause) {
     const { code, message } = cause as Error & { readonly code?: string };
     if (gpu === null || code !== 'CIRCLET_TENSORFLOW_OPERATION') throw cause;
-    throw new GpuUnusableError(gpu, message, remedyFor(message), { cause });
+    throw Object.assign(new GpuUnusableError(gpu, message, remedyFor(message), { cause }), { fault: 'driver' });
   }
   if (gpu !== null && gpusOf(runtime).length === 0) throw diagnose(gpu, directory);
   return runtime;

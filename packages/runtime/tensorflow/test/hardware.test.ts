@@ -141,3 +141,31 @@ it('caps the usable cores by the cgroup quota', () => {
   const cores = (quota: number | null): number => usableCores({ cores: quota, memoryBytes: null });
   expect([0.5, 1.5, 1e6, null].map(cores)).toEqual([1, 1, availableParallelism(), availableParallelism()]);
 });
+
+const LOST = 'echo "Unable to determine the device handle for GPU1: 0000:11:00.0: Unknown Error"';
+const [FIRST, , THIRD] = THREE.split('\n');
+const ABSENT = 'echo No devices were found; exit 6';
+
+describe.each([
+  ['fails', `${LOST}; exit 255`, `${LOST}; exit 255`],
+  ['lists the rest', `${LOST}; ${FIRST}; ${THIRD}`, `${LOST}; ${ABSENT}`],
+])('with a dead GPU, and an nvidia-smi that then %s', (_how, aboutAll, aboutDead) => {
+  const script = `case "$*" in *--id=0) ${FIRST};; *--id=1) ${aboutDead};; *--id=2) ${THIRD};; *--id=*) ${ABSENT};; *) ${aboutAll};; esac`;
+
+  it.each([
+    [undefined, ['GPU-1f00', 'GPU-2d00'], '0,2'],
+    ['1,2', ['GPU-2d00'], '2'],
+    ['GPU-2c00,GPU-1f00', ['GPU-1f00'], '0'],
+  ])('CUDA_VISIBLE_DEVICES=%s leaves %j, and its advice ends the warning', async (visible, ids, advised) => {
+    const { gpus, dead, problem } = await listed(script, visible);
+    expect([gpus.map(({ id }) => id), dead]).toEqual([ids, ['1']]);
+    expect(problem).toMatch(new RegExp(`^GPU 1 on .*CUDA_VISIBLE_DEVICES=${advised} `));
+    expect(await listed(script, advised)).toEqual({ gpus, numInstalled: 3, problem: null });
+  });
+
+  it('does not take a host whose only visible GPU is dead for one without GPUs', async () => {
+    const fault = { ...DEVICE_ERROR, fault: 'driver' };
+    await expect(listed(script, '1')).rejects.toMatchObject({ ...fault, dead: ['1'] });
+    await expect(listed(aboutDead)).rejects.toMatchObject(fault);
+  });
+});

@@ -1,6 +1,6 @@
 import { onStopSignals } from '@circlet/common';
 import { forwardSignal, OWN_GROUP } from '@circlet/common/system';
-import { chooseGpus } from '@circlet/tensorflow/hardware';
+import { chooseGpus, gpuEnvironment } from '@circlet/tensorflow/hardware';
 import { JOIN_FLAGS, superviseWorker, type TaskOptions } from '@circlet/worker/tasks';
 import type { Command } from '../command.ts';
 import { integer } from '../shared-flags.ts';
@@ -31,8 +31,9 @@ export const command: Command<JoinOptions> = {
 };
 
 async function join({ workers, ...flags }: JoinOptions): Promise<number> {
-  const { gpus } = await chooseGpus(deviceChoice(flags.device), process.env);
-  const count = workers ?? Math.max(1, gpus.length);
+  const { gpus, dead = [] } = await chooseGpus(deviceChoice(flags.device), process.env);
+  const count = workers ?? Math.max(1, gpus.length + dead.length);
+  const hostGpus = [...gpus.map(({ id }) => id), ...dead];
   const firstPort = wholeNumber('--metrics-port', flags.metricsPort, 0, 65_536 - count);
   // A worker on a GPU works out its own share of the cores.
   const sharedThreads = gpus.length === 0 && count > 1 ? threadsOf(null, undefined, count).value : undefined;
@@ -40,9 +41,16 @@ async function join({ workers, ...flags }: JoinOptions): Promise<number> {
   const children = Array.from({ length: count }, (_, index) => {
     // With port 0, each worker picks a free one.
     const metricsPort = firstPort === 0 ? 0 : firstPort + index;
-    const own = { threads: flags.threads ?? sharedThreads, metricsPort };
+    // The worker of a dead GPU only tells the run not to wait for it. Each of the others claims a free GPU.
+    const deadGpu = dead[index - gpus.length];
+    const env = { ...process.env, ...(deadGpu !== undefined && gpuEnvironment(deadGpu)) };
+    const own = { threads: flags.threads ?? sharedThreads, metricsPort, ...(deadGpu !== undefined && { hostGpus }) };
     // In a process group of its own, a worker gets the terminal's Ctrl-C only once. The IPC channel ends it when this process is killed.
-    return startWorker('join', { ...flags, ...own }, { stdio: ['ignore', 'inherit', 'inherit', 'ipc'], ...OWN_GROUP });
+    return startWorker(
+      'join',
+      { ...flags, ...own },
+      { env, stdio: ['ignore', 'inherit', 'inherit', 'ipc'], ...OWN_GROUP },
+    );
   });
   exitWithRunner();
   onStopSignals((signal) => children.forEach((child) => forwardSignal(child, signal)));

@@ -17,6 +17,7 @@ import type { Progress, Reporter } from '../output/reporter.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import { writeRecipe } from './recipe-files.ts';
+import { weakGpuWarnings } from '../membership/bad-gpus.ts';
 import { skippedBatchLog } from './skipped-batch-log.ts';
 import { watchLearning } from './watch-learning.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
@@ -126,6 +127,7 @@ export function observeRun(
     const gpus = new Map(devices.flatMap(({ gpu }) => (gpu === null ? [] : [[gpu.uuid, gpu.id] as const])));
     tryWriting('run.json', () => updateRunJson(directory, { gpus: [...gpus.values()], devices }));
     if (earlier.length === 0) reporter.note(`The workers are computing on ${describeDevices(devices)}.`);
+    if (earlier.length === 0) for (const text of weakGpuWarnings(state)) reporter.warn(text);
     const alreadyShown = deviceWarnings(earlier);
     for (const text of deviceWarnings(devices)) if (!alreadyShown.includes(text)) reporter.warn(text);
   };

@@ -43,9 +43,8 @@ export function placeWorkers(
       `--workers=${totalWorkers} counts the workers of the whole job, which has ${offers.length} tasks. Omit the flag, or start fewer tasks.`,
     );
   }
-  const gpusKey = ({ gpus }: Offer): string => gpus.map(({ uuid }) => uuid).join();
-  let numLeft = maxWorkers;
-  const assignments = offers.map((offer, index) => {
+  const gpusKey = ({ gpus, rank }: Offer): string => gpus.map(({ uuid }) => uuid).join('') || `task ${rank}`;
+  const gpusByTask = offers.map((offer) => {
     // Tasks that see the same GPUs split them into contiguous ranges of at least one GPU.
     const peers = offers.filter((other) => gpusKey(other) === gpusKey(offer));
     const ids = offer.gpus.map(({ id }) => id);
@@ -57,11 +56,16 @@ export function placeWorkers(
     const position = peers.indexOf(offer);
     const firstGpu = Math.floor((position * ids.length) / peers.length);
     const endGpu = Math.floor(((position + 1) * ids.length) / peers.length);
-    const gpus = ids.slice(firstGpu, Math.max(firstGpu + 1, endGpu));
-    // `totalWorkers` is split evenly, and the first tasks take the remainder: 5 over 3 tasks gives 2, 2 and 1.
-    const numWanted =
-      totalWorkers === undefined ? Math.max(1, gpus.length) : Math.ceil((totalWorkers - index) / offers.length);
-    const numWorkers = Math.min(numWanted, numLeft);
+    return ids.slice(firstGpu, Math.max(firstGpu + 1, endGpu));
+  });
+  const numDevices = gpusByTask.map(({ length }) => Math.max(1, length));
+  // The workers that are too many for the GPUs that answer were meant for a task whose GPUs do not.
+  const capacities = numDevices.map((count, index) => (offers[index]?.problem == null ? count : Infinity));
+  const numWanted = totalWorkers === undefined ? numDevices : dealWorkers(totalWorkers, capacities);
+  let numLeft = maxWorkers;
+  const assignments = offers.map((offer, index) => {
+    const gpus = gpusByTask[index] as string[];
+    const numWorkers = Math.min(numWanted[index] as number, numLeft);
     numLeft -= numWorkers;
     return { offer, numWorkers, gpus: gpus.slice(0, numWorkers) };
   });
@@ -75,4 +79,13 @@ export function placeWorkers(
     const firstSlot = sumWorkers(assignments.slice(0, index));
     return { rank: offer.rank, firstSlot, numWorkers, gpus, threads: Math.max(1, Math.floor(coresPerWorker)) };
   });
+}
+
+/** Deals workers to the tasks in turn, so 5 over 3 tasks gives 2, 2 and 1. No device gets a second before all have one. */
+function dealWorkers(numWorkers: number, numDevices: readonly number[]): number[] {
+  const tasks = numDevices.map((devices) => ({ devices, count: 0 }));
+  const turnOf = ({ devices, count }: (typeof tasks)[number]): number =>
+    Math.floor(count / devices) * numWorkers + count;
+  for (let dealt = 0; dealt < numWorkers; dealt++) tasks.reduce((a, b) => (turnOf(b) < turnOf(a) ? b : a)).count++;
+  return tasks.map(({ count }) => count);
 }

@@ -153,9 +153,10 @@ function startOnAllTasks(
 function placementOf(offer: Offer, offers: readonly Offer[], placements: readonly Placement[]): Placement {
   const index = placements.findIndex(({ rank }) => rank === offer.rank);
   // A replacement keeps the slots of its predecessor, but its node may number the GPUs differently.
+  // If it has fewer, the last workers get one that does not exist and fail, instead of sharing another's GPU.
   const currentGpuId = (formerId: string): string => {
     const gpuIndex = offers[index]?.gpus.findIndex(({ id }) => id === formerId) ?? 0;
-    return offer.gpus[gpuIndex]?.id ?? formerId;
+    return offer.gpus[gpuIndex]?.id ?? (offer.gpus.some(({ id }) => id === formerId) ? '-1' : formerId);
   };
   // If an elastic job has started without this task, the task has no placement and gets no workers.
   const placement = placements[index] ?? { ...(placements[0] as Placement), numWorkers: 0, gpus: [] };

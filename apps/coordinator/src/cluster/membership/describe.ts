@@ -8,8 +8,15 @@ export function describe({ rank, join }: MemberState): string {
   return `${rank < 0 ? 'a worker' : `rank ${rank}`} ${describeProcess(join)}`;
 }
 
-export function describeProcess({ pid, host }: { readonly pid: number; readonly host: string }): string {
-  return `(pid ${pid} on ${host})`;
+type Process = Pick<MemberState['join'], 'pid' | 'host' | 'hardware'>;
+
+export function describeProcess(process: Process): string {
+  return `(pid ${process.pid} on ${describePlace(process)})`;
+}
+
+/** Returns a worker's host, as in `gpu-01`, or its GPU, as in `GPU 3 of gpu-01`. */
+export function describePlace({ host, hardware }: Process): string {
+  return hardware?.gpu === undefined ? host : `GPU ${hardware.gpu.index} of ${host}`;
 }
 
 export function describeStep({ hasTrained, step }: MembershipState): string {

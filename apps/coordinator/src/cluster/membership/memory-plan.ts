@@ -1,6 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { largestMicroBatch } from '@circlet/recipe/internal';
-import { describe } from './describe.ts';
+import { describe, describePlace } from './describe.ts';
 import { abandon } from './losing.ts';
 import type { MembershipSettings } from './settings.ts';
 import { andThen, type Decision, type Effect, log, type MembershipState, type MemberState, send } from './state.ts';
@@ -15,7 +15,7 @@ import { andThen, type Decision, type Effect, log, type MembershipState, type Me
  */
 export function retryWithLessMemory(
   state: MembershipState,
-  { join: { host } }: MemberState,
+  { join }: MemberState,
   { message, summary, nextMemoryPlan: nextPlanIndex = 0 }: ControlBodies['failed'],
 ): Decision | null {
   const { settings, stopping } = state;
@@ -24,7 +24,7 @@ export function retryWithLessMemory(
   const [plan] = memoryPlans;
   if (nextPlanIndex === 0 || plan === undefined || stopping) return null;
   const { numShards, checkpointing } = plan;
-  const reason = `a worker on ${host} ${summary || message}`;
+  const reason = `a worker on ${describePlace(join)} ${summary || message}`;
   const chosen = log('memory plan chosen', { microBatches: numShards, activationCheckpointing: checkpointing, reason });
   return startOver(state, { ...settings, numShards, memoryPlans }, reason, chosen);
 }

@@ -51,7 +51,7 @@ function restartsAfterTakeover(state: MembershipState, alive: readonly number[],
 
   // Training cannot begin without every slot, so the empty ones are scheduled too.
   const reason = 'it was not connected when the new coordinator took over';
-  for (let slot = 0; slot < state.settings.numWorkers; slot++) {
+  for (let slot = 0; slot < state.settings.numWorkers + (state.settings.badGpus?.length ?? 0); slot++) {
     const hasWorker = alive.includes(slot) || state.members.some(({ join }) => join.slot === slot);
     const isScheduled = restarts.some((restart) => restart.slot === slot);
     if (!hasWorker && !isScheduled) restarts.push({ slot, atMs, isStarted: false, reason });

@@ -5,8 +5,10 @@ import type { Shares } from '@circlet/recipe/internal';
 export interface MembershipSettings {
   /** The number of workers that the first generation waits for. */
   readonly numWorkers: number;
-  /** The host of each further worker that belongs to the job, but was absent when it restarted. */
+  /** The host of each further worker that belongs to the job, but was absent or had a bad GPU when it started. */
   readonly absentWorkers?: readonly string[];
+  /** The GPUs for which `numWorkers` was lowered, so that each counts only once. */
+  readonly badGpus?: readonly string[];
   /** The minimum size of later generations. */
   readonly minWorkers: number;
   /** Workers beyond these wait as spares. */

@@ -1,4 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
+import { startWithoutGpu, withGpuAdvice } from './bad-gpus.ts';
 import { onSuspect } from './broken-links.ts';
 import { concludeIfFinished, onStop } from './ending.ts';
 import { withCheckpointOutcome } from './growing.ts';
@@ -108,13 +109,16 @@ function onMessage(
         effects: [log(`checkpoint ${hasFailed ? 'failed' : 'left out'}`, { step, reason })],
       };
     }
-    // A lack of GPU memory or a failure of XLA in the first step is retried. Otherwise the retries return null.
-    case 'failed':
+    // The start of a run survives a bad GPU, a lack of GPU memory and a failure of XLA. Otherwise these remedies return null.
+    case 'failed': {
+      const failure = withGpuAdvice(updated, member, message.body);
       return (
-        retryWithLessMemory(updated, member, message.body) ??
-        retryWithoutXla(updated, member, message.body) ??
-        withGoodbye(id, onFailed(updated, member, nowMs, message.body))
+        startWithoutGpu(updated, member, nowMs, failure) ??
+        retryWithLessMemory(updated, member, failure) ??
+        retryWithoutXla(updated, member, failure) ??
+        withGoodbye(id, onFailed(updated, member, nowMs, failure))
       );
+    }
     case 'finished': {
       const finished = { ...member, activity: 'finished', finished: message.body };
       return withGoodbye(id, concludeIfFinished(withMember(updated, finished)));

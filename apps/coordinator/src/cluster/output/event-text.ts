@@ -50,6 +50,12 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
     text: `To fit into memory, each worker computes its share in micro-batches of at most ${asText(microBatchSize)} images. The global batch stays the same, and batch norm sees fewer images at once.`,
     reason: asText(reason),
   }),
+  'gpu left out': ({ host, reason }) => ({
+    kind: 'warning',
+    text: `The run starts without a GPU of ${asText(host)}.`,
+    reason: asText(reason),
+    advice: 'To require all GPUs, set --min-workers to their number.',
+  }),
   'xla turned off': ({ reason }) => ({ kind: 'warning', text: XLA_TURNED_OFF, reason: asText(reason) }),
   'head sharded': ({ workers }) => ({
     text: `The head is large, so it is sharded over ${asText(workers)} workers.`,

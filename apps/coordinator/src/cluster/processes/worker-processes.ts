@@ -183,6 +183,7 @@ function spawnWorker(slot: number, options: WorkerProcessesOptions): WorkerChild
     slot,
     threads,
     device: gpu === undefined ? 'cpu' : 'gpu',
+    hostGpus: gpus,
     plugin: options.plugins,
     patience: Math.max(1, Math.ceil(patienceMs / 1000)),
     peerTimeoutMs: options.peerTimeoutMs,

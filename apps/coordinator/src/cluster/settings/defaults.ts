@@ -18,11 +18,13 @@ const MIN_WORKER_BYTES = 1e9;
 export function numWorkersOf(
   flag: number | undefined,
   resume: ResumePoint | null,
-  gpus: readonly Gpu[],
+  gpus: { readonly length: number },
   limits: CgroupLimits = cgroupLimits(),
 ): Reasoned<number> {
   if (flag !== undefined) return { value: flag, because: '--workers sets it' };
-  if (resume?.workers != null) return { value: resume.workers, because: `the resumed run ${resume.run} had that many` };
+  // Workers share a GPU only if the flag asks for that.
+  if (resume?.workers != null && (gpus.length === 0 || resume.workers <= gpus.length))
+    return { value: resume.workers, because: `the resumed run ${resume.run} had that many` };
   if (gpus.length > 0) return { value: gpus.length, because: 'each GPU gets one worker' };
   const capacity = Math.min(limits.cores ?? Infinity, (limits.memoryBytes ?? Infinity) / MIN_WORKER_BYTES);
   return capacity < DEFAULT_WORKERS

@@ -32,8 +32,13 @@ export function hostMetrics(registry: Registry): (before: MembershipState, after
     },
   });
   return (before, after) => {
-    if (latest === null)
-      for (const host of after.settings.absentWorkers ?? []) numWanted.set(host, (numWanted.get(host) ?? 0) + 1);
+    // A host whose GPU is left out at the start also has the workers that do start.
+    if (latest?.hasTrained !== true) {
+      const { absentWorkers = [] } = after.settings;
+      for (const host of absentWorkers)
+        numWanted.set(host, after.members.filter(({ join }) => join.host === host).length);
+      for (const host of absentWorkers) numWanted.set(host, (numWanted.get(host) ?? 0) + 1);
+    }
     latest = after;
     for (const { join, isLeaving, hasTrained } of removedMembers(before, after)) {
       const count = numWanted.get(join.host);

@@ -107,7 +107,7 @@ describe('GPUs', () => {
 
   it('handles a GPU without bf16, and memory that nvidia-smi does not report', () => {
     expect(texts('0, GPU-1, Tesla V100, 535.1, [N/A], [N/A], 7.0')).toEqual([
-      naming(/^ok: /, 'Tesla V100', '535.1', 'emulated'),
+      naming(/^ok: /, 'Tesla V100', '535.1', 'memory unknown', 'emulated'),
     ]);
   });
 

@@ -1,8 +1,10 @@
 import { existsSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { isWindows } from '@circlet/common/system';
 import { DeviceError } from '../errors.ts';
-import { type Gpu, installedGpus, type QueryOptions } from './nvidia-smi.ts';
+import { howToLeaveOut } from './leave-out.ts';
+import { type DeadGpu, type Gpu, type QueryOptions, surveyGpus } from './nvidia-smi.ts';
 
 /** The values of `--device`. `auto` means the GPUs when any are visible, and the CPU otherwise. */
 export const DEVICE_CHOICES = ['auto', 'cpu', 'gpu'] as const;
@@ -19,6 +21,8 @@ export interface GpuSelection {
   readonly numInstalled: number;
   /** A sentence about what hides GPUs, such as a mistake in CUDA_VISIBLE_DEVICES, or null. */
   readonly problem: string | null;
+  /** The entries of CUDA_VISIBLE_DEVICES for the visible GPUs that do not answer, if there are any. `problem` describes them. */
+  readonly dead?: readonly string[];
 }
 
 const NO_GPUS: GpuSelection = { gpus: [], numInstalled: 0, problem: null };
@@ -30,7 +34,7 @@ const END_OF_LIST = /^(|-\d*[1-9].*|NoDevFiles|none|void)$/i;
  * Lists the GPUs that CUDA_VISIBLE_DEVICES leaves, by CUDA's rules: the list ends at the first invalid entry, a UUID may be
  * shortened to a unique prefix, and a repeated entry hides every GPU. Indices are nvidia-smi's; see {@link gpuEnvironment}.
  *
- * @throws DeviceError when nvidia-smi fails or hangs, or when CUDA_DEVICE_ORDER makes the indices ambiguous.
+ * @throws DeviceError when nvidia-smi fails or hangs, when all visible GPUs are dead, or when CUDA_DEVICE_ORDER makes the indices ambiguous.
  */
 export async function listGpus(environment: NodeJS.ProcessEnv, options?: QueryOptions): Promise<GpuSelection> {
   const visible = environment['CUDA_VISIBLE_DEVICES'];
@@ -40,13 +44,19 @@ export async function listGpus(environment: NodeJS.ProcessEnv, options?: QueryOp
     const hasDriver = existsSync(join(process.env['SystemRoot'] ?? '', 'System32/nvcuda.dll'));
     return { ...NO_GPUS, problem: hasDriver ? USE_WSL : null };
   }
-  const installed = await installedGpus(environment, options);
-  const numInstalled = installed.length;
-  if (entries === undefined || numInstalled === 0) return { gpus: installed, numInstalled, problem: null };
-  const gpus: Gpu[] = [];
+  const { gpus: installed, dead: allDead } = await surveyGpus(environment, options);
+  const numInstalled = installed.length + allDead.length;
+  if (entries === undefined || numInstalled === 0) return selectionOf(installed, allDead, numInstalled);
+  const [gpus, dead]: [Gpu[], DeadGpu[]] = [[], []];
   for (const entry of entries) {
     if (END_OF_LIST.test(entry)) break;
     const gpu = findGpu(entry, installed, environment);
+    // A dead GPU does not tell its UUID, so an unknown one may be its own.
+    const deadGpu = allDead.find(({ id }) => id === entry || /^(GPU|MIG)-/.test(entry));
+    if (gpu === undefined && deadGpu !== undefined) {
+      dead.push(allDead.length === 1 ? deadGpu : { ...deadGpu, id: entry });
+      continue;
+    }
     if (gpu === undefined) {
       const installedIds = installed.map(({ id }) => id).join(', ');
       const problem = `'${entry}' in CUDA_VISIBLE_DEVICES=${visible} identifies no GPU of this host (${installedIds}), so CUDA ignores it and all later entries.`;
@@ -58,7 +68,24 @@ export async function listGpus(environment: NodeJS.ProcessEnv, options?: QueryOp
     }
     gpus.push(gpu);
   }
-  return { gpus, numInstalled, problem: null };
+  return selectionOf(gpus, dead, numInstalled);
+}
+
+/** @throws DeviceError if only dead GPUs are visible, because the CPU must not take their place */
+function selectionOf(gpus: readonly Gpu[], deadGpus: readonly DeadGpu[], numInstalled: number): GpuSelection {
+  if (deadGpus.length === 0) return { gpus, numInstalled, problem: null };
+  const dead = deadGpus.map(({ id }) => id);
+  const faults = deadGpus.map(
+    ({ id, reason }) => `GPU ${id} on ${hostname()} does not answer, and nvidia-smi says "${reason}".`,
+  );
+  const problem = `${faults.join(' ')} A reboot may bring it back. ${howToLeaveOut(gpus.map(indexOf))}`;
+  if (gpus.length === 0) throw Object.assign(new DeviceError(problem), { fault: 'driver' as const, dead });
+  return { gpus, numInstalled, problem, dead };
+}
+
+/** Returns what people call a GPU, which also selects it in CUDA_VISIBLE_DEVICES: its index, or a MIG slice's UUID. */
+export function indexOf({ uuid, board }: Gpu): string {
+  return uuid === board.uuid ? board.index : uuid;
 }
 
 /** Finds the GPU that one entry of CUDA_VISIBLE_DEVICES names, by its index, the start of its UUID or a MIG slice's name. */

@@ -1,5 +1,6 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { readable } from '@circlet/common';
 import { DeviceError } from '../errors.ts';
@@ -30,17 +31,40 @@ export interface QueryOptions {
 const FIELDS = 'index,uuid,pci.bus_id,compute_cap,mig.mode.current,name';
 /** nvidia-smi exits with this code after a complete answer when a GPU's infoROM is corrupt. Such a GPU still computes. */
 const EXIT_CORRUPT_INFOROM = 14;
+/** Without a usable driver or library, nvidia-smi exits with these codes, and no single GPU would answer either. */
+const EXITS_WITHOUT_DRIVER: readonly unknown[] = [9, 12, 18];
+/** nvidia-smi says this of a GPU that has fallen off the bus. Some versions then fail, and others list the rest. */
+const LOST_GPU = 'Unable to determine the device handle';
+const MAX_GPUS = 32;
 /** WSL provides the program here, and not every shell has the folder on its PATH. */
 const WSL_PROGRAM = '/usr/lib/wsl/lib/nvidia-smi';
 
+/** A GPU that does not answer. */
+export interface DeadGpu {
+  /** Its index in nvidia-smi, or its entry in CUDA_VISIBLE_DEVICES. */
+  readonly id: string;
+  /** What nvidia-smi says of it. */
+  readonly reason: string;
+}
+
 /**
- * Lists the host's NVIDIA GPUs in nvidia-smi's order, regardless of CUDA_VISIBLE_DEVICES. A GPU in MIG mode appears as its slices.
+ * Lists the host's working NVIDIA GPUs in nvidia-smi's order, regardless of CUDA_VISIBLE_DEVICES. A GPU in MIG mode appears as its slices.
  *
  * @returns An empty list on a host without a driver, or whose driver reports no device.
  * @throws DeviceError when nvidia-smi fails or hangs, because the host may well have GPUs then.
  */
 export async function installedGpus(environment: NodeJS.ProcessEnv, options: QueryOptions = {}): Promise<Gpu[]> {
-  const table = await runNvidiaSmi([`--query-gpu=${FIELDS}`, '--format=csv,noheader,nounits'], environment, options);
+  const { gpus, dead } = await surveyGpus(environment, options);
+  if (gpus.length === 0 && dead[0] !== undefined) throw queryFailed(`failed: ${dead[0].reason}`);
+  return gpus;
+}
+
+/** Works like {@link installedGpus}, and also returns the GPUs that do not answer. */
+export async function surveyGpus(
+  environment: NodeJS.ProcessEnv,
+  options: QueryOptions = {},
+): Promise<{ gpus: Gpu[]; dead: DeadGpu[] }> {
+  const { table, dead } = await queryGpus(`--query-gpu=${FIELDS}`, environment, options);
   const boards = table.split('\n').flatMap((line) => {
     const [index = '', uuid = '', busId = '', capability = '', mig = '', ...name] = line.trim().split(/,\s*/);
     if (!/^\d+$/.test(index) || name.length === 0) return [];
@@ -54,10 +78,55 @@ export async function installedGpus(environment: NodeJS.ProcessEnv, options: Que
     return [{ gpu, isMig: mig === 'Enabled' }];
   });
   if (boards.length === 0 && table.trim() !== '') throw queryFailed(`printed no list of GPUs: ${firstLine(table)}`);
-  if (!boards.some(({ isMig }) => isMig)) return boards.map(({ gpu }) => gpu);
-  const listing = await runNvidiaSmi(['-L'], environment, options);
-  // CUDA's indices do not follow nvidia-smi's once a GPU is in MIG mode, so every device goes by its UUID.
-  return boards.flatMap(({ gpu, isMig }) => (isMig ? migSlices(gpu, listing) : [{ ...gpu, id: gpu.uuid }]));
+  const hasMig = boards.some(({ isMig }) => isMig);
+  if (!hasMig && dead.length === 0) return { gpus: boards.map(({ gpu }) => gpu), dead };
+  const listing = hasMig
+    ? await runNvidiaSmi(['-L'], environment, options).catch((error: QueryError) => {
+        if (dead.length === 0 || error.printed === undefined) throw error;
+        return error.printed;
+      })
+    : '';
+  // CUDA's indices need not follow nvidia-smi's once a GPU is dead or in MIG mode, so every device goes by its UUID.
+  return {
+    gpus: boards.flatMap(({ gpu, isMig }) => (isMig ? migSlices(gpu, listing) : [{ ...gpu, id: gpu.uuid }])),
+    dead,
+  };
+}
+
+/** It has nvidia-smi's output if a single GPU may be the cause. */
+type QueryError = DeviceError & { readonly printed?: string };
+
+/**
+ * Returns the rows of a query that begins with the index, for all GPUs that answer.
+ * One dead GPU spoils a query about all, so each is then asked alone.
+ * @throws DeviceError
+ */
+export async function queryGpus(
+  query: string,
+  environment: NodeJS.ProcessEnv,
+  options: QueryOptions = {},
+): Promise<{ table: string; dead: DeadGpu[] }> {
+  const ask = (...ids: string[]): Promise<string | QueryError> =>
+    runNvidiaSmi([query, '--format=csv,noheader,nounits', ...ids], environment, options).catch((error: QueryError) => {
+      if (error.printed === undefined) throw error;
+      return error;
+    });
+  const all = await ask();
+  if (typeof all === 'string' && !all.includes(LOST_GPU)) return { table: all, dead: [] };
+  const [rows, dead]: [string[], DeadGpu[]] = [[], []];
+  for (let index = 0; index < MAX_GPUS; index++) {
+    const answer = await ask(`--id=${index}`);
+    if (answer === '' && index > 0) return { table: rows.join('\n'), dead };
+    const row =
+      typeof answer === 'string' ? answer.split('\n').find((line) => line.startsWith(`${index},`)) : undefined;
+    if (row !== undefined) rows.push(row);
+    else
+      dead.push({ id: String(index), reason: firstLine(typeof answer === 'string' ? answer : (answer.printed ?? '')) });
+  }
+  // No index was reported as absent, so the number of GPUs is unknown.
+  if (rows.length === 0) throw typeof all === 'string' ? queryFailed(`failed: ${firstLine(all)}`) : all;
+  const lastIndex = Number.parseInt(rows.at(-1) as string, 10);
+  return { table: rows.join('\n'), dead: dead.filter(({ id }, at) => at === 0 || Number(id) < lastIndex) };
 }
 
 /** `nvidia-smi -L` prints a line `GPU 0: …` for each GPU, followed by `  MIG 3g.20gb Device 0: (UUID: MIG-…)` for each slice. */
@@ -102,9 +171,10 @@ export function runNvidiaSmi(
     child.on('close', (code, signal) => {
       clearTimeout(timer);
       const printed = `${stdout}\n${stderr}`;
-      if (printed.includes('No devices were found')) resolve('');
-      else if (code === 0 || code === EXIT_CORRUPT_INFOROM) resolve(stdout);
-      else reject(queryFailed(`failed (${signal ?? `exit code ${code}`}): ${firstLine(printed)}`));
+      if (printed.includes('No devices were found') && !printed.includes(LOST_GPU)) return resolve('');
+      if (code === 0 || code === EXIT_CORRUPT_INFOROM) return resolve(stdout);
+      const error = queryFailed(`failed (${signal ?? `exit code ${code}`}): ${firstLine(printed)}`);
+      reject(EXITS_WITHOUT_DRIVER.includes(code) ? error : Object.assign(error, { printed }));
     });
   });
 }
@@ -115,7 +185,7 @@ function hasGpuDeviceFile(folder: string): boolean {
 
 function queryFailed(problem: string, remedy = 'Repair the driver until nvidia-smi lists the GPUs'): DeviceError {
   const error = new DeviceError(
-    `The GPUs of this host cannot be listed, because nvidia-smi ${problem.replace(/\.$/, '')}. ` +
+    `The GPUs of ${hostname()} cannot be listed, because nvidia-smi ${problem.replace(/\.$/, '')}. ` +
       `${remedy}, or pass --device=cpu to compute on the CPU.`,
   );
   return Object.assign(error, { fault: 'driver' as const });

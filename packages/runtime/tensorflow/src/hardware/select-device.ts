@@ -1,6 +1,6 @@
 import { cpus, totalmem } from 'node:os';
 import { WorkerUsageError } from '@circlet/common';
-import { chooseGpus, gpuEnvironment, isDeviceChoice } from './gpus.ts';
+import { chooseGpus, gpuEnvironment, indexOf, isDeviceChoice } from './gpus.ts';
 import type { Gpu } from './nvidia-smi.ts';
 import { usableCores, usableMemoryBytes } from './cgroup.ts';
 import { claimAssignedGpu, claimFreeGpu } from './gpu-claim.ts';
@@ -14,6 +14,8 @@ export interface SelectedDevice {
   readonly memoryBytes: number;
   /** The NUMA node that the process was bound to, or null. */
   readonly numaNode: number | null;
+  /** The indices of all GPUs among which a training worker has chosen. */
+  readonly choices?: readonly string[];
 }
 
 export interface SelectOptions {
@@ -56,7 +58,13 @@ export async function selectDevice(choice: string, { training, warn }: SelectOpt
     const { bindToCpus, numaBindingOf } = await import('./numa.ts');
     const binding = numaBindingOf(gpu.board.busId, training.threads ?? cores);
     const numaNode = binding !== null && bindToCpus(binding.cpus) ? binding.node : null;
-    selected = { gpu, cores, memoryBytes: sharePerGpu(selected.memoryBytes, totalmem()), numaNode };
+    selected = {
+      gpu,
+      cores,
+      memoryBytes: sharePerGpu(selected.memoryBytes, totalmem()),
+      numaNode,
+      choices: gpus.map(indexOf),
+    };
   }
   Object.assign(process.env, gpuEnvironment(selected.gpu?.id));
 }

@@ -1,6 +1,7 @@
 import { cacheFolder, CIRCLET_VERSION } from '@circlet/common';
 import { tcpAddress } from '@circlet/protocol';
-import { listGpus } from '@circlet/tensorflow/hardware';
+import { type DeviceError, listGpus } from '@circlet/tensorflow/hardware';
+import { replacedLibrariesNote } from '@circlet/tensorflow/internal';
 import { check, type Finding } from '../finding.ts';
 import { startEcho } from '../network/echo.ts';
 import type { HostCard } from '../network/messages.ts';
@@ -25,8 +26,9 @@ export async function examineMachine(environment: NodeJS.ProcessEnv, runsFolder:
   const readClock = watchClock();
   const { gpus: installedGpus, failure: smiFailure } = await gpuFacts(environment);
   // CUDA_VISIBLE_DEVICES selects among the installed GPUs. If nvidia-smi fails again, that is not reported twice.
-  const selection = await listGpus(environment).catch((error: Error) => ({
+  const selection = await listGpus(environment).catch((error: DeviceError) => ({
     gpus: [],
+    ...(error.dead && { dead: error.dead }),
     problem: smiFailure === null ? error.message : null,
   }));
   // TensorFlow is tried on each selected GPU, or else on the CPU (null).
@@ -38,8 +40,10 @@ export async function examineMachine(environment: NodeJS.ProcessEnv, runsFolder:
   const info = machineInfo({ cache: cacheFolder(environment), runs: runsFolder, clock: readClock() });
   const [found] = tensorflow.flatMap(({ probed }) => ('found' in probed ? probed.found : []));
   const version = found?.version ?? null;
+  const replaced = found?.cuda == null ? null : replacedLibrariesNote(found.directory, environment);
   const findings = [
     ...tensorflowFindings(tensorflow),
+    ...(replaced === null ? [] : [check('tensorflow').warning(replaced)]),
     ...gpuFindings(installedGpus, smiFailure, selection),
     ...machineFindings(info, version !== null),
     memoryFinding(memory, sizeOf('/dev/shm')),

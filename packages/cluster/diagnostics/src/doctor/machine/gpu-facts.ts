@@ -1,4 +1,5 @@
 import { runNvidiaSmi } from '@circlet/tensorflow/hardware';
+import { queryGpus } from '@circlet/tensorflow/internal';
 
 /** One GPU as nvidia-smi describes it. */
 export interface GpuFacts {
@@ -28,11 +29,18 @@ const PROCESS_FIELDS = 'pid,gpu_uuid,used_gpu_memory,process_name';
 export async function gpuFacts(
   environment: NodeJS.ProcessEnv,
 ): Promise<{ readonly gpus: readonly GpuFacts[]; readonly failure: string | null }> {
-  const query = (fields: string): Promise<string> =>
-    runNvidiaSmi([fields, '--format=csv,noheader,nounits'], environment, {});
   try {
-    const gpus = await query(`--query-gpu=${GPU_FIELDS}`);
-    const processes = gpus.trim() === '' ? '' : await query(`--query-compute-apps=${PROCESS_FIELDS}`);
+    const { table: gpus, dead } = await queryGpus(`--query-gpu=${GPU_FIELDS}`, environment);
+    const ids =
+      dead.length === 0
+        ? []
+        : [
+            `--id=${rows(gpus)
+              .map(([index]) => index)
+              .join()}`,
+          ];
+    const query = [`--query-compute-apps=${PROCESS_FIELDS}`, '--format=csv,noheader,nounits', ...ids];
+    const processes = gpus.trim() === '' ? '' : await runNvidiaSmi(query, environment, {});
     return { gpus: parseGpus(gpus, processes), failure: null };
   } catch (error) {
     return { gpus: [], failure: (error as Error).message };

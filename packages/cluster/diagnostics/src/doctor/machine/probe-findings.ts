@@ -1,5 +1,6 @@
 import { commandLine, formatBytes } from '@circlet/common';
 import { HAS_PROC, withLimits } from '@circlet/common/system';
+import { howToLeaveOut } from '@circlet/tensorflow/internal';
 import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
 import type { MemoryProbe, Probed, TensorflowProbe } from './worker-probe.ts';
@@ -17,6 +18,10 @@ export function tensorflowFindings(probes: readonly DeviceProbe[]): Finding[] {
   const working = probes.flatMap(({ gpu, probed }) =>
     'found' in probed && seesDevice(gpu, probed.found) ? probed.found : [],
   );
+  const workingIds = probes.flatMap(({ gpu, probed }) =>
+    'found' in probed && working.includes(probed.found) ? (gpu ?? []) : [],
+  );
+  const leaveOut = workingIds.length === 0 ? '' : `. ${howToLeaveOut(workingIds)}`;
   const problems = grouped(
     probes.flatMap(({ gpu, probed }) => {
       const problem = problemOf(gpu, probed, working.length > 0);
@@ -25,7 +30,7 @@ export function tensorflowFindings(probes: readonly DeviceProbe[]): Finding[] {
   );
   return [
     ...[...problems].map(([problem, gpuIds]) =>
-      tensorflow.error(gpuIds[0] === null ? problem : `GPU ${gpuIds.join(', ')}: ${problem}`),
+      tensorflow.error(gpuIds[0] === null ? problem : `GPU ${gpuIds.join(', ')}: ${problem}${leaveOut}`),
     ),
     ...(working[0] === undefined ? [] : [tensorflow.ok(describe(working[0], working))]),
   ];
@@ -38,9 +43,7 @@ function seesDevice(gpu: string | null, { gpus: numGpus }: TensorflowProbe): boo
 /** Describes a device's problem and its remedy, or returns null if the device works. */
 function problemOf(gpu: string | null, probed: Probed<TensorflowProbe>, othersWork: boolean): string | null {
   const remedy = (generalRemedy: string): string =>
-    othersWork
-      ? "other devices work, so look for this one in the kernel's log, or exclude it with CUDA_VISIBLE_DEVICES"
-      : generalRemedy;
+    othersWork ? "other devices work, so look for this one in the kernel's log" : generalRemedy;
   if ('failed' in probed) {
     const { code, message } = probed.failed;
     const limited = namingLimits(message);

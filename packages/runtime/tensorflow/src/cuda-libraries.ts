@@ -1,0 +1,50 @@
+// The loader prefers LD_PRELOAD and LD_LIBRARY_PATH to the CUDA libraries that are installed beside TensorFlow. An environment
+// module or a Python environment often sets those variables.
+import { existsSync, readdirSync, realpathSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { tryOr } from './try-or.ts';
+
+/** A file that takes the place of an installed library, and the entry of a variable that has brought it. */
+interface Replacement {
+  readonly name: string;
+  readonly variable: string;
+  readonly entry: string;
+}
+
+/** TensorFlow's wheels are compiled with this minor version of cuDNN 9, and refuse any earlier one. */
+const MIN_CUDNN_MINOR = 3;
+
+/** @param directory - The folder of TensorFlow's libraries. */
+function replacements(directory: string, { LD_PRELOAD = '', LD_LIBRARY_PATH = '' }: NodeJS.ProcessEnv): Replacement[] {
+  const pathsIn = (folder: string): string[] => tryOr(() => readdirSync(folder).map((name) => join(folder, name)), []);
+  const installed = pathsIn(join(directory, '../nvidia')).flatMap((folder) => pathsIn(join(folder, 'lib')));
+  return installed
+    .filter((path) => /\.so\.\d+$/.test(path))
+    .flatMap((path) => {
+      const name = basename(path);
+      const preloaded = LD_PRELOAD.split(/[: ]/).find((file) => basename(file).split('.')[0] === name.split('.')[0]);
+      if (preloaded !== undefined) return { name, variable: 'LD_PRELOAD', entry: preloaded };
+      const folder = LD_LIBRARY_PATH.split(':').find((entry) => entry !== '' && existsSync(join(entry, name)));
+      const isOther = folder !== undefined && realpathSync(join(folder, name)) !== realpathSync(path);
+      return isOther ? { name, variable: 'LD_LIBRARY_PATH', entry: folder } : [];
+    });
+}
+
+/** Returns why TensorFlow would refuse the cuDNN of this version that a variable has brought, or null. */
+export function cudnnProblem(version: string, directory: string, environment: NodeJS.ProcessEnv): string | null {
+  if (Number(version.split('.')[1]) >= MIN_CUDNN_MINOR) return null;
+  const cudnn = replacements(directory, environment).find(({ name }) => name === 'libcudnn.so.9');
+  if (cudnn === undefined) return null;
+  return (
+    `${cudnn.variable} replaces the installed cuDNN with cuDNN ${version}, but TensorFlow needs 9.${MIN_CUDNN_MINOR} or later. ` +
+    `Remove ${cudnn.entry} from ${cudnn.variable}, or unload the module that has added it.`
+  );
+}
+
+/** Names the installed libraries that the environment replaces, or returns null if there are none. */
+export function replacedLibrariesNote(directory: string, environment: NodeJS.ProcessEnv): string | null {
+  const all = replacements(directory, environment);
+  if (all.length === 0) return null;
+  const entries = new Set(all.map(({ entry, variable }) => `${entry} from ${variable}`));
+  return `the environment replaces the installed ${all.map(({ name }) => name).join(', ')}; if a step fails, remove ${[...entries].join(' and ')}`;
+}

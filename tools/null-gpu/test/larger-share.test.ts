@@ -1,0 +1,47 @@
+import { expect, it } from 'vitest';
+import { circlet, ONE_STEP, trainingFolder } from './support/circlet.ts';
+
+const FLAGS = [
+  ...['launch', '--recipe=tiny.yaml', ...ONE_STEP, '--steps=6', '--epochs=9', '--log-format=json', '--max-failures=1'],
+  ...['--set=xla=false', '--batch-size=250', '--image-size=128', '--set=model.width=0.5', '--set=model.recompute=[]'],
+];
+const AT_ONCE = ['--set=model.batchNorm=synchronised', '--set=batch.keepActivations=true'];
+
+it.each([
+  { by: 'the estimate', machine: { memoryGiB: [4], usedMiB: USED }, flags: [], reason: 'would need about' },
+  {
+    by: 'an allocation',
+    machine: { memoryGiB: [80], hiddenMiB: 80 * 1024 - ROOM },
+    flags: AT_ONCE,
+    reason: 'ran out of memory',
+  },
+])(
+  'goes on in smaller micro-batches when $by shows that a larger share does not fit',
+  async ({ machine, flags, reason }) => {
+    const cwd = trainingFolder(8);
+    let isKilled = false;
+    const onStdout = (soFar: string): void => {
+      if (isKilled || !soFar.includes('"event":"step"')) return;
+      isKilled = process.kill(Number(/"pid":(\d+)/.exec(soFar)?.[1]), 'SIGKILL');
+    };
+    const { exitCode, stdout } = await circlet('coordinator', [...FLAGS, ...flags], {
+      ...machine,
+      gpus: 3,
+      cwd,
+      onStdout,
+    });
+    expect(exitCode, stdout).toBe(0);
+    const log = stdout
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line) as { event: string });
+    expect(
+      log.filter(({ event }) => /^(memory plan chosen|worker lost|micro-batches reduced)$/.test(event)),
+    ).toMatchObject([
+      { event: 'worker lost' },
+      { workers: 2, microBatchSize: 63, reason: expect.stringContaining(reason) as string },
+    ]);
+    expect(stdout).not.toContain('weights were lost');
+    expect(await circlet('coordinator', ['audit', 'run'], { cwd })).toMatchObject({ exitCode: 0 });
+  },
+);
