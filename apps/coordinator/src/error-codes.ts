@@ -529,7 +529,7 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   },
   CIRCLET_TENSORFLOW_DEVICE: {
     cause:
-      '`nvidia-smi` fails or hangs, `CUDA_VISIBLE_DEVICES` is invalid, no GPU is free, or XLA cannot turn TF32 off.',
+      '`nvidia-smi` fails or hangs, `CUDA_VISIBLE_DEVICES` is invalid, no GPU is free, the driver or cuDNN is too old, or XLA cannot turn TF32 off.',
     remedy: 'Fix the driver or the variable, or pass `--device=cpu`. For TF32, set `xla=false` or `tf32=true`.',
   },
   CIRCLET_TENSORFLOW_INSTALL: {
@@ -664,8 +664,10 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     remedy: 'Free some space or fix the permissions, then repeat the command. It resumes where it stopped.',
   },
   CIRCLET_WORKER_GPU_UNUSABLE: {
-    cause: "TensorFlow cannot use the worker's GPU. The message quotes TensorFlow's reason.",
-    remedy: 'Install the GPU build or fix the driver, or pass `--device=cpu`.',
+    cause:
+      "The worker's GPU is dead or full, or TensorFlow cannot use it. The run starts without it if `--min-workers` allows.",
+    remedy:
+      'Free or repair the GPU, or leave it out with `CUDA_VISIBLE_DEVICES`. If all fail, install the GPU build or fix the driver.',
   },
   CIRCLET_WORKER_LEFT_BEHIND: {
     cause: 'The coordinator considered this worker lost, and the others continued without it.',

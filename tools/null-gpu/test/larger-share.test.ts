@@ -2,16 +2,16 @@ import { expect, it } from 'vitest';
 import { circlet, ONE_STEP, trainingFolder } from './support/circlet.ts';
 
 const FLAGS = [
-  ...['launch', '--recipe=tiny.yaml', ...ONE_STEP, '--steps=6', '--epochs=9', '--log-format=json', '--max-failures=1'],
+  ...['launch', '--recipe=tiny.yaml', ...ONE_STEP, '--steps=12', '--epochs=9', '--log-format=json', '--max-failures=1'],
   ...['--set=xla=false', '--batch-size=250', '--image-size=128', '--set=model.width=0.5', '--set=model.recompute=[]'],
 ];
 const AT_ONCE = ['--set=model.batchNorm=synchronised', '--set=batch.keepActivations=true'];
 
 it.each([
-  { by: 'the estimate', machine: { memoryGiB: [4], usedMiB: USED }, flags: [], reason: 'would need about' },
+  { by: 'the estimate', machine: { memoryGiB: [4], usedMiB: 1160 }, flags: [], reason: 'would need about' },
   {
     by: 'an allocation',
-    machine: { memoryGiB: [80], hiddenMiB: 80 * 1024 - ROOM },
+    machine: { memoryGiB: [80], hiddenMiB: 80 * 1024 - 2200 },
     flags: AT_ONCE,
     reason: 'ran out of memory',
   },

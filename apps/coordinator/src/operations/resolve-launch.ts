@@ -10,6 +10,7 @@ import {
   type Gpu,
   type GpuSelection,
 } from '@circlet/tensorflow/hardware';
+import { indexOf } from '@circlet/tensorflow/internal';
 import { type SavedRun, savedRun } from '../cluster/settings/resume-changes.ts';
 import { withBatchOrder } from '../cluster/settings/batch-order.ts';
 import { defaultRecipe, withStoredValues } from '../cluster/settings/built-in-recipe.ts';
@@ -199,7 +200,7 @@ async function findHardware({ flags, command, scheduled, earlier, plan, group, r
     },
   );
   const { gpus, dead = [], problem: gpuWarning } = selection;
-  const gpuIds = [...gpus.map(({ id }) => id), ...dead];
+  const gpuIds = [...gpus.map((gpu) => (dead.length > 0 ? indexOf(gpu) : gpu.id)), ...dead];
   // A restarted job may have other nodes than its earlier attempt.
   const isRestartedJob = earlier !== null && scheduled !== undefined;
   const usualWorkers = group?.numWorkers ?? numWorkersOf(flags.workers, isRestartedJob ? null : resume, gpuIds).value;

@@ -99,7 +99,7 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
     // The workers' hardware may have decided the recipe's precision since the start.
     recipe: parseStoredRecipe(settings.recipe),
     devices: observer.observed.devices ?? [],
-    numWorkers,
+    numWorkers: numWorkers - (settings.badGpus?.length ?? 0),
     threads: local?.threads ?? null,
     finished,
     wholeRun: firstPlan.firstStep === 0 || coversWholeRun(history.curves) ? { trainSeconds, images } : null,

@@ -49,13 +49,16 @@ export function startWithoutGpu(
   const { slot, host, pid } = join;
   const settings = withOneFewer(state.settings, join);
   if (settings === null) return null;
-  const reason = `${describe(member)} cannot train: ${message}`;
+  const reason = `${describe(member)} cannot train: ${message.replace(/\.$/, '')}`;
   const next = { ...withoutMember(state, id), settings };
-  const retry = settings.restartsWorkers &&
-    slot >= 0 && {
-      health: withFailure(state.health, placeOf(join), nowMs, { step: 0, isNeeded: false, maxFailures: 1 }),
-      restarts: [...state.restarts, { slot, atMs: nowMs + QUARANTINE_MS, reason, isStarted: false }],
-    };
+  // A GPU that is too small is not tried again, because it would fail only after it had interrupted the others.
+  const retry =
+    settings.restartsWorkers && slot >= 0 && code === UNUSABLE
+      ? {
+          health: withFailure(state.health, placeOf(join), nowMs, { step: 0, isNeeded: false, maxFailures: 1 }),
+          restarts: [...state.restarts, { slot, atMs: nowMs + QUARANTINE_MS, reason, isStarted: false }],
+        }
+      : { dismissedSlots: [...state.dismissedSlots, slot] };
   const effects = [
     send(id, 'goodbye', {}),
     log('gpu left out', { host, pid, code, workers: settings.numWorkers, reason }),
