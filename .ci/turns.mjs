@@ -170,6 +170,14 @@ const GROUPS = {
     ],
     code: ['packages/runtime/tensorflow/src', 'packages/cluster/diagnostics/src/doctor', 'tools/null-gpu/src'],
   },
+  'gpu-faults': {
+    tests: ['tools/null-gpu/test/bad-gpus.*', 'tools/null-gpu/test/larger-share.*'],
+    code: [
+      'packages/runtime/tensorflow/src/hardware',
+      'apps/coordinator/src/cluster/membership',
+      'apps/worker/src/elastic',
+    ],
+  },
   'gpu-fusion': {
     tests: ['tools/null-gpu/test/fusion.*', 'tools/null-gpu/test/layout.*', 'packages/training/test/gpu/*.long.*'],
     code: ['packages/runtime/tensorflow/src/compile', 'packages/runtime/ops/src', 'tools/null-gpu/src'],

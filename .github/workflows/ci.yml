@@ -48,6 +48,7 @@ jobs:
           - guides
           - gpu-step
           - gpu-memory
+          - gpu-faults
           - gpu-fusion
           - storage
           - recognition
