@@ -37,6 +37,7 @@ describe('a run of two workers', () => {
       steps: STEPS,
       workers: 2,
       precision: 'fp32',
+      wholeRun: { images: 8 * STEPS },
       model,
     });
     // The raw pixels depend on the images alone.

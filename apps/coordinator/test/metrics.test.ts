@@ -104,3 +104,11 @@ it('counts a quarantined worker as missing, also while it tries again', async ()
   feed(400_000, 'ready a at=9', 'ready b at=9');
   expect(metrics.run.workers().missing).toBe(0);
 });
+
+it('counts the images and the steps that rank 0 reports', async () => {
+  const metrics = coordinatorMetrics();
+  for (const images of [128, 128, 64]) metrics.progress({ ...emptyProgress, images });
+  const page = await metrics.registry.metrics();
+  expect(page).toMatch(/^circlet_images_total\S* 320$/m);
+  expect(page).toMatch(/^circlet_steps_total\S* 3$/m);
+});

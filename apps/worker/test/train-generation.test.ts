@@ -40,6 +40,26 @@ it('trains every step once across a change of workers, and leaves the last weigh
   expect(existsSync(join(run.runDirectory, 'trained-on.json'))).toBe(true);
 });
 
+it("trains each image once in an epoch, and counts a rank's share in its metrics and the whole batch in the progress", async () => {
+  const run = twoWorkers();
+  const items: number[] = [];
+  for (const { trainer } of run.ranks) {
+    const gradients = trainer.gradients.bind(trainer);
+    trainer.gradients = (batches, ...rest) => {
+      // A warm-up has black images.
+      if (batches[0]!.images.some((value) => value > 0)) items.push(...batches.flatMap((batch) => [...batch.items]));
+      return gradients(batches, ...rest);
+    };
+  }
+  await run.train();
+  expect(items.sort((a, b) => a - b)).toEqual([...Array(48).keys()]);
+  expect(bodies(run.ranks[0], 'progress')).toMatchObject(
+    [1, 2, 3, 4, 5, 6].map((steps) => ({ images: 8, epoch: steps / 6, learningRate: 0.05 })),
+  );
+  for (const { metrics } of run.ranks)
+    expect(await metrics.registry.metrics()).toMatch(/^circlet_worker_images_total\S* 24$/m);
+});
+
 it("saves by rank 0's clock alone", async () => {
   const run = twoWorkers();
   for (const { rank, clock, trainer } of run.ranks)

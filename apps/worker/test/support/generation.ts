@@ -41,6 +41,7 @@ export interface Rank {
   readonly rank: number;
   readonly trainer: Trainer;
   readonly data: TrainingData;
+  readonly metrics: ReturnType<typeof workerMetrics>;
   readonly link: { expect?: () => Promise<unknown> };
   readonly verificationSets: unknown[];
   readonly clock: { nowMs: number };
@@ -127,6 +128,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
     rank,
     trainer,
     data,
+    metrics: workerMetrics(),
     link: {},
     verificationSets: [],
     clock: { nowMs: 0 },
@@ -151,8 +153,8 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
     onPhaseWanted: () => undefined,
     sendHeartbeat: () => undefined,
   }) as unknown as ControlLink;
-  const { rankState, memory, clock, verificationSets } = self;
-  const [metrics, runFolder, nowMs] = [workerMetrics(), sharedRunFolder(runDirectory), () => clock.nowMs];
+  const { rankState, memory, clock, verificationSets, metrics } = self;
+  const [runFolder, nowMs] = [sharedRunFolder(runDirectory), () => clock.nowMs];
   const events = checkpointEvents(link, metrics);
   const saves = checkpointSaves({
     ...{ recipe, stepsPerEpoch, progress: rankState.progress, runFolder, nowMs, events },

@@ -1,0 +1,147 @@
+// Each key of `model` must change the network of every built-in backbone that declares it.
+import { BUILT_IN_BACKBONES, type Network } from '@circlet/backbone';
+import type { OverrideValue } from '@circlet/recipe';
+import { tensorflowEngine } from '@circlet/tensorflow';
+import * as tf from '@tensorflow/tfjs-core';
+import { describe, expect, it, vi } from 'vitest';
+import { buildNetwork } from '../../src/plan/build-network.ts';
+import { estimateMemory } from '../../src/plan/estimate-memory.ts';
+import { testRuntime } from '../support/cluster.ts';
+import { schemaKeys, within } from '../support/schema-keys.ts';
+import { tinyRecipe } from '../support/tiny-recipe.ts';
+
+type Keys = Record<string, OverrideValue>;
+
+/** These differ from the defaults, and from the values of `recipeOf`. */
+const VALUES: Keys = {
+  depth: 34,
+  dropout: 0.3,
+  firstStageStride: 1,
+  zeroInitResidual: true,
+  embeddingBias: 1,
+  lastStride: 2,
+  stemPool: 'ceil',
+  pooling: 'gem-learned',
+  diversityWeight: 0.1,
+  'vit.size': 'base',
+  'vit.patchSize': 8,
+  'vit.pretrainedImageSize': 64,
+  'vit.layerScale': false,
+  'vit.registers': 2,
+  'vit.layerNormEpsilon': 0.01,
+  'vit.pooling': 'class-and-mean',
+};
+const OF_ALL_BACKBONES = [
+  'backbone',
+  'width',
+  'inputShape',
+  'embeddingDimension',
+  'linearProbe',
+  'whitening',
+  'recompute',
+];
+/** The tests of accumulation, of initial weights, of plugins and of ONNX files follow these. */
+const ELSEWHERE = ['batchNorm', 'initialWeights', 'pretrainedOn', 'options', 'onnx.graph', 'onnx.output'];
+
+const engine = tensorflowEngine(testRuntime());
+
+function recipeOf(backbone: string, keys: Keys = {}) {
+  const own = { iresnet: { depth: 18 }, vit: { vit: { patchSize: 16 } } }[backbone];
+  // A ViT's embedding is its pooled features.
+  const isWide = backbone === 'vit' && ['width', 'vit.size', 'vit.pooling'].some((key) => key in keys);
+  const model = { backbone, width: 0.5, inputShape: [96, 32, 3], embeddingDimension: isWide ? 384 : 192, ...own };
+  return tinyRecipe({ model, ...within('model', keys) });
+}
+
+const networkOf = (backbone: string, keys?: Keys) => buildNetwork(recipeOf(backbone, keys).model);
+
+/** Returns the kernels of a forward pass in training mode, with their attributes. Tracing computes nothing. */
+function kernelsOf(network: Network): string {
+  using runKernel = vi.spyOn(tf.engine(), 'runKernel');
+  const float32 = (shape: readonly number[]) => ({ shape, dtype: 'float32' }) as const;
+  using _program = engine.compile({
+    name: 'forward',
+    precision: 'fp32',
+    ports: false,
+    variables: {},
+    inputs: {
+      images: float32([2, ...network.inputShape]),
+      seed: { shape: [2], dtype: 'int32' },
+      ...Object.fromEntries(network.parameters.map(({ name, shape }) => [name, float32(shape)])),
+    },
+    body({ inputs }) {
+      const context = {
+        parameters: inputs,
+        buffers: {},
+        training: true,
+        batchNorm: 'per-shard',
+        dropoutSeed: inputs['seed']!,
+      } as const;
+      return { embeddings: network.forward(inputs['images'] as tf.Tensor4D, context).embeddings_BD };
+    },
+  });
+  return JSON.stringify(runKernel.mock.calls.map(([name, , attributes]) => [name, attributes]));
+}
+
+it('has a value for every key of the model', () => {
+  expect([...Object.keys(VALUES), ...OF_ALL_BACKBONES, ...ELSEWHERE].sort()).toEqual(schemaKeys('model'));
+});
+
+describe.each(BUILT_IN_BACKBONES)('$name', ({ name, options }) => {
+  const usual = networkOf(name);
+
+  it('has the input, the embedding and the width of its recipe', () => {
+    expect(usual).toMatchObject({ inputShape: [96, 32, 3], embeddingDimension: 192 });
+    const sizeOf = ({ parameters }: Network) =>
+      parameters.reduce((sum, { shape }) => sum + tf.util.sizeFromShape([...shape]), 0);
+    expect(sizeOf(networkOf(name, { width: 1 }))).toBeGreaterThan(sizeOf(usual));
+  });
+
+  // The ResNets share one definition.
+  const ownKeys = Object.keys(VALUES).filter((key) => key.split('.')[0]! in options && !/^resnet(?:34|50)/.test(name));
+  let usualKernels: string | undefined;
+  it.each(ownKeys)('has other parameters or kernels with %s', (key) => {
+    const changed = networkOf(name, { [key]: VALUES[key]! });
+    const tableOf = ({ parameters, embeddingDimension }: Network) => JSON.stringify([parameters, embeddingDimension]);
+    expect(tableOf(changed) !== tableOf(usual) || kernelsOf(changed) !== (usualKernels ??= kernelsOf(usual))).toBe(
+      true,
+    );
+  });
+});
+
+it.each([
+  ['resnet18', 'average'],
+  ['bn-inception', 'maximum'],
+])('%s pools by the %s by default', (name, pooling) => {
+  expect(kernelsOf(networkOf(name))).toBe(kernelsOf(networkOf(name, { pooling })));
+});
+
+it('ends a ResNet in a BNNeck if the embedding is as long as its features, and otherwise in a linear layer', () => {
+  const lastOf = (embeddingDimension: number) => networkOf('resnet18', { embeddingDimension }).parameters.at(-1)?.name;
+  expect([lastOf(256), lastOf(96)]).toEqual([expect.stringMatching(/^bottleneck\./), expect.stringMatching(/^fc\./)]);
+});
+
+it('trains only the linear layer of a probe, and never that of the whitening', () => {
+  const trainedOf = ({ parameters }: Network) =>
+    parameters.filter(({ trainable }) => trainable).map(({ name }) => name);
+  const [usual, whitened] = [networkOf('iresnet'), networkOf('iresnet', { whitening: true })];
+  const added = whitened.parameters.slice(usual.parameters.length).map(({ name }) => name);
+  expect(added).toHaveLength(2);
+  expect(trainedOf(whitened)).toEqual(trainedOf(usual));
+  expect(trainedOf(networkOf('iresnet', { linearProbe: true }))).toEqual(added);
+});
+
+it("needs less memory with recompute, and more with Adam's second moment", () => {
+  const bytes = (keys: Keys) =>
+    estimateMemory({
+      engine,
+      recipe: tinyRecipe({ 'batch.global': 256, ...keys }),
+      numClasses: 4,
+      numShards: 1,
+      totalSteps: 1,
+      stepsPerEpoch: 1,
+    });
+  const usual = bytes({});
+  expect(bytes({ 'model.recompute': [1, 2, 3, 4] })).toBeLessThan(usual);
+  expect(bytes({ 'optimizer.kind': 'adam' })).toBeGreaterThan(usual);
+});
