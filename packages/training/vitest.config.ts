@@ -3,4 +3,4 @@ import { circletVitestConfig } from '../../tools/testing/vitest-config.ts';
 // Eight ranks in one process block up to three pool threads each; libuv reads this when a test process starts.
 process.env['UV_THREADPOOL_SIZE'] = '48';
 
-export default circletVitestConfig('training', { setupFiles: ['../../tools/testing/skips.ts'] });
+export default circletVitestConfig('training');

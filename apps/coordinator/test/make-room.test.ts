@@ -1,10 +1,11 @@
-import { mkdtempSync, readdirSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { linkSync, mkdtempSync, readdirSync, renameSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checkpointName, type JsonValue, writeCheckpoint } from '@circlet/checkpoint';
 import { makeRoomAt } from '@circlet/common/internal/files';
 import { naming } from '@circlet/testing/matchers';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { parseStoredRecipe } from '@circlet/recipe';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { makeRoomIn } from '../src/cluster/run-folder/make-room.ts';
 
 let run = '';
@@ -23,6 +24,28 @@ const WITH_BEST = 'validation: { bestCheckpoint: true }';
 const bestOf = (steps: readonly number[]) => (step: number) => ({
   best: { step: steps.findLast((best) => best <= step) ?? 0 },
 });
+
+const RECIPE = `name: test
+model: { backbone: iresnet, inputShape: [16, 16, 1] }
+losses: [{ kind: pair-circle, gamma: 80, margin: 0.4 }]
+data: { sampler: { P: 2, K: 2 } }
+batch: { global: 4 }
+optimizer: { kind: sgd, learningRate: 0.1 }
+epochs: 9
+`;
+
+async function save(step: number, { more = '', progress }: Saved = {}) {
+  const metadata = { progress: { position: step, ...progress?.(step) } };
+  const state = { step, epoch: step / 3, recipe: RECIPE + more, sampler: null, random: null, metadata };
+  await writeCheckpoint(join(run, 'checkpoints'), { ...state, model: new Map(), optimizer: new Map() });
+}
+
+const steps = () =>
+  readdirSync(join(run, 'checkpoints'))
+    .flatMap((name) => /\d+/.exec(name)?.map(Number) ?? [])
+    .sort((a, b) => a - b);
+/** Writes more than a checkpoint has freed. */
+const useRoom = () => writeFileSync(join(run, 'draft'), Buffer.alloc(10_000), { flag: 'a' });
 
 // An epoch has three steps.
 it.each<[string, Saved, number[]]>([
@@ -93,28 +116,49 @@ it.each<[string, Saved, number[]]>([
     [1, 2, 3, 4, 5, 6],
   ],
 ])('a full disk costs the oldest checkpoints first, and leaves %s', async (_what, saved, left) => {
-  const recipe = `name: test
-model: { backbone: iresnet, inputShape: [16, 16, 1] }
-losses: [{ kind: pair-circle, gamma: 80, margin: 0.4 }]
-data: { sampler: { P: 2, K: 2 } }
-batch: { global: 4 }
-optimizer: { kind: sgd, learningRate: 0.1 }
-epochs: 9
-${saved.more ?? ''}`;
-  for (let step = 1; step <= 6; step++) {
-    const metadata = { progress: { position: step, ...saved.progress?.(step) } };
-    const state = { step, epoch: step / 3, recipe, sampler: null, random: null, metadata };
-    await writeCheckpoint(join(run, 'checkpoints'), { ...state, model: new Map(), optimizer: new Map() });
-  }
+  for (let step = 1; step <= 6; step++) await save(step, saved);
   saved.spoil?.();
-  const steps = () =>
-    readdirSync(join(run, 'checkpoints'))
-      .flatMap((name) => /\d+/.exec(name)?.map(Number) ?? [])
-      .sort((a, b) => a - b);
   const removed = steps().filter((step) => !left.includes(step));
   const warnings: string[] = [];
   using _room = makeRoomIn(run, (text) => warnings.push(text));
-  while (makeRoomAt(run) === true);
+  while (makeRoomAt(run) === true) useRoom();
   expect(steps()).toEqual(left);
   expect(warnings).toEqual(removed.map((step) => naming(checkpointName(step))));
+});
+
+describe('a removal', () => {
+  beforeEach(async () => {
+    for (let step = 1; step <= 6; step++) await save(step);
+    vi.useFakeTimers({ toFake: ['performance'] });
+  });
+  afterEach(() => void vi.useRealTimers());
+
+  it('is awaited, and not repeated, while its room is late', () => {
+    using _room = makeRoomIn(run, () => undefined);
+    for (let second = 0; second < 25; second++) {
+      expect([makeRoomAt(run), makeRoomAt(run, 'catches up')]).toEqual([true, false]);
+      vi.advanceTimersByTime(1_000);
+    }
+    expect(steps()).toEqual([2, 3, 4, 5, 6]);
+  });
+
+  it('is the last one if no room comes, until the run has saved again', async () => {
+    const warn = vi.fn();
+    using _room = makeRoomIn(run, warn);
+    expect(makeRoomAt(run)).toBe(true);
+    for (let attempt = 0; attempt < 3; attempt++) {
+      vi.advanceTimersByTime(300_000);
+      expect(makeRoomAt(run)).toBe(false);
+    }
+    expect([steps(), warn.mock.calls.slice(1)]).toEqual([[2, 3, 4, 5, 6], [[naming('no more')]]]);
+    await save(7);
+    rmSync(pathOf(2), { recursive: true });
+    expect([makeRoomAt(run), steps()]).toEqual([true, [4, 5, 6, 7]]);
+  });
+
+  it('spares what a restart has made permanent, and prefers what no other run shares', () => {
+    linkSync(pathOf(1, 'model.safetensors'), join(run, 'shared'));
+    using _room = makeRoomIn(run, () => undefined, parseStoredRecipe(`${RECIPE}checkpoints: { keepEverySteps: 2 }`));
+    expect([makeRoomAt(run), steps()]).toEqual([true, [1, 2, 4, 5, 6]]);
+  });
 });

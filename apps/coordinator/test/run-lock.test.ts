@@ -88,10 +88,10 @@ function leaveLock(text: string): void {
 }
 
 /** Makes the calls of a function of `node:fs` fail as on a failing disk, as far as `when` says so. */
-function failDisk(name: 'openSync' | 'writeFileSync', when = (..._args: unknown[]) => true): void {
+function failDisk(name: 'openSync' | 'writeFileSync', when = (..._args: unknown[]) => true, code = 'EIO'): void {
   const real = fs[name] as (...args: unknown[]) => never;
   const spy = vi.spyOn(fs, name).mockImplementation((...args: unknown[]) => {
-    if (when(...args)) throw Object.assign(new Error('EIO'), { code: 'EIO' });
+    if (when(...args)) throw Object.assign(new Error(code), { code });
     return real(...args);
   });
   syncBuiltinESMExports();
@@ -120,6 +120,15 @@ describe('a job that starts', () => {
     const results = await Promise.allSettled([lockRun(runDir, NO_HEARTBEAT), lockRun(runDir, NO_HEARTBEAT)]);
     results.forEach((result) => result.status === 'fulfilled' && result.value[Symbol.dispose]());
     expect(results.map(({ status }) => status)).toEqual(['fulfilled', 'rejected']);
+  });
+
+  it('locks a full disk without making room, and names itself once there is some', async () => {
+    let isFull = true;
+    failDisk('writeFileSync', () => isFull, 'ENOSPC');
+    using lock = await lockRun(runDir, NO_HEARTBEAT);
+    expect([lock.lostError(), readFileSync(lockPath(), 'utf8')[0]]).toEqual([null, '\0']);
+    isFull = false;
+    expect([lock.lostError(), readFileSync(lockPath(), 'utf8')]).toEqual([null, naming(`process ${process.pid}`)]);
   });
 
   it('marks its refusal, so that a scheduled job can wait for the earlier one', async () => {
@@ -190,10 +199,15 @@ describe('a failover', () => {
     expect(fs.readdirSync(runDir)).toEqual([]);
   });
 
-  it('goes on with a warning if it cannot write the lock', async () => {
+  it('does not go on without its lock because the disk fails', () => {
     failDisk('writeFileSync');
+    expect(() => seizeLock(runDir)).toThrow(expect.objectContaining({ name: 'NodeFaultError' }));
+  });
+
+  it('goes on with a warning if it may not write the lock', async () => {
+    failDisk('writeFileSync', () => true, 'EACCES');
     using lock = seizeLock(runDir);
-    expect([lock.lostError(), await lock.whenFailed]).toEqual([null, naming('cannot lock', 'EIO')]);
+    expect([lock.lostError(), await lock.whenFailed]).toEqual([null, naming('cannot lock', 'EACCES')]);
   });
 
   it('leaves a coordinator of this host to the test of its port', async () => {

@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs';
+import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DOUBTFUL_FACES_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { isStorageOutage, writeWhole } from '@circlet/common';
@@ -15,9 +15,9 @@ export async function prepareRecord(
   { runDirectory, resumePath = '' }: ControlBodies['welcome'],
   link: ControlLink,
 ): Promise<string[]> {
-  const isStored = existsSync(join(runDirectory, TRAINING_RECORD_FILE));
+  const isStored = await exists(join(runDirectory, TRAINING_RECORD_FILE));
   // A resumed run has the record in its folder. A host that does not see that folder leaves it at the first start's warnings.
-  if (resumePath !== '' && !existsSync(runDirectory)) return [];
+  if (resumePath !== '' && !(await exists(runDirectory))) return [];
   if (isStored && verificationSets.length === 0) return [];
   link.setPhase(/* step */ 0, 'recording the training images');
   const options = { isResumed: isStored, signal: link.ended, onShare: link.setProgress };
@@ -45,14 +45,14 @@ export async function saveTrainingRecord(context: EvaluationContext): Promise<vo
   const { step } = trainer;
   const save = (name: string, json: string): Promise<string> =>
     runFolder.saveFile(name, (path) => writeWhole(path, json), signal);
-  if (data.doubtfulFaces !== undefined && !existsSync(join(runFolder.path, DOUBTFUL_FACES_FILE))) {
+  if (data.doubtfulFaces !== undefined && !(await exists(join(runFolder.path, DOUBTFUL_FACES_FILE)))) {
     await save(DOUBTFUL_FACES_FILE, JSON.stringify(data.doubtfulFaces, null, 2)).catch((error: Error) => {
       signal.throwIfAborted();
       log('warn', `the doubtful photos cannot be listed: ${error.message}`);
     });
   }
-  const mayBeOutdated = recipe.teacher != null || !existsSync(join(runFolder.path, TRAINING_RECORD_FILE));
-  if (step > 0 && !(existsSync(runFolder.path) && mayBeOutdated)) return;
+  const mayBeOutdated = recipe.teacher != null || !(await exists(join(runFolder.path, TRAINING_RECORD_FILE)));
+  if (step > 0 && !((await exists(runFolder.path)) && mayBeOutdated)) return;
   try {
     await save(
       TRAINING_RECORD_FILE,
@@ -63,4 +63,9 @@ export async function saveTrainingRecord(context: EvaluationContext): Promise<vo
     if (isStorageOutage(error)) throw error;
     log('warn', `the model will have no record of what it was trained on: ${(error as Error).message}`);
   }
+}
+
+/** `existsSync` would silence the heartbeats while the disk stalls. */
+function exists(path: string): Promise<boolean> {
+  return stat(path).then(Boolean, () => false);
 }

@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto';
 import { closeSync, fchmodSync, fsyncSync, openSync, readdirSync, rmSync, writeSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { assertMayWrite, rmSync as fencedRmSync } from './guarded-files.ts';
+import { assertMayWrite, confirmMayWrite, rmSync as fencedRmSync } from './guarded-files.ts';
 import { rename, renameSync, syncFolder } from './system/index.ts';
 
 /**
@@ -29,7 +29,7 @@ export function writeWhole(path: string, contents: string | Uint8Array): Promise
  * @throws The error of `write` or of the rename, after removing the partial file.
  */
 export async function replaceFile(path: string, write: (partial: string) => Promise<unknown>): Promise<void> {
-  assertMayWrite(path);
+  await confirmMayWrite(path);
   const partial = partialOf(path);
   try {
     await write(partial);

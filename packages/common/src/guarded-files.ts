@@ -2,17 +2,25 @@
 // process may be suspended at any moment and wake after another has taken its run, so each change asks anew.
 import fs from 'node:fs';
 import { resolve, sep } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { lacksRoom } from './passing-faults.ts';
 
-export { lacksRoom };
+export { lacksRoom, systemErrorName } from './passing-faults.ts';
 
 /** The rules for this process's writes to a folder. */
 export interface FolderGuard {
   /** The fence. It throws if this process may not change the folder now. */
   readonly assertMayWrite?: () => void;
-  /** Removes something that the run can spare, and returns whether it found anything. */
-  readonly makeRoom?: () => boolean | Promise<boolean>;
+  /** The fence of a process that only writes asynchronously, because a stalled disk must not block its event loop. */
+  readonly confirmMayWrite?: () => Promise<void>;
+  /** Sees to room for a write that has lacked it, and returns whether another attempt may succeed. */
+  readonly makeRoom?: (writer: Writer) => boolean | Promise<boolean>;
 }
+
+/** A write that `waits` for room would otherwise be lost, and one that `catches up` is repeated later anyway. */
+export type Writer = 'waits' | 'catches up';
+
+const ROOM_POLL_MS = 200;
 
 const guards = new Set<FolderGuard & { readonly prefix: string }>();
 
@@ -32,6 +40,12 @@ export function assertMayWrite(path: string): void {
   for (const guard of guardsOf(path)) guard.assertMayWrite?.();
 }
 
+/** The form of {@link assertMayWrite} for asynchronous writes. */
+export async function confirmMayWrite(path: string): Promise<void> {
+  for (const guard of guardsOf(path)) await guard.confirmMayWrite?.();
+  assertMayWrite(path);
+}
+
 /** Returns the function of `node:fs` behind the fence. `pathIndex` says which of its arguments it changes. */
 function fenced<F extends (...args: never[]) => unknown>(change: F, pathIndex = 0): F {
   return ((...args: Parameters<F>) => {
@@ -40,8 +54,11 @@ function fenced<F extends (...args: never[]) => unknown>(change: F, pathIndex = 
   }) as F;
 }
 
-function fencedAsync<F extends (...args: never[]) => Promise<unknown>>(change: F, pathIndex = 0): F {
-  return (async (...args: Parameters<F>) => await fenced(change, pathIndex)(...args)) as F;
+function fencedAsync<F extends (...args: never[]) => Promise<unknown>>(change: F): F {
+  return (async (...args: Parameters<F>) => {
+    await confirmMayWrite(String(args[0]));
+    return await change(...args);
+  }) as F;
 }
 
 export const linkSync: typeof fs.linkSync = fenced(fs.linkSync, 1);
@@ -63,28 +80,32 @@ export function appendRecord(path: string, record: string | Uint8Array, options?
   }
 }
 
-/** Repeats a write to `path` as long as it lacks room and the folder's guard can make some. */
+/** Repeats a write to `path` as long as it lacks room and the folder's guard expects some. */
 export async function withRoom<T>(path: string, write: () => Promise<T>): Promise<T> {
-  try {
-    return await write();
-  } catch (error) {
-    if (!lacksRoom(error) || !(await makeRoomAt(path))) throw error;
-    return await withRoom(path, write);
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      return await write();
+    } catch (error) {
+      if (!lacksRoom(error) || !(await makeRoomAt(path))) throw error;
+      if (!isFirst) await sleep(ROOM_POLL_MS);
+    }
   }
 }
 
-/** The synchronous form of {@link withRoom}, for a folder whose guard answers at once. */
-export function withRoomSync<T>(path: string, write: () => T): T {
-  try {
-    return write();
-  } catch (error) {
-    if (!lacksRoom(error) || makeRoomAt(path) !== true) throw error;
-    return withRoomSync(path, write);
+/** The synchronous form of {@link withRoom}, for a folder whose guard answers at once. A wait blocks the thread. */
+export function withRoomSync<T>(path: string, write: () => T, writer: Writer = 'waits'): T {
+  for (let isFirst = true; ; isFirst = false) {
+    try {
+      return write();
+    } catch (error) {
+      if (!lacksRoom(error) || makeRoomAt(path, writer) !== true) throw error;
+      if (!isFirst) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ROOM_POLL_MS);
+    }
   }
 }
 
-/** Asks the guard of the folder that holds `path` to make room, and returns whether it has. */
-export function makeRoomAt(path: string): boolean | Promise<boolean> {
+/** Asks the guard of the folder that holds `path` for room, and returns whether another attempt may succeed. */
+export function makeRoomAt(path: string, writer: Writer = 'waits'): boolean | Promise<boolean> {
   const guard = guardsOf(path).find(({ makeRoom }) => makeRoom !== undefined);
-  return guard?.makeRoom?.() ?? false;
+  return guard?.makeRoom?.(writer) ?? false;
 }

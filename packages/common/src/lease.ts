@@ -34,7 +34,7 @@ export interface LockStore extends WatchedLock {
 type WriteOutcome = 'created' | 'written' | 'refused';
 
 export function holderOf(text: string | null): string {
-  return readable(text?.split('\n', 1).join() ?? '', 300) || 'another job';
+  return readable(text?.split(/[\n\0]/, 1).join() ?? '', 300) || 'another job';
 }
 
 /** Watches a lock until it is renewed, released or stale. `holder` is null unless a live job has it. */

@@ -48,7 +48,7 @@ export class DataUnreadableError extends DataError {
   }
 }
 
-/** The disk kept failing or stalling while a read was retried. The file may well be intact, so it is never skipped. */
+/** The disk kept failing or stalling while a read was retried. The file may well be intact. */
 export class DiskFaultError extends DataUnreadableError {
   /** A restart may cure this error, so a command that it ends exits with 1, and not as after a usage error. */
   readonly isOutage = true;
@@ -59,6 +59,15 @@ export class DiskFaultError extends DataUnreadableError {
     const remedy = 'check the disk or its network mount. CIRCLET_DISK_RETRY_SECONDS sets how long Circlet waits';
     super(path, `${reason}, for ${duration(waitedSeconds)}`, options, remedy);
     this.reason = reason;
+  }
+}
+
+/** The disk withholds more images than may be skipped, although it delivers others. */
+export class TooManyUnreadImagesError extends DiskFaultError {
+  constructor(path: string, reason: string, limit: number) {
+    super(path, reason, /* waitedSeconds */ 0);
+    this.name = 'DiskFaultError';
+    this.message = `data: cannot read "${path}": ${reason}. Other images can be read, but at most ${limit} are skipped. Check the disk, restore the files, or raise the limit: in training with --set=data.maxBroken=N, and in embed with --max-broken=N. Remove such files only if no unfinished run trains on them`;
   }
 }
 

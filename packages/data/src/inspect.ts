@@ -89,7 +89,7 @@ export async function contactSheet(dataset: ImageDataset, splitOf: SplitOf): Pro
   const tileBytes = TILE.height * TILE.width * TILE.channels;
   const tiles = new Uint8Array(rows.length * columns * tileBytes).fill(255);
   const corrupt: { id: string; reason: string }[] = [];
-  using reader = imageReader({ isPreview: true });
+  using reader = imageReader({ isPreview: true, images: dataset });
   for (const [row, { items }] of rows.entries()) {
     for (const [column, index] of items.entries()) {
       try {
@@ -108,7 +108,7 @@ export async function contactSheet(dataset: ImageDataset, splitOf: SplitOf): Pro
 /** Returns the median height and width of a few images spread over the data set, or null if none of them can be decoded. */
 export async function typicalImageSize(dataset: ImageDataset): Promise<ImageSize | null> {
   const sizes: ImageSize[] = [];
-  using reader = imageReader({});
+  using reader = imageReader({ images: dataset });
   for (const index of evenIndices(dataset.items.length, SIZE_SAMPLES)) {
     const location = dataset.locate(index);
     try {

@@ -8,7 +8,6 @@ import { isStorageOutage } from '@circlet/common';
 import { failure } from '@circlet/testing/matchers';
 import { tar } from '@circlet/testing/tar';
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { lastSkip } from '../src/core/read-or-skip.ts';
 import { watchDisk } from '../src/core/retry-read.ts';
 import { imageDigests, openDataset, prepareDataset } from '../src/index.ts';
 import { tempFolder } from './support/files.ts';
@@ -120,7 +119,7 @@ async function contentsOf(source: string, cacheDir: string) {
 }
 
 describe.each(CASES)('$kind', ({ kind, files, path = '' }) => {
-  it('is read whole after any one call has failed, and names the fault or skips the image if the disk stays down', async () => {
+  it('is read whole after any one call has failed, and names the fault if the disk stays down', async () => {
     await using folder = await tempFolder();
     const root = join(folder.path, 'data');
     for (const [name, contents] of Object.entries(files)) await folder.write(`data/${name}`, contents);
@@ -142,15 +141,7 @@ describe.each(CASES)('$kind', ({ kind, files, path = '' }) => {
     }
     vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '0');
     for (let failing = 0; failing < numCalls; failing++) {
-      const error: unknown = await read((call) => call >= failing).then(
-        ({ digests, ...listing }) => {
-          // Only the last few images may be skipped, and the listing is never short.
-          expect({ ...listing, digests: expected.digests }, `call ${failing}`).toEqual(expected);
-          expect(digests.filter((digest, at) => digest !== null && digest !== expected.digests[at])).toEqual([]);
-          return lastSkip();
-        },
-        (thrown: unknown) => thrown,
-      );
+      const error: unknown = await read((call) => call >= failing).catch((thrown: unknown) => thrown);
       expect(error, `call ${failing}`).toEqual(failure('CIRCLET_DATA_UNREADABLE', 'EIO: i/o error', folder.path));
       expect(isStorageOutage(error)).toBe(true);
     }
@@ -205,11 +196,13 @@ describe('a lasting fault in a part of the data', () => {
   });
 
   it.each([
-    ['a whole folder', 'loose', /c3.\d\.pgm/],
-    ['a quarter of the files', 'loose', /3\.pgm/],
-    ['most files', 'loose', /[123]\.pgm/],
-    ['a whole container', 'set.zip', /set\.zip/],
-  ])("is the disk's if it covers %s", async (_, source, bad) => {
-    await expect(unreadableIn(source, (path) => bad.test(path))).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE'));
+    ['a whole folder', /c3.\d\.pgm/, 4],
+    ['a quarter of the files', /3\.pgm/, 8],
+  ])('costs no more than %s', async (_, bad, count) => {
+    expect(await unreadableIn('loose', (path) => bad.test(path))).toHaveLength(count);
+  });
+
+  it.each(['loose', 'set.zip'])("is the disk's if it covers all of %s", async (source) => {
+    await expect(unreadableIn(source, () => true)).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE'));
   });
 });

@@ -1,14 +1,5 @@
 // An image that was skipped for a fault of the disk leaves no lasting trace.
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isStorageOutage } from '@circlet/common';
 import { failure, naming } from '@circlet/testing/matchers';
@@ -88,30 +79,44 @@ it('blames the disk if it has withheld all images of a tiny set', async () => {
   await expect(prepareDataset(tiny, { folder: join(disk.path, 'set') })).rejects.toSatisfy(isStorageOutage);
 });
 
-it.each([0, 5, 11])('lists image %i as left out of a prepared set, and a second run mends that', async (item) => {
+it.each([0, 5, 11])('leaves image %i out of a prepared set, which then never changes', async (item) => {
   await using disk = await photos();
-  await disk.prepare('healthy');
+  const warnings: string[] = [];
+  using _watch = watchDisk({ warn: (text) => text.includes('--out') && warnings.push(text) });
   disk.fail(item);
   const lacking = await disk.prepare('set');
+  const files = disk.filesOf('set');
   expect(lacking).toMatchObject({ images: 11, broken: 1 });
   expect(lacking?.from).not.toHaveProperty('content');
-  expect(await disk.prepare('set')).toEqual(lacking);
+  expect([await disk.prepare('set'), warnings.length]).toEqual([lacking, 0]);
   disk.mend(item);
-  await disk.prepare('set');
-  expect(disk.filesOf('set')).toEqual(disk.filesOf('healthy'));
+  expect([await disk.prepare('set'), warnings.length, disk.filesOf('set')]).toEqual([lacking, 1, files]);
+  expect(await disk.prepare('other')).toMatchObject({ images: 12, broken: 0 });
+  // Nothing can be locked in a read-only folder, for which this stands.
+  mkdirSync(join(disk.path, 'set/.preparing.lock'));
+  expect(await disk.prepare('set')).toEqual(lacking);
 });
 
-it('mends a set whose hash counts an image as damaged, as earlier releases wrote it', async () => {
+it('keeps a set whose corrupt image was repaired, and refuses one whose other images have changed', async () => {
   await using disk = await photos();
-  await disk.prepare('healthy');
   writeFileSync(disk.pathOf(5), 'no image');
-  expect((await disk.prepare('set'))?.from).toHaveProperty('content');
+  const lacking = await disk.prepare('set');
   writeFileSync(disk.pathOf(5), flatGrey(50));
+  expect(await disk.prepare('set')).toEqual(lacking);
   writeFileSync(disk.pathOf(6), flatGrey(1));
   await expect(disk.prepare('set')).rejects.toThrow(failure('CIRCLET_DATA_PREPARE', 'c3/0.pgm has changed'));
-  writeFileSync(disk.pathOf(6), flatGrey(60));
+});
+
+it('names a skipped image of a prepared set without reading its record', async () => {
+  await using disk = await photos();
   await disk.prepare('set');
-  expect(disk.filesOf('set')).toEqual(disk.filesOf('healthy'));
+  const set = await openDataset(join(disk.path, 'set'));
+  const { path } = set.locate(0);
+  rmSync(path);
+  symlinkSync(path, path);
+  await using loader = imageLoader(set, OPTIONS);
+  await loader.load(request(0));
+  expect(loader.skipped[0]).toEqual({ id: naming('record at byte'), reason: naming('ELOOP') });
 });
 
 it('keeps a whole prepared set although an image of its source can no longer be read', async () => {
@@ -121,37 +126,23 @@ it('keeps a whole prepared set although an image of its source can no longer be 
   expect(await disk.prepare('set')).toEqual(whole);
 });
 
-it('locks a complete set, and warns of its new fingerprint, only if it writes the set again', async () => {
+it('adds an image to an unfinished set, but does not give up a stored image for it', async () => {
   await using disk = await photos();
-  const events: string[] = [];
-  using _watch = watchDisk({ warn: (text) => text.includes('fingerprint') && events.push('warning') });
-  const prepare = async () => {
-    events.length = 0;
-    const folder = join(disk.path, 'set');
-    const onProgress = () => {
-      if (existsSync(join(folder, '.preparing.lock'))) events.push('lock');
-    };
-    await prepareDataset(disk.dataset, { folder, onProgress });
-    return [...new Set(events)];
+  await disk.prepare('healthy');
+  disk.fail(2);
+  const onProgress = ({ numDone }: { numDone: number }) => {
+    if (numDone > 0) throw new Error('killed');
   };
-  disk.fail(2);
-  expect([await prepare(), await prepare()]).toEqual([['lock'], []]);
-  disk.mend(2);
-  expect(await prepare()).toEqual(['warning', 'lock']);
-  // Nothing can be locked in a read-only folder, for which this stands.
-  mkdirSync(join(disk.path, 'set/.preparing.lock'));
-  await expect(disk.prepare('set')).resolves.toMatchObject({ images: 12 });
-});
-
-it('does not give up a stored image for one that it had left out', async () => {
-  await using disk = await photos();
-  disk.fail(2);
-  await disk.prepare('set');
+  const options = { folder: join(disk.path, 'set'), shardBytes: 200, onProgress };
+  await expect(prepareDataset(disk.dataset, options)).rejects.toThrow('killed');
   const before = disk.filesOf('set');
   disk.mend(2);
   disk.fail(7);
   await expect(disk.prepare('set')).rejects.toSatisfy(isStorageOutage);
   expect(disk.filesOf('set')).toEqual(before);
+  disk.mend(7);
+  await disk.prepare('set');
+  expect(disk.filesOf('set')).toEqual(disk.filesOf('healthy'));
 });
 
 it('hashes an image that has returned by the end of the pass', async () => {
@@ -172,6 +163,7 @@ it("records the class of unread images as trained, and does not claim to know al
 it('caches nothing that lacks an image', async () => {
   await using disk = await photos();
   const cache = new RunCache({ job: 'job', runDirectory: 'run' }, join(disk.path, 'cache'));
+  cache.watch(disk.dataset.reads!);
   const build = () => imageFingerprints(disk.dataset);
   const get = () => cache.get({ format: 'test', key: 1, build, isWorthKeeping: () => true });
   disk.fail(3);

@@ -257,6 +257,7 @@ export const RESUME_RULES: readonly ResumeRule[] = [
     inPlace: 'host',
     effect: 'This may differ from host to host.',
   },
+  { keys: ['data.maxBroken'], kind: 'free', inPlace: 'host', effect: 'The new limit applies at once.' },
   {
     keys: ['checkpoints.*'],
     kind: 'free',
@@ -267,7 +268,7 @@ export const RESUME_RULES: readonly ResumeRule[] = [
     keys: [
       ...['name', 'description', 'plugins', 'pluginsHash', 'precision', 'tf32', 'deterministic', 'teacher.*'],
       ...['model.dropout', 'model.batchNorm', 'model.whitening', 'model.recompute', 'head.sharded', 'head.sampleRate'],
-      ...['data.augmentation.*', 'data.transforms.*', 'data.cacheFeatures', 'data.maxBroken'],
+      ...['data.augmentation.*', 'data.transforms.*', 'data.cacheFeatures'],
       ...['batch.global', 'batch.shardSize', 'batch.keepActivations', 'batch.shardAnchors', 'batch.spreadClasses'],
       ...['batch.shuffle', 'optimizer.*', 'movingAverage.*', 'collective.*'],
       ...['validation.everySteps', 'validation.everyEpochs', 'validation.verification.*', 'validation.interpolate'],

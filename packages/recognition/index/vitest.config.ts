@@ -1,7 +1,7 @@
 import { circletVitestConfig, SOURCE_CONDITIONS } from '../../../tools/testing/vitest-config.ts';
 
 export default {
-  ...circletVitestConfig('index', { setupFiles: ['../../../tools/testing/skips.ts'] }),
+  ...circletVitestConfig('index'),
   // With the shared condition `import`, pg's own `require` would get an ES module that it cannot use.
   ssr: { resolve: { conditions: [...SOURCE_CONDITIONS, 'node', 'default'] } },
 };

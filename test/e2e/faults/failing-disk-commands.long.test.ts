@@ -200,12 +200,14 @@ describe.skipIf(!canCompile)('a command whose disk fails', () => {
         const { code } = await program.ended;
         disk.end('failing');
         // The listing of a container may meet its bad sector, and a cache may spare a command the container.
-        const codes = source.isContainer === true ? [0, 1] : [extent === 'one image' ? 0 : 1];
+        const codes = source.isContainer === true ? [0, 1] : [extent === 'all' ? 1 : 0];
         expect(codes, `${extent}: ${program.output}`).toContain(code);
         if (format !== 'Parquet')
           expect(program.output).toMatch(code === 0 ? /Skipped "/ : /CIRCLET_DATA_UNREADABLE|cannot read "/);
         const isRun = existsSync(join(place.path, 'out/run.json'));
-        if (!isRun && existsSync(join(place.path, 'out')))
+        // A complete prepared set never changes.
+        const isFinal = existsSync(join(place.path, 'out/prepared.json'));
+        if (!isRun && !isFinal && existsSync(join(place.path, 'out')))
           expect(await command.result(await ranCommand(args)), extent).toEqual(healthy);
       }
     },

@@ -69,11 +69,20 @@ describe.skipIf(!canMount)('a disk that is full, then read-only', () => {
   });
 });
 
-/** Trains until there are several checkpoints, and restarts with fewer of them on a disk that has no free block. */
+/**
+ * Trains until there are several checkpoints, and restarts with fewer of them on a disk that has no free block, after a
+ * command that is refused. An open file keeps the blocks of the oldest checkpoint for two seconds after its removal.
+ */
 const FULL_AT_RESTART = `
   mkdir small && mount -t tmpfs -o size=24m tmpfs small || exit 9
   "$@" --steps=12 --set=checkpoints.keep=9 >first.log || exit 9
   cat /dev/zero >small/filler 2>/dev/null
+  stored() { find small/run -type f | sort | xargs sha256sum; }
+  stored >before
+  "$@" --steps=16 --set=seed=99 >refused.log 2>&1
+  [ $? = 2 ] && stored | diff before - || exit 8
+  oldest=small/run/checkpoints/step-000002
+  (while [ -e $oldest ] && kill -0 $$; do sleep 0.1; done; sleep 2) 3<$oldest/model.safetensors 4<$oldest/optimizer.safetensors 5<$oldest/state.json &
   "$@" --steps=16 --set=checkpoints.keep=8 && cp -r small/run run
 `;
 

@@ -1,6 +1,6 @@
 import { commandLine, expandHome, UsageError } from '@circlet/common';
 import { classSizes, type ImageDataset, openDataset, sampleValueRange, typicalImageSize } from '@circlet/data';
-import { lastSkip, watchDisk } from '@circlet/data/internal';
+import { readsOf, watchDisk } from '@circlet/data/internal';
 import { findOverlap } from '@circlet/data/record';
 import { usePlugins } from '@circlet/plugins';
 import { chooseGpus, type Gpu } from '@circlet/tensorflow/hardware';
@@ -62,7 +62,7 @@ export async function chooseTraining(
   const readerKeys = readerKeysOf(flags);
   const teacherName = request.overrides['teacher.model'];
   const couldBeUnlabeled = typeof teacherName === 'string' && flags.unlabeled !== true;
-  using _diskWaits = watchDisk({ isTraining: true });
+  using _diskWaits = watchDisk({ isSampling: true });
   await using dataset = await openDataset(source, datasetOptionsOf(readerKeys)).catch((error: unknown) =>
     suggestUnlabeled(error, couldBeUnlabeled),
   );
@@ -74,7 +74,7 @@ export async function chooseTraining(
   const imageSize = detector === null ? await typicalImageSize(dataset) : ALIGNED_FACE_SIZE;
   if (imageSize === null) {
     throw (
-      lastSkip() ??
+      readsOf(dataset).lastSkip() ??
       new UsageError(`No sampled image of ${source} can be decoded. ${commandLine('inspect')} ${source} shows why.`)
     );
   }

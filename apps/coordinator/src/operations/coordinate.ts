@@ -34,7 +34,6 @@ import { parseTimeouts } from './timeout-flags.ts';
 import type { JobOptions, ScheduledJob, TaskGroup } from '../cluster/job/job-options.ts';
 import { runJob } from '../cluster/job/run-job.ts';
 import { isAlreadyDone, otherCodeWarning } from '../cluster/launchers/restart.ts';
-import { makeRoomIn } from '../cluster/run-folder/make-room.ts';
 import { lockRun } from '../cluster/run-folder/run-lock.ts';
 import { LOOPBACK } from '../cluster/launchers/task.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
@@ -79,7 +78,6 @@ export async function coordinate(
     scheduled !== undefined ||
     (runDir !== '' && userFlags.resume !== undefined && resolve(userFlags.resume) === resolve(runDir));
   const hasFolder = runDir !== '' && !isS3Url(runDir) && !check;
-  using _room = hasFolder ? makeRoomIn(runDir, (line) => reporter.warn(line)) : null;
   using folderLock = hasFolder ? await lockRun(runDir) : null;
   await using s3Lock = isS3Url(runDir) && !check ? lockPrefix(runDir, (line) => reporter.note(line)) : undefined;
   await s3Lock?.confirm();

@@ -69,7 +69,7 @@ async function describeImages(
   const { resize } = model;
   async function describe(position: number): Promise<SourceImage | null> {
     const location = dataset.locate(position);
-    const file = await imageFile(location, resize).catch(throwIfStorageFault);
+    const file = await imageFile(location, resize, dataset).catch(throwIfStorageFault);
     if (file === undefined) return null;
     // If a table's row has a box, `bytes` is the crop and `photo` is the file that it was cut from.
     const { bytes, path, photo } = file;

@@ -6,7 +6,7 @@ import { formatCount, messageOf, readable, UsageError } from '@circlet/common';
 import { relativePath } from '@circlet/common/system';
 import { previewFile } from '@circlet/data';
 import { faceFault, type GroupedPhotos, groupPhotos, type GroupPhotosOptions, openIndex } from '@circlet/index';
-import { lastSkip, readOrSkip, retryRead, throwIfStorageFault } from '@circlet/data/internal';
+import { probeImage, readsOfFiles, retryRead, throwIfStorageFault } from '@circlet/data/internal';
 import type { TaskContext } from '../cluster/processes/worker-program.ts';
 import { type Group, type GroupedImage, groupsPage, groupsTable, tableMark } from './groups-table.ts';
 import { loadModel } from './load-model.ts';
@@ -57,10 +57,12 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   if (numSmall > 0) context.onLine?.(`Faces that are too small to recognise stay alone: ${formatCount(numSmall)}`);
 
   const csv = groupsTable(groups, alone);
+  const reads = readsOfFiles(() => images.map(({ path }) => resolve(imageRoot, path)));
   const html = await groupsPage(groups, alone, hasIndex, async ({ path, landmarks }) => {
     context.signal.throwIfAborted();
     const file = join(imageRoot, path);
-    return await readOrSkip({ kind: 'file', path: file }, () => readFile(file))
+    return await reads
+      .readOrSkip({ kind: 'file', path: file }, () => readFile(file), probeImage)
       .then((bytes) => previewFile(bytes, landmarks))
       .catch((error: unknown) => (throwIfStorageFault(error), null));
   });
@@ -147,8 +149,5 @@ async function groupFolder(
   for (const { path, reason } of result.skipped)
     context.onLine?.(`Skipped ${readable(relativePath(source, path), 500)}: ${reason}`);
   if (result.skipped.length < paths.length) return { ...result, threshold };
-  throw (
-    lastSkip() ??
-    new UsageError(`None of the ${formatCount(paths.length)} images could be read. Name a folder of image files.`)
-  );
+  throw new UsageError(`None of the ${formatCount(paths.length)} images could be read. Name a folder of image files.`);
 }

@@ -12,7 +12,7 @@ import {
   openDataset,
 } from '@circlet/data';
 import { severalFacesWarning } from '@circlet/data/faces';
-import { lastSkip, throwIfStorageFault } from '@circlet/data/internal';
+import { readsOf, throwIfStorageFault } from '@circlet/data/internal';
 import {
   type EmbeddedFace,
   type FaceSearch,
@@ -204,7 +204,7 @@ export async function* embedBatches(
   async function embed([dataset, item]: readonly [ImageDataset, number], position: number): Promise<EmbeddedImage[]> {
     if (skipped?.has(position) === true) return [];
     const { id: name, classIndex } = dataset.items.at(item) as Item;
-    const file = await imageFile(dataset.locate(item), resize).catch((error: unknown) => {
+    const file = await imageFile(dataset.locate(item), resize, dataset).catch((error: unknown) => {
       throwIfStorageFault(error);
       reportBroken(name, error);
       return null;
@@ -238,5 +238,6 @@ export async function* embedBatches(
   }
   if (numBroken < count) return;
   const fault = model.faces ? 'is a readable photo of a face. Name such photos' : 'could be read. Name image files';
-  throw lastSkip() ?? new UsageError(`None of the ${formatCount(count)} images ${fault}.`);
+  const [skip] = datasets.flatMap((dataset) => readsOf(dataset).lastSkip() ?? []);
+  throw skip ?? new UsageError(`None of the ${formatCount(count)} images ${fault}.`);
 }

@@ -114,6 +114,19 @@ describe('the rendezvous', () => {
     expect(await follower(port, { job: 'b' }, { timeoutMs: 0 })).toEqual(refusal('another job'));
   });
 
+  it.each([
+    { job: 'b', jobByFolder: 'x' },
+    { job: 'a', jobByFolder: 'y' },
+  ])('admits a task with the same folder or the same spelling, and names one with neither: %o', async (ids) => {
+    const port = await freePort();
+    const followers = await leader(port, 2, { jobByFolder: 'x' });
+    const other = { job: 'b', jobByFolder: 'y', host: 'stray' };
+    expect(await follower(port, other, { timeoutMs: 0 })).toEqual(refusal('another job'));
+    await expect(followers.gather(1)).rejects.toEqual(refusal('stray'));
+    void follower(port, ids);
+    expect(await followers.gather(PATIENCE_MS)).toHaveLength(2);
+  });
+
   it('admits no task with another secret, and names the tasks that are missing', async () => {
     const port = await freePort();
     const followers = await leader(port);

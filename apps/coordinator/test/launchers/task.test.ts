@@ -1,6 +1,6 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { usageError } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { allocatedCores } from '../../src/cluster/settings/defaults.ts';
@@ -133,6 +133,15 @@ describe('the task of a process', () => {
   ])('knows whether %s are one job', (_name, environment, flags, otherVariables, otherFlags, isOneJob) => {
     const other = resolveTask({ ...environment, ...otherVariables }, { ...flags, ...otherFlags });
     expect(other?.job === resolveTask({ ...environment }, flags)?.job).toBe(isOneJob);
+  });
+
+  it('knows a folder by any path that leads to it, even before it exists', () => {
+    const root = mkdtempSync(join(tmpdir(), 'circlet-spellings-'));
+    onTestFinished(() => rmSync(root, { recursive: true }));
+    symlinkSync(root, join(root, 'link'), 'junction');
+    const idOf = (runDir: string) => resolveTask({}, { ...inRange, runDir })?.jobByFolder;
+    const others = [relative('.', join(root, 'runs/a')), join(root, 'link/runs/a/'), join(root, 'runs/b')];
+    expect(others.map((path) => idOf(path) === idOf(join(root, 'runs/a')))).toEqual([true, true, false]);
   });
 
   it.each([

@@ -26,7 +26,6 @@ export function reportDiskWaits(link: ControlLink): Disposable {
     onWait: (fault) => link.setWait(fault === null ? null : 'waiting for the disk'),
     warn: (text) => link.send('note', { level: 'warn', text: `${hostname()} (pid ${process.pid}): ${text}` }),
     isStopped: () => link.stopRequested,
-    isTraining: true,
   });
 }
 

@@ -2,7 +2,7 @@ import { appendFileSync, closeSync, fsyncSync, openSync, readFileSync, statSync,
 import { dirname, join } from 'node:path';
 import { CircletError, replaceFileSync, UsageError } from '@circlet/common';
 import { pathExists } from '@circlet/common/internal';
-import { assertMayWrite, withRoomSync } from '@circlet/common/internal/files';
+import { assertMayWrite, withRoomSync, type Writer } from '@circlet/common/internal/files';
 import { syncFolder } from '@circlet/common/system';
 import { readLedger, type StoredLedger } from './format.ts';
 import { MAX_LEDGER_BYTES } from './limits.ts';
@@ -66,9 +66,9 @@ export function ledgerFile(
       throw error;
     }
   };
-  const writeOrWarn = (isSynced: boolean): void => {
+  const writeOrWarn = (isSynced: boolean, writer: Writer = 'catches up'): void => {
     try {
-      withRoomSync(path, () => write(isSynced));
+      withRoomSync(path, () => write(isSynced), writer);
       isFailing = false;
     } catch (error) {
       // An error of Circlet's own comes from the fence, and ends the job.
@@ -86,7 +86,10 @@ export function ledgerFile(
       writeOrWarn(/* isSynced */ false);
     },
     sync: () => writeOrWarn(/* isSynced */ true),
-    [Symbol.dispose]: close,
+    [Symbol.dispose]() {
+      if (isFailing) writeOrWarn(/* isSynced */ true, 'waits');
+      close();
+    },
   };
 }
 

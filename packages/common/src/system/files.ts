@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { homedir } from 'node:os';
-import { assertMayWrite } from '../guarded-files.ts';
+import { assertMayWrite, confirmMayWrite } from '../guarded-files.ts';
 import { isWindows } from './features.ts';
 
 /** Spells a path of this system with `/`, as names are stored and compared. */
@@ -47,7 +47,7 @@ function isRetryable(error: unknown, target: string): boolean {
 /** Works like `fs.rename`, but waits up to ten seconds for files that are in use. */
 export async function rename(from: string, to: string): Promise<void> {
   for (let numRetries = 0; ; numRetries++) {
-    assertMayWrite(to);
+    await confirmMayWrite(to);
     try {
       return await fs.promises.rename(from, to);
     } catch (error) {

@@ -6,7 +6,7 @@ import { imageDataset, type ImageDataset, type Images } from '../core/image-data
 import { itemTable, lazyItem } from '../core/item-table.ts';
 import { decodeImage } from '../image/decode.ts';
 import { imageLoader } from '../loader/image-loader.ts';
-import { lastSkip } from '../core/read-or-skip.ts';
+import { readsOf } from '../core/read-or-skip.ts';
 
 /** Every image is first stretched to a square of this side. */
 export const SIDE = 64;
@@ -43,12 +43,12 @@ const cache = new WeakMap<Images, Uint8Array>();
 export async function imageFingerprints(images: Images, options: DecodingOptions = {}): Promise<Uint8Array> {
   const cached = cache.get(images);
   if (cached !== undefined) return cached;
-  const skipBefore = lastSkip();
+  const skipBefore = readsOf(images).lastSkip();
   const fingerprints_NF = new Uint8Array(images.items.length * FINGERPRINT_BYTES);
   await forEachSquare(images, options, (index, square) => {
     if (square !== null) fingerprints_NF.set(fingerprintOf(square), index * FINGERPRINT_BYTES);
   });
-  if (lastSkip() === skipBefore) cache.set(images, fingerprints_NF);
+  if (readsOf(images).lastSkip() === skipBefore) cache.set(images, fingerprints_NF);
   return fingerprints_NF;
 }
 
@@ -69,6 +69,7 @@ export function gatherImages(count: number, imageAt: (index: number) => readonly
   return {
     items: itemTable(count, (index) => lookUp(index, ({ items }, item) => items.at(item) as Item)),
     locate: (index) => lookUp(index, (images, item) => images.locate(item)),
+    reads: count === 0 ? undefined : lookUp(0, readsOf),
   };
 }
 
@@ -114,7 +115,7 @@ function paddedWithBlanks(images: Images): ImageDataset {
   const items = itemTable(2 * length, (index) => lazyItem(() => padded.items.at(index)?.id ?? '', { classIndex: 0 }));
   // Copies are judged by the whole image, so face alignment is switched off.
   const locate: Images['locate'] = (index) => ({ ...padded.locate(index), face: undefined });
-  return imageDataset({ locate, name: '', classes: [''], notes: [], fingerprint: '', items });
+  return imageDataset({ locate, name: '', classes: [''], notes: [], fingerprint: '', items, reads: padded.reads });
 }
 
 /** Average-pools [64, 64, 3] to grey [16, 16] (16 pixels per cell) and to coarse RGB [4, 4, 3] (256 per cell). */

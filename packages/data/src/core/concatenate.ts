@@ -1,6 +1,7 @@
 import type { Item } from '../contract.ts';
 import { digestOf, imageDataset, type ImageDataset } from './image-dataset.ts';
 import { itemTable, lazyItem } from './item-table.ts';
+import { readsOf } from './read-or-skip.ts';
 
 /**
  * Appends data sets to the first, like PyTorch's `ConcatDataset`. Each keeps its own classes and cameras, so equal labels in
@@ -26,7 +27,7 @@ export function concatenate(first: ImageDataset, more: readonly ImageDataset[]):
   const numItems = all.reduce((sum, { items }) => sum + items.length, 0);
   // Either all items have a predefined split or none has, so the first set decides.
   const part = first.items.at(0)?.part;
-  return imageDataset({
+  const joined = imageDataset({
     name: all.map(({ name }) => name).join(' + '),
     classes: namesOf('classes'),
     sources: namesOf('sources'),
@@ -48,4 +49,6 @@ export function concatenate(first: ImageDataset, more: readonly ImageDataset[]):
       return dataset.locate(index - firstItem);
     },
   });
+  readsOf(joined).shareWith(readsOf(first));
+  return joined;
 }

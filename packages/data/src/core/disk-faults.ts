@@ -1,14 +1,9 @@
 // A disk or network file system that fails says nothing about the file that was being read. So every reader lets such
 // a fault pass, instead of calling the file corrupt or missing, and `retryRead` repeats the read.
 import { statSync } from 'node:fs';
-import { constants } from 'node:os';
+import { isPassingFault } from '@circlet/common/internal';
+import { lacksRoom, systemErrorName } from '@circlet/common/internal/files';
 import { DataCacheError, DataStorageError, DiskFaultError } from '../errors.ts';
-
-/** These errors describe a path, or a disk that cannot be written. Every other system error is a fault of the disk. */
-const PATH_CODES: ReadonlySet<string> = new Set([
-  ...['ENOENT', 'ENOTDIR', 'EISDIR', 'ELOOP', 'ENAMETOOLONG', 'EACCES', 'EPERM', 'EINVAL', 'EILSEQ', 'ESPIPE'],
-  ...['EEXIST', 'ENOSPC', 'EDQUOT', 'EROFS'],
-]);
 
 /** A read that has failed or stalled. */
 export interface DiskFault {
@@ -29,9 +24,9 @@ export class FailedRead extends Error {
   }
 }
 
-/** These are the codes of Node's errors of the network that name no system call, and of the errors of `fetch`. */
+/** A plugin that downloads its images meets these errors of the resolver, of Node's streams and of `fetch`. */
 const NETWORK_CODE =
-  /^(?:EAI_AGAIN|ERR_(?:STREAM_PREMATURE_CLOSE|SOCKET_CONNECTION_TIMEOUT)|UND_ERR_(?:SOCKET|\w+_TIMEOUT))$/;
+  /^(?:ENOTFOUND|ERR_(?:STREAM_PREMATURE_CLOSE|SOCKET_CONNECTION_TIMEOUT)|UND_ERR_(?:SOCKET|\w+_TIMEOUT))$/;
 
 export const NO_ANSWER = 'the disk does not answer';
 
@@ -41,16 +36,19 @@ export function diskFaultOf(error: unknown, path = ''): DiskFault | null {
   if (!(error instanceof Error) || error instanceof DataStorageError || error instanceof DataCacheError) return null;
   if (error instanceof DiskFaultError) return error;
   if (error instanceof FailedRead) return error.fault;
-  const { code = '', syscall, path: namedPath = path, cause } = error as NodeJS.ErrnoException;
-  const isSystemError = syscall !== undefined || code in constants.errno || NETWORK_CODE.test(code);
-  if (!isSystemError && error.name !== 'TimeoutError') return diskFaultOf(cause, namedPath);
-  return PATH_CODES.has(code) ? null : { path: namedPath, reason: describeSystemError(error) };
+  const { code = '', path: namedPath = path, cause } = error as NodeJS.ErrnoException;
+  const isOfNetwork = NETWORK_CODE.test(code) || error.name === 'TimeoutError';
+  if (!isOfNetwork && systemErrorName(error) === undefined) return diskFaultOf(cause, namedPath);
+  // Only a write lacks room, so that error is not about the data.
+  const isFault = isOfNetwork || (isPassingFault(error) && !lacksRoom(error));
+  return isFault ? { path: namedPath, reason: describeSystemError(error) } : null;
 }
 
-/** Node has no name for some errors of network file systems, such as ESTALE, and gives only their number. */
-export function describeSystemError({ code = '', errno = 0, message }: NodeJS.ErrnoException): string {
-  const name = /^E[A-Z]+$/.test(code) ? undefined : Object.entries(constants.errno).find(([, n]) => n === -errno)?.[0];
-  return name ?? (message.replace(/, \w+(?: '.*')?$/s, '') || code);
+/** Returns the system's message without the call and the path, or the error's name if Node has no message for it. */
+export function describeSystemError(error: NodeJS.ErrnoException): string {
+  const { code = '', message } = error;
+  const name = systemErrorName(error) ?? code;
+  return name === code ? message.replace(/, \w+(?: '.*')?$/s, '') || code : name;
 }
 
 /** Rethrows a fault of the disk or of object storage. Call it wherever an error would be blamed on a file, or ignored. */

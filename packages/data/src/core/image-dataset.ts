@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { Dataset, Items } from '../contract.ts';
+import { ImageReads } from './read-or-skip.ts';
 import type { IgnoredReason, SkippedFiles } from './skipped-files.ts';
 
 /**
@@ -119,10 +120,15 @@ export interface ImageDataset extends Dataset {
   readonly pairs?: DatasetPairs;
   /** An evaluation protocol needs these files besides the images. */
   readonly lists: readonly DatasetList[];
+  /**
+   * This remembers the images that the disk has withheld. A view of a data set has the original's.
+   * @hidden
+   */
+  readonly reads?: ImageReads | undefined;
 }
 
 /** This is the part of a data set that reading its images needs. */
-export type Images = Pick<ImageDataset, 'items' | 'locate'>;
+export type Images = Pick<ImageDataset, 'items' | 'locate' | 'reads'>;
 
 /** This is a metadata file of a benchmark, such as IJB's list of templates or template pairs. */
 export interface DatasetList {
@@ -153,6 +159,7 @@ export function imageDataset(fields: DatasetFields): ImageDataset {
     ignored: fields.ignored ?? { hidden: 0, notAnImage: 0, outsideClasses: 0, duplicate: 0 },
     sources: fields.sources ?? [],
     lists: fields.lists ?? [],
+    reads: fields.reads ?? new ImageReads(() => fields),
     [Symbol.asyncDispose]: () => Promise.resolve(),
   };
 }

@@ -27,6 +27,7 @@ export function withQuarterTurns(dataset: ImageDataset): ImageDataset {
       `each class rotated by 90°, 180° and 270° counts as a new class: ${TURNS.length * classes.length} classes to train`,
     ],
     fingerprint: digestOf(`circlet-quarter-turns-1\n${dataset.fingerprint}`),
+    reads: dataset.reads,
     locate(index): ImageLocation {
       const location = dataset.locate(index % items.length);
       const turn = turnOf(index);

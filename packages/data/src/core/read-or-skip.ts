@@ -1,25 +1,21 @@
-// A bad sector and a failing server give the same errors, so Circlet does not guess which it has met. It waits for
-// every image. When the wait is over, it skips a few images and says so, and gives up on the disk if there are more.
-// A skip is no fact about the image, which is tried again whenever it is needed.
-import { readdirSync } from 'node:fs';
+// A bad sector and a failing server give the same errors, so Circlet waits for both, and then tries other images of the
+// data set. A skip is no fact about an image, which is tried again whenever it is needed.
+import { readdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { readable } from '@circlet/common';
-import { DiskFaultError } from '../errors.ts';
+import { DiskFaultError, TooManyUnreadImagesError } from '../errors.ts';
 import { type DiskFault, diskFaultOf } from './disk-faults.ts';
 import { systemPath } from './file-names.ts';
 import type { ImageLocation } from './image-dataset.ts';
-import { diskWatcher, retryRead, retrySeconds } from './retry-read.ts';
+import { DiskWait, diskWatcher, retryDelayMs, retryRead, retrySeconds } from './retry-read.ts';
 
-/** At most this many files or sectors may fail at a time. One that is given up counts until WINDOW more reads succeed. */
-const MAX_FAILING = 3;
-const WINDOW = 64;
-const SECTOR_BYTES = 4_096;
-/** A command waits this long for one of those few. */
-const FEW_WAIT_SECONDS = 120;
-/** A training run waits only this long, because its workers are idle meanwhile. */
-const TRAINING_WAIT_SECONDS = 10;
-/** This is the wait for a missing file, in which an unmounted disk makes further reads fail. */
-const MISSING_WAIT_SECONDS = 1;
+const NUM_PROBES = 16;
+/** A fault that leaves this share of the other images readable is a local one, and gets a shorter wait. */
+const LOCAL_SHARE = 7 / 8;
+const LOCAL_WAIT_SECONDS = 60;
+/** This is the wait for a deleted file. No other image is tried before it is over. */
+const SHORTEST_WAIT_SECONDS = 1;
 
 /** An image was skipped although it may be intact. `throwIfStorageFault` lets it pass, like a corrupt image's error. */
 export class SkippedRead extends Error {
@@ -27,99 +23,183 @@ export class SkippedRead extends Error {
   readonly isOutage = true;
 }
 
-let numReads = 0;
-/** Maps each failing file or sector to the value of `numReads` at which it stops counting. */
-const failing = new Map<string, number>();
-/** The images whose last read was skipped, by `keyOf`. They get one attempt, and no further wait. */
-const skips = new Map<string, DiskFaultError>();
-let latest: DiskFaultError | undefined;
-/** The value of `numReads` at the latest skip. A read that directly follows a skip gets the whole wait. */
-let skippedAt = -1;
-/** The value of `numReads` when a whole wait last ended in a skip. No other wait begins until a read has succeeded. */
-let waitedOutAt = -1;
-/** Whether a training run has waited in vain for files that are gone while their neighbors are there. */
-let hasDeletedFiles = false;
-
-/** Returns the fault for which this process has skipped an image, unless it has read the image since. */
-export function skipOf(location: ImageLocation): DiskFaultError | undefined {
-  return skips.size === 0 ? undefined : skips.get(keyOf(location));
+interface Listing {
+  readonly items: { readonly length: number };
+  locate(itemIndex: number): ImageLocation;
 }
 
-/** Returns the fault of this process's latest skip. If that changes during some work, the result is incomplete. */
-export function lastSkip(): DiskFaultError | undefined {
-  return latest;
+/** Reads any image once, and rejects if that fails. */
+type Probe = (location: ImageLocation) => Promise<unknown>;
+
+interface Skips {
+  /** The images whose last read was skipped, by `keyOf`. They get one attempt, and no further wait. */
+  readonly faults: Map<string, DiskFaultError>;
+  latest: DiskFaultError | undefined;
+  /** How long those images were awaited in vain. It counts for all others that fail. */
+  waitedSeconds: number;
+  limit: number;
 }
 
-/** Forgets every failed read, as a new process would. Tests that share a process need this. */
-export function forgetSkips(): void {
-  failing.clear();
-  skips.clear();
-  [latest, skippedAt, waitedOutAt, hasDeletedFiles] = [undefined, -1, -1, false];
-}
+/** Decides whether the readers of one opened data set wait for an image, skip it or give up. Its views share it. */
+export class ImageReads {
+  #skips: Skips = { faults: new Map(), latest: undefined, waitedSeconds: 0, limit: 100 };
+  readonly #list: () => Listing | Promise<Listing>;
+  #probing: Promise<number> | undefined;
 
-/** Counts a successful read. */
-export function noteRead(location: ImageLocation): void {
-  numReads++;
-  if (skips.size > 0) skips.delete(keyOf(location));
-}
+  /** @param list - Returns the images that show whether the disk works. */
+  constructor(list: () => Listing | Promise<Listing>) {
+    this.#list = list;
+  }
 
-/**
- * Reads an image, and repeats that while the disk fails. A read that stalls is never skipped, as it cannot be cancelled.
- * @throws SkippedRead, DiskFaultError, and the errors of `read` that are no fault of the disk
- */
-export async function readOrSkip<T>(location: ImageLocation, read: () => Promise<T>): Promise<T> {
-  const name = nameOf(location);
-  let fault = null as DiskFault | null;
-  let fewSinceMs = performance.now();
-  const followsSkip = skippedAt === numReads;
-  const skip = ({ reason }: DiskFault): never => {
-    const seconds = (performance.now() - fewSinceMs) / 1000;
-    const isNew = skipOf(location) === undefined;
-    skips.set(keyOf(location), (latest = new DiskFaultError(name, reason, seconds)));
-    skippedAt = numReads;
+  /** Sets how many images may be skipped. The default is that of `data.maxBroken`. */
+  limitTo(maxBroken: number): void {
+    this.#skips.limit = maxBroken;
+  }
+
+  /** Gives this data set the wait, the skips and the limit of another, with which it is trained. */
+  shareWith(other: ImageReads): void {
+    this.#skips = other.#skips;
+  }
+
+  /** Returns the fault of the latest skip. If that changes during some work, the result is incomplete. */
+  lastSkip(): DiskFaultError | undefined {
+    return this.#skips.latest;
+  }
+
+  /** Returns the fault for which an image was skipped, unless it was read since. */
+  skipOf(location: ImageLocation): DiskFaultError | undefined {
+    const { faults } = this.#skips;
+    return faults.size === 0 ? undefined : faults.get(keyOf(location));
+  }
+
+  noteRead(location: ImageLocation): void {
+    const { faults } = this.#skips;
+    if (faults.size > 0 && faults.delete(keyOf(location)) && faults.size === 0) this.#skips.waitedSeconds = 0;
+  }
+
+  /**
+   * Reads an image, and repeats that while the disk fails. A read that stalls is never skipped, as it cannot be cancelled.
+   *
+   * @param maxBroken - A reader's own limit, which applies if it is higher than the data set's.
+   * @throws SkippedRead, DiskFaultError, and the errors of `read` that are no fault of the disk
+   */
+  async readOrSkip<T>(location: ImageLocation, read: () => Promise<T>, probe: Probe, maxBroken = 0): Promise<T> {
+    const name = nameOf(location);
+    const attempt = async (): Promise<{ result: T } | DiskFault> => {
+      try {
+        const result = await unlessStalled(name, read);
+        this.noteRead(location);
+        return { result };
+      } catch (error) {
+        const fault = diskFaultOf(error, name);
+        if (fault === null || fault instanceof DiskFaultError) throw error;
+        if (this.skipOf(location) !== undefined) this.#skip(location, fault, this.#skips.waitedSeconds);
+        return fault;
+      }
+    };
+    let outcome = await attempt();
+    if ('result' in outcome) return outcome.result;
+
+    const limit = Math.max(maxBroken, this.#skips.limit);
+    const secondsSince = (timeMs: number): number => (performance.now() - timeMs) / 1000;
+    const beginMs = performance.now();
+    let failingSinceMs = beginMs - 1000 * this.#skips.waitedSeconds;
+    let localSinceMs = failingSinceMs;
+    let wait: DiskWait | undefined;
+    try {
+      for (let numRetries = 0; ; numRetries++) {
+        const isOver = secondsSince(beginMs) >= retrySeconds();
+        const mayProbe = isOver || secondsSince(failingSinceMs) >= SHORTEST_WAIT_SECONDS;
+        const share = mayProbe ? await unlessStalled(name, () => this.#readableShare(location, probe)) : null;
+        // The image is read after the others, so that it is not skipped because an outage has just ended.
+        outcome = await attempt();
+        if ('result' in outcome) return outcome.result;
+        if (share === 0) failingSinceMs = beginMs;
+        if (share !== null && share < LOCAL_SHARE) localSinceMs = performance.now();
+        if (share !== null && share > 0) {
+          const seconds = secondsSince(failingSinceMs);
+          const isFinal = seconds >= retrySeconds() || (await unlessStalled(name, looksDeleted.bind(null, outcome)));
+          const localWait = diskWatcher().isSampling === true ? SHORTEST_WAIT_SECONDS : LOCAL_WAIT_SECONDS;
+          const isAllowed = this.#skips.faults.size < limit || this.skipOf(location) !== undefined;
+          if (isAllowed && (isFinal || secondsSince(localSinceMs) >= localWait)) this.#skip(location, outcome, seconds);
+          if (isFinal) throw new TooManyUnreadImagesError(name, outcome.reason, limit);
+        }
+        wait ??= new DiskWait(outcome);
+        if (isOver || diskWatcher().isStopped?.() === true) throw wait.error();
+        await sleep(retryDelayMs(numRetries));
+      }
+    } finally {
+      wait?.[Symbol.dispose]();
+    }
+  }
+
+  #skip(location: ImageLocation, { reason }: DiskFault, seconds: number): never {
+    const [skips, name, isNew] = [this.#skips, nameOf(location), this.skipOf(location) === undefined];
+    skips.latest = new DiskFaultError(name, reason, seconds);
+    skips.faults.set(keyOf(location), skips.latest);
+    skips.waitedSeconds = Math.max(skips.waitedSeconds, seconds);
     if (isNew) diskWatcher().warn(`Skipped "${readable(name, 500)}" for now (${reason}). It may be intact.`);
     throw new SkippedRead(reason);
-  };
-  const faultOf = (error: unknown): DiskFault | null => {
-    fault = diskFaultOf(error, name);
-    if (fault === null) return null;
-    if (skipOf(location) !== undefined || (hasDeletedFiles && looksDeleted(fault))) skip(fault);
-    failing.set(sectorOf(location), Infinity);
-    if (waitedOutAt === numReads) throw new DiskFaultError(name, fault.reason, retrySeconds());
-    // The last images of an outage must not be skipped because the others have just recovered.
-    if (!areFewFailing()) fewSinceMs = performance.now();
-    else if (performance.now() - fewSinceMs >= 1000 * earlySkipSeconds(fault, followsSkip)) skip(fault);
-    return fault;
-  };
-  try {
-    const result = await retryRead(name, read, faultOf);
-    noteRead(location);
-    if (fault !== null) failing.delete(sectorOf(location));
-    return result;
-  } catch (error) {
-    if (fault === null || !(error instanceof DiskFaultError)) throw error;
-    const isStopped = diskWatcher().isStopped?.() === true;
-    // A resume would refuse the smaller data set, so a run goes on without deleted files, as far as `maxBroken` allows.
-    if (!isStopped && diskWatcher().isTraining === true && looksDeleted(fault)) {
-      hasDeletedFiles = true;
-      skip(fault);
-    }
-    const canSkip = areFewFailing() && !isStopped;
-    waitedOutAt = canSkip ? numReads : -1;
-    if (canSkip) skip(fault);
-    throw error;
-  } finally {
-    if (failing.size > 0 && failing.get(sectorOf(location)) === Infinity)
-      failing.set(sectorOf(location), numReads + WINDOW);
+  }
+
+  /** Tries images from all over the data set. Reads that fail together share the result. */
+  #readableShare(failing: ImageLocation, probe: Probe): Promise<number> {
+    const measure = async (): Promise<number> => {
+      const images = await this.#list();
+      // The sample moves on with each skip, because the last one is now in the page cache.
+      const others = probedItems(images.items.length, this.#skips.faults.size)
+        .map((index) => images.locate(index))
+        .filter((other) => keyOf(other) !== keyOf(failing) && this.skipOf(other) === undefined);
+      const results = await Promise.allSettled(others.map(probe));
+      return results.filter(({ status }) => status === 'fulfilled').length / Math.max(1, others.length);
+    };
+    return (this.#probing ??= measure().finally(() => (this.#probing = undefined)));
   }
 }
 
+/** Spreads a sample by the golden ratio, because equal distances may meet the same file of every class. */
+function probedItems(numItems: number, round: number): number[] {
+  const fractionAt = (at: number): number => (((round * NUM_PROBES + at) * (1 + Math.sqrt(5))) / 2) % 1;
+  return [
+    ...new Set(
+      Array.from({ length: Math.min(NUM_PROBES, 2 * numItems) }, (_, at) => Math.floor(numItems * fractionAt(at))),
+    ),
+  ];
+}
+
+/** A program's own data set object has no field for this state. */
+const readsOfOthers = new WeakMap<Listing, ImageReads>();
+
+export function readsOf(images: Listing & { readonly reads?: ImageReads | undefined }): ImageReads {
+  if (images.reads !== undefined) return images.reads;
+  if (!readsOfOthers.has(images)) readsOfOthers.set(images, new ImageReads(() => images));
+  return readsOfOthers.get(images) as ImageReads;
+}
+
+/** Returns the state for reading loose image files, which no data set lists. */
+export function readsOfFiles(list: () => readonly string[] | Promise<readonly string[]>): ImageReads {
+  return new ImageReads(async () => {
+    const items = await list();
+    return { items, locate: (index) => ({ kind: 'file', path: items[index] as string }) };
+  });
+}
+
+/** Returns the fault for which an image of a data set was skipped, unless it was read since. */
+export function skipOf(images: Listing, itemIndex: number): DiskFaultError | undefined {
+  return readsOf(images).skipOf(images.locate(itemIndex));
+}
+
+/** Makes one attempt. @throws DiskFaultError if it stalls for the whole wait */
+export function unlessStalled<T>(name: string, read: () => Promise<T>): Promise<T> {
+  return retryRead(name, read, () => null);
+}
+
 /** Tells whether a file or its folder is gone from a folder that still has entries. An unmounted disk leaves none. */
-function looksDeleted({ path, isMissing }: DiskFault): boolean {
+async function looksDeleted({ path, isMissing }: DiskFault): Promise<boolean> {
   if (isMissing !== true) return false;
   for (const folder of [dirname(path), dirname(dirname(path))]) {
     try {
-      return readdirSync(systemPath(folder)).length > 0;
+      return (await readdir(systemPath(folder))).length > 0;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') return false;
     }
@@ -127,31 +207,11 @@ function looksDeleted({ path, isMissing }: DiskFault): boolean {
   return false;
 }
 
-function areFewFailing(): boolean {
-  for (const [sector, end] of failing) if (end <= numReads) failing.delete(sector);
-  return failing.size <= MAX_FAILING;
-}
-
-function earlySkipSeconds({ isMissing }: DiskFault, followsSkip: boolean): number {
-  if (isMissing === true) return MISSING_WAIT_SECONDS;
-  if (diskWatcher().isTraining === true) return TRAINING_WAIT_SECONDS;
-  return followsSkip ? Infinity : FEW_WAIT_SECONDS;
-}
-
 export function nameOf(location: ImageLocation): string {
   return location.kind === 'plugin' ? `${location.id} of ${location.path}` : location.path;
 }
 
-function offsetOf(location: ImageLocation): number {
-  if (location.kind === 'zip') return location.headerOffset;
-  return 'offset' in location ? location.offset : 0;
-}
-
 function keyOf(location: ImageLocation): string {
-  return `${offsetOf(location)} ${nameOf(location)}`;
-}
-
-/** Several small images of a container may share one sector. */
-function sectorOf(location: ImageLocation): string {
-  return `${Math.floor(offsetOf(location) / SECTOR_BYTES)} ${nameOf(location)}`;
+  const offset = 'offset' in location ? location.offset : 0;
+  return `${location.kind === 'zip' ? location.headerOffset : offset} ${nameOf(location)}`;
 }

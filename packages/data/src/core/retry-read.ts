@@ -21,6 +21,10 @@ export function retrySeconds(byDefault: number = DEFAULT_RETRY_SECONDS): number 
   throw new DataOptionsError([`${RETRY_VARIABLE} must be a number of at least 0, got '${text}'`]);
 }
 
+export function retryDelayMs(numRetries: number): number {
+  return backOffMs(numRetries, FIRST_DELAY_MS, LONGEST_DELAY_MS);
+}
+
 /** Decides how a process shows that it waits for a disk, and whether it goes on waiting. */
 export interface DiskWatcher {
   /** Receives the fault when the process begins to wait, and null when no read waits any more. */
@@ -29,8 +33,8 @@ export interface DiskWatcher {
   readonly warn: (text: string) => void;
   /** While this returns true, as after a request to stop, a read that would wait fails instead. */
   readonly isStopped?: () => boolean;
-  /** Whether the reads are those of a training run, which skips a failing image sooner. */
-  readonly isTraining?: boolean;
+  /** Whether the reads only sample the data before or after a run, whose workers do the waiting for single images. */
+  readonly isSampling?: boolean;
   /** Turns the time limit off, because another process keeps it. */
   readonly waitsForever?: boolean;
 }
@@ -113,7 +117,7 @@ class Attempts implements Disposable {
     this.wait ??= new DiskWait(fault, this.seconds);
     this.wait.fault = fault;
     if (this.wait.isOver) throw this.wait.error(error);
-    return backOffMs(this.#numRetries++, FIRST_DELAY_MS, LONGEST_DELAY_MS);
+    return retryDelayMs(this.#numRetries++);
   }
 
   async run<T>(read: Read<T>, faultOf: FaultOf): Promise<T> {
@@ -151,7 +155,7 @@ function tick(): void {
 /**
  * Runs a short read, and repeats it while the disk fails. A read that stalls counts as failing.
  *
- * @param faultOf - Tells the disk's faults from other errors, which pass at once. It may throw to end the wait.
+ * @param faultOf - Tells the disk's faults from other errors, which pass at once.
  * @throws DiskFaultError after {@link retrySeconds}
  */
 export async function retryRead<T>(path: string, read: Read<T>, faultOf: FaultOf = diskFaultOf): Promise<T> {

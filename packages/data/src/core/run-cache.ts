@@ -8,7 +8,7 @@ import { CIRCLET_VERSION } from '@circlet/common';
 import { defaultCacheDir } from './cache-dir.ts';
 import { cachedValue } from './cache-entry.ts';
 import { entryPath } from './index-cache.ts';
-import { lastSkip } from './read-or-skip.ts';
+import type { ImageReads } from './read-or-skip.ts';
 
 export interface RunIdentity {
   /** A job lasts from a start or a resume until its coordinator ends. */
@@ -37,6 +37,7 @@ export class RunCache {
   /** The checksums of the values that are not marked as this run's yet, by the entry's path. */
   readonly #checksums = new Map<string, string>();
   #isAdopted = false;
+  #reads: ImageReads | undefined;
 
   /** @param startMs - A value that was stored after this time, as by another worker of the same start, is fresh. */
   constructor(run: RunIdentity, folder: string = defaultCacheDir(), startMs: number = performance.timeOrigin) {
@@ -45,11 +46,16 @@ export class RunCache {
     this.#startMs = startMs;
   }
 
+  /** Names the run's data, so that no value is kept which lacks one of its images. */
+  watch(reads: ImageReads): void {
+    this.#reads = reads;
+  }
+
   async get<T>({ format, key, build, isWorthKeeping, isUsable }: RunEntry<T>): Promise<T> {
     const path = entryPath(this.#folder, format, [CIRCLET_VERSION, hostname(), key]);
-    const skipBefore = lastSkip();
+    const skipBefore = this.#reads?.lastSkip();
     // A value that lacks an image because of the disk must not outlive this process.
-    const isKept = (value: T): boolean => lastSkip() === skipBefore && isWorthKeeping(value);
+    const isKept = (value: T): boolean => this.#reads?.lastSkip() === skipBefore && isWorthKeeping(value);
     const { value, checksum } = await cachedValue({
       path,
       build: async () => {

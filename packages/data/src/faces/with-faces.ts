@@ -61,7 +61,7 @@ interface FaceTable {
  */
 export async function withFaces(dataset: ImageDataset, options: FaceOptions): Promise<FaceDataset> {
   const { detector, cacheDir = defaultCacheDir() } = options;
-  using reader = imageReader({});
+  using reader = imageReader({ images: dataset });
   if (await isAlignedPack(dataset.locate(0), reader)) {
     const locate = (item: number): ImageLocation => ({ ...dataset.locate(item), face: 'aligned' });
     return { dataset: { ...dataset, locate }, doubtful: [], warnings: [] };

@@ -13,7 +13,7 @@ import { openDataset, type OpenDatasetOptions } from './open-dataset.ts';
 
 /** A data set as plain data. */
 interface StoredDataset {
-  readonly facts: Omit<ImageDataset, 'items' | 'locate' | typeof Symbol.asyncDispose>;
+  readonly facts: Omit<ImageDataset, 'items' | 'locate' | 'reads' | typeof Symbol.asyncDispose>;
   readonly images: PackedImages;
   /** The containers, tables and folders that the index was made from. */
   readonly paths: readonly string[];
@@ -59,7 +59,7 @@ export async function openForRun(source: string, options: OpenDatasetOptions, ca
 
 /** Returns null for a small set, and for one that has an index of its own. */
 async function maybeStored(dataset: ImageDataset, root: string, beginMs: number): Promise<StoredDataset | null> {
-  const { items, locate, [Symbol.asyncDispose]: _, ...facts } = dataset;
+  const { items, locate, reads: _reads, [Symbol.asyncDispose]: _, ...facts } = dataset;
   const { kind } = locate(0);
   const isListedByScan = kind === 'zip' || kind === 'bytes' || kind === 'file';
   if (!isListedByScan || dataset.isBenchmark === true || (kind === 'file' && !isLarge(items.length))) return null;

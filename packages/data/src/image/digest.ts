@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { throwIfStorageFault } from '../core/disk-faults.ts';
 import type { Images } from '../core/image-dataset.ts';
-import { lastSkip, skipOf } from '../core/read-or-skip.ts';
+import { readsOf, skipOf } from '../core/read-or-skip.ts';
 import type { StoredImage } from '../formats/prepared/record.ts';
 import { type Known, warnOfUnknown } from '../known-options.ts';
 import { storedReader } from './read-stored.ts';
@@ -47,11 +47,11 @@ export interface DigestOptions {
 export async function imageDigests(dataset: Images, options: DigestOptions = {}): Promise<(string | null)[]> {
   const digests: (string | null)[] = [];
   await contentDigest(dataset, options, (digest) => digests.push(digest));
-  if (lastSkip() === undefined) return digests;
-  // The first images of an outage may have been skipped before it showed its extent.
+  if (readsOf(dataset).lastSkip() === undefined) return digests;
+  // A skipped image may have returned during the pass.
   for (const [position, digest] of digests.entries()) {
     const item = options.items?.[position] ?? position;
-    if (digest !== null || skipOf(dataset.locate(item)) === undefined) continue;
+    if (digest !== null || skipOf(dataset, item) === undefined) continue;
     await contentDigest(dataset, { items: [item] }, (again) => (digests[position] = again));
   }
   return digests;
@@ -59,9 +59,9 @@ export async function imageDigests(dataset: Images, options: DigestOptions = {})
 
 /** Returns the {@link contentDigest}, or nothing if a fault of the disk has left an image out of it. */
 export async function maybeContentDigest(dataset: Images, options: DigestOptions): Promise<string | undefined> {
-  const before = lastSkip();
+  const before = readsOf(dataset).lastSkip();
   const digest = await contentDigest(dataset, options);
-  return lastSkip() === before ? digest : undefined;
+  return readsOf(dataset).lastSkip() === before ? digest : undefined;
 }
 
 /** Returns the {@link contentDigest} of images whose {@link imageDigests} are known. */
@@ -91,7 +91,7 @@ export async function contentDigest(
   const { items, signal, onProgress } = options;
   const numImages = items?.length ?? dataset.items.length;
   const hash = createHash('sha256');
-  using reader = storedReader({});
+  using reader = storedReader({ images: dataset });
   const digestAt = async (position: number): Promise<string | null> => {
     const location = dataset.locate(items?.[position] ?? position);
     try {

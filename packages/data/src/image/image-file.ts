@@ -1,5 +1,5 @@
 import type { Pixels } from '@circlet/pixels';
-import type { ImageLocation } from '../core/image-dataset.ts';
+import type { ImageLocation, Images } from '../core/image-dataset.ts';
 import { alignedFace, templateOfAnySize } from '../transforms/align/align-face.ts';
 import { cropRegion, type Region } from '../transforms/crop-region.ts';
 import { decodePixels } from './decode.ts';
@@ -20,10 +20,11 @@ interface ImageFile {
  * selects a region of it: a box, or a face's landmarks. Such a region, or raw pixels, are encoded as an 8-bit PNG.
  *
  * @param range The values that become black and white if the image has more than 8 bits.
+ * @param images The image's data set. With it, all calls share one wait for a failing disk.
  * @throws Error if it cannot be read
  */
-export async function imageFile(location: ImageLocation, range: RangeOptions): Promise<ImageFile> {
-  using reader = imageReader({});
+export async function imageFile(location: ImageLocation, range: RangeOptions, images?: Images): Promise<ImageFile> {
+  using reader = imageReader({ images });
   const image = await reader.stored(location);
   const file = location.kind === 'file' ? location : null;
   const region: Region = file ?? {};
@@ -48,6 +49,7 @@ export const CROPPED_FACE: Required<Region> = {
 
 /**
  * Returns regions of an image as files of their own: an aligned JPEG for a face with landmarks, and a PNG for a box.
+ * @param images The image's data set. With it, all calls share one wait for a failing disk.
  * @throws Error if it cannot be read, or a box lies outside it
  */
 export async function croppedFiles(

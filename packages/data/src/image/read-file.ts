@@ -1,4 +1,4 @@
-import { closeSync, fstat, fstatSync, open, openSync, read, readSync } from 'node:fs';
+import { close, closeSync, fstat, fstatSync, open, openSync, read, readSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { systemPath } from '../core/file-names.ts';
 import { MAX_IMAGE_BYTES } from '../limits.ts';
@@ -57,7 +57,7 @@ function readWholeSync(path: string): Buffer {
     assertImageSize(size);
     return readExactlySync(descriptor, 0, size);
   } finally {
-    close(descriptor);
+    closeSync(descriptor);
   }
 }
 
@@ -68,7 +68,7 @@ async function readWhole(path: string): Promise<Buffer> {
     assertImageSize(size);
     return await readExactly(descriptor, 0, size);
   } finally {
-    close(descriptor);
+    closeQuietly(descriptor);
   }
 }
 
@@ -128,15 +128,12 @@ export class Containers implements Disposable {
 }
 
 function release(file: OpenFile): void {
-  if (--file.numUsers === 0) Promise.resolve(file.descriptor).then(close, () => undefined);
+  if (--file.numUsers === 0) Promise.resolve(file.descriptor).then(closeQuietly, () => undefined);
 }
 
-function close(descriptor: number): void {
-  try {
-    closeSync(descriptor);
-  } catch {
-    // Nothing was written, so nothing is lost.
-  }
+/** Nothing was written, so an error loses nothing. Even closing may wait for a disk that stalls. */
+function closeQuietly(descriptor: number): void {
+  close(descriptor, () => undefined);
 }
 
 /** @throws Error if this size exceeds the limit for one image */

@@ -3,8 +3,8 @@ import { promisify } from 'node:util';
 import { crc32, inflateRaw } from 'node:zlib';
 import { describeSystemError, FailedRead } from '../core/disk-faults.ts';
 import { systemPath } from '../core/file-names.ts';
-import type { ImageLocation } from '../core/image-dataset.ts';
-import { nameOf, readOrSkip } from '../core/read-or-skip.ts';
+import type { ImageLocation, Images } from '../core/image-dataset.ts';
+import { nameOf, readsOf, unlessStalled } from '../core/read-or-skip.ts';
 import { retryRead } from '../core/retry-read.ts';
 import { readPluginImage } from '../custom/plugin-dataset.ts';
 import { preparedImage, type StoredImage } from '../formats/prepared/record.ts';
@@ -21,6 +21,8 @@ export interface DiskOptions {
    * once. Its parent sees the failures of all decoders, and repeats those reads.
    */
   readonly runBlocking?: RunBlocking | undefined;
+  /** The data set whose images are read. Without it, no image is skipped for a fault of the disk. */
+  readonly images?: Images | undefined;
 }
 
 export interface StoredReader extends Disposable {
@@ -31,7 +33,26 @@ export interface StoredReader extends Disposable {
   readonly stored: (location: ImageLocation) => Promise<StoredImage>;
 }
 
-export function storedReader({ runBlocking }: DiskOptions): StoredReader {
+export function storedReader({ runBlocking, images }: DiskOptions): StoredReader {
+  return readerWith(runBlocking, (location, read) => {
+    if (runBlocking !== undefined) return unlessStalled(nameOf(location), read);
+    return images === undefined
+      ? retryRead(nameOf(location), read)
+      : readsOf(images).readOrSkip(location, read, probeImage);
+  });
+}
+
+/** Reads an image once, to see whether its disk works. */
+export async function probeImage(location: ImageLocation): Promise<void> {
+  using reader = readerWith(undefined, (_, read) => read());
+  await reader.stored(location);
+}
+
+/** @param persist - Decides how often `read` is tried. */
+function readerWith(
+  runBlocking: RunBlocking | undefined,
+  persist: (location: ImageLocation, read: () => Promise<StoredImage>) => Promise<StoredImage>,
+): StoredReader {
   const containers = new Containers(runBlocking);
   const readImageFile = imageFileReader(runBlocking);
   let hasRead = false;
@@ -73,8 +94,7 @@ export function storedReader({ runBlocking }: DiskOptions): StoredReader {
       if (record !== undefined) return preparedImage(record);
       const read = (): Promise<StoredImage> =>
         readOnce(location).catch(async (error: Error) => Promise.reject(await markDiskFault(error, location)));
-      // In a decoder, `retryRead` only reports a stall.
-      const image = await (runBlocking ? retryRead(nameOf(location), read, () => null) : readOrSkip(location, read));
+      const image = await persist(location, read);
       hasRead ||= location.kind !== 'memory';
       return image;
     },

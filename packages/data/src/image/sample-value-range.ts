@@ -23,7 +23,7 @@ export interface SampledRange {
  */
 export async function sampleValueRange(dataset: ImageDataset): Promise<SampledRange | null> {
   const samples = [];
-  using reader = imageReader({});
+  using reader = imageReader({ images: dataset });
   for (const index of evenIndices(dataset.items.length, NUM_SAMPLES)) {
     try {
       const stored = await reader.stored(dataset.locate(index));

@@ -1,4 +1,4 @@
-import { type DiskFaultError, NO_FACE, TooManyBrokenImagesError } from '../errors.ts';
+import { type DiskFaultError, NO_FACE, TooManyBrokenImagesError, TooManyUnreadImagesError } from '../errors.ts';
 
 interface SkippedImage {
   readonly id: string;
@@ -38,7 +38,9 @@ export class FailedImages {
     // Most photos of a collection may show no face, and those do not count.
     else if (image.reason !== NO_FACE) this.#corrupt.push(image);
     this.assertFewCorrupt();
-    if (this.#corrupt.length + this.#unread.size > this.#maxBroken) throw this.blame();
+    const [unread] = this.#unread.values();
+    if (unread !== undefined && this.#corrupt.length + this.#unread.size > this.#maxBroken)
+      throw new TooManyUnreadImagesError(unread.path, unread.reason, this.#maxBroken);
   }
 
   assertFewCorrupt(): void {

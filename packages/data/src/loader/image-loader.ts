@@ -3,12 +3,13 @@ import type { ImageBatch, ImageShape, Item, Loader, LoadRequest } from '../contr
 import { type ClassIndex, indexByClass, itemsOfClass } from '../core/class-index.ts';
 import { FailedRead } from '../core/disk-faults.ts';
 import type { ImageDataset } from '../core/image-dataset.ts';
-import { noteRead, readOrSkip, skipOf, SkippedRead } from '../core/read-or-skip.ts';
+import { readsOf, SkippedRead } from '../core/read-or-skip.ts';
 import { retrySeconds } from '../core/retry-read.ts';
 import type { TransformEntry } from '../custom/plugin-transforms.ts';
 import { decoderPool, type FailedImage, type PoolJob } from '../decoder/pool.ts';
 import { LoaderClosedError } from '../errors.ts';
 import { RESIZE_OPTIONS, type ResizeOptions } from '../image/resize.ts';
+import { probeImage } from '../image/read-stored.ts';
 import { fitsInCache } from '../image/image-cache.ts';
 import { type Known, SHAPE_KEYS, warnOfUnknown } from '../known-options.ts';
 import { checkOptions } from '../options.ts';
@@ -85,7 +86,7 @@ export interface ImageLoader extends Loader {
  * (see `withFaces`), which does not count towards `maxBroken`.
  *
  * The loader waits for a disk that fails or stalls, and after `CIRCLET_DISK_RETRY_SECONDS` (600) `load` rejects with
- * DiskFaultError. If only a few images fail, as on a bad sector, they are listed and replaced instead, and tried again in
+ * DiskFaultError. If other images can be read after one wait, the failing ones are listed and replaced instead, and tried again in
  * later batches. They count towards `maxBroken`, but exceeding it because of them is a DiskFaultError too.
  *
  * `load` also rejects with DataStorageError, TooManyBrokenImagesError, DecoderCrashedError, DecoderStartError or LoaderClosedError.
@@ -113,6 +114,7 @@ export function imageLoader(
   const pool = decoderPool(entry === undefined ? poolOptions : { ...poolOptions, entry });
   const imageBytes = shape.height * shape.width * shape.channels;
   const failedImages = new FailedImages(maxBroken);
+  const reads = readsOf(dataset);
   let byClass: ClassIndex | null = null;
   let isClosed = false;
   let hasLoaded = false;
@@ -145,7 +147,7 @@ export function imageLoader(
       // The pool writes each image into its slot of `images`.
       const failures = new Map<number, FailedImage | undefined>();
       for (const failed of await pool.decode(localJobs, images)) failures.set(failed.slot, failed);
-      for (const { slot, location } of jobs) if (!failures.has(slot)) noteRead(location);
+      for (const { slot, location } of jobs) if (!failures.has(slot)) reads.noteRead(location);
       const unread = localJobs.filter(({ slot }) => failures.get(slot)?.fault != null);
       await Promise.all(unread.map(async (job) => failures.set(job.slot, await decodeAgain(job, images))));
       slots = [];
@@ -156,7 +158,7 @@ export function imageLoader(
           failedImages.noteLoaded(itemIndex);
           continue;
         }
-        failedImages.noteFailed(itemIndex, { id: job.item.id, reason: failed.reason }, skipOf(job.location));
+        failedImages.noteFailed(itemIndex, { id: job.item.id, reason: failed.reason }, reads.skipOf(job.location));
         failedItems.add(itemIndex);
         slots.push(job.slot);
       }
@@ -166,12 +168,13 @@ export function imageLoader(
 
   /** Waits for an image whose read has failed. Returns nothing if it is then decoded. */
   async function decodeAgain(job: PoolJob, images: Uint8Array): Promise<FailedImage | undefined> {
+    const decode = async (): Promise<FailedImage | undefined> => {
+      const [failed] = await pool.decode([job], images);
+      if (failed?.fault != null) throw new FailedRead(failed.fault);
+      return failed;
+    };
     try {
-      return await readOrSkip(job.location, async () => {
-        const [failed] = await pool.decode([job], images);
-        if (failed?.fault != null) throw new FailedRead(failed.fault);
-        return failed;
-      });
+      return await reads.readOrSkip(job.location, decode, probeImage, maxBroken);
     } catch (error) {
       if (error instanceof SkippedRead) return { slot: job.slot, reason: error.message };
       throw error;

@@ -30,6 +30,7 @@ export function* datasetsAsOf(dataset: ImageDataset, timeMs: number): Generator<
       items,
       fingerprint,
       locate,
+      reads: dataset.reads,
     });
   }
 }

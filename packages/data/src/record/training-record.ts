@@ -104,7 +104,7 @@ async function recordClasses(
   };
   const digests = await imageDigests(dataset, { items: toRead, signal: options.signal, onProgress });
   // An image that the disk has withheld may be trained on later, so its class is recorded.
-  const isUnread = (item: number): boolean => skipOf(dataset.locate(item)) !== undefined;
+  const isUnread = (item: number): boolean => skipOf(dataset, item) !== undefined;
   const [all, sampled]: [RecordedClass[], SampledClass[]] = [[], []];
   let nextDigestIndex = 0;
   for (const [index, key] of nameKeys(classes).entries()) {

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '@circlet/common';
 import { fingerprintOfFile } from '@circlet/data/copies';
 import { areaOf, sharedArea } from '@circlet/data/faces';
+import { readsOfFiles } from '@circlet/data/internal';
 import type { GroupPhotosOptions, IndexModel } from './contract.ts';
 import { imageBytes, unitVector } from './inputs.ts';
 import type { PhotoKeys } from './photo-keys.ts';
@@ -39,6 +40,7 @@ export async function embedPhotos(
 ): Promise<{ files: PhotoFile[]; skipped: { path: string; reason: string }[]; numEmbedded: number }> {
   const files: PhotoFile[] = [];
   const skipped: { path: string; reason: string }[] = [];
+  const reads = readsOfFiles(() => paths);
   let numEmbedded = 0;
 
   async function newRecord({ path, digest }: PhotoFile, bytes: Uint8Array): Promise<PhotoRecord> {
@@ -63,7 +65,7 @@ export async function embedPhotos(
     const toSave = new Map<string, PhotoRecord>();
     const batch = paths.slice(first, first + IMAGES_PER_BATCH).map(async (path): Promise<PhotoFile[]> => {
       try {
-        const bytes = await imageBytes(path);
+        const bytes = await imageBytes(path, reads);
         const file = { path, digest: await keys.ofFile(bytes, path) };
         if (isUpToDate(records.get(file.digest), model)) return [file];
         const record = promiseByDigest.get(file.digest) ?? newRecord(file, bytes);

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { formatBytes, formatCount, isRecord, messageOf, readable } from '@circlet/common';
 import { MAX_IMAGE_BYTES } from '@circlet/data';
-import { readOrSkip, throwIfStorageFault } from '@circlet/data/internal';
+import { type ImageReads, probeImage, retryRead, throwIfStorageFault } from '@circlet/data/internal';
 import type { ImageSource, ItemChange, Query } from './contract.ts';
 import { type IndexError, IndexInputError, IndexModelError } from './errors.ts';
 import type { StoredModel } from './store.ts';
@@ -59,20 +59,24 @@ export function pathOf(image: ImageSource): string | null {
   return typeof image === 'string' ? image : null;
 }
 
-/** @throws IndexError if it is no image file, or cannot be read; DiskFaultError */
-export async function imageBytes(image: ImageSource): Promise<Buffer> {
+/**
+ * @param reads - With it, a file that the disk withholds may be skipped, which is an IndexError too.
+ * @throws IndexError if it is no image file, or cannot be read; DiskFaultError
+ */
+export async function imageBytes(image: ImageSource, reads?: ImageReads): Promise<Buffer> {
   if (image instanceof Uint8Array) return Buffer.from(image.buffer, image.byteOffset, image.byteLength);
   if (image instanceof ArrayBuffer) return Buffer.from(image);
   if (image instanceof Blob) return Buffer.from(await image.arrayBuffer());
   const path = pathOf(image);
   if (path === null) throw invalid('an image as a path or bytes, or a vector', image);
+  const read = async (): Promise<Buffer> => {
+    const stats = await stat(path);
+    if (!stats.isFile()) throw new Error('it is not a file');
+    if (stats.size > MAX_IMAGE_BYTES) throw new Error(`it is larger than ${formatBytes(MAX_IMAGE_BYTES)}`);
+    return await readFile(path);
+  };
   try {
-    return await readOrSkip({ kind: 'file', path }, async () => {
-      const stats = await stat(path);
-      if (!stats.isFile()) throw new Error('it is not a file');
-      if (stats.size > MAX_IMAGE_BYTES) throw new Error(`it is larger than ${formatBytes(MAX_IMAGE_BYTES)}`);
-      return await readFile(path);
-    });
+    return await (reads?.readOrSkip({ kind: 'file', path }, read, probeImage) ?? retryRead(path, read));
   } catch (cause) {
     throwIfStorageFault(cause);
     throw new IndexInputError(`Cannot read the image ${readable(path, 500)}: ${messageOf(cause)}`, { cause });
@@ -80,8 +84,8 @@ export async function imageBytes(image: ImageSource): Promise<Buffer> {
 }
 
 /** Returns an image file's bytes, or null if it is gone or was skipped. @throws DiskFaultError */
-export async function maybeImageBytes(path: string): Promise<Buffer | null> {
-  return (await imageBytes(path).catch(throwIfStorageFault)) ?? null;
+export async function maybeImageBytes(path: string, reads?: ImageReads): Promise<Buffer | null> {
+  return (await imageBytes(path, reads).catch(throwIfStorageFault)) ?? null;
 }
 
 /** Returns the label in NFC, since macOS and keyboards spell the same accented letter differently. @throws IndexError */

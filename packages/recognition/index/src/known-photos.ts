@@ -9,6 +9,7 @@ import type { Photo } from './label-parts.ts';
 import type { PhotoKeys } from './photo-keys.ts';
 import { type Part, type PhotoRecord, recordsOf, writeRecords } from './photo-records.ts';
 import type { Store } from './store.ts';
+import { readsOfStore } from './store-reads.ts';
 
 type Item = IndexItem & Part & Pick<Photo, 'fingerprint'>;
 /** A photo's key, or the id of an item that has no image. */
@@ -122,7 +123,7 @@ export async function followMovedFiles(
 ): Promise<void> {
   const digestAt = new Map(files.map(({ path, digest }) => [path, digest]));
   const keyAt = async (path: string): Promise<string | null> => {
-    const bytes = await maybeImageBytes(path);
+    const bytes = await maybeImageBytes(path, readsOfStore(store));
     return bytes && (await keys.ofFile(bytes, path));
   };
   const moved: { id: number; path: string }[] = [];

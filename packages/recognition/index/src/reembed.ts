@@ -1,9 +1,9 @@
 import { formatCount, readable } from '@circlet/common';
-import { skipOf } from '@circlet/data/internal';
 import type { IndexItem, IndexModel } from './contract.ts';
 import { type IndexError, IndexImagesError } from './errors.ts';
 import { embedAgain, imageOf } from './regions.ts';
 import type { Store } from './store.ts';
+import { readsOfStore } from './store-reads.ts';
 
 const IMAGES_PER_BATCH = 32;
 /** An error describes this many items, and its remedy lists this many ids. */
@@ -32,7 +32,7 @@ export async function reembed(
     }
     // An item that was removed in the meantime is no loss.
     const missing = lost.size === 0 ? [] : (await store.list({})).filter(({ id }) => lost.has(id));
-    const skips = missing.flatMap(({ path }) => (path && skipOf({ kind: 'file', path })) || []);
+    const skips = missing.flatMap(({ path }) => (path && readsOfStore(store).skipOf({ kind: 'file', path })) || []);
     if (missing.length > 0) throw skips[0] ?? lostImagesError(store.location, missing);
   } while (!(await store.replaceVectors(model, vectors)));
 }

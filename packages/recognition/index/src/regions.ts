@@ -8,6 +8,7 @@ import type { EmbeddedFace, EnrolmentWarning, FaceSearch, IndexItem, IndexModel 
 import { IndexInputError } from './errors.ts';
 import { maybeImageBytes, unitVector } from './inputs.ts';
 import type { Picture, Store } from './store.ts';
+import { readsOfStore } from './store-reads.ts';
 
 /** A box is left, top, right and bottom in pixels. Like landmarks, it alternates x and y. */
 type Box = readonly number[];
@@ -127,7 +128,7 @@ export async function isPhotoOf(store: Store, item: IndexItem, bytes: Uint8Array
 async function fileOf(store: Store, item: IndexItem, range: Range): Promise<{ bytes: Buffer; isCrop: boolean } | null> {
   const storedCopy = await store.image(item.id);
   if (storedCopy !== null && item.box !== undefined) return { bytes: storedCopy, isCrop: true };
-  const bytes = storedCopy ?? (item.path === null ? null : await maybeImageBytes(item.path));
+  const bytes = storedCopy ?? (item.path === null ? null : await maybeImageBytes(item.path, readsOfStore(store)));
   return bytes !== null && (await isPhotoOf(store, item, bytes, range)) ? { bytes, isCrop: false } : null;
 }
 

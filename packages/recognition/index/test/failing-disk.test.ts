@@ -1,5 +1,5 @@
 import { isStorageOutage } from '@circlet/common';
-import { watchDisk } from '@circlet/data/internal';
+import { readsOfFiles, watchDisk } from '@circlet/data/internal';
 import { failStatOf } from '@circlet/testing/folders';
 import { failure } from '@circlet/testing/matchers';
 import { expect, it, vi } from 'vitest';
@@ -12,8 +12,10 @@ it('takes a photo on a failing disk neither for wrong input nor for a deleted on
   using _quiet = watchDisk({ warn: () => undefined });
   await expect(imageBytes('/absent/1.png')).rejects.not.toSatisfy(isStorageOutage);
   await expect(imageBytes('/failing/1.png')).rejects.toSatisfy(isStorageOutage);
-  expect([await maybeImageBytes('/failing/2.png'), await maybeImageBytes('/failing/3.png')]).toEqual([null, null]);
-  await expect(maybeImageBytes('/failing/4.png')).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE'));
+  const reads = readsOfFiles(() => [import.meta.filename]);
+  reads.limitTo(1);
+  expect(await maybeImageBytes('/failing/2.png', reads)).toBeNull();
+  await expect(maybeImageBytes('/failing/3.png', reads)).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE'));
   expect(goneTest([])('key', '/absent/1.png')).toBe(true);
   expect(() => goneTest([])('key', '/failing/1.png')).toThrow(failure('CIRCLET_DATA_UNREADABLE'));
 });

@@ -1,6 +1,6 @@
 import { copyFile, link } from 'node:fs/promises';
 import { join } from 'node:path';
-import { assertMayWrite, mkdir, rm } from '@circlet/common/internal/files';
+import { confirmMayWrite, mkdir, rm } from '@circlet/common/internal/files';
 import { flushPath, rename } from '@circlet/common/system';
 import { checkpointName } from './checkpoint-folder.ts';
 import { CheckpointWriteError } from './errors.ts';
@@ -29,6 +29,6 @@ export async function adoptCheckpoint(directory: string, source: string, step: n
 
 /** Gives a file that is never changed in place a second name, or copies it where there are no hard links. */
 export async function linkOrCopy(from: string, to: string): Promise<void> {
-  assertMayWrite(to);
+  await confirmMayWrite(to);
   await link(from, to).catch(() => copyFile(from, to).then(() => flushPath(to)));
 }

@@ -33,7 +33,7 @@ export class CheckpointMissingError extends CheckpointError {
   }
 }
 
-/** A checkpoint could not be written, as on a full disk. Earlier ones are intact, and the partial one is removed. */
+/** A checkpoint could not be written, as on a full disk. The last one is intact, and the partial one is removed. */
 export class CheckpointWriteError extends CheckpointError {
   readonly code = 'CIRCLET_CHECKPOINT_WRITE';
 
@@ -48,7 +48,7 @@ export class CheckpointWriteError extends CheckpointError {
       : space;
     const message =
       target === 'disk'
-        ? `could not write the checkpoint ${path} (${reason}); earlier checkpoints are intact; ${remedy}`
+        ? `could not write the checkpoint ${path} (${reason}); the last saved checkpoint is intact; ${remedy}`
         : `${path} is only on the coordinator's disk: ${reason}`;
     super(path, message, { cause });
   }

@@ -4,7 +4,7 @@ import { resolve } from 'node:path';
 import type { Group } from '@circlet/collective';
 import { isOnNetworkDisk } from '@circlet/common/system';
 import { combineDigests, type ImageDataset, imageDigests } from '@circlet/data';
-import { lastSkip, retryRead, skipOf } from '@circlet/data/internal';
+import { retryRead, skipOf } from '@circlet/data/internal';
 
 // A checkpoint stores a hash of the images, so that a resumed run notices if they have changed. Each host may have its
 // own copy of them on a local disk, so the copies must be equal too.
@@ -161,8 +161,7 @@ async function digestItems(
 ): Promise<Digest[]> {
   const onProgress = (numDone: number): void => onShare?.(numDone / items.length);
   const digests = await imageDigests(dataset, { items, signal, onProgress });
-  if (lastSkip() === undefined) return digests;
-  return digests.map((digest, at) => digest ?? (skipOf(dataset.locate(items[at] as number)) ? UNREAD : null));
+  return digests.map((digest, at) => digest ?? (skipOf(dataset, items[at] as number) ? UNREAD : null));
 }
 
 /** Returns a digest that is equal on the ranks that read the same files. */

@@ -1,7 +1,7 @@
 import { DOUBTFUL_FACES_FILE } from '@circlet/checkpoint';
 import { type ImageDataset, openDataset, type OpenDatasetOptions, subset } from '@circlet/data';
 import type { DoubtfulPhoto, FaceDataset } from '@circlet/data/faces';
-import { openForRun, type RunCache } from '@circlet/data/internal';
+import { openForRun, readsOf, type RunCache } from '@circlet/data/internal';
 import type { Recipe } from '@circlet/recipe';
 import { TrainingDataError } from '../errors.ts';
 import { suggestUnlabeled } from './check-training-data.ts';
@@ -40,6 +40,10 @@ export async function openSources(
   const mainPhotos = await open(source);
   const morePhotos: ImageDataset[] = [];
   for (const other of recipe.data.more ?? []) morePhotos.push(await open(other.source));
+  const reads = readsOf(mainPhotos);
+  reads.limitTo(recipe.data.maxBroken);
+  for (const photos of morePhotos) readsOf(photos).shareWith(reads);
+  cache?.watch(reads);
 
   // This trial split throws for unusable data before face detection, which may take hours.
   if (findFaces !== undefined) splitForTraining(mainPhotos, recipe, numMicroBatches, morePhotos.map(trainingPart));

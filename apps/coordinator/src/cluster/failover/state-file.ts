@@ -40,7 +40,7 @@ export function stateFile(
         // Any higher number counts, because the next coordinator's file may have been removed by its own successor.
         const newest = Math.max(0, ...incarnationsIn(folder));
         if (newest > incarnation) throw new SupersededError(`coordinator ${newest}`);
-        withRoomSync(path, () => writeDurably(path, encodeState(state, circletVersion)));
+        withRoomSync(path, () => writeDurably(path, encodeState(state, circletVersion)), 'catches up');
         isFailing = false;
         return true;
       } catch (error) {

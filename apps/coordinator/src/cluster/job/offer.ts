@@ -10,6 +10,7 @@ export interface Offer {
   readonly codeHash?: string;
   /** The task's `job`. A task of an earlier release sends none. */
   readonly job?: string;
+  readonly jobByFolder?: string | undefined;
   readonly options?: TaskOptions;
   readonly rank: number;
   readonly size: number;

@@ -2,14 +2,14 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DETECTOR_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { revokePermits } from '@circlet/checkpoint/internal';
-import { readTextFile, removePartials } from '@circlet/common';
+import { messageOf, readTextFile, removePartials } from '@circlet/common';
 import { rmSync } from '@circlet/common/internal/files';
 import { removeKeys } from '../failover/keys-file.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import { claimIncarnation, type StateFile } from '../failover/state-file.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 import { SUMMARY_FILE } from '../report/summary-file.ts';
-import { EARLIER_EVENTS_FILE, KEYS_FILE, STATE_FILE_NAME } from '../run-folder/file-names.ts';
+import { EARLIER_EVENTS_FILE, KEYS_FILE, STATE_FILE_NAME, TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
 import { runEventsText } from '../run-folder/run-events.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
 import { writeRecipe } from './recipe-files.ts';
@@ -41,6 +41,27 @@ export function openRunDirectory(
   claimIncarnation(runDirectory, incarnation + 1, state, circletVersion);
   // Without --run-dir, `root` holds the `latest` link. This process did not create `root`, so never removes it.
   return runDirectoryAt(runDirectory, runs.path === undefined ? { root: runs.root, isMade: false } : null, now);
+}
+
+/**
+ * Reads the files that a restart changes before its workers have seen the data. The result writes them back, for the
+ * case that the workers refuse the command.
+ */
+export function rememberEarlierFiles(
+  { runs: { path }, resumesInPlace }: JobOptions,
+  warn: (text: string) => void,
+): (directory: RunDirectory) => void {
+  if (resumesInPlace !== true || path === undefined) return () => undefined;
+  const files = ['recipe.yaml', TRAINED_RECIPE_FILE, 'run.json', 'report.json', SUMMARY_FILE]
+    .filter((name) => existsSync(join(path, name)))
+    .map((name) => [name, readFileSync(join(path, name))] as const);
+  return (directory) => {
+    try {
+      for (const [name, bytes] of files) directory.write(name, bytes);
+    } catch (error) {
+      warn(messageOf(error));
+    }
+  };
 }
 
 /** Removes an earlier attempt's failover state and keys, and the summary of its model's embeddings, now outdated. */

@@ -21,7 +21,7 @@ import type { JobOptions } from './job-options.ts';
 import { keepPretrainedModel } from './keep-pretrained.ts';
 import { type StatusKeeper, statusKeeper } from './keep-status.ts';
 import { waitForExit, startLocalWorkers } from './local-workers.ts';
-import { writeRunSettings, removeFailoverFiles } from './run-files.ts';
+import { rememberEarlierFiles, writeRunSettings, removeFailoverFiles } from './run-files.ts';
 import { isHangup, onStopRequests } from '../processes/stop-requests.ts';
 
 const TICK_MS = 500;
@@ -57,12 +57,18 @@ export async function runJob(
   await using inheritedLock =
     inheritedUrl === undefined ? undefined : lockPrefix(inheritedUrl, (line) => reporter.note(line));
   const prefixLock = options.prefixLock ?? inheritedLock;
+  // A job that was suspended since it took the lock would otherwise refuse the folder for its successor's files.
+  const lostEarly = options.folderLock?.lostError();
+  if (lostEarly != null) throw lostEarly;
+  const roomIn = (folder: string): Disposable => makeRoomIn(folder, context.warn, options.recipe);
+  using roomInPlace = options.runs.path === undefined ? null : roomIn(options.runs.path);
+  const restoreEarlierFiles = rememberEarlierFiles(options, context.warn);
   using job = assembleJob(
     context,
     { security, control, origin: page.origin, pageTokenFile: dashboardToken.file },
     prefixLock,
   );
-  using _room = makeRoomIn(job.directory.path, job.warn);
+  using _room = roomInPlace === null ? roomIn(job.directory.path) : null;
   using ownLock = options.folderLock == null ? seizeLock(job.directory.path) : null;
   const folderLock = options.folderLock ?? ownLock;
   void folderLock?.whenFailed.then(job.warn);
@@ -119,6 +125,7 @@ export async function runJob(
     // Whatever has failed after the run was lost has failed because of that.
     if (supersededError() !== null) throw supersededError() as Error;
     failure = error as Error;
+    if (!job.membership.state.hasTrained && exitCodeOf(error) === EXIT.USAGE) restoreEarlierFiles(job.directory);
     job.metrics.run.override('failed');
     job.metrics.lastScrape.ended();
     await recordFailure(job, error as Error);

@@ -78,6 +78,8 @@ class Rendezvous implements ConnectedTasks {
   offers: readonly Offer[] = [];
   /** The task group sets these callbacks when it starts the workers. */
   listeners: ConnectedTasks['listeners'] = null;
+  /** The last task that was turned away as another job's. */
+  stranger: Offer | null = null;
   isClosed = false;
   #hasGathered = false;
   /** `gather` sets this callback, to learn of each new follower. */
@@ -126,7 +128,10 @@ class Rendezvous implements ConnectedTasks {
   }
 
   #refusalOf(offer: Offer): TaskMessage | null {
-    if (!isOfJob(offer, this.leaderOffer.job)) return OTHER_JOB;
+    if (!isOfJob(offer, this.leaderOffer)) {
+      this.stranger = offer;
+      return OTHER_JOB;
+    }
     // A task that was restarted early retries, and joins the next job.
     if (this.isClosed || this.#stop.signal.aborted) return { kind: 'refused', reason: 'the job there is ending' };
     // The connection of a task that has died closes by itself, so a live one is never replaced.
@@ -195,7 +200,7 @@ class Rendezvous implements ConnectedTasks {
 export async function redirectLatecomers(task: Task, { rank, host }: Leader, secret: string): Promise<Disposable> {
   const answer = async (channel: Channel): Promise<void> => {
     for await (const message of channel) {
-      const isOwn = message.kind === 'offer' && isOfJob(message.offer, task.job);
+      const isOwn = message.kind === 'offer' && isOfJob(message.offer, task);
       channel.send(isOwn ? { kind: 'redirect', rank, host } : OTHER_JOB);
       return await channel.close();
     }
@@ -204,8 +209,10 @@ export async function redirectLatecomers(task: Task, { rank, host }: Leader, sec
 }
 
 /** A task of an earlier release names no job, and is let in to be told that its release differs. */
-function isOfJob(offer: Offer, job: string | undefined): boolean {
-  return offer.job === undefined || offer.job === job;
+function isOfJob(offer: Offer, { job, jobByFolder }: Pick<Offer, 'job' | 'jobByFolder'>): boolean {
+  return (
+    offer.job === undefined || offer.job === job || (jobByFolder !== undefined && offer.jobByFolder === jobByFolder)
+  );
 }
 
 /** Returns why a task cannot train. A problem that one of the job's other tasks does not have is its node's fault. */
@@ -236,9 +243,13 @@ function problemOf(offer: Offer, leaderOffer: Offer, all: readonly Offer[]): Err
 }
 
 function missingTasks({ rank, size, host, ports }: Task, rendezvous: Rendezvous, when: string): string {
-  const { present, leaderOffer, absence } = rendezvous;
+  const { present, leaderOffer, absence, stranger } = rendezvous;
   const isAwaited = (other: number): boolean => absence?.offers.some((offer) => offer.rank === other) !== true;
   const missing = [...Array(size).keys()].filter((other) => other !== rank && !present.has(other) && isAwaited(other));
   const test = networkTest(rank === 0 ? host : hostname(), leaderOffer.options?.portRange);
-  return `Of ${size} tasks, these have not joined at ${describePorts(ports)} of ${hostname()} ${when}: ${missing.join(', ')}. Read their output. If they start late, raise --rendezvous-timeout. ${FIREWALL_ADVICE}.${test} To train in this process alone, pass --standalone.`;
+  const turnedAway =
+    stranger !== null && missing.includes(stranger.rank)
+      ? ` A task ${stranger.rank} on ${stranger.host} has connected with another job id, --run-dir or flags. If it belongs to this job, give it the same.`
+      : '';
+  return `Of ${size} tasks, these have not joined at ${describePorts(ports)} of ${hostname()} ${when}: ${missing.join(', ')}.${turnedAway} Read their output. If they start late, raise --rendezvous-timeout. ${FIREWALL_ADVICE}.${test} To train in this process alone, pass --standalone.`;
 }

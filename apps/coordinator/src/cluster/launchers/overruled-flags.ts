@@ -11,10 +11,17 @@ export function sharedOptions(options: object = {}): [string, unknown][] {
 
 /** Returns a warning that names the flags of a task that the leader's command overrules, or null if there are none. */
 export function overruledFlagsWarning(
-  task: { readonly rank: number; readonly host: string; readonly options?: TaskOptions },
-  leader: { readonly rank: number; readonly options?: TaskOptions },
+  task: {
+    readonly rank: number;
+    readonly host: string;
+    readonly options?: TaskOptions;
+    readonly jobByFolder?: string | undefined;
+  },
+  leader: { readonly rank: number; readonly options?: TaskOptions; readonly jobByFolder?: string | undefined },
 ): string | null {
+  const isSameFolder = task.jobByFolder !== undefined && task.jobByFolder === leader.jobByFolder;
   const flags = sharedOptions(task.options)
+    .filter(([key]) => key !== 'runDir' || !isSameFolder)
     .filter(([key, value]) => JSON.stringify(value) !== JSON.stringify(leader.options?.[key]))
     .map(([key]) => `--${key.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`);
   if (flags.length === 0) return null;

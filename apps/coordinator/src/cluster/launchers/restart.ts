@@ -118,7 +118,7 @@ function assertChangesAllowed(earlier: EarlierAttempt, changes: readonly ResumeC
   if (forbidden.length === 0) return;
   const list = forbidden.map(({ text }) => text);
   const remedy = hasCheckpoint
-    ? 'A restart may change only --epochs, --steps and checkpoints.*. To change more, choose another --run-dir and name the old one with --resume.'
+    ? 'A restart may change only --epochs, --steps, data.maxBroken and checkpoints.*. To change more, choose another --run-dir and name the old one with --resume.'
     : 'It has no checkpoint to continue from. Choose another --run-dir.';
   throw new UsageError(`${earlier.folder} holds a run with another recipe (${list.join(', ')}). ${remedy}`);
 }

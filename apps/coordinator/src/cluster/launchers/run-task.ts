@@ -210,11 +210,16 @@ function defaultSecret({ rank, job }: Task, { security, runs, runDir }: RunTaskF
 }
 
 /** Returns what this node offers to the job's leader: its cores and GPUs, or the problem that makes it unusable. */
-async function offerOf({ rank, size, job }: Task, flags: RunTaskFlags, signal: AbortSignal): Promise<Offer> {
+async function offerOf(
+  { rank, size, job, jobByFolder }: Task,
+  flags: RunTaskFlags,
+  signal: AbortSignal,
+): Promise<Offer> {
   const status = existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '';
   const offer: Offer = {
     ...{ version: CIRCLET_VERSION, codeHash: codeHash(), rank, size, host: hostname(), gpus: [], problem: null },
     job,
+    jobByFolder,
     options: { ...flags },
     cpuSet: /^Cpus_allowed_list:\s*(.*)$/m.exec(status)?.[1] ?? '',
     ...allocatedCores(process.env),

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
-import { posix } from 'node:path';
+import { realpathSync } from 'node:fs';
+import { basename, dirname, join, posix, resolve } from 'node:path';
 import { closeSync, openSync } from 'node:fs';
 import { UsageError } from '@circlet/common';
 import { portsFor } from '@circlet/common/internal';
@@ -36,6 +37,8 @@ export interface Task {
   readonly ports: readonly number[];
   /** This is equal in the tasks of one job, and tells them from those of other jobs with the same secret and ports. */
   readonly job: string;
+  /** This is the job's id by the real path of `--run-dir`. Tasks belong together if they share either id. */
+  readonly jobByFolder?: string;
 }
 
 export const LOOPBACK = '127.0.0.1';
@@ -97,11 +100,17 @@ export function resolveTask(
   const usualPort = portOfJob(launcherHint, environment);
   const ports = inRange ?? [named?.port ?? usualPort];
   // A job without an id is known by its port. Where jobs share their ports, it is known by its run or its flags.
-  const inRangeName = inRange && [usualPort, environment['CIRCLET_JOB_ID'], runOf(flags)];
-  const name = JSON.stringify(flags.job ?? launcherHint?.jobId ?? inRangeName ?? ports);
-  const job = createHash('sha256').update(name).digest('hex').slice(0, 16);
+  const jobOf = (run: unknown): string => {
+    const inRangeName = inRange && [usualPort, environment['CIRCLET_JOB_ID'], run];
+    const name = JSON.stringify(flags.job ?? launcherHint?.jobId ?? inRangeName ?? ports);
+    return createHash('sha256').update(name).digest('hex').slice(0, 16);
+  };
+  // The spelling counts too, because one relative path may lead to another place on each host.
+  const isFolder =
+    inRange !== undefined && (flags.job ?? launcherHint?.jobId) == null && flags.runDir?.includes('://') === false;
+  const byFolder = isFolder && { jobByFolder: jobOf(realPathOf(resolve(flags.runDir))) };
   const minSize = flags.nodes === undefined ? launcherHint?.minWorldSize : undefined;
-  const task = { launcher, rank, size, minSize, ports, job };
+  const task = { launcher, rank, size, minSize, ports, job: jobOf(runOf(flags)), ...byFolder };
 
   if (named !== undefined) return { ...task, host: named.host };
   const isOnOneHost = size === 1 || launcherHint?.localSize === size;
@@ -120,6 +129,15 @@ export function resolveTask(
 function runOf(flags: TaskFlags): unknown {
   if (flags.runDir !== undefined) return posix.join(flags.runDir, '.');
   return sharedOptions(flags).filter(([key]) => !/^(?:metrics\w+|threads|decoders|verbose)$/.test(key));
+}
+
+/** Follows the symbolic links in an absolute path, whose last folders need not exist yet. */
+function realPathOf(path: string): string {
+  try {
+    return realpathSync(path);
+  } catch {
+    return dirname(path) === path ? path : join(realPathOf(dirname(path)), basename(path));
+  }
 }
 
 /** Hashes a job's id to a port, so that its tasks agree on one and other jobs on the node most likely get another. */

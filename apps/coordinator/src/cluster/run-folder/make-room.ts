@@ -1,11 +1,12 @@
-// A full disk costs old checkpoints before it costs new steps. What may go is read from the checkpoints themselves, so
-// that the rule also holds for a restart, which needs room before it has a recipe or a worker.
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+// A full disk costs old checkpoints before it costs new steps. No write is much larger than a checkpoint, so one is
+// removed at a time, and the next only after the run's own files have filled its room. That bounds the loss where a file
+// server frees the blocks late, a snapshot keeps them, or somebody else takes them. `statfs` would not show a quota.
+import { readdirSync, readFileSync, type Stats, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkpointFolder, checkpointName, type CheckpointState } from '@circlet/checkpoint';
 import { decodeState } from '@circlet/checkpoint/internal';
-import { guardFolder, rmSync } from '@circlet/common/internal/files';
-import { parseStoredRecipe } from '@circlet/recipe';
+import { guardFolder, rmSync, type Writer } from '@circlet/common/internal/files';
+import { parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { isPermanentCheckpoint } from '@circlet/recipe/internal';
 import { readIfPresent } from './status-file.ts';
 
@@ -17,27 +18,83 @@ interface SavedProgress {
   readonly clock?: { readonly stepOffset: number };
 }
 
-/** Lets each write to the run's folder that lacks room remove the oldest checkpoint that the run can spare. */
-export function makeRoomIn(runDirectory: string, warn: (text: string) => void): Disposable {
-  const folder = checkpointFolder(runDirectory);
-  const makeRoom = (): boolean => {
-    try {
-      const step = spareStep(folder);
-      if (step === undefined) return false;
-      const path = join(folder, checkpointName(step));
-      rmSync(path, { recursive: true });
-      warn(`The disk or its quota is full, so ${path} was removed. Free some space, or lower checkpoints.keep.`);
-      return true;
-    } catch {
-      // The write reports its own error.
-      return false;
-    }
-  };
-  return guardFolder(runDirectory, { makeRoom });
+/** A file server that frees blocks in the background gets this long. */
+const ROOM_WAIT_MS = 30_000;
+
+/** The last removal of a checkpoint. It restrains the next one until the run has saved again. */
+interface Removal {
+  readonly path: string;
+  readonly atMs: number;
+  readonly newestStep: number;
+  /** When the run's files have this size, they have filled most of the room. */
+  readonly refilledBytes: number;
+  /** Room that has come for a small write may be gone long before the next save, which may then remove another. */
+  readonly allowsSave: boolean;
+  isReported?: true;
 }
 
-/** Returns the oldest checkpoint's step that is not the newest complete one, the `latest`, the best or permanent. */
-function spareStep(folder: string): number | undefined {
+/**
+ * Lets the writes to the run's folder that lack room remove old checkpoints.
+ * @param recipe - The job's recipe, which may make more checkpoints permanent than the one that they were saved with.
+ */
+export function makeRoomIn(runDirectory: string, warn: (text: string) => void, recipe?: Recipe): Disposable {
+  let last: Removal | undefined;
+
+  function awaitRoom(removal: Removal, writer: Writer): boolean {
+    if (performance.now() - removal.atMs < ROOM_WAIT_MS) return writer === 'waits';
+    if (removal.isReported === true) return false;
+    removal.isReported = true;
+    warn(
+      `The removal of ${removal.path} has given the run no room, so this job removes no more checkpoints until it has saved one. A snapshot may hold the blocks, or others may have taken them. Free some space.`,
+    );
+    return false;
+  }
+
+  function makeRoom(writer: Writer): boolean {
+    const { newestStep, paths } = spareCheckpoints(checkpointFolder(runDirectory), recipe);
+    const runBytes = bytesIn(runDirectory);
+    if (last?.newestStep === newestStep && runBytes < last.refilledBytes && !(last.allowsSave && writer === 'waits'))
+      return awaitRoom(last, writer);
+    // A checkpoint that shares its files with a resumed run frees nothing.
+    const path = paths.find((one) => filesIn(one).every(({ nlink }) => nlink === 1)) ?? paths[0];
+    if (path === undefined) return false;
+    const [halfBytes, freeBefore] = [bytesIn(path) / 2, freeBytes(runDirectory)];
+    rmSync(path, { recursive: true });
+    const allowsSave = writer === 'catches up' && freeBytes(runDirectory) > freeBefore + halfBytes;
+    last = { path, atMs: performance.now(), newestStep, refilledBytes: runBytes - halfBytes, allowsSave };
+    warn(`The disk or its quota is full, so ${path} was removed. Free some space, or lower checkpoints.keep.`);
+    return true;
+  }
+
+  return guardFolder(runDirectory, {
+    makeRoom(writer) {
+      try {
+        return makeRoom(writer);
+      } catch {
+        // The write reports its own error.
+        return false;
+      }
+    },
+  });
+}
+
+function filesIn(folder: string): Stats[] {
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .flatMap(({ parentPath, name }) => statSync(join(parentPath, name), { throwIfNoEntry: false }) ?? []);
+}
+
+function bytesIn(folder: string): number {
+  return filesIn(folder).reduce((sum, { size }) => sum + size, 0);
+}
+
+function freeBytes(folder: string): number {
+  const { bavail, bsize } = statfsSync(folder);
+  return bavail * bsize;
+}
+
+/** Lists the checkpoints that are not the newest complete one, the `latest`, the best or permanent, the oldest first. */
+function spareCheckpoints(folder: string, recipe: Recipe | undefined): { newestStep: number; paths: string[] } {
   const steps = readdirSync(folder)
     .flatMap((name) => /^step-(\d+)$/.exec(name)?.slice(1).map(Number) ?? [])
     .sort((a, b) => a - b);
@@ -48,7 +105,7 @@ function spareStep(folder: string): number | undefined {
   const latest = Number(/\d+/.exec(readIfPresent(join(folder, 'latest')) ?? '')?.[0]);
   const highest = steps.findLast((step) => stateOf(step) !== null) ?? NaN;
   const newest = stateOf(latest) ?? stateOf(highest);
-  if (newest === null) return undefined;
+  if (newest === null) return { newestStep: -1, paths: [] };
   const { checkpoints, validation } = parseStoredRecipe(newest.recipe);
   const { position = newest.step, best, sparedSteps = [], clock } = progressOf(newest);
   // If the checkpoint of the best validation could not be written, that of the previous best one stands in for it.
@@ -60,7 +117,10 @@ function spareStep(folder: string): number | undefined {
     ...(validation.bestCheckpoint ? [best?.step, steps.findLast(isBest)] : []),
   ];
   const schedule = { stepsPerEpoch: Math.round(position / newest.epoch), stepOffset: clock?.stepOffset ?? 0 };
-  return steps.find((step) => !kept.includes(step) && !isPermanentCheckpoint(checkpoints, step, schedule));
+  const isPermanent = (step: number): boolean =>
+    [checkpoints, recipe?.checkpoints ?? checkpoints].some((rules) => isPermanentCheckpoint(rules, step, schedule));
+  const spare = steps.filter((step) => !kept.includes(step) && !isPermanent(step));
+  return { newestStep: newest.step, paths: spare.map((step) => join(folder, checkpointName(step))) };
 }
 
 /** Returns null unless all files are there in full. Checking their hashes would stall the coordinator. @throws an I/O error */

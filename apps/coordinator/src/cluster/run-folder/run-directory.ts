@@ -13,6 +13,7 @@ import { appendRecord, mkdirSync, rmSync, withRoomSync, writeFileSync } from '@c
 import { linkFolder } from '@circlet/common/system';
 import { makeFolder } from '@circlet/common/internal/folders';
 import { LEDGER_FILE } from '@circlet/ledger';
+import { SupersededError } from '../../errors.ts';
 import {
   EARLIER_EVENTS_FILE,
   EVENT_FILE_NAME,
@@ -95,6 +96,7 @@ export function runDirectoryAt(
       try {
         withRoomSync(file, () => replaceFileSync(file, (partial) => writeFileSync(partial, contents)));
       } catch (cause) {
+        if (cause instanceof SupersededError) throw cause;
         throw new UsageError(
           `cannot write ${file}: ${(cause as Error).message}; free some space or check the folder's permissions`,
           { cause },

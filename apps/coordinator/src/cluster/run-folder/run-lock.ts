@@ -1,8 +1,19 @@
 import { randomUUID } from 'node:crypto';
-import { closeSync, existsSync, fstatSync, openSync, readFileSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  openSync,
+  readFileSync,
+  rmdirSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { utimes } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { revokePermits } from '@circlet/checkpoint/internal';
 import { messageOf, UsageError } from '@circlet/common';
 import {
@@ -15,7 +26,7 @@ import {
   type WatchedLock,
   watchLock,
 } from '@circlet/common/internal';
-import { guardFolder, withRoomSync } from '@circlet/common/internal/files';
+import { guardFolder, lacksRoom, systemErrorName } from '@circlet/common/internal/files';
 import { processInfo } from '@circlet/common/system';
 import { NodeFaultError, SupersededError } from '../../errors.ts';
 import { LOCK_FILE } from './file-names.ts';
@@ -62,19 +73,17 @@ export async function lockRun(runDir: string, beatMs: number = HEARTBEAT_MS): Pr
     revokePermits(dirname(file));
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    // Another job may hold the lock that a failing disk hides.
-    if (isPassingFault(error)) throw new NodeFaultError(`cannot lock ${runDir}: ${messageOf(error)}`, { cause: error });
     return failedLock(file, error);
   }
   return hold(file, text, beatMs, newFolders);
 }
 
-/** Locks a folder that this coordinator has just created or taken over. */
+/** Locks a folder that this coordinator has just created or taken over. @throws NodeFaultError when the disk fails */
 export function seizeLock(folder: string): RunLock {
   const [file, text] = [join(folder, LOCK_FILE), newLockText()];
   fences.get(file)?.[Symbol.dispose]();
   try {
-    writeFileSync(file, text);
+    writeLock(file, text);
   } catch (error) {
     return failedLock(file, error);
   }
@@ -90,7 +99,13 @@ export async function assertNotRunningElsewhere(folder: string): Promise<void> {
   if (holder !== null) throw new UsageError(`The run in ${folder} still has a coordinator, ${holder}. Stop it first.`);
 }
 
+/** Only a lasting error, as in a folder that is read-only, lets a job go on without a lock. @throws NodeFaultError */
 function failedLock(file: string, error: unknown): RunLock {
+  // Another job may hold the lock that a failing disk hides.
+  if (isPassingFault(error)) {
+    const text = `cannot lock ${dirname(file)}: ${systemErrorName(error) ?? messageOf(error)}. Check the disk or its network mount, and start the job again.`;
+    throw new NodeFaultError(text, { cause: error });
+  }
   const whenFailed = Promise.resolve(unlockedWarning(file, error));
   return { lostError: () => null, whenLost: new Promise(() => undefined), whenFailed, [Symbol.dispose]() {} };
 }
@@ -101,6 +116,24 @@ function unlockedWarning(file: string, error: unknown): string {
 
 function newLockText(): string {
   return `process ${process.pid} on ${hostname()}\n${randomUUID()}\n${processInfo(process.pid)?.began}\n`;
+}
+
+/**
+ * On a full disk, this stands in for a lock's text, because a job that may yet be refused must not make room. A sparse
+ * file needs no block, and its length tells the holders apart.
+ */
+function blankOf(text: string): string {
+  return '\0'.repeat(1 + (crc32(text) % 2 ** 16));
+}
+
+function writeLock(file: string, text: string): void {
+  try {
+    writeFileSync(file, text);
+  } catch (error) {
+    if (!lacksRoom(error) || !existsSync(file)) throw error;
+    truncateSync(file, 0);
+    truncateSync(file, blankOf(text).length);
+  }
 }
 
 /** Returns the holder's process id if it ran on this host, and otherwise null. */
@@ -134,6 +167,8 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
     const found = read(file)?.text ?? null;
     if (!tenure.holds(found) || (found === null && hasHadSuccessor()))
       throw tenure.lose(new SupersededError(holderOf(found)));
+    // This gives a blank lock its text once there is room. Until then it renews the lock, even during a blocking wait.
+    if (found !== null && found !== text) writeLock(file, text);
   };
   const lostError = (): SupersededError | null => {
     try {
@@ -160,7 +195,7 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
     if (lostError() !== null) return void fences.set(file, fence);
     fence[Symbol.dispose]();
     try {
-      if (read(file)?.text === text) rmSync(file);
+      if ([text, blankOf(text)].includes(read(file)?.text ?? '')) rmSync(file);
       newFolders.forEach((made) => rmdirSync(made));
     } catch {
       // The folder holds the run, or is gone.
@@ -187,7 +222,7 @@ function watchedFile(file: string, beatMs: number): WatchedLock {
 function lockFile(file: string, ownText: string, beatMs: number): LockStore {
   return {
     ...watchedFile(file, beatMs),
-    isOwn: (text) => text === ownText,
+    isOwn: (text) => text === ownText || text === blankOf(ownText),
     write(stale) {
       // The last holder removes the folders that it has made, if they are empty.
       makeFolder(dirname(file));
@@ -197,7 +232,7 @@ function lockFile(file: string, ownText: string, beatMs: number): LockStore {
         if ((error as NodeJS.ErrnoException).code === 'EEXIST') return 'refused';
         throw error;
       }
-      withRoomSync(file, () => writeFileSync(file, ownText));
+      writeLock(file, ownText);
       return stale === null ? 'created' : 'written';
     },
   };

@@ -12,6 +12,7 @@ import { asDataError } from '../folder.ts';
 import { ENTRY_BYTES, type EntryTable, entryTable } from './index-entry.ts';
 import { CLASSES, INDEX, MANIFEST, type Manifest, PAIRS, readManifest } from './manifest.ts';
 import { maybeRecordHeader, RECORD_HEADER_BYTES } from './record.ts';
+import { skipOf } from '../../core/read-or-skip.ts';
 
 const UINT32_BYTES = 4;
 const PAIR_BYTES = 3 * UINT32_BYTES;
@@ -53,7 +54,12 @@ export function openPrepared(path: string, options: LinkOptions, remote?: ShardA
   const shardFile = (index: number): string => manifest.shards[table.shardOf(index)]?.file as string;
   const items = itemTable(table.length, (index) => {
     const [source, part] = [table.sourceOf(index), table.partOf(index)];
-    return lazyItem(() => readImageName(shards, shardFile(index), table.offsetOf(index)), {
+    // The name lies in the record, so reading that of a skipped image would block this thread for a second wait.
+    const name = (): string =>
+      skipOf(dataset, index) === undefined
+        ? readImageName(shards, shardFile(index), table.offsetOf(index))
+        : `record at byte ${table.offsetOf(index)} of ${shardFile(index)}`;
+    return lazyItem(name, {
       classIndex: table.classOf(index),
       ...(source === undefined ? {} : { sourceIndex: source }),
       ...(part === undefined ? {} : { part }),
@@ -65,7 +71,7 @@ export function openPrepared(path: string, options: LinkOptions, remote?: ShardA
     readVerified(root, file, sha256); // This throws if the file has changed.
     return list;
   });
-  return imageDataset({
+  const dataset: ImageDataset = imageDataset({
     name: manifest.name,
     classes,
     items,
@@ -82,6 +88,7 @@ export function openPrepared(path: string, options: LinkOptions, remote?: ShardA
       ...(manifest.faces === true && { face: 'aligned' as const }),
     }),
   });
+  return dataset;
 }
 
 function missingPairsCaveat({ broken }: Manifest): string {

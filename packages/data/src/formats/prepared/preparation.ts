@@ -2,7 +2,7 @@
 // A complete set has a manifest, and an interrupted one has `preparing.json`. Both files store two hashes of the source
 // data set, which must still match: `fingerprint` covers its names and labels, and `content` its images and crops.
 import { existsSync, readFileSync } from 'node:fs';
-import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isAlive } from '@circlet/common';
@@ -80,7 +80,7 @@ interface SourceChecks {
 
 /**
  * Opens the folder for writing. It first waits for any process, on any host, that is preparing it. If an image that was
- * left out can now be read, the set is written again from that image on.
+ * left out can now be read, an unfinished set is written again from that image on. A complete one never changes.
  *
  * @param content Is absent if a fault of the disk has kept an image from being hashed.
  * @throws PrepareError, PrepareWriteError
@@ -111,7 +111,7 @@ export async function openPreparation(
     for (const { place } of leftOut) {
       if (!(await source.canRead(place))) continue;
       // Writing the set again would cost it an image of which it has an intact copy.
-      if (unread !== undefined) throw unread;
+      if (unread !== undefined && manifest === null) throw unread;
       return { manifest, firstMissed: place };
     }
     return { manifest, firstMissed: Infinity };
@@ -120,24 +120,23 @@ export async function openPreparation(
   try {
     // A complete set needs no lock, so it may lie in a read-only folder.
     let found = existsSync(join(folder, MANIFEST)) ? await examine() : null;
-    if (found?.manifest == null || found.firstMissed < Infinity) {
+    if (found?.manifest == null) {
       opened.push(await acquireLock(join(folder, LOCK_FILE), options));
       // Another process may have completed the set while this one waited for the lock.
       found = await examine();
     }
-    if (found.manifest !== null && found.firstMissed === Infinity) {
+    if (found.manifest !== null) {
+      if (found.firstMissed < Infinity) {
+        diskWatcher().warn(
+          `Images that ${folder} lacks can now be read. The set stays as it is, so that the runs which train on it can resume. To include those images in a new run, prepare the data with another --out.`,
+        );
+      }
       await closeAll(opened);
       return finishedPreparation(folder, found.manifest);
-    }
-    if (found.manifest !== null) {
-      diskWatcher().warn(
-        `Images that ${folder} lacks can now be read, so it is written again. It gets a new fingerprint, and a run that has trained on it cannot resume.`,
-      );
     }
     const owner = { host: hostname(), process: process.pid };
     const text = `${JSON.stringify({ ...settings, owner }, null, 2)}\n`;
     await writeFile(join(folder, IN_PROGRESS_FILE), text, { flush: true });
-    await rm(join(folder, MANIFEST), { force: true });
     return await openSetWriter(folder, dataset, settings, opened, found.firstMissed);
   } catch (error) {
     await closeAll(opened);

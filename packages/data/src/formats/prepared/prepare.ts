@@ -26,7 +26,7 @@ const BATCH_SIZE = 64;
 /**
  * Packs any data set into a prepared set: shard files with an index. Every image is decoded once, `atOnce` at a time,
  * and corrupt ones are left out. Identical files are counted and kept. Repeating the call resumes after an abort, a
- * kill or an I/O error. It also tries the images again that were left out, and adds those that can now be read.
+ * kill or an I/O error. A complete set is never changed, because runs may depend on it.
  *
  * Besides the original index, it needs 16 bytes of memory for each image, and twice that while its tables grow.
  *
@@ -37,7 +37,7 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
   warnOfUnknown('prepareDataset', options, PREPARE_OPTIONS);
   validateOptions(dataset, options);
   const { resize = {}, atOnce = 8, signal, onProgress = () => undefined } = options;
-  using reader = imageReader(resize);
+  using reader = imageReader({ ...resize, images: dataset });
   const read = (itemIndex: number): Promise<StoredImage | Error> =>
     imageToStore(reader, dataset.locate(itemIndex), options).catch(asImageFault);
   const source = {
@@ -96,7 +96,7 @@ async function assertSameRecords(
       const reading = isPixels || isCropped ? imageToStore(reader, location, options) : reader.stored(location);
       const image = await reading.catch(asImageFault);
       if (image instanceof SkippedRead) {
-        unread = skipOf(location);
+        unread = skipOf(dataset, itemIndex);
         continue;
       }
       if (!(image instanceof Error)) {

@@ -10,7 +10,7 @@ import { writeWhole } from '@circlet/common';
 import type { Item } from '../../contract.ts';
 import { column } from '../../core/columns.ts';
 import type { Decoding, ImageDataset } from '../../core/image-dataset.ts';
-import { lastSkip } from '../../core/read-or-skip.ts';
+import { readsOf } from '../../core/read-or-skip.ts';
 import { retryScan } from '../../core/retry-read.ts';
 import { DataError, PrepareError, PrepareWriteError } from '../../errors.ts';
 import { MAX_PREPARED_SHARDS } from '../../limits.ts';
@@ -98,7 +98,10 @@ export async function openSetWriter(
     finish: () =>
       withWriteErrors(folder, async () => {
         if (index.numImages === 0)
-          throw lastSkip() ?? new PrepareError(folder, `all ${index.numBroken} images of the source are unreadable`);
+          throw (
+            readsOf(dataset).lastSkip() ??
+            new PrepareError(folder, `all ${index.numBroken} images of the source are unreadable`)
+          );
         const shards = await writer.finish();
         await indexFile.sync();
         return await completeSet(index, settings, shards);

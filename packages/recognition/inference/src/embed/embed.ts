@@ -9,6 +9,7 @@ import { type LabelFlags, unusedLevelWarnings } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { pluginOptionsOf, rememberedLabels } from '@circlet/training/loader';
+import { readsOf } from '@circlet/data/internal';
 import { optionalInteger } from '../integer-flag.ts';
 import {
   type EmbeddingTensors,
@@ -100,6 +101,8 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   const labels = labelsOf(flags, recipe);
   const plugin = pluginOptionsOf(recipe.data, kind);
   await using dataset = await openImages(flags.images, kind, { ...flags, ...labels }, readerVersion, plugin);
+  const maxBroken = brokenLimit ?? recipe.data.maxBroken;
+  readsOf(dataset).limitTo(maxBroken);
   const caveats = [...model.caveats, ...dataset.caveats, ...unusedLevelWarnings(dataset, flags.classLevel)];
   for (const caveat of caveats) print(caveat);
 
@@ -117,7 +120,6 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
     model: { sha256: modelHash(recipe, tensors), path: resolve(model.source) },
     data: { name, path: absoluteSource(flags.images), kind, ...identity, readerVersion, labels, images: numImages },
   };
-  const maxBroken = brokenLimit ?? recipe.data.maxBroken;
   const job = { path: flags.output, model, tensors, runtime: { directory, threads }, images, settings, maxBroken };
   return await writeEmbeddings({ ...job, printsJson: flags.json === true }, dependencies);
 }

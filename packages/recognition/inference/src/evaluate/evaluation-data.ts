@@ -15,6 +15,7 @@ import {
   splitDataset,
   subset,
 } from '@circlet/data';
+import { readsOf } from '@circlet/data/internal';
 import { findOverlap, findTrainedImages, type TrainingRecord, UNKNOWN_TRAINING } from '@circlet/data/record';
 import { activePlugins } from '@circlet/plugins';
 import { mustBeDefined, type Recipe } from '@circlet/recipe';
@@ -56,12 +57,16 @@ type ImagesWithNotes = Pick<SelectedImages, 'dataset' | 'notes'>;
 const LABEL_KEYS = ['layout', 'classLevel', 'unknownLabels', 'namePattern', 'columns'] as const;
 
 /** Opens a model's own training data as its recipe says, and any other data as the flags say. @throws DataError, WorkerUsageError */
-export function openEvaluationData(source: string, recipe: Recipe, selection: DataSelection): Promise<ImageDataset> {
+export async function openEvaluationData(
+  source: string,
+  recipe: Recipe,
+  selection: DataSelection,
+): Promise<ImageDataset> {
   const { data } = recipe;
   const { kind, outsideLinks, pairs, labels } = selection;
   const isTrainingData = isSameSource(source, data.source);
   if (kind === undefined && isTrainingData) mustBeDefined(recipe, activePlugins(), 'dataset', data.kind);
-  return openDataset(source, {
+  const dataset = await openDataset(source, {
     // Other data inherits only the recipe's `classLevel` and `unknownLabels`.
     ...(isTrainingData ? datasetOptionsOf(data) : rememberedLabels(data)),
     ...labelOptionsOf(labels),
@@ -71,6 +76,8 @@ export function openEvaluationData(source: string, recipe: Recipe, selection: Da
     // A list of pairs says which of them match, so the images need no class labels.
     ...(pairs !== undefined && { allowLooseImages: true, allowEmptyClasses: true }),
   });
+  readsOf(dataset).limitTo(data.maxBroken);
+  return dataset;
 }
 
 /**

@@ -27,7 +27,7 @@ export function imagePairs(
         const row = rowOf.get(item);
         if (row !== undefined) return row;
         const hasNoFace = dataset.locate(item).face === null;
-        if (!hasNoFace) throw skipOf(dataset.locate(item)) ?? unreadableError(position);
+        if (!hasNoFace) throw skipOf(dataset, item) ?? unreadableError(position);
         rejected.add(Math.floor(position / 2));
         return 0; // Any row will do, because a rejected pair gets the lowest similarity.
       });

@@ -7,7 +7,7 @@ import {
   PairListError,
   templateEmbeddings,
 } from '@circlet/evaluation';
-import { lastSkip } from '@circlet/data/internal';
+import { readsOf } from '@circlet/data/internal';
 import type { Scoring } from './scoring.ts';
 
 /**
@@ -30,7 +30,7 @@ export function videoPairs(list: PairList, dataset: ImageDataset): Scoring<Liste
         media: new Uint8Array(intactFrames_N.length), // All frames are in one group, so they have equal weight.
         keepNorms: false,
       });
-      assertAllEmbedded(list, pairs, templates);
+      assertAllEmbedded(dataset, list, pairs, templates);
       const scores = evaluateListedPairs({ embeddings, dimension, pairs, same, numFolds: list.numFolds });
       const video = 'the mean of the unit embeddings of its frames, scaled to length 1';
       return Promise.resolve({ ...scores, conventions: { ...scores.conventions, video } });
@@ -39,14 +39,14 @@ export function videoPairs(list: PairList, dataset: ImageDataset): Scoring<Liste
 }
 
 /** A pair cannot be skipped, because the folds would shift and the score would not be comparable. */
-function assertAllEmbedded(list: PairList, pairs: Int32Array, embedded: Int32Array): void {
+function assertAllEmbedded(dataset: ImageDataset, list: PairList, pairs: Int32Array, embedded: Int32Array): void {
   const embeddedVideos = new Set(embedded);
   const firstMissing = pairs.findIndex((video) => !embeddedVideos.has(video));
   const pair = list.pairs[Math.floor(firstMissing / 2)];
   if (pair === undefined) return; // No video is missing, so `findIndex` gave -1.
   const { name, number } = firstMissing % 2 === 0 ? pair.first : pair.second;
   throw (
-    lastSkip() ??
+    readsOf(dataset).lastSkip() ??
     new PairListError(pair.line, `all frames of the video ${name}/${number} are unreadable; repair one of them`)
   );
 }

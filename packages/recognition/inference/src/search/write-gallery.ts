@@ -40,7 +40,7 @@ async function assertUnchanged(path: string, images: ImageDataset, items: Readon
     const { item, id, digest } = fieldsOf(line);
     if (digest === undefined || !items.has(item)) continue;
     const [found] = await imageDigests(images, { items: [item as number] });
-    if (found === digest || skipOf(images.locate(item as number)) !== undefined) continue;
+    if (found === digest || skipOf(images, item as number) !== undefined) continue;
     throw new WorkerUsageError(
       `--gallery: ${String(id)} has changed since it was embedded; run circlet embed again to update ${path}`,
     );

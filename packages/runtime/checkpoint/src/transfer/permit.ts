@@ -1,7 +1,8 @@
 // A worker that shares the coordinator's disk writes into the run folder itself, as long as its permit exists there. That
 // is an empty file, which only the coordinator creates, and only for a worker of the run. It goes when another worker
 // gets one, and when a job begins or ends. A worker that wakes after it was replaced can therefore change nothing.
-import { closeSync, openSync, readdirSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { rmSync } from '@circlet/common/internal/files';
 
@@ -12,9 +13,9 @@ export function permitPath(runDirectory: string, id: number): string {
 }
 
 /** Opens the permit, because NFS may answer a plain `stat` from its cache. @throws if it is gone or cannot be read */
-export function assertPermit(path: string): void {
+export async function confirmPermit(path: string): Promise<void> {
   try {
-    closeSync(openSync(path, 'r'));
+    await readFile(path);
   } catch (cause) {
     const isRevoked = (cause as NodeJS.ErrnoException).code === 'ENOENT';
     throw isRevoked

@@ -1,6 +1,6 @@
 import { mkdir, rmdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { guardFolder } from '@circlet/common/internal/files';
+import { guardFolder, systemErrorName } from '@circlet/common/internal/files';
 import {
   checkpointFolder,
   checkpointName,
@@ -42,7 +42,7 @@ import {
   PRETRAINED_FILE,
   probeName,
 } from './messages.ts';
-import { assertPermit, permitPath } from './permit.ts';
+import { confirmPermit, permitPath } from './permit.ts';
 
 /**
  * A worker's access to the run's output folder, which is on the host of the coordinator (the process that leads the
@@ -152,25 +152,21 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     const { isShared } = await storage();
     // Claims take turns, because a second permit would revoke the one with which a checkpoint is being written.
     const claimed = (permit = permit
-      .then((held) => (assertPermit(held), held))
+      .then((held) => confirmPermit(held).then(() => held))
       .catch(async () => {
         const upload = randomId();
         await request('claim', { upload, isCheckpoint });
         return permitPath(path, upload);
       }));
-    const assertMayWrite = await claimed.then(
-      (held) => () => assertPermit(held),
-      (error: unknown) => () => {
-        throw error;
-      },
-    );
-    return guardFolder(path, isShared ? { assertMayWrite, makeRoom } : {});
+    // A claim that has failed fails each write.
+    await claimed.catch(() => undefined);
+    const confirmMayWrite = (): Promise<void> => claimed.then(confirmPermit);
+    return guardFolder(path, isShared ? { confirmMayWrite, makeRoom } : {});
   };
   const announceModel = async (): Promise<void> => void (await request('replaceModel').catch(() => undefined));
   const throwUnreadable = (error: unknown): never => {
-    const { code = '' } = error as NodeJS.ErrnoException;
     // Only errors of a file system, such as ENOSPC, lack an explanation.
-    throw /^E[A-Z]+$/.test(code) ? new CheckpointUnreadableError(checkpoints, error) : error;
+    throw systemErrorName(error) !== undefined ? new CheckpointUnreadableError(checkpoints, error) : error;
   };
 
   return {

@@ -53,7 +53,7 @@ export interface RunFolderServerOptions {
   readonly teacher?: (() => TeacherFiles | Promise<TeacherFiles>) | undefined;
   /** Is called before the run's model is replaced. */
   readonly onReplaceModel?: () => void;
-  /** Removes an old checkpoint for a worker whose write lacks room, and returns whether there was one to spare. */
+  /** Sees to room for a worker whose write has lacked it, and returns whether another attempt may succeed. */
   readonly makeRoom?: () => boolean | Promise<boolean>;
 }
 
@@ -233,7 +233,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
       await (isCheckpoint ? mirror?.saveCheckpoint(step) : mirror?.saveFile(allowedName(name, 'run folder')));
     },
     async makeRoom() {
-      if (!(await makeRoom?.())) throw new Error('the run has no checkpoint to spare');
+      if (!(await makeRoom?.())) throw new Error('the run can make no more room');
     },
     async list() {
       const local = (await enqueue(() => listCheckpoints(checkpoints))).map(({ step }) => step);
