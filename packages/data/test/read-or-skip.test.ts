@@ -1,5 +1,5 @@
 // The rule that decides between waiting, skipping and giving up, on a simulated clock.
-import { mkdirSync, readdirSync } from 'node:fs';
+import { mkdirSync, readdirSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { isPassingFault } from '@circlet/common/internal';
 import { temporaryFolder } from '@circlet/testing/folders';
@@ -12,6 +12,7 @@ vi.mock('node:timers/promises', () => ({ setTimeout: (ms: number) => new Promise
 // The simulated clock would run on while a real call is pending.
 vi.mock('node:fs/promises', async (original) => ({
   ...(await original<object>()),
+  stat: (path: string) => Promise.resolve().then(() => statSync(path)),
   readdir: (path: string) => Promise.resolve().then(() => readdirSync(path)),
 }));
 
@@ -126,13 +127,15 @@ it('keeps data sets apart, unless they are trained together', async () => {
 
 it.each([
   ['files', 'a', 100, after('skipped', 1)],
+  ['all files of a class', 'emptied', 100, after('skipped', 1)],
   ['a class', 'gone', 100, after('skipped', 1)],
   ['the files of an empty mount point', 'empty', 100, after('read', 150)],
   ['the classes of an empty mount point', 'empty/a', 100, after('read', 150)],
   ['the whole data set', 'gone', 400, after('read', 150)],
 ])('tells a deletion from an unmounted disk, if %s are missing', async (_what, parent, count, expected) => {
   await using folder = await temporaryFolder();
-  for (const name of ['a/kept', 'empty']) mkdirSync(join(folder.path, name), { recursive: true });
+  for (const name of ['a/kept', 'empty', 'emptied']) mkdirSync(join(folder.path, name), { recursive: true });
+  for (const name of ['a', 'empty']) utimesSync(join(folder.path, name), 1, 1);
   const { fail, read } = await disk({}, (item) => ({ kind: 'file', path: join(folder.path, parent, `${item}.png`) }));
   fail(range(count), 150, /* isMissing */ true);
   expect(await read(range(4))).toEqual(expected);

@@ -1,6 +1,6 @@
 // A bad sector and a failing server give the same errors, so Circlet waits for both, and then tries other images of the
 // data set. A skip is no fact about an image, which is tried again whenever it is needed.
-import { readdir } from 'node:fs/promises';
+import { readdir, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readable } from '@circlet/common';
@@ -10,6 +10,7 @@ import { systemPath } from './file-names.ts';
 import type { ImageLocation } from './image-dataset.ts';
 import { DiskWait, diskWatcher, retryDelayMs, retryRead, retrySeconds } from './retry-read.ts';
 
+const START_MS = Date.now() - 1000 * process.uptime();
 const NUM_PROBES = 16;
 /** A fault that leaves this share of the other images readable is a local one, and gets a shorter wait. */
 const LOCAL_SHARE = 7 / 8;
@@ -194,12 +195,13 @@ export function unlessStalled<T>(name: string, read: () => Promise<T>): Promise<
   return retryRead(name, read, () => null);
 }
 
-/** Tells whether a file or its folder is gone from a folder that still has entries. An unmounted disk leaves none. */
+/** Tells whether a file or its folder was deleted. An unmounted disk leaves an empty folder that has not changed lately. */
 async function looksDeleted({ path, isMissing }: DiskFault): Promise<boolean> {
   if (isMissing !== true) return false;
   for (const folder of [dirname(path), dirname(dirname(path))]) {
     try {
-      return (await readdir(systemPath(folder))).length > 0;
+      const { mtimeMs } = await stat(systemPath(folder));
+      return mtimeMs > START_MS || (await readdir(systemPath(folder))).length > 0;
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') return false;
     }
