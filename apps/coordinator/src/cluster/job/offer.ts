@@ -20,7 +20,7 @@ export interface Offer {
   readonly cores: number;
   /** The most cores that the launcher allows this task alone, or null. */
   readonly maxCores: number | null;
-  /** The visible GPUs. Tasks that see the same ones divide them. */
+  /** The visible GPUs. Tasks that see the same ones divide them. A dead one has an empty UUID. */
   readonly gpus: readonly { readonly id: string; readonly uuid: string }[];
   /** The step of the newest checkpoint in this node's `--run-dir`, or -1. */
   readonly savedStep: number;
@@ -28,7 +28,7 @@ export interface Offer {
   readonly resumeStep?: number;
   /** Whether `--data` names a path that exists on this node. */
   readonly hasData?: boolean;
-  /** Why the task cannot train, or null. */
+  /** Why the task cannot train, or null. If it has `gpus` nonetheless, they are dead, and the job may do without them. */
   readonly problem: string | null;
   /** Whether `problem` comes from the machine, such as a dead GPU driver, and not from the user's flags. */
   readonly isNodeFault?: boolean;

@@ -231,7 +231,9 @@ function problemOf(offer: Offer, leaderOffer: Offer, all: readonly Offer[]): Err
       `${who} belongs to a job of ${offer.size} tasks, and task ${leaderOffer.rank} to one of ${leaderOffer.size}. Give all nodes the same --nodes, and each its own rank.`,
     );
   }
-  if (offer.problem !== null) {
+  // The workers of dead GPUs report them, and the coordinator decides whether enough others are left.
+  const isDispensable = offer.gpus.length > 0 && all.some(({ gpus, problem }) => problem === null && gpus.length > 0);
+  if (offer.problem !== null && !isDispensable) {
     const isNodeFault = offer.isNodeFault === true || all.some(({ problem }) => problem === null);
     return new (isNodeFault ? NodeFaultError : UsageError)(`${who}: ${offer.problem}`);
   }

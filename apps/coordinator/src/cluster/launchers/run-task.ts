@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { CIRCLET_VERSION, commandLine, EXIT, expandHome, IGNORES_HANGUP, messageOf, UsageError } from '@circlet/common';
-import { chooseGpus } from '@circlet/tensorflow/hardware';
+import { chooseGpus, DeviceError } from '@circlet/tensorflow/hardware';
 import { installForDevice } from '@circlet/tensorflow/install';
 import { codeHash } from '@circlet/worker/tasks';
 import type { Caller } from '../../caller.ts';
@@ -227,16 +227,19 @@ async function offerOf(
     ...stepsOnThisNode(flags),
     hasData: flags.data !== undefined && existsSync(expandHome(flags.data)),
   };
+  const asDead = (id: string): Offer['gpus'][number] => ({ id, uuid: '' });
   let hasGpus = false;
   try {
     const device = deviceChoice(flags.device);
-    const { gpus } = await chooseGpus(device, process.env);
+    const { gpus, dead = [] } = await chooseGpus(device, process.env);
     hasGpus = gpus.length > 0;
     await installForDevice(device, signal);
-    return { ...offer, gpus: gpus.map(({ id, uuid }) => ({ id, uuid })) };
+    return { ...offer, gpus: [...gpus.map(({ id, uuid }) => ({ id, uuid })), ...dead.map(asDead)] };
   } catch (error) {
-    // The leader fails the whole job with this error, so that no task waits for this one.
-    return { ...offer, ...describeSetupError(error, hasGpus) };
+    // Without a driver, the number of GPUs is unknown, and one stands for all.
+    const dead = error instanceof DeviceError && error.fault === 'driver' ? (error.dead ?? ['0']) : [];
+    // Unless other nodes can make up for dead GPUs, the leader fails the whole job, so that no task waits for this one.
+    return { ...offer, gpus: dead.map(asDead), ...describeSetupError(error, hasGpus) };
   }
 }
 
