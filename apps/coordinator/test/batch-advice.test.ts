@@ -68,7 +68,7 @@ it.each([...presetNames, ...paperNames()])('leaves nothing to warn of once %s fo
     const flags = { ...(batchSize !== undefined && { batchSize }), set: ['batch.spreadClasses=true', ...set] };
     const recipe = overriddenRecipe(original, flags, 'fp32');
     const division = { numWorkers, numShards: microBatchesFor(recipe, numWorkers) };
-    return batchWarnings(original, recipe, division, assumedNodes(numWorkers)).then((warnings) =>
+    return batchWarnings(() => original, recipe, division, assumedNodes(numWorkers)).then((warnings) =>
       [...warnings, rateNote(original, recipe) ?? ''].join(' ').trim(),
     );
   };
@@ -96,13 +96,14 @@ it.each([
 ])('tells a flag from the recipe’s own value, also without --batch-size: %s', (setting, flags) => {
   const recipe = recipeOf('face-r100', undefined, [setting]);
   const launch = { flags: { set: [setting] }, text: recipeText('face-r100'), written: recipe, recipe };
-  const { original } = batchAdvice(launch as never);
+  const original = batchAdvice(launch as never).original();
   expect(idleGpusWarning(original, recipe, { numWorkers: 64, numShards: 64 })).toContain(flags);
 });
 
 it('advises on a recipe that only its flags complete', () => {
   const launch = { flags: { batchSize: 512 }, text: 'name: partial', written: faces, recipe: faces };
-  expect(batchAdvice(launch as never)).toEqual({ original: faces, rateAdvice: null });
+  const advice = batchAdvice(launch as never);
+  expect([advice.original(), advice.rateAdvice]).toEqual([faces, null]);
 });
 
 it('counts the images of the busiest GPU', () => {

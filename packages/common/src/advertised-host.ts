@@ -12,14 +12,15 @@ export function isLoopback(host: string): boolean {
   return /^(localhost|127(\.\d{1,3}){3}|::1|\[::1\]|lo)$/i.test(host);
 }
 
-/** Returns the host of `tcp://HOST:PORT`. */
-export function hostOf(endpoint: string): string {
-  return endpoint.replace(/^tcp:\/\//, '').replace(/:[^:]*$/, '');
+/** Splits a ZeroMQ address such as `tcp://10.0.0.1:7000` or `tcp://[fd00::1]:7000`. */
+export function hostAndPort(address: string): { readonly host: string; readonly port: number } {
+  const [, host = '', port = ''] = /^tcp:\/\/(.+):(\d+|\*)$/.exec(address) ?? [];
+  return { host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) };
 }
 
 /** Whether a ZeroMQ endpoint, such as `tcp://HOST:PORT` or `ipc://PATH`, can only be reached from its own machine. */
 export function isLocalEndpoint(endpoint: string): boolean {
-  return endpoint.startsWith('ipc:') || isLoopback(hostOf(endpoint));
+  return endpoint.startsWith('ipc:') || isLoopback(hostAndPort(endpoint).host);
 }
 
 /**

@@ -8,7 +8,7 @@ export { type CrashOutput, crashOutput } from './crash-output.ts';
 export { distinctWarnings, warnOfUnknownOptions } from './unknown-options.ts';
 export { openNameless } from './crash-record.ts';
 export { holderOf, type LockRecord, type LockStore, takeLock, Tenure, watchLock, type WatchedLock } from './lease.ts';
-export { hostOf, isLocalEndpoint, isLoopback } from './advertised-host.ts';
+export { hostAndPort, isLocalEndpoint, isLoopback } from './advertised-host.ts';
 export { isPassingFault, pathExists } from './passing-faults.ts';
 export { checkPortRange, FIREWALL_ADVICE, listenOnFreePort, networkTest, portsFor } from './port-range.ts';
 export { HAS_TCP_TIMEOUTS } from './system/features.ts';

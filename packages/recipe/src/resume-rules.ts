@@ -1,6 +1,7 @@
 // The rules that say what a change of each recipe key does to a resumed run. The command prints them, the workers follow
 // them, and the reference lists them.
 import { isPairLevel } from './loss-schema.ts';
+import { optimizerOf } from './optimizers/table.ts';
 import { isBuiltIn } from './plugins.ts';
 import type { Recipe } from './recipe.ts';
 
@@ -146,10 +147,10 @@ const UPDATE_RULES: readonly ResumeRule[] = [
   },
   {
     keys: ['optimizer.*'],
-    when: differs('Whether the optimizer is SGD', ({ optimizer }) => optimizer.kind === 'sgd'),
+    when: differs('The kind of optimizer state', ({ optimizer }) => optimizerOf(optimizer).slots.join()),
     kind: 'resets',
     effect:
-      'A change between SGD and Adam starts the new optimizer from the saved weights, with an empty state. It may need another --lr.',
+      'A change such as that between SGD and Adam starts the new optimizer from the saved weights, with an empty state. It may need another --lr.',
   },
   {
     keys: ['optimizer.rateFactors.*', 'freezeBackbone.steps', 'model.linearProbe'],

@@ -1,5 +1,5 @@
 import { UsageError } from '@circlet/common';
-import { hostOf } from '@circlet/common/internal';
+import { hostAndPort } from '@circlet/common/internal';
 import { isLoopback, type PageFlags, SECURITY_MODES, type SecurityMode } from '@circlet/security';
 import type { AccessOptions } from '../cluster/security/job-security.ts';
 
@@ -27,7 +27,7 @@ export function accessOptions(flags: AccessFlags, bind: string | null): AccessOp
 function securityMode({ security }: AccessFlags, bind: string | null): SecurityMode {
   if (security === undefined) {
     if (bind === null) return 'authenticated';
-    return isLoopback(hostOf(bind)) ? 'plain' : 'encrypted';
+    return isLoopback(hostAndPort(bind).host) ? 'plain' : 'encrypted';
   }
   const mode = SECURITY_MODES.find((name) => name === security);
   if (mode === undefined) {
@@ -38,9 +38,9 @@ function securityMode({ security }: AccessFlags, bind: string | null): SecurityM
 
 /** Returns a warning if the job is unprotected on a network, and otherwise null. */
 export function accessWarning({ mode }: AccessOptions, bind: string): string | null {
-  if (mode !== 'plain' || isLoopback(hostOf(bind))) return null;
+  if (mode !== 'plain' || isLoopback(hostAndPort(bind).host)) return null;
   return (
-    `--security=plain on ${hostOf(bind)} lets anyone who reaches this address join, ` +
+    `--security=plain on ${hostAndPort(bind).host} lets anyone who reaches this address join, ` +
     'read and change the training. Omit the flag unless nobody else is on this network.'
   );
 }

@@ -1,33 +1,30 @@
 // Advises on a batch size that does not suit the learning rate, the number of workers or batch norm. It never changes the batch.
 import { counted } from '@circlet/common/format';
-import { isBuiltIn, parseWrittenRecipe, type Recipe, RecipeInvalidError, type WrittenRecipe } from '@circlet/recipe';
+import { isBuiltIn, parseWrittenRecipe, type Recipe, RecipeInvalidError } from '@circlet/recipe';
 import { unevenDealCost } from '@circlet/recipe/internal';
 import { ENOUGH_CLASSES } from '../cluster/settings/micro-batches.ts';
 import { flagValues } from '../cluster/settings/recipe-overrides.ts';
 import { batchNormSize } from '../cluster/settings/resume-changes.ts';
-import { rateAdvice, rateNote } from './rate-advice.ts';
+import { type OriginalRecipe, rateAdvice, rateNote } from './rate-advice.ts';
 import type { ResolvedLaunch } from './resolve-launch.ts';
 
 type Launch = Pick<ResolvedLaunch, 'flags' | 'text' | 'written' | 'recipe'>;
 
 export interface BatchAdvice {
-  /** The recipe without flags, whose rate and warm-up suit its own batch size. */
-  readonly original: WrittenRecipe;
+  /** Parses the recipe again without the flags, which only some advice needs. */
+  readonly original: () => OriginalRecipe;
   /** A note that the learning rate or the warm-up does not suit --batch-size, or null. */
   readonly rateAdvice: string | null;
 }
 
 export function batchAdvice(launch: Launch): BatchAdvice {
-  const original = originalRecipe(launch);
-  return { original, rateAdvice: launch.flags.batchSize === undefined ? null : rateNote(original, launch.recipe) };
+  const original = (): OriginalRecipe => originalRecipe(launch);
+  return { original, rateAdvice: launch.flags.batchSize === undefined ? null : rateNote(original(), launch.recipe) };
 }
 
-function originalRecipe({ flags, text, written }: Launch): WrittenRecipe {
+function originalRecipe({ flags, text, written }: Launch): OriginalRecipe {
   try {
-    const original = parseWrittenRecipe(text, flags.plugin);
-    // A flag's warm-up steps are the user's own, even if they equal the recipe's.
-    if (!('schedule.warmupSteps' in flagValues(flags))) return original;
-    return { ...original, schedule: { ...original.schedule, warmupSteps: 0 } };
+    return { ...parseWrittenRecipe(text, flags.plugin), hasWarmupFlag: 'schedule.warmupSteps' in flagValues(flags) };
   } catch (error) {
     // The file may be complete only with the flags.
     if (error instanceof RecipeInvalidError) return written;
@@ -50,12 +47,12 @@ type Division = Readonly<Record<'numWorkers' | 'numShards', number>>;
  * @param numGpuNodes - The number of nodes whose GPUs should be kept busy, or null to leave that question out.
  */
 export async function batchWarnings(
-  original: WrittenRecipe,
+  original: () => OriginalRecipe,
   recipe: Recipe,
   division: Division,
   numGpuNodes: number | null,
 ): Promise<string[]> {
-  const idle = numGpuNodes === null ? null : idleGpusWarning(original, recipe, division, numGpuNodes);
+  const idle = numGpuNodes === null ? null : idleGpusWarning(original(), recipe, division, numGpuNodes);
   const enough = numGpuNodes === null ? 1 : enoughImages(recipe, numGpuNodes);
   const uneven = idle === null ? unevenBatchWarning(recipe, division, enough) : null;
   const isCured = idle !== null && recipe.batch.shardSize === null && enoughImages(recipe, 1) >= ENOUGH_CLASSES;
@@ -165,7 +162,7 @@ function enoughImages({ model }: Recipe, numNodes: number): number {
 
 /** Returns a warning if the batch is so small that the GPUs wait for communication, and otherwise null. */
 export function idleGpusWarning(
-  original: WrittenRecipe,
+  original: OriginalRecipe,
   recipe: Recipe,
   { numWorkers: numGpus, numShards }: Division,
   numNodes: number = assumedNodes(numGpus),

@@ -3,6 +3,12 @@
 import type { Recipe, WrittenRecipe } from '@circlet/recipe';
 import { optimizerOf } from '@circlet/recipe/internal';
 
+/** The recipe without flags, whose rate and warm-up suit its own batch size. */
+export interface OriginalRecipe extends WrittenRecipe {
+  /** Whether a flag sets the warm-up steps. They are then the user's own, even if they equal the recipe's. */
+  readonly hasWarmupFlag?: boolean;
+}
+
 /** The SGD runs that InsightFace has published (recognition/arcface_torch/configs), all of which have 20 epochs. */
 const PUBLISHED_RUNS = [
   { batch: 512, rate: 0.1, warmupEpochs: 0 },
@@ -16,8 +22,8 @@ const [SMALLEST_RUN, LARGEST_UNRAISED_RUN, FIRST_RAISED_RUN, , LARGEST_RUN] = PU
 /** A rate this many times the advised one is no rounding of it. */
 const TOO_HIGH = 1.25;
 
-/** Returns the flags that suit a batch of this size, and says what they rest on. `original` is the recipe without flags. */
-export function rateAdvice(original: WrittenRecipe, recipe: Recipe, batch: number): string {
+/** Returns the flags that suit a batch of this size, and says what they rest on. */
+export function rateAdvice(original: OriginalRecipe, recipe: Recipe, batch: number): string {
   const { optimizer } = recipe;
   // A rate that no flag has changed belongs to the batch that the recipe was written for.
   const isOwnRate = optimizer.learningRate === original.optimizer.learningRate;
@@ -28,18 +34,18 @@ export function rateAdvice(original: WrittenRecipe, recipe: Recipe, batch: numbe
 }
 
 /** Returns the recipe's own rate, scaled to another batch. */
-function ownRateFor(original: WrittenRecipe, recipe: Recipe, batch: number): number {
+function ownRateFor(original: OriginalRecipe, recipe: Recipe, batch: number): number {
   const scale = rateScale(original, recipe, batch) / rateScale(original, recipe, original.batch.global);
   return original.optimizer.learningRate * scale;
 }
 
 /** Only a large batch has published values to compare with, and only under the recipe's own optimizer. */
-function isComparable(original: WrittenRecipe, { optimizer }: Recipe, batch: number): boolean {
+function isComparable(original: OriginalRecipe, { optimizer }: Recipe, batch: number): boolean {
   return batch >= LARGEST_UNRAISED_RUN.batch && optimizer.kind === original.optimizer.kind;
 }
 
 /** Returns a note if the rate or the warm-up does not suit the batch that `--batch-size` has set, and otherwise null. */
-export function rateNote(original: WrittenRecipe, recipe: Recipe): string | null {
+export function rateNote(original: OriginalRecipe, recipe: Recipe): string | null {
   const [batch, ownBatch] = [recipe.batch.global, original.batch.global];
   const [rate, ownRate] = [recipe.optimizer.learningRate, original.optimizer.learningRate];
   if (batch > ownBatch / 2 && batch < 2 * ownBatch) return null;
@@ -58,7 +64,7 @@ export function rateNote(original: WrittenRecipe, recipe: Recipe): string | null
   return isShort ? `A raised learning rate needs a longer warm-up. ${advice}` : null;
 }
 
-function describe(original: WrittenRecipe, recipe: Recipe, batch: number, rate: number): string {
+function describe(original: OriginalRecipe, recipe: Recipe, batch: number, rate: number): string {
   const flags = [`--lr=${rounded(rate)}`, ...warmupFlags(original, recipe, batch)].join(' ');
   if (batch <= original.batch.global) return flags;
   const limit = largestKnownBatch(original);
@@ -82,7 +88,7 @@ function largestKnownBatch({ batch }: WrittenRecipe): number {
  * Returns a number to which the advised rate is proportional. SGD's grows in proportion to a small batch, and then follows the
  * published runs. Adam's grows with the square root of the batch.
  */
-function rateScale(original: WrittenRecipe, { optimizer }: Recipe, batch: number): number {
+function rateScale(original: OriginalRecipe, { optimizer }: Recipe, batch: number): number {
   const known = Math.min(batch, largestKnownBatch(original));
   if (optimizerOf(optimizer).rateScaling === 'sqrt') return Math.sqrt(known);
   const below = PUBLISHED_RUNS.findLast((run) => run.batch < known) ?? { batch: 0, rate: 0 };
@@ -92,7 +98,7 @@ function rateScale(original: WrittenRecipe, { optimizer }: Recipe, batch: number
 }
 
 /** Returns the flags for the warm-up of a raised rate. They never shorten one that is counted in epochs. */
-function warmupFlags(original: WrittenRecipe, recipe: Recipe, batch: number): string[] {
+function warmupFlags(original: OriginalRecipe, recipe: Recipe, batch: number): string[] {
   if (rateScale(original, recipe, batch) <= rateScale(original, recipe, original.batch.global)) return [];
   const nextRun = PUBLISHED_RUNS.find((run) => run.batch >= Math.max(batch, FIRST_RAISED_RUN.batch)) ?? LARGEST_RUN;
   // A run that is shorter than the published ones gives the warm-up the same share of its epochs.
@@ -103,8 +109,11 @@ function warmupFlags(original: WrittenRecipe, recipe: Recipe, batch: number): st
   return [`--set=schedule.warmupEpochs=${epochs}`, ...noSteps];
 }
 
-function hasOwnWarmupSteps(original: WrittenRecipe, { schedule }: Recipe): boolean {
-  return schedule.warmupSteps > 0 && schedule.warmupSteps !== original.schedule.warmupSteps;
+function hasOwnWarmupSteps(original: OriginalRecipe, { schedule }: Recipe): boolean {
+  return (
+    schedule.warmupSteps > 0 &&
+    (original.hasWarmupFlag === true || schedule.warmupSteps !== original.schedule.warmupSteps)
+  );
 }
 
 function rounded(value: number): number {

@@ -1,12 +1,9 @@
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
+import { hostAndPort } from '@circlet/common/internal';
 
-/** Splits a ZeroMQ address such as `tcp://10.0.0.1:7000` or `tcp://[fd00::1]:7000`. */
-export function hostAndPort(address: string): { readonly host: string; readonly port: number } {
-  const [, host = '', port = ''] = /^tcp:\/\/(.+):(\d+|\*)$/.exec(address) ?? [];
-  return { host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(port) };
-}
+export { hostAndPort };
 
 /** Formats a ZeroMQ address. The port `*` stands for any free port. */
 export function tcpAddress(host: string, port: number | '*'): string {
