@@ -143,6 +143,7 @@ describe("a loss's parameters and buffers", () => {
     ['an all-gather', 3, 3, {}],
     ['gradient caching', 3, 4, {}],
     ['kept activations', 2, 4, { 'batch.keepActivations': true }],
+    ['unequal shares', 5, 5, {}],
     ['pairs alone', 2, 4, { losses: [{ kind: 'pairs' }] }],
   ])('train as in plain tfjs with %s', async (_, numWorkers, numShards, settings) => {
     await using some = workers(numWorkers, numShards, settings);
@@ -150,9 +151,12 @@ describe("a loss's parameters and buffers", () => {
     const state = await trained(some);
     for (const [name, values] of Object.entries(expected)) expect(valuesOf(state, name), name).toEqual(near(values));
     expect(valuesOf(state, 'loss/0.calls')).toEqual([3]);
-    // A class-level buffer changes by the mean over the micro-batches.
-    if (!('losses' in settings))
-      expect(valuesOf(state, 'loss/1.counts')).toEqual(near(Array(CLASSES).fill(12 / numShards)));
+    // A class-level buffer changes by the mean over the micro-batches, weighted by their sizes.
+    const meanSize = numShards === 5 ? (2 * 3 ** 2 + 3 * 2 ** 2) / 12 : 12 / numShards;
+    if (!('losses' in settings) && numShards !== 5)
+      expect(valuesOf(state, 'loss/1.counts')).toEqual(near(Array(CLASSES).fill(meanSize)));
+    if (numShards === 5)
+      expect([...valuesOf(state, 'loss/1.counts')].reduce((a, b) => a + b)).toBeCloseTo(CLASSES * meanSize, 4);
   });
 
   it.each([2, 4])('train beside a sharded head as beside a whole one, with %i micro-batches', async (numShards) => {

@@ -33,13 +33,15 @@ export function batchOf({ size, numClasses, pixels = 8 * 8, seed = 1 }: BatchOpt
   return { images, labels, items: Int32Array.from({ length: size }, (_, sample) => sample) };
 }
 
-/** A global batch cut into equal shards, in order. */
+/** Cuts a global batch into micro-batches, in order. The first ones take the remainder. */
 export function shardsOf(batch: ImageBatch, numShards: number): ImageBatch[] {
-  const size = batch.labels.length / numShards;
-  const pixels = batch.images.length / batch.labels.length;
+  const { length } = batch.labels;
+  const pixels = batch.images.length / length;
+  const firstOf = (shard: number): number =>
+    shard * Math.floor(length / numShards) + Math.min(shard, length % numShards);
   return Array.from({ length: numShards }, (_, shard) => ({
-    images: batch.images.slice(shard * size * pixels, (shard + 1) * size * pixels),
-    labels: batch.labels.slice(shard * size, (shard + 1) * size),
-    items: batch.items.slice(shard * size, (shard + 1) * size),
+    images: batch.images.slice(firstOf(shard) * pixels, firstOf(shard + 1) * pixels),
+    labels: batch.labels.slice(firstOf(shard), firstOf(shard + 1)),
+    items: batch.items.slice(firstOf(shard), firstOf(shard + 1)),
   }));
 }

@@ -6,9 +6,11 @@ import { deferredCommitFlags, type StepRequests, type Trainer, type TrainingBatc
 import type { TrainingData } from '@circlet/training/loader';
 import { describe, expect, it } from 'vitest';
 import type { ControlLink } from '../src/control/control-link.ts';
+import { ShareTooLarge } from '../src/errors.ts';
 import { interruptibly, ReadsFailed, reportDiskWaits, shareInterruption } from '../src/loop/failed-reads.ts';
 import { stepPhases } from '../src/loop/phases.ts';
 import { initialProgress } from '../src/loop/progress.ts';
+import { Steps } from '../src/loop/steps.ts';
 import type { TrainingLoop } from '../src/loop/training-loop.ts';
 import { ValidationStopped } from '../src/loop/validation.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
@@ -222,3 +224,30 @@ it('shows a wait for the disk in the heartbeats and in the log, until a request 
   expect([numReads, waits]).toEqual([2, ['waiting for the disk', null]]);
   expect(sent).toEqual([['note', { level: 'warn', text: naming(hostname(), process.pid, '/data/1.png') }]]);
 });
+
+it.each([
+  [true, 'Array buffer allocation failed', true],
+  [false, 'Array buffer allocation failed', false],
+  [true, 'another fault', false],
+])(
+  'asks for smaller micro-batches only if there are any (%s), and only for lack of memory (%s)',
+  async (canShrink, message, asks) => {
+    const trainer = { step: 0, gradients: () => Promise.reject(new RangeError(message)) };
+    const nothing = () => undefined;
+    const loop = {
+      trainer,
+      canShrink,
+      data: {},
+      phases: stepPhases(nothing),
+      nextCommitFlags: nothing,
+      precompileForResize: nothing,
+    };
+    const computing = new Steps(loop as never).computeAndAllReduce({
+      step: 0,
+      index: 0,
+      microBatches: [],
+      diskFault: null,
+    });
+    await expect(computing).rejects.toBeInstanceOf(asks ? ShareTooLarge : RangeError);
+  },
+);

@@ -209,3 +209,27 @@ it.each([
   };
   expect((await flopsAt(plannedWorkers)) / (await flopsAt(plannedWorkers - 1))).toBeGreaterThan(atLeast);
 });
+
+it('starts the collective ops in one order, although the depth of a graph may follow its number of images', async () => {
+  // Large convolutions have this property, because they work through a batch in groups.
+  const deeperIfOdd: Network = {
+    ...network,
+    forward(images_BHWC, context) {
+      let weight = context.parameters['fc.weight'] as tf.Tensor;
+      for (const _ of range(0, 100 * (images_BHWC.shape[0] % 2))) weight = tf.neg(weight);
+      return network.forward(images_BHWC, { ...context, parameters: { ...context.parameters, 'fc.weight': weight } });
+    },
+  };
+  const hashOf = async (rank: number) => {
+    const options = { engine: tensorflowEngine(testRuntime()), recipe: tinyRecipe({ 'batch.global': 9 }), ...LENGTH };
+    await using trainer = createTrainer({
+      ...options,
+      network: deeperIfOdd,
+      numShards: 2,
+      group: null,
+      place: { rank, size: 2 },
+    });
+    return trainer.planHash;
+  };
+  expect(await hashOf(0)).toBe(await hashOf(1));
+});

@@ -88,7 +88,10 @@ export function stateOf(place: Place, run: string, checkpoint: string): SavedSta
 }
 
 function microBatchSize(place: Place, run: string, checkpoint: string): number {
-  return stateOf(place, run, checkpoint).sampler.plan.shardSize;
+  const { shardSize } = stateOf(place, run, checkpoint).sampler.plan;
+  const { shards } = JSON.parse(readFileSync(join(place.path, run, 'run.json'), 'utf8')) as { shards: number };
+  // Unequal micro-batches are cut from one whole batch of the sampler.
+  return shardSize === recipeOf(place, run).batch.global ? Math.floor(shardSize / shards) : shardSize;
 }
 
 /** @param end - How the command is ended, and after which step. */

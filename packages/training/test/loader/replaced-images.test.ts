@@ -110,6 +110,24 @@ epochs: 3`);
     expect((await again.batches(1)).length).toBe(2);
     expect(wanted.length, 'once an epoch').toBe(3);
     expect(told.map(({ position }) => position).toSorted((a, b) => a - b)).toEqual(wanted);
+
+    // Unequal shares cut across the sampler's own micro-batches, and load the same images for the same positions.
+    const ofShares: number[] = [];
+    for (const [rank, rows] of [
+      { first: 0, count: 1 },
+      { first: 1, count: 3 },
+    ].entries()) {
+      again.deal({ first: rank, count: 1 }, [rows]);
+      for (let batch = 0; batch < 6; batch++) {
+        const planned = [0, 1].flatMap((shard) => [...again.sampler.shard(Math.floor(batch / 2), batch % 2, shard)]);
+        const expected = planned.map((item, row): unknown =>
+          wanted.includes(4 * batch + row) ? expect.any(Number) : item,
+        );
+        expect([...(await again.batches(batch))[0]!.items]).toEqual(expected.splice(rows.first, rows.count));
+        ofShares.push(...again.takeReplaced().map(({ position }) => position));
+      }
+    }
+    expect(ofShares.toSorted((a, b) => a - b)).toEqual(wanted);
     expect(told.every(({ image, replacement }) => image === 'x/2.pgm' && /^x\/[013]\.pgm$/.test(replacement))).toBe(
       true,
     );

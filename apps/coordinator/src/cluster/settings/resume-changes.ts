@@ -39,14 +39,14 @@ export async function savedRun(resume: ResumePoint): Promise<SavedRun> {
   const state = path === undefined ? null : await readCheckpointState(path).catch(() => null);
   const recipe = state === null ? stored : parseStoredRecipe(state.recipe);
   const plannedSize = (state?.sampler as Partial<SamplerState> | null | undefined)?.plan?.shardSize;
-  // A sampler knows only equal micro-batches, so run.json decides, unless it describes a job with another batch size.
+  // A sampler knows only equal micro-batches, so run.json decides, unless the checkpoint may be from an earlier job.
   const jobSize = resume.shards === null ? null : stored.batch.global / resume.shards;
-  const isSameBatch = stored.batch.global === recipe.batch.global;
+  const isOfJob = stored.batch.global === recipe.batch.global && (isFolder || plannedSize === recipe.batch.global);
   return {
     ...resume,
     // A checkpoint also has the activation checkpointing that its workers chose for their hardware.
     trainedRecipe: { ...recipe, model: { ...recipe.model, recompute: stored.model.recompute } },
-    microBatchSize: (isSameBatch ? jobSize : null) ?? plannedSize ?? jobSize,
+    microBatchSize: (isOfJob ? jobSize : null) ?? plannedSize ?? jobSize,
     weights: existsSync(join(resume.run, 'model.safetensors')) ? resume.run : (path ?? resume.run),
   };
 }
