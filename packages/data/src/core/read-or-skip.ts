@@ -187,7 +187,8 @@ export function readsOfFiles(list: () => readonly string[] | Promise<readonly st
 
 /** Returns the fault for which an image of a data set was skipped, unless it was read since. */
 export function skipOf(images: Listing, itemIndex: number): DiskFaultError | undefined {
-  return readsOf(images).skipOf(images.locate(itemIndex));
+  const reads = readsOf(images);
+  return reads.lastSkip() && reads.skipOf(images.locate(itemIndex));
 }
 
 /** Makes one attempt. @throws DiskFaultError if it stalls for the whole wait */
