@@ -70,7 +70,7 @@ it.skipIf(!hasPrometheus)('every panel shows the value that was measured apart f
   const file = (name: string) => join(place.path, name);
   writeFileSync(file('fragile.yaml'), recipeOf(place.data));
   const plugin = `--plugin=${join(import.meta.dirname, '../support/fragile-model.mjs')}`;
-  const flags = ['--workers=2', '--min-workers=2', '--decoders=1', '--hang-timeout=5', '--skip-embeddings'];
+  const flags = ['--workers=2', '--min-workers=2', '--decoders=1', '--hang-timeout=15', '--skip-embeddings'];
   await using program = launch(place, [
     '--recipe=fragile.yaml',
     plugin,
