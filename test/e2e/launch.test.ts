@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
+import { readCheckpoint } from '@circlet/checkpoint';
 import { formatScore } from '@circlet/common/format';
 import { readSafetensors } from '@circlet/training/checkpoint';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -20,7 +21,7 @@ describe('a run of two workers', () => {
   const read = (name: string): string => readFileSync(join(folder, name), 'utf8');
 
   beforeAll(async () => {
-    const recipe = place.recipe({ steps: STEPS, checkpointEvery: 10 });
+    const recipe = place.recipe({ steps: STEPS, checkpointEvery: 10, more: 'movingAverage: { decay: 0.5 }' });
     await using program = circlet(['launch', `--recipe=${recipe}`, '--workers=2', '--threads=1'], { cwd: place.path });
     printed = await succeeded(program);
     await untilAllGone(program);
@@ -49,6 +50,21 @@ describe('a run of two workers', () => {
     expect(read('report/index.html')).toContain(score);
     // Nobody asked for a trace.
     expect(place.files().filter((file) => file.includes('trace'))).toEqual([]);
+  });
+
+  it("saves the EMA as the model, and the run's place in its checkpoint", async () => {
+    const last = await readCheckpoint(join(folder, `checkpoints/step-0000${STEPS}`));
+    const { tensors } = await readSafetensors(join(folder, 'model.safetensors'));
+    expect(tensors.get('conv1.weight')?.values).toEqual(last.optimizer.get('average/conv1.weight')!.values);
+    expect(last).toMatchObject({ epoch: STEPS / 3, sampler: { step: STEPS }, random: { seed: 1, position: STEPS } });
+  });
+
+  it('follows the schedule of all its epochs, although maxSteps ends it earlier', () => {
+    const { steps } = JSON.parse(read('history.json')) as { steps: { columns: { learningRate: number[] } } };
+    const rateAt = (step: number) => 0.025 * (1 + Math.cos((Math.PI * step) / (3 * STEPS)));
+    expect(steps.columns.learningRate).toEqual(
+      Array.from({ length: STEPS }, (_, step): unknown => expect.closeTo(rateAt(step), 4)),
+    );
   });
 
   it.concurrent('gets the same score from evaluate', async () => {

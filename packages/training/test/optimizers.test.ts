@@ -65,6 +65,8 @@ function goldenModel(): Model {
   return { network, parameters, stem: null, buffers: [], lossBuffers: [], initialValues };
 }
 
+const model = goldenModel();
+
 const engines = {
   TensorFlow: tensorflowEngine(testRuntime()),
   eager: eagerEngine(),
@@ -91,7 +93,6 @@ describe.each(Object.entries(engines))(
       const { options, norms, parameters } = golden.cases[name] as Trajectories['cases'][string];
       const optimizer = { learningRate: 1, ...options } as unknown as OptimizerRecipe;
       const recipe = tinyRecipe({ optimizer: optimizer as never });
-      const model = goldenModel();
       using variables = createVariables(engine, model, recipe);
       using apply = optimizerStep(engine, { recipe, model, memory: null } as never, variables);
       for (const [step, gradients] of golden.gradients.entries()) {
@@ -115,9 +116,8 @@ describe.each(Object.entries(engines))(
           using snapshot = variables.parameters[parameter]!.snapshot();
           const values = await snapshot.read();
           // Twelve float32 steps of different association: some units in the last place of values up to 5.
-          expected.forEach((value, i) =>
-            expect(Math.abs((values[i] ?? NaN) - value), `${parameter}[${i}] after step ${step}`).toBeLessThan(5e-6),
-          );
+          const error = Math.max(...expected.map((value, i) => Math.abs((values[i] ?? NaN) - value)));
+          expect(error, `${parameter} after step ${step}`).toBeLessThan(5e-6);
         }
       }
     });

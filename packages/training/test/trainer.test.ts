@@ -233,23 +233,26 @@ describe('gradients and apply', () => {
     expect(await backboneStep(false, 1e-3)).toBeCloseTo(0.5, 4);
   });
 
-  it.each(['sgd', 'adam', 'adamw'])('weight decay in %s skips the class weights below headDecayFloor', async (kind) => {
-    // The first row is below the floor. The second is above it only by its negative value.
-    const values = Float32Array.from({ length: 32 }, (_, i) =>
-      i === 9 ? -0.5 : 0.01 * Math.sin(i) * (i < 16 ? 1 : 50),
-    );
-    const rowsAfterStep = async (keys: object): Promise<Float32Array> => {
-      const optimizer = { kind, learningRate: 0.01, ...(kind !== 'sgd' && { epsilon: 1 }), ...keys };
-      await using trainer = trainerOf(tinyRecipe({ optimizer }));
-      trainer.loadWeights(new Map([['head.weight', { shape: [4, 8], values }]]));
-      await trainer.apply(await trainer.gradients([batch]));
-      return valuesOf(await trainer.snapshot(), 'head.weight');
-    };
-    const [free, decayed] = [await rowsAfterStep({}), await rowsAfterStep({ weightDecay: 10 })];
-    const floored = await rowsAfterStep({ weightDecay: 10, headDecayFloor: 0.1 });
-    expect(Math.max(...free.subarray(0, 8).map((value, i) => Math.abs(value - decayed[i]!)))).toBeGreaterThan(1e-6);
-    floored.forEach((value, i) => expect(value).toBeCloseTo((i < 8 ? free : decayed)[i]!, 6));
-  });
+  it.each(firstInTest(1, ['sgd', 'adam', 'adamw']))(
+    'weight decay in %s skips the class weights below headDecayFloor',
+    async (kind) => {
+      // The first row is below the floor. The second is above it only by its negative value.
+      const values = Float32Array.from({ length: 32 }, (_, i) =>
+        i === 9 ? -0.5 : 0.01 * Math.sin(i) * (i < 16 ? 1 : 50),
+      );
+      const rowsAfterStep = async (keys: object): Promise<Float32Array> => {
+        const optimizer = { kind, learningRate: 0.01, ...(kind !== 'sgd' && { epsilon: 1 }), ...keys };
+        await using trainer = trainerOf(tinyRecipe({ optimizer }));
+        trainer.loadWeights(new Map([['head.weight', { shape: [4, 8], values }]]));
+        await trainer.apply(await trainer.gradients([batch]));
+        return valuesOf(await trainer.snapshot(), 'head.weight');
+      };
+      const [free, decayed] = [await rowsAfterStep({}), await rowsAfterStep({ weightDecay: 10 })];
+      const floored = await rowsAfterStep({ weightDecay: 10, headDecayFloor: 0.1 });
+      expect(Math.max(...free.subarray(0, 8).map((value, i) => Math.abs(value - decayed[i]!)))).toBeGreaterThan(1e-6);
+      floored.forEach((value, i) => expect(value).toBeCloseTo((i < 8 ? free : decayed)[i]!, 6));
+    },
+  );
 
   it('running statistics take the mean over micro-batches once a step, with momentum 0.1', async () => {
     const shards = shardsOf(batch, 2);

@@ -1,6 +1,6 @@
 // However a batch is divided, a step must equal that of the whole batch, as long as batch norm sees the same statistics.
 import type { OverrideValue } from '@circlet/recipe';
-import { batchOf } from '@circlet/testing/images';
+import { batchOf, shardsOf } from '@circlet/testing/images';
 import { expect, it } from 'vitest';
 import { cluster, largestDifference } from '../support/cluster.ts';
 import { tinyNetwork } from '../support/tiny-network.ts';
@@ -29,19 +29,30 @@ function expectSameStep(actual: Awaited<ReturnType<typeof trained>>, expected: t
   expect(actual.gradientNorm / expected.gradientNorm).toBeCloseTo(1, 3);
   for (const key of ['meanPositive', 'meanNegative', 'validAnchors'] as const)
     expect(actual.statistics[key], key).toBeCloseTo(expected.statistics[key], 3);
-  for (const state of actual.states) expect(largestDifference(expected.states[0]!, state)).toBeLessThan(1e-3);
+  for (const { step, tensors } of actual.states) {
+    const replicated = new Map([...tensors].filter(([, { part }]) => part === undefined));
+    expect(largestDifference({ step, tensors: replicated }, expected.states[0]!)).toBeLessThan(1e-3);
+  }
 }
 
+const [CLASS_LEVEL, BOTH_LEVELS] = [{}, { losses: BOTH }];
+const wholeBatch = new Map<object, ReturnType<typeof trained>>();
+
 it.each([
-  ['a class-level loss', {}, 5],
-  ['both levels, with gradient caching', { losses: BOTH }, 5],
-  ['a deterministic run', { deterministic: true, threads: 1, 'batch.microBatchSize': 4 }, 5],
-  ['SyncBatchNorm', { 'model.batchNorm': 'synchronised' }, 2],
-])('two workers with micro-batches take the step of the whole batch: %s', async (_what, keys, numShards) => {
-  expectSameStep(
-    await trained(keys, 2, numShards),
-    await trained({ ...keys, deterministic: false, 'batch.microBatchSize': null }),
-  );
+  ['a class-level loss', CLASS_LEVEL, {}, 5],
+  ['a deterministic run', CLASS_LEVEL, { deterministic: true, threads: 1, 'batch.microBatchSize': 4 }, 5],
+  ['gradient caching', BOTH_LEVELS, {}, 4],
+  ['gradient caching and a sharded head', BOTH_LEVELS, { 'head.sharded': true }, 4],
+  ['kept activations', BOTH_LEVELS, { 'batch.keepActivations': true }, 4],
+  ['SyncBatchNorm', { 'model.batchNorm': 'synchronised' }, {}, 4],
+])('two workers with micro-batches take the step of the whole batch: %s', async (_what, keys, division, numShards) => {
+  if (!wholeBatch.has(keys)) wholeBatch.set(keys, trained(keys));
+  const expected = await wholeBatch.get(keys)!;
+  const actual = await trained({ ...keys, ...division }, 2, numShards);
+  expectSameStep(actual, expected);
+  const lanes = actual.exchanges.map(({ lane }) => lane);
+  expect(lanes).toContain('bulk');
+  if ('head.sharded' in division) expect(lanes).toContain('urgent');
 });
 
 it('gives each micro-batch its own dropout mask and statistics, on whichever worker it runs', async () => {
@@ -53,7 +64,15 @@ it('gives each micro-batch its own dropout mask and statistics, on whichever wor
       numWorkers,
       numShards: 2,
     });
-    await run.step(batch);
+    // With one mask for both micro-batches, their order would not matter.
+    const halves = shardsOf(batch, 2).reverse();
+    const swapped = await run.gradients({
+      ...batch,
+      images: Buffer.concat(halves.map(({ images }) => images)),
+      labels: Int32Array.from(halves.flatMap(({ labels }) => [...labels])),
+    });
+    run.trainers.forEach((trainer, rank) => trainer.discard(swapped[rank]!));
+    expect((await run.step(batch))[0]!.loss).not.toBeCloseTo(swapped[0]!.loss, 2);
     return await run.trainers[0]!.snapshot();
   };
   expect(largestDifference(await stateWith(1), await stateWith(2))).toBeLessThan(1e-3);

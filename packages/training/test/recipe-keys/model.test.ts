@@ -6,6 +6,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it, vi } from 'vitest';
 import { buildNetwork } from '../../src/plan/build-network.ts';
 import { estimateMemory } from '../../src/plan/estimate-memory.ts';
+import { buildModel } from '../../src/plan/model.ts';
 import { testRuntime } from '../support/cluster.ts';
 import { schemaKeys, within } from '../support/schema-keys.ts';
 import { tinyRecipe } from '../support/tiny-recipe.ts';
@@ -107,6 +108,17 @@ describe.each(BUILT_IN_BACKBONES)('$name', ({ name, options }) => {
       true,
     );
   });
+});
+
+it("caches the output of a ViT's lower half only if data.cacheFeatures is set and all of that half is frozen", () => {
+  const recipe = recipeOf('vit');
+  const network = buildNetwork(recipe.model);
+  const hasStem = (cacheFeatures: boolean, frozen: Network['parameters']) => {
+    const optimizer = { ...recipe.optimizer, rateFactors: frozen.map(({ name }) => ({ layer: name, factor: 0 })) };
+    return buildModel(network, { ...recipe, optimizer, data: { ...recipe.data, cacheFeatures } }, null).stem !== null;
+  };
+  const lower = network.parameters.slice(0, -20);
+  expect([hasStem(true, lower), hasStem(false, lower), hasStem(true, lower.slice(1))]).toEqual([true, false, false]);
 });
 
 it.each([

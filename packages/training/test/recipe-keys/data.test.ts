@@ -1,13 +1,14 @@
 // Follows the keys of `data` from a recipe to the pixels that a trainer gets, through real decoder processes.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { imageLoader } from '@circlet/data';
+import { createSampler, imageLoader, openDataset } from '@circlet/data';
 import type { OverrideValue } from '@circlet/recipe';
 import { firstInTest } from '@circlet/testing/cases';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { batchOf } from '@circlet/testing/images';
 import { afterAll, expect, it } from 'vitest';
 import { augmentOptions } from '../../src/loader/recipe-options.ts';
+import { splitForTraining } from '../../src/loader/split-for-training.ts';
 import { openTrainingData } from '../../src/loader/training-data.ts';
 import { schemaKeys, within } from '../support/schema-keys.ts';
 import { tinyRecipe } from '../support/tiny-recipe.ts';
@@ -110,4 +111,51 @@ it('augments nothing by default, and pads photos with black and emoji with white
   });
   expect(augmentOptions(augmentation, 'emoji').padCrop?.fill).toBe(255);
   expect(augmentOptions({ ...augmentation, cropFill: 0 }, 'emoji').padCrop?.fill).toBe(0);
+});
+
+it("passes a recipe's transforms to the decoders", async () => {
+  const recipe = tinyRecipe();
+  await using data = await openTrainingData(
+    { ...recipe, data: { ...recipe.data, transforms: [{ kind: 'unheard-of', options: {} }] } },
+    folder.path,
+    1,
+  );
+  data.deal({ first: 0, count: 1 });
+  await expect(data.batches(0)).rejects.toThrow('unheard-of');
+});
+
+const PK = { kind: 'pk', classesPerBatch: 2, imagesPerClass: 8, shuffleBatch: false } as const;
+const SHUFFLED = { kind: 'shuffled', globalBatch: 16 } as const;
+
+it.each([
+  [{}, SHUFFLED],
+  [
+    { 'data.weight': 3, 'data.more': [{ source: 'other' }] },
+    { ...SHUFFLED, weights: [{ numClasses: 2, weight: 3 }] },
+  ],
+  [{ 'data.sampler': { P: 2, K: 8 } }, PK],
+  [{ 'data.sampler': { P: 2, K: 8, everyImage: true } }, { ...PK, everyImage: true }],
+  [
+    { 'data.sampler': { P: 2, K: 8 }, 'batch.spreadClasses': true },
+    { ...PK, spreadClasses: true },
+  ],
+  [
+    { 'data.sampler': { P: 2, K: 8 }, 'batch.shuffle': true },
+    { ...PK, shuffleBatch: true },
+  ],
+])('draws the images in the order of its seed and of %j', async (keys, plan) => {
+  const { sampler, split } = splitForTraining(await openDataset(folder.path), tinyRecipe({ seed: 7, ...keys }), 2);
+  const orderOf = (each: typeof sampler) => [each.stepsPerEpoch, each.shard(0, 0, 0), each.shard(1, 1, 1)];
+  expect(orderOf(sampler)).toEqual(orderOf(createSampler(split.train, { ...plan, seed: 7, shardSize: 8 })));
+});
+
+it.each([
+  [{}, [64, undefined, 64], ''],
+  [{ 'data.quarterTurns': true }, [256, undefined, 64], ''],
+  [{ 'data.unseenEvery': 0, 'validation.classEvery': 2 }, [64, 64, undefined], '2 of the training classes'],
+  [{ 'validation.classEvery': 4, 'validation.by': 'image' }, [48, 16, 64], '16 of the training images'],
+])('with %j, it trains, validates and tests on %j images', async (keys, counts, note) => {
+  const { split, validation } = splitForTraining(await openDataset(folder.path), tinyRecipe(keys), 1);
+  expect([split.train, validation, split.unseen].map((images) => images?.items.length)).toEqual(counts);
+  expect(split.train.notes.join()).toContain(note);
 });
