@@ -7,7 +7,7 @@ import { readable } from '@circlet/common';
 import { DiskFaultError, TooManyUnreadImagesError } from '../errors.ts';
 import { type DiskFault, diskFaultOf } from './disk-faults.ts';
 import { systemPath } from './file-names.ts';
-import type { ImageLocation } from './image-dataset.ts';
+import type { ImageLocation } from './image-location.ts';
 import { DiskWait, diskWatcher, retryDelayMs, retryRead, retrySeconds } from './retry-read.ts';
 
 const START_MS = Date.now() - 1000 * process.uptime();

@@ -49,7 +49,6 @@ export const CROPPED_FACE: Required<Region> = {
 
 /**
  * Returns regions of an image as files of their own: an aligned JPEG for a face with landmarks, and a PNG for a box.
- * @param images The image's data set. With it, all calls share one wait for a failing disk.
  * @throws Error if it cannot be read, or a box lies outside it
  */
 export async function croppedFiles(
