@@ -62,15 +62,6 @@ export class DiskFaultError extends DataUnreadableError {
   }
 }
 
-/** The disk withholds more images than may be skipped, although it delivers others. */
-export class TooManyUnreadImagesError extends DiskFaultError {
-  constructor(path: string, reason: string, limit: number) {
-    super(path, reason, /* waitedSeconds */ 0);
-    this.name = 'DiskFaultError';
-    this.message = `data: cannot read "${path}": ${reason}. Other images can be read, but at most ${limit} are skipped. Check the disk, restore the files, or raise the limit: in training with --set=data.maxBroken=N, and in embed with --max-broken=N. Remove such files only if no unfinished run trains on them`;
-  }
-}
-
 /** A data set in object storage cannot be opened or read. */
 export class DataStorageError extends DataError {
   readonly code = 'CIRCLET_DATA_STORAGE';

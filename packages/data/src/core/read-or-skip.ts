@@ -4,8 +4,8 @@ import { readdir, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readable } from '@circlet/common';
-import { DiskFaultError, TooManyUnreadImagesError } from '../errors.ts';
-import { type DiskFault, diskFaultOf } from './disk-faults.ts';
+import { DiskFaultError } from '../errors.ts';
+import { type DiskFault, diskFaultOf, tooManyUnread } from './disk-faults.ts';
 import { systemPath } from './file-names.ts';
 import type { ImageLocation } from './image-location.ts';
 import { DiskWait, diskWatcher, retryDelayMs, retryRead, retrySeconds } from './retry-read.ts';
@@ -123,7 +123,7 @@ export class ImageReads {
           const localWait = diskWatcher().isSampling === true ? SHORTEST_WAIT_SECONDS : LOCAL_WAIT_SECONDS;
           const isAllowed = this.#skips.faults.size < limit || this.skipOf(location) !== undefined;
           if (isAllowed && (isFinal || secondsSince(localSinceMs) >= localWait)) this.#skip(location, outcome, seconds);
-          if (isFinal) throw new TooManyUnreadImagesError(name, outcome.reason, limit);
+          if (isFinal) throw tooManyUnread(name, outcome.reason, limit);
         }
         wait ??= new DiskWait(outcome);
         if (isOver || diskWatcher().isStopped?.() === true) throw wait.error();

@@ -1,4 +1,5 @@
-import { type DiskFaultError, NO_FACE, TooManyBrokenImagesError, TooManyUnreadImagesError } from '../errors.ts';
+import { tooManyUnread } from '../core/disk-faults.ts';
+import { type DiskFaultError, NO_FACE, TooManyBrokenImagesError } from '../errors.ts';
 
 interface SkippedImage {
   readonly id: string;
@@ -40,7 +41,7 @@ export class FailedImages {
     this.assertFewCorrupt();
     const [unread] = this.#unread.values();
     if (unread !== undefined && this.#corrupt.length + this.#unread.size > this.#maxBroken)
-      throw new TooManyUnreadImagesError(unread.path, unread.reason, this.#maxBroken);
+      throw tooManyUnread(unread.path, unread.reason, this.#maxBroken);
   }
 
   assertFewCorrupt(): void {
