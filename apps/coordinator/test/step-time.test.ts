@@ -19,7 +19,7 @@ function measured(ranks: readonly (readonly [data: number, compute: number])[], 
 const LOAD = { load: 1, cores: 8, cpuPressure: 0, cpuSteal: 0, edges: [], exchangedBytes: 0 };
 
 function paceOf(lastStep: number, steps: readonly RankStep[]) {
-  const sum = (key: keyof RankStep) => steps.reduce((all, step) => all + step[key], 0);
+  const sum = (key: 'data' | 'wait' | 'compute') => steps.reduce((all, step) => all + step[key], 0);
   return {
     ...LOAD,
     lastStep,
@@ -268,6 +268,15 @@ describe('a run', () => {
   ])('with a stall of %i s after every %i steps warns %i times, and sees no cure', (seconds, period, count) => {
     const { notes, warnings } = watched(2_000, (step) => (step % period === 0 ? stalled(seconds) : healthy));
     expect([notes.length, warnings.length]).toEqual([2, count]);
+  });
+
+  it('counts the pause after its last step, but not the time in which it finishes', () => {
+    const { watch, members, sums } = watched(10, () => healthy);
+    watch.message({ kind: 'progress', body: emptyProgress });
+    watch.pace({ generation: 1, members }, 'a', { ...paceOf(9, []), checkpointSeconds: 2 });
+    sums.nowMs = 60_000;
+    watch.message({ kind: 'heartbeat', body: { step: 9, phase: 'checkpoint', residentBytes: 0, shareDone: 0 } });
+    expect([sums.total.checkpoint, sums.passed.checkpoint]).toEqual([2, 2]);
   });
 
   it('tells the log and the pages of a wait, of its cure and of its return', () => {

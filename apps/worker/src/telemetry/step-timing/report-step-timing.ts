@@ -11,7 +11,7 @@ type TimingReport = ControlBodies['pace'];
 export interface StepTimingReporter {
   /** Adds an optimizer step. `pending` has the timings of its gradient computation. */
   step(step: number, secondsByPhase: SecondsByPhase, pending: GradientTimings, work: StepWork): void;
-  /** Sends what has not been reported yet, with the phases that have followed the last step. */
+  /** Sends the remaining steps. The pauses that have followed the last one get a report without steps. */
   flush(secondsByPhase?: SecondsByPhase): void;
 }
 
@@ -106,7 +106,10 @@ export function reportStepTiming(dependencies: StepTimingDependencies): StepTimi
       lastStep = step;
       if (nowMs() - lastMs >= intervalMs) flush();
     },
-    flush,
+    flush(secondsByPhase) {
+      flush();
+      flush(secondsByPhase);
+    },
   };
 }
 

@@ -104,6 +104,8 @@ export function watchStepTime(dependencies: StepTimeDependencies): StepTimeWatch
         reported = passed;
       }
       lastReports[member.rank] = report;
+      // A report without steps has the pauses after the loop's last step, so no step is under way.
+      if (report.steps === 0 && member.rank === 0) openStep = null;
       // All ranks pause together, and rank 0 has the most to do meanwhile.
       const times = member.rank === 0 ? [pausesOf(report), ...split(report)] : split(report);
       if (times.length === 0) return;
