@@ -28,6 +28,7 @@ class Twin:
     def __init__(self, recipe: Recipe, has_head: bool, steps_per_epoch: int, micro_batch_sizes: list[int]) -> None:
         self.network = build_network(recipe)
         self.loss = build_loss(recipe)
+        assert sum(micro_batch_sizes) == recipe["batch.global"]
         self.micro_batch_sizes = [recipe["batch.global"]] if recipe["model.batchNorm"] == "synchronised" else micro_batch_sizes
         roles = {name: role_of(self.network, name) for name, each in self.network.named_parameters() if each.requires_grad}
         self.optimizer = Optimizer(recipe, roles | ({HEAD: "head"} if has_head else {}), steps_per_epoch)

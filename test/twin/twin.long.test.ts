@@ -62,7 +62,7 @@ describeTwin(() => {
     const recipe = { ...shipped, model, precision: 'fp32', data: { ...shipped.data, source: 'photos', augmentation } };
     writeFileSync(
       join(place.path, 'draws.json'),
-      JSON.stringify({ recipe, stepsPerEpoch: 1, microBatchSizes: [8, 8] }),
+      JSON.stringify({ recipe, stepsPerEpoch: 1, microBatchSizes: [shipped.batch.global] }),
     );
     await expect(replay(place.path)).rejects.toThrow(
       'does not implement data.augmentation.grey=0.1, data.augmentation.blur=2.',
