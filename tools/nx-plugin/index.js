@@ -22,6 +22,8 @@ const BENCH = 'tools/bench';
 const RECIPES = 'packages/recipe/recipes';
 const INSTALL_TENSORFLOW = { projects: ['tensorflow'], target: 'install' };
 const LINT_SETTINGS = ['eslint.config.js', 'tsconfig.*.json', 'tools/eslint/*'];
+/** Nx decides what is current. By its own record, tsc would not restore an output that was edited or removed. */
+const NOT_INCREMENTAL = '--composite false --incremental false --tsBuildInfoFile null';
 const GRACE_PERIOD_MS = 600_000;
 
 /** Nx runs a command with cmd.exe on Windows, and with sh elsewhere. */
@@ -61,7 +63,7 @@ function targetsOf(root, workspaceRoot) {
     const configs = ['tsconfig.lib.json', 'tsconfig.commonjs.json'].filter(has);
     // With `isolatedDeclarations`, a file's JavaScript and declarations follow from that file alone. So the build needs neither to
     // check types nor to read imports, which would take most of its time.
-    const emit = configs.map((config) => `tsc -p ${config} --noCheck --noResolve`);
+    const emit = configs.map((config) => `tsc -p ${config} --noCheck --noResolve ${NOT_INCREMENTAL}`);
     const prune = `node ${posix.relative(root, 'tools/nx-plugin/prune-output.mjs')}`;
     targets['build'] = {
       ...run([prune, ...emit, ...(has('scripts/bundle.mjs') ? ['node scripts/bundle.mjs'] : [])].join(' && ')),
@@ -71,7 +73,7 @@ function targetsOf(root, workspaceRoot) {
       outputs: ['{projectRoot}/dist', '{projectRoot}/commonjs/dist'],
     };
     targets['typecheck'] = {
-      ...run('tsc -p tsconfig.lib.json --noEmit --composite false --incremental false --tsBuildInfoFile null'),
+      ...run(`tsc -p tsconfig.lib.json --noEmit ${NOT_INCREMENTAL}`),
       cache: true,
       // It reads the declarations of the projects that this one imports.
       dependsOn: ['generate', '^build'],

@@ -11,7 +11,6 @@ const list = (folder) => (existsSync(folder) ? readdirSync(folder, { recursive: 
 // A set of names notices a change of case, which some file systems ignore.
 const sources = new Set(list('src'));
 for (const folder of ['dist', 'commonjs/dist']) {
-  // This includes .tsbuildinfo, by which tsc would take an edited or missing output for current.
   const stale = list(folder).filter((name) => !sources.has(name.replace(EMITTED, '.ts')));
   for (const name of stale) rmSync(join(folder, name), { recursive: true, force: true });
 }
