@@ -133,6 +133,15 @@ it('ends a ResNet in a BNNeck if the embedding is as long as its features, and o
   expect([lastOf(256), lastOf(96)]).toEqual([expect.stringMatching(/^bottleneck\./), expect.stringMatching(/^fc\./)]);
 });
 
+it("draws the network's initial weights from the recipe's seed", () => {
+  const firstWeights = (seed: number) => {
+    const [first] = buildModel(networkOf('iresnet'), tinyRecipe({ seed }), null).initialValues();
+    return first;
+  };
+  expect(firstWeights(2)).toEqual(firstWeights(2));
+  expect(firstWeights(2)).not.toEqual(firstWeights(1));
+});
+
 it('trains only the linear layer of a probe, and never that of the whitening', () => {
   const trainedOf = ({ parameters }: Network) =>
     parameters.filter(({ trainable }) => trainable).map(({ name }) => name);

@@ -10,9 +10,11 @@ import { restoreCheckpoint, restoreEvaluatedModel } from '../../src/state/restor
 import { copyLocalRows } from '../../src/state/sharded-rows.ts';
 import { cluster } from '../support/cluster.ts';
 import { tinyNetwork } from '../support/tiny-network.ts';
-import { tinyRecipe } from '../support/tiny-recipe.ts';
+import { LOSSES, tinyRecipe } from '../support/tiny-recipe.ts';
 
 const KEYS = {
+  // Each class has two rows.
+  losses: [LOSSES['subcenter-arcface']],
   'optimizer.kind': 'adam',
   'optimizer.rateFactors': [{ layer: 'conv1', factor: 0 }],
   movingAverage: { decay: 0.2, warmup: true, buffers: true },
