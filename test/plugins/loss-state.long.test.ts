@@ -143,7 +143,7 @@ describe("a loss's parameters and buffers", () => {
     ['an all-gather', 3, 3, {}],
     ['gradient caching', 3, 4, {}],
     ['kept activations', 2, 4, { 'batch.keepActivations': true }],
-    ['unequal shares', 5, 5, {}],
+    ['unequal micro-batches', 1, 5, {}],
     ['pairs alone', 2, 4, { losses: [{ kind: 'pairs' }] }],
   ])('train as in plain tfjs with %s', async (_, numWorkers, numShards, settings) => {
     await using some = workers(numWorkers, numShards, settings);

@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { applyOverrides, presetText } from '@circlet/recipe';
+import { presetText } from '@circlet/recipe';
 import { temporaryFolder } from '@circlet/testing/folders';
-import { failure, usageError } from '@circlet/testing/matchers';
+import { usageError } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import {
   effectiveRecipe,
