@@ -27,6 +27,7 @@ describe('a worker that fails', () => {
     const running = joinRun({
       coordinator: router.lastEndpoint ?? '',
       slot: 0,
+      device: { hardware: { device: 'cpu', nativeBf16: false } },
       host: undefined,
       patienceMs: 120_000,
       circletVersion: '1.0.0',
