@@ -16,7 +16,8 @@ describe('a run that cannot learn', () => {
       expect(code).toBe(0);
       return stdout + stderr;
     };
-    expect(await outputOf('--check', '--workers=3')).toMatch(/gamma and margin swapped[^]*33%.*--batch-size=6 /);
+    const uneven = ['--workers=3', '--set=batch.microBatchSize=2'];
+    expect(await outputOf('--check', ...uneven)).toMatch(/gamma and margin swapped[^]*33%.*--batch-size=6 /);
 
     const output = await outputOf('--workers=1', '--run-dir=run');
     expect(output).toContain('gamma and margin swapped');
