@@ -1,13 +1,14 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, promises, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeWhole } from '@circlet/common';
 import { isPassingFault } from '@circlet/common/internal';
-import { guardFolder } from '@circlet/common/internal/files';
+import { guardFolder, mkdir } from '@circlet/common/internal/files';
 import { contentOf } from '@circlet/testing/checkpoint-content';
 import { failure } from '@circlet/testing/matchers';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { draftCheckpoint, readCheckpoint, runFolderClient, runFolderServer, writeCheckpoint } from '../src/index.ts';
 
 let run = '';
@@ -42,6 +43,21 @@ describe('a worker that was replaced', () => {
     replace();
     await expect(upload.finish(draft.complete(contentOf(2)))).rejects.toSatisfy(isPassingFault);
     expect(latest()).toBe('step-000001');
+  });
+
+  it('does not trust a permit that it has read before it was suspended', async () => {
+    const { readFile } = promises;
+    const readThenSleep = async (path: unknown) => {
+      const contents = await readFile(path as string);
+      replace();
+      vi.spyOn(Date, 'now').mockReturnValue(Date.now() + 20_000);
+      return contents;
+    };
+    using _claim = await worker().folder.claim();
+    const read = vi.spyOn(promises, 'readFile').mockImplementationOnce(readThenSleep);
+    syncBuiltinESMExports();
+    onTestFinished(() => (read.mockRestore(), syncBuiltinESMExports()));
+    await expect(mkdir(join(run, 'late'))).rejects.toThrow(/taken over/);
   });
 
   it('does not delete checkpoints', async () => {

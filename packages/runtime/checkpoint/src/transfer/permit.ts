@@ -8,6 +8,9 @@ import { rmSync } from '@circlet/common/internal/files';
 
 export const PERMIT_NAME: RegExp = /^\.writer-\d+$/;
 
+/** A permit whose read has taken longer than this is read once more. */
+const FRESH_MS = 1_000;
+
 export function permitPath(runDirectory: string, id: number): string {
   return join(runDirectory, `.writer-${id}`);
 }
@@ -15,7 +18,10 @@ export function permitPath(runDirectory: string, id: number): string {
 /** Opens the permit, because NFS may answer a plain `stat` from its cache. @throws if it is gone or cannot be read */
 export async function confirmPermit(path: string): Promise<void> {
   try {
+    const beginMs = Date.now();
     await readFile(path);
+    // A read takes several turns of the event loop, between which the process may have been suspended and replaced.
+    if (Date.now() - beginMs > FRESH_MS) await readFile(path);
   } catch (cause) {
     const isRevoked = (cause as NodeJS.ErrnoException).code === 'ENOENT';
     throw isRevoked
