@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { imageFingerprints } from '../src/copies/fingerprints.ts';
 import { watchDisk } from '../src/core/retry-read.ts';
 import { RunCache } from '../src/core/run-cache.ts';
-import { imageDigests, imageLoader, openDataset, prepareDataset, subset } from '../src/index.ts';
+import { imageDigests, imageFile, imageLoader, openDataset, prepareDataset, subset } from '../src/index.ts';
 import { recordTraining } from '../src/record/training-record.ts';
 import { tempFolder } from './support/files.ts';
 import { flatGrey } from './support/images.ts';
@@ -68,6 +68,15 @@ it('blames the data for too many unreadable images only if the corrupt ones suff
   await loader.load(request(0));
   expect(isStorageOutage(await loader.load(request(2)).catch((error: unknown) => error))).toBe(true);
   await expect(loader.load(request(4))).rejects.toThrow(failure('CIRCLET_DATA_TOO_MANY_BROKEN', 'found 2'));
+});
+
+it('does not wait for a deleted file that is read without its data set', async () => {
+  await using disk = await photos();
+  vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '1');
+  onWarning = vi.fn();
+  rmSync(disk.pathOf(0));
+  await expect(imageFile(disk.dataset.locate(0), {})).rejects.toThrow('ENOENT');
+  expect(onWarning).not.toHaveBeenCalled();
 });
 
 it('blames the disk if it has withheld all images of a tiny set', async () => {

@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { crc32, inflateRaw } from 'node:zlib';
-import { describeSystemError, FailedRead } from '../core/disk-faults.ts';
+import { describeSystemError, type DiskFault, diskFaultOf, FailedRead } from '../core/disk-faults.ts';
 import { systemPath } from '../core/file-names.ts';
 import type { ImageLocation, Images } from '../core/image-dataset.ts';
 import { nameOf, readsOf, unlessStalled } from '../core/read-or-skip.ts';
@@ -37,9 +37,15 @@ export function storedReader({ runBlocking, images }: DiskOptions): StoredReader
   return readerWith(runBlocking, (location, read) => {
     if (runBlocking !== undefined) return unlessStalled(nameOf(location), read);
     return images === undefined
-      ? retryRead(nameOf(location), read)
+      ? retryRead(nameOf(location), read, faultUnlessMissing)
       : readsOf(images).readOrSkip(location, read, probeImage);
   });
+}
+
+/** Without other images to try, a missing file counts as deleted, and is not waited for. */
+function faultUnlessMissing(error: unknown, path: string): DiskFault | null {
+  const fault = diskFaultOf(error, path);
+  return fault?.isMissing === true ? null : fault;
 }
 
 /** Reads an image once, to see whether its disk works. */
