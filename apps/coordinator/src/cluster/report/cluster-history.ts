@@ -4,6 +4,8 @@ import type { LoggedEvent } from '../run-folder/run-events.ts';
 
 /** A report lists only the last events, because readers look for how a run ended. */
 const MAX_EVENTS = 200;
+/** Every worker may warn of each image that it cannot read, which must not push all other events off the list. */
+const MAX_WARNINGS = 50;
 const MAX_MARKERS = 100;
 
 /** The labels of the counted events. A count of zero is shown only for those in `ALWAYS_SHOWN`. */
@@ -53,7 +55,10 @@ export function clusterHistory(
   events: readonly (LoggedEvent & { readonly step: number })[],
   startedMs: number,
 ): ClusterHistory {
-  const described = events.flatMap(({ timeMs, event, fields }) => {
+  const warnings = events.filter(({ event, fields }) => event === 'note' && fields['level'] === 'warn');
+  const olderWarnings = new Set(warnings.slice(0, -MAX_WARNINGS));
+  const kept = events.filter((logged) => !olderWarnings.has(logged));
+  const described = kept.flatMap(({ timeMs, event, fields }) => {
     const description = ONLY_COUNTED.has(event) ? null : describeEvent(event, fields);
     if (description === null) return [];
     const { kind, text, reason } = description;
@@ -65,7 +70,7 @@ export function clusterHistory(
   return {
     counts: countsOf(events),
     events: described.slice(-MAX_EVENTS),
-    numLeftOut: Math.max(0, described.length - MAX_EVENTS),
+    numLeftOut: olderWarnings.size + Math.max(0, described.length - MAX_EVENTS),
     markers: markers.slice(-MAX_MARKERS),
   };
 }
