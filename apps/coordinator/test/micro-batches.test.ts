@@ -1,14 +1,25 @@
 import { applyOverrides } from '@circlet/recipe';
 import { failure, usageError } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { readRecipe } from '../src/cluster/settings/effective-recipe.ts';
+import { withWorkForAll } from '../src/cluster/settings/built-in-recipe.ts';
+import { readRecipe, writtenRecipe } from '../src/cluster/settings/effective-recipe.ts';
 import { microBatchesFor, workerLimits } from '../src/cluster/settings/micro-batches.ts';
 
 const quickstart = readRecipe('emoji-quickstart');
 const batchOf = (global: number) => ({ 'batch.global': global, 'data.sampler': 'shuffled' });
 
 it.each([1, 2, 3, 5, 60])('gives each of %i workers one micro-batch', (workers) => {
-  for (const recipe of [quickstart, readRecipe('market-r18')]) expect(microBatchesFor(recipe, workers)).toBe(workers);
+  expect(microBatchesFor(quickstart, workers)).toBe(workers);
+});
+
+it.each([
+  [1, {}, 30],
+  [2, {}, 30],
+  [3, {}, null],
+  [3, { batchSize: 90 }, 30],
+  [3, { set: ['batch.microBatchSize=20'] }, 20],
+])('gives market-r18 on %i workers with %j a micro-batch size of %s', (workers, flags, size) => {
+  expect(writtenRecipe('market-r18', withWorkForAll(flags, 'market-r18', workers)).batch.shardSize).toBe(size);
 });
 
 it('refuses more workers than samples', () => {

@@ -133,7 +133,7 @@ async function synchronizeState(self: Participant, generation: Generation): Prom
     worker.setShares(prepare.shares, place);
   } finally {
     // Estimating a larger share blocks the event loop. If one rank ended the generation meanwhile, the others would seem lost.
-    if (place.size < (prepare.shares?.plannedWorkers ?? 0)) await group.barrier({ name: 'shares', signal });
+    if (place.size !== (prepare.shares?.plannedWorkers ?? place.size)) await group.barrier({ name: 'shares', signal });
   }
   const trainer = await worker.trainerAt(place);
   self.trainer = trainer;
