@@ -46,7 +46,7 @@ function parseOptions(args: readonly string[]): Options | null {
   return { workers, batch, isFace: flags.isSet('face') };
 }
 
-async function loseOneWorker(flags: readonly string[]): Promise<string> {
+async function loseOneWorker(flags: readonly string[], timesOnlyRecovery: boolean): Promise<string> {
   const patient = ['--heartbeat-timeout=600', '--hang-timeout=1800', '--coordinator-wait=1'];
   // The lost worker is quarantined at once, and is not admitted again.
   const forGood = ['--max-failures=1', '--min-dwell=3600'];
@@ -80,12 +80,10 @@ async function loseOneWorker(flags: readonly string[]): Promise<string> {
   kill(Number(pid), 'SIGKILL');
   await next('generation committed');
   await next('step');
-  const recovery = (performance.now() - killedMs) / 1000;
+  const recovery = `the first step ends ${((performance.now() - killedMs) / 1000).toFixed(1)} s after the kill`;
+  if (timesOnlyRecovery) return recovery;
   const after = await stepSeconds(WARM_UP_STEPS + TIMED_STEPS);
-  return (
-    `a step takes ${before.toFixed(2)} s and then ${after.toFixed(2)} s, so ${(before / after).toFixed(3)} of the speed is left; ` +
-    `the first step ends ${recovery.toFixed(1)} s after the kill`
-  );
+  return `a step takes ${before.toFixed(2)} s and then ${after.toFixed(2)} s, so ${(before / after).toFixed(3)} of the speed is left; ${recovery}`;
 }
 
 await runBench(parseOptions, USAGE, async ({ workers, batch, isFace }) => {
@@ -102,8 +100,8 @@ await runBench(parseOptions, USAGE, async ({ workers, batch, isFace }) => {
     '--epochs=100',
     ...(isFace ? [] : TINY),
   ];
-  console.log(`With equal shares, ${await loseOneWorker(flags)}.`);
+  console.log(`With equal shares, ${await loseOneWorker(flags, isFace)}.`);
   console.log(
-    `With fixed micro-batches, ${await loseOneWorker([...flags, `--set=batch.microBatchSize=${batch / workers}`])}.`,
+    `With fixed micro-batches, ${await loseOneWorker([...flags, `--set=batch.microBatchSize=${batch / workers}`], isFace)}.`,
   );
 });
