@@ -30,6 +30,7 @@ function countOf(words: string, text: string): number {
 
 /** Returns the number of GPUs that a shell line trains on, or null if it is not meant for several. */
 function gpusOf(line: string, text: string): number | null {
+  if (line.includes('--device=cpu')) return null;
   const [, workers] = /--workers=(\d+)/.exec(line) ?? [];
   // A machine without GPUs has two workers.
   if (workers !== undefined) return Number(workers) > 2 ? Number(workers) : null;
