@@ -5,6 +5,7 @@ import { isStorageOutage } from '@circlet/common';
 import { failure, naming } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { imageFingerprints } from '../src/copies/fingerprints.ts';
+import { readsOf, SkippedRead } from '../src/core/read-or-skip.ts';
 import { watchDisk } from '../src/core/retry-read.ts';
 import { RunCache } from '../src/core/run-cache.ts';
 import { imageDigests, imageFile, imageLoader, openDataset, prepareDataset, subset } from '../src/index.ts';
@@ -77,6 +78,17 @@ it('does not wait for a deleted file that is read without its data set', async (
   rmSync(disk.pathOf(0));
   await expect(imageFile(disk.dataset.locate(0), {})).rejects.toThrow('ENOENT');
   expect(onWarning).not.toHaveBeenCalled();
+});
+
+it('skips a file that was named by itself only if other files of the command can be read', async () => {
+  await using disk = await photos();
+  const files = await Promise.all([0, 1, 2].map((item) => openDataset(disk.pathOf(item), { allowLooseImages: true })));
+  for (const file of files.slice(1)) readsOf(file).shareWith(readsOf(files[0]!));
+  const read = () => imageFile(files[1]!.locate(0), {}, files[1]);
+  disk.fail(0, 1, 2);
+  await expect(read()).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE', 'ELOOP'));
+  disk.mend(0, 2);
+  await expect(read()).rejects.toThrow(SkippedRead);
 });
 
 it('blames the disk if it has withheld all images of a tiny set', async () => {

@@ -168,6 +168,7 @@ export async function openImages(
       });
     });
     dataset.caveats.forEach((caveat) => onLine?.(`${dataset.name}: ${caveat}`));
+    if (datasets[0] !== undefined) readsOf(dataset).shareWith(readsOf(datasets[0]));
     datasets.push(dataset);
   }
   return {

@@ -29,6 +29,8 @@ interface Listing {
   locate(itemIndex: number): ImageLocation;
 }
 
+type List = () => Listing | Promise<Listing>;
+
 /** Reads any image once, and rejects if that fails. */
 type Probe = (location: ImageLocation) => Promise<unknown>;
 
@@ -39,17 +41,20 @@ interface Skips {
   /** How long those images were awaited in vain. It counts for all others that fail. */
   waitedSeconds: number;
   limit: number;
+  /** The listings of the data sets that share this state. */
+  readonly lists: List[];
 }
 
 /** Decides whether the readers of one opened data set wait for an image, skip it or give up. Its views share it. */
 export class ImageReads {
-  #skips: Skips = { faults: new Map(), latest: undefined, waitedSeconds: 0, limit: 100 };
-  readonly #list: () => Listing | Promise<Listing>;
+  #skips: Skips;
+  readonly #list: List;
   #probing: Promise<number> | undefined;
 
   /** @param list - Returns the images that show whether the disk works. */
-  constructor(list: () => Listing | Promise<Listing>) {
+  constructor(list: List) {
     this.#list = list;
+    this.#skips = { faults: new Map(), latest: undefined, waitedSeconds: 0, limit: 100, lists: [list] };
   }
 
   /** Sets how many images may be skipped. The default is that of `data.maxBroken`. */
@@ -57,9 +62,10 @@ export class ImageReads {
     this.#skips.limit = maxBroken;
   }
 
-  /** Gives this data set the wait, the skips and the limit of another, with which it is trained. */
+  /** Gives this data set the wait, the skips and the limit of another, which the same command reads. */
   shareWith(other: ImageReads): void {
     this.#skips = other.#skips;
+    this.#skips.lists.push(this.#list);
   }
 
   /** Returns the fault of the latest skip. If that changes during some work, the result is incomplete. */
@@ -146,11 +152,16 @@ export class ImageReads {
   /** Tries images from all over the data set. Reads that fail together share the result. */
   #readableShare(failing: ImageLocation, probe: Probe): Promise<number> {
     const measure = async (): Promise<number> => {
-      const images = await this.#list();
       // The sample moves on with each skip, because the last one is now in the page cache.
-      const others = probedItems(images.items.length, this.#skips.faults.size)
-        .map((index) => images.locate(index))
-        .filter((other) => keyOf(other) !== keyOf(failing) && this.skipOf(other) === undefined);
+      const { faults, lists } = this.#skips;
+      const sampleOf = (images: Listing): ImageLocation[] =>
+        probedItems(images.items.length, faults.size)
+          .map((index) => images.locate(index))
+          .filter((other) => keyOf(other) !== keyOf(failing) && this.skipOf(other) === undefined);
+      const others = sampleOf(await this.#list());
+      // A file that a command names by itself is a data set without other images.
+      for (const index of others.length === 0 ? probedItems(lists.length, faults.size) : [])
+        others.push(...sampleOf(await (lists[index] as List)()).slice(0, 1));
       const results = await Promise.allSettled(others.map(probe));
       return results.filter(({ status }) => status === 'fulfilled').length / Math.max(1, others.length);
     };

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '@circlet/common';
 import { fingerprintOfFile } from '@circlet/data/copies';
 import { areaOf, sharedArea } from '@circlet/data/faces';
-import { readsOfFiles } from '@circlet/data/internal';
+import type { ImageReads } from '@circlet/data/internal';
 import type { GroupPhotosOptions, IndexModel } from './contract.ts';
 import { imageBytes, unitVector } from './inputs.ts';
 import type { PhotoKeys } from './photo-keys.ts';
@@ -34,13 +34,13 @@ const BAD_FILE_CODE = /^CIRCLET_(?:DATA_IMAGE_|INDEX_INPUT)/;
 /** Returns the readable files, each of which then has a record. */
 export async function embedPhotos(
   paths: readonly string[],
+  reads: ImageReads,
   model: IndexModel,
   { keys, records, items, save }: IndexContents,
   { signal, onProgress }: GroupPhotosOptions,
 ): Promise<{ files: PhotoFile[]; skipped: { path: string; reason: string }[]; numEmbedded: number }> {
   const files: PhotoFile[] = [];
   const skipped: { path: string; reason: string }[] = [];
-  const reads = readsOfFiles(() => paths);
   let numEmbedded = 0;
 
   async function newRecord({ path, digest }: PhotoFile, bytes: Uint8Array): Promise<PhotoRecord> {

@@ -2,6 +2,7 @@
 // its photo, the part moves from `alone` to `enrolled`, so that no later grouping adds it again.
 import { imageDigest } from '@circlet/data';
 import { fingerprintOfFile } from '@circlet/data/copies';
+import type { ImageReads } from '@circlet/data/internal';
 import type { IndexModel } from './contract.ts';
 import { IndexImagesError } from './errors.ts';
 import { maybeImageBytes } from './inputs.ts';
@@ -18,6 +19,7 @@ export async function enrolParts(
   store: Store,
   model: IndexModel,
   photos: readonly Entry[],
+  reads: ImageReads,
   labels: LiveLabels,
   signal: AbortSignal | undefined,
 ): Promise<number> {
@@ -33,7 +35,7 @@ export async function enrolParts(
       const { path, picture } = record;
       const parts = labelledParts(record);
       const hasFaces = parts[0]?.box !== undefined;
-      const crops = hasFaces ? await cropsOf(await readUnchangedFile(digest, record), parts, model) : [];
+      const crops = hasFaces ? await cropsOf(await readUnchangedFile(digest, record, reads), parts, model) : [];
       // One of several faces counts as chosen by hand, so `index add` does not relabel it by its photo's folder.
       const isChosen = record.alone.length + record.enrolled.length > 1;
       for (const [at, part] of parts.entries()) {
@@ -69,13 +71,17 @@ export async function enrolParts(
 }
 
 /** Returns the file of a record that has parts without a label, or null if it has changed or gone. */
-export async function unchangedFile(digest: string, { path, picture }: PhotoRecord): Promise<Buffer | null> {
-  const bytes = await maybeImageBytes(path as string);
+export async function unchangedFile(
+  digest: string,
+  { path, picture }: PhotoRecord,
+  reads: ImageReads,
+): Promise<Buffer | null> {
+  const bytes = await maybeImageBytes(path as string, reads);
   return bytes !== null && (imageDigest(bytes) === digest || (await hasPicture(bytes, picture))) ? bytes : null;
 }
 
-async function readUnchangedFile(digest: string, record: PhotoRecord): Promise<Uint8Array> {
-  const bytes = await unchangedFile(digest, record);
+async function readUnchangedFile(digest: string, record: PhotoRecord, reads: ImageReads): Promise<Uint8Array> {
+  const bytes = await unchangedFile(digest, record, reads);
   if (bytes !== null) return bytes;
   throw new IndexImagesError(
     `${record.path} has changed or gone since it was read. Group the photos again, which goes on from here.`,

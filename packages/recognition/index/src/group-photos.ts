@@ -4,6 +4,7 @@
 // index, with the label `group-3`. The stranger's face matches none, so its embedding waits for the next call in the
 // list `alone` of the photo's record. A photo is known by its pixels, so none is embedded twice.
 import { resolve } from 'node:path';
+import { type ImageReads, readsOfFiles } from '@circlet/data/internal';
 import type { GroupedPhotos, GroupPhotosOptions, IndexItem, IndexModel } from './contract.ts';
 import { dissolveGroups } from './dissolve-groups.ts';
 import { embedPhotos, type PhotoFile } from './embed-photos.ts';
@@ -68,7 +69,9 @@ async function groupWith(
   const changesAtStart = await countChanges();
   let items = await itemsByPhoto(store, model, keys);
   const absolute = paths.map((path) => resolve(path));
-  const { files, skipped, numEmbedded } = await embedPhotos(absolute, model, { keys, records, items, save }, options);
+  const reads = readsOfFiles(() => absolute);
+  const contents = { keys, records, items, save };
+  const { files, skipped, numEmbedded } = await embedPhotos(absolute, reads, model, contents, options);
 
   // 2. Embedding may take hours, so the items are read again if they have changed. Moved files get their new paths.
   let changesAtRead = await countChanges();
@@ -92,7 +95,7 @@ async function groupWith(
   const digestsInOrder = [...pathOf.keys()].reverse();
   const entries = digestsInOrder.map((digest): Entry => [digest, records.get(digest) as PhotoRecord]);
   const unlabelled = entries.filter(([, { alone }]) => alone.length > 0);
-  const photos = photosToCluster(items, unlabelled, (item) => imageOf(store as Store, item, model));
+  const photos = photosToCluster(items, unlabelled, reads, (item) => imageOf(store as Store, item, model));
   const isDue = unlabelled.some(([, { isNew }]) => isNew || threshold !== undefined);
   const identify = items.size > 0 ? target?.identify : undefined;
   const labels = isDue
@@ -102,7 +105,7 @@ async function groupWith(
 
   // 4. The parts that got a label are enrolled. `live` applies the user's concurrent renames, merges and removals.
   const live = liveLabels(store, [...items.values()].flat(), changesAtRead, labels);
-  const added = await enrolParts(store, model, unlabelled, live, signal);
+  const added = await enrolParts(store, model, unlabelled, reads, live, signal);
   return { ...describeFiles(files, photos, records, live), ...report, added };
 }
 
@@ -110,6 +113,7 @@ async function groupWith(
 function photosToCluster(
   items: ItemsByPhoto,
   unlabelled: readonly Entry[],
+  reads: ImageReads,
   imageOfItem: (item: IndexItem) => Promise<Uint8Array | null>,
 ): Map<PhotoKey, Photo> {
   const photos = new Map<PhotoKey, Photo>();
@@ -119,7 +123,7 @@ function photosToCluster(
     photos.set(key, { parts, fingerprint: wholeImage?.fingerprint ?? null, read, isNew: false });
   }
   for (const [digest, { alone, fingerprint, path, isNew }] of unlabelled) {
-    const read = (): Promise<Uint8Array | null> => maybeImageBytes(path as string);
+    const read = (): Promise<Uint8Array | null> => maybeImageBytes(path as string, reads);
     photos.set(digest, { parts: [...(items.get(digest) ?? []), ...alone], fingerprint, read, isNew });
   }
   return photos;

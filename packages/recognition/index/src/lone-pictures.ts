@@ -6,6 +6,7 @@ import { IndexInputError } from './errors.ts';
 import { markEnrolled } from './known-photos.ts';
 import { type Part, type PhotoRecord, recordsAfter, recordsOf } from './photo-records.ts';
 import { boxText, cropsOf } from './regions.ts';
+import { readsOfStore } from './store-reads.ts';
 import type { Store } from './store.ts';
 
 export interface LonePictures {
@@ -41,14 +42,14 @@ export function lonePictures(store: Store, model: IndexModel, enrol: Enrol): Lon
     },
     async image(key) {
       const [photo] = await find([key]);
-      const bytes = photo && (await unchangedFile(photo.digest, photo.record));
+      const bytes = photo && (await unchangedFile(photo.digest, photo.record, readsOfStore(store)));
       if (!bytes || photo.parts[0]?.box === undefined) return bytes ?? null;
       return (await cropsOf(bytes, photo.parts, model))[0] as Buffer;
     },
     async name(keys, label) {
       const photos = await find(keys);
       for (const { digest, record } of photos) {
-        if ((await unchangedFile(digest, record)) !== null) continue;
+        if ((await unchangedFile(digest, record, readsOfStore(store))) !== null) continue;
         throw new IndexInputError('Nothing was named, because a photo has changed or gone. Group the photos again.');
       }
       const items = photos.flatMap(({ record, parts }) => parts.map((part) => itemOf(record, part, label)));
