@@ -43,6 +43,14 @@ describe('the lock of a run', () => {
     await expect(lockRun(runDir, 1)).rejects.toEqual(usageError(String(process.pid)));
   });
 
+  it('is renewed by the attempts of a write that blocks the heartbeat', async () => {
+    using _lock = await lockRun(runDir, 5);
+    utimesSync(join(runDir, LOCK_FILE), 0, 0);
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30);
+    assertMayWrite(join(runDir, 'report.json'));
+    expect(statSync(join(runDir, LOCK_FILE)).mtimeMs).toBeGreaterThan(0);
+  });
+
   it('tells a holder that a job of another host has replaced it, and leaves that job’s lock', async () => {
     {
       using lock = await lockRun(runDir, 5);

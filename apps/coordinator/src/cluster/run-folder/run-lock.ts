@@ -8,6 +8,7 @@ import {
   rmdirSync,
   rmSync,
   truncateSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { utimes } from 'node:fs/promises';
@@ -161,6 +162,14 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
     if (status === null || status.startedAt === earlierStart) return false;
     return status.coordinator.pid !== process.pid || status.coordinator.host !== hostname();
   };
+  /** No timer fires while a write waits for room, so its attempts renew the lock. */
+  const renewLate = (): void => {
+    try {
+      utimesSync(file, new Date(), new Date());
+    } catch (error) {
+      onError(error);
+    }
+  };
   /** A lock that cannot be read may be lost, so its I/O error fails the write too. */
   const assertMayWrite = (): void => {
     if (tenure.lost !== null) throw tenure.lost;
@@ -169,6 +178,7 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
       throw tenure.lose(new SupersededError(holderOf(found)));
     // This gives a blank lock its text once there is room. Until then it renews the lock, even during a blocking wait.
     if (found !== null && found !== text) writeLock(file, text);
+    if (found === text && Date.now() - tenure.renewedAtMs > 2 * beatMs) renewLate();
   };
   const lostError = (): SupersededError | null => {
     try {
