@@ -290,10 +290,13 @@ describe('a run', () => {
     ['evaluation', 'validation', { validationSeconds: 600 }, 0],
     ['checkpoint', 'checkpoint', { checkpointSeconds: 600 }, 0],
     ['waiting for data', 'images', { dataByStep: [600] }, 599],
-  ] as const)('counts a long phase "%s" while it lasts, and only once', (phase, part, reported, openSeconds) => {
+    ['waiting for data, waiting for the disk', 'images', { dataByStep: [600] }, 599],
+    ['evaluation, waiting for the disk', 'validation', { validationSeconds: 600 }, 0],
+  ] as const)('counts a long phase "%s" while it lasts, and only once', (phases, part, reported, openSeconds) => {
     const { watch, members, sums } = watched(10, () => healthy);
     watch.message({ kind: 'progress', body: emptyProgress });
     while (sums.nowMs < 599_000) {
+      const phase = phases.split(', ').at(sums.nowMs < 5_000 ? 0 : -1)!;
       sums.nowMs += 500;
       watch.message({ kind: 'heartbeat', body: { step: 10, phase, residentBytes: 0, shareDone: 0 } });
     }

@@ -17,6 +17,7 @@ export class OpenStep {
   time: StepTime = NO_STEP_TIME;
   readonly #beginMs: number;
   #lastHeardMs: number;
+  #lastPart: StepPart = 'images';
 
   constructor(nowMs: number) {
     this.#beginMs = this.#lastHeardMs = nowMs;
@@ -24,8 +25,11 @@ export class OpenStep {
 
   /** Takes a worker's phase, and returns whether that has added to `time`. */
   heard(phase: string, nowMs: number): boolean {
-    const part = PART_OF_PHASE.get(phase);
+    // A wait for the disk hides the phase that needs the images.
+    const reading = this.#lastPart === 'validation' ? 'validation' : 'images';
+    const part = phase === 'waiting for the disk' ? reading : PART_OF_PHASE.get(phase);
     if (part === undefined) return false;
+    this.#lastPart = part;
     this.time = { ...this.time, [part]: (this.time[part] ?? 0) + (nowMs - this.#lastHeardMs) / 1000 };
     this.#lastHeardMs = nowMs;
     return true;
