@@ -24,16 +24,17 @@ export function events(): (page: PageState) => void {
       list.prepend(entry(event));
       shown = event.id;
     }
-    while (list.childElementCount > all.length) list.lastElementChild?.remove();
+    const ids = new Set(all.map(({ id }) => String(id)));
+    for (const item of Array.from(list.children)) if (!ids.has(item.getAttribute('data-id') ?? '')) item.remove();
     empty.hidden = all.length > 0;
   };
 }
 
-function entry({ timeMs, kind, text, reason, advice }: RunEvent): HTMLElement {
+function entry({ id, timeMs, kind, text, reason, advice }: RunEvent): HTMLElement {
   const [sign, name] = SIGNS[kind];
   const item = element(
     'li',
-    { 'data-kind': kind },
+    { 'data-id': id, 'data-kind': kind },
     element('span', { class: 'sign', role: 'img', 'aria-label': name }, sign),
     element('time', { datetime: new Date(timeMs).toISOString() }, clock(timeMs)),
     element('p', {}, text),
