@@ -228,4 +228,25 @@ describe.skipIf(!hasPrometheus).concurrent('Prometheus (skipped without promethe
     expect(promtool('check', 'config', '--syntax-only', '../kubernetes/prometheus.yml')).toContain('SUCCESS');
     expect(promtool('test', 'rules', 'rules/circlet.test.yml')).toContain('SUCCESS');
   });
+
+  it.each([
+    ['is younger than the window', '_x17 840+120x3', '_x17 0+120x3'],
+    ['has gone back to a checkpoint', '0+120x15 720+120x4', '0+120x20'],
+  ])('shows the time left of a run that %s', (_what, step, steps_total) => {
+    using place = temporaryPlace();
+    const query = queries.find((each) => /steps_planned.*deriv/.test(each))!.replaceAll(/\{run.*?"\}/g, '');
+    const series = Object.entries({ step, steps_total, steps_planned: '2000x20' });
+    const test = {
+      interval: '1m',
+      input_series: series.map(([name, values]) => ({ series: `circlet_${name}`, values })),
+      // 800 steps are left, at two a second.
+      promql_expr_test: [{ expr: `round(${query})`, eval_time: '20m', exp_samples: [{ labels: '{}', value: 400 }] }],
+    };
+    writeFileSync(join(place.path, 'test.yml'), JSON.stringify({ tests: [test] }));
+    const { stdout, stderr } = spawnSync('promtool', ['test', 'rules', 'test.yml'], {
+      cwd: place.path,
+      encoding: 'utf8',
+    });
+    expect(stdout + stderr).toContain('SUCCESS');
+  });
 });

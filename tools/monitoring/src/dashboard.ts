@@ -25,9 +25,11 @@ const OVERVIEW = [
   stat('Progress', 'percentunit', 'The fraction of the planned steps that is done.', [
     `${lastOfRun('circlet_step')} / (${lastOfRun('circlet_steps_planned')} > 0)`,
   ]),
-  // Unlike a rate, a slope is also right for a run that is younger than its window.
+  // Unlike a rate, a slope is also right for a run that is younger than its window, but not for one that has gone back.
   stat('Time left', 'dtdurations', 'The remaining steps, at the speed of the last ten minutes.', [
-    `(circlet_steps_planned{${RUN}} - circlet_step{${RUN}}) / (deriv((circlet_step{${RUN}} > 0)[10m:]) > 0)`,
+    `(circlet_steps_planned{${RUN}} - circlet_step{${RUN}}) / ((` +
+      `deriv((circlet_step{${RUN}} > 0)[10m:]) unless resets(circlet_step{${RUN}}[10m]) > 0` +
+      ` or rate(circlet_steps_total{${RUN}}[10m])) > 0)`,
   ]),
   stat('Images per second', 'short', 'The speed of all workers in the last one to three minutes.', [
     `circlet:images_per_second{${RUN}}`,
