@@ -6,12 +6,13 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+import { freePort } from '@circlet/testing/free-port';
 import { naming } from '@circlet/testing/matchers';
 import { WebSocket } from 'undici';
 import { expect, it } from 'vitest';
 import { until } from './support/deadline.ts';
 import { type Place, temporaryPlace } from './support/place.ts';
-import { start, untilAllGone, workspace } from './support/program.ts';
+import { circlet, start, untilAllGone, workspace } from './support/program.ts';
 import { JSON_LOG, reportOf, succeeded } from './support/runs.ts';
 
 const LOOP = join(workspace, 'apps/worker/src/loop/train.ts');
@@ -109,6 +110,14 @@ it('ends at Ctrl-C while a worker waits for its debugger', async () => {
   await program.ended;
   await untilAllGone(program);
   expect(program.log.map(({ event }) => event)).not.toContain('step');
+});
+
+it('numbers the workers of join too, so that only the first one waits', async () => {
+  using place = temporaryPlace();
+  const flags = [`--coordinator=tcp://127.0.0.1:${await freePort()}`, '--workers=2'];
+  await using program = circlet(['join', ...flags], { cwd: place.path, env: { CIRCLET_INSPECT_PORT: '0' } });
+  await program.printed(/for a debugger.*for a debugger/s);
+  expect(program.output).toEqual(naming('Worker 0 waits', 'Worker 1 listens'));
 });
 
 it("names a debugger's port that is taken, or is no port", async () => {

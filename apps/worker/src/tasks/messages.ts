@@ -31,6 +31,8 @@ export interface JoinTaskOptions extends PageFlags {
   readonly metricsPort: number;
   /** The index of this worker among those that its coordinator started. A worker that a user starts has none. */
   readonly slot?: number;
+  /** The index of this worker among those of one `circlet join`. */
+  readonly localRank?: number;
   readonly peerTimeoutMs?: number | undefined;
   /** Makes the worker ignore signals and end with its parent, which is one node's process of a multi-node job. */
   readonly supervised?: boolean;

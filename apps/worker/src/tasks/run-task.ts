@@ -74,7 +74,7 @@ async function join(options: TaskOptions<'join'>): Promise<number> {
   if (slot >= 0) starter = options.supervised === true ? 'job-node' : 'coordinator';
   // A coordinator's own worker outlives it, to wait for a successor.
   if (starter === 'coordinator') process.off('disconnect', endWithParent);
-  openInspector(process.env, Math.max(0, slot));
+  openInspector(process.env, options.localRank ?? Math.max(0, slot));
   await loadPlugins(options.plugin);
   recordPhase('joining');
   const leave = leaveOnSignals(starter);

@@ -48,7 +48,7 @@ async function join({ workers, ...flags }: JoinOptions): Promise<number> {
     // In a process group of its own, a worker gets the terminal's Ctrl-C only once. The IPC channel ends it when this process is killed.
     return startWorker(
       'join',
-      { ...flags, ...own },
+      { ...flags, ...own, localRank: index },
       { env, stdio: ['ignore', 'inherit', 'inherit', 'ipc'], ...OWN_GROUP },
     );
   });
