@@ -30,7 +30,9 @@ it('circlet figures trains the missing run and draws all runs', async () => {
   expect(stdout).toContain(join(out, 'report/index.html'));
   const read = (name: string): string => readFileSync(join(out, missing?.name ?? '', name), 'utf8');
   expect(read('recipe.yaml')).toBe(
-    formatRecipe(applyOverrides(missing?.recipe ?? recipe, { 'data.resize.valueRange': 'auto' })),
+    formatRecipe(
+      applyOverrides(missing?.recipe ?? recipe, { 'data.resize.valueRange': 'auto', 'batch.spreadClasses': true }),
+    ),
   );
 
   const pictures = ['gradients', 'robustness-gamma', 'robustness-margin', 'similarities-class', 'similarities-pair'];
