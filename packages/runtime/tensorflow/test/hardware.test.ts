@@ -1,11 +1,11 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { fakeNvidiaSmi, listing } from '@circlet/testing/fake-nvidia-smi';
 import { describe, expect, it } from 'vitest';
 import { chooseGpus, type DeviceChoice, hasNativeBf16, usableCores, x86HasBf16 } from '../src/hardware/index.ts';
 import { listGpus } from '../src/hardware/gpus.ts';
 import { processorHasBf16 } from '../src/index.ts';
-import { fakeNvidiaSmi, listing } from './support/fake-nvidia-smi.ts';
 
 const THREE = listing(['GPU-1f00', 'GPU-2c00', 'GPU-2d00']);
 const MIG = `case "$1" in

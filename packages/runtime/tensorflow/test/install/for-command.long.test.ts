@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { fakeNvidiaSmi, listing } from '@circlet/testing/fake-nvidia-smi';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { COMPLETE_MARK, type Flavour, installDirectory, libraryDirectory } from '../../src/install/location.ts';
-import { fakeNvidiaSmi, listing } from '../support/fake-nvidia-smi.ts';
 import { program, type Program } from '../support/program.ts';
 
 let installer: Program;

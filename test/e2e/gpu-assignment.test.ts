@@ -1,0 +1,77 @@
+// Follows each way of starting workers to the GPU that each worker process takes. A worker then asks nvidia-smi for that
+// GPU's free memory, so the stand-in records the worker's environment, and holds it back before TensorFlow starts.
+import { randomUUID } from 'node:crypto';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { locateRuntime } from '@circlet/tensorflow';
+import { fakeNvidiaSmi, listing } from '@circlet/testing/fake-nvidia-smi';
+import { freePort } from '@circlet/testing/free-port';
+import { expect, it } from 'vitest';
+import { until } from './support/deadline.ts';
+import { temporaryPlace } from './support/place.ts';
+import { circlet } from './support/program.ts';
+
+const LOST = 'echo "Unable to determine the device handle for GPU1: 0000:11:00.0: Unknown Error"; exit 255';
+
+interface Case {
+  readonly command: string;
+  /** Each node's CUDA_VISIBLE_DEVICES. */
+  readonly visible: readonly (string | undefined)[];
+  readonly isSecondDead?: boolean;
+  /** Each worker's slot, if it has one, and the index of its GPU. */
+  readonly expected: readonly string[];
+}
+
+it.runIf(process.platform === 'linux').each<Case>([
+  { command: 'launch', visible: ['3,0,2'], expected: ['0:3', '1:0', '2:2'] },
+  { command: 'launch --workers=3', visible: ['2,1'], expected: ['0:2', '1:1', '2:2'] },
+  { command: 'launch --workers=2', visible: [undefined], isSecondDead: true, expected: ['0:0', '1:2'] },
+  { command: 'launch --nodes=2', visible: ['2', '3,1'], expected: ['0:2', '1:3', '2:1'] },
+  { command: 'join', visible: ['3,1,2'], isSecondDead: true, expected: [':2', ':3'] },
+])('$command on the GPUs $visible gives $expected', async ({ command, visible, isSecondDead, expected }) => {
+  using place = temporaryPlace();
+  // Workers claim their GPUs by UUID, for the whole host.
+  const uuids = [0, 1, 2, 3].map(() => `GPU-${randomUUID()}`);
+  const rows = listing(uuids).split('\n');
+  if (isSecondDead) rows[1] = LOST;
+  const log = join(place.path, 'taken');
+  writeFileSync(log, '');
+  using smi = fakeNvidiaSmi(`case "$*" in
+    *memory.free*) echo "$CUDA_DEVICE_ORDER $CUDA_VISIBLE_DEVICES $1 $(tr '\\0' ' ' </proc/$PPID/cmdline)" >>'${log}'; exec sleep 600;;
+    ${rows.map((row, index) => `*--id=${index}) ${row};;`).join('\n')}
+    *--id=*) echo No devices were found; exit 6;;
+    *) ${isSecondDead ? LOST : rows.join(';')};;
+  esac`);
+  const env = {
+    PATH: `${smi.path}:${process.env['PATH']}`,
+    CIRCLET_TENSORFLOW_DIR: locateRuntime(undefined, { forCpu: true }).directory,
+  };
+  const address = `127.0.0.1:${await freePort()}`;
+  const flag = command === 'join' ? `--coordinator=tcp://${address}` : `--recipe=${place.recipe({ steps: 1 })}`;
+  const nodes = visible.map((CUDA_VISIBLE_DEVICES, rank) => {
+    const ofTask = visible.length > 1 ? [`--node-rank=${rank}`, `--rendezvous=${address}`, '--run-dir=run'] : [];
+    return circlet([...command.split(' '), flag, ...ofTask], {
+      cwd: place.path,
+      env: { ...env, CUDA_VISIBLE_DEVICES },
+    });
+  });
+  await using _first = nodes[0];
+  await using _second = nodes[1];
+
+  const { lines, output } = await until(
+    'each worker to take a GPU',
+    () => ({
+      lines: readFileSync(log, 'utf8').match(/.+\n/g) ?? [],
+      output: nodes.map((node) => node.output).join(''),
+    }),
+    (seen) =>
+      seen.lines.length >= expected.length || nodes.some(({ child }) => (child.exitCode ?? child.signalCode) !== null),
+  );
+  const taken = lines.map((line) => {
+    const index = uuids.findIndex((uuid) => line.includes(`--id=${uuid}`));
+    // CUDA may number the GPUs without a dead one, so only a UUID is safe then.
+    expect(line.split(' ', 2)).toEqual(['PCI_BUS_ID', isSecondDead ? uuids[index] : String(index)]);
+    return `${/--slot (\d+)/.exec(line)?.[1] ?? ''}:${index}`;
+  });
+  expect(taken.sort(), output).toEqual(expected);
+});
