@@ -2,16 +2,19 @@ import { existsSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCheckpoint } from '@circlet/checkpoint';
 import { formatScore } from '@circlet/common/format';
+import { naming } from '@circlet/testing/matchers';
 import { readSafetensors } from '@circlet/training/checkpoint';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { temporaryPlace } from './support/place.ts';
 import { circlet, untilAllGone } from './support/program.ts';
-import { lastJson, launch, run, succeeded } from './support/runs.ts';
+import { checkpointsOf, lastJson, launch, run, succeeded } from './support/runs.ts';
 
 const STEPS = 20;
 
 /** The held-out images: six classes of four. */
 const NUM_IMAGES = 24;
+
+type Speed = Record<'imagesPerSecond' | 'trainSeconds', number>;
 
 describe('a run of two workers', () => {
   const place = temporaryPlace();
@@ -65,6 +68,42 @@ describe('a run of two workers', () => {
     expect(steps.columns.learningRate).toEqual(
       Array.from({ length: STEPS }, (_, step): unknown => expect.closeTo(rateAt(step), 4)),
     );
+  });
+
+  it("counts all workers' images in its report and its speed, and one worker's in its profile", () => {
+    const { imagesPerSecond, trainSeconds, ...counts } = JSON.parse(read('report.json')) as Speed;
+    expect(imagesPerSecond * trainSeconds).toBeCloseTo(8 * STEPS);
+    expect(counts).toMatchObject({ epochs: STEPS / 3, data: { classes: 6, images: 24, skipped: [] } });
+    expect(JSON.parse(read('profile.json'))).toMatchObject({ images: 4, measured: { workers: 2 } });
+    expect(JSON.parse(read('status.json'))).toMatchObject({ step: STEPS, totalSteps: STEPS });
+  });
+
+  it('resumes with a larger batch, and keeps its micro-batch size, its place in the schedule and its counts', async () => {
+    const flags = ['--batch-size=12', `--steps=${STEPS + 3}`, '--set=checkpoints.keep=2', '--skip-embeddings'];
+    await run(place, ['launch', `--resume=${folder}`, '--runs=others', '--run-dir=resumed', ...flags]);
+    const json = (name: string): unknown => JSON.parse(read(`../../resumed/${name}.json`));
+    expect(json('run')).toMatchObject({ workers: 2, shards: 3 });
+    expect(checkpointsOf(place, 'resumed')).toEqual(['step-000020', 'step-000023']);
+
+    // Six epochs and 16 images were done, which is nearest to 13 of the new steps. The schedule has 40 of them.
+    const { steps } = json('history') as { steps: { columns: { learningRate: number[] } } };
+    expect(steps.columns.learningRate[STEPS]).toBeCloseTo(0.025 * (1 + Math.cos((Math.PI * 13) / 40)), 5);
+    const last = await readCheckpoint(join(place.path, 'resumed/checkpoints/step-000023'));
+    expect(last).toMatchObject({ epoch: 8, sampler: { step: 16 }, recipe: naming('global: 12') });
+
+    const images = 8 * STEPS + 3 * 12;
+    const resumed = json('report') as Speed & { wholeRun: Speed };
+    expect(resumed).toMatchObject({ steps: STEPS + 3, epochs: 8, wholeRun: { images } });
+    expect(resumed.imagesPerSecond * resumed.trainSeconds).toBeCloseTo(3 * 12);
+    expect(resumed.wholeRun.imagesPerSecond * resumed.wholeRun.trainSeconds).toBeCloseTo(images);
+    const page = read('../../resumed/report/index.html').replaceAll(/(?:<[^>]*>\s*)+/g, '|');
+    expect(page).toContain(`|Images trained|${images}|`);
+    expect(page).toContain('|Training classes|6|Training images|24|');
+    expect(lastJson(await run(place, ['audit', 'resumed', '--json']))).toMatchObject({
+      isProven: true,
+      trainedPositions: images,
+      plan: { numImages: 24, globalBatch: 12, stepsPerEpoch: 2 },
+    });
   });
 
   it.concurrent('gets the same score from evaluate', async () => {

@@ -5,8 +5,8 @@ import { applyOverrides, formatRecipe, type OverrideValue, parseRecipe, type Rec
 import { temporaryFolder } from '@circlet/testing/folders';
 import { failure, naming } from '@circlet/testing/matchers';
 import type { HeldOut } from '@circlet/training/loader';
-import { expect, it } from 'vitest';
-import { openBestCheckpoint, resumedBest, scoreFingerprint } from '../src/checkpoint/best-score.ts';
+import { expect, it, vi } from 'vitest';
+import { adoptCheckpoints, openBestCheckpoint, resumedBest, scoreFingerprint } from '../src/checkpoint/best-score.ts';
 import { decodeProgress } from '../src/loop/progress.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 
@@ -136,4 +136,14 @@ it('does not take a checkpoint for the best one if its step was trained again an
   await using same = await open(0.5);
   expect(same.path).toEqual(naming(checkpointName(2)));
   await expect(open(0.75)).rejects.toThrow(failure('CIRCLET_CHECKPOINT_DAMAGED', 'step 2'));
+});
+
+it.each([
+  [true, [4, 2]],
+  [false, [4]],
+])('with validation.bestCheckpoint %s, a run that resumes elsewhere copies the steps %j', async (isKept, steps) => {
+  const recipe = applyOverrides(FIRST, { 'validation.bestCheckpoint': isKept });
+  const runFolder = { adoptCheckpoints: vi.fn(() => Promise.resolve()) };
+  await adoptCheckpoints({ recipe, runFolder } as never, 4, { best: { step: 2, score: 0.5 } } as never);
+  expect(runFolder.adoptCheckpoints).toHaveBeenCalledExactlyOnceWith(steps, undefined);
 });
