@@ -11,7 +11,7 @@ import { expect, it } from 'vitest';
 import { createTrainer, type Trainer, type TrainerState, type TrainingBatch } from '../src/index.ts';
 import { microBatchRows } from '../src/plan/micro-batch-plan.ts';
 import { largestDifference, testRuntime } from './support/cluster.ts';
-import { tinyNetwork } from './support/tiny-network.ts';
+import { tinyNetwork, withFeaturesAndPenalty } from './support/tiny-network.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 const range = (first: number, end: number) => Array.from({ length: end - first }, (_, index) => first + index);
@@ -41,18 +41,7 @@ const ACCUMULATED = [
   [range(22, 27), range(27, 32)],
 ];
 
-/** Its features differ from its embeddings, and it has an auxiliary loss. */
-const network: Network = {
-  ...tinyNetwork(),
-  forward(images_BHWC, context) {
-    const { embeddings_BD } = tinyNetwork().forward(images_BHWC, context);
-    return fp32(() => ({
-      embeddings_BD,
-      features_BD: tf.tanh(embeddings_BD),
-      penalty: tf.mean<tf.Scalar>(tf.exp(embeddings_BD)),
-    }));
-  },
-};
+const network = withFeaturesAndPenalty(tinyNetwork());
 
 /** Lets one worker normalize these groups of the whole batch apart, and give each image one weight in the statistics. */
 const normalizedIn = (groups: number[][]): Network => ({

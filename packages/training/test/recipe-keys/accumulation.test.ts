@@ -2,12 +2,13 @@
 import type { OverrideValue } from '@circlet/recipe';
 import { batchOf, shardsOf } from '@circlet/testing/images';
 import { expect, it } from 'vitest';
+import { planTraining } from '../../src/plan/training-plan.ts';
 import { cluster, largestDifference } from '../support/cluster.ts';
-import { tinyNetwork } from '../support/tiny-network.ts';
+import { tinyNetwork, withFeaturesAndPenalty } from '../support/tiny-network.ts';
 import { LOSSES, tinyRecipe } from '../support/tiny-recipe.ts';
 
 const batch = batchOf({ size: 20, numClasses: 3 });
-const BOTH = [{ ...LOSSES['class-circle'], weight: 0.5 }, LOSSES['pair-circle']];
+const BOTH = [{ ...LOSSES['class-circle'], weight: 0.5, input: 'features' }, LOSSES['pair-circle']];
 
 async function trained(keys: Record<string, OverrideValue>, numWorkers = 1, numShards = 1, images = batch.images) {
   const recipe = tinyRecipe({
@@ -16,7 +17,7 @@ async function trained(keys: Record<string, OverrideValue>, numWorkers = 1, numS
     'optimizer.learningRate': 1e-3,
     ...keys,
   });
-  await using run = cluster({ recipe, numWorkers, numShards });
+  await using run = cluster({ recipe, network: withFeaturesAndPenalty(tinyNetwork()), numWorkers, numShards });
   // A sum that is not cleared shows in the second step.
   await run.step({ ...batch, images });
   const [pending] = await run.step({ ...batch, images });
@@ -27,6 +28,7 @@ async function trained(keys: Record<string, OverrideValue>, numWorkers = 1, numS
 function expectSameStep(actual: Awaited<ReturnType<typeof trained>>, expected: typeof actual) {
   expect(actual.loss / expected.loss).toBeCloseTo(1, 4);
   expect(actual.gradientNorm / expected.gradientNorm).toBeCloseTo(1, 3);
+  expect(actual.meanBatchCosine).toBeCloseTo(expected.meanBatchCosine!, 3);
   for (const key of ['meanPositive', 'meanNegative', 'validAnchors'] as const)
     expect(actual.statistics[key], key).toBeCloseTo(expected.statistics[key], 3);
   for (const { step, tensors } of actual.states) {
@@ -41,7 +43,7 @@ const wholeBatch = new Map<object, ReturnType<typeof trained>>();
 it.each([
   ['a class-level loss', CLASS_LEVEL, {}, 5],
   ['a deterministic run', CLASS_LEVEL, { deterministic: true, threads: 1, 'batch.microBatchSize': 4 }, 5],
-  ['gradient caching', BOTH_LEVELS, {}, 4],
+  ['gradient caching and an uneven deal', BOTH_LEVELS, {}, 5],
   ['gradient caching and a sharded head', BOTH_LEVELS, { 'head.sharded': true }, 4],
   ['kept activations', BOTH_LEVELS, { 'batch.keepActivations': true }, 4],
   ['SyncBatchNorm', { 'model.batchNorm': 'synchronised' }, {}, 4],
@@ -56,10 +58,10 @@ it.each([
 });
 
 it('gives each micro-batch its own dropout mask and statistics, on whichever worker it runs', async () => {
-  const stateWith = async (numWorkers: number) => {
+  const stateWith = async (numWorkers: number, keepActivations = false) => {
     const network = tinyNetwork({ dropoutRate: 0.5 });
     await using run = cluster({
-      recipe: tinyRecipe({ 'batch.global': 20, losses: BOTH }),
+      recipe: tinyRecipe({ 'batch.global': 20, losses: BOTH, 'batch.keepActivations': keepActivations }),
       network,
       numWorkers,
       numShards: 2,
@@ -75,7 +77,25 @@ it('gives each micro-batch its own dropout mask and statistics, on whichever wor
     expect((await run.step(batch))[0]!.loss).not.toBeCloseTo(swapped[0]!.loss, 2);
     return await run.trainers[0]!.snapshot();
   };
-  expect(largestDifference(await stateWith(1), await stateWith(2))).toBeLessThan(1e-3);
+  const expected = await stateWith(2);
+  expect(largestDifference(await stateWith(1), expected)).toBeLessThan(1e-3);
+  expect(largestDifference(await stateWith(1, true), expected)).toBeLessThan(1e-3);
+});
+
+it.each([
+  [{}, { accumulationSteps: 3, passesInGraph: 1, samplesInGraph: 4, gathering: 'cached' }],
+  [
+    { 'batch.keepActivations': true },
+    { accumulationSteps: 1, passesInGraph: 3, samplesInGraph: 12, gathering: 'direct' },
+  ],
+  [
+    { 'model.batchNorm': 'synchronised' },
+    { accumulationSteps: 1, passesInGraph: 1, samplesInGraph: 12, gathering: 'direct' },
+  ],
+])("with %j, holds as many of a rank's three micro-batches in memory as it says", (keys, expected) => {
+  const recipe = tinyRecipe({ 'batch.global': 24, losses: BOTH, ...keys });
+  const options = { recipe, network: tinyNetwork(), numClasses: 4, numShards: 6 };
+  expect(planTraining(options as never, { rank: 1, size: 2 })).toMatchObject(expected);
 });
 
 it('normalizes pixels by every key, in training and in evaluation', async () => {

@@ -1,5 +1,6 @@
 // Each key of `model` must change the network of every built-in backbone that declares it.
 import { BUILT_IN_BACKBONES, type Network } from '@circlet/backbone';
+import type { RecomputingBackend } from '@circlet/ops';
 import type { OverrideValue } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
@@ -44,6 +45,21 @@ const OF_ALL_BACKBONES = [
 /** The tests of accumulation, of initial weights, of plugins and of ONNX files follow these. */
 const ELSEWHERE = ['batchNorm', 'initialWeights', 'pretrainedOn', 'options', 'onnx.graph', 'onnx.output'];
 
+const BLOCKS_OF_STAGES_1_AND_3: Record<string, number> = {
+  iresnet: 2 + 2,
+  resnet18: 2 + 2,
+  resnet34: 3 + 6,
+  resnet50: 3 + 6,
+  pcb: 3 + 6,
+  mgn: 3 + 1 + 3 * 5,
+  vit: 3 + 3,
+  'bn-inception': 3 + 2,
+  bier: 3 + 2,
+  hdc: 3 + 2,
+  abe: 3 + 2,
+  mobilefacenet: 1 + 7,
+};
+
 const engine = tensorflowEngine(testRuntime());
 
 function recipeOf(backbone: string, keys: Keys = {}) {
@@ -56,9 +72,11 @@ function recipeOf(backbone: string, keys: Keys = {}) {
 
 const networkOf = (backbone: string, keys?: Keys) => buildNetwork(recipeOf(backbone, keys).model);
 
-/** Returns the kernels of a forward pass in training mode, with their attributes. Tracing computes nothing. */
+/** Returns the kernels of a forward pass in training mode, with their attributes and scalars. Tracing computes nothing. */
 function kernelsOf(network: Network): string {
   using runKernel = vi.spyOn(tf.engine(), 'runKernel');
+  using makeTensor = vi.spyOn(tf.engine(), 'makeTensor');
+  let numCheckpointed = 0;
   const float32 = (shape: readonly number[]) => ({ shape, dtype: 'float32' }) as const;
   using _program = engine.compile({
     name: 'forward',
@@ -78,10 +96,15 @@ function kernelsOf(network: Network): string {
         batchNorm: 'per-shard',
         dropoutSeed: inputs['seed']!,
       } as const;
-      return { embeddings: network.forward(inputs['images'] as tf.Tensor4D, context).embeddings_BD };
+      using checkpoint = vi.spyOn(tf.backend() as unknown as RecomputingBackend, 'recomputedScope');
+      const embeddings = network.forward(inputs['images'] as tf.Tensor4D, context).embeddings_BD;
+      numCheckpointed = checkpoint.mock.calls.length;
+      return { embeddings };
     },
   });
-  return JSON.stringify(runKernel.mock.calls.map(([name, , attributes]) => [name, attributes]));
+  const kernels = runKernel.mock.calls.map(([name, , attributes]) => [name, attributes]);
+  const scalars = makeTensor.mock.calls.flatMap(([values]) => (values.length === 1 ? values[0] : []));
+  return JSON.stringify({ numCheckpointed, kernels, scalars });
 }
 
 it('has a value for every key of the model', () => {
@@ -96,6 +119,11 @@ describe.each(BUILT_IN_BACKBONES)('$name', ({ name, options }) => {
     const sizeOf = ({ parameters }: Network) =>
       parameters.reduce((sum, { shape }) => sum + tf.util.sizeFromShape([...shape]), 0);
     expect(sizeOf(networkOf(name, { width: 1 }))).toBeGreaterThan(sizeOf(usual));
+  });
+
+  it('checkpoints the blocks of the stages in recompute', () => {
+    const { numCheckpointed } = JSON.parse(kernelsOf(networkOf(name, { recompute: [1, 3] }))) as Record<string, number>;
+    expect(numCheckpointed).toBe(BLOCKS_OF_STAGES_1_AND_3[name]);
   });
 
   // The ResNets share one definition.
@@ -126,6 +154,16 @@ it.each([
   ['bn-inception', 'maximum'],
 ])('%s pools by the %s by default', (name, pooling) => {
   expect(kernelsOf(networkOf(name))).toBe(kernelsOf(networkOf(name, { pooling })));
+});
+
+it.each([
+  ['iresnet', 'dropout', [0.3, 0.5]],
+  ['pcb', 'dropout', [0.3, 0.5]],
+  ['bier', 'diversityWeight', [0.1, 0.2]],
+  ['resnet18', 'pooling', ['average', 'maximum', 'gem', 'gem-learned']],
+  ['vit', 'vit.pooling', ['class-and-mean', 'class-and-middle']],
+])('%s tells the values of %s apart', (name, key, values) => {
+  expect(new Set(values.map((value) => kernelsOf(networkOf(name, { [key]: value })))).size).toBe(values.length);
 });
 
 it('ends a ResNet in a BNNeck if the embedding is as long as its features, and otherwise in a linear layer', () => {

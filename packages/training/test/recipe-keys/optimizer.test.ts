@@ -119,3 +119,22 @@ it.each(['sgd', 'adam', 'adamw'] as const)('%s updates the weights as each key s
       key,
     ).toBeGreaterThan(1e-4);
 });
+
+it.each(['sgd', 'adamw'])('%s with Partial FC changes only the sampled classes, and their state', async (kind) => {
+  const recipe = tinyRecipe({
+    'optimizer.kind': kind,
+    'optimizer.weightDecay': 0.2,
+    head: { sharded: true, sampleRate: 0.5 },
+  });
+  await using run = cluster({ recipe, numWorkers: 1, numShards: 1, numClasses: 40 });
+  const before = await run.trainers[0]!.snapshot();
+  await run.step(batchOf({ size: 16, numClasses: 4 }));
+  const changedRows = [...(await run.trainers[0]!.snapshot()).tensors]
+    .filter(([name]) => name.endsWith(HEAD))
+    .map(([name, { values }]) =>
+      [...Array(40).keys()].filter((row) => values[8 * row] !== before.tensors.get(name)!.values[8 * row]),
+    );
+  expect(changedRows[0]).toHaveLength(20);
+  expect(changedRows[0]!.slice(0, 4)).toEqual([0, 1, 2, 3]);
+  expect(changedRows).toEqual(Array(kind === 'sgd' ? 2 : 3).fill(changedRows[0]));
+});

@@ -1,5 +1,5 @@
 import type { ForwardContext, Network, ParameterRole } from '@circlet/backbone';
-import { batchNormInference, batchNormTraining, conv2d, dropout, prelu } from '@circlet/ops';
+import { batchNormInference, batchNormTraining, conv2d, dropout, fp32, prelu } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 
 // Shapes: B = images, H, W = height and width, C = channels, D = embedding dimension.
@@ -66,6 +66,21 @@ export function tinyNetwork({ dropoutRate = 0 }: { readonly dropoutRate?: number
       const linear_BD: tf.Tensor2D = tf.matMul(dropped_BF, parameters['fc.weight'] as tf.Tensor2D);
       const embeddings_BD = batchNorm('bn3', linear_BD, context);
       return { embeddings_BD, features_BD: embeddings_BD };
+    },
+  };
+}
+
+/** Gives a network features that differ from its embeddings, and an auxiliary loss. */
+export function withFeaturesAndPenalty(network: Network): Network {
+  return {
+    ...network,
+    forward(images_BHWC, context) {
+      const { embeddings_BD } = network.forward(images_BHWC, context);
+      return fp32(() => ({
+        embeddings_BD,
+        features_BD: tf.tanh(embeddings_BD),
+        penalty: tf.mean<tf.Scalar>(tf.exp(embeddings_BD)),
+      }));
     },
   };
 }

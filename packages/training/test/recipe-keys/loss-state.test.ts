@@ -1,0 +1,54 @@
+// A loss's own parameters and buffers must change once in a step, however the batch is divided.
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { usePlugins } from '@circlet/plugins';
+import { applyOverrides, formatRecipe, overrideWritten, parseWrittenRecipe, resolvePlugins } from '@circlet/recipe';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { batchOf } from '@circlet/testing/images';
+import * as tf from '@tensorflow/tfjs-core';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { defineLoss } from '../../src/objective/define-loss.ts';
+import { cluster, largestDifference } from '../support/cluster.ts';
+import { tinyRecipe } from '../support/tiny-recipe.ts';
+
+const LOSSES = (['pair', 'class'] as const).map((level) =>
+  defineLoss({
+    name: `stateful-${level}`,
+    level,
+    build() {
+      const [gain, total] = [tf.variable(tf.scalar(0.5), true, 'gain'), tf.variable(tf.zeros([8]), false, 'total')];
+      return ({ embeddings, cosines }: Record<'embeddings' | 'cosines', tf.Tensor>) => {
+        total.assign(tf.add(total, tf.mean(embeddings, 0)));
+        return tf.mean(tf.square(tf.mul(cosines, gain)), level === 'class' ? 1 : undefined);
+      };
+    },
+  } as never),
+);
+
+it('trains them as the whole batch does, with gradient caching and with kept activations', async () => {
+  await using folder = await temporaryFolder();
+  // Node loads a plugin itself, and cannot import this package's sources.
+  const files = [join(folder.path, 'losses.mjs')];
+  writeFileSync(files[0]!, 'export default globalThis.statefulLosses;');
+  vi.stubGlobal('statefulLosses', LOSSES);
+  const plugins = await usePlugins(files).finally(() => vi.unstubAllGlobals());
+  onTestFinished(async () => void (await usePlugins()));
+  const base = parseWrittenRecipe(formatRecipe(tinyRecipe({ 'model.batchNorm': 'frozen' })), files);
+  const written = resolvePlugins(
+    overrideWritten(base, { losses: LOSSES.map(({ name }) => ({ kind: name })) }),
+    plugins,
+  );
+
+  const stateWith = async (numWorkers: number, numShards: number, keys = {}) => {
+    await using run = cluster({ recipe: applyOverrides(written, keys), numWorkers, numShards });
+    await run.step(batchOf({ size: 16, numClasses: 4 }));
+    return await run.trainers.at(-1)!.snapshot();
+  };
+  const expected = await stateWith(1, 1);
+  for (const loss of [0, 1]) {
+    expect(expected.tensors.get(`loss/${loss}.gain`)!.values[0]).toBeLessThan(0.5);
+    expect(expected.tensors.get(`loss/${loss}.total`)!.values[0]).not.toBe(0);
+  }
+  for (const keys of [{}, { 'batch.keepActivations': true }])
+    expect(largestDifference(expected, await stateWith(2, 4, keys))).toBeLessThan(1e-3);
+});
