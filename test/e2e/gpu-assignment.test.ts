@@ -17,30 +17,35 @@ interface Case {
   readonly command: string;
   /** Each node's CUDA_VISIBLE_DEVICES. */
   readonly visible: readonly (string | undefined)[];
-  readonly isSecondDead?: boolean;
+  /** What is special about GPU 1. Its two MIG slices count as 4 and 5. */
+  readonly second?: 'dead' | 'sliced';
   /** Each worker's slot, if it has one, and the index of its GPU. */
   readonly expected: readonly string[];
 }
 
 it.runIf(process.platform === 'linux').each<Case>([
-  { command: 'launch', visible: ['3,0,2'], expected: ['0:3', '1:0', '2:2'] },
+  { command: 'launch', visible: [undefined], second: 'sliced', expected: ['0:0', '1:4', '2:5', '3:2', '4:3'] },
   { command: 'launch --workers=3', visible: ['2,1'], expected: ['0:2', '1:1', '2:2'] },
-  { command: 'launch --workers=2', visible: [undefined], isSecondDead: true, expected: ['0:0', '1:2'] },
+  { command: 'launch --workers=2', visible: [undefined], second: 'dead', expected: ['0:0', '1:2'] },
   { command: 'launch --nodes=2', visible: ['2', '3,1'], expected: ['0:2', '1:3', '2:1'] },
-  { command: 'join', visible: ['3,1,2'], isSecondDead: true, expected: [':2', ':3'] },
-])('$command on the GPUs $visible gives $expected', async ({ command, visible, isSecondDead, expected }) => {
+  { command: 'join', visible: ['3,1,2'], second: 'dead', expected: [':2', ':3'] },
+])('$command on the GPUs $visible gives $expected', async ({ command, visible, second, expected }) => {
   using place = temporaryPlace();
   // Workers claim their GPUs by UUID, for the whole host.
   const uuids = [0, 1, 2, 3].map(() => `GPU-${randomUUID()}`);
   const rows = listing(uuids).split('\n');
-  if (isSecondDead) rows[1] = LOST;
+  if (second) rows[1] = second === 'dead' ? LOST : rows[1]!.replace('Disabled', 'Enabled');
+  uuids.push(`MIG-${randomUUID()}`, `MIG-${randomUUID()}`);
+  const slices = [0, 1].map((index) => `  MIG 3g.40gb     Device  ${index}: (UUID: ${uuids[4 + index]})`);
+  const names = [0, 1, 2, 3].map((index) => `GPU ${index}: NVIDIA H100 (UUID: ${uuids[index]})`);
   const log = join(place.path, 'taken');
   writeFileSync(log, '');
   using smi = fakeNvidiaSmi(`case "$*" in
     *memory.free*) echo "$CUDA_DEVICE_ORDER $CUDA_VISIBLE_DEVICES $1 $(tr '\\0' ' ' </proc/$PPID/cmdline)" >>'${log}'; exec sleep 600;;
     ${rows.map((row, index) => `*--id=${index}) ${row};;`).join('\n')}
     *--id=*) echo No devices were found; exit 6;;
-    *) ${isSecondDead ? LOST : rows.join(';')};;
+    -L) echo '${names.toSpliced(2, 0, ...slices).join('\n')}';;
+    *) ${second === 'dead' ? LOST : rows.join(';')};;
   esac`);
   const env = {
     PATH: `${smi.path}:${process.env['PATH']}`,
@@ -69,8 +74,8 @@ it.runIf(process.platform === 'linux').each<Case>([
   );
   const taken = lines.map((line) => {
     const index = uuids.findIndex((uuid) => line.includes(`--id=${uuid}`));
-    // CUDA may number the GPUs without a dead one, so only a UUID is safe then.
-    expect(line.split(' ', 2)).toEqual(['PCI_BUS_ID', isSecondDead ? uuids[index] : String(index)]);
+    // CUDA may number the GPUs differently beside a dead or sliced one, so only a UUID is safe then.
+    expect(line.split(' ', 2)).toEqual(['PCI_BUS_ID', second ? uuids[index] : String(index)]);
     return `${/--slot (\d+)/.exec(line)?.[1] ?? ''}:${index}`;
   });
   expect(taken.sort(), output).toEqual(expected);

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, readlinkSync } from 'node:fs';
+import { existsSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readCheckpoint } from '@circlet/checkpoint';
 import { formatScore } from '@circlet/common/format';
@@ -14,6 +14,8 @@ const STEPS = 20;
 /** The held-out images: six classes of four. */
 const NUM_IMAGES = 24;
 
+const CORRUPT = 'class-00/1.pgm';
+
 type Speed = Record<'imagesPerSecond' | 'trainSeconds', number>;
 
 describe('a run of two workers', () => {
@@ -25,6 +27,7 @@ describe('a run of two workers', () => {
 
   beforeAll(async () => {
     const recipe = place.recipe({ steps: STEPS, checkpointEvery: 10, more: 'movingAverage: { decay: 0.5 }' });
+    writeFileSync(join(place.data, CORRUPT), 'P5 16');
     await using program = circlet(['launch', `--recipe=${recipe}`, '--workers=2', '--threads=1'], { cwd: place.path });
     printed = await succeeded(program);
     await untilAllGone(program);
@@ -73,21 +76,23 @@ describe('a run of two workers', () => {
   it("counts all workers' images in its report and its speed, and one worker's in its profile", () => {
     const { imagesPerSecond, trainSeconds, ...counts } = JSON.parse(read('report.json')) as Speed;
     expect(imagesPerSecond * trainSeconds).toBeCloseTo(8 * STEPS);
-    expect(counts).toMatchObject({ epochs: STEPS / 3, data: { classes: 6, images: 24, skipped: [] } });
+    expect(counts).toMatchObject({ epochs: STEPS / 3, data: { classes: 6, images: 24 } });
     expect(JSON.parse(read('profile.json'))).toMatchObject({ images: 4, measured: { workers: 2 } });
     expect(JSON.parse(read('status.json'))).toMatchObject({ step: STEPS, totalSteps: STEPS });
   });
 
   it('resumes with a larger batch, and keeps its micro-batch size, its place in the schedule and its counts', async () => {
-    const flags = ['--batch-size=12', `--steps=${STEPS + 3}`, '--set=checkpoints.keep=2', '--skip-embeddings'];
+    const flags = ['--batch-size=12', `--steps=${STEPS + 3}`, '--skip-embeddings'];
+    flags.push('--set=checkpoints.keepEveryEpochs=1', '--set=validation.everyEpochs=1');
     await run(place, ['launch', `--resume=${folder}`, '--runs=others', '--run-dir=resumed', ...flags]);
     const json = (name: string): unknown => JSON.parse(read(`../../resumed/${name}.json`));
     expect(json('run')).toMatchObject({ workers: 2, shards: 3 });
-    expect(checkpointsOf(place, 'resumed')).toEqual(['step-000020', 'step-000023']);
 
     // Six epochs and 16 images were done, which is nearest to 13 of the new steps. The schedule has 40 of them.
     const { steps } = json('history') as { steps: { columns: { learningRate: number[] } } };
     expect(steps.columns.learningRate[STEPS]).toBeCloseTo(0.025 * (1 + Math.cos((Math.PI * 13) / 40)), 5);
+    expect(checkpointsOf(place, 'resumed')).toEqual(['step-000020', 'step-000021', 'step-000023']);
+    expect(place.events('resumed').find(({ event }) => event === 'evaluation')).toMatchObject({ step: 21 });
     const last = await readCheckpoint(join(place.path, 'resumed/checkpoints/step-000023'));
     expect(last).toMatchObject({ epoch: 8, sampler: { step: 16 }, recipe: naming('global: 12') });
 
@@ -102,6 +107,7 @@ describe('a run of two workers', () => {
     expect(lastJson(await run(place, ['audit', 'resumed', '--json']))).toMatchObject({
       isProven: true,
       trainedPositions: images,
+      replaced: expect.arrayContaining([expect.objectContaining({ run: 2, image: CORRUPT })]) as unknown,
       plan: { numImages: 24, globalBatch: 12, stepsPerEpoch: 2 },
     });
   });

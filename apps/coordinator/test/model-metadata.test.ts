@@ -1,7 +1,11 @@
 import { thresholdMetadata } from '@circlet/common/threshold';
 import { parseRecipe, type Recipe } from '@circlet/recipe';
 import { expect, it } from 'vitest';
-import { importedThreshold, preprocessingMetadata } from '../src/cluster/settings/model-metadata.ts';
+import {
+  importedThreshold,
+  preprocessingMetadata,
+  statedPreprocessing,
+} from '../src/cluster/settings/model-metadata.ts';
 
 const { data } = parseRecipe(`
 name: tiny
@@ -25,6 +29,15 @@ it('tells the user of an export the range of deep images, and how large JPEGs ar
   expect(preprocessingMetadata(NEW_DEFAULTS)).toMatchObject({
     'circlet.valueRange': 'auto',
     'circlet.shrinkOnLoad': 'true',
+  });
+});
+
+it('reads back every key of the preprocessing', () => {
+  const normalization = { mean: [1, 2, 3], deviation: [4, 5, 6], bgr: true };
+  const resize = { kernel: 'cubic', fit: 'cover', cropFraction: 0.8, valueRange: [1, 99], shrinkOnLoad: true } as const;
+  expect(statedPreprocessing(preprocessingMetadata({ ...data, normalization, resize }))).toEqual({
+    normalization,
+    resize,
   });
 });
 

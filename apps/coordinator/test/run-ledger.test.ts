@@ -70,6 +70,38 @@ describe('runLedger', () => {
     expect(auditOf('two')).toMatchObject({ isProven: true, steps: 6, abandonedPositions: 8 });
   });
 
+  it('counts samples by batches and not by steps, from the offset of a changed batch size', () => {
+    const positions: number[] = [];
+    const onPosition = (position: number) => positions.push(position);
+    using ledger = runLedger({
+      recipe,
+      folder: root,
+      resumed: null,
+      nowMs: () => 0,
+      warn: () => undefined,
+      onPosition,
+    });
+    begin(ledger, { ...plan, firstStep: 1, firstBatch: 3, offsets: { steps: 0, samples: 100 } });
+    const refused = { step: 1, batch: 3, loss: NaN, gradientNorm: 1, images: [] };
+    ledger.message({ kind: 'batchRefused', body: { ...refused, batch: 5, rank: 1 } });
+    ledger.message({ kind: 'batchRefused', body: { ...refused, rank: 0 } });
+    ledger.message({
+      kind: 'imagesReplaced',
+      body: { images: [{ position: 17, image: 'a', replacement: 'b', reason: '' }] },
+    });
+    ledger.message({ kind: 'progress', body: { ...emptyProgress, step: 1, batch: 4 } });
+    ledger.account({ batches: 6, refused: [] } as never);
+    ledger.end({ kind: 'stopped' } as never);
+    expect(positions).toEqual([112, 116, 120, 124]);
+    expect(ledgerOf(root)?.stored.records.slice(1)).toMatchObject([
+      { kind: 'began', workers: 1, step: 1, position: 112 },
+      { kind: 'refused', step: 1, positions: [112, 116] },
+      { kind: 'replaced', position: 117 },
+      { kind: 'trained', steps: [1, 3], positions: [116, 124] },
+      { kind: 'ended', step: 3, position: 124, replaced: 1 },
+    ]);
+  });
+
   it('drops a partly written record', () => {
     live('one', { to: 5 });
     const path = join(root, 'one/ledger.jsonl');

@@ -60,6 +60,17 @@ it("trains each image once in an epoch, and counts a rank's share in its metrics
     expect(await metrics.registry.metrics()).toMatch(/^circlet_worker_images_total\S* 24$/m);
 });
 
+it("loads the micro-batches of its generation's shares, and not those that the run began with", async () => {
+  const run = twoWorkers({ 'batch.global': 11 });
+  // The shared trainers have another batch size, so the generation ends here.
+  const deals = run.ranks.map(({ data }) => (data.deal = vi.fn(() => expect.fail('dealt'))));
+  await run.train({ globalBatch: 11, plannedWorkers: 3, tooLarge: 6 });
+  expect(deals[1]).toHaveBeenCalledWith({ first: 2, count: 2 }, [
+    { first: 6, count: 3 },
+    { first: 9, count: 2 },
+  ]);
+});
+
 it("saves by rank 0's clock alone", async () => {
   const run = twoWorkers();
   for (const { rank, clock, trainer } of run.ranks)
@@ -97,6 +108,12 @@ it('remembers the batches that it has skipped, and fails at the limit once the l
     expect([rank.rankState.refused, bodies(rank, 'batchRefused')]).toMatchObject([skipped, skipped]);
     expect(bodies(rank, 'settled')).toMatchObject([{ batches: 5 }]);
   }
+  // A skipped batch is neither a step nor a part of the trained images.
+  expect(bodies(run.ranks[0], 'progress')).toMatchObject([
+    { step: 0, batch: 0 },
+    { step: 1, batch: 2 },
+  ]);
+  expect(await run.ranks[1].metrics.registry.metrics()).toMatch(/^circlet_worker_images_total\S* 8$/m);
 });
 
 it('trains on no stand-in for a batch that one rank cannot read, and saves the steps before it', async () => {

@@ -179,6 +179,22 @@ describe('augmentImage', () => {
     }
   });
 
+  it('decides on each augmentation independently of the others', () => {
+    const [shape, original] = [{ height: 8, width: 8, channels: 3 } as const, numbered(8, 8, 3)];
+    const all = [
+      { flip: 0.5 },
+      { grey: 0.5 },
+      { erase: { share: 0.5 } },
+      { colorJitter: { brightness: 9, probability: 0.5 } },
+    ];
+    const choices = Array.from({ length: 200 }, (_, index) =>
+      all
+        .map((options) => Buffer.from(augmented(original, shape, options, [5, 0, 0, 0, index])).equals(original))
+        .join(),
+    );
+    expect(new Set(choices).size).toBe(2 ** all.length);
+  });
+
   it('is a pure function of the position, and every part of the position matters', () => {
     const shape = { height: 32, width: 32, channels: 3 } as const;
     const options: AugmentOptions = { padCrop: { pixels: 8 }, flip: 0.5, grey: 0.3, erase: { share: 1 } };

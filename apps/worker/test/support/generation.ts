@@ -94,10 +94,10 @@ export function twoWorkers(overrides: Record<string, unknown> = {}) {
     /** The kinds of messages that rank 0 had sent when each rank last left a generation. */
     messagesAtExit,
     /** Returns each rank's result or error. */
-    train: () =>
+    train: (shares?: GenerationOptions['shares']) =>
       Promise.all(
         memoryGroups(2, { generation: ++generation }).map((group) =>
-          workers[group.rank]!.train(group)
+          workers[group.rank]!.train(group, shares)
             .catch((error: unknown) => error)
             .finally(() => (messagesAtExit[group.rank] = workers[0]!.self.sent.map(({ kind }) => kind))),
         ),
@@ -168,7 +168,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
     observers: { metrics, timeline: null, flight: flightRecord(nowMs), stepTiming },
     ...{ trainer, link, rankState, memory, saves, runFolder },
   } as unknown as GenerationOptions;
-  const train = async (group: GenerationOptions['group']) => {
+  const train = async (group: GenerationOptions['group'], shares: GenerationOptions['shares']) => {
     const { signal } = new AbortController();
     trainer.regroup(group);
     const replicas = replicaCheck({
@@ -179,7 +179,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
     try {
       return await oneAtATime((slow) =>
         trainGeneration({
-          ...{ ...lasting, group, replicas, readRequests, signal },
+          ...{ ...lasting, group, shares, replicas, readRequests, signal },
           worker: { ...lasting.worker, runCache: slow(lasting.worker.runCache, 'adopt') },
           trainer: slow(trainer, 'gradients', 'features', 'embed'),
           runFolder: slow(runFolder, 'saveFile'),

@@ -98,6 +98,16 @@ it.each([
   expect(planTraining(options as never, { rank: 1, size: 2 })).toMatchObject(expected);
 });
 
+it.each([
+  [3, {}, 'cached'],
+  [2, {}, 'direct'],
+  [2, { deterministic: true, threads: 1, 'batch.microBatchSize': 12 }, 'cached'],
+  [4, { deterministic: true, threads: 1, 'batch.microBatchSize': 6, 'batch.keepActivations': true }, 'cached'],
+])('with %i micro-batches and %j, the pair loss of both ranks is %s', (numShards, keys, gathering) => {
+  const options = { recipe: tinyRecipe({ 'batch.global': 24, losses: BOTH, ...keys }), numClasses: 4, numShards };
+  for (const rank of [0, 1]) expect(planTraining(options as never, { rank, size: 2 }).gathering).toBe(gathering);
+});
+
 it('normalizes pixels by every key, in training and in evaluation', async () => {
   const small = batch.images.map((value) => value >> 2);
   const [mean, scale] = [

@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createSampler, imageLoader, openDataset } from '@circlet/data';
-import type { OverrideValue } from '@circlet/recipe';
+import { cachesFeatures, type OverrideValue } from '@circlet/recipe';
 import { firstInTest } from '@circlet/testing/cases';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { batchOf } from '@circlet/testing/images';
@@ -91,6 +91,21 @@ it("augments a rank's batches as all keys say, anew in each step, and never the 
   }
   const items = Int32Array.of(3, 40);
   expect(digest(await data.trainSample.load(items))).toEqual(digest(await loader.load({ items, augment: null })));
+});
+
+it("loads a share that lies across the sampler's own micro-batches", async () => {
+  await using data = await open({});
+  data.deal({ first: 2, count: 2 }, [
+    { first: 11, count: 6 },
+    { first: 17, count: 5 },
+  ]);
+  const batch = [0, 1].flatMap((shard) => [...data.sampler.shard(1, 1, shard)]);
+  expect((await data.batches(3)).map(({ items }) => [...items])).toEqual([batch.slice(11, 17), batch.slice(17, 22)]);
+});
+
+it.each(Object.entries(VALUES).filter(([key]) => key !== 'cropFill'))('caches no features with %s', (key, value) => {
+  expect(cachesFeatures(tinyRecipe({ 'data.cacheFeatures': true }))).toBe(true);
+  expect(cachesFeatures(tinyRecipe({ 'data.cacheFeatures': true, [`data.augmentation.${key}`]: value }))).toBe(false);
 });
 
 let withAllKeys: Promise<Buffer> | undefined;

@@ -1,15 +1,11 @@
 // A loss's own parameters and buffers must change once in a step, however the batch is divided.
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { usePlugins } from '@circlet/plugins';
-import { applyOverrides, formatRecipe, overrideWritten, parseWrittenRecipe, resolvePlugins } from '@circlet/recipe';
-import { temporaryFolder } from '@circlet/testing/folders';
+import { applyOverrides } from '@circlet/recipe';
 import { batchOf } from '@circlet/testing/images';
 import * as tf from '@tensorflow/tfjs-core';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it } from 'vitest';
 import { defineLoss } from '../../src/objective/define-loss.ts';
 import { cluster, largestDifference } from '../support/cluster.ts';
-import { tinyRecipe } from '../support/tiny-recipe.ts';
+import { pluginRecipe } from '../support/plugin-recipe.ts';
 
 const LOSSES = (['pair', 'class'] as const).map((level) =>
   defineLoss({
@@ -26,21 +22,10 @@ const LOSSES = (['pair', 'class'] as const).map((level) =>
 );
 
 it('trains them as the whole batch does, with gradient caching and with kept activations', async () => {
-  await using folder = await temporaryFolder();
-  // Node loads a plugin itself, and cannot import this package's sources.
-  const files = [join(folder.path, 'losses.mjs')];
-  writeFileSync(files[0]!, 'export default globalThis.statefulLosses;');
-  vi.stubGlobal('statefulLosses', LOSSES);
-  const plugins = await usePlugins(files).finally(() => vi.unstubAllGlobals());
-  onTestFinished(async () => void (await usePlugins()));
-  const base = parseWrittenRecipe(formatRecipe(tinyRecipe({ 'model.batchNorm': 'frozen' })), files);
-  const written = resolvePlugins(
-    overrideWritten(base, { losses: LOSSES.map(({ name }) => ({ kind: name })) }),
-    plugins,
-  );
-
+  const losses = LOSSES.map(({ name }) => ({ kind: name }));
+  const recipe = await pluginRecipe(LOSSES, { losses, 'model.batchNorm': 'frozen' });
   const stateWith = async (numWorkers: number, numShards: number, keys = {}) => {
-    await using run = cluster({ recipe: applyOverrides(written, keys), numWorkers, numShards });
+    await using run = cluster({ recipe: applyOverrides(recipe, keys), numWorkers, numShards });
     await run.step(batchOf({ size: 16, numClasses: 4 }));
     return await run.trainers.at(-1)!.snapshot();
   };

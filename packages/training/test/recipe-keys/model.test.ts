@@ -1,14 +1,19 @@
 // Each key of `model` must change the network of every built-in backbone that declares it.
-import { BUILT_IN_BACKBONES, type Network } from '@circlet/backbone';
+import { join } from 'node:path';
+import { BUILT_IN_BACKBONES, defineBackbone, type Network, nn } from '@circlet/backbone';
 import type { RecomputingBackend } from '@circlet/ops';
 import type { OverrideValue } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { plausibleTensors } from '@circlet/testing/network-values';
+import { exportNetwork, packBackbone, readOnnxModel } from '@circlet/weights';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it, vi } from 'vitest';
 import { buildNetwork } from '../../src/plan/build-network.ts';
 import { estimateMemory } from '../../src/plan/estimate-memory.ts';
 import { buildModel } from '../../src/plan/model.ts';
 import { testRuntime } from '../support/cluster.ts';
+import { pluginRecipe } from '../support/plugin-recipe.ts';
 import { schemaKeys, within } from '../support/schema-keys.ts';
 import { tinyRecipe } from '../support/tiny-recipe.ts';
 
@@ -42,8 +47,9 @@ const OF_ALL_BACKBONES = [
   'whitening',
   'recompute',
 ];
-/** The tests of accumulation, of initial weights, of plugins and of ONNX files follow these. */
-const ELSEWHERE = ['batchNorm', 'initialWeights', 'pretrainedOn', 'options', 'onnx.graph', 'onnx.output'];
+const OF_PLUGINS_AND_FILES = ['options', 'onnx.graph', 'onnx.output'];
+/** The tests of accumulation and of initial weights follow these. */
+const ELSEWHERE = ['batchNorm', 'initialWeights', 'pretrainedOn'];
 
 const BLOCKS_OF_STAGES_1_AND_3: Record<string, number> = {
   iresnet: 2 + 2,
@@ -108,7 +114,9 @@ function kernelsOf(network: Network): string {
 }
 
 it('has a value for every key of the model', () => {
-  expect([...Object.keys(VALUES), ...OF_ALL_BACKBONES, ...ELSEWHERE].sort()).toEqual(schemaKeys('model'));
+  expect([...Object.keys(VALUES), ...OF_ALL_BACKBONES, ...OF_PLUGINS_AND_FILES, ...ELSEWHERE].sort()).toEqual(
+    schemaKeys('model'),
+  );
 });
 
 describe.each(BUILT_IN_BACKBONES)('$name', ({ name, options }) => {
@@ -178,6 +186,45 @@ it("draws the network's initial weights from the recipe's seed", () => {
   };
   expect(firstWeights(2)).toEqual(firstWeights(2));
   expect(firstWeights(2)).not.toEqual(firstWeights(1));
+});
+
+it("builds a plugin's backbone with its options and the recipe's sizes, and anew when they change", async () => {
+  const backbone = defineBackbone({
+    name: 'own',
+    options: { copies: 1 },
+    build: ({ inputShape, embeddingDimension, options }) =>
+      nn.module({ fc: nn.parameter([options.copies, inputShape[1], embeddingDimension], { std: 1 }) }, (x, { fc }) =>
+        tf.matMul(tf.mean(x, [1, 3]), tf.mean(fc, 0)),
+      ),
+  });
+  const keys = { backbone: 'own', inputShape: [16, 20, 3], embeddingDimension: 6, options: { copies: 2 } };
+  const { model } = await pluginRecipe([backbone], { model: keys });
+  expect(buildNetwork(model).parameters).toMatchObject([{ shape: [2, 20, 6] }]);
+  expect(buildNetwork({ ...model, options: { copies: 3 } }).parameters).toMatchObject([{ shape: [3, 20, 6] }]);
+});
+
+it("builds an ONNX file's network up to its output, with the recipe's embedding and recompute", async () => {
+  await using folder = await temporaryFolder();
+  const [path, { model }] = [join(folder.path, 'model.onnx'), tinyRecipe()];
+  const original = buildNetwork(model);
+  await exportNetwork(path, original, plausibleTensors(original), {
+    format: 'onnx',
+    fold: false,
+    version: '1',
+    metadata: {},
+  });
+  const file = await readOnnxModel(path);
+  const { graph, output } = packBackbone(file, { inputShape: model.inputShape });
+  const traced = (keys: object) =>
+    JSON.parse(kernelsOf(buildNetwork({ ...model, onnx: { graph, output }, ...keys }))) as {
+      numCheckpointed: number;
+      kernels: [];
+    };
+  const whole = traced({});
+  expect(traced({ recompute: [1, 2, 3, 4] }).numCheckpointed).toBeGreaterThan(whole.numCheckpointed);
+  const early = file.graph.nodes.find(({ opType }) => opType === 'Add')!.outputs[0];
+  expect(traced({ onnx: { graph, output: early } }).kernels.length).toBeLessThan(whole.kernels.length / 2);
+  expect(buildNetwork({ ...model, onnx: { graph, output }, embeddingDimension: 5 }).embeddingDimension).toBe(5);
 });
 
 it('trains only the linear layer of a probe, and never that of the whitening', () => {
