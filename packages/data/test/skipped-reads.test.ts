@@ -80,15 +80,30 @@ it('does not wait for a deleted file that is read without its data set', async (
   expect(onWarning).not.toHaveBeenCalled();
 });
 
-it('skips a file that was named by itself only if other files of the command can be read', async () => {
+it.each([
+  ['a loose file', ['c0/0.pgm', 'c1/0.pgm', 'c2/0.pgm']],
+  ['a small folder', ['c0', 'c1', 'c2']],
+])('skips all of %s only if other sources of the command can be read', async (_what, names) => {
   await using disk = await photos();
-  const files = await Promise.all([0, 1, 2].map((item) => openDataset(disk.pathOf(item), { allowLooseImages: true })));
-  for (const file of files.slice(1)) readsOf(file).shareWith(readsOf(files[0]!));
-  const read = () => imageFile(files[1]!.locate(0), {}, files[1]);
-  disk.fail(0, 1, 2);
+  const open = (name: string) => openDataset(join(disk.path, 'photos', name), { allowLooseImages: true });
+  const sources = await Promise.all(names.map(open));
+  for (const source of sources.slice(1)) readsOf(source).shareWith(readsOf(sources[0]!));
+  const read = () => imageFile(sources[1]!.locate(0), {}, sources[1]);
+  disk.fail(0, 1, 2, 3, 4, 5);
   await expect(read()).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE', 'ELOOP'));
-  disk.mend(0, 2);
+  disk.mend(0, 1, 4, 5);
   await expect(read()).rejects.toThrow(SkippedRead);
+});
+
+it('takes a larger source that fails as a whole for an outage, although another can be read', async () => {
+  await using disk = await photos();
+  for (let at = 0; at < 17; at++) await disk.write(`more/${at}.pgm`, flatGrey(at));
+  const path = join(disk.path, 'more');
+  const more = await openDataset(path, { allowLooseImages: true });
+  readsOf(more).shareWith(readsOf(disk.dataset));
+  renameSync(path, `${path}.away`);
+  symlinkSync(path, path);
+  await expect(imageFile(more.locate(0), {}, more)).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE', 'ELOOP'));
 });
 
 it('blames the disk if it has withheld all images of a tiny set', async () => {

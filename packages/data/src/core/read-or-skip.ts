@@ -158,10 +158,12 @@ export class ImageReads {
         probedItems(images.items.length, faults.size)
           .map((index) => images.locate(index))
           .filter((other) => keyOf(other) !== keyOf(failing) && this.skipOf(other) === undefined);
-      const others = sampleOf(await this.#list());
-      // A file that a command names by itself is a data set without other images.
-      for (const index of others.length === 0 ? probedItems(lists.length, faults.size) : [])
-        others.push(...sampleOf(await (lists[index] as List)()).slice(0, 1));
+      const own = await this.#list();
+      const others = sampleOf(own);
+      // A loose file or a tiny folder may fail as a whole beside a bad sector, so the command's other sources are tried too.
+      const sources = own.items.length > NUM_PROBES ? [] : lists.filter((list) => list !== this.#list);
+      for (const index of probedItems(sources.length, faults.size))
+        others.push(...sampleOf(await (sources[index] as List)()).slice(0, Math.ceil(NUM_PROBES / sources.length)));
       const results = await Promise.allSettled(others.map(probe));
       return results.filter(({ status }) => status === 'fulfilled').length / Math.max(1, others.length);
     };

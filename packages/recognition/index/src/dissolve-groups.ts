@@ -1,6 +1,7 @@
 // Grouping with a given threshold makes the unnamed groups anew. Their items first go back to their photos' records.
 import { groupNumber } from '@circlet/common/group-label';
 import { fingerprintOfFile } from '@circlet/data/copies';
+import type { ImageReads } from '@circlet/data/internal';
 import { isSamePart } from './embed-photos.ts';
 import { imageBytes } from './inputs.ts';
 import type { Entry, ItemsByPhoto } from './known-photos.ts';
@@ -14,6 +15,7 @@ export async function dissolveGroups(
   items: ItemsByPhoto,
   records: ReadonlyMap<string, PhotoRecord>,
   pathOf: ReadonlyMap<string, string>,
+  reads: ImageReads,
 ): Promise<{ ids: number[]; changed: Entry[] }> {
   const kept = new Set<string>();
   for (const [key, parts] of items) {
@@ -35,7 +37,7 @@ export async function dissolveGroups(
     }));
     const alone = [...record.alone, ...parts];
     const enrolled = record.enrolled.filter((other) => !parts.some((part) => isSamePart(part, other)));
-    const fingerprint = record.fingerprint ?? (await fingerprintOfFile(await imageBytes(path)));
+    const fingerprint = record.fingerprint ?? (await fingerprintOfFile(await imageBytes(path, reads)));
     ids.push(...freed.map(({ id }) => id));
     changed.push([key, { ...record, alone, enrolled, path, fingerprint, isNew: true }]);
   }

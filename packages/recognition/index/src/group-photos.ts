@@ -83,7 +83,7 @@ async function groupWith(
   await save(outdatedRecords(records, items, pathOf, isGone));
   if (store) await followMovedFiles(store, keys, items, files, pathOf);
   if (store && threshold !== undefined) {
-    const { ids, changed } = await dissolveGroups(await itemsByPhoto(store, model, keys), records, pathOf);
+    const { ids, changed } = await dissolveGroups(await itemsByPhoto(store, model, keys), records, pathOf, reads);
     // The records are written first. After a crash between the two writes, `outdatedRecords` repairs them.
     await save(changed);
     await store.remove({ ids });
