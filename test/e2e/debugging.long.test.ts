@@ -112,13 +112,17 @@ it('ends at Ctrl-C while a worker waits for its debugger', async () => {
   expect(program.log.map(({ event }) => event)).not.toContain('step');
 });
 
-it('numbers the workers of join too, so that only the first one waits', async () => {
-  using place = temporaryPlace();
-  const flags = [`--coordinator=tcp://127.0.0.1:${await freePort()}`, '--workers=2'];
-  await using program = circlet(['join', ...flags], { cwd: place.path, env: { CIRCLET_INSPECT_PORT: '0' } });
-  await program.printed(/for a debugger.*for a debugger/s);
-  expect(program.output).toEqual(naming('Worker 0 waits', 'Worker 1 listens'));
-});
+// Elsewhere, the test could not find the waiting worker to end it.
+it.runIf(process.platform === 'linux')(
+  'numbers the workers of join too, so that only the first one waits',
+  async () => {
+    using place = temporaryPlace();
+    const flags = [`--coordinator=tcp://127.0.0.1:${await freePort()}`, '--workers=2'];
+    await using program = circlet(['join', ...flags], { cwd: place.path, env: { CIRCLET_INSPECT_PORT: '0' } });
+    await program.printed(/for a debugger.*for a debugger/s);
+    expect(program.output).toEqual(naming('Worker 0 waits', 'Worker 1 listens'));
+  },
+);
 
 it("names a debugger's port that is taken, or is no port", async () => {
   await using server = createServer().listen(0, '127.0.0.1');

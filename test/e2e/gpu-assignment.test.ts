@@ -1,7 +1,7 @@
 // Follows each way of starting workers to the GPU that each worker process takes. A worker then asks nvidia-smi for that
 // GPU's free memory, so the stand-in records the worker's environment, and holds it back before TensorFlow starts.
 import { randomUUID } from 'node:crypto';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { locateRuntime } from '@circlet/tensorflow';
 import { fakeNvidiaSmi, listing } from '@circlet/testing/fake-nvidia-smi';
@@ -23,7 +23,8 @@ interface Case {
   readonly expected: readonly string[];
 }
 
-it.runIf(process.platform === 'linux').each<Case>([
+// WSL's own nvidia-smi comes before the PATH.
+it.runIf(process.platform === 'linux' && !existsSync('/usr/lib/wsl/lib/nvidia-smi')).each<Case>([
   { command: 'launch', visible: [undefined], second: 'sliced', expected: ['0:0', '1:4', '2:5', '3:2', '4:3'] },
   { command: 'launch --workers=3', visible: ['2,1'], expected: ['0:2', '1:1', '2:2'] },
   { command: 'launch --workers=2', visible: [undefined], second: 'dead', expected: ['0:0', '1:2'] },

@@ -82,7 +82,7 @@ describe('a run of two workers', () => {
   });
 
   it('resumes with a larger batch, and keeps its micro-batch size, its place in the schedule and its counts', async () => {
-    const flags = ['--batch-size=12', `--steps=${STEPS + 3}`, '--skip-embeddings'];
+    const flags = ['--workers=2', '--batch-size=12', `--steps=${STEPS + 3}`, '--skip-embeddings'];
     flags.push('--set=checkpoints.keepEveryEpochs=1', '--set=validation.everyEpochs=1');
     await run(place, ['launch', `--resume=${folder}`, '--runs=others', '--run-dir=resumed', ...flags]);
     const json = (name: string): unknown => JSON.parse(read(`../../resumed/${name}.json`));
