@@ -4,14 +4,22 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { locateRuntime } from '@circlet/tensorflow';
-import { fakeNvidiaSmi, listing } from '@circlet/testing/fake-nvidia-smi';
+import { type FakeNvidiaSmi, fakeNvidiaSmi, listing } from '@circlet/testing/fake-nvidia-smi';
 import { freePort } from '@circlet/testing/free-port';
 import { expect, it } from 'vitest';
 import { until } from './support/deadline.ts';
 import { temporaryPlace } from './support/place.ts';
 import { circlet } from './support/program.ts';
+import { ENDLESS } from './support/recipe.ts';
+import { launch, workersOf } from './support/runs.ts';
 
 const LOST = 'echo "Unable to determine the device handle for GPU1: 0000:11:00.0: Unknown Error"; exit 255';
+
+/** The named TensorFlow keeps a run from downloading the build for GPUs. */
+const environmentOf = (smi: FakeNvidiaSmi) => ({
+  PATH: `${smi.path}:${process.env['PATH']}`,
+  CIRCLET_TENSORFLOW_DIR: locateRuntime(undefined, { forCpu: true }).directory,
+});
 
 interface Case {
   readonly command: string;
@@ -48,10 +56,7 @@ it.runIf(process.platform === 'linux' && !existsSync('/usr/lib/wsl/lib/nvidia-sm
     -L) echo '${names.toSpliced(2, 0, ...slices).join('\n')}';;
     *) ${second === 'dead' ? LOST : rows.join(';')};;
   esac`);
-  const env = {
-    PATH: `${smi.path}:${process.env['PATH']}`,
-    CIRCLET_TENSORFLOW_DIR: locateRuntime(undefined, { forCpu: true }).directory,
-  };
+  const env = environmentOf(smi);
   const address = `127.0.0.1:${await freePort()}`;
   const flag = command === 'join' ? `--coordinator=tcp://${address}` : `--recipe=${place.recipe({ steps: 1 })}`;
   const nodes = visible.map((CUDA_VISIBLE_DEVICES, rank) => {
@@ -80,4 +85,21 @@ it.runIf(process.platform === 'linux' && !existsSync('/usr/lib/wsl/lib/nvidia-sm
     return `${/--slot (\d+)/.exec(line)?.[1] ?? ''}:${index}`;
   });
   expect(taken.sort(), output).toEqual(expected);
+});
+
+it.runIf(process.platform === 'linux')('the tasks of a job leave their GPUs alone with --device=cpu', async () => {
+  using place = temporaryPlace();
+  using smi = fakeNvidiaSmi(listing([`GPU-${randomUUID()}`, `GPU-${randomUUID()}`]));
+  const env = { ...environmentOf(smi), CUDA_VISIBLE_DEVICES: '0,1' };
+  const job = ['--nodes=2', `--rendezvous=127.0.0.1:${await freePort()}`, '--run-dir=run'];
+  const flags = [`--recipe=${place.recipe({ steps: ENDLESS })}`, '--device=cpu', ...job];
+  await using leader = launch(place, [...flags, '--node-rank=0'], env);
+  await using follower = launch(place, [...flags, '--node-rank=1'], env);
+  const workers = await until(
+    'two workers',
+    () => [leader, follower].flatMap(workersOf),
+    ({ length }) => length >= 2,
+  );
+  for (const { pid } of workers)
+    expect(readFileSync(`/proc/${pid}/environ`, 'utf8').split('\0')).toContain('CUDA_VISIBLE_DEVICES=');
 });

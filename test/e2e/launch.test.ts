@@ -16,6 +16,12 @@ const NUM_IMAGES = 24;
 
 const CORRUPT = 'class-00/1.pgm';
 
+/** The schedule has as many epochs as the run has steps. The first is a warm-up, and the others follow a cosine. */
+function rateAt(step: number, stepsPerEpoch: number) {
+  const epoch = step / stepsPerEpoch;
+  return 0.05 * (epoch < 1 ? 0.25 + 0.75 * epoch : (1 + Math.cos((Math.PI * (epoch - 1)) / (STEPS - 1))) / 2);
+}
+
 type Speed = Record<'imagesPerSecond' | 'trainSeconds', number>;
 
 describe('a run of two workers', () => {
@@ -27,8 +33,9 @@ describe('a run of two workers', () => {
 
   beforeAll(async () => {
     const recipe = place.recipe({ steps: STEPS, checkpointEvery: 10, more: 'movingAverage: { decay: 0.5 }' });
+    const flags = ['--workers=2', '--threads=1', '--set=schedule.warmupEpochs=1', '--set=schedule.warmupFrom=0.25'];
     writeFileSync(join(place.data, CORRUPT), 'P5 16');
-    await using program = circlet(['launch', `--recipe=${recipe}`, '--workers=2', '--threads=1'], { cwd: place.path });
+    await using program = circlet(['launch', `--recipe=${recipe}`, ...flags], { cwd: place.path });
     printed = await succeeded(program);
     await untilAllGone(program);
     folder = join(place.path, 'runs', readlinkSync(join(place.path, 'runs/latest')));
@@ -60,16 +67,18 @@ describe('a run of two workers', () => {
 
   it("saves the EMA as the model, and the run's place in its checkpoint", async () => {
     const last = await readCheckpoint(join(folder, `checkpoints/step-0000${STEPS}`));
-    const { tensors } = await readSafetensors(join(folder, 'model.safetensors'));
+    const { tensors, metadata } = await readSafetensors(join(folder, 'model.safetensors'));
     expect(tensors.get('conv1.weight')?.values).toEqual(last.optimizer.get('average/conv1.weight')!.values);
     expect(last).toMatchObject({ epoch: STEPS / 3, sampler: { step: STEPS }, random: { seed: 1, position: STEPS } });
+    expect(last.sampler).toHaveProperty('content', expect.stringMatching(/^[0-9a-f]{32}$/));
+    expect(Object.keys(metadata)).toEqual(expect.arrayContaining(['step', 'circlet.threshold']));
+    expect(checkpointsOf(place, 'runs/latest').at(-1)).toBe(read('checkpoints/latest').trim());
   });
 
   it('follows the schedule of all its epochs, although maxSteps ends it earlier', () => {
     const { steps } = JSON.parse(read('history.json')) as { steps: { columns: { learningRate: number[] } } };
-    const rateAt = (step: number) => 0.025 * (1 + Math.cos((Math.PI * step) / (3 * STEPS)));
     expect(steps.columns.learningRate).toEqual(
-      Array.from({ length: STEPS }, (_, step): unknown => expect.closeTo(rateAt(step), 4)),
+      Array.from({ length: STEPS }, (_, step): unknown => expect.closeTo(rateAt(step, 3), 4)),
     );
   });
 
@@ -88,9 +97,9 @@ describe('a run of two workers', () => {
     const json = (name: string): unknown => JSON.parse(read(`../../resumed/${name}.json`));
     expect(json('run')).toMatchObject({ workers: 2, shards: 3 });
 
-    // Six epochs and 16 images were done, which is nearest to 13 of the new steps. The schedule has 40 of them.
+    // Six epochs and 16 images were done, which is nearest to 13 of the new steps.
     const { steps } = json('history') as { steps: { columns: { learningRate: number[] } } };
-    expect(steps.columns.learningRate[STEPS]).toBeCloseTo(0.025 * (1 + Math.cos((Math.PI * 13) / 40)), 5);
+    expect(steps.columns.learningRate[STEPS]).toBeCloseTo(rateAt(13, 2), 5);
     expect(checkpointsOf(place, 'resumed')).toEqual(['step-000020', 'step-000021', 'step-000023']);
     expect(place.events('resumed').find(({ event }) => event === 'evaluation')).toMatchObject({ step: 21 });
     const last = await readCheckpoint(join(place.path, 'resumed/checkpoints/step-000023'));

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { DataOptionsError, keyedRandom } from '@circlet/data';
 import { failure, naming } from '@circlet/testing/matchers';
 import { describe, expect, it, vi } from 'vitest';
+import { totalsOf } from '../src/telemetry/send-totals.ts';
 import { type Rank, twoWorkers, useWorkers } from './support/generation.ts';
 
 useWorkers();
@@ -51,13 +52,36 @@ it("trains each image once in an epoch, and counts a rank's share in its metrics
       return gradients(batches, ...rest);
     };
   }
-  await run.train();
+  for (const { data } of run.ranks)
+    Object.defineProperty(data, 'skipped', { value: [{ id: 'a.png', reason: 'empty' }] });
+  expect(await run.train()).toMatchObject(Array(2).fill({ skippedImages: ['a.png: empty'] }));
   expect(items.sort((a, b) => a - b)).toEqual([...Array(48).keys()]);
   expect(bodies(run.ranks[0], 'progress')).toMatchObject(
     [1, 2, 3, 4, 5, 6].map((steps) => ({ images: 8, epoch: steps / 6, learningRate: 0.05 })),
   );
-  for (const { metrics } of run.ranks)
+  for (const { metrics, stepTiming, trainer } of run.ranks) {
+    const totals = Object.fromEntries((await totalsOf(metrics)).map(({ metric, value }) => [metric, value]));
+    expect(totals).toMatchObject({
+      circlet_workers_broken_images: 1,
+      circlet_workers_flops_total: 6 * trainer.flopsPerStep!,
+    });
     expect(await metrics.registry.metrics()).toMatch(/^circlet_worker_images_total\S* 24$/m);
+    expect(await metrics.registry.metrics()).toMatch(/^circlet_worker_steps_total\S* 6$/m);
+    expect(stepTiming.step.mock.lastCall?.[3]).toMatchObject({ images: 4 });
+  }
+});
+
+it("reports all of a rank's replaced images, although they need several messages", async () => {
+  const run = twoWorkers();
+  const replaced = Array.from({ length: 1_025 }, (_, position) => ({
+    position,
+    image: 'a',
+    replacement: 'b',
+    reason: '',
+  }));
+  run.ranks[1].data.takeReplaced = vi.fn().mockReturnValueOnce(replaced).mockReturnValue([]);
+  await run.train();
+  expect(bodies(run.ranks[1], 'imagesReplaced').flatMap(({ images }) => images)).toEqual(replaced);
 });
 
 it("loads the micro-batches of its generation's shares, and not those that the run began with", async () => {
@@ -71,13 +95,18 @@ it("loads the micro-batches of its generation's shares, and not those that the r
   ]);
 });
 
-it("saves by rank 0's clock alone", async () => {
-  const run = twoWorkers();
+it.each([
+  [{}, 60_000, [5]],
+  [{}, 120_000, [4, 5]],
+  [{ 'checkpoints.everyMinutes': 2.5 }, 60_000, [4, 5]],
+  [{ 'checkpoints.everyMinutes': 0 }, 600_000, [5]],
+])("with %j and steps of %i ms, saves %j by rank 0's clock alone", async (keys, stepMs, saved) => {
+  const run = twoWorkers(keys);
   for (const { rank, clock, trainer } of run.ranks)
-    Object.defineProperty(clock, 'nowMs', { get: () => (trainer.step < (rank === 0 ? 3 : 1) ? 0 : 600_000) });
+    Object.defineProperty(clock, 'nowMs', { get: () => trainer.step * (rank === 0 ? stepMs : 600_000) });
   run.ranks[1].requests = () => ({ stop: run.ranks[1].trainer.step === 4 });
   expect(await run.train()).toMatchObject(Array(2).fill({ step: 5, complete: false }));
-  expect(run.checkpoints().map(([step]) => step)).toEqual([4, 5]);
+  expect(run.checkpoints().map(([step]) => step)).toEqual(saved);
 });
 
 it.each([
@@ -106,6 +135,7 @@ it('remembers the batches that it has skipped, and fails at the limit once the l
   for (const rank of run.ranks) {
     const skipped = [1, 3, 4].map((batch) => ({ batch }));
     expect([rank.rankState.refused, bodies(rank, 'batchRefused')]).toMatchObject([skipped, skipped]);
+    expect(bodies(rank, 'batchRefused')[0]).toMatchObject({ step: 1, rank: rank.rank, images: { length: 4 } });
     expect(bodies(rank, 'settled')).toMatchObject([{ batches: 5 }]);
   }
   // A skipped batch is neither a step nor a part of the trained images.

@@ -47,6 +47,11 @@ it.each([
   expect(augmented({ warp })).not.toBe(augmented({}));
 });
 
+it('changes nothing with probabilities of 0', () => {
+  const never = { colorJitter: { ...OPTIONS.colorJitter, probability: 0 }, flip: 0, grey: 0, erase: { share: 0 } };
+  expect(augmented(never)).toBe(augmented({}));
+});
+
 it("has a decoder augment each image with all options, by the image's place in training", async () => {
   await using folder = await temporaryFolder();
   for (const name of ['a', 'b']) {

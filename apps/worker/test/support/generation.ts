@@ -11,7 +11,7 @@ import { testRuntime } from '@circlet/testing/runtime';
 import { createTrainer, type StepRequests, type Trainer } from '@circlet/training';
 import { readSafetensors } from '@circlet/training/checkpoint';
 import { openTrainingData, type TrainingData } from '@circlet/training/loader';
-import { afterAll, beforeAll } from 'vitest';
+import { afterAll, beforeAll, type Mock, vi } from 'vitest';
 import { checkpointEvents, checkpointSaves } from '../../src/checkpoint/checkpoints.ts';
 import type { ControlLink } from '../../src/control/control-link.ts';
 import { initialRankState } from '../../src/elastic/rank-state.ts';
@@ -43,6 +43,7 @@ export interface Rank {
   readonly data: TrainingData;
   readonly metrics: ReturnType<typeof workerMetrics>;
   readonly link: { expect?: () => Promise<unknown> };
+  readonly stepTiming: Record<'step' | 'flush', Mock>;
   readonly verificationSets: unknown[];
   readonly clock: { nowMs: number };
   readonly rankState: GenerationOptions['rankState'];
@@ -59,17 +60,17 @@ let shared: { data: TrainingData; trainer: Trainer }[] = [];
 
 /**
  * Builds each rank's data and trainer once for the calling test file, because starting the decoders and tracing the graphs takes
- * seconds. An epoch has six steps, and the 15 test images do not divide evenly.
+ * seconds. A rank has two micro-batches, an epoch has six steps, and the 15 test images do not divide evenly.
  */
 export function useWorkers(): void {
   beforeAll(async () => {
     root = mkdtempSync(join(tmpdir(), 'circlet-generation-'));
     await writeSynthetic(join(root, 'images'), 'sop', { train: 16, unseen: 5, imagesPerClass: 3 });
     const build = async (rank: number) => {
-      const data = await openTrainingData(RECIPE, join(root, 'images'), 2);
+      const data = await openTrainingData(RECIPE, join(root, 'images'), 4);
       const trainer = createTrainer({
         ...{ engine: tensorflowEngine(testRuntime()), recipe: RECIPE, network: LINEAR },
-        ...{ group: null, place: { rank, size: 2 }, numShards: 2, numClasses: 16, totalSteps: 6, stepsPerEpoch: 6 },
+        ...{ group: null, place: { rank, size: 2 }, numShards: 4, numClasses: 16, totalSteps: 6, stepsPerEpoch: 6 },
       });
       return { data, trainer };
     };
@@ -130,6 +131,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
     data,
     metrics: workerMetrics(),
     link: {},
+    stepTiming: { step: vi.fn(), flush: vi.fn() },
     verificationSets: [],
     clock: { nowMs: 0 },
     rankState: { ...initialRankState(), hasState: true },
@@ -153,7 +155,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
     onPhaseWanted: () => undefined,
     sendHeartbeat: () => undefined,
   }) as unknown as ControlLink;
-  const { rankState, memory, clock, verificationSets, metrics } = self;
+  const { rankState, memory, clock, verificationSets, metrics, stepTiming } = self;
   const [runFolder, nowMs] = [sharedRunFolder(runDirectory), () => clock.nowMs];
   const events = checkpointEvents(link, metrics);
   const saves = checkpointSaves({
@@ -161,10 +163,9 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
     patienceMs: 600_000,
   });
   const runCache = { adopt: () => Promise.resolve() };
-  const stepTiming = { step: () => undefined, flush: () => undefined };
   const lasting = {
     worker: { recipe, data, engine: { description: '' }, runCache, verificationSets, arithmetic: [], metrics },
-    welcome: { numShards: 2, runDirectory },
+    welcome: { numShards: 4, runDirectory },
     observers: { metrics, timeline: null, flight: flightRecord(nowMs), stepTiming },
     ...{ trainer, link, rankState, memory, saves, runFolder },
   } as unknown as GenerationOptions;

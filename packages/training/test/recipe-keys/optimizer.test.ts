@@ -37,6 +37,10 @@ const SCHEDULE = { kind: 'step', warmupSteps: 2, warmupFrom: 0.5, milestones: [0
 const RATES = [0.5, 0.75, 1, 0.25];
 const FROZEN_STEPS = 1;
 
+/** AdamW's run is like a resumed one, whose schedule and whose counts of updates are shifted against its steps. */
+const SHIFTED = { stepOffset: 1, sampleOffset: 0, warmupScale: 2, headStart: -2, backboneStart: 2 };
+const SHIFTED_RATES = [0.625, 0.75, 0.875, 0.25];
+
 type Values = Map<string, number[]>;
 
 const valuesOf = ({ tensors }: TrainerState, prefix = ''): Values =>
@@ -54,7 +58,7 @@ function expectedWeights(keys: Keys, initial: Values, gradients: Values[]): Valu
       (keys.clipNorm ?? Infinity) / Math.hypot(...clipped.flatMap((name) => gradient.get(name)!)),
     );
     for (const name of trained) {
-      const rate = keys.learningRate * RATES[step]! * factorOf(name);
+      const rate = keys.learningRate * (kind === 'adamw' ? SHIFTED_RATES : RATES)[step]! * factorOf(name);
       const sizes = state.get(name)!.map(({ w }) => Math.abs(w));
       state.get(name)!.forEach((p, i) => {
         const isSpared = name === HEAD && Math.max(...sizes.slice(i - (i % 8)).slice(0, 8)) < keys.headDecayFloor;
@@ -66,6 +70,7 @@ function expectedWeights(keys: Keys, initial: Values, gradients: Values[]): Valu
           return;
         }
         [p.m, p.v, p.t] = [beta1 * p.m + (1 - beta1) * g, beta2 * p.v + (1 - beta2) * g * g, p.t + 1];
+        if (kind === 'adamw') p.t = Math.max(1, step + 1 - (name === HEAD ? SHIFTED.headStart : SHIFTED.backboneStart));
         const direction = p.m / (1 - beta1 ** p.t) / (Math.sqrt(p.v / (1 - beta2 ** p.t)) + keys.epsilon);
         p.w -= rate * (direction + (kind === 'adamw' ? decay : 0));
       });
@@ -95,7 +100,8 @@ it.each(['sgd', 'adam', 'adamw'] as const)('%s updates the weights as each key s
   expect(Object.keys(OWN[kind])).toEqual(Object.keys(OPTIMIZERS[kind].options));
   const keys = { kind, ...COMMON, ...OWN[kind] } as Keys;
   const recipe = tinyRecipe({ optimizer: keys, schedule: SCHEDULE, 'freezeBackbone.steps': FROZEN_STEPS });
-  await using run = cluster({ recipe, numWorkers: 1, numShards: 1, totalSteps: 6 });
+  const clock = kind === 'adamw' ? () => SHIFTED : undefined;
+  await using run = cluster({ recipe, numWorkers: 1, numShards: 1, totalSteps: 6, clock });
   const trainer = run.trainers[0]!;
   // Two rows lie below the floor, and two above it.
   const values = Float32Array.from({ length: 32 }, (_, i) => Math.sin(i * i) * (i < 16 ? 0.3 : 2));

@@ -10,6 +10,7 @@ import {
   type PendingStep,
   assignMicroBatches,
   type Trainer,
+  type TrainerOptions,
   type TrainerState,
 } from '../../src/index.ts';
 import { tinyNetwork } from './tiny-network.ts';
@@ -23,6 +24,7 @@ export interface ClusterOptions {
   readonly numClasses?: number;
   readonly totalSteps?: number;
   readonly stepsPerEpoch?: number;
+  readonly clock?: TrainerOptions['clock'];
   /** Default: testRuntime(). */
   readonly runtime?: Runtime;
   /** What stands between a worker and its engine. Default: nothing. */
@@ -68,6 +70,7 @@ export function cluster(options: ClusterOptions): Cluster {
       numShards,
       totalSteps,
       stepsPerEpoch,
+      clock: options.clock,
     }),
   );
   const plan = assignMicroBatches(numShards, numWorkers);
