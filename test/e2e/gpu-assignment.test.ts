@@ -36,7 +36,7 @@ it.runIf(process.platform === 'linux' && !existsSync('/usr/lib/wsl/lib/nvidia-sm
   { command: 'launch', visible: [undefined], second: 'sliced', expected: ['0:0', '1:4', '2:5', '3:2', '4:3'] },
   { command: 'launch --workers=3', visible: ['2,1'], expected: ['0:2', '1:1', '2:2'] },
   { command: 'launch --workers=2', visible: [undefined], second: 'dead', expected: ['0:0', '1:2'] },
-  { command: 'launch --nodes=2', visible: ['2', '3,1'], expected: ['0:2', '1:3', '2:1'] },
+  { command: 'launch --nodes=2', visible: ['2', '3,1,0'], second: 'dead', expected: ['0:2', '1:3', '2:0'] },
   { command: 'join', visible: ['3,1,2'], second: 'dead', expected: [':2', ':3'] },
 ])('$command on the GPUs $visible gives $expected', async ({ command, visible, second, expected }) => {
   using place = temporaryPlace();

@@ -8,6 +8,7 @@ import { formatReport } from '../src/cluster/output/report-text.ts';
 import { buildReport, type ReportInputs } from '../src/cluster/output/report.ts';
 import { rateMeter } from '../src/cluster/output/rate-meter.ts';
 import type { Progress, RunShape } from '../src/cluster/output/reporter.ts';
+import { stepRate } from '../src/cluster/output/step-rate.ts';
 import { textReporter } from '../src/cluster/output/text-reporter.ts';
 import { phaseSummary, workerLines } from '../src/cluster/output/worker-lines.ts';
 
@@ -440,4 +441,11 @@ describe('buildReport', () => {
     expect(text).toContain('Stopped after 100 steps');
     expect(text).toContain('--resume=runs/1');
   });
+});
+
+it("divides a step's images by all of its time, without the pauses between steps", () => {
+  const phases = { 'waiting for data': 1, gradients: 2, apply: 4, validation: 8, checkpoint: 16 };
+  expect(
+    stepRate({ images: 70, seconds: Object.entries(phases).map(([phase, seconds]) => ({ phase, seconds })) }),
+  ).toBe(10);
 });

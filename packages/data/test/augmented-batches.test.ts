@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { batchOf } from '@circlet/testing/images';
 import { expect, it } from 'vitest';
-import { imageLoader, openDataset } from '../src/index.ts';
+import { imageLoader, type ImageShape, openDataset } from '../src/index.ts';
 import { AUGMENT_OPTIONS, augmentImage, type AugmentOptions } from '../src/transforms/augment.ts';
 
 const shape = { height: 12, width: 16, channels: 3 } as const;
@@ -18,9 +18,9 @@ const OPTIONS = {
   erase: { share: 0.45, minArea: 0.1, maxArea: 0.2, minAspect: 0.8, fill: [1, 2, 3] },
 };
 
-function augmented(options: AugmentOptions): string {
+function augmented(options: AugmentOptions, as: ImageShape = shape): string {
   const images = Array.from({ length: 32 }, () => pixels.slice());
-  images.forEach((image, index) => augmentImage(image, shape, options, [7, 1, 2, 3, index]));
+  images.forEach((image, index) => augmentImage(image, as, options, [7, 1, 2, 3, index]));
   return Buffer.concat(images).toString('base64');
 }
 
@@ -46,6 +46,14 @@ it.each([
 ])('warps with only one of %o', (warp) => {
   expect(augmented({ warp })).not.toBe(augmented({}));
 });
+
+it.each(['colorJitter', 'warp', 'padCrop', 'flip', 'erase'] as const)(
+  '%s changes images of one channel too',
+  (name) => {
+    const options = { ...OPTIONS, erase: { share: 0.5 } };
+    expect(augmented({ [name]: options[name] }, { height: 24, width: 24, channels: 1 })).not.toBe(augmented({}));
+  },
+);
 
 it('changes nothing with probabilities of 0', () => {
   const never = { colorJitter: { ...OPTIONS.colorJitter, probability: 0 }, flip: 0, grey: 0, erase: { share: 0 } };

@@ -36,6 +36,7 @@ it('crops the centre for evaluation and the whole image for training, from files
   expect(Math.max(...first)).toBeGreaterThan(11);
   expect(second).not.toEqual(first);
   expect(again).toEqual(first);
+  expect(await batches(files, { augment, seed: 2 })).not.toEqual(expected);
   expect(await batches(prepared, { augment })).toEqual(expected);
 
   const jittered = await batches(files, { augment: { ...augment, colorJitter: { brightness: 0.9 } } });

@@ -31,7 +31,8 @@ function folderWith(files: Readonly<Record<string, string | Uint8Array>>): Dispo
 
 describe.runIf(isLinux)('GPU claims', () => {
   it('give workers that start together a GPU each, and refuse one too many', async () => {
-    const gpus = newGpus(4);
+    // They are like the MIG slices of one board.
+    const gpus = newGpus(4).map((gpu, _, all) => ({ ...gpu, board: all[0]!.board }));
     const claims = await Promise.all(gpus.map(() => claimFreeGpu(gpus, 0)));
     expect(claims.map(({ gpu }) => gpu.id).toSorted()).toEqual(['0', '1', '2', '3']);
     await expect(claimFreeGpu(gpus, 0)).rejects.toMatchObject({ code: 'CIRCLET_TENSORFLOW_DEVICE' });

@@ -66,6 +66,17 @@ epochs: 3`);
     expect(failing.content).toBe(before.content);
   });
 
+  it('lists a broken held-out image too', async () => {
+    for (const name of ['w', 'x', 'y', 'z']) {
+      mkdirSync(join(folder, name));
+      for (const image of [0, 1]) writeFileSync(join(folder, name, `${image}.pgm`), pgm(60 * image));
+    }
+    writeFileSync(join(folder, 'x/0.pgm'), 'no image');
+    await using data = await openTrainingData({ ...recipe, data: { ...recipe.data, unseenEvery: 2 } }, folder, 2);
+    await data.test!.load(data.test!.items);
+    expect(data.skipped).toMatchObject([{ id: 'x/0.pgm' }]);
+  });
+
   it('tells of every position at which a rank of several met a broken image, once, whoever had its shard', async () => {
     for (const name of ['x', 'y']) {
       mkdirSync(join(folder, name));

@@ -20,7 +20,7 @@ const COMMON = {
   rateFactors: [
     { layer: 'bn2', factor: 3 },
     { layer: 'bn2.bias', factor: 0.5 },
-    { layer: 'head', factor: 2 },
+    { layer: 'head', factor: 0.8 },
     { layer: 'bn1', factor: 0 },
   ],
   weightDecay: 0.2,

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { chooseRecipe } from '../../src/operations/auto-recipe/choose-recipe.ts';
 import { chooseSplit, unlabeledSplit } from '../../src/operations/auto-recipe/choose-split.ts';
 import type { Situation } from '../../src/operations/auto-recipe/situation.ts';
+import { fixedValues, parseRequest } from '../../src/operations/train-request.ts';
 
 const DINOV2 = {
   model: {
@@ -288,4 +289,21 @@ describe('a recipe with a teacher', () => {
     expect(numWorkers).toBe(3);
     expect(recipe).toMatchObject({ losses: [], batch: { global: 192 }, data: { sampler: 'shuffled', unseenEvery: 0 } });
   });
+});
+
+it("crops at random in the images' own aspect ratio, and only flips faces", () => {
+  const augmentationOf = (faces: boolean) =>
+    choose(even(40, 20), { numGpus: 1, imageSize: { height: 400, width: 300 }, fixed: { faces, mode: 'fine-tune' } }).recipe.data.augmentation;
+  expect(augmentationOf(false)).toMatchObject({ flip: 0.5, randomResizedCrop: { ratio: [9 / 16, 1] } });
+  expect([augmentationOf(true).flip, augmentationOf(true).randomResizedCrop ?? null]).toEqual([0.5, null]);
+});
+
+it.each([
+  [{}, { uncached: false, pooling: false }],
+  ...['data.augmentation.grey=0.1', 'data.transforms=[]', 'model.batchNorm=per-shard', 'optimizer.rateFactors=[]', 'deterministic=true', 'data.cacheFeatures=false'].map((key) => [{ set: [key] }, { uncached: true }]),
+  [{ embeddingDim: 64, set: ['model.whitening=false'] }, { pooling: true, whitening: false }],
+  [{ imageSize: '56x28', batchSize: 12, epochs: 3, steps: 7 }, { inputShape: [56, 28, 3], batchSize: 12, epochs: 3, steps: 7 }],
+])('plans around the flags %j', (flags, expected) => {
+  const request = parseRequest(flags as never, () => undefined);
+  expect(fixedValues(request, { source: '', isEarlierRun: false, sections: DINOV2, graph: undefined }, false)).toMatchObject(expected);
 });
