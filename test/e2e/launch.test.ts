@@ -93,7 +93,8 @@ describe('a run of two workers', () => {
   it('resumes with a larger batch, and keeps its micro-batch size, its place in the schedule and its counts', async () => {
     const flags = ['--workers=2', '--batch-size=12', `--steps=${STEPS + 3}`, '--skip-embeddings'];
     flags.push('--set=checkpoints.keepEveryEpochs=1', '--set=validation.everyEpochs=1');
-    await run(place, ['launch', `--resume=${folder}`, '--runs=others', '--run-dir=resumed', ...flags]);
+    const output = await run(place, ['launch', `--resume=${folder}`, '--runs=others', '--run-dir=resumed', ...flags]);
+    expect(output).toEqual(naming('do not divide', 'epoch 8.0/8'));
     const json = (name: string): unknown => JSON.parse(read(`../../resumed/${name}.json`));
     expect(json('run')).toMatchObject({ workers: 2, shards: 3 });
 
@@ -119,6 +120,13 @@ describe('a run of two workers', () => {
       replaced: expect.arrayContaining([expect.objectContaining({ run: 2, image: CORRUPT })]) as unknown,
       plan: { numImages: 24, globalBatch: 12, stepsPerEpoch: 2 },
     });
+  });
+
+  it.concurrent('gives up its micro-batch size on request', async () => {
+    const flags = ['--workers=2', '--batch-size=12', '--set=batch.microBatchSize=null', '--check'];
+    await using program = circlet(['launch', `--resume=${folder}`, ...flags], { cwd: place.path });
+    expect((await program.ended).code).toBe(0);
+    expect(program.output).not.toContain('do not divide');
   });
 
   it.concurrent('gets the same score from evaluate', async () => {

@@ -293,17 +293,34 @@ describe('a recipe with a teacher', () => {
 
 it("crops at random in the images' own aspect ratio, and only flips faces", () => {
   const augmentationOf = (faces: boolean) =>
-    choose(even(40, 20), { numGpus: 1, imageSize: { height: 400, width: 300 }, fixed: { faces, mode: 'fine-tune' } }).recipe.data.augmentation;
+    choose(even(40, 20), { numGpus: 1, imageSize: { height: 400, width: 300 }, fixed: { faces, mode: 'fine-tune' } })
+      .recipe.data.augmentation;
   expect(augmentationOf(false)).toMatchObject({ flip: 0.5, randomResizedCrop: { ratio: [9 / 16, 1] } });
   expect([augmentationOf(true).flip, augmentationOf(true).randomResizedCrop ?? null]).toEqual([0.5, null]);
 });
 
 it.each([
   [{}, { uncached: false, pooling: false }],
-  ...['data.augmentation.grey=0.1', 'data.transforms=[]', 'model.batchNorm=per-shard', 'optimizer.rateFactors=[]', 'deterministic=true', 'data.cacheFeatures=false'].map((key) => [{ set: [key] }, { uncached: true }]),
-  [{ embeddingDim: 64, set: ['model.whitening=false'] }, { pooling: true, whitening: false }],
-  [{ imageSize: '56x28', batchSize: 12, epochs: 3, steps: 7 }, { inputShape: [56, 28, 3], batchSize: 12, epochs: 3, steps: 7 }],
+  [{ set: ['model.vit.pooling=class'] }, { pooling: true }],
+  ...[
+    'data.augmentation.grey=0.1',
+    'data.transforms=[]',
+    'model.batchNorm=per-shard',
+    'optimizer.rateFactors=[]',
+    'deterministic=true',
+    'data.cacheFeatures=false',
+  ].map((key) => [{ set: [key] }, { uncached: true }]),
+  [
+    { embeddingDim: 64, set: ['model.whitening=false'] },
+    { pooling: true, whitening: false },
+  ],
+  [
+    { imageSize: '56x28', batchSize: 12, epochs: 3, steps: 7 },
+    { inputShape: [56, 28, 3], batchSize: 12, epochs: 3, steps: 7 },
+  ],
 ])('plans around the flags %j', (flags, expected) => {
   const request = parseRequest(flags as never, () => undefined);
-  expect(fixedValues(request, { source: '', isEarlierRun: false, sections: DINOV2, graph: undefined }, false)).toMatchObject(expected);
+  expect(
+    fixedValues(request, { source: '', isEarlierRun: false, sections: DINOV2, graph: undefined }, false),
+  ).toMatchObject(expected);
 });
