@@ -30,7 +30,12 @@ describe.skipIf(chromium === null)('the dashboard in a browser', () => {
       expect(Number(await text(page, '#figure-learning-rate'))).toBeCloseTo(metric('circlet_learning_rate'), 4);
       expect(Number(await text(page, '#figure-recall-1'))).toBe(metric('circlet_validation_score'));
       expect(Number(await text(page, '#figure-workers'))).toBe(metric('circlet_workers'));
-      expect(await text(page, '#figure-images-per-second')).toBe(await text(page, '[data-curve=speed] .now'));
+      // The headline follows the clock, whereas the curve follows the steps' own times, which this test makes up.
+      let snapshot = '';
+      run.live.feed.subscribe((json) => (snapshot = json))[Symbol.dispose]();
+      const { state } = JSON.parse(snapshot) as { state: { status: { imagesPerSecond: number } } };
+      const speed = Number((await text(page, '#figure-images-per-second')).replaceAll(/\s/g, ''));
+      expect(Math.abs(speed - state.status.imagesPerSecond)).toBeLessThanOrEqual(0.5);
       expect(await text(page, '.along')).toContain(`generation ${metric('circlet_generation')}`);
     }
     const scores = [{ name: 'lfw', value: 0.987, margin: 0 }];
