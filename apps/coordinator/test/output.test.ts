@@ -138,6 +138,14 @@ describe('textReporter', () => {
     expect(stream.text).toMatch(/evaluating .* 30 %[^]*evaluating .* 60 %/);
   });
 
+  it('shows the last step, although the latest heartbeat is from an earlier evaluation', () => {
+    const stream = streamOf(true);
+    const reporter = textReporter({ stream, style: plain, quiet: false, nowMs: () => 0 });
+    reporter.workers([doing('evaluation')]);
+    reporter.progress(progressAt(99), run);
+    expect(stream.text).toContain('step 100/100');
+  });
+
   it('redraws one progress line in a terminal, and clears it for other output', () => {
     const stream = streamOf(true);
     let now = 0;

@@ -55,14 +55,14 @@ export function textReporter(options: TextReporterOptions): Reporter {
     const when = latest === null ? 'Training has not started yet' : `After step ${latest.progress.step + 1}`;
     info(`${when}: ${phaseSummary(workers)}`);
   };
-  const draw = (): void => {
+  const draw = (showsPhase = workers.some(isInLongPhase)): void => {
     // Nothing is drawn below the final report.
     if (isOver) return;
     const { width } = display;
     const perWorker = workerLines(workers, { rows: stream.rows || DEFAULT_ROWS, width }).map((text) => style.dim(text));
     const phases = perWorker.length > 0 ? '' : phaseSummary(workers);
     const headline =
-      latest === null || workers.some(isInLongPhase)
+      latest === null || showsPhase
         ? phaseSummary(workers).slice(0, width)
         : liveProgress(latest.progress, latest.run, latest.rate, phases, width);
     display.show(headline, ...perWorker);
@@ -80,7 +80,9 @@ export function textReporter(options: TextReporterOptions): Reporter {
       silentSinceMs = null;
       const isLast = progress.step + 1 >= run.totalSteps;
       if (isLive) {
-        if (display.isDue(LIVE_INTERVAL_MS) || isLast) draw();
+        // The latest heartbeats may still name a phase that this step has left behind.
+        if (isLast) draw(/* showsPhase */ false);
+        else if (display.isDue(LIVE_INTERVAL_MS)) draw();
       } else if (display.isDue(plainIntervalMs) || isLast) {
         info(plainProgress(progress, run, rate));
       }
