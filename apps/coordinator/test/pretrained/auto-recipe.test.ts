@@ -5,6 +5,7 @@ import { chooseRecipe } from '../../src/operations/auto-recipe/choose-recipe.ts'
 import { chooseSplit, unlabeledSplit } from '../../src/operations/auto-recipe/choose-split.ts';
 import type { Situation } from '../../src/operations/auto-recipe/situation.ts';
 import { fixedValues, parseRequest } from '../../src/operations/train-request.ts';
+import { listedDataset } from '../support/listed-dataset.ts';
 
 const DINOV2 = {
   model: {
@@ -20,19 +21,6 @@ const DINOV2 = {
   },
 } as unknown as Situation['pretrained'];
 
-function indexOf(sizes: readonly number[]): ImageDataset {
-  const items = sizes.flatMap((size, classIndex) => Array.from({ length: size }, () => ({ id: '', classIndex })));
-  return {
-    name: 'photos',
-    classes: sizes.map((_, index) => `c${index}`),
-    items,
-    notes: [],
-    caveats: [],
-    fingerprint: '',
-    locate: () => ({ kind: 'file', path: '' }),
-  } as unknown as ImageDataset;
-}
-
 const even = (numClasses: number, size: number) => Array.from({ length: numClasses }, () => size);
 
 /** The speed of about two AVX2 cores with DINOv2-S, times a factor. */
@@ -47,7 +35,7 @@ const speedOf = (factor: number): Situation['speed'] => ({
 });
 
 function choose(sizes: readonly number[], situation: Partial<Situation> = {}) {
-  const dataset = indexOf(sizes);
+  const dataset = listedDataset(sizes);
   const usual = {
     imageSize: { height: 480, width: 640 },
     pretrained: DINOV2,
@@ -221,7 +209,9 @@ it.each([
 });
 
 it.each([[even(100, 1)], [[50]], [[3, 3]]])('refuses data without pairs on both sides: %j', (sizes) => {
-  expect(() => chooseSplit(indexOf(sizes))).toThrow(expect.objectContaining({ code: 'CIRCLET_DATA_TOO_FEW_CLASSES' }));
+  expect(() => chooseSplit(listedDataset(sizes))).toThrow(
+    expect.objectContaining({ code: 'CIRCLET_DATA_TOO_FEW_CLASSES' }),
+  );
 });
 
 describe('a choice that flags have narrowed', () => {
@@ -267,7 +257,7 @@ describe('a choice that flags have narrowed', () => {
     [0, 16],
   ])('draws its batches from the classes that unseenEvery %i leaves', (unseenEvery, P) => {
     const { recipe } = choose(even(20, 10), {
-      split: chooseSplit(indexOf(even(20, 10)), { unseenEvery, unseenBy: 'class' }),
+      split: chooseSplit(listedDataset(even(20, 10)), { unseenEvery, unseenBy: 'class' }),
     });
     expect(recipe.data).toMatchObject({ unseenEvery, sampler: { P } });
   });
@@ -284,7 +274,7 @@ describe('a recipe with a teacher', () => {
   });
 
   it('trains on all images of a folder without labels, on every GPU', () => {
-    const split = unlabeledSplit(indexOf([1000]));
+    const split = unlabeledSplit(listedDataset([1000]));
     const { recipe, numWorkers } = choose(even(20, 10), { teacher, numGpus: 3, fixed: { unlabeled: true }, split });
     expect(numWorkers).toBe(3);
     expect(recipe).toMatchObject({ losses: [], batch: { global: 192 }, data: { sampler: 'shuffled', unseenEvery: 0 } });

@@ -1,7 +1,8 @@
-import { holdOut, type ImageDataset } from '@circlet/data';
+import { holdOut } from '@circlet/data';
 import { expect, it } from 'vitest';
 import { chooseSplit, chooseValidation } from '../../src/operations/auto-recipe/choose-split.ts';
 import type { InheritedSides } from '../../src/operations/auto-recipe/hold-out-rules.ts';
+import { listedDataset } from '../support/listed-dataset.ts';
 
 const numbered = (count: number): string[] => Array.from({ length: count }, (_, index) => `c${index}`);
 const words = (count: number): string[] =>
@@ -10,16 +11,10 @@ const words = (count: number): string[] =>
 /** Returns the classes on each side, as a worker derives them from the chosen recipe. */
 function sidesOf(names: readonly string[], inherited?: InheritedSides) {
   const classes = names.toSorted();
-  const items = classes.flatMap((_, classIndex) => Array.from({ length: 6 }, () => ({ id: '', classIndex })));
-  const dataset = {
-    name: 'photos',
+  const dataset = listedDataset(
+    classes.map(() => 6),
     classes,
-    items,
-    notes: [],
-    caveats: [],
-    fingerprint: '',
-    locate: () => ({ kind: 'file', path: '' }),
-  } as unknown as ImageDataset;
+  );
   const split = chooseSplit(dataset, {}, inherited);
   const { rule, classEvery = 0, by = 'class' } = chooseValidation(split);
   const { train, unseen } = holdOut(dataset, { unseenEvery: 0, unseenBy: 'class', ...rule }, 'test');

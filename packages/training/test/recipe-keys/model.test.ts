@@ -79,7 +79,7 @@ function recipeOf(backbone: string, keys: Keys = {}) {
 const networkOf = (backbone: string, keys?: Keys) => buildNetwork(recipeOf(backbone, keys).model);
 
 /** Returns the kernels of a forward pass in training mode, with their attributes and scalars. Tracing computes nothing. */
-function kernelsOf(network: Network): string {
+function traceOf(network: Network) {
   using runKernel = vi.spyOn(tf.engine(), 'runKernel');
   using makeTensor = vi.spyOn(tf.engine(), 'makeTensor');
   let numCheckpointed = 0;
@@ -110,8 +110,10 @@ function kernelsOf(network: Network): string {
   });
   const kernels = runKernel.mock.calls.map(([name, , attributes]) => [name, attributes]);
   const scalars = makeTensor.mock.calls.flatMap(([values]) => (values.length === 1 ? values[0] : []));
-  return JSON.stringify({ numCheckpointed, kernels, scalars });
+  return { numCheckpointed, kernels, scalars };
 }
+
+const kernelsOf = (network: Network) => JSON.stringify(traceOf(network));
 
 it('has a value for every key of the model', () => {
   expect([...Object.keys(VALUES), ...OF_ALL_BACKBONES, ...OF_PLUGINS_AND_FILES, ...ELSEWHERE].sort()).toEqual(
@@ -130,7 +132,7 @@ describe.each(BUILT_IN_BACKBONES)('$name', ({ name, options }) => {
   });
 
   it('checkpoints the blocks of the stages in recompute', () => {
-    const { numCheckpointed } = JSON.parse(kernelsOf(networkOf(name, { recompute: [1, 3] }))) as Record<string, number>;
+    const { numCheckpointed } = traceOf(networkOf(name, { recompute: [1, 3] }));
     expect(numCheckpointed).toBe(BLOCKS_OF_STAGES_1_AND_3[name]);
   });
 
@@ -215,11 +217,7 @@ it("builds an ONNX file's network up to its output, with the recipe's embedding 
   });
   const file = await readOnnxModel(path);
   const { graph, output } = packBackbone(file, { inputShape: model.inputShape });
-  const traced = (keys: object) =>
-    JSON.parse(kernelsOf(buildNetwork({ ...model, onnx: { graph, output }, ...keys }))) as {
-      numCheckpointed: number;
-      kernels: [];
-    };
+  const traced = (keys: object) => traceOf(buildNetwork({ ...model, onnx: { graph, output }, ...keys }));
   const whole = traced({});
   expect(traced({ recompute: [1, 2, 3, 4] }).numCheckpointed).toBeGreaterThan(whole.numCheckpointed);
   const early = file.graph.nodes.find(({ opType }) => opType === 'Add')!.outputs[0];
