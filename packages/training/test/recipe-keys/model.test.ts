@@ -113,7 +113,11 @@ function traceOf(network: Network) {
   return { numCheckpointed, kernels, scalars };
 }
 
-const kernelsOf = (network: Network) => JSON.stringify(traceOf(network));
+function kernelsOf(network: Network): string {
+  // Only a network's first trace has the kernels inside its PReLUs, which would make equal networks seem to differ.
+  traceOf(network);
+  return JSON.stringify(traceOf(network));
+}
 
 it('has a value for every key of the model', () => {
   expect([...Object.keys(VALUES), ...OF_ALL_BACKBONES, ...OF_PLUGINS_AND_FILES, ...ELSEWHERE].sort()).toEqual(
