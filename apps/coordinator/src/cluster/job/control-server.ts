@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { PortInUseError } from '@circlet/common';
 import {
   type ControlBodies,
@@ -94,6 +95,8 @@ export async function controlServer(
     }
   };
   const receive = async (): Promise<void> => {
+    // A waiting worker's message may be there at once, but the caller needs the rest of this turn to set up its job.
+    await nextTurn();
     for await (const [identity = EMPTY, bytes] of socket) {
       const from = identity.toString('hex');
       const envelope = decodeOrRefuse(from, bytes ?? EMPTY);
