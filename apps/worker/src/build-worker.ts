@@ -8,7 +8,7 @@ import { faceDetector, openVerificationSets, type VerificationSet } from '@circl
 import { activePlugins, mustMatchPlugins } from '@circlet/plugins';
 import type { ControlBodies } from '@circlet/protocol';
 import { parseStoredRecipe, type Recipe, scheduledSteps, shardedIfLarge, withMemoryPlan } from '@circlet/recipe';
-import type { BatchDivision } from '@circlet/recipe/internal';
+import { type BatchDivision, dividesAnew } from '@circlet/recipe/internal';
 import { isLoopback, type Page, type PageAccess, registryPage, SecurityError, servePage } from '@circlet/security';
 import {
   arithmeticOf,
@@ -30,7 +30,9 @@ import { openTrainingData, type TrainingData } from '@circlet/training/loader';
 import { detectorFileOf, type FaceDataset, withFaces } from '@circlet/data/faces';
 import type { ControlLink } from './control/control-link.ts';
 import { fileRequests } from './control/file-requests.ts';
-import { assertPlanFits, assertShareFits, availableGpuBytes } from './fit-memory.ts';
+import { CpuMemory } from './cpu-memory.ts';
+import { ShareTooLarge, ShareUnsupported } from './errors.ts';
+import { assertPlanFits, assertShareFits, availableGpuBytes, avoidableGrowth } from './fit-memory.ts';
 import { prepareRecord } from './run-record.ts';
 import { attachTeacher } from './teacher.ts';
 import { watchGpus } from './telemetry/gpu-metrics.ts';
@@ -80,8 +82,10 @@ export interface BuiltWorker extends AsyncDisposable {
   readonly xla: XlaFallback;
   /** @throws PlanTooLargeError if the run should use more gradient accumulation or activation checkpointing */
   assertFitsGpu(): void;
-  /** Makes the trainer divide the batch as a generation does. @throws ShareTooLarge */
-  setShares(shares: BatchDivision['shares'], place: Place): void;
+  /** Makes the trainer divide the batch as a generation does. */
+  setShares(shares: BatchDivision['shares']): void;
+  /** Checks that a regrouped trainer can compute a share other than the planned one. @throws ShareTooLarge, ShareUnsupported */
+  checkShare(trainer: Trainer, generation: Pick<ControlBodies['prepare'], 'rank' | 'members'>): void;
   /** Makes the trainer and the data follow the run's clock, which comes with its checkpoint or from a peer. */
   setClock(clock: StepClock | undefined): void;
   /** Returns the trainer. If the class weights are sharded, another rank or world size builds a new one. */
@@ -181,6 +185,7 @@ export async function buildWorker(
   metrics.setPeakFlops(await measurePeakFlops(engine, recipe.precision, isGpu));
   const gpuPolling = isGpu ? watchGpus(device?.gpu?.board.index, metrics.setGpus) : null;
   const availableBytes = await availableGpuBytes(runtime, device?.gpu?.uuid);
+  const cpuMemory = isGpu ? null : new CpuMemory(decoders);
 
   let trainer: Trainer | undefined;
   let lastPlace: Place | undefined;
@@ -229,10 +234,21 @@ export async function buildWorker(
       const place = { rank: Math.min(welcome.rank, size - 1), size };
       plannedBytes = assertPlanFits({ ...trainerOptions, place }, memoryPlans, availableBytes);
     },
-    setShares(next, place) {
-      shares = next;
-      if (availableBytes !== null)
-        assertShareFits({ ...trainerOptions, ...division, place }, plannedBytes, availableBytes);
+    setShares: (next) => void (shares = next),
+    checkShare(regrouped, { rank, members }) {
+      if (shares === undefined) return;
+      const size = members.length;
+      cpuMemory?.enter({ rank, members }, shares.plannedWorkers);
+      if (!dividesAnew(shares, size)) return;
+      const share = { ...trainerOptions, ...division, place: { rank, size } };
+      try {
+        if (availableBytes !== null) assertShareFits(share, plannedBytes, availableBytes);
+        // This traces the graphs, unless they were compiled ahead.
+        const tensorBytes = regrouped.estimateBytes?.() ?? 0;
+        if (avoidableGrowth(share) > 1) cpuMemory?.assertFits(tensorBytes);
+      } catch (error) {
+        throw error instanceof ShareTooLarge ? error : new ShareUnsupported(error);
+      }
     },
     // Embedding uses neither classes nor micro-batches, so both counts are placeholders.
     createEmbedder: (other) =>

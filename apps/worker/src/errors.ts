@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { CircletError } from '@circlet/common';
+import { CircletError, messageOf } from '@circlet/common';
 import { FIREWALL_ADVICE, isPassingFault, networkTest } from '@circlet/common/internal';
 import { hostAndPort } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
@@ -108,6 +108,13 @@ export class OutOfMemoryError extends CircletError {
 
 /** This generation's micro-batches do not fit into the worker's memory. It keeps its weights for a generation with smaller ones. */
 export class ShareTooLarge extends Error {}
+
+/** The model fails on the size of this generation's micro-batches. The worker keeps its weights for a generation with the planned ones. */
+export class ShareUnsupported extends Error {
+  constructor(cause: unknown) {
+    super(messageOf(cause).split('\n', 1).join(), { cause });
+  }
+}
 
 /** Quotes the error's first line. The further lines of TensorFlow's message only describe its graph. */
 export function describeOutOfMemory(cause: Error): string {

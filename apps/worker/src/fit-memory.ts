@@ -85,11 +85,17 @@ export function assertShareFits(
   plannedBytes: number,
   availableBytes: number,
 ): void {
-  const { recipe, numShards, place: { size } = { size: 1 } } = options;
-  const division = { numShards, shares: options.shares?.() };
-  const growth = largestMicroBatch(recipe.batch.global, division, size) / Math.ceil(recipe.batch.global / numShards);
+  const growth = avoidableGrowth(options);
   // The memory grows at most in proportion to the images, which usually spares a recovery the estimate's trace.
-  if (growth <= 1 || growth * plannedBytes <= availableBytes || !canShrink(recipe, division, size)) return;
+  if (growth <= 1 || growth * plannedBytes <= availableBytes) return;
   const neededBytes = estimateMemory(options);
   if (neededBytes > availableBytes) throw new ShareTooLarge(describeShortage(neededBytes, availableBytes));
+}
+
+/** Returns how many times larger the micro-batches are than the planned ones, or 1 if the run has no smaller ones to take. */
+export function avoidableGrowth(options: Omit<TrainerOptions, 'group'>): number {
+  const { recipe, numShards, place: { size } = { size: 1 } } = options;
+  const division = { numShards, shares: options.shares?.() };
+  if (!canShrink(recipe, division, size)) return 1;
+  return largestMicroBatch(recipe.batch.global, division, size) / Math.ceil(recipe.batch.global / numShards);
 }

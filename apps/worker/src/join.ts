@@ -107,6 +107,7 @@ async function buildAndTrain(
   }
   cache.worker ??= await buildWorker(options, welcome, link);
   const { worker } = cache;
+  worker.setShares(welcome.shares);
   worker.assertFitsGpu();
 
   const { metrics } = worker;

@@ -50,3 +50,19 @@ it('compiles nothing for a fixed world size or an ended generation', () => {
   expect(compiled(3, true)).toEqual([]);
   expect(compiled(3, false, AbortSignal.abort())).toEqual([]);
 });
+
+it('tries a world size that cannot be traced only once, and goes on to the next', () => {
+  const compileAhead = vi.fn((size: number) => {
+    if (size === 3) throw new Error('The implicit shape cannot be a fractional number');
+    return false;
+  });
+  const world = { size: 4, numMicroBatches: 4, hasShardedHead: false };
+  const stepBegan = precompileForResize({ compileAhead }, world, new AbortController().signal, () => ({
+    [Symbol.dispose]: () => undefined,
+  }));
+  for (let step = 0; step < 8; step++) {
+    stepBegan();
+    vi.runAllTimers();
+  }
+  expect(compileAhead.mock.calls).toEqual([[3], [2]]);
+});

@@ -8,6 +8,7 @@ export { isPermanentCheckpoint } from './permanent-checkpoints.ts';
 export {
   type BatchDivision,
   canShrink,
+  dividesAnew,
   largestMicroBatch,
   microBatchesAt,
   type Shares,

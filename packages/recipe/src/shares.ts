@@ -8,6 +8,8 @@ export interface Shares {
   readonly plannedWorkers: number;
   /** The smallest micro-batch that has not fitted into a worker's memory, or 0 if all have. */
   readonly tooLarge: number;
+  /** Whether all numbers of workers deal out the planned micro-batches, because the model has failed on another size. */
+  readonly keepsPlannedSize?: boolean;
 }
 
 export interface BatchDivision {
@@ -16,13 +18,18 @@ export interface BatchDivision {
   readonly shares?: Shares | undefined;
 }
 
+/** Tells whether this many workers divide the batch anew, and so can fall back to the planned micro-batches. */
+export function dividesAnew(shares: Shares | undefined, numWorkers: number): boolean {
+  return shares !== undefined && shares.keepsPlannedSize !== true && numWorkers !== shares.plannedWorkers;
+}
+
 /**
  * Returns the number of micro-batches in a step of this many workers. Each computes its share in one forward pass,
  * unless that is known not to fit. It then accumulates micro-batches of at most the planned size, or of half the size
  * that has failed if even those are too large.
  */
 export function microBatchesAt({ numShards, shares }: BatchDivision, numWorkers: number): number {
-  if (shares === undefined || numWorkers === shares.plannedWorkers) return numShards;
+  if (shares === undefined || !dividesAnew(shares, numWorkers)) return numShards;
   const { globalBatch, tooLarge } = shares;
   const share = Math.ceil(globalBatch / numWorkers);
   if (tooLarge === 0 || share < tooLarge) return numWorkers;
@@ -45,7 +52,7 @@ export function minMicroBatch({ model }: Recipe): number {
 /** Tells whether this many workers get smaller micro-batches if theirs do not fit. */
 export function canShrink(recipe: Recipe, division: BatchDivision, numWorkers: number): boolean {
   const { numShards, shares } = division;
-  if (shares === undefined) return false;
+  if (shares === undefined || !dividesAnew(shares, numWorkers)) return false;
   const { globalBatch, plannedWorkers } = shares;
   const tooLarge = largestMicroBatch(globalBatch, division, numWorkers);
   const next = Math.floor(globalBatch / microBatchesAt({ numShards, shares: { ...shares, tooLarge } }, numWorkers));
@@ -61,7 +68,7 @@ export function unevenDealCost(globalBatch: number, numMicroBatches: number, num
   const most = Math.ceil(numMicroBatches / numWorkers);
   const lostPercent = Math.max(1, Math.round(100 * (1 - numMicroBatches / (most * numWorkers))));
   return (
-    `The batch of ${globalBatch} images has ${numMicroBatches} micro-batches of ${globalBatch / numMicroBatches}, which do not divide among ${numWorkers} workers. ` +
+    `The batch of ${globalBatch} images has ${numMicroBatches} micro-batches of ${Math.round(globalBatch / numMicroBatches)}, which do not divide among ${numWorkers} workers. ` +
     `The others wait for the workers that compute ${most}, which costs about ${lostPercent}% of the speed.`
   );
 }

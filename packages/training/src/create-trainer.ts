@@ -6,6 +6,7 @@ import { optimizerStep } from './optimizer/optimizer-step.ts';
 import { assertRateFactorsNameLayers } from './optimizer/parameter-groups.ts';
 import { scheduleFactor } from './optimizer/schedule.ts';
 import { UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';
+import { memoryWith } from './plan/estimate-memory.ts';
 import { numValues, withFrozenBackbone } from './plan/model.ts';
 import { allReducedParameters, planTraining, type TrainerOptions, type TrainingPlan } from './plan/training-plan.ts';
 import { replicaHashes } from './replica/replica-hashes.ts';
@@ -122,6 +123,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
     get planHash() {
       return gradientStepFor(plan, 'regular').planHash;
     },
+    estimateBytes: () => memoryWith(plan, gradientStepFor(plan, 'regular').peakBytes),
     regroup(next) {
       plan = planTraining(options, next);
       currentGroup = next;

@@ -24,6 +24,8 @@ export interface Trainer extends AsyncDisposable {
   readonly gradientShapes: readonly (readonly number[])[];
   /** The FLOPs of this rank's convolutions and matrix products in one step. It is null without compiled graphs. */
   readonly flopsPerStep: number | null;
+  /** Estimates the bytes of this rank's tensors in a step, from the graphs for the current group, which it traces if necessary. */
+  estimateBytes?(): number;
   /** A hash of the recipe, the parameters' shapes and the collectives' order. Ranks compare it before training. */
   readonly planHash: string;
   /**

@@ -40,6 +40,8 @@ const ACCUMULATED = [
   [range(11, 17), range(17, 22)],
   [range(22, 27), range(27, 32)],
 ];
+const PLANNED = [[range(0, 8), range(8, 16)], [range(16, 24)], [range(24, 32)]];
+const DEALS = { 'one pass': ONE_PASS, accumulated: ACCUMULATED, planned: PLANNED };
 
 const network = withFeaturesAndPenalty(tinyNetwork());
 
@@ -90,7 +92,7 @@ function joined(states: TrainerState[], { tensors }: TrainerState): TrainerState
 }
 
 const MEMORY = { memory: { size: 64, warmupSteps: 0 } };
-type Case = [name: string, accumulates: boolean, overrides: Record<string, OverrideValue>];
+type Case = [name: string, deal: keyof typeof DEALS, overrides: Record<string, OverrideValue>];
 
 function drawCase([name, loss]: [string, { kind: string }], index: number): Case {
   const random = keyedRandom(Number(process.env['CIRCLET_TEST_SEED'] ?? 1), index);
@@ -104,7 +106,7 @@ function drawCase([name, loss]: [string, { kind: string }], index: number): Case
   const dimension = pick(0, 8, 5);
   return [
     name,
-    pick(false, true),
+    pick<Case[1]>('one pass', 'accumulated', 'planned'),
     {
       losses,
       ...(name === 'n-pair' && { 'data.sampler': { P: 16, K: 2 } }),
@@ -125,58 +127,62 @@ const EVERYTHING = {
   teacher: { model: 'teacher', dimension: 8, weight: 1 },
 };
 const CASES: Case[] = [
-  ['both Circle losses', false, { losses: [LOSSES['class-circle'], LOSSES['pair-circle']] }],
-  ['everything', true, EVERYTHING],
-  ['fp16', false, { ...EVERYTHING, 'model.batchNorm': 'per-shard', precision: 'fp16' }],
-  ['fp16', true, { precision: 'fp16' }],
+  ['both Circle losses', 'one pass', { losses: [LOSSES['class-circle'], LOSSES['pair-circle']] }],
+  ['everything', 'accumulated', EVERYTHING],
+  ['everything', 'planned', EVERYTHING],
+  ['SyncBatchNorm', 'planned', { losses: [LOSSES['class-circle']], 'model.batchNorm': 'synchronised' }],
+  ['fp16', 'one pass', { ...EVERYTHING, 'model.batchNorm': 'per-shard', precision: 'fp16' }],
+  ['fp16', 'accumulated', { precision: 'fp16' }],
   ...Object.entries(LOSSES).map(drawCase),
 ];
 
-it.each(firstInTest(2, CASES))(
-  'trains unequal shares as one worker would: %s, accumulating: %s, %j',
-  async (_, accumulates, overrides) => {
-    const recipe = tinyRecipe({
-      'batch.global': GLOBAL,
-      'data.sampler': { P: 8, K: 4 },
-      'optimizer.learningRate': 0.002,
-      ...overrides,
-    });
-    const byRank = accumulates ? ACCUMULATED : ONE_PASS;
-    const rounds = range(0, accumulates ? 2 : 1).map((index) => byRank.flatMap((own) => own[index] ?? []));
-    const reference = normalizedIn(recipe.model.batchNorm === 'synchronised' ? rounds : byRank.flat());
-    const common = () => ({ engine: tensorflowEngine(testRuntime()), recipe, ...LENGTH });
-    const shares = () => ({ globalBatch: GLOBAL, plannedWorkers: 4, tooLarge: accumulates ? 11 : 0 });
-    const groups = memoryGroups(3, { generation: 1 });
-    const ranks = groups.map((group) => createTrainer({ ...common(), group, network, numShards: 4, shares }));
-    await using alone = createTrainer({ ...common(), group: null, network: reference, numShards: 1 });
-    const step = async (trainer: Trainer, own: number[][]) => {
-      const pending = await trainer.gradients(
-        own.map((rows) => microBatch(trainer.step, rows, recipe.teacher?.dimension ?? 0)),
-      );
-      await trainer.apply(pending);
-      return pending;
-    };
-    const tolerance = recipe.precision === 'fp16' ? 2e-2 : 5e-4;
-    try {
-      expect(new Set(ranks.map(({ planHash }) => planHash)).size).toBe(1);
-      // The second step reads the memory that the first has filled.
-      for (const _step of [0, 1]) {
-        const expected = await step(alone, [range(0, GLOBAL)]);
-        for (const { loss, gradientNorm } of await Promise.all(
-          ranks.map((trainer, rank) => step(trainer, byRank[rank] ?? [])),
-        )) {
-          expect(Math.abs(loss / expected.loss - 1)).toBeLessThan(tolerance / 10);
-          expect(Math.abs(gradientNorm / expected.gradientNorm - 1)).toBeLessThan(tolerance);
-        }
+it.each(firstInTest(3, CASES))('trains unequal shares as one worker would: %s, %s, %j', async (_, deal, overrides) => {
+  const recipe = tinyRecipe({
+    'batch.global': GLOBAL,
+    'data.sampler': { P: 8, K: 4 },
+    'optimizer.learningRate': 0.002,
+    ...overrides,
+  });
+  const byRank = DEALS[deal];
+  const rounds = range(deal === 'one pass' ? -1 : -2, 0).map((index) => byRank.flatMap((own) => own.at(index) ?? []));
+  const reference = normalizedIn(recipe.model.batchNorm === 'synchronised' ? rounds : byRank.flat());
+  const common = () => ({ engine: tensorflowEngine(testRuntime()), recipe, ...LENGTH });
+  const shares = () => ({
+    globalBatch: GLOBAL,
+    plannedWorkers: 4,
+    tooLarge: deal === 'accumulated' ? 11 : 0,
+    keepsPlannedSize: deal === 'planned',
+  });
+  const groups = memoryGroups(3, { generation: 1 });
+  const ranks = groups.map((group) => createTrainer({ ...common(), group, network, numShards: 4, shares }));
+  await using alone = createTrainer({ ...common(), group: null, network: reference, numShards: 1 });
+  const step = async (trainer: Trainer, own: number[][]) => {
+    const pending = await trainer.gradients(
+      own.map((rows) => microBatch(trainer.step, rows, recipe.teacher?.dimension ?? 0)),
+    );
+    await trainer.apply(pending);
+    return pending;
+  };
+  const tolerance = recipe.precision === 'fp16' ? 2e-2 : 5e-4;
+  try {
+    expect(new Set(ranks.map(({ planHash }) => planHash)).size).toBe(1);
+    // The second step reads the memory that the first has filled.
+    for (const _step of [0, 1]) {
+      const expected = await step(alone, [range(0, GLOBAL)]);
+      for (const { loss, gradientNorm } of await Promise.all(
+        ranks.map((trainer, rank) => step(trainer, byRank[rank] ?? [])),
+      )) {
+        expect(Math.abs(loss / expected.loss - 1)).toBeLessThan(tolerance / 10);
+        expect(Math.abs(gradientNorm / expected.gradientNorm - 1)).toBeLessThan(tolerance);
       }
-      const expected = await alone.snapshot();
-      const states = await Promise.all(ranks.map((trainer) => trainer.snapshot()));
-      expect(largestDifference(expected, joined(states, expected))).toBeLessThan(tolerance);
-    } finally {
-      for (const each of [...ranks, ...groups]) await each[Symbol.asyncDispose]();
     }
-  },
-);
+    const expected = await alone.snapshot();
+    const states = await Promise.all(ranks.map((trainer) => trainer.snapshot()));
+    expect(largestDifference(expected, joined(states, expected))).toBeLessThan(tolerance);
+  } finally {
+    for (const each of [...ranks, ...groups]) await each[Symbol.asyncDispose]();
+  }
+});
 
 it.each([
   [8, 0.85],

@@ -5,6 +5,7 @@ import { type BoundLanes, describePlan, type Group } from '@circlet/collective';
 import { unlessAborted } from '@circlet/common/internal/waiting';
 import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
 import { parseStoredRecipe } from '@circlet/recipe';
+import { dividesAnew } from '@circlet/recipe/internal';
 import { type AllReduceCheck, broadcastJson, type StepRequests, type Trainer } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
@@ -128,16 +129,16 @@ async function synchronizeState(self: Participant, generation: Generation): Prom
     await unlessAborted(saves.settled(), signal);
     rankState.hasState = false;
   }
-  const place = { rank, size: members.length };
-  try {
-    worker.setShares(prepare.shares, place);
-  } finally {
-    // Estimating a larger share blocks the event loop. If one rank ended the generation meanwhile, the others would seem lost.
-    if (place.size !== (prepare.shares?.plannedWorkers ?? place.size)) await group.barrier({ name: 'shares', signal });
-  }
-  const trainer = await worker.trainerAt(place);
+  worker.setShares(prepare.shares);
+  const trainer = await worker.trainerAt({ rank, size: members.length });
   self.trainer = trainer;
   trainer.regroup(group);
+  try {
+    worker.checkShare(trainer, prepare);
+  } finally {
+    // Tracing a new share blocks the event loop. If one rank ended the generation meanwhile, the others would seem lost.
+    if (dividesAnew(prepare.shares, members.length)) await group.barrier({ name: 'shares', signal });
+  }
 
   if (prepare.receivers.length > 0) {
     const isReceiver = prepare.receivers.includes(rank);

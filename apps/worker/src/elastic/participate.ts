@@ -5,6 +5,7 @@ import { portsFor } from '@circlet/common/internal';
 import { homeFolder } from '@circlet/common/system';
 import { type ClockReading, clockReading, type ControlBodies } from '@circlet/protocol';
 import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
+import { dividesAnew } from '@circlet/recipe/internal';
 import type { SecurityMode } from '@circlet/security';
 import { allReduceCheck } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
@@ -21,6 +22,7 @@ import { lockOf, writeLocalFlightRecord } from '../telemetry/local-flight-record
 import { type StepTimeline, stepTimeline } from '../telemetry/step-timeline.ts';
 import { runMembership } from './run-membership.ts';
 import { generationWork, type Participant } from './generation-work.ts';
+import { tryCompileAhead } from './precompile.ts';
 import { initialRankState, trainingPosition } from './rank-state.ts';
 
 export interface ParticipateOptions {
@@ -92,8 +94,11 @@ export async function participate(
     ...{ allReduceTest, flight, timeline, dashboardTimeline, log },
     trainer: await worker.trainerAt({ rank: welcome.rank, size: welcome.worldSize }),
   };
+  // A model that fails on the planned micro-batches is broken, which should show before the others wait for this worker.
+  const compileNext = (size: number): boolean =>
+    dividesAnew(welcome.shares, size) ? tryCompileAhead(self.trainer, size) : self.trainer.compileAhead(size);
   // Each call compiles one graph. Yielding to the event loop between them lets heartbeats go out.
-  while (self.trainer.compileAhead(welcome.worldSize)) await new Promise((resolve) => setImmediate(resolve));
+  while (compileNext(welcome.worldSize)) await new Promise((resolve) => setImmediate(resolve));
   using _heartbeats = sendHeartbeatStatus(link, flight);
   await runGenerations(self, options);
 }

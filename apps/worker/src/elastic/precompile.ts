@@ -27,13 +27,21 @@ export function precompileForResize(
     ? []
     : [size - 1, size + 1, size - 2].filter((count) => count >= 1 && count <= Math.max(size, numMicroBatches));
   let steps = 0;
-  let isDone = false;
   return () => {
-    if (isDone || ++steps <= FIRST_STEPS) return;
+    if (sizes.length === 0 || ++steps <= FIRST_STEPS) return;
     const announced = announce();
     setTimeout(() => {
       using _untilCompiled = announced;
-      if (!signal.aborted) isDone = !sizes.some((count) => trainer.compileAhead(count));
+      while (!signal.aborted && sizes[0] !== undefined && !tryCompileAhead(trainer, sizes[0])) sizes.shift();
     }, TRACE_DELAY_MS).unref();
   };
+}
+
+/** Compiles a missing graph, and returns whether it did. If that fails, only a generation that needs the graph reports it. */
+export function tryCompileAhead(trainer: Pick<Trainer, 'compileAhead'>, size: number): boolean {
+  try {
+    return trainer.compileAhead(size);
+  } catch {
+    return false;
+  }
 }

@@ -1,7 +1,7 @@
 import type { ControlBodies } from '@circlet/protocol';
 import type { StepRequests } from '@circlet/training';
 import type { ControlLink } from '../control/control-link.ts';
-import { AbandonedError, ShareTooLarge } from '../errors.ts';
+import { AbandonedError, ShareTooLarge, ShareUnsupported } from '../errors.ts';
 import { ReadsFailed } from '../loop/failed-reads.ts';
 import { initialMembership, type MembershipEffect, type MembershipEvent, step } from './state-machine.ts';
 
@@ -118,7 +118,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
     dispatch(finished === null ? { kind: 'drained' } : { kind: 'finished', finished });
   }
 
-  /** Starts a task of the generation. A failed collective op or too large a share ends the generation, and any other error the worker. */
+  /** Starts a task of the generation. A failed collective op or an unusable share ends the generation, and any other error the worker. */
   function startTask(task: (work: GenerationWork) => Promise<void>): void {
     const generation = current as ActiveGeneration;
     const { signal } = generation.controller;
@@ -129,6 +129,8 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
       if (code.startsWith('CIRCLET_COLLECTIVE_')) dispatch({ kind: 'broken', rank: peer, reason: message });
       else if (error instanceof ShareTooLarge)
         dispatch({ kind: 'broken', rank: -1, reason: message, lacksMemory: true });
+      else if (error instanceof ShareUnsupported)
+        dispatch({ kind: 'broken', rank: -1, reason: message, needsPlannedSize: true });
       else endWorker(error);
     });
   }

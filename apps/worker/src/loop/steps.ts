@@ -1,11 +1,20 @@
 import { unlessAborted } from '@circlet/common/internal/waiting';
 import type { TrainingBatch } from '@circlet/training';
 import { isOutOfMemory } from '../control/failure.ts';
-import { describeOutOfMemory, NotFiniteError, ReplicasUnsteadyError, ShareTooLarge } from '../errors.ts';
+import {
+  describeOutOfMemory,
+  NotFiniteError,
+  ReplicasUnsteadyError,
+  ShareTooLarge,
+  ShareUnsupported,
+} from '../errors.ts';
 import type { StepFacts, StepVerdict } from './decide-step.ts';
 import { asInterruption } from './failed-reads.ts';
 import type { StepResult } from './step-result.ts';
 import type { TrainingLoop } from './training-loop.ts';
+
+/** TensorFlow's status for a wrong shape or index that only shows when the graph runs. */
+const INVALID_ARGUMENT = 3;
 
 /** The run fails if the weights' hashes differ this many times in a row while a full comparison finds them equal. */
 const MAX_HASH_MISMATCHES = 5;
@@ -55,14 +64,24 @@ export class Steps {
     return { step, index, microBatches: loaded, diskFault: null };
   }
 
-  /** Runs the forward and backward passes, which all-reduce the gradients but change no weight. @throws ReadsFailed, ShareTooLarge */
+  /** Runs the forward and backward passes, which all-reduce the gradients but change no weight. @throws ReadsFailed, ShareTooLarge, ShareUnsupported */
   async computeAndAllReduce(batch: Batch): Promise<Gradients> {
-    const { trainer, data, phases, signal, hasShardedHead = false, canShrink = false } = this.#loop;
+    const {
+      trainer,
+      data,
+      phases,
+      signal,
+      hasShardedHead = false,
+      canShrink = false,
+      dividesAnew = false,
+    } = this.#loop;
     const { pending, agreed } = await phases.run('gradients', batch.step, async () => {
       const commitFlags = await this.#loop.nextCommitFlags(/* mustStop */ batch.diskFault !== null);
       const computing = trainer.gradients(batch.microBatches, signal, commitFlags, data.peek?.(batch.index + 1));
       this.#loop.precompileForResize();
       const pending = await computing.catch((error: unknown) => {
+        if (dividesAnew && (error as { status?: unknown }).status === INVALID_ARGUMENT)
+          throw new ShareUnsupported(error);
         throw canShrink && isOutOfMemory(error) ? new ShareTooLarge(describeOutOfMemory(error)) : error;
       });
       return { pending, agreed: commitFlags.outcome() };

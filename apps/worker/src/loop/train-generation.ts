@@ -4,7 +4,7 @@ import type { Group } from '@circlet/collective';
 import { engineSimilarity } from '@circlet/inference';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { isPairLevel } from '@circlet/recipe';
-import { type BatchDivision, canShrink, microBatchesAt, unevenDealCost } from '@circlet/recipe/internal';
+import { type BatchDivision, canShrink, dividesAnew, microBatchesAt, unevenDealCost } from '@circlet/recipe/internal';
 import {
   assignMicroBatches,
   deferredCommitFlags,
@@ -166,6 +166,7 @@ function runLoop(
     progress: rankState.progress,
     hasShardedHead: recipe.head.sharded,
     canShrink: canShrink(recipe, { numShards: welcome.numShards, shares: options.shares }, group.size),
+    dividesAnew: dividesAnew(options.shares, group.size),
     replicas,
     signal,
     onLoaded: reporting.onLoaded,

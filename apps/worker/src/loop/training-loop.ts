@@ -29,6 +29,8 @@ export interface TrainingLoop {
   readonly hasShardedHead?: boolean;
   /** Whether the next generation would have smaller micro-batches, if these do not fit into memory. */
   readonly canShrink?: boolean;
+  /** Whether the run can return to its planned micro-batches if the model fails on these. */
+  readonly dividesAnew?: boolean;
   /** Its `settle` compares the ranks' copies of the weights, and repairs those that differ. */
   readonly replicas: ReplicaCheck;
   /** Compiles graphs for neighboring world sizes while the step runs. */

@@ -36,6 +36,10 @@ type FieldsWithOptional<T, K extends keyof Fields<T>> = Omit<Fields<T>, K> & {
 /** Like `Fields`, but only the `id` is required. */
 type FieldsWithId<T> = { readonly id: number } & Partial<Fields<T>>;
 
+type WithShares<T> = Omit<T, 'shares'> & {
+  readonly shares?: FieldsWithOptional<circlet.control.Shares, 'keepsPlannedSize'>;
+};
+
 /** The body of each control message between a worker and the coordinator. proto/control.proto explains them. */
 export interface ControlBodies {
   readonly join: Omit<FieldsWithOptional<circlet.control.Join, 'codeHash'>, 'hardware'> & {
@@ -43,7 +47,7 @@ export interface ControlBodies {
   };
   readonly available: FieldsWithOptional<circlet.control.Available, 'shardedHead'>;
   readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute' | 'offsets' | 'data'>;
-  readonly suspect: FieldsWithOptional<circlet.control.Suspect, 'lacksMemory'>;
+  readonly suspect: FieldsWithOptional<circlet.control.Suspect, 'lacksMemory' | 'needsPlannedSize'>;
   readonly leaving: Fields<circlet.control.Leaving>;
   readonly progress: FieldsWithOptional<circlet.control.Progress, 'waitedSeconds' | 'meanBatchCosine'>;
   readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice'>;
@@ -89,11 +93,13 @@ export interface ControlBodies {
   readonly retrievals: Fields<circlet.control.Retrievals>;
   readonly fileRequest: FieldsWithId<circlet.control.FileRequest> & { readonly operation: string };
   readonly fileAnswer: FieldsWithId<circlet.control.FileAnswer>;
-  readonly welcome: FieldsWithOptional<
-    circlet.control.Welcome,
-    'memoryPlans' | 'isHeadOpen' | 'withoutXla' | 'xlaFailedOn' | 'resumePath' | 'portRange' | 'shares'
+  readonly welcome: WithShares<
+    FieldsWithOptional<
+      circlet.control.Welcome,
+      'memoryPlans' | 'isHeadOpen' | 'withoutXla' | 'xlaFailedOn' | 'resumePath' | 'portRange'
+    >
   >;
-  readonly prepare: FieldsWithOptional<circlet.control.Prepare, 'data' | 'allowsChangedImages' | 'shares'>;
+  readonly prepare: WithShares<FieldsWithOptional<circlet.control.Prepare, 'data' | 'allowsChangedImages'>>;
   readonly commit: Fields<circlet.control.Commit>;
   readonly abandon: Fields<circlet.control.Abandon>;
   readonly drain: Fields<circlet.control.Drain>;

@@ -51,7 +51,13 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
   }),
   welcomeBack: fc.record({ sequence: u32, peerTimeoutMs: u32 }),
   heard: fc.record({ sequence: u32 }),
-  suspect: fc.record({ generation: u32, rank: fc.integer({ min: -1 }), reason: text, lacksMemory: fc.boolean() }),
+  suspect: fc.record({
+    generation: u32,
+    rank: fc.integer({ min: -1 }),
+    reason: text,
+    lacksMemory: fc.boolean(),
+    needsPlannedSize: fc.boolean(),
+  }),
   leaving: fc.record({ reason: text }),
   ready: fc.record({
     planHash: text,

@@ -36,11 +36,13 @@ export function teacherCache(train: ImageDataset, { recipe, embed }: Teacher, de
     async addTo(batches) {
       const items = Int32Array.from(batches.flatMap((batch) => [...batch.items]));
       const embeddings_BE = (await cache.load(items)).images as Float32Array;
-      const length = embeddings_BE.length / batches.length;
-      return batches.map((batch, index) => ({
-        ...batch,
-        teacher: embeddings_BE.subarray(index * length, (index + 1) * length),
-      }));
+      const dimension = embeddings_BE.length / items.length;
+      let end = 0;
+      return batches.map((batch) => {
+        const start = end;
+        end += batch.items.length * dimension;
+        return { ...batch, teacher: embeddings_BE.subarray(start, end) };
+      });
     },
     [Symbol.asyncDispose]: () => loader[Symbol.asyncDispose](),
   };

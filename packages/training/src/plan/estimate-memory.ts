@@ -27,6 +27,11 @@ type Tensors = Readonly<Record<string, tf.Tensor>>;
  */
 export function estimateMemory(options: Omit<TrainerOptions, 'group'>): number {
   const plan = planTraining(options, options.place ?? null);
+  return memoryWith(plan, activationBytes(options.engine, plan));
+}
+
+/** Adds the weights, the optimizer state and the gradients to the peak bytes of a forward and backward pass. */
+export function memoryWith(plan: TrainingPlan, passBytes: number): number {
   const { recipe, model } = plan;
   const numTrainable = numValues(model.parameters.filter(({ trainable }) => trainable));
   const copiesPerWeight = optimizerOf(recipe.optimizer).slots.length + (recipe.movingAverage === null ? 0 : 1);
@@ -35,7 +40,7 @@ export function estimateMemory(options: Omit<TrainerOptions, 'group'>): number {
   const gradientCopies = plan.compression === null ? 2 : 4;
   // A checkpoint holds a second copy of the state while training continues.
   const numFloats = 2 * numState + gradientCopies * numTrainable;
-  return HEADROOM * (Float32Array.BYTES_PER_ELEMENT * numFloats + activationBytes(options.engine, plan));
+  return HEADROOM * (Float32Array.BYTES_PER_ELEMENT * numFloats + passBytes);
 }
 
 /** Returns the traced pass's peak bytes. `head` is the class weights, and `memory` the cross-batch memory (XBM). */

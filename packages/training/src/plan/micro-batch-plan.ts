@@ -8,11 +8,11 @@ export interface MicroBatchRange {
 export type Rows = MicroBatchRange;
 
 /**
- * Returns the rows of every micro-batch of a global batch. If their number does not divide the batch, it must be a multiple
- * of the number of ranks. The ranks' shares then differ by at most one image, and so do the micro-batches.
+ * Returns the rows of every micro-batch of a global batch, whose sizes differ by at most one image. So do the ranks'
+ * shares, if all ranks have equally many micro-batches.
  */
 export function microBatchRows(globalBatch: number, numMicroBatches: number, numRanks: number): Rows[] {
-  if (globalBatch % numMicroBatches === 0) return splitEvenly(globalBatch, numMicroBatches);
+  if (numMicroBatches % numRanks !== 0) return splitEvenly(globalBatch, numMicroBatches);
   return splitEvenly(globalBatch, numRanks).flatMap(({ first, count }) =>
     splitEvenly(count, numMicroBatches / numRanks, first),
   );

@@ -84,8 +84,10 @@ export interface TrainingPlan {
   readonly microBatchSizes: readonly number[];
   /** The size of a graph's micro-batches. It is the first and largest one's, unless `planOfGraph` has chosen another. */
   readonly microBatchSize: number;
-  /** Whether the micro-batches of the global batch differ in size, so that the ranks' graphs may differ in depth. */
+  /** Whether the micro-batches of the global batch differ in size. */
   readonly sizesDiffer: boolean;
+  /** Whether the ranks' graphs may differ in depth, so that their collective ops must start in the order of tracing. */
+  readonly depthsDiffer: boolean;
   readonly rank: number;
   /** The micro-batches of each rank. */
   readonly ranks: readonly MicroBatchRange[];
@@ -93,6 +95,8 @@ export interface TrainingPlan {
   readonly localMicroBatches: MicroBatchRange;
   /** How often this rank executes a gradient graph in one step. */
   readonly accumulationSteps: number;
+  /** Whether any rank accumulates gradients. */
+  readonly accumulates: boolean;
   /** The samples in one graph: one micro-batch, or all of this rank's with SyncBatchNorm or `batch.keepActivations`. */
   readonly samplesInGraph: number;
   /** The forward passes in one graph, each with its own batch statistics and dropout mask. SyncBatchNorm has one. */
@@ -121,7 +125,9 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const ranks = assignMicroBatches(numMicroBatches, size);
   const localMicroBatches = ranks[rank];
   const sizesDiffer = global % numMicroBatches !== 0;
-  if (sizesDiffer && (numMicroBatches % size !== 0 || numMicroBatches > global)) {
+  const isResized = shares !== undefined && shares.plannedWorkers !== size;
+  const countsDiffer = numMicroBatches % size !== 0;
+  if (sizesDiffer && ((countsDiffer && !isResized) || numMicroBatches > global)) {
     throw new TrainingPlanError(
       `batch.global ${global} cannot be split into ${numMicroBatches} equal micro-batches; change batch.global or batch.microBatchSize`,
     );
@@ -141,14 +147,14 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     microBatchSizes,
     microBatchSize,
     sizesDiffer,
+    depthsDiffer: sizesDiffer || (countsDiffer && isResized),
     rank,
     ranks,
     localMicroBatches,
     rowCounts,
   };
-  // At any other than the planned world size, a share has several micro-batches only because it does not fit at once.
-  const isResized = shares !== undefined && shares.plannedWorkers !== size;
-  const { accumulates, graphsDiffer, ...accumulation } = planAccumulation(recipe, split, !isResized && !sizesDiffer);
+  // At any other than the planned world size, a share has several micro-batches only because it has failed as one.
+  const { graphsDiffer, ...accumulation } = planAccumulation(recipe, split, !isResized && !sizesDiffer);
 
   const { sampler } = recipe.data;
   const spreadImagesPerClass =
@@ -165,7 +171,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const head = losses.classLevel.length === 0 ? null : planHead(recipe, numClasses, rank, size, weightsPerClass);
   const teacher = planDistillation(recipe);
   const gathering =
-    batchLossInputs({ losses, head, teacher }).length === 0 ? 'none' : accumulates ? 'cached' : 'direct';
+    batchLossInputs({ losses, head, teacher }).length === 0 ? 'none' : accumulation.accumulates ? 'cached' : 'direct';
 
   // Ranks can divide a pair loss's anchors only if their graphs are alike. Otherwise their collective ops, which start
   // in the order of their depth in the graph, could start in different orders.
@@ -194,7 +200,11 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
 /** Returns the plan of one of the graphs that a rank runs in a step. */
 export function planOfGraph(plan: TrainingPlan, graphIndex: number): TrainingPlan {
   const size = plan.microBatchSizes[graphIndex] as number;
-  return size === plan.microBatchSize ? plan : { ...plan, microBatchSize: size, samplesInGraph: size };
+  const sized = size === plan.microBatchSize ? plan : { ...plan, microBatchSize: size, samplesInGraph: size };
+  // A rank that accumulates one micro-batch more than others has no partners for its SyncBatchNorm.
+  const isExtra = graphIndex < plan.accumulationSteps - (plan.ranks.at(-1) as MicroBatchRange).count;
+  if (!isExtra || !syncsBatchNorm(plan)) return sized;
+  return { ...sized, recipe: { ...plan.recipe, model: { ...plan.recipe.model, batchNorm: 'per-shard' } } };
 }
 
 /** Tells whether every forward pass communicates, and not only a step's last graph. */
@@ -215,8 +225,7 @@ function planAccumulation(
   recipe: Recipe,
   split: Pick<TrainingPlan, 'numMicroBatches' | 'microBatchSize' | 'ranks' | 'localMicroBatches'>,
   mayRunAtOnce: boolean,
-): Pick<TrainingPlan, 'accumulationSteps' | 'samplesInGraph' | 'passesInGraph'> & {
-  accumulates: boolean;
+): Pick<TrainingPlan, 'accumulationSteps' | 'samplesInGraph' | 'passesInGraph' | 'accumulates'> & {
   graphsDiffer: boolean;
 } {
   const { numMicroBatches, microBatchSize, ranks } = split;

@@ -96,8 +96,10 @@ function packTotals(plan: TrainingPlan, loss: tf.Tensor, sideOutputs: SideOutput
   const { lossStatistics, batchNormStatistics, lossBufferChanges, unitVectorSum } = sideOutputs;
   // This factor turns the sum of batch norm's statistics into a mean in which every image has the same weight. If
   // SyncBatchNorm spans the global batch, each rank has one term, which is already that mean.
-  const spansBatch = plan.recipe.model.batchNorm === 'synchronised' && plan.accumulationSteps === 1;
-  const share = spansBatch ? 1 / plan.ranks.length : plan.microBatchSize / plan.recipe.batch.global;
+  const share =
+    plan.recipe.model.batchNorm === 'synchronised' && !plan.accumulates
+      ? 1 / plan.ranks.length
+      : plan.microBatchSize / plan.recipe.batch.global;
   const totals = fp32(() =>
     tf.concat([
       tf.reshape(loss, [1]),

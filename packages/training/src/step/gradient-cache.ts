@@ -127,7 +127,7 @@ export function compileTrainingEmbedding(
     name: 'training-embedding',
     precision: recipe.precision,
     ports: syncsBatchNorm(plan),
-    portsInTraceOrder: plan.sizesDiffer,
+    portsInTraceOrder: plan.depthsDiffer,
     inputs: { images: imagesSpec(plan), dropoutSeeds: { shape: [passesInGraph, 2], dtype: 'int32' } },
     variables: parameters,
     // The gradient graph repeats this pass, and should round alike.
@@ -165,7 +165,7 @@ export function compileBatchLoss(
     name: 'batch-loss',
     precision: 'fp32',
     ports: plan.hasCollectives && ranksShareWork,
-    portsInTraceOrder: plan.sizesDiffer,
+    portsInTraceOrder: plan.depthsDiffer,
     inputs: {
       embeddings: { shape: [global, cachedWidth(plan)], dtype: 'float32' },
       labels: { shape: [global], dtype: 'int32' },

@@ -72,7 +72,7 @@ export function compileGradients(
     name: `gradients${position.first ? '-first' : ''}${position.last ? '-last' : ''}`,
     precision: plan.recipe.precision,
     ports: (plan.hasCollectives && position.last) || syncsBatchNorm(plan),
-    portsInTraceOrder: plan.sizesDiffer,
+    portsInTraceOrder: plan.depthsDiffer,
     inputs: inputSpecs(plan, position),
     variables: parameters,
     xla: usesXla(plan.recipe, engine),

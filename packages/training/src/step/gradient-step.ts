@@ -44,6 +44,8 @@ export interface GradientStep {
   readonly planHash: string;
   /** This rank's floating-point operations in one step. It is null if the engine runs eagerly, without graphs. */
   readonly flops: number | null;
+  /** The most memory that the tensors of one gradient graph take at once. */
+  readonly peakBytes: number;
   run(microBatches: readonly TrainingBatch[], options: GradientOptions): Promise<StepGradients>;
 }
 
@@ -110,6 +112,7 @@ export function gradientStep(
       ...programs,
       ...(cachePrograms === null ? [] : [...cachePrograms.embedding, cachePrograms.batchLoss]),
     ]),
+    peakBytes: Math.max(...programs.map(({ peakBytes = 0 }) => peakBytes)),
     run: (microBatches, options) => computeGradients(context, microBatches, options),
   };
 }

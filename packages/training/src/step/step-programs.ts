@@ -53,7 +53,7 @@ export function stepPrograms(
   if (gathering !== 'cached') return { gradients, cache: null };
   const cache = {
     embedding: graphs.map((graph) => ({
-      key: JSON.stringify(['embedding', syncsBatchNorm(plan), ...batchLayout(graph)]),
+      key: JSON.stringify(['embedding', syncsBatchNorm(graph), ...batchLayout(graph)]),
       compile: () => compileTrainingEmbedding(engine, graph, parameters),
     })),
     batchLoss: {
@@ -68,15 +68,24 @@ function gradientsKey(plan: TrainingPlan, position: MicroBatchPosition): string 
   const allReduces = plan.hasCollectives && position.last;
   const compresses = plan.compression !== null && position.last;
   const numSyncBatchNormRanks = plan.recipe.model.batchNorm === 'synchronised' ? plan.rowCounts.length : 0;
+  const spansBatch = numSyncBatchNormRanks > 0 && !plan.accumulates;
   const numTrainable = plan.model.parameters.filter(({ trainable }) => trainable).length;
-  return JSON.stringify([position, allReduces, compresses, numSyncBatchNormRanks, numTrainable, ...batchLayout(plan)]);
+  return JSON.stringify([
+    position,
+    allReduces,
+    compresses,
+    numSyncBatchNormRanks,
+    spansBatch,
+    numTrainable,
+    ...batchLayout(plan),
+  ]);
 }
 
 /** Returns the part of every key that says how the batch is divided among graphs and ranks. */
 function batchLayout(plan: TrainingPlan): unknown[] {
-  const { gathering, rank, samplesInGraph, microBatchSize, sizesDiffer, rowCounts: samplesByRank } = plan;
+  const { gathering, rank, samplesInGraph, microBatchSize, depthsDiffer, rowCounts: samplesByRank } = plan;
   const dependsOnRank = gathering === 'direct' || plan.head?.sharded === true;
-  return [gathering, samplesInGraph, microBatchSize, sizesDiffer, dependsOnRank ? [rank, ...samplesByRank] : []];
+  return [gathering, samplesInGraph, microBatchSize, depthsDiffer, dependsOnRank ? [rank, ...samplesByRank] : []];
 }
 
 /** Compiles the first of these graphs that the store lacks, and returns whether there was one. */

@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { largestMicroBatch } from '@circlet/recipe/internal';
+import { dividesAnew, largestMicroBatch } from '@circlet/recipe/internal';
 import { describe, describePlace } from './describe.ts';
 import { abandon } from './losing.ts';
 import type { MembershipSettings } from './settings.ts';
@@ -45,6 +45,7 @@ export function onShareTooLarge(
   if (generation !== prepared?.generation || shares === undefined || shares.tooLarge !== settings.shares?.tooLarge)
     return { state, effects: [] };
   const workers = prepared.members.length;
+  if (!dividesAnew(settings.shares, workers)) return { state, effects: [] };
   const tooLarge = largestMicroBatch(shares.globalBatch, settings, workers);
   const next = { ...settings, shares: { ...shares, tooLarge } };
   const reason = `with ${tooLarge} images at once, ${describe(reporter)} ${shortage}`;
@@ -55,6 +56,32 @@ export function onShareTooLarge(
     effects: [log('micro-batches reduced', { workers, microBatchSize, reason })],
   };
   return andThen(shrunk, (updated) => abandon(updated, nowMs, 'the micro-batches were too large'));
+}
+
+/**
+ * Makes the run deal out its planned micro-batches from now on, because the model fails on another size. The workers keep
+ * their weights. Those for which no micro-batch is left wait as spares.
+ */
+export function onShareUnsupported(
+  state: MembershipState,
+  reporter: MemberState,
+  nowMs: number,
+  { generation, reason: error }: ControlBodies['suspect'],
+): Decision {
+  const { settings, prepared } = state;
+  const { shares, numShards } = settings;
+  if (generation !== prepared?.generation || shares === undefined || shares.keepsPlannedSize === true)
+    return { state, effects: [] };
+  const workers = prepared.members.length;
+  const maxWorkers = Math.min(settings.maxWorkers, numShards);
+  const next = { ...settings, maxWorkers, shares: { ...shares, keepsPlannedSize: true } };
+  const microBatchSize = largestMicroBatch(shares.globalBatch, next, workers);
+  const reason = `${describe(reporter)} failed on its share: ${error}`;
+  const fixed = {
+    state: { ...state, settings: next, failedGroups: undefined },
+    effects: [log('micro-batches fixed', { workers, microBatches: numShards, microBatchSize, reason })],
+  };
+  return andThen(fixed, (updated) => abandon(updated, nowMs, 'the model needs its planned micro-batches'));
 }
 
 /** Tells all workers to join again, so that they get these settings. They lose their weights. */

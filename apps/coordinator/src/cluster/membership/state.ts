@@ -89,6 +89,8 @@ export interface MembershipState {
   readonly spares: readonly string[];
   /** The slots of workers that were asked to leave, and whose processes have not exited yet. */
   readonly dismissedSlots: readonly number[];
+  /** The GPUs whose last worker could not use them. */
+  readonly unusableGpus?: readonly string[];
   /** It is present from the failure of a process group until the next step. */
   readonly failedGroups?: FailedGroups | undefined;
   /** The furthest step that has hung, and the number of hangs in a row between which the run has gained nothing. */

@@ -1,11 +1,11 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { startWithoutGpu, withGpuAdvice } from './bad-gpus.ts';
+import { startWithoutGpu, trainWithoutGpu, withGpuAdvice, withWorkingGpu } from './bad-gpus.ts';
 import { onSuspect } from './broken-links.ts';
 import { concludeIfFinished, onStop } from './ending.ts';
 import { withCheckpointOutcome } from './growing.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
 import { onDisconnected, onExited, onFailed } from './losing.ts';
-import { onShareTooLarge, retryWithLessMemory, withFinalMemoryPlan } from './memory-plan.ts';
+import { onShareTooLarge, onShareUnsupported, retryWithLessMemory, withFinalMemoryPlan } from './memory-plan.ts';
 import { onReady } from './preparing.ts';
 import { onEventAfterEnd, onReconnected, onJoinedAgain, onTakenOver } from './reconnecting.ts';
 import { onStandstill } from './hangs.ts';
@@ -74,10 +74,11 @@ function onMessage(
     case 'comeBack':
       return onReconnected(updated, member, nowMs, message.body);
     case 'available':
-      return onAvailable(updated, member, nowMs, message.body);
+      return onAvailable(withWorkingGpu(updated, member), member, nowMs, message.body);
     case 'ready':
       return onReady(updated, member, nowMs, message.body);
     case 'suspect':
+      if (message.body.needsPlannedSize === true) return onShareUnsupported(updated, member, nowMs, message.body);
       return (message.body.lacksMemory === true ? onShareTooLarge : onSuspect)(updated, member, nowMs, message.body);
     case 'leaving':
       return onLeaving(updated, member, nowMs, message.body.reason);
@@ -114,6 +115,7 @@ function onMessage(
       const failure = withGpuAdvice(updated, member, message.body);
       return (
         startWithoutGpu(updated, member, nowMs, failure) ??
+        trainWithoutGpu(updated, member, nowMs, failure) ??
         retryWithLessMemory(updated, member, failure) ??
         retryWithoutXla(updated, member, failure) ??
         withGoodbye(id, onFailed(updated, member, nowMs, failure))

@@ -50,9 +50,14 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
     text: `To fit into memory, each worker computes its share in micro-batches of at most ${asText(microBatchSize)} images. The global batch stays the same, and batch norm sees fewer images at once.`,
     reason: asText(reason),
   }),
-  'gpu left out': ({ host, reason }) => ({
+  'micro-batches fixed': ({ microBatches, microBatchSize, reason }) => ({
     kind: 'warning',
-    text: `The run starts without a GPU of ${asText(host)}.`,
+    text: `The model fails on another number of images, so the workers deal out the ${asText(microBatches)} planned micro-batches of ${asText(microBatchSize)} from now on.`,
+    reason: asText(reason),
+  }),
+  'gpu left out': ({ host, reason, hasTrained }) => ({
+    kind: 'warning',
+    text: `The run ${hasTrained === true ? 'continues' : 'starts'} without a GPU of ${asText(host)}.`,
     reason: asText(reason),
     advice: 'To require all GPUs, set --min-workers to their number.',
   }),

@@ -1,0 +1,65 @@
+// Linux kills a process that lacks memory, without an error that it could act on. So a CPU worker must know in advance
+// whether a larger share of the batch fits.
+import { freeMemoryBytes, releaseFreedMemory } from '@circlet/common/internal';
+import { usableMemoryBytes } from '@circlet/tensorflow/hardware';
+import { ShareTooLarge } from './errors.ts';
+
+/** A worker grows by up to this multiple of its tensors' bytes, because of oneDNN's copies and the heap's fragmentation. */
+const OVERHEAD = 2;
+/** A decoder process with a full cache of images takes about this much. */
+const DECODER_BYTES = 200 * 2 ** 20;
+
+interface HostMemory {
+  /** The host's memory, or the limit of the job or container. */
+  readonly usableBytes: number;
+  readonly freeBytes: number;
+  /** The resident memory of this process. */
+  readonly ownBytes: number;
+}
+
+function readHostMemory(): HostMemory {
+  return { usableBytes: usableMemoryBytes(), freeBytes: freeMemoryBytes(), ownBytes: process.memoryUsage.rss() };
+}
+
+interface Generation {
+  readonly rank: number;
+  readonly members: readonly { readonly host: string }[];
+}
+
+/** A CPU worker's part of its host's memory. The parts of lost workers stay free, because their replacements need them. */
+export class CpuMemory {
+  readonly #read: () => HostMemory;
+  /** What the worker and its decoders need without any tensor. */
+  readonly #baseBytes: number;
+  #worldSize = Infinity;
+  /** The numbers of this host's workers: those that it should have, and those in the last full generation. */
+  #numPlanned = 1;
+  #numWhenFull: number | undefined;
+
+  /** Create it before the trainer. */
+  constructor(numDecoders: number, read: () => HostMemory = readHostMemory) {
+    this.#read = read;
+    this.#baseBytes = read().ownBytes + numDecoders * DECODER_BYTES;
+  }
+
+  /** Counts this host's workers in a new generation, and gives back the memory of a share that was larger. */
+  enter({ rank, members }: Generation, plannedWorkers: number): void {
+    if (members.length > this.#worldSize) releaseFreedMemory();
+    this.#worldSize = members.length;
+    const numTraining = members.filter(({ host }) => host === members[rank]?.host).length;
+    if (members.length >= plannedWorkers) this.#numWhenFull = numTraining;
+    const inProportion = Math.ceil((numTraining * plannedWorkers) / members.length);
+    this.#numPlanned = Math.max(numTraining, this.#numWhenFull ?? inProportion);
+  }
+
+  /** @throws ShareTooLarge */
+  assertFits(tensorBytes: number): void {
+    const { usableBytes, freeBytes, ownBytes } = this.#read();
+    const neededBytes = this.#baseBytes + OVERHEAD * tensorBytes;
+    // Other programs may hold a part of the host's memory.
+    const budgetBytes = Math.min(usableBytes / this.#numPlanned, ownBytes + freeBytes / this.#numPlanned);
+    if (neededBytes <= budgetBytes) return;
+    const [needed, budget] = [neededBytes, budgetBytes].map((bytes) => (bytes / 2 ** 30).toFixed(1));
+    throw new ShareTooLarge(`would need about ${needed} GiB of memory, and its part of the host has ${budget} GiB`);
+  }
+}
