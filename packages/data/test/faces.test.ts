@@ -1,9 +1,11 @@
+import { renameSync } from 'node:fs';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Pixels } from '@circlet/pixels';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { failure } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
+import { watchDisk } from '../src/core/retry-read.ts';
 import { alignedFace, type Detector, type Face, findFaces, withFaces } from '../src/faces/index.ts';
 import { alignFace, FACE_TEMPLATE, imageLoader, NO_FACE, openDataset, prepareDataset } from '../src/index.ts';
 
@@ -230,6 +232,16 @@ describe('withFaces', () => {
     const detector = discDetector();
     const again = await withFaces(await openDataset(prepared), { detector, cacheDir: join(folder.path, 'cache') });
     expect([again.dataset.locate(0).face, detector.numCalls]).toEqual(['aligned', 0]);
+  });
+
+  it('finds the face in a photo that the disk gives back before the search ends', async () => {
+    await using folder = await temporaryFolder();
+    const dataset = await photos(folder.path, { 'a/one.ppm': [face(40)], 'a/two.ppm': [face(50)] });
+    const { path } = dataset.locate(1);
+    renameSync(path, `${path}.away`);
+    using _watch = watchDisk({ warn: (text) => text.startsWith('Skipped') && renameSync(`${path}.away`, path) });
+    const found = await withFaces(dataset, { detector: discDetector(), cacheDir: join(folder.path, 'cache') });
+    expect(found.dataset.locate(1).face).toHaveLength(10);
   });
 
   it('refuses data without any face, and works without a cache', async () => {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DiskFaultError, NO_FACE } from '../src/errors.ts';
+import { NO_FACE } from '../src/errors.ts';
 import { FailedImages } from '../src/loader/failed-images.ts';
 
 /** Plays events such as `corrupt 1` with a limit of two. Returns the record, and the name of the error that ends them. */
@@ -7,9 +7,7 @@ function play(events: string) {
   const images = new FailedImages(2);
   try {
     for (const [kind = '', id = ''] of events.split(', ').map((event) => event.split(' '))) {
-      const fault = kind === 'unread' ? new DiskFaultError(id, 'EIO', 1) : undefined;
-      if (kind === 'loaded') images.noteLoaded(Number(id));
-      else images.noteFailed(Number(id), { id, reason: kind === 'faceless' ? NO_FACE : kind }, fault);
+      images.noteFailed(Number(id), { id, reason: kind === 'faceless' ? NO_FACE : kind }, kind !== 'unread');
     }
     return { images, error: null };
   } catch (error) {
@@ -22,9 +20,6 @@ it.each([
   ['corrupt 1, corrupt 2, corrupt 3', 'TooManyBrokenImagesError'],
   ['corrupt 1, corrupt 1, unread 2, unread 2', null],
   ['corrupt 1, corrupt 2, faceless 3', null],
-  ['corrupt 1, corrupt 2, unread 3', 'DiskFaultError'],
-  ['unread 1, corrupt 2, corrupt 3', 'DiskFaultError'],
-  ['unread 1, unread 2, loaded 1, unread 3', null],
   ['unread 1, corrupt 1, corrupt 2', null],
 ])('after "%s", a limit of two ends the loader with %s', (events, error) => {
   expect(play(events).error).toBe(error);
@@ -36,15 +31,7 @@ it('keeps failing for too many corrupt images, in case the first error was dropp
 });
 
 it('lists each image once, and gives up for good only on those that it has read', () => {
-  const { images } = play('unread 0, loaded 0, unread 0, corrupt 1, loaded 1, faceless 2, loaded 3, faceless 3');
+  const { images } = play('unread 0, unread 0, corrupt 1, faceless 2, faceless 3');
   expect(images.skipped.map(({ id }) => id)).toEqual(['0', '1', '2', '3']);
   expect([0, 1, 2, 4].map((item) => images.isUnusable(item))).toEqual([false, true, true, false]);
-});
-
-it('blames the disk for a batch without a replacement only while it withholds an image', () => {
-  const errorAfter = (events: string) => play(events).images.blame().name;
-  expect(['corrupt 1, unread 2', 'corrupt 1, unread 2, loaded 2'].map(errorAfter)).toEqual([
-    'DiskFaultError',
-    'TooManyBrokenImagesError',
-  ]);
 });

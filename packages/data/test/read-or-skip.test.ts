@@ -52,7 +52,12 @@ async function disk(watcher: Partial<DiskWatcher> = {}, locate = file) {
     let outcomes: string[] | undefined;
     const all = items.map((item) =>
       reads
-        .readOrSkip(locations[item]!, () => once(locations[item]!), once, maxBroken)
+        .readOrSkip(
+          locations[item]!,
+          () => once(locations[item]!),
+          once,
+          maxBroken === undefined ? undefined : { limit: maxBroken, unread: new Map(), corrupt: [] },
+        )
         .catch((error: Error) =>
           !isPassingFault(error) ? 'wrong' : error instanceof SkippedRead ? 'skipped' : error.name,
         ),
@@ -69,11 +74,10 @@ const after = (outcomes: string, seconds: number) => ({ outcomes, seconds: expec
 it.each([
   [4, 50, {}, after('read', 50)],
   [4, Infinity, {}, after('skipped', 60)],
-  [4, Infinity, { isSampling: true }, after('skipped', 1)],
   [4, Infinity, { isStopped: () => true }, after('DiskFaultError', 0)],
   [100, 190, {}, after('read', 190)],
   [100, Infinity, {}, after('skipped', 200)],
-  [400, 190, { isSampling: true }, after('read', 190)],
+  [400, 190, {}, after('read', 190)],
   [400, Infinity, {}, after('DiskFaultError', 200)],
 ])('meets %i images that fail for %d s, with %o', async (count, seconds, watcher, expected) => {
   const { fail, read } = await disk(watcher);
@@ -89,11 +93,12 @@ it('waits once, and then skips up to the limit, wherever the images lie and howe
   const cases = fc.tuple(fc.oneof(scattered, regular), fc.constantFrom(1, 16), fc.constantFrom(0, 1));
   for (const [bad, atOnce, excess] of fc.sample(cases, 20)) {
     const { reads, fail, read } = await disk();
-    reads.limitTo(bad.length - excess);
+    reads.setPolicy({ limit: bad.length - excess, limitFlag: '--limit' });
     fail(bad);
     const results = [];
     for (let at = 0; at < bad.length; at += atOnce) results.push(await read(bad.slice(at, at + atOnce)));
-    expect(results.reduce((sum, { seconds }) => sum + seconds, 0)).toBeLessThan(205);
+    // The image that exceeds the limit gets the whole wait that it announces.
+    expect(results.reduce((sum, { seconds }) => sum + seconds, 0)).toBeLessThan(205 + 200 * excess);
     expect(bad.filter((item) => reads.skipOf(file(item)))).toHaveLength(bad.length - excess);
     expect(results.at(-1)!.outcomes.includes('DiskFaultError')).toBe(excess > 0);
   }
@@ -101,7 +106,7 @@ it('waits once, and then skips up to the limit, wherever the images lie and howe
 
 it('waits out a fault rather than exceed the limit, which a loader may raise', async () => {
   const { reads, fail, read } = await disk();
-  reads.limitTo(0);
+  reads.setPolicy({ limit: 0, limitFlag: '--limit' });
   fail([1], 150);
   expect(await read([1])).toEqual(after('read', 150));
   fail([1]);
@@ -115,6 +120,33 @@ it('loses no image to an outage after a bad sector, although the images return o
   fail(ALL, 150);
   fail([5], 160);
   expect(await read([4, 5])).toEqual(after('read', 160));
+});
+
+it.each([5, 60, Infinity])('awaits a wide outage after a bad sector, with a patience of %d s', async (patience) => {
+  const { reads, fail, read } = await disk();
+  reads.setPolicy({ patience });
+  fail([1]);
+  await read([1]);
+  fail(range(150, 2), 150);
+  expect(await read([4, 5])).toEqual(after('read', 150));
+});
+
+it('has room for a bad sector once the images that used up the limit are back', async () => {
+  const { reads, fail, read } = await disk();
+  reads.setPolicy({ limit: 2 });
+  fail([1, 2]);
+  await read([1, 2]);
+  fail([1, 2], 0);
+  fail([3]);
+  expect(await read([3])).toEqual(after('skipped', 0));
+});
+
+it('waits in full for a prepared set, although another reader has skipped the image early', async () => {
+  const { reads, fail, read } = await disk();
+  fail([1], 210);
+  await read([1]);
+  reads.setPolicy({ patience: Infinity });
+  expect(await read([1])).toEqual(after('read', 150));
 });
 
 it('keeps data sets apart, unless they are trained together', async () => {
@@ -162,7 +194,7 @@ it.each<[string, (at: number) => object]>([
   ['a RecordIO file', (at) => ({ kind: 'recordio', path: 'train.rec', offset: 100 * at })],
 ])('tells the images of %s apart', async (_what, locate) => {
   const { reads, fail, read } = await disk({}, locate as typeof file);
-  reads.limitTo(1);
+  reads.setPolicy({ limit: 1, limitFlag: '--limit' });
   fail([1, 2]);
   expect(await read([1, 2])).toEqual(after('DiskFaultError,skipped', 200));
 });

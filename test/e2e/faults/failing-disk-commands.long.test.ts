@@ -9,7 +9,7 @@ import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { insightFace } from '../../../packages/data/src/formats/synthetic/write-record-io.ts';
 import { canCompile, faultyDisk } from '../support/faulty-disk.ts';
-import { patternImage } from '../support/images.ts';
+import { patternImage, writeImageFolder } from '../support/images.ts';
 import { writeModel } from '../support/model.ts';
 import { type Place, temporaryPlace } from '../support/place.ts';
 import { circlet, workspace } from '../support/program.ts';
@@ -146,6 +146,28 @@ describe.skipIf(!canCompile)('a command whose disk fails', () => {
     await writeModel(join(place.path, 'model'), recipe, 3);
   });
   afterAll(() => place[Symbol.dispose]());
+
+  it('names a way past its limit that works, although it has no flag for it', { timeout: 600_000 }, async () => {
+    writeImageFolder(join(place.path, 'many'), { classes: 20, imagesPerClass: 11 });
+    const disk = faultyDisk(place);
+    disk.begin('failing', '/many/class-0');
+    for (const args of [
+      ['prepare', '--data=many', '--out=many-set'],
+      ['index', 'add', 'many', '--index=many.db', ...MODEL],
+      ['identify', 'many', '--index=many.db', '--threshold=0.5', ...MODEL],
+      ['group', 'many', '--output=many-groups', '--threshold=0.99', ...MODEL],
+      ['evaluate', '--data=many', ...MODEL],
+    ]) {
+      await using refused = circlet(args, { cwd: place.path, env: disk.env(1) });
+      expect([(await refused.ended).code, refused.output]).toEqual([
+        1,
+        expect.stringContaining('CIRCLET_DISK_RETRY_SECONDS=0'),
+      ]);
+      await using advised = circlet(args, { cwd: place.path, env: disk.env(0) });
+      expect((await advised.ended).code, advised.output).toBe(0);
+    }
+    disk.end('failing');
+  });
 
   // The cheapest command meets every format. The others take turns, from a drawn one on.
   const [firstFormat = 0] = fc.sample(fc.nat(59), 1);

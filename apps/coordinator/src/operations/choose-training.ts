@@ -1,6 +1,6 @@
 import { commandLine, expandHome, UsageError } from '@circlet/common';
 import { classSizes, type ImageDataset, openDataset, sampleValueRange, typicalImageSize } from '@circlet/data';
-import { readsOf, watchDisk } from '@circlet/data/internal';
+import { PATIENCE, readsOf } from '@circlet/data/internal';
 import { findOverlap } from '@circlet/data/record';
 import { usePlugins } from '@circlet/plugins';
 import { chooseGpus, type Gpu } from '@circlet/tensorflow/hardware';
@@ -62,10 +62,11 @@ export async function chooseTraining(
   const readerKeys = readerKeysOf(flags);
   const teacherName = request.overrides['teacher.model'];
   const couldBeUnlabeled = typeof teacherName === 'string' && flags.unlabeled !== true;
-  using _diskWaits = watchDisk({ isSampling: true });
   await using dataset = await openDataset(source, datasetOptionsOf(readerKeys)).catch((error: unknown) =>
     suggestUnlabeled(error, couldBeUnlabeled),
   );
+  // The workers keep the run's limit, and wait longer for single images.
+  readsOf(dataset).setPolicy({ patience: PATIENCE.sample, limit: Infinity });
   const teacher = typeof teacherName === 'string' ? (await findTeacher(teacherName, log)).source : undefined;
   const splitOf = await splitter(request, source, dataset, teacher);
   const split = splitOf(dataset);

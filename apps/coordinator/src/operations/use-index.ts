@@ -12,7 +12,7 @@ import {
   openDataset,
 } from '@circlet/data';
 import { severalFacesWarning } from '@circlet/data/faces';
-import { readsOf, throwIfStorageFault } from '@circlet/data/internal';
+import { PATIENCE, readsOf, throwIfStorageFault } from '@circlet/data/internal';
 import {
   type EmbeddedFace,
   type FaceSearch,
@@ -98,6 +98,7 @@ export async function queryIndex<Answer>(
   scope: 'main' | 'all' = 'main',
 ): Promise<{ index: string; rows: number; model: string; broken: number; results: Answer[] }> {
   await using images = await openImages(sources, flags, context, /* needsLabels */ false);
+  for (const dataset of images.datasets) readsOf(dataset).setPolicy({ patience: PATIENCE.repeated });
   await using opened = await openWithModel(flags, context);
   const { index, model } = opened;
   const results: Answer[] = [];

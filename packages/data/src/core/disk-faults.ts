@@ -70,9 +70,3 @@ export function readOr<T, Fallback>(read: () => T, fallback: Fallback): T | Fall
 export function pathExists(path: string | Buffer): boolean {
   return readOr(() => statSync(path, { throwIfNoEntry: false }), undefined) !== undefined;
 }
-
-/** Returns the error for a disk that withholds more images than may be skipped, although it delivers others. */
-export function tooManyUnread(path: string, reason: string, limit: number): DiskFaultError {
-  const message = `data: cannot read "${path}": ${reason}. Other images can be read, but at most ${limit} are skipped. Check the disk, restore the files, or raise the limit: in training with --set=data.maxBroken=N, and in embed with --max-broken=N. Remove such files only if no unfinished run trains on them`;
-  return Object.assign(new DiskFaultError(path, reason, /* waitedSeconds */ 0), { message });
-}

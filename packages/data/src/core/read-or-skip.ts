@@ -5,18 +5,47 @@ import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readable } from '@circlet/common';
 import { DiskFaultError } from '../errors.ts';
-import { type DiskFault, diskFaultOf, tooManyUnread } from './disk-faults.ts';
+import { type DiskFault, diskFaultOf, throwIfStorageFault } from './disk-faults.ts';
 import { systemPath } from './file-names.ts';
 import type { ImageLocation } from './image-location.ts';
 import { DiskWait, diskWatcher, retryDelayMs, retryRead, retrySeconds } from './retry-read.ts';
 
 const START_MS = Date.now() - 1000 * process.uptime();
 const NUM_PROBES = 16;
-/** A fault that leaves this share of the other images readable is a local one, and gets a shorter wait. */
-const LOCAL_SHARE = 7 / 8;
-const LOCAL_WAIT_SECONDS = 60;
-/** This is the wait for a deleted file. No other image is tried before it is over. */
+/** An outage is wide if it withholds more than this share of the images, and more than `NUM_PROBES` of them. */
+const WIDE_SHARE = 1 / 8;
+/** This is the wait for a deleted file. */
 const SHORTEST_WAIT_SECONDS = 1;
+
+/**
+ * How many seconds an image is awaited beside readable ones, by what skipping it costs. Training meets it again, and a
+ * query is soon repeated. An output takes longer to mend, and a prepared set or a deterministic run keeps the gap.
+ */
+export const PATIENCE: Readonly<Record<'sample' | 'repeated' | 'mendable' | 'final', number>> = {
+  sample: 1,
+  repeated: 5,
+  mendable: 60,
+  final: Infinity,
+};
+
+/** What a command decides about the images that it cannot read. */
+interface ReadPolicy {
+  readonly patience: number;
+  /** The limit of the readers that bring no `Skips` of their own. */
+  readonly limit: number;
+  /** The flag that raises every limit, or null if the command has none. */
+  readonly limitFlag?: string | null;
+  /** What to do about too many deleted files. */
+  readonly afterDeletion: string;
+}
+
+/** The images that count towards one reader's limit. */
+export interface Skips {
+  readonly limit?: number;
+  /** Images that were skipped and have not been read since, by `keyOf`. */
+  readonly unread: Map<string, ImageLocation>;
+  readonly corrupt: readonly unknown[];
+}
 
 /** An image was skipped although it may be intact. `throwIfStorageFault` lets it pass, like a corrupt image's error. */
 export class SkippedRead extends Error {
@@ -34,104 +63,133 @@ type List = () => Listing | Promise<Listing>;
 /** Reads any image once, and rejects if that fails. */
 type Probe = (location: ImageLocation) => Promise<unknown>;
 
-interface Skips {
-  /** The images whose last read was skipped, by `keyOf`. They get one attempt, and no further wait. */
-  readonly faults: Map<string, DiskFaultError>;
+/** The state of all data sets that one command reads together. */
+class Disk {
+  policy: ReadPolicy = {
+    patience: PATIENCE.mendable,
+    limit: 100,
+    afterDeletion: 'repeat the command, with a new output if it has begun one',
+  };
+  readonly lists: List[] = [];
+  readonly skips: Skips = { unread: new Map(), corrupt: [] };
+  /** The images whose last read was skipped, by `keyOf`. Below the limit, they get one attempt and no further wait. */
+  readonly faults = new Map<string, DiskFaultError>();
   latest: DiskFaultError | undefined;
-  /** How long those images were awaited in vain. It counts for all others that fail. */
-  waitedSeconds: number;
-  limit: number;
-  /** The listings of the data sets that share this state. */
-  readonly lists: List[];
+  /** How many seconds those images were awaited in vain, and how many of them in a wide outage. Later ones inherit that. */
+  waited = { all: 0, wide: 0 };
+  /** When the latest wait has run out, unless another has begun since. */
+  ranOutMs = -Infinity;
+  numSamples = 0;
 }
+
+type Extent = 'local' | 'wide' | 'total';
+
+const secondsSince = (timeMs: number): number => (performance.now() - timeMs) / 1000;
 
 /** Decides whether the readers of one opened data set wait for an image, skip it or give up. Its views share it. */
 export class ImageReads {
-  #skips: Skips;
+  #disk = new Disk();
   readonly #list: List;
-  #probing: Promise<number> | undefined;
+  #probing: Promise<Extent> | undefined;
 
   /** @param list - Returns the images that show whether the disk works. */
   constructor(list: List) {
     this.#list = list;
-    this.#skips = { faults: new Map(), latest: undefined, waitedSeconds: 0, limit: 100, lists: [list] };
+    this.#disk.lists.push(list);
   }
 
-  /** Sets how many images may be skipped. The default is that of `data.maxBroken`. */
-  limitTo(maxBroken: number): void {
-    this.#skips.limit = maxBroken;
+  setPolicy(policy: Partial<ReadPolicy>): void {
+    // What was skipped with less patience is awaited anew.
+    if ((policy.patience ?? 0) > this.#disk.policy.patience) this.#disk.faults.clear();
+    this.#disk.policy = { ...this.#disk.policy, ...policy };
   }
 
-  /** Gives this data set the wait, the skips and the limit of another, which the same command reads. */
+  /** Gives this data set the wait, the skips and the policy of another, which the same command reads. */
   shareWith(other: ImageReads): void {
-    this.#skips = other.#skips;
-    this.#skips.lists.push(this.#list);
+    this.#disk = other.#disk;
+    this.#disk.lists.push(this.#list);
   }
 
   /** Returns the fault of the latest skip. If that changes during some work, the result is incomplete. */
   lastSkip(): DiskFaultError | undefined {
-    return this.#skips.latest;
+    return this.#disk.latest;
   }
 
   /** Returns the fault for which an image was skipped, unless it was read since. */
   skipOf(location: ImageLocation): DiskFaultError | undefined {
-    const { faults } = this.#skips;
+    const { faults } = this.#disk;
     return faults.size === 0 ? undefined : faults.get(keyOf(location));
   }
 
-  noteRead(location: ImageLocation): void {
-    const { faults } = this.#skips;
-    if (faults.size > 0 && faults.delete(keyOf(location)) && faults.size === 0) this.#skips.waitedSeconds = 0;
+  noteRead(location: ImageLocation, { unread }: Skips): void {
+    for (const images of [this.#disk.faults, unread]) if (images.size > 0) images.delete(keyOf(location));
   }
 
   /**
    * Reads an image, and repeats that while the disk fails. A read that stalls is never skipped, as it cannot be cancelled.
    *
-   * @param maxBroken - A reader's own limit, which applies if it is higher than the data set's.
    * @throws SkippedRead, DiskFaultError, and the errors of `read` that are no fault of the disk
    */
-  async readOrSkip<T>(location: ImageLocation, read: () => Promise<T>, probe: Probe, maxBroken = 0): Promise<T> {
-    const name = nameOf(location);
+  async readOrSkip<T>(
+    location: ImageLocation,
+    read: () => Promise<T>,
+    probe: Probe,
+    skips: Skips = this.#disk.skips,
+  ): Promise<T> {
+    const [disk, name] = [this.#disk, nameOf(location)];
+    const hasRoom = (): boolean => this.#room(skips) >= (skips.unread.has(keyOf(location)) ? 0 : 1);
     const attempt = async (): Promise<{ result: T } | DiskFault> => {
       try {
         const result = await unlessStalled(name, read);
-        this.noteRead(location);
+        this.noteRead(location, skips);
         return { result };
       } catch (error) {
         const fault = diskFaultOf(error, name);
+        if (fault === null) this.noteRead(location, skips);
         if (fault === null || fault instanceof DiskFaultError) throw error;
-        if (this.skipOf(location) !== undefined) this.#skip(location, fault, this.#skips.waitedSeconds);
+        if (this.skipOf(location) !== undefined && hasRoom()) this.#skip(location, fault, skips);
         return fault;
       }
     };
     let outcome = await attempt();
     if ('result' in outcome) return outcome.result;
 
-    const limit = Math.max(maxBroken, this.#skips.limit);
-    const secondsSince = (timeMs: number): number => (performance.now() - timeMs) / 1000;
-    const beginMs = performance.now();
-    let failingSinceMs = beginMs - 1000 * this.#skips.waitedSeconds;
-    let localSinceMs = failingSinceMs;
+    if (disk.faults.size === 0) disk.waited = { all: 0, wide: 0 };
+    const [{ patience }, beginMs] = [disk.policy, performance.now()];
+    const wideSinceMs = beginMs - 1000 * disk.waited.wide;
+    let failingSinceMs = beginMs - 1000 * disk.waited.all;
+    let localSinceMs = -Infinity;
     let wait: DiskWait | undefined;
     try {
       for (let numRetries = 0; ; numRetries++) {
-        const isOver = secondsSince(beginMs) >= retrySeconds();
-        const mayProbe = isOver || secondsSince(failingSinceMs) >= SHORTEST_WAIT_SECONDS;
-        const share = mayProbe ? await unlessStalled(name, () => this.#readableShare(location, probe)) : null;
+        const mayProbe =
+          retrySeconds() < SHORTEST_WAIT_SECONDS ||
+          disk.faults.size > 0 ||
+          secondsSince(beginMs) >= SHORTEST_WAIT_SECONDS;
+        const extent = mayProbe ? await unlessStalled(name, () => this.#extent(location, probe, skips)) : null;
         // The image is read after the others, so that it is not skipped because an outage has just ended.
         outcome = await attempt();
         if ('result' in outcome) return outcome.result;
-        if (share === 0) failingSinceMs = beginMs;
-        if (share !== null && share < LOCAL_SHARE) localSinceMs = performance.now();
-        if (share !== null && share > 0) {
-          const seconds = secondsSince(failingSinceMs);
-          const isFinal = seconds >= retrySeconds() || (await unlessStalled(name, looksDeleted.bind(null, outcome)));
-          const localWait = diskWatcher().isSampling === true ? SHORTEST_WAIT_SECONDS : LOCAL_WAIT_SECONDS;
-          const isAllowed = this.#skips.faults.size < limit || this.skipOf(location) !== undefined;
-          if (isAllowed && (isFinal || secondsSince(localSinceMs) >= localWait)) this.#skip(location, outcome, seconds);
-          if (isFinal) throw tooManyUnread(name, outcome.reason, limit);
+        const isOver = extent !== null && secondsSince(beginMs) >= retrySeconds();
+        if (extent === 'total') failingSinceMs = performance.now();
+        if (extent === 'total' || extent === 'wide') localSinceMs = performance.now();
+        if (extent === 'local' || extent === 'wide') {
+          const isDeleted = await unlessStalled(name, looksDeleted.bind(null, outcome));
+          if (isDeleted && hasRoom()) this.#skip(location, outcome, skips);
+          // One sample may miss a wide outage, so several in a row must do so.
+          const isLocal = secondsSince(localSinceMs) >= Math.min(patience, PATIENCE.repeated);
+          const all = secondsSince(isOver ? beginMs : failingSinceMs);
+          const wide = secondsSince(wideSinceMs);
+          const isDue = isLocal ? all >= Math.min(patience, retrySeconds()) : Math.min(all, wide) >= retrySeconds();
+          if (isOver) disk.ranOutMs = performance.now();
+          if (isDue && hasRoom()) {
+            disk.waited = { all, wide: Math.max(disk.waited.wide, isLocal ? wide - secondsSince(localSinceMs) : wide) };
+            this.#skip(location, outcome, skips);
+          }
+          if (isOver || (!hasRoom() && wait === undefined && secondsSince(disk.ranOutMs) < retrySeconds()))
+            throw this.#tooMany(name, outcome, skips, isDeleted);
         }
-        wait ??= new DiskWait(outcome);
+        if (wait === undefined) [wait, disk.ranOutMs] = [new DiskWait(outcome), -Infinity];
         if (isOver || diskWatcher().isStopped?.() === true) throw wait.error();
         await sleep(retryDelayMs(numRetries));
       }
@@ -140,32 +198,72 @@ export class ImageReads {
     }
   }
 
-  #skip(location: ImageLocation, { reason }: DiskFault, seconds: number): never {
-    const [skips, name, isNew] = [this.#skips, nameOf(location), this.skipOf(location) === undefined];
-    skips.latest = new DiskFaultError(name, reason, seconds);
-    skips.faults.set(keyOf(location), skips.latest);
-    skips.waitedSeconds = Math.max(skips.waitedSeconds, seconds);
+  /** Waits for skipped images while corrupt ones push the reader over its limit. @throws DiskFaultError */
+  async awaitRoom(skips: Skips, probe: Probe): Promise<void> {
+    for (const location of skips.unread.values()) {
+      if (this.#room(skips) >= 0) return;
+      await this.readOrSkip(location, () => probe(location), probe, skips).catch(throwIfStorageFault);
+    }
+  }
+
+  /** Returns how users raise a reader's limit. Where they cannot, turning the wait off lifts it. */
+  #limitFlag({ limit }: Skips): string | null {
+    const { limitFlag = limit === undefined ? null : "the loader's option maxBroken" } = this.#disk.policy;
+    return limitFlag;
+  }
+
+  #room(skips: Skips): number {
+    if (this.#limitFlag(skips) === null && retrySeconds() === 0) return Infinity;
+    return (skips.limit ?? this.#disk.policy.limit) - skips.unread.size - skips.corrupt.length;
+  }
+
+  #tooMany(name: string, { reason }: DiskFault, skips: Skips, isDeleted: boolean): DiskFaultError {
+    const { policy } = this.#disk;
+    const flag = this.#limitFlag(skips);
+    const skipMore =
+      flag === null
+        ? 'set CIRCLET_DISK_RETRY_SECONDS=0, which skips all of them at once'
+        : `raise the limit with ${flag}`;
+    const message = `data: cannot read "${name}": ${reason}. Other images can be read, but at most ${skips.limit ?? policy.limit} are skipped. Restore the files or their disk, and try again. To go on without them, ${isDeleted ? policy.afterDeletion : skipMore}`;
+    return Object.assign(new DiskFaultError(name, reason, retrySeconds()), { message });
+  }
+
+  #skip(location: ImageLocation, { reason }: DiskFault, skips: Skips): never {
+    const [disk, name, isNew] = [this.#disk, nameOf(location), this.skipOf(location) === undefined];
+    disk.latest = new DiskFaultError(name, reason, disk.waited.all);
+    disk.faults.set(keyOf(location), disk.latest);
+    skips.unread.set(keyOf(location), location);
     if (isNew) diskWatcher().warn(`Skipped "${readable(name, 500)}" for now (${reason}). It may be intact.`);
     throw new SkippedRead(reason);
   }
 
   /** Tries images from all over the data set. Reads that fail together share the result. */
-  #readableShare(failing: ImageLocation, probe: Probe): Promise<number> {
-    const measure = async (): Promise<number> => {
-      // The sample moves on with each skip, because the last one is now in the page cache.
-      const { faults, lists } = this.#skips;
-      const sampleOf = (images: Listing): ImageLocation[] =>
-        probedItems(images.items.length, faults.size)
-          .map((index) => images.locate(index))
-          .filter((other) => keyOf(other) !== keyOf(failing) && this.skipOf(other) === undefined);
+  #extent(failing: ImageLocation, probe: Probe, skips: Skips): Promise<Extent> {
+    const readableOf = async (images: ImageLocation[]): Promise<ImageLocation[]> => {
+      const results = await Promise.allSettled(images.map(probe));
+      return images.filter((_, at) => results[at]?.status === 'fulfilled');
+    };
+    const measure = async (): Promise<Extent> => {
+      // The sample moves on, because the last one is now in the page cache.
+      const round = this.#disk.numSamples++;
+      const someOf = <T>(all: T[]): T[] => probedItems(all.length, round).map((index) => all[index] as T);
+      // The next epoch may be hours away, so a reader at its limit looks for skipped images that are back.
+      if (this.#room(skips) < 1)
+        for (const back of await readableOf(someOf([...skips.unread.values()]))) skips.unread.delete(keyOf(back));
       const own = await this.#list();
-      const others = sampleOf(own);
       // A loose file or a tiny folder may fail as a whole beside a bad sector, so the command's other sources are tried too.
-      const sources = own.items.length > NUM_PROBES ? [] : lists.filter((list) => list !== this.#list);
-      for (const index of probedItems(sources.length, faults.size))
-        others.push(...sampleOf(await (sources[index] as List)()).slice(0, Math.ceil(NUM_PROBES / sources.length)));
-      const results = await Promise.allSettled(others.map(probe));
-      return results.filter(({ status }) => status === 'fulfilled').length / Math.max(1, others.length);
+      const lists = own.items.length > NUM_PROBES ? [] : this.#disk.lists.filter((list) => list !== this.#list);
+      const sources = [own, ...(await Promise.all(someOf(lists).map(async (list) => await list())))];
+      const others = sources.flatMap((images) =>
+        probedItems(images.items.length, round)
+          .map((index) => images.locate(index))
+          .filter((other) => keyOf(other) !== keyOf(failing) && this.skipOf(other) === undefined)
+          .slice(0, Math.ceil(NUM_PROBES / sources.length)),
+      );
+      const share = 1 - (await readableOf(others)).length / Math.max(1, others.length);
+      const numImages = Math.max(lists.length, ...sources.map(({ items }) => items.length));
+      if (share === 1) return 'total';
+      return share > WIDE_SHARE && share * numImages > NUM_PROBES ? 'wide' : 'local';
     };
     return (this.#probing ??= measure().finally(() => (this.#probing = undefined)));
   }
@@ -173,12 +271,9 @@ export class ImageReads {
 
 /** Spreads a sample by the golden ratio, because equal distances may meet the same file of every class. */
 function probedItems(numItems: number, round: number): number[] {
+  if (numItems <= NUM_PROBES) return Array.from({ length: numItems }, (_, at) => (round + at) % numItems);
   const fractionAt = (at: number): number => (((round * NUM_PROBES + at) * (1 + Math.sqrt(5))) / 2) % 1;
-  return [
-    ...new Set(
-      Array.from({ length: Math.min(NUM_PROBES, 2 * numItems) }, (_, at) => Math.floor(numItems * fractionAt(at))),
-    ),
-  ];
+  return Array.from({ length: NUM_PROBES }, (_, at) => Math.floor(numItems * fractionAt(at)));
 }
 
 /** A program's own data set object has no field for this state. */

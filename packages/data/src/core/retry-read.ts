@@ -33,8 +33,6 @@ export interface DiskWatcher {
   readonly warn: (text: string) => void;
   /** While this returns true, as after a request to stop, a read that would wait fails instead. */
   readonly isStopped?: () => boolean;
-  /** Whether the reads only sample the data before or after a run, whose workers do the waiting for single images. */
-  readonly isSampling?: boolean;
   /** Turns the time limit off, because another process keeps it. */
   readonly waitsForever?: boolean;
 }
@@ -70,7 +68,9 @@ export class DiskWait implements Disposable {
     this.fault = fault;
     this.#beginMs = performance.now() - 1000 * secondsSoFar;
     waits.add(this);
-    if (waits.size === 1) watcher.onWait?.(fault);
+    // A reader that joins a wait announces nothing, because the command ends with the first one's time.
+    if (waits.size > 1) return;
+    watcher.onWait?.(fault);
     if (this.isOver || performance.now() - warnedMs < NOTE_INTERVAL_MS) return;
     warnedMs = performance.now();
     const limit = duration(this.#limitSeconds);

@@ -4,6 +4,7 @@ import { formatCount, listSome } from '@circlet/common';
 import type { Pixels } from '@circlet/pixels';
 import type { Item } from '../contract.ts';
 import { throwIfStorageFault } from '../core/disk-faults.ts';
+import { skipOf } from '../core/read-or-skip.ts';
 import type { ImageDataset, ImageLocation } from '../core/image-dataset.ts';
 import { HeicDecoderMissingError, NoFaceError } from '../errors.ts';
 import { defaultCacheDir } from '../core/cache-dir.ts';
@@ -97,9 +98,11 @@ async function detectAll(
   const { signal, onShare } = options;
   const numFaces_N = new Int32Array(dataset.items.length).fill(NOT_SEARCHED);
   const landmarks_N10 = new Float64Array(items.length === 0 ? 0 : 10 * dataset.items.length);
-  let pending: Int32Array[] = Array.from({ length: Math.ceil(items.length / IMAGES_PER_BLOCK) }, (_, at) =>
-    items.subarray(at * IMAGES_PER_BLOCK, (at + 1) * IMAGES_PER_BLOCK),
-  );
+  const blocksOf = (some: Int32Array): Int32Array[] =>
+    Array.from({ length: Math.ceil(some.length / IMAGES_PER_BLOCK) }, (_, at) =>
+      some.subarray(at * IMAGES_PER_BLOCK, (at + 1) * IMAGES_PER_BLOCK),
+    );
+  let pending = blocksOf(items);
   let numDone = 0;
   // A block that another process has locked is tried again, until its results are in the cache.
   while (pending.length > 0) {
@@ -116,10 +119,12 @@ async function detectAll(
         landmarks_N10.set(detection?.landmarks ?? [], 10 * (block[at] as number));
       });
       numDone += detections?.length ?? 0;
-      onShare?.(numDone / items.length);
+      onShare?.(Math.min(1, numDone / items.length));
     }
     pending = claimedByOthers;
     if (pending.length > 0) await sleep(POLL_MS);
+    // A photo without landmarks is lost to the whole job, so those that the disk has withheld get a second pass.
+    else if (numDone === items.length) pending = blocksOf(items.filter((item) => skipOf(dataset, item) !== undefined));
   }
   return { numFaces_N, landmarks_N10 };
 }

@@ -7,7 +7,7 @@ import { readsOf, SkippedRead } from '../core/read-or-skip.ts';
 import { retrySeconds } from '../core/retry-read.ts';
 import type { TransformEntry } from '../custom/plugin-transforms.ts';
 import { decoderPool, type FailedImage, type PoolJob } from '../decoder/pool.ts';
-import { LoaderClosedError } from '../errors.ts';
+import { LoaderClosedError, TooManyBrokenImagesError } from '../errors.ts';
 import { RESIZE_OPTIONS, type ResizeOptions } from '../image/resize.ts';
 import { probeImage } from '../image/read-stored.ts';
 import { fitsInCache } from '../image/image-cache.ts';
@@ -87,7 +87,7 @@ export interface ImageLoader extends Loader {
  *
  * The loader waits for a disk that fails or stalls, and after `CIRCLET_DISK_RETRY_SECONDS` (600) `load` rejects with
  * DiskFaultError. If other images can be read after one wait, the failing ones are listed and replaced instead, and tried again in
- * later batches. They count towards `maxBroken`, but exceeding it because of them is a DiskFaultError too.
+ * later batches. They count towards `maxBroken`, beyond which the loader waits in full, and then rejects with DiskFaultError too.
  *
  * `load` also rejects with DataStorageError, TooManyBrokenImagesError, DecoderCrashedError, DecoderStartError or LoaderClosedError.
  *
@@ -147,21 +147,20 @@ export function imageLoader(
       // The pool writes each image into its slot of `images`.
       const failures = new Map<number, FailedImage | undefined>();
       for (const failed of await pool.decode(localJobs, images)) failures.set(failed.slot, failed);
-      for (const { slot, location } of jobs) if (!failures.has(slot)) reads.noteRead(location);
+      for (const { slot, location } of jobs) if (!failures.has(slot)) reads.noteRead(location, failedImages);
       const unread = localJobs.filter(({ slot }) => failures.get(slot)?.fault != null);
       await Promise.all(unread.map(async (job) => failures.set(job.slot, await decodeAgain(job, images))));
       slots = [];
       for (const job of jobs) {
         const itemIndex = items[job.slot] as number;
         const failed = failures.get(job.slot);
-        if (failed === undefined) {
-          failedImages.noteLoaded(itemIndex);
-          continue;
-        }
-        failedImages.noteFailed(itemIndex, { id: job.item.id, reason: failed.reason }, reads.skipOf(job.location));
+        if (failed === undefined) continue;
+        const wasRead = failed.fault == null && reads.skipOf(job.location) === undefined;
+        failedImages.noteFailed(itemIndex, { id: job.item.id, reason: failed.reason }, wasRead);
         failedItems.add(itemIndex);
         slots.push(job.slot);
       }
+      await reads.awaitRoom(failedImages, probeImage);
     }
     return { images, labels: items.map((itemIndex) => itemAt(itemIndex).classIndex), items };
   }
@@ -174,9 +173,10 @@ export function imageLoader(
       return failed;
     };
     try {
-      return await reads.readOrSkip(job.location, decode, probeImage, maxBroken);
+      return await reads.readOrSkip(job.location, decode, probeImage, failedImages);
     } catch (error) {
-      if (error instanceof SkippedRead) return { slot: job.slot, reason: error.message };
+      if (error instanceof SkippedRead)
+        return { slot: job.slot, reason: error.message, fault: { path: job.location.path, reason: error.message } };
       throw error;
     }
   }
@@ -188,7 +188,10 @@ export function imageLoader(
   function drawReplacement(itemIndex: number, position: LoadRequest['augment'], slot: number, attempt: number): number {
     // The batch that exceeded the limit may have been prefetched and then dropped, together with its error.
     failedImages.assertFewCorrupt();
-    if (attempt >= MAX_REPLACEMENT_DRAWS) throw failedImages.blame();
+    if (attempt >= MAX_REPLACEMENT_DRAWS) {
+      const diskFault = failedImages.unread.size > 0 ? reads.lastSkip() : undefined;
+      throw diskFault ?? new TooManyBrokenImagesError(maxBroken, failedImages.skipped);
+    }
     byClass ??= indexByClass(dataset);
     const randomKey = position === null ? [itemIndex] : [position.epoch, position.step, position.shard, slot];
     const sameClass = itemsOfClass(byClass, itemAt(itemIndex).classIndex);

@@ -1,4 +1,5 @@
 import { formatCount, readable } from '@circlet/common';
+import { PATIENCE } from '@circlet/data/internal';
 import type { IndexItem, IndexModel } from './contract.ts';
 import { type IndexError, IndexImagesError } from './errors.ts';
 import { embedAgain, imageOf } from './regions.ts';
@@ -15,6 +16,8 @@ export async function reembed(
   model: IndexModel,
   onProgress?: (numDone: number, numItems: number) => void,
 ): Promise<void> {
+  // One skipped image ends the work, so it is awaited in full.
+  readsOfStore(store).setPolicy({ patience: PATIENCE.final });
   const vectors = new Map<number, Float32Array>();
   do {
     const items = (await store.list({})).filter(({ id }) => !vectors.has(id));
@@ -35,6 +38,7 @@ export async function reembed(
     const skips = missing.flatMap(({ path }) => (path && readsOfStore(store).skipOf({ kind: 'file', path })) || []);
     if (missing.length > 0) throw skips[0] ?? lostImagesError(store.location, missing);
   } while (!(await store.replaceVectors(model, vectors)));
+  readsOfStore(store).setPolicy({ patience: PATIENCE.mendable });
 }
 
 function lostImagesError(location: string, items: readonly IndexItem[]): IndexError {

@@ -13,7 +13,7 @@ it('takes a photo on a failing disk neither for wrong input nor for a deleted on
   await expect(imageBytes('/absent/1.png')).rejects.not.toSatisfy(isStorageOutage);
   await expect(imageBytes('/failing/1.png')).rejects.toSatisfy(isStorageOutage);
   const reads = readsOfFiles(() => [import.meta.filename]);
-  reads.limitTo(1);
+  reads.setPolicy({ limit: 1, limitFlag: '--limit' });
   expect(await maybeImageBytes('/failing/2.png', reads)).toBeNull();
   await expect(maybeImageBytes('/failing/3.png', reads)).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE'));
   expect(goneTest([])('key', '/absent/1.png')).toBe(true);

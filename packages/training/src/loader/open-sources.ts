@@ -1,7 +1,7 @@
 import { DOUBTFUL_FACES_FILE } from '@circlet/checkpoint';
 import { type ImageDataset, openDataset, type OpenDatasetOptions, subset } from '@circlet/data';
 import type { DoubtfulPhoto, FaceDataset } from '@circlet/data/faces';
-import { openForRun, readsOf, type RunCache } from '@circlet/data/internal';
+import { openForRun, PATIENCE, readsOf, type RunCache } from '@circlet/data/internal';
 import type { Recipe } from '@circlet/recipe';
 import { TrainingDataError } from '../errors.ts';
 import { suggestUnlabeled } from './check-training-data.ts';
@@ -41,7 +41,14 @@ export async function openSources(
   const morePhotos: ImageDataset[] = [];
   for (const other of recipe.data.more ?? []) morePhotos.push(await open(other.source));
   const reads = readsOf(mainPhotos);
-  reads.limitTo(recipe.data.maxBroken);
+  reads.setPolicy({
+    patience: recipe.deterministic ? PATIENCE.final : PATIENCE.repeated,
+    limit: recipe.data.maxBroken,
+    limitFlag: '--set=data.maxBroken=N',
+    // A run refuses to resume on a smaller data set, whatever its limit.
+    afterDeletion:
+      "launch a new run from this one's weights, with --recipe=RUN/recipe.yaml --pretrained=RUN and a new --run-dir",
+  });
   for (const photos of morePhotos) readsOf(photos).shareWith(reads);
   cache?.watch(reads);
 

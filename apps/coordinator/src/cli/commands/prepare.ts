@@ -88,6 +88,9 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
   });
   [...dataset.notes, ...dataset.caveats, ...unusedLevelWarnings(dataset, flags.classLevel)].forEach(print);
 
+  // The search for faces decides what the set holds too.
+  const { PATIENCE, readsOf } = await import('@circlet/data/internal');
+  readsOf(dataset).setPolicy({ patience: PATIENCE.final });
   const detector = await chooseDetector(flags, [flags.data], (_level, text) => print(text));
   const faces = detector && (await findFacesInWorker(dataset, detector, { valueRange: options.resize.valueRange }));
   faces?.warnings.forEach(print);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { Item } from '../../contract.ts';
 import { throwIfStorageFault } from '../../core/disk-faults.ts';
 import type { ImageDataset, ImageLocation } from '../../core/image-dataset.ts';
-import { skipOf, SkippedRead } from '../../core/read-or-skip.ts';
+import { PATIENCE, readsOf, skipOf, SkippedRead } from '../../core/read-or-skip.ts';
 import { HeicDecoderMissingError, PrepareError } from '../../errors.ts';
 import { decodeImage, decodePixels } from '../../image/decode.ts';
 import { fitPixels } from '../../image/resize.ts';
@@ -37,6 +37,7 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
   warnOfUnknown('prepareDataset', options, PREPARE_OPTIONS);
   validateOptions(dataset, options);
   const { resize = {}, atOnce = 8, signal, onProgress = () => undefined } = options;
+  readsOf(dataset).setPolicy({ patience: PATIENCE.final });
   using reader = imageReader({ ...resize, images: dataset });
   const read = (itemIndex: number): Promise<StoredImage | Error> =>
     imageToStore(reader, dataset.locate(itemIndex), options).catch(asImageFault);

@@ -102,7 +102,7 @@ export async function embedImages(flags: EmbedFlags, dependencies: EmbedDependen
   const plugin = pluginOptionsOf(recipe.data, kind);
   await using dataset = await openImages(flags.images, kind, { ...flags, ...labels }, readerVersion, plugin);
   const maxBroken = brokenLimit ?? recipe.data.maxBroken;
-  readsOf(dataset).limitTo(maxBroken);
+  readsOf(dataset).setPolicy({ limit: maxBroken, limitFlag: '--max-broken=N' });
   const caveats = [...model.caveats, ...dataset.caveats, ...unusedLevelWarnings(dataset, flags.classLevel)];
   for (const caveat of caveats) print(caveat);
 

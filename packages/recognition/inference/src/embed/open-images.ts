@@ -9,6 +9,7 @@ import {
   READER_VERSION,
   type ReaderVersion,
 } from '@circlet/data';
+import { readsOf } from '@circlet/data/internal';
 import { activePlugins } from '@circlet/plugins';
 import { DATA_KINDS } from '@circlet/recipe';
 import { isS3Url } from '@circlet/storage';
@@ -20,14 +21,14 @@ export interface LinkFlags extends Pick<LabelFlags, 'classLevel'> {
 }
 
 /** Opens images without needing labels. `readerVersion` pins the rules for reading files. @throws DataError */
-export function openImages(
+export async function openImages(
   path: string,
   kind: string,
   flags: LinkFlags & LabelFlags,
   readerVersion: ReaderVersion = READER_VERSION,
   pluginOptions?: OpenDatasetOptions['pluginOptions'],
 ): Promise<ImageDataset> {
-  return openDataset(path, {
+  const dataset = await openDataset(path, {
     ...labelOptionsOf(flags),
     kind,
     readerVersion,
@@ -36,6 +37,8 @@ export function openImages(
     allowLooseImages: true,
     allowEmptyClasses: true,
   });
+  readsOf(dataset).setPolicy({ limitFlag: null });
+  return dataset;
 }
 
 /** Checks that `--kind` names a data set format, built in or from a plugin. @throws WorkerUsageError */

@@ -15,7 +15,7 @@ import {
   splitDataset,
   subset,
 } from '@circlet/data';
-import { readsOf } from '@circlet/data/internal';
+import { PATIENCE, readsOf } from '@circlet/data/internal';
 import { findOverlap, findTrainedImages, type TrainingRecord, UNKNOWN_TRAINING } from '@circlet/data/record';
 import { activePlugins } from '@circlet/plugins';
 import { mustBeDefined, type Recipe } from '@circlet/recipe';
@@ -76,7 +76,9 @@ export async function openEvaluationData(
     // A list of pairs says which of them match, so the images need no class labels.
     ...(pairs !== undefined && { allowLooseImages: true, allowEmptyClasses: true }),
   });
-  readsOf(dataset).limitTo(data.maxBroken);
+  // A list of pairs cannot be scored without all of its images.
+  const patience = (pairs ?? dataset.pairs) === undefined ? PATIENCE.mendable : PATIENCE.final;
+  readsOf(dataset).setPolicy({ patience, limit: data.maxBroken, limitFlag: null });
   return dataset;
 }
 

@@ -1,6 +1,7 @@
 import { WorkerUsageError } from '@circlet/common';
 import { type ImageDataset, imageLoader, openDataset } from '@circlet/data';
 import type { FaceDataset } from '@circlet/data/faces';
+import { PATIENCE, readsOf } from '@circlet/data/internal';
 import { findOverlap, type TrainingRecord } from '@circlet/data/record';
 import type { ListedPairsScores } from '@circlet/evaluation';
 import type { Recipe } from '@circlet/recipe';
@@ -42,6 +43,8 @@ export async function openVerificationSets(
   for (const { source, pairs: pairsFile, kind = 'auto' } of recipe.validation.verification ?? []) {
     // A list of pairs says which images match, so they need no labels.
     const opened = await openDataset(source, { kind, outsideLinks, allowLooseImages: true, allowEmptyClasses: true });
+    // The pairs cannot be scored without all of their images.
+    readsOf(opened).setPolicy({ patience: PATIENCE.final, limitFlag: '--set=data.maxBroken=N' });
     // The pairs come from the named file, or else from the data set itself, which may have none.
     const scoring =
       pairsFile === undefined ? opened.pairs && builtInPairs(opened, opened.pairs) : pairsProtocol(pairsFile)(opened);

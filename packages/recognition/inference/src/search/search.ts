@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { formatCount, WorkerUsageError } from '@circlet/common';
 import type { ImageDataset } from '@circlet/data';
+import { PATIENCE, readsOf } from '@circlet/data/internal';
 import { locateTensorflow } from '@circlet/tensorflow';
 import { pluginOptionsOf, rememberedLabels } from '@circlet/training/loader';
 import type { EmbedDependencies } from '../embed/embed.ts';
@@ -83,6 +84,7 @@ export async function search(flags: SearchFlags, dependencies: EmbedDependencies
   // Queries are read by the same version of the data-loading rules as the index. `about` is the index's metadata.
   const readerVersion = index === null ? undefined : (index.about.data.readerVersion ?? 1);
   await using queries = await openImages(flags.query, 'auto', flags, readerVersion);
+  readsOf(queries).setPolicy({ patience: PATIENCE.repeated });
   queries.caveats.forEach((caveat) => dependencies.print(`${queries.name}: ${caveat}`));
   if (queries.items.length * k > MAX_SEARCH_RESULTS) {
     throw new WorkerUsageError(

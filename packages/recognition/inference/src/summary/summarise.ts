@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import type { ModelSummary as ReportedSummary, PairScores } from '@circlet/common/internal';
 import { type ImageLoader, imageLoader, openDataset } from '@circlet/data';
-import { readsOf, watchDisk } from '@circlet/data/internal';
+import { PATIENCE, readsOf } from '@circlet/data/internal';
 import type { Recipe } from '@circlet/recipe';
 import { locateTensorflow, startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
@@ -53,7 +53,6 @@ export interface SummariseOptions {
  */
 export async function summarise(options: SummariseOptions): Promise<void> {
   const { out, threads, isAfterRun = false, print } = options;
-  using _diskWaits = watchDisk({ isSampling: isAfterRun });
   const begun = performance.now();
   const model = findModel(options.model);
   const { recipe } = model;
@@ -63,7 +62,11 @@ export async function summarise(options: SummariseOptions): Promise<void> {
 
   // Choose the images, and open a loader for them.
   await using fullDataset = await openDataset(data.source ?? '', datasetOptionsOf(data));
-  readsOf(fullDataset).limitTo(data.maxBroken);
+  readsOf(fullDataset).setPolicy({
+    patience: isAfterRun ? PATIENCE.sample : PATIENCE.mendable,
+    limit: data.maxBroken,
+    limitFlag: null,
+  });
   const sample = await sampleHeldOut(fullDataset, model, isAfterRun);
   if (sample === null) return print('The run trains on all classes, so its report has no plots of held-out images.');
   const { dataset, items, numHeldOut, warnings, cached } = sample;

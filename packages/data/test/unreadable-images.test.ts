@@ -1,0 +1,151 @@
+// The invariants of the rule for unreadable images. The real loader and readers meet a simulated disk, on a simulated clock.
+import fc from 'fast-check';
+import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import type { DiskFault } from '../src/core/disk-faults.ts';
+import type { ImageDataset, ImageLocation } from '../src/core/image-dataset.ts';
+import type { PoolJob } from '../src/decoder/pool.ts';
+
+interface Disk {
+  readonly faultOf: (location: ImageLocation) => DiskFault | null;
+  readonly isCorrupt: (location: ImageLocation) => boolean;
+  readonly read: (location: ImageLocation) => Promise<void>;
+}
+let disk: Disk;
+
+vi.mock('node:timers/promises', () => ({ setTimeout: (ms: number) => new Promise((wake) => setTimeout(wake, ms)) }));
+// The folder of a missing file has just changed.
+vi.mock('node:fs/promises', async (original) => ({
+  ...(await original<object>()),
+  stat: () => Promise.resolve({ mtimeMs: Infinity }),
+}));
+vi.mock('../src/image/read-stored.ts', () => ({ probeImage: (location: ImageLocation) => disk.read(location) }));
+vi.mock('../src/decoder/pool.ts', () => {
+  const failureOf = ({ slot, location }: PoolJob) => {
+    const fault = disk.faultOf(location);
+    return fault !== null || disk.isCorrupt(location) ? [{ slot, reason: fault?.reason ?? 'no PNG', fault }] : [];
+  };
+  return { decoderPool: () => ({ decode: (jobs: PoolJob[]) => Promise.resolve(jobs.flatMap(failureOf)) }) };
+});
+beforeAll(() => void vi.resetModules());
+afterEach(() => void (vi.useRealTimers(), vi.unstubAllEnvs()));
+afterAll(() => void vi.resetModules());
+
+const [FULL_WAIT, LIMIT, BATCH] = [100, 20, 8];
+/** A command with a flag for its limit reads through a loader, and counts corrupt images too. */
+const COMMANDS = {
+  training: ['repeated', '--set=data.maxBroken=N'],
+  deterministic: ['final', '--set=data.maxBroken=N'],
+  embed: ['mendable', '--max-broken=N'],
+  prepare: ['final', null],
+  'index add': ['mendable', null],
+  identify: ['repeated', null],
+} as const;
+
+interface Case {
+  readonly command: keyof typeof COMMANDS;
+  readonly failing: readonly [numFailing: number, numImages: number];
+  readonly seconds: number;
+  readonly reason: 'EIO' | 'ENOENT';
+  readonly numCorrupt: number;
+  /** The failing images are neighbours if this is 1. The corrupt ones come before or after them. */
+  readonly stride: number;
+}
+
+async function play(
+  { command, failing: [numFailing, length], seconds, reason, numCorrupt, stride }: Case,
+  limit = LIMIT,
+  wait = FULL_WAIT,
+) {
+  const { FailedRead, throwIfStorageFault } = await import('../src/core/disk-faults.ts');
+  const { PATIENCE, readsOf } = await import('../src/core/read-or-skip.ts');
+  const { watchDisk } = await import('../src/core/retry-read.ts');
+  const { imageLoader } = await import('../src/loader/image-loader.ts');
+  vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] });
+  vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', String(wait));
+  const beginMs = performance.now();
+  const now = () => (performance.now() - beginMs) / 1000;
+  const placeOf = ({ path }: ImageLocation) => (Number(path) * stride) % length;
+  const fault = { path: 'photo', reason, isMissing: reason === 'ENOENT' };
+  const failedRead = new FailedRead(fault);
+  disk = {
+    faultOf: (location) => (placeOf(location) < numFailing && now() < seconds ? fault : null),
+    isCorrupt: (location) => placeOf(location) >= length - numCorrupt,
+    read: (location) => (disk.faultOf(location) === null ? Promise.resolve() : Promise.reject(failedRead)),
+  };
+  const [announced, skips]: [number[], number[]] = [[], []];
+  using _watch = watchDisk({ warn: (text) => (text.startsWith('Skipped') ? skips : announced).push(now()) });
+  const items = Array.from({ length }, (_, id) => ({ id: String(id), classIndex: 0 }));
+  const locate = (item: number): ImageLocation => ({ kind: 'file', path: String(item) });
+  const dataset = { items, classes: ['a'], locate } as unknown as ImageDataset;
+  const [patience, limitFlag] = COMMANDS[command];
+  readsOf(dataset).setPolicy({ patience: PATIENCE[patience], limit, limitFlag });
+  const loader = imageLoader(dataset, {
+    shape: { height: 1, width: 1, channels: 1 },
+    seed: 1,
+    maxBroken: limit,
+    prefetch: 0,
+  });
+  const read = (location: ImageLocation) =>
+    readsOf(dataset)
+      .readOrSkip(location, () => disk.read(location), disk.read)
+      .catch(throwIfStorageFault);
+  async function readAll() {
+    for (let first = 0; first < length; first += BATCH) {
+      const batch = [...items.keys()].slice(first, first + BATCH);
+      await (limitFlag === null
+        ? Promise.all(batch.map(locate).map(read))
+        : loader.load({ items: Int32Array.from(batch), augment: null }));
+    }
+    return null;
+  }
+  const ended = readAll()
+    .catch((error: Error) => error)
+    .then((error) => ({ error, end: now(), announced, skips }));
+  await vi.runAllTimersAsync();
+  return await ended;
+}
+
+/** One or two bad photos, local damage around the limit, a wide outage below and beyond it, and the whole disk. */
+const FAILING = [
+  [1, 800],
+  [2, 6],
+  [15, 800],
+  [20, 800],
+  [21, 800],
+  [40, 800],
+  [20, 50],
+  [300, 800],
+  [800, 800],
+] as const;
+
+it.each(Object.keys(COMMANDS) as Case['command'][])('%s waits, skips and gives up by the rule', async (command) => {
+  const [patience, limitFlag] = COMMANDS[command];
+  const rows = FAILING.flatMap((failing) => [3, 75, Infinity].map((seconds) => ({ command, failing, seconds })));
+  const drawn = fc.record({
+    reason: fc.constantFrom('EIO', 'EIO', 'ENOENT'),
+    corrupt: fc.constantFrom(0, 10),
+    stride: fc.constantFrom(1, 37, 2399),
+  });
+  for (const [at, { corrupt, ...rest }] of fc.sample(drawn, rows.length).entries()) {
+    const [numFailing, numImages] = rows[at]!.failing;
+    const row: Case = { ...rows[at]!, ...rest, numCorrupt: numFailing + corrupt < numImages ? corrupt : 0 };
+    const { error, end, announced, skips } = await play(row);
+    const check = (value: unknown) => expect(value, JSON.stringify({ ...row, error: error?.message, end, announced }));
+    const isWithinLimit = numFailing + (limitFlag === null ? 0 : row.numCorrupt) <= LIMIT;
+    const isDeleted = row.reason === 'ENOENT';
+
+    check(error?.name).toBe(isWithinLimit || row.seconds < FULL_WAIT ? undefined : 'DiskFaultError');
+    check(skips.length).toBeLessThanOrEqual(LIMIT);
+    check(end).toBeLessThan((isWithinLimit ? 1 : 2) * (FULL_WAIT + 10));
+    if (!isDeleted && (patience === 'final' || numFailing >= 300))
+      check(Math.min(...skips)).toBeGreaterThanOrEqual(FULL_WAIT);
+    if (!isDeleted && row.seconds === 3) check(skips).toEqual([]);
+    if (patience === 'repeated' && numFailing <= 2) check(end).toBeLessThan(10);
+    if (isDeleted && isWithinLimit) check(end).toBeLessThan(2);
+    if (error === null) continue;
+    check(end).toBeGreaterThanOrEqual(announced.at(-1)! + FULL_WAIT);
+    if (numFailing === numImages) continue;
+    check(error.message).toContain(isDeleted ? 'repeat the command' : (limitFlag ?? 'CIRCLET_DISK_RETRY_SECONDS=0'));
+    if (!isDeleted) check((await (limitFlag === null ? play(row, LIMIT, 0) : play(row, numImages))).error).toBeNull();
+  }
+});
