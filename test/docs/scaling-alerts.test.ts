@@ -27,17 +27,48 @@ const LIMITS = [
   [64, 0.6],
   [512, 0.75],
 ] as const;
+const trafficRows = rowsIn(guide.slice(guide.indexOf('### Counted network traffic'))).map(cellsOf);
+/** Returns the share of a step in which a node's link carries the traffic that the guide has counted. */
+function loadOf(workers: number, gigabits: number, stepMs: number): number {
+  const megabytes = trafficRows
+    .find(([gpus]) => gpus === workers)!
+    .slice(2)
+    .reduce((sum, part) => sum + part);
+  return (8 * megabytes) / gigabits / stepMs;
+}
+/** The simulator gives these steps, in ms, for a link of 10 Gb/s. */
+const SLOW_LINK = [
+  [32, 257],
+  [64, 303],
+  [128, 353],
+] as const;
 const RUNS = [
-  ...PREDICTED.map(([workers, share]) => ({ workers, share, isSlow: false })),
-  ...LIMITS.flatMap(([workers, limit]) => [-0.01, 0.01].map((by) => ({ workers, share: limit + by, isSlow: by > 0 }))),
+  // The faster GPU step of 64 ms loads the link most.
+  ...PREDICTED.map(([workers, share]) => ({
+    workers,
+    share,
+    backlog: loadOf(workers, 100, 64 / (1 - share)),
+    isSlow: false,
+  })),
+  ...SLOW_LINK.map(([workers, ms]) => ({
+    workers,
+    share: 1 - 148 / ms,
+    backlog: loadOf(workers, 10, ms),
+    isSlow: true,
+  })),
+  ...[-0.01, 0.01].flatMap((by) => [
+    ...LIMITS.map(([workers, limit]) => ({ workers, share: limit + by, backlog: 0, isSlow: by > 0 })),
+    { workers: 512, share: 0.25 + by, backlog: 0.9, isSlow: by > 0 },
+    { workers: 512, share: 0.5, backlog: 0.4 + by, isSlow: by > 0 },
+  ]),
 ];
 
 it('the log warns of a slow link, and of no run that the scaling guide predicts', () => {
   expect(PREDICTED.filter(([workers, share]) => workers > 1 && share > 0)).toHaveLength(13);
-  const judged = RUNS.map(({ workers, share }) => {
+  const judged = RUNS.map(({ workers, share, backlog }) => {
     const detect = waitDetector('network');
     const round = { steps: 50, computing: 10 * (1 - share), images: 0, network: 10 * share, slowerWorker: 0 };
-    return { workers, share, isSlow: [1, 2, 3].some(() => detect(round, workers) !== null) };
+    return { workers, share, backlog, isSlow: [1, 2, 3].some(() => detect(round, workers, backlog) !== null) };
   });
   expect(judged).toEqual(RUNS);
 });
@@ -54,13 +85,14 @@ it.skipIf(!hasPrometheus)('the alerts judge those runs alike, and fire for stora
       exp_samples: names.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
     },
   ];
-  const runs = RUNS.map(({ workers, share, isSlow }) => ({
+  const runs = RUNS.map(({ workers, share, backlog, isSlow }) => ({
     name: `${workers} workers that wait for ${share} of a step`,
     interval: '1m',
     input_series: [
       part('computing', `0+${60 * (1 - share)}x10`),
       part('network', `0+${60 * share}x10`),
       { series: 'circlet_workers{run="r", instance="i"}', values: `${workers}x10` },
+      { series: 'circlet_link_backlog_ratio{run="r", instance="i"}', values: `${backlog}x10` },
     ],
     promql_expr_test: isSlow ? fires('CircletNetworkTooSlow') : fires(),
   }));

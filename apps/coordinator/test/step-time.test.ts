@@ -127,13 +127,14 @@ describe('the account of a step', () => {
 /** Lets two hosts report steps, in messages that cover different steps. */
 function watched(numSteps: number, stepAt: (step: number) => RankStep[]) {
   const [notes, warnings]: [string[], string[]] = [[], []];
-  const sums = { total: NO_STEP_TIME, passed: NO_STEP_TIME, nowMs: 0 };
+  const sums = { total: NO_STEP_TIME, passed: NO_STEP_TIME, nowMs: 0, backlog: 0 };
   const shown: unknown[] = [];
   const watch = watchStepTime({
     reporter: { note: (text) => notes.push(text), warn: (text) => warnings.push(text) },
     log: (event, fields = {}) => void shown.push(describeEvent(event, fields)?.text ?? []),
     onSteps: (time) => (sums.total = addStepTimes(sums.total, time)),
     onTimePassed: (time) => (sums.passed = addStepTimes(sums.passed, time)),
+    onBacklog: (share) => (sums.backlog = share),
     nowMs: () => sums.nowMs,
     isJoinedByHand: false,
     environment: {},
@@ -192,6 +193,21 @@ describe('a run', () => {
     const { warnings, total } = watched(100, (step) => starved(step % 2));
     expect(warnings).toEqual([expect.stringMatching(/75 % of each step waiting for images.*--decoders/)]);
     expect(total).toMatchObject({ network: 0, slowerWorker: 0 });
+  });
+
+  it.each([
+    [0.65, ['eth0'], [expect.stringMatching(/42 % .* saturated on node1\. /)]],
+    [0.1, ['eth0'], []],
+    [0.65, [], []],
+  ])('of 32 workers judges a wait of 42%% by a backlog of %d on %j', (backlog, interfaces, expected) => {
+    const { watch, warnings, sums } = watched(0, () => []);
+    const members = Array.from({ length: 32 }, (_, rank) => ({ id: `${rank}`, host: `node${rank >> 3}`, rank }));
+    for (let step = 0; step < 60; step++) {
+      const pace = { ...paceOf(step, [{ data: 0, compute: 0.58, wait: 0.42 }]), seconds: 1, interfaces };
+      for (const { id, host } of members)
+        watch.pace({ generation: 1, members }, id, { ...pace, backlogShare: host === 'node1' ? backlog : 0 });
+    }
+    expect([warnings, sums.backlog]).toEqual([expected, expect.closeTo(backlog * interfaces.length, 1)]);
   });
 
   it('warns once of a link that turns slow, and its recent account forgets the fast steps', () => {

@@ -1,4 +1,3 @@
-import { renameSync } from 'node:fs';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Pixels } from '@circlet/pixels';

@@ -22,7 +22,7 @@ it('sends the summed step timings after each interval and resets them', () => {
   const pace = reportStepTiming({
     send: (said) => sent.push(said),
     load: () => load,
-    queues: { take: () => [{ to: 1, share: 0.5 }] },
+    queues: { take: () => ({ edges: [{ to: 1, share: 0.5 }], backlogShare: 0.25 }) },
     nowMs: () => now,
     intervalMs: 1_000,
   });
@@ -64,7 +64,7 @@ it('accounts for all the time on the clock, and marks the steps that compile', (
   const pace = reportStepTiming({
     send: (said) => sent.push(said),
     load: () => load,
-    queues: { take: () => [] },
+    queues: { take: () => ({ edges: [], backlogShare: 0 }) },
     nowMs: () => now,
     intervalMs: 20_000,
   });

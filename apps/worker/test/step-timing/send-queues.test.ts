@@ -39,14 +39,14 @@ describe('send queues', () => {
         intervalMs: 1,
         tables() {
           if (++looks === 4) resolve();
-          return table(looks % 4 === 1 ? '00000A00' : '00000000');
+          return table(['00000A00', '00008000'][looks - 1] ?? '00000000');
         },
       });
     });
     await allLooked;
-    expect(queues?.take()).toEqual([{ to: 1, share: 0.25 }]);
+    expect(queues?.take()).toEqual({ edges: [{ to: 1, share: 0.5 }], backlogShare: 0.25 });
     queues?.[Symbol.dispose]();
-    expect(queues?.take()).toEqual([]);
+    expect(queues?.take()).toEqual({ edges: [], backlogShare: 0 });
   });
 
   it.skipIf(!existsSync('/proc/self/net/tcp'))('detect a real connection whose peer does not read', async () => {
@@ -61,7 +61,7 @@ describe('send queues', () => {
     // More than the kernel takes for both ends.
     socket.write(Buffer.alloc(64 * 1_048_576));
     await expect
-      .poll(() => queues.take())
+      .poll(() => queues.take().edges)
       .toEqual([{ to: 1, share: expect.toSatisfy((share: number) => share > 0 && share <= 1) as number }]);
     socket.destroy();
     accepted.forEach((one) => one.destroy());
@@ -77,6 +77,6 @@ describe('send queues', () => {
         throw new Error('looked');
       },
     });
-    expect(queues.take()).toEqual([]);
+    expect(queues.take().edges).toEqual([]);
   });
 });

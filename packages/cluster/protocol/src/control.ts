@@ -87,6 +87,7 @@ export interface ControlBodies {
     | 'validationSeconds'
     | 'checkpointSeconds'
     | 'imagesPerStep'
+    | 'backlogShare'
   >;
   readonly totals: Fields<circlet.control.Totals>;
   readonly density: Fields<circlet.control.Density>;

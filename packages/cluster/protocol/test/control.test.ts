@@ -211,6 +211,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     validationSeconds: double,
     checkpointSeconds: double,
     imagesPerStep: u32,
+    backlogShare: double,
     interfaces: texts,
   }),
   density: fc.record({

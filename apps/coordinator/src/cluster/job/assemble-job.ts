@@ -141,6 +141,7 @@ function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders
     log: directory.log,
     onSteps: (time) => [metrics, history].forEach((part) => part.stepTime(time)),
     onTimePassed: metrics.timePassed,
+    onBacklog: metrics.linkBacklog,
     nowMs: context.timeMs,
     isJoinedByHand: options.local === null,
     environment: process.env,

@@ -23,6 +23,7 @@ export interface CoordinatorMetrics {
   stepTime(time: StepTime): void;
   /** Adds time that has passed, which may be a part of a pause or a wait that still goes on. */
   timePassed(time: StepTime): void;
+  linkBacklog(share: number): void;
   failure(code: string): void;
   /** Counts a rejected unauthorized peer. */
   stranger(reason: StrangerReason): void;
@@ -71,6 +72,10 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     'circlet_training_seconds_total',
     'Time on the clock by part, as in the log and the report: the four parts of the steps, and the pauses for a "validation" or a "checkpoint". A long pause or wait for images counts while it lasts.',
     ['part'],
+  );
+  const backlog = gauge(
+    'circlet_link_backlog_ratio',
+    'Recent share of the time in which data queued up before the busiest network link between the hosts. It is measured on Linux, for IPv4.',
   );
   const loss = gauge('circlet_loss', 'Mean loss over the global batch of the last step.');
   const learningRate = gauge('circlet_learning_rate', 'Learning rate of the last step.');
@@ -186,6 +191,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     },
     stepTime: (time) => STEP_PARTS.forEach((part) => stepTime.inc({ part }, time[part] ?? 0)),
     timePassed: (time) => ALL_PARTS.forEach((part) => trainingTime.inc({ part }, time[part] ?? 0)),
+    linkBacklog: (share) => backlog.set(share),
     failure: (code) => errors.inc({ code: boundedLabel(ERROR_CODES, code) }),
     stranger: (reason) => unauthorized.inc({ reason }),
     hang: (cause) => hangs.inc({ cause }),

@@ -71,7 +71,7 @@ export function reportStepTiming(dependencies: StepTimingDependencies): StepTimi
       dataSeconds: sum('data'),
       computeSeconds: sum('compute'),
       exchangedBytes: sum('exchangedBytes'),
-      edges: queues.take(),
+      ...queues.take(),
       dataByStep: steps.map(({ data }) => data),
       waitByStep: steps.map(({ wait }) => wait),
       restByStep: steps.map(({ all, data, wait }) => Math.max(0, all - data - wait)),

@@ -200,6 +200,7 @@ const BODIES: ControlBodies = {
     validationSeconds: 2,
     checkpointSeconds: 0.25,
     imagesPerStep: 16,
+    backlogShare: 0.5,
     interfaces: ['eth0 (10.0.0.1)'],
   },
   welcome: {

@@ -3,6 +3,7 @@ import { readable } from '@circlet/protocol';
 import { BUSY, MIN_BUSY_FRACTION } from '../stragglers/find-straggler.ts';
 import type { TimingReport } from '../stragglers/rank-timings.ts';
 import type { Member } from '../stragglers/watch.ts';
+import { SATURATED_SHARE } from './large-waits.ts';
 
 /** What is known of one of the hosts that train. */
 export interface HostFacts {
@@ -33,11 +34,14 @@ export function hostsOf(members: readonly Member[], reports: readonly (TimingRep
   for (const { rank, host: name } of members.toSorted((a, b) => a.rank - b.rank)) {
     const report = reports[rank];
     if (report === undefined) continue;
-    const { interfaces = [], load, cores, cpuPressure, edges } = report;
+    const { interfaces = [], load, cores, cpuPressure, edges, backlogShare = 0 } = report;
     const key = `${name} ${interfaces[0]}`;
     const numWorkers = 1 + (hosts.get(key)?.numWorkers ?? 0);
     const isQueueing = cpuPressure < 0 ? load >= BUSY.loadPerCore * cores : cpuPressure >= BUSY.cpuPressure;
-    const hasBusyLink = hosts.get(key)?.hasBusyLink === true || edges.some(({ share }) => share >= MIN_BUSY_FRACTION);
+    const hasBusyLink =
+      hosts.get(key)?.hasBusyLink === true ||
+      backlogShare >= SATURATED_SHARE ||
+      edges.some(({ share }) => share >= MIN_BUSY_FRACTION);
     hosts.set(key, { name, interfaces, numWorkers, hasScarceCores: isQueueing || cores < 2 * numWorkers, hasBusyLink });
   }
   return [...hosts.values()];
@@ -70,6 +74,12 @@ export function networkRemedy(hosts: readonly HostFacts[], choice: NetworkChoice
   if (hosts.some(({ hasBusyLink }) => hasBusyLink)) return `${otherNetwork} ${cores}`;
   // Nothing points to the link, so the host's other interfaces are not offered.
   return `${cores} ${inUse} ${howToChoose([], choice)} ${sendLess}`;
+}
+
+/** Names the hosts whose link is saturated, in a sentence that ends with a space. Without any, it is empty. */
+export function saturatedLinks(members: readonly Member[], backlogByRank: readonly number[]): string {
+  const names = members.filter(({ rank }) => (backlogByRank[rank] ?? 0) >= SATURATED_SHARE).map(({ host }) => host);
+  return names.length === 0 ? '' : `The network link is saturated on ${firstFew([...new Set(names)])}. `;
 }
 
 function coresRemedy(hosts: readonly HostFacts[], work: string): string | null {

@@ -18,7 +18,7 @@ import type { TimingReport } from '../stragglers/rank-timings.ts';
 import type { Member } from '../stragglers/watch.ts';
 import { type Wait, type WaitChange, waitDetector, WAITS } from './large-waits.ts';
 import { OpenStep } from './open-step.ts';
-import { hostsOf, inputRemedy, type NetworkChoice, networkNote, networkRemedy } from './remedies.ts';
+import { hostsOf, inputRemedy, type NetworkChoice, networkNote, networkRemedy, saturatedLinks } from './remedies.ts';
 import { pausesOf, stepSplitter } from './split-steps.ts';
 
 /** Keeps the one account of where the training's time goes, and tells the user about large waits. */
@@ -40,17 +40,22 @@ export interface StepTimeDependencies extends NetworkChoice {
   readonly onSteps: (time: StepTime) => void;
   /** Receives the same time, but that of a long pause or wait for images while it passes. */
   readonly onTimePassed: (time: StepTime) => void;
+  /** Receives the recent share of the time in which data queued up before the busiest link. */
+  readonly onBacklog: (share: number) => void;
   readonly nowMs: () => number;
 }
 
 /** Steps are judged in rounds of at least this length. */
 const ROUND = { steps: 3, seconds: 5 };
+/** One report has too few samples of a link's backlog, so they are averaged over about this time. */
+const BACKLOG_SECONDS = 10;
 
 export function watchStepTime(dependencies: StepTimeDependencies): StepTimeWatch {
-  const { reporter, log, onSteps, onTimePassed, nowMs } = dependencies;
+  const { reporter, log, onSteps, onTimePassed, onBacklog, nowMs } = dependencies;
   let generation = -1;
   let split = stepSplitter(0);
   let lastReports: TimingReport[] = [];
+  let backlogByRank: number[] = [];
   let openStep: OpenStep | null = null;
   let openRound = NO_STEP_TIME;
   const rounds: StepTime[] = [];
@@ -74,15 +79,21 @@ export function watchStepTime(dependencies: StepTimeDependencies): StepTimeWatch
       return reporter.note(text);
     }
     const hosts = hostsOf(members, lastReports);
-    const text = `The workers spend ${spent}. ${wait === 'images' ? inputRemedy(hosts) : networkRemedy(hosts, dependencies)}`;
+    const remedy =
+      wait === 'images'
+        ? inputRemedy(hosts)
+        : saturatedLinks(members, backlogByRank) + networkRemedy(hosts, dependencies);
+    const text = `The workers spend ${spent}. ${remedy}`;
     log('note', { level: 'warn', text });
     reporter.warn(text);
   };
   const addToRound = (time: StepTime, members: readonly Member[]): void => {
     openRound = addStepTimes(openRound, time);
     if (openRound.steps < ROUND.steps || secondsOf(openRound, STEP_PARTS) < ROUND.seconds) return;
+    const backlogShare = backlogByRank.reduce((most, share) => Math.max(most, share), 0);
+    onBacklog(backlogShare);
     for (const { wait, detect } of detectors) {
-      const change = detect(openRound, members.length);
+      const change = detect(openRound, members.length, backlogShare);
       if (change !== null) announce(wait, change, members);
     }
     rounds.push(openRound);
@@ -99,11 +110,16 @@ export function watchStepTime(dependencies: StepTimeDependencies): StepTimeWatch
       const member = members.find(({ id }) => id === from);
       if (member === undefined) return;
       if (current !== generation) {
-        [generation, split, lastReports] = [current, stepSplitter(members.length), []];
+        [generation, split, lastReports, backlogByRank] = [current, stepSplitter(members.length), [], []];
         // No worker will report the step that the last process group has abandoned.
         reported = passed;
       }
       lastReports[member.rank] = report;
+      // The workers of a single host have no link between them.
+      if ((report.interfaces?.length ?? 0) > 0) {
+        const kept = Math.exp(-report.seconds / BACKLOG_SECONDS);
+        backlogByRank[member.rank] = kept * (backlogByRank[member.rank] ?? 0) + (1 - kept) * (report.backlogShare ?? 0);
+      }
       // A report without steps has the pauses after the loop's last step, so no step is under way.
       if (report.steps === 0 && member.rank === 0) openStep = null;
       // All ranks pause together, and rank 0 has the most to do meanwhile.
