@@ -24,10 +24,10 @@ function personOf(classIndex: number): number {
 }
 
 /** Draws random colours in cells of 4×4 pixels. At 112×112, that compresses about as well as a face. */
-async function imagesOf(person: number, side: number): Promise<Buffer[]> {
+async function imagesOf(person: number, side: number, count: number = IMAGES_PER_CLASS): Promise<Buffer[]> {
   const [random, cells] = [keyedRandom(person), side / 4];
   const images: Buffer[] = [];
-  for (let index = 0; index < IMAGES_PER_CLASS; index++) {
+  for (let index = 0; index < count; index++) {
     const colours = Uint8Array.from({ length: 3 * cells ** 2 }, () => 64 + random.below(128));
     const image = sharp(colours, { raw: { width: cells, height: cells, channels: 3 } });
     images.push(await image.resize(side, side, { kernel: 'linear' }).jpeg().toBuffer());
@@ -56,13 +56,17 @@ async function writeTable(folder: string, numClasses: number): Promise<string> {
 }
 
 /** The file has images of 8×8 pixels, so that 5.8 million take 2 GB. */
-async function writeRecordIo(folder: string, numClasses: number): Promise<string> {
+export async function writeRecordIo(
+  folder: string,
+  numClasses: number,
+  imagesPerClass: number = IMAGES_PER_CLASS,
+): Promise<string> {
   const [rec, idx] = [openSync(join(folder, 'train.rec'), 'w'), openSync(join(folder, 'train.idx'), 'w')];
   const people = new Map<number, Buffer[]>();
   let [key, offset] = [0, 0];
   for (let classIndex = 0; classIndex < numClasses; classIndex++) {
     const person = personOf(classIndex);
-    const images = people.get(person) ?? (await imagesOf(person, 8));
+    const images = people.get(person) ?? (await imagesOf(person, 8, imagesPerClass));
     people.set(person, images);
     let lines = '';
     const records = images.map((image) => {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { installNullGpu, nullGpuEnvironment } from '@circlet/null-gpu';
 import { readFlags, runBench } from '../command-line.ts';
-import { startLineProcess } from '../line-process.ts';
+import { nextEvent, startLineProcess } from '../line-process.ts';
 import { median } from '../report.ts';
 import { COORDINATOR, kill } from '../run-circlet.ts';
 
@@ -59,12 +59,7 @@ async function loseOneWorker(flags: readonly string[], timesOnlyRecovery: boolea
     ...flags,
   ]);
   using _kill = { [Symbol.dispose]: () => run.kill() };
-  const next = async (event: string): Promise<Record<string, unknown>> => {
-    for (;;) {
-      const line = await run.next();
-      if (line['event'] === event) return line;
-    }
-  };
+  const next = nextEvent.bind(null, run);
   const stepSeconds = async (numSteps: number): Promise<number> => {
     const seconds: number[] = [];
     while (seconds.length < numSteps) {
