@@ -40,7 +40,7 @@ const GROUPS = {
     ],
   },
   absences: {
-    tests: ['test/cluster/absent-hosts.*'],
+    tests: ['test/cluster/absent-hosts.*', 'test/e2e/elastic-head.*'],
     code: ['apps/coordinator/src/cluster/launchers', 'apps/coordinator/src/cluster/membership'],
   },
   endurance: {

@@ -74,7 +74,7 @@ it('stops in order while a sharded head waits for a lost host', async ({ skip })
   const losses = '[{ kind: class-circle, gamma: 32, margin: 0.25 }]';
   const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: 10, losses, more: 'head: { sharded: true }' });
   const flags = [`--recipe=${recipe}`, '--run-dir=shared', '--log-format=json', '--threads=1', '--worker-wait=600'];
-  const command = ['circlet', 'launch', ...flags, '--nodes=2', '--rendezvous=hosta'];
+  const command = ['circlet', 'launch', ...flags, '--nodes=2', '--min-workers=2', '--rendezvous=hosta'];
   const leader = a.start([...command, '--node-rank=0']);
   b.start([...command, '--node-rank=1']);
   await leader.logged({ event: 'checkpoint saved' });

@@ -195,16 +195,13 @@ it.for([
     };
     await trainsWith(2);
 
-    if (isSharded) await restartsAfterReboot(b);
-    else {
-      await ssh.shutDown(b);
-      await trainsWith(1);
-      await untilTrue(
-        'ALERTS{alertname="CircletWorkersMissing"} and on () circlet_host_workers_missing{host="hostb"} == 1',
-      );
-      await ssh.boot(b);
-      await trainsWith(2);
-    }
+    await ssh.shutDown(b);
+    await trainsWith(1);
+    await untilTrue(
+      'ALERTS{alertname="CircletWorkersMissing"} and on () circlet_host_workers_missing{host="hostb"} == 1',
+    );
+    await ssh.boot(b);
+    await trainsWith(2);
 
     // The host is back before its data is mounted.
     await restartsAfterReboot(a, async () => {
@@ -222,6 +219,6 @@ it.for([
     await untilTrue('circlet:run_state{state="stopped"} and on () absent(ALERTS{severity="critical"})');
     const steps = expectSavedOnStop(place, folder, numEnds + 1) + 2;
     await a.run(['circlet', 'launch', ...flags, '--resume=runs/night', '--workers=1', `--steps=${steps}`]);
-    expect(await expectProven(place, folder, steps)).toEqual(isSharded ? [2, 2, 2, 1] : [2, 1, 2, 2, 1]);
+    expect(await expectProven(place, folder, steps)).toEqual([2, 1, 2, 2, 1]);
   },
 );

@@ -12,7 +12,7 @@ const SMALL = '[{ kind: subcenter-arcface, centers: 2 }]';
 
 it.each([
   ['a large head on two workers', LARGE, [], true],
-  ['a large head in an elastic run', LARGE, ['--min-workers=1'], false],
+  ['a large head with limits on its workers', LARGE, ['--min-workers=1', '--max-workers=3'], true],
   ['a large head under gradient accumulation', LARGE, ['--set=batch.shardSize=2'], true],
   ['a small head', SMALL, [], false],
 ])('head.sharded: auto with %s', async (_what, losses, flags, sharded) => {
@@ -20,7 +20,7 @@ it.each([
   const recipe = place.recipe({ steps: 1, losses });
   const settings = ['--set=model.embeddingDimension=1024', '--skip-embeddings', '--run-dir=run', '--workers=2'];
   await using program = launch(place, [`--recipe=${recipe}`, ...settings, ...flags]);
-  await succeeded(program);
+  expect((await succeeded(program)).includes('because it is large')).toBe(sharded);
   expect(place.events('run').some(({ event }) => event === 'head sharded')).toBe(sharded);
   const [checkpoint = ''] = checkpointsOf(place, 'run');
   const trained = parseRecipe((await readCheckpoint(join(place.path, 'run/checkpoints', checkpoint))).recipe);

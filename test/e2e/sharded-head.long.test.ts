@@ -95,7 +95,7 @@ describe('a sharded head', () => {
   it('goes back to the last checkpoint when a worker is killed, and ends with the bits of an undisturbed run', async () => {
     using place = temporaryPlace();
     const recipe = place.recipe({ steps: ENDLESS, losses: LOSSES });
-    const args = [`--recipe=${recipe}`, '--workers=2', '--set=head.sharded=true', ...SETTINGS];
+    const args = [`--recipe=${recipe}`, '--workers=2', '--min-workers=2', '--set=head.sharded=true', ...SETTINGS];
     await using program = launch(place, [...args, '--run-dir=killed']);
     await program.logged(savedFrom(10));
     const [first, second] = workersOf(program) as [LiveProcess, LiveProcess];

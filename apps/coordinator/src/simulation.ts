@@ -1,7 +1,6 @@
 // Exports the state machine of elastic training and the log of trained samples for the simulator in tools/campaign,
 // which runs them without processes, sockets or files.
 import type { MembershipSettings } from './cluster/membership/settings.ts';
-import { withShardedHead } from './cluster/membership/sharded-head.ts';
 import { initialState as stateOf, type MembershipState } from './cluster/membership/state.ts';
 
 export { driveMembership, type MembershipDriver } from './cluster/job/membership-driver.ts';
@@ -18,7 +17,6 @@ export {
   type Outcome,
   type WorkerMessage,
 } from './cluster/membership/state.ts';
-export { withShardedHead } from './cluster/membership/sharded-head.ts';
 export { isQuarantined } from './cluster/membership/forming.ts';
 export { countMissing, nextNumWanted } from './cluster/telemetry/run-state.ts';
 
@@ -36,6 +34,11 @@ export function initialState(settings: MembershipSettings | ReleasedSettings): M
   return stateOf('hasFixedSize' in settings ? { ...settings, hasShardedHead: settings.hasFixedSize } : settings);
 }
 
+export function withShardedHead(settings: MembershipSettings, numWorkers: number): MembershipSettings {
+  return { ...settings, hasShardedHead: true, numWorkers };
+}
+
 export function withFixedSize(settings: ReleasedSettings, numWorkers: number): ReleasedSettings {
-  return { ...withShardedHead({ ...settings, hasShardedHead: true }, numWorkers), hasFixedSize: true };
+  const fixed = { ...settings, hasShardedHead: true, minWorkers: numWorkers, maxWorkers: numWorkers };
+  return { ...withShardedHead(fixed, numWorkers), hasFixedSize: true };
 }

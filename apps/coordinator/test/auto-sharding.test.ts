@@ -26,12 +26,6 @@ function formed(shardedHead: boolean): MembershipState {
   return ids.reduce((state, id) => hear(state, id, { kind: 'available', body }), joined);
 }
 
-it('fixes the size of a run whose workers have sharded the head', () => {
-  const { settings, prepared } = formed(true);
-  expect(settings).toMatchObject({ hasShardedHead: true, minWorkers: 2, maxWorkers: 2 });
-  expect(prepared?.members).toHaveLength(2);
-});
-
-it('leaves a run with a replicated head elastic', () => {
-  expect(formed(false).settings).toMatchObject({ hasShardedHead: false, minWorkers: 1, maxWorkers: 4 });
+it.each([true, false])("keeps the user's limits when the workers report head.sharded: %s", (hasShardedHead) => {
+  expect(formed(hasShardedHead).settings).toMatchObject({ hasShardedHead, minWorkers: 1, maxWorkers: 4 });
 });

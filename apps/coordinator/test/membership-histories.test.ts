@@ -1,16 +1,10 @@
-import { deepStrictEqual, ok } from 'node:assert';
+import { ok } from 'node:assert';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import {
-  type Decision,
-  isInGeneration,
-  isTraining,
-  type MembershipEvent,
-  type MembershipState,
-  type MemberState,
-} from '../src/cluster/membership/state.ts';
+import type { Decision, MembershipEvent, MembershipState, MemberState } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
 import { declaredKinds } from './support/declared-kinds.ts';
+import { checkInvariants } from './support/membership-invariants.ts';
 import { ScenarioRun } from './support/scenario.ts';
 
 // A history is a generated scenario, in which faults and stray messages interrupt what healthy workers would say.
@@ -73,37 +67,6 @@ function nextWords({ phase, step: at }: MembershipState, member: MemberState): s
   if (finished !== null || waitingReport !== null) return 'tick';
   if (phase === 'preparing') return ready === null ? `ready ${id} at=${at}` : 'tick';
   return phase === 'running' ? `settled ${id} ${at}` : `available ${id} at=${at} {"hasState":${hasTrained}}`;
-}
-
-function checkInvariants(before: MembershipState, { state, effects }: Decision): void {
-  const sent = effects.filter((effect) => effect.kind === 'send');
-  const numEnds = effects.filter(({ kind }) => kind === 'end').length;
-  ok(numEnds === Number(state.phase === 'ended' && before.phase !== 'ended'), 'A run ends once.');
-  ok(before.phase !== 'ended' || (state === before && sent.length === effects.length), 'An ended run only answers.');
-  ok(state.generation >= before.generation, 'The generation only grows.');
-  const group = state.members.filter(isInGeneration);
-  ok(new Set(group.map(({ rank }) => rank)).size === group.length, 'Each rank has one worker.');
-  ok(group.length <= state.settings.maxWorkers || !isTraining(state), 'No more than --max-workers train.');
-  ok(!before.stopping || effects.every(({ kind }) => kind !== 'restart'), 'A stop restarts no worker.');
-  if (sent.some(({ message }) => message === 'commit') && state.phase !== 'ended')
-    ok(
-      group.every(({ ready }) => ready?.generation === state.generation),
-      'Training starts when all are ready.',
-    );
-  if (state.generation === before.generation || state.phase !== 'preparing') return;
-
-  const peers = group.toSorted((a, b) => a.rank - b.rank).map(({ rank, join }) => [rank, join.host, join.pid]);
-  deepStrictEqual(
-    state.prepared?.members.map(({ rank, host, pid }) => [rank, host, pid]),
-    peers,
-    'Ranks know their peers.',
-  );
-  if (state.settings.hasShardedHead) return ok(group.length === state.settings.numWorkers, 'Each shard has a rank.');
-  const holder = state.members.find(({ waitingReport }) => waitingReport?.hasState === true);
-  ok(
-    state.prepared?.source !== -1 || holder === undefined,
-    'No checkpoint is restored while a worker has the weights.',
-  );
 }
 
 it('keeps its invariants under every kind of event and message, and never waits for ever', () => {

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { withShardedHead } from '../src/cluster/membership/sharded-head.ts';
 import { initialState, type MembershipEvent } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
 import { type CoordinatorMetrics, coordinatorMetrics } from '../src/cluster/telemetry/metrics.ts';
@@ -64,7 +63,7 @@ it('has the latest accuracy of each verification set', async () => {
 
 it('counts the workers of a sharded head as missing until it is re-sharded over them', async () => {
   const metrics = coordinatorMetrics();
-  let state = initialState(withShardedHead(settingsOf(2), 2));
+  let state = initialState({ ...settingsOf(2), hasShardedHead: true });
   const feed = (...events: MembershipEvent[]): void => {
     for (const event of events) {
       const before = state;
@@ -77,7 +76,6 @@ it('counts the workers of a sharded head as missing until it is re-sharded over 
     { kind: 'disconnected', id: 'b1', nowMs: 1 },
     { kind: 'tick', nowMs: 999 },
   );
-  state = { ...state, settings: withShardedHead(state.settings, 1) };
   feed(...untilTraining(['b2'], 1_000, state).slice(0, 2));
   expect(state.members).toHaveLength(2);
   expect(metrics.run.workers()).toEqual({ wanted: 2, missing: 1 });

@@ -7,8 +7,15 @@ import { RunCache } from '@circlet/data/internal';
 import { faceDetector, openVerificationSets, type VerificationSet } from '@circlet/inference';
 import { activePlugins, mustMatchPlugins } from '@circlet/plugins';
 import type { ControlBodies } from '@circlet/protocol';
-import { parseStoredRecipe, type Recipe, scheduledSteps, shardedIfLarge, withMemoryPlan } from '@circlet/recipe';
-import { type BatchDivision, dividesAnew } from '@circlet/recipe/internal';
+import {
+  parseStoredRecipe,
+  parseWrittenRecipe,
+  type Recipe,
+  scheduledSteps,
+  shardedIfLarge,
+  withMemoryPlan,
+} from '@circlet/recipe';
+import { type BatchDivision, dividesAnew, largeHeadNote } from '@circlet/recipe/internal';
 import { isLoopback, type Page, type PageAccess, registryPage, SecurityError, servePage } from '@circlet/security';
 import {
   arithmeticOf,
@@ -94,11 +101,6 @@ export interface BuiltWorker extends AsyncDisposable {
   readonly createEmbedder: (recipe: Recipe) => Trainer;
 }
 
-const SHARDED_NOTE =
-  'The head is large, so it is sharded over the workers. The run cannot grow, ' +
-  'and a lost worker costs the steps since the last checkpoint. ' +
-  '--set=head.sharded=false keeps the run fully elastic.';
-
 /**
  * Sets up a worker from the coordinator's `welcome` message, which holds the run's settings. It starts the metrics
  * server, opens the data, starts TensorFlow and loads the teacher, if the run distills one. The trainer is built later,
@@ -172,8 +174,7 @@ export async function buildWorker(
     for (const text of warnings) link.send('note', { level: 'warn', text });
   }
   // Unless the recipe says whether the head is sharded, the number of classes decides.
-  const isShardingAutomatic = welcome.isHeadOpen === true;
-  if (isShardingAutomatic) recipe = shardedIfLarge(recipe, data.split.train.classes.length);
+  if (welcome.isHeadOpen === true) recipe = shardedIfLarge(recipe, data.split.train.classes.length);
 
   reportPhase('starting TensorFlow');
   const runtime = gpuRuntime ?? startTensorflow(runtimeOptions);
@@ -211,7 +212,7 @@ export async function buildWorker(
     engine,
     threads: runtime.options.intraOpThreads,
     notes: [
-      isShardingAutomatic && recipe.head.sharded ? SHARDED_NOTE : null,
+      largeHeadNote(recipe, parseWrittenRecipe(welcome.recipe), trainerOptions.numClasses, welcome.worldSize),
       ...verificationSets.flatMap(({ warnings }) => warnings),
       teacher?.warning ?? null,
       isGpu ? compilationNote(cudaFacts()) : null,

@@ -16,3 +16,4 @@ export {
 } from './shares.ts';
 export type { UpdateContext } from './optimizers/optimizer.ts';
 export { optimizerOf, OPTIMIZERS } from './optimizers/table.ts';
+export { largeHeadNote } from './head-sharding.ts';

@@ -8,6 +8,7 @@ import {
   presetText,
   shardedIfLarge,
 } from '../src/index.ts';
+import { largeHeadNote } from '../src/head-sharding.ts';
 
 const written = parseWrittenRecipe(presetText('face-r100'));
 const PAIRS = { losses: [{ kind: 'pair-circle', gamma: 80, margin: 0.4 }] };
@@ -44,3 +45,17 @@ it.each([[{ losses: [{ kind: 'proxy-anchor' }] }], [{ 'head.sampleRate': 0.1 }]]
     expect(refused).toThrow('head.sharded');
   },
 );
+
+it.each([
+  [{}, true, 2, /sharded .* it is large.*head.sharded=false/],
+  [{ 'head.sharded': true }, true, 2, /sharded .* head.sharded is true/],
+  [{ 'head.sampleRate': 0.1 }, true, 2, /sharded .*sampleRate.*checkpoint\.$/],
+  [{ 'head.sharded': false }, false, 2, /replicated .* head.sharded is false/],
+  [{ deterministic: true, threads: 1, 'batch.shardSize': 64 }, false, 2, /replicated .* deterministic/],
+  [{}, false, 1, /replicated .* one worker/],
+  [{}, false, 2, /replicated .* accumulation/],
+])('says why a large head with %j has sharded: %s on %i workers', (overrides, sharded, numWorkers, note) => {
+  const recipe = applyOverrides(written, { ...overrides, 'head.sharded': sharded });
+  expect(largeHeadNote(recipe, overrideWritten(written, overrides), 32_768, numWorkers)).toMatch(note);
+  expect(largeHeadNote(recipe, written, 32_767, numWorkers)).toBeNull();
+});

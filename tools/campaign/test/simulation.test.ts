@@ -9,10 +9,14 @@ const SLICE = 12;
 const FIRST_SEED = 20_261_127;
 
 describe('a simulated cluster', () => {
-  it('keeps every invariant under seeded faults', async () => {
+  it.each([false, true])('keeps every invariant under seeded faults, with head.sharded: %s', async (isSharded) => {
     const happened = new Set<string>();
     for (let seed = FIRST_SEED; seed < FIRST_SEED + SLICE; seed++) {
-      const { problem, last, faults, tally } = await runSchedule(drawSchedule(seed));
+      const drawn = drawSchedule(seed);
+      const { problem, last, faults, tally } = await runSchedule({
+        ...drawn,
+        cluster: { ...drawn.cluster, isSharded },
+      });
       expect(problem, `--seed=${seed}\n${last.join('\n')}`).toBeNull();
       expect(tally.steps).toBeGreaterThan(0);
       Object.keys(faults).forEach((kind) => happened.add(kind));

@@ -135,8 +135,7 @@ function buildJob(
   const { userFlags, flags, command, scheduled, group: taskGroup, earlier: earlierAttempt, resume } = launch;
   const { recipe, written: recipeWithAutoValues, device, gpuIds, numWorkers } = launch;
   const numMicroBatches = microBatchesFor(recipe, numWorkers, keptMicroBatchSize(launch));
-  const isHeadOpen =
-    isHeadLayoutOpen(recipeWithAutoValues) && suitsShardedHead(recipe, flags, numWorkers, numMicroBatches);
+  const isHeadOpen = isHeadLayoutOpen(recipeWithAutoValues) && suitsShardedHead(recipe, numWorkers, numMicroBatches);
   const ownAddress = taskGroup?.address ?? LOOPBACK;
   const bind = listenAddress('--bind', flags.bind ?? tcpAddress(ownAddress, '*'));
   const isOneHost = command === 'launch' && ownAddress === LOOPBACK;
@@ -250,18 +249,12 @@ function localWorkers(
 }
 
 /**
- * Tells whether `head.sharded: auto` may split the class weights among the ranks. A sharded head forbids adding
- * workers. With more micro-batches than workers it uses gradient caching.
+ * Tells whether `head.sharded: auto` may split the class weights among the ranks. With more micro-batches than
+ * workers it uses gradient caching.
  */
-function suitsShardedHead(
-  recipe: Recipe,
-  { minWorkers, maxWorkers }: LaunchFlags,
-  numWorkers: number,
-  numMicroBatches: number,
-): boolean {
-  const isElastic = [minWorkers, maxWorkers].some((limit) => limit !== undefined && limit !== numWorkers);
+function suitsShardedHead(recipe: Recipe, numWorkers: number, numMicroBatches: number): boolean {
   const sharded = { ...recipe, head: { ...recipe.head, sharded: true } };
-  return numWorkers > 1 && !isElastic && (numMicroBatches === numWorkers || hasOneGatheredInput(sharded));
+  return numWorkers > 1 && (numMicroBatches === numWorkers || hasOneGatheredInput(sharded));
 }
 
 /** Returns the limits of elastic training. @throws UsageError when they exclude the initial number of workers */

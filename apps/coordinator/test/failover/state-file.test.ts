@@ -70,7 +70,7 @@ describe('the failover state file', () => {
   });
 
   it("reads a member's report under its other name", () => {
-    const stored = (member: object) => ({ membership: { members: [member] } }) as unknown as DurableState;
+    const stored = (member: object) => ({ membership: { members: [member], settings: {} } }) as unknown as DurableState;
     const bytes = encodeState(stored({ standing: { step: 3 } }), RELEASE);
     expect(decodeState('x', bytes, RELEASE)).toEqual(stored({ waitingReport: { step: 3 } }));
   });
@@ -79,6 +79,15 @@ describe('the failover state file', () => {
     const stored = (settings: object) => ({ membership: { settings } }) as unknown as DurableState;
     const bytes = encodeState(stored({ numWorkers: 2, [key]: true }), RELEASE);
     expect(decodeState('x', bytes, RELEASE)).toEqual(stored({ numWorkers: 2, hasShardedHead: true }));
+  });
+
+  it("gives a released coordinator's sharded head the user's limits back", () => {
+    const lastSave = { step: 7, isSaved: true };
+    const pinned = { numWorkers: 3, minWorkers: 3, maxWorkers: 3, minReshardWorkers: 2, maxReshardWorkers: 5 };
+    const membership = { settings: { ...pinned, absentWorkers: ['b'] }, growth: { setbacks: 1, checkpoint: lastSave } };
+    const read = decodeState('x', encodeState({ membership } as unknown as DurableState, RELEASE), RELEASE).membership;
+    expect(read.settings).toEqual({ numWorkers: 4, absentWorkers: ['b'], minWorkers: 2, maxWorkers: 5 });
+    expect(read).toMatchObject({ lastSave, growth: { setbacks: 1 } });
   });
 
   it('is refused when any byte is changed or missing', () => {

@@ -191,7 +191,7 @@ export const emptyReady: ControlBodies['ready'] = {
   stepsPerEpoch: 5,
   totalSteps: 10,
   firstStep: 0,
-  numClasses: 2,
+  numClasses: 100,
   numImages: 4,
   numParameters: 1,
   notes: [],

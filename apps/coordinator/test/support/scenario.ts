@@ -1,5 +1,4 @@
 import { outageWindowMs } from '../../src/cluster/membership/disconnected.ts';
-import { withShardedHead } from '../../src/cluster/membership/sharded-head.ts';
 import type { MembershipSettings } from '../../src/cluster/membership/settings.ts';
 import {
   type Effect,
@@ -58,7 +57,7 @@ export class ScenarioRun {
     switch (verb) {
       case 'workers': {
         const settings = { ...settingsOf(Number(first)), ...moreSettings(rest), ...more };
-        this.state = initialState(rest.includes('sharded') ? withShardedHead(settings, Number(first)) : settings);
+        this.state = initialState({ ...settings, ...(rest.includes('sharded') && { hasShardedHead: true }) });
         return null;
       }
       case 'wait':

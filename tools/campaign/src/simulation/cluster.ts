@@ -1,10 +1,4 @@
-import {
-  type MembershipSettings,
-  type Outcome,
-  readLedger,
-  replay,
-  withShardedHead,
-} from '@circlet/coordinator/simulation';
+import { type MembershipSettings, type Outcome, readLedger, replay } from '@circlet/coordinator/simulation';
 import type { ControlBodies } from '@circlet/protocol';
 import { parseRecipe, type Recipe } from '@circlet/recipe';
 import { randomOf } from '../random.ts';
@@ -73,8 +67,8 @@ const STEPS_PER_EPOCH = 10;
 const base: Recipe = parseRecipe(`name: simulated
 model: { backbone: iresnet, inputShape: [16, 16, 1] }
 losses: [{ kind: pair-circle, gamma: 80, margin: 0.4 }]
-data: { sampler: { P: 2, K: 2 } }
-batch: { global: ${GLOBAL_BATCH}, shardSize: 2 }
+data: { sampler: { P: ${GLOBAL_BATCH / 2}, K: 2 } }
+batch: { global: ${GLOBAL_BATCH} }
 optimizer: { kind: sgd, learningRate: 0.1, momentum: 0.9 }
 epochs: 1000000
 maxSteps: 1`);
@@ -198,10 +192,12 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     unpoweredSlots.clear();
     const { isLaunched, numWorkers, minWorkers, maxWorkers, dwellMs, waitMs } = settings;
     const membership: MembershipSettings = {
-      ...{ numWorkers, minWorkers, maxWorkers, dwellMs, waitMs, hasShardedHead: false, restartsWorkers: isLaunched },
+      ...{ numWorkers, minWorkers, maxWorkers, dwellMs, waitMs, restartsWorkers: isLaunched },
+      hasShardedHead: settings.isSharded === true,
+      shares: { globalBatch: GLOBAL_BATCH, plannedWorkers: numWorkers, tooLarge: 0 },
       ...{ circletVersion: 'simulated', job: 'job', recipe: '', runDirectory: `run-${tally.runs}`, resumePath },
       ...{
-        numShards: Math.max(64, maxWorkers),
+        numShards: numWorkers,
         trace: false,
         silenceMs: 30_000,
         buildingSilenceMs: 300_000,
@@ -214,7 +210,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     const checkAlerts = watchAlerts(clock, fail);
     coordinator = startCoordinator({
       ...{ clock, network, random, recipe, ledger, plant },
-      settings: settings.isSharded === true ? withShardedHead(membership, numWorkers) : membership,
+      settings: membership,
       restart: startSlot,
       observe: {
         decided(event, before, after, numEffects) {
@@ -222,7 +218,8 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
           invariants.decided(event, before, after, numEffects);
           checkAlerts(before, after, event.kind === 'tick');
           if (after.generation > before.generation) tally.generations++;
-          if (after.settings.numWorkers > before.settings.numWorkers) tally.growths++;
+          const hasGrown = (after.prepared?.members.length ?? 0) > (before.prepared?.members.length ?? Infinity);
+          if (hasGrown && after.settings.hasShardedHead) tally.growths++;
           if (event.kind === 'tick') liveness.tick();
         },
         sent(who, id, kind, body) {

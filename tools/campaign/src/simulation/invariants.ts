@@ -45,8 +45,9 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
    */
   let hasGoneBack = false;
   const committed = new Set<number>();
-  /** The step at which a sharded head was re-sharded over more workers, until they train. */
-  let grownAtStep: number | null = null;
+  /** The step at which a generation has ended as planned, until the next one trains or a worker is lost. */
+  let drainedAtStep: number | null = null;
+  let hasLostWorker = false;
 
   const memberOf = (worker: SimulatedWorker) => state().members.find(({ id }) => id === worker.connection);
   const workersOf = (after: MembershipState): SimulatedWorker[] => {
@@ -60,10 +61,10 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
     const [first] = members;
     if (first === undefined) return;
     const { held } = first.trainer;
-    if (grownAtStep !== null && held.step !== grownAtStep) {
-      fail('no step lost', `the head has grown at step ${grownAtStep}, and begins with ${describe(held)}`);
+    if (drainedAtStep !== null && held.step !== drainedAtStep) {
+      fail('no step lost', `the workers have changed at step ${drainedAtStep}, and begin with ${describe(held)}`);
     }
-    grownAtStep = null;
+    [drainedAtStep, hasLostWorker] = [null, false];
     for (const { trainer, position, process } of members) {
       if (trainer.held !== held || position !== first.position) {
         fail(
@@ -144,7 +145,7 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
     begins(from) {
       base = from;
       committed.clear();
-      grownAtStep = null;
+      drainedAtStep = null;
     },
     prepared: ({ source }) => (hasGoneBack ||= source < 0),
     decided(event, before, after, numEffects) {
@@ -155,7 +156,9 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
         const ranks = after.members.filter(isInGeneration).map(({ rank }) => rank);
         if (new Set(ranks).size !== ranks.length) fail('one place for each', `ranks ${ranks.join()}`);
       }
-      if (after.settings.numWorkers > before.settings.numWorkers) grownAtStep = before.step;
+      if (after.lastFailure !== before.lastFailure) [drainedAtStep, hasLostWorker] = [null, true];
+      if (before.phase === 'draining' && after.phase === 'preparing' && after.cause === before.cause && !hasLostWorker)
+        drainedAtStep = after.step;
       if (after.settings.hasShardedHead && after.prepared !== before.prepared) keepsShards(before, after);
       if (after.prepared !== before.prepared) keepsLastCopy(after);
       if (hasCommitted(before, after)) onCommit(after);

@@ -1,4 +1,5 @@
 import { isInGeneration, isQuarantined, type MembershipState } from '@circlet/coordinator/simulation';
+import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import type { Clock } from './clock.ts';
 import type { Network } from './network.ts';
 import type { ClusterSettings } from './schedule.ts';
@@ -62,7 +63,7 @@ export function watchLiveness(dependencies: {
     return member === undefined || !isQuarantined(now, member, clock.nowMs);
   };
   const checkIdleWorkers = (now: MembershipState, numWell: number): void => {
-    const [numTraining, numWanted] = [now.members.filter(isInGeneration).length, Math.min(numWell, cluster.numWorkers)];
+    const [numTraining, numWanted] = [now.members.filter(isInGeneration).length, Math.min(numWell, cluster.maxWorkers)];
     idleSinceMs =
       now.hasTrained && now.phase !== 'ended' && numTraining < numWanted ? (idleSinceMs ?? clock.nowMs) : null;
     const allowedMs = GROWTH_MS + cluster.waitMs * 2 ** (now.growth?.setbacks ?? 0);
@@ -96,8 +97,8 @@ export function watchLiveness(dependencies: {
         numDisturbed = 0;
       }
       const sinceMs = Math.max(enoughSinceMs, progressMs);
-      // A sharded head waits for a replacement before it shrinks.
-      const waitMs = settings.hasShardedHead ? settings.waitMs : 0;
+      // A sharded head waits for a silent rank before it gives its shard up.
+      const waitMs = settings.hasShardedHead ? SHARD_PATIENCE_MS : 0;
       const allowedMs = CALM_MS + waitMs + 10 * stepMs + numDisturbed * (EACH_MS + 4 * stepMs);
       if (clock.nowMs - sinceMs > allowedMs) {
         fail(

@@ -108,12 +108,26 @@ export function drawSchedule(seed: number, size?: number): Schedule {
   const kinds = kindsOf(random, isLaunched);
   const withinMs = cluster.totalSteps * (cluster.computeMs + STEP_MS) + numFaults * EACH_MS;
   const faults = Array.from({ length: numFaults }, () => drawFault(random, kinds, firstMs, withinMs));
-  return { seed, cluster, faults: faults.sort((a, b) => a.atMs - b.atMs) };
+  return {
+    seed,
+    cluster: { ...cluster, isSharded: random.isTrue(0.5) },
+    faults: faults.sort((a, b) => a.atMs - b.atMs),
+  };
 }
 
 /** The faults of {@link drawOutages} begin within this time, and the run then goes on for much longer. */
 const OUTAGES_MS = 400_000;
-const OUTAGE_KINDS = ['power loss', 'power loss', 'power loss', 'kill', 'cut off', 'partition', 'fail'] as const;
+const OUTAGE_KINDS = [
+  'power loss',
+  'power loss',
+  'power loss',
+  'kill',
+  'cut off',
+  'partition',
+  'fail',
+  'drain',
+  'join',
+] as const;
 /** These are the moments at which a sharded head grows. */
 const GROWTH_MOMENTS = ['drain', 'settled', 'checkpointSaved', 'available', 'prepare', 'ready', 'commit'];
 

@@ -16,7 +16,9 @@ const PROGRESS_INTERVAL = 1_000;
 
 /** Coverage is reported for the membership logic of the coordinator and the workers, which the simulation tests. */
 const MEMBERSHIP =
-  'broken-links draining ending forming growing health joining losing preparing settling step ticking'.split(' ');
+  'broken-links draining ending forming growing health joining losing preparing settling sharded-head step ticking'.split(
+    ' ',
+  );
 const SOURCES: readonly string[] = [
   ...MEMBERSHIP.map((name) => `/coordinator/dist/cluster/membership/${name}.js`),
   '/worker/dist/elastic/state-machine.js',

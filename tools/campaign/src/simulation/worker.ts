@@ -205,7 +205,7 @@ export function startWorker(
         checkpointRequested: false,
       },
       async prepareAvailable() {
-        await (leaving.signal.aborted ? saves.writing : null);
+        await (leaving.signal.aborted && !facts.isSharded ? saves.writing : null);
         await process.sleep(1);
         return {
           ...trainingPosition(own, trainer),
@@ -269,7 +269,7 @@ export function startWorker(
           ...{ generation, planHash: 'simulated', dataFingerprint: 'f', engine: '', metricsAddress: '', notes: [] },
           ...{ stepsPerEpoch: facts.stepsPerEpoch, totalSteps: facts.totalSteps },
           firstStep: isLying ? record.step : trainer.step,
-          ...{ numClasses: 1, numImages: facts.stepsPerEpoch * GLOBAL_BATCH, numParameters: 1 },
+          ...{ numClasses: GLOBAL_BATCH, numImages: facts.stepsPerEpoch * GLOBAL_BATCH, numParameters: 1 },
           firstBatch: own.progress.position,
         };
       },
@@ -299,8 +299,8 @@ export function startWorker(
   return worker;
 }
 
-/** The number of samples in a simulated step. */
-export const GLOBAL_BATCH = 4;
+/** The number of samples in a simulated step. Hardly any number of workers divides it. */
+export const GLOBAL_BATCH = 1_042;
 
 /** The error that a defective worker throws. */
 class OwnFailure extends Error {

@@ -198,7 +198,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       {
         name: 'worker-wait',
         value: 'SECONDS',
-        help: 'Time to wait for replacements before a sharded head is re-sharded, an absent host is left out, or a run with too few workers ends',
+        help: 'Time to wait for replacements before an absent host is left out, or a run with too few workers ends',
         default: String(LAUNCH_DEFAULTS.workerWait),
         parse: integer(0),
       },

@@ -15,7 +15,7 @@ import { runJob } from '../../cluster/job/run-job.ts';
 import { assertNotRunningElsewhere } from '../../cluster/run-folder/run-lock.ts';
 import { setResumeCommand } from '../../cluster/output/resume-command.ts';
 import { DEFAULT_MAX_FAILURES } from '../../cluster/membership/quarantine.ts';
-import { fullSize } from '../../cluster/membership/sharded-head.ts';
+import { fullSize } from '../../cluster/membership/settings.ts';
 import { mlflowTarget } from '../../cluster/telemetry/mlflow/client.ts';
 import { reporterOf } from '../../operations/launch.ts';
 

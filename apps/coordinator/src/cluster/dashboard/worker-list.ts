@@ -85,6 +85,6 @@ function stateOf(member: MemberState, { phase }: MembershipState): WorkerState {
 function canSpareOne(state: MembershipState): boolean {
   const { members, settings, stopping, phase } = state;
   const one = members.find((member) => isInGeneration(member) && !member.isLeaving);
-  const isDrainable = one !== undefined && phase === 'running' && !stopping && !settings.hasShardedHead;
+  const isDrainable = one !== undefined && phase === 'running' && !stopping;
   return isDrainable && countRemaining(state, one.id) >= settings.minWorkers;
 }

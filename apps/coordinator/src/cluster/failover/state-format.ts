@@ -1,6 +1,8 @@
 import { createHash } from 'node:crypto';
 import { readable } from '@circlet/protocol';
 import { StateDamagedError, StateVersionError } from '../../errors.ts';
+import { fullSize } from '../membership/settings.ts';
+import type { MembershipState } from '../membership/state.ts';
 import { tryParseJson } from '../run-folder/json-file.ts';
 import type { DurableState } from './durable-state.ts';
 
@@ -32,7 +34,26 @@ export function decodeState(path: string, bytes: Buffer, version: string): Durab
   }
   if (sha256(body) !== expected) throw new StateDamagedError(path, 'its checksum does not match its header');
   // The same release wrote it and the checksum matches, so it needs no schema.
-  return JSON.parse(withCurrentKeys(body.toString('utf8')), decodeNotFinite) as DurableState;
+  const state = JSON.parse(withCurrentKeys(body.toString('utf8')), decodeNotFinite) as DurableState;
+  return { ...state, membership: withUserLimits(state.membership) };
+}
+
+/** A released coordinator of a sharded head stores its current size in all three counts of workers, and the limits here. */
+type PinnedState = MembershipState & {
+  readonly settings: { readonly minReshardWorkers?: number; readonly maxReshardWorkers?: number };
+  readonly growth?: { readonly setbacks: number; readonly checkpoint?: MembershipState['lastSave'] } | undefined;
+};
+
+function withUserLimits(state: PinnedState): MembershipState {
+  const { minReshardWorkers: minWorkers, maxReshardWorkers, ...settings } = state.settings;
+  if (minWorkers === undefined) return state;
+  const maxWorkers = maxReshardWorkers ?? fullSize(settings);
+  const numWorkers = maxWorkers - (settings.absentWorkers?.length ?? 0);
+  return {
+    ...state,
+    settings: { ...settings, numWorkers, minWorkers, maxWorkers },
+    lastSave: state.growth?.checkpoint,
+  };
 }
 
 /** Maps former key names to current ones, for states that an earlier build with the same version number wrote. */

@@ -13,7 +13,6 @@ import { failoverWriter, type FailoverWriterDependencies } from './failover-writ
 import { observeStragglers } from '../health/stragglers/observe-stragglers.ts';
 import { watchStepTime } from '../health/step-time/watch-step-time.ts';
 import { healthMonitor } from '../health/health-monitor.ts';
-import { withShardedHead } from '../membership/sharded-head.ts';
 import type { MembershipSettings } from '../membership/settings.ts';
 import { initialState, type MembershipState } from '../membership/state.ts';
 import { pingIntervalMs, silenceTimeouts } from '../membership/timeouts.ts';
@@ -286,5 +285,5 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     trace: trace !== null,
     ...timeouts,
   };
-  return initialState(settings.hasShardedHead ? withShardedHead(settings, numWorkers) : settings);
+  return initialState(settings);
 }

@@ -177,7 +177,7 @@ export interface MembershipOptions extends Pick<
   readonly coordinatorWaitMs: number;
   /** A host or local worker is barred for a while (quarantined) after this many failures. 0 turns that off. */
   readonly maxFailures: number;
-  /** Whether the head is sharded. The run then does not grow, and all workers go back to a checkpoint when one is lost. */
+  /** Whether the head is sharded. All workers then go back to a checkpoint when one is lost. */
   readonly hasShardedHead: boolean;
 }
 

@@ -13,7 +13,6 @@ import {
   withFailure,
 } from './quarantine.ts';
 import type { MembershipSettings } from './settings.ts';
-import { withShardedHead } from './sharded-head.ts';
 import { andThen, type Decision, log, type MembershipState, type MemberState, send } from './state.ts';
 
 const UNUSABLE = 'CIRCLET_WORKER_GPU_UNUSABLE';
@@ -127,14 +126,13 @@ function gpuOf(join: MemberState['join']): string {
 }
 
 function withOneFewer(settings: MembershipSettings, join: MemberState['join']): MembershipSettings | null {
-  const { badGpus = [], absentWorkers = [], minWorkers, minReshardWorkers = minWorkers } = settings;
+  const { badGpus = [], absentWorkers = [], minWorkers } = settings;
   const gpu = gpuOf(join);
   // The last slots are those of absent workers, for which the first generation does not wait anyway.
   if (badGpus.includes(gpu) || join.slot >= settings.numWorkers + badGpus.length) return settings;
   const numWorkers = settings.numWorkers - 1;
-  if (numWorkers < Math.max(1, minReshardWorkers)) return null;
-  const fewer = { ...settings, numWorkers, badGpus: [...badGpus, gpu], absentWorkers: [...absentWorkers, join.host] };
-  return settings.hasShardedHead ? withShardedHead(fewer, numWorkers) : fewer;
+  if (numWorkers < Math.max(1, minWorkers)) return null;
+  return { ...settings, numWorkers, badGpus: [...badGpus, gpu], absentWorkers: [...absentWorkers, join.host] };
 }
 
 /** Returns a warning for each GPU that holds the others back, because all workers get equal shares and one precision. */

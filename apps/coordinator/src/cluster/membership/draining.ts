@@ -1,7 +1,7 @@
 import { workers } from './describe.ts';
 import { candidatesOf } from './forming.ts';
-import { numToGrowBy, withCheckpointOutcome } from './growing.ts';
-import { isShrunk } from './sharded-head.ts';
+import { numToGrowBy } from './growing.ts';
+import { workerRange } from './sharded-head.ts';
 import { agreedPlan, type Decision, isInGeneration, log, type MembershipState, send } from './state.ts';
 
 /**
@@ -12,31 +12,28 @@ export function drain(state: MembershipState, nowMs: number, reason: string): De
   const { generation } = state;
   const messages = state.members.filter(isInGeneration).map(({ id }) => send(id, 'drain', { generation, reason }));
   return {
-    state: { ...state, phase: 'draining', sinceMs: nowMs, cause: reason },
+    state: { ...state, phase: 'draining', sinceMs: nowMs, cause: reason, lastSave: undefined },
     effects: [...messages, log('generation drained', { generation, reason })],
   };
 }
 
 /** Drains the generation to admit waiting workers, after `dwellMs` of training. */
 export function drainForNewcomers(state: MembershipState, nowMs: number): Decision {
-  const { settings, stopping, phase, sinceMs } = state;
   const unchanged = { state, effects: [] };
-  if (phase !== 'running' || stopping || nowMs - sinceMs < settings.dwellMs) return unchanged;
+  if (state.phase !== 'running' || state.stopping) return unchanged;
   // After the last step only evaluation and saving remain, so there is no step to drain after.
   if (state.step >= (agreedPlan(state)?.totalSteps ?? Infinity)) return unchanged;
-  const numFreeRanks = settings.maxWorkers - state.members.filter(isInGeneration).length;
-  const waiting = candidatesOf(state, nowMs);
-  const numNew = isShrunk(settings) ? numToGrowBy(state, waiting, nowMs) : Math.min(numFreeRanks, waiting.length);
-  return numNew > 0 ? drain(withCheckpointOutcome(state, undefined), nowMs, `${workers(numNew)} more`) : unchanged;
+  const numNew = numToGrowBy(state, candidatesOf(state, nowMs), nowMs);
+  return numNew > 0 ? drain(state, nowMs, `${workers(numNew)} more`) : unchanged;
 }
 
 /** Keeps workers beyond the maximum as spares, and logs each of them once. */
 export function keepSpares(state: MembershipState): Decision {
-  const { settings, phase, members } = state;
-  const isFull = members.filter(isInGeneration).length >= settings.maxWorkers;
-  if (phase !== 'running' || !isFull || isShrunk(settings)) return { state, effects: [] };
+  const { phase, members } = state;
+  const { max } = workerRange(state);
+  if (phase !== 'running' || members.filter(isInGeneration).length < max) return { state, effects: [] };
   const waiting = members.filter(({ waitingReport, isLeaving }) => waitingReport !== null && !isLeaving);
-  const reason = `the run already has its maximum of ${workers(settings.maxWorkers)}`;
+  const reason = `the run already has its maximum of ${workers(max)}`;
   return {
     state: { ...state, spares: waiting.map(({ id }) => id) },
     effects: waiting

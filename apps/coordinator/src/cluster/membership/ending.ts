@@ -50,11 +50,15 @@ export function onStop(state: MembershipState, reason: string): Decision {
 }
 
 /** Tells whether the run waits for workers after the loss of weights, so that its last checkpoint is all that it has. */
-export function hasNothingToSave({ phase, members, settings, givenUp }: MembershipState): boolean {
+export function hasNothingToSave(state: MembershipState): boolean {
+  const { phase, members, settings, givenUp, prepared, tooFewForHead } = state;
   if (phase !== 'forming' || givenUp !== null || members.some(({ finished }) => finished !== null)) return false;
   const ranks = members.filter(({ rank }) => rank >= 0);
   if (!settings.hasShardedHead) return ranks.length === 0 && !members.some(hasCurrentWeights);
-  return ranks.filter(({ quarantinedUntilMs }) => quarantinedUntilMs === 0).length < settings.numWorkers;
+  const numShards = ranks.filter(
+    ({ quarantinedUntilMs, isOutdated }) => quarantinedUntilMs === 0 && !isOutdated,
+  ).length;
+  return numShards !== prepared?.members.length || numShards === tooFewForHead;
 }
 
 export function stopMessages({ members, cause }: MembershipState): Effect[] {

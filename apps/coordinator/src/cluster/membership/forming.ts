@@ -2,18 +2,25 @@
 // its step and whether it has weights. These functions choose the next members from those reports. For example, rank 1
 // of 3 crashes, and the others report steps 41 and 40. They become ranks 0 and 1 of the next generation, and the second
 // copies the weights of the first. A worker may be asked to leave, or the whole run to stop. A slot is the index of a
-// worker that the coordinator started itself, and a rank or slot of −1 means none. `hasShardedHead` means that the
-// class weights (the head) are sharded over the ranks, so that every rank is needed.
+// worker that the coordinator started itself, and a rank or slot of −1 means none.
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
 import { concludeIfFinished, end, fail, failureWith, onStop } from './ending.ts';
-import { resizeHead } from './growing.ts';
+import { isGathering, trackGrowth } from './growing.ts';
 import { quarantinedUntilMs, placeOf } from './quarantine.ts';
-import { assignRanks } from './sharded-head.ts';
-import { andThen, type Decision, isInGeneration, log, type MembershipState, type MemberState, send } from './state.ts';
+import { holdWholeHead, isSaving, isStepSaved, keepRanks, workerRange } from './sharded-head.ts';
+import {
+  andThen,
+  type Candidate,
+  type Decision,
+  isInGeneration,
+  log,
+  type MembershipState,
+  type MemberState,
+  send,
+} from './state.ts';
 
-/** A worker that has sent its report, and waits for the next generation. */
-type Candidate = MemberState & { readonly waitingReport: NonNullable<MemberState['waitingReport']> };
+const TOO_FEW = 'too few workers would stay';
 
 /** Forms the next generation once all members have left the last one. It returns a state and effects. */
 export function formIfPossible(state: MembershipState, nowMs: number): Decision {
@@ -24,10 +31,7 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   if (!isBetweenGenerations || state.members.some(isAwaited)) return { state, effects: [] };
   // If one worker has finished, all have done the last step, and the others were only delayed while exiting.
   if (state.members.some(({ finished }) => finished !== null)) return concludeIfFinished(state);
-  const resized = state.settings.hasShardedHead
-    ? resizeHead(state, candidatesOf(state, nowMs), nowMs)
-    : { state: withLastWeightsAdmitted(state, nowMs), effects: [] };
-  return resized === null ? { state, effects: [] } : andThen(resized, (next) => formFromCandidates(next, nowMs));
+  return formFromCandidates(withLastWeightsAdmitted(state, nowMs), nowMs);
 }
 
 /** Ends the quarantine of workers that have the last copy of the weights, because the other copies were lost since. */
@@ -43,26 +47,55 @@ function hasWeights({ waitingReport }: MemberState): boolean {
 }
 
 function formFromCandidates(state: MembershipState, nowMs: number): Decision {
-  const chosen = candidatesOf(state, nowMs).slice(0, state.settings.maxWorkers);
+  const chosen = candidatesOf(state, nowMs).slice(0, workerRange(state).max);
   const leaving = state.members.filter(({ isLeaving, waitingReport }) => isLeaving && waitingReport !== null);
+  if (state.settings.hasShardedHead && state.hasTrained) return formWithShards(state, nowMs, chosen, leaving);
   const usableLeavers = leaving.filter(({ quarantinedUntilMs }) => quarantinedUntilMs <= nowMs);
   // A worker that a broken link has kept from passing the last weights on saves them before it leaves.
-  const mustSave =
-    !state.settings.hasShardedHead &&
-    state.failedGroups !== undefined &&
-    usableLeavers.some(hasWeights) &&
-    !chosen.some(hasWeights);
+  const mustSave = state.failedGroups !== undefined && usableLeavers.some(hasWeights) && !chosen.some(hasWeights);
   const hasEnough = chosen.length >= numRequiredWorkers(state) && !mustSave;
   if (hasEnough) return andThen(release(state, leaving), (next) => prepare(next, nowMs, chosen));
   if (!state.hasTrained) return onTooFewToStart(state, leaving);
   return onTooFewToContinue(state, nowMs, [...(mustSave ? [] : chosen), ...usableLeavers].filter(isCandidate));
 }
 
+/** Forms a generation of the `chosen` workers, once a checkpoint can give them their shards of the head. */
+function formWithShards(
+  state: MembershipState,
+  nowMs: number,
+  chosen: readonly Candidate[],
+  leaving: readonly MemberState[],
+): Decision {
+  const { stopping, phase, failedGroups } = state;
+  const ranks = state.members.filter(isCandidate).filter((one) => one.rank >= 0 && !isQuarantined(state, one, nowMs));
+  const isWhole = holdWholeHead(state, ranks);
+  const hasEnough = chosen.length >= workerRange(state).min;
+  const mustStop = stopping || (!hasEnough && leaving.length > 0);
+  const reason = stopping ? state.cause : TOO_FEW;
+  if (mustStop && isWhole) return prepare({ ...state, stopping: true, cause: reason }, nowMs, ranks);
+  // Rank 0 has gathered all shards by now, so no other leaver needs to wait for the disk.
+  const free = leaving.filter(({ rank }) => rank !== 0 && !mustStop);
+  if (isSaving(state, nowMs)) return release(state, free);
+  if (mustStop && isStepSaved(state)) return end(state, { kind: 'cancelled', reason }, reason);
+  if (stopping)
+    return fail(
+      state,
+      failureWith(state, 'the run has stopped without a new checkpoint, which needs all shards of the head'),
+    );
+  // After the loss of all ranks, the first replacement would otherwise take the whole head.
+  if (!hasEnough || isGathering(state, chosen, nowMs)) return release({ ...state, phase: 'forming' }, leaving);
+  // Unsaved shards stay where they are. A leaver goes nonetheless once its checkpoint or its link has failed.
+  const mustGo = leaving.length > 0 && (phase === 'draining' || (failedGroups?.times ?? 0) > 0);
+  const [next, gone] = isWhole && !isStepSaved(state) && !mustGo ? [ranks, []] : [chosen, leaving];
+  const released = andThen(trackGrowth(state, next, nowMs), (tracked) => release(tracked, gone));
+  return andThen(released, (rest) => prepare(rest, nowMs, next));
+}
+
 /** The first generation waits for all of the run's workers, and later ones only for the minimum. */
 function numRequiredWorkers({ hasTrained, stopping, settings }: MembershipState): number {
   if (!hasTrained) return settings.numWorkers;
-  // One worker can save the checkpoint before a stop, unless the head is sharded.
-  return stopping && !settings.hasShardedHead ? 1 : settings.minWorkers;
+  // One worker can save the checkpoint before a stop.
+  return stopping ? 1 : settings.minWorkers;
 }
 
 /** Keeps waiting for workers, unless one with a slot leaves: before training starts, it would not be restarted. */
@@ -75,19 +108,8 @@ function onTooFewToStart(state: MembershipState, leaving: readonly MemberState[]
 /** Keeps waiting for workers, unless one with weights leaves. A last generation with it then saves a checkpoint. */
 function onTooFewToContinue(state: MembershipState, nowMs: number, present: readonly Candidate[]): Decision {
   const leaverHasWeights = present.some(({ isLeaving, waitingReport }) => isLeaving && waitingReport.hasState);
-  const lacksHeadShard = state.settings.hasShardedHead && present.length < state.settings.numWorkers;
-  if (lacksHeadShard && state.stopping) {
-    return fail(
-      state,
-      failureWith(state, 'the run has stopped without a new checkpoint, which needs all shards of the head'),
-    );
-  }
-  if (lacksHeadShard && leaverHasWeights) {
-    const reason = 'a worker was asked to leave';
-    return end(state, { kind: 'cancelled', reason }, reason);
-  }
   if (!leaverHasWeights) return { state: { ...state, phase: 'forming' }, effects: [] };
-  return prepare({ ...state, stopping: true, cause: 'too few workers would stay' }, nowMs, present);
+  return prepare({ ...state, stopping: true, cause: TOO_FEW }, nowMs, present);
 }
 
 /** Lists the workers that can join the next generation: those with weights first, then by rank, slot and arrival. */
@@ -128,7 +150,9 @@ export function release(state: MembershipState, leaving: readonly MemberState[])
 /** Starts a generation: assigns the ranks, and tells each member who its peers are and where to get the weights. */
 function prepare(state: MembershipState, nowMs: number, candidates: readonly Candidate[]): Decision {
   const generation = state.generation + 1;
-  const chosen = inRankOrder(state, candidates);
+  const { hasShardedHead } = state.settings;
+  const [workers, before = workers] = [candidates.length, state.prepared?.members.length];
+  const chosen = hasShardedHead && workers === before ? (keepRanks(candidates, workers) as Candidate[]) : candidates;
   const peers = chosen.map(({ join: { host, pid }, waitingReport: { endpoints } }, rank) => ({
     rank,
     host,
@@ -148,7 +172,9 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
     ...(shares && { shares }),
   };
   const rankOf = new Map(chosen.map(({ id }, rank) => [id, rank]));
-  const members = state.members.map((member) => {
+  // A worker that has not restored the checkpoint yet has the shard of its former rank.
+  const dropsShards = hasShardedHead && prepared.source < 0;
+  const members = (dropsShards ? state.members.map(markOutdated) : state.members).map((member) => {
     const rank = rankOf.get(member.id) ?? -1;
     if (rank < 0) return { ...member, rank };
     return { ...member, rank, waitingReport: null, ready: null, hasSettled: false, activity: 'forming the group' };
@@ -158,21 +184,24 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
   const waitingReport = chosen[prepared.source]?.waitingReport;
   const updateLedger: Decision['effects'] =
     waitingReport === undefined ? [] : [{ kind: 'account', waitingReport }, { kind: 'record' }];
+  const resharding = { workers, before, reason: state.cause, isStepSaved: isStepSaved(state) };
   return {
     state: { ...state, phase: 'preparing', generation, prepared, members, sinceMs: nowMs },
     effects: [
       ...updateLedger,
+      ...(dropsShards && state.hasTrained && (workers !== before || state.phase === 'draining')
+        ? [log('head resharded', resharding)]
+        : []),
       ...chosen.map(({ id }, rank) => send(id, 'prepare', { ...prepared, rank })),
-      log('generation formed', { generation, workers: chosen.length, reason: formationReason(state, prepared) }),
+      log('generation formed', { generation, workers, reason: formationReason(state, prepared) }),
     ],
   };
 }
 
-/** With a sharded head, workers keep their ranks, unless re-sharding has changed the world size. */
-function inRankOrder({ settings, prepared }: MembershipState, candidates: readonly Candidate[]): readonly Candidate[] {
-  const lastWorldSize = prepared?.members.length ?? settings.numWorkers;
-  if (!settings.hasShardedHead || lastWorldSize !== settings.numWorkers) return candidates;
-  return assignRanks(candidates, settings.numWorkers).filter((member) => member !== undefined);
+/** Keeps a waiting worker from offering its weights, until it is ready in another generation. */
+export function markOutdated(member: MemberState): MemberState {
+  if (member.waitingReport?.hasState !== true) return member;
+  return { ...member, isOutdated: true, waitingReport: { ...member.waitingReport, hasState: false } };
 }
 
 /**
@@ -188,7 +217,7 @@ function startingPoint(
   const source = furthestRank(chosen);
   const sourceReport = chosen[source]?.waitingReport;
   // With a sharded head, no rank has another's class weights to give.
-  const isShardLost = state.settings.hasShardedHead && receivers.length > 0;
+  const isShardLost = state.settings.hasShardedHead && !holdWholeHead(state, chosen);
   if (sourceReport === undefined || isShardLost) {
     return { step: 0, batches: 0, source: -1, receivers: [], resumePath: checkpointFolderOf(state) };
   }
@@ -196,13 +225,12 @@ function startingPoint(
 }
 
 function formationReason(
-  { cause, hasTrained, settings, prepared: last }: MembershipState,
+  state: MembershipState,
   { source, resumePath }: Pick<ControlBodies['prepare'], 'source' | 'resumePath'>,
 ): string {
-  const hasGrown = settings.hasShardedHead && settings.numWorkers > (last?.members.length ?? Infinity);
+  const { cause, hasTrained } = state;
   const why = cause === '' ? 'all expected workers have joined' : cause;
-  // A sharded head that grows restores the checkpoint of the step at which it was drained.
-  if (!hasTrained || source >= 0 || hasGrown) return why;
+  if (!hasTrained || source >= 0 || (state.settings.hasShardedHead && isStepSaved(state))) return why;
   const start = resumePath === '' ? 'the beginning' : 'the last checkpoint';
   return `${why}; weights were lost, so training restarts from ${start}`;
 }
@@ -242,5 +270,5 @@ export function countWorkers(state: MembershipState, nowMs: number): { numHere: 
     ({ slot, atMs }) =>
       nowMs >= quarantinedUntilMs(health, placeOf({ slot, host: '' })) && nowMs - atMs < settings.waitMs,
   );
-  return { numHere: present.length, isEnough: present.length + restarting.length >= settings.minWorkers };
+  return { numHere: present.length, isEnough: present.length + restarting.length >= workerRange(state).min };
 }

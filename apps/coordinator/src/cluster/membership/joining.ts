@@ -5,7 +5,8 @@ import { onStop } from './ending.ts';
 import { candidatesOf, formIfPossible, release } from './forming.ts';
 import { placeOf } from './quarantine.ts';
 import { abandon, lose } from './losing.ts';
-import { assignRanks, fullSize, withShardedHead } from './sharded-head.ts';
+import { fullSize } from './settings.ts';
+import { keepRanks, restoresShards, workerRange } from './sharded-head.ts';
 import { withMember, withoutMember } from './members.ts';
 import {
   andThen,
@@ -104,22 +105,19 @@ export function welcome(state: MembershipState, id: string, join: ControlBodies[
 
 /** Predicts the worker's rank and world size in the next process group. */
 function predictRank(
-  { settings, members, hasTrained }: MembershipState,
+  state: MembershipState,
   join: ControlBodies['join'],
 ): Pick<ControlBodies['welcome'], 'rank' | 'worldSize'> {
-  const { numWorkers, maxWorkers, hasShardedHead } = settings;
+  const { settings, members, hasTrained, prepared } = state;
+  const { numWorkers, hasShardedHead } = settings;
   const { slot } = join;
   // A worker that the coordinator started is ranked by its index (`slot`), and any other (slot −1) by its arrival.
   if (!hasTrained) return { rank: Math.min(slot < 0 ? members.length : slot, numWorkers - 1), worldSize: numWorkers };
-  if (hasShardedHead) {
-    // The class weights are sharded, so the members keep their ranks and the newcomer takes a free one.
-    const newcomer = { rank: -1, join };
-    const rank = assignRanks([...members, newcomer], numWorkers).indexOf(newcomer);
-    if (rank >= 0) return { rank, worldSize: numWorkers };
-    // Without a free rank, it is a spare or lets the run grow back.
-    return { rank: Math.min(members.length, fullSize(settings) - 1), worldSize: fullSize(settings) };
-  }
-  const worldSize = Math.min(maxWorkers, members.length + 1);
+  const { min, max } = workerRange(state);
+  const [newcomer, numShards] = [{ rank: -1 }, Math.max(min, prepared?.members.length ?? 0)];
+  const freeRank = hasShardedHead ? keepRanks([...members, newcomer], numShards).indexOf(newcomer) : -1;
+  if (freeRank >= 0) return { rank: freeRank, worldSize: numShards };
+  const worldSize = Math.min(max, members.length + 1);
   return { rank: worldSize - 1, worldSize };
 }
 
@@ -155,18 +153,17 @@ export function onAvailable(
   // The weights of a worker are outdated if training has continued without it.
   const waitingReport = { ...report, hasState: report.hasState && !member.isOutdated };
   return checkNumerics(state, member, waitingReport, (checked) =>
-    andThen(pinWorldSizeIfSharded(checked, report), (next) => onCandidate(next, member, nowMs, waitingReport)),
+    andThen(noteHeadLayout(checked, report), (next) => onCandidate(next, member, nowMs, waitingReport)),
   );
 }
 
-/** Fixes the world size if a worker shards the class weights. Workers decide that, as only they see the classes. */
-function pinWorldSizeIfSharded(state: MembershipState, { shardedHead }: ControlBodies['available']): Decision {
+/** Records that a worker shards the class weights. Workers decide that, as only they see the classes. */
+function noteHeadLayout(state: MembershipState, { shardedHead }: ControlBodies['available']): Decision {
   const { settings } = state;
   if (shardedHead !== true || settings.hasShardedHead || state.generation > 0) return { state, effects: [] };
-  const { numWorkers } = settings;
   return {
-    state: { ...state, settings: withShardedHead(settings, numWorkers) },
-    effects: [log('head sharded', { workers: numWorkers })],
+    state: { ...state, settings: { ...settings, hasShardedHead: true } },
+    effects: [log('head sharded', { workers: settings.numWorkers })],
   };
 }
 
@@ -206,6 +203,9 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
     const isNeededToStart = !state.hasTrained && state.settings.restartsWorkers && join.slot >= 0;
     return andThen(marked, (next) => (isNeededToStart ? stopForTooFew(next, reason) : release(next, [member])));
   }
+  // A group that is still restoring its shards has nothing to hand over, so it forms again without this worker.
+  if (state.phase === 'preparing' && restoresShards(state) && !state.stopping)
+    return andThen(marked, (next) => abandon(next, nowMs, 'a worker was asked to leave', /* isPlanned */ true));
   return state.phase === 'running' ? andThen(marked, (next) => drainForLeavers(next, nowMs, reason)) : marked;
 }
 
@@ -213,9 +213,7 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
 export function drainForLeavers(state: MembershipState, nowMs: number, reason: string): Decision {
   const staying = state.members.filter((member) => isInGeneration(member) && !member.isLeaving).length;
   const isEnough = staying + candidatesOf(state, nowMs).length >= state.settings.minWorkers;
-  return isEnough && !state.settings.hasShardedHead
-    ? drain(state, nowMs, 'a worker was asked to leave')
-    : stopForTooFew(state, reason);
+  return isEnough ? drain(state, nowMs, 'a worker was asked to leave') : stopForTooFew(state, reason);
 }
 
 function stopForTooFew(state: MembershipState, reason: string): Decision {

@@ -1,6 +1,7 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { dataDisagreement, type Disagreement, withCheckedCopies } from './data-agreement.ts';
 import { end, stopMessages } from './ending.ts';
+import { markOutdated } from './forming.ts';
 import { drainForLeavers, refuse } from './joining.ts';
 import { abandon } from './losing.ts';
 import { withMember, withoutMember } from './members.ts';
@@ -46,10 +47,10 @@ function commit(state: MembershipState, nowMs: number, groupMembers: ReadyGroup)
     isInGeneration(member) ? { ...member, hasTrained: true, quarantinedUntilMs: 0 } : markOutdated(member),
   );
   // The step goes backwards if all workers have restored a checkpoint.
-  const step = groupMembers[0].ready.firstStep;
+  const { firstStep: step, numClasses } = groupMembers[0].ready;
   const running: MembershipState = {
     ...state,
-    ...{ phase: 'running', members, step, hasTrained: true, sinceMs: nowMs },
+    ...{ phase: 'running', members, step, numClasses, hasTrained: true, sinceMs: nowMs },
     failedGroups: hasRunTrainedBefore ? state.failedGroups : undefined,
     data: withCheckedCopies(state, groupMembers),
   };
@@ -69,12 +70,6 @@ function commit(state: MembershipState, nowMs: number, groupMembers: ReadyGroup)
   return hasLeaver
     ? andThen(committed, (next) => drainForLeavers(next, nowMs, 'a worker was asked to leave'))
     : committed;
-}
-
-/** A worker outside the new group misses its steps. Its last report then stops offering its weights. */
-function markOutdated(member: MemberState): MemberState {
-  if (member.waitingReport?.hasState !== true) return member;
-  return { ...member, isOutdated: true, waitingReport: { ...member.waitingReport, hasState: false } };
 }
 
 /** Refuses new workers whose data, step or graphs differ. Before the first step, a difference ends the run. */

@@ -1,7 +1,7 @@
 import type { ControlBodies } from '@circlet/protocol';
 import type { Shares } from '@circlet/recipe/internal';
 
-/** What the user and the launcher have decided. A run changes some of it, as when it re-shards its head or turns XLA off. */
+/** What the user and the launcher have decided. A run changes some of it, as when it leaves out a GPU or turns XLA off. */
 export interface MembershipSettings {
   /** The number of workers that the first generation waits for. */
   readonly numWorkers: number;
@@ -19,18 +19,10 @@ export interface MembershipSettings {
   readonly waitMs: number;
   /** This many failures within ten minutes quarantine a host or slot for five. The default is 3, and 0 turns it off. */
   readonly maxFailures?: number;
-  /**
-   * Whether the classifier's weights are sharded, so that each rank has rows that no other has. Workers then keep their
-   * ranks, and all restore the last checkpoint when one is lost. The world size changes only by re-sharding: it falls
-   * when no replacement has come within `waitMs`, and rises again when workers return.
-   */
+  /** Whether the classifier's weights are sharded, so that each rank has rows that no other has. */
   readonly hasShardedHead: boolean;
   /** Whether the workers shard the head if its classes make it large. */
   readonly isHeadOpen?: boolean;
-  /** The fewest workers that a sharded head is re-sharded over. Absent: it is never re-sharded. */
-  readonly minReshardWorkers?: number;
-  /** The number of workers that a sharded head began with, and grows back to. */
-  readonly maxReshardWorkers?: number;
   /** Whether the coordinator started the workers that have slots, and restarts them. */
   readonly restartsWorkers: boolean;
   readonly circletVersion: string;
@@ -81,6 +73,11 @@ export interface MembershipSettings {
   readonly silenceMs: number;
   /** The same limit while a worker opens its data, compiles or evaluates, which blocks its event loop. */
   readonly buildingSilenceMs: number;
+}
+
+/** Returns the number of workers that the job was started for, including those that were absent. */
+export function fullSize({ numWorkers, absentWorkers = [] }: MembershipSettings): number {
+  return numWorkers + absentWorkers.length;
 }
 
 interface XlaRetry {

@@ -1,75 +1,59 @@
-import type { MembershipSettings } from './settings.ts';
-import { type Decision, log, type MembershipState, type MemberState } from './state.ts';
+// With a sharded head, each rank has class weights that no other has. Other workers can get them only from a checkpoint,
+// so a drained generation saves one, and the loss of a rank sends all back to the last one.
+import type { Candidate, MembershipState, MemberState } from './state.ts';
 
-/**
- * Fixes the world size at `numWorkers` for a classifier head whose class weights are split over the ranks, as in
- * Partial FC. No rank can be spared then, and a worker that joins later waits as a replacement. The user's `minWorkers`
- * becomes `minReshardWorkers`, the fewest workers that the head may be split over when some have died. The first `numWorkers`
- * becomes `maxReshardWorkers`.
- */
-export function withShardedHead(settings: MembershipSettings, numWorkers: number): MembershipSettings {
-  const {
-    minWorkers,
-    minReshardWorkers = minWorkers,
-    maxReshardWorkers = fullSize({ ...settings, numWorkers }),
-  } = settings;
+/** The drained workers wait this long for their checkpoint. It then counts as failed. */
+const SAVE_MS = 600_000;
+
+/** Returns the user's limits on the number of workers, narrowed to the numbers that can hold the head. */
+export function workerRange({ settings, tooFewForHead = 0, numClasses }: MembershipState): {
+  min: number;
+  max: number;
+} {
+  const maxShards = settings.hasShardedHead ? numClasses : undefined;
   return {
-    ...settings,
-    hasShardedHead: true,
-    numWorkers,
-    minWorkers: numWorkers,
-    maxWorkers: numWorkers,
-    minReshardWorkers,
-    maxReshardWorkers,
+    min: Math.max(settings.minWorkers, tooFewForHead + 1),
+    max: Math.min(settings.maxWorkers, maxShards ?? Infinity),
   };
 }
 
-/** Returns the number of workers that the run began with, even while hosts are absent or its head is sharded over fewer. */
-export function fullSize({ numWorkers, maxReshardWorkers, absentWorkers = [] }: MembershipSettings): number {
-  return maxReshardWorkers ?? numWorkers + absentWorkers.length;
+/** Tells whether these are the ranks of the last generation, and can go on with the shards that they have. */
+export function holdWholeHead(state: MembershipState, workers: readonly Candidate[]): boolean {
+  const { min, max } = workerRange(state);
+  const { step, batches } = workers[0]?.waitingReport ?? {};
+  const isCurrent = ({ rank, waitingReport: own }: Candidate): boolean =>
+    rank >= 0 && own.hasState && own.step === step && own.batches === batches;
+  return (
+    workers.length === state.prepared?.members.length &&
+    workers.length >= min &&
+    workers.length <= max &&
+    workers.every(isCurrent)
+  );
 }
 
-/** Tells whether the head is sharded over fewer workers than the run began with. */
-export function isShrunk(settings: MembershipSettings): boolean {
-  return settings.hasShardedHead && settings.numWorkers < fullSize(settings);
+/** Tells whether a checkpoint holds the current step, so that restoring it loses nothing. */
+export function isStepSaved({ lastSave, step }: MembershipState): boolean {
+  return lastSave?.step === step && lastSave.isSaved;
 }
 
-/** Tells whether the head can be split over the remaining workers, once no replacement has come. */
-export function canReshard({ settings, phase, stopping, members }: MembershipState, numRemaining: number): boolean {
-  const { hasShardedHead, minWorkers, minReshardWorkers = minWorkers } = settings;
-  const isEnding = stopping || members.some(({ finished }) => finished !== null);
-  return hasShardedHead && phase === 'forming' && !isEnding && numRemaining >= minReshardWorkers;
+/** Tells whether rank 0 is still writing the checkpoint of a drained generation. */
+export function isSaving({ phase, lastSave, step, members, sinceMs }: MembershipState, nowMs: number): boolean {
+  return (
+    phase === 'draining' &&
+    lastSave?.step !== step &&
+    nowMs - sinceMs < SAVE_MS &&
+    members.some(({ rank }) => rank === 0)
+  );
 }
 
-/** Changes the number of workers. Their class ranges change, so all of them must restore a checkpoint. */
-export function reshard(state: MembershipState, numWorkers: number, reason: string): Decision {
-  const { settings } = state;
-  const members = state.members.map((member) => ({
-    ...member,
-    isOutdated: true,
-    // A waiting worker has reported whether it holds usable weights, which it now does not.
-    waitingReport: member.waitingReport === null ? null : { ...member.waitingReport, hasState: false },
-  }));
-  return {
-    state: { ...state, members, settings: withShardedHead(settings, numWorkers), tooFewSinceMs: null },
-    effects: [log('head resharded', { workers: numWorkers, before: settings.numWorkers, reason })],
-  };
+/** Tells whether the last generation of a running job was told to take its shards from a checkpoint. */
+export function restoresShards({ settings, hasTrained, prepared }: MembershipState): boolean {
+  return settings.hasShardedHead && hasTrained && prepared?.source === -1;
 }
 
-/**
- * Orders members by rank for a sharded head. A member keeps its rank, and a new one takes a free rank, preferably its
- * slot (its index among the workers that the coordinator started). A rank without a member is undefined.
- */
-export function assignRanks<M extends Pick<MemberState, 'rank' | 'join'>>(
-  members: readonly M[],
-  worldSize: number,
-): (M | undefined)[] {
-  const byRank = Array.from({ length: worldSize }, (_, rank) => members.find((member) => member.rank === rank));
-  for (const member of members.filter(({ rank }) => rank < 0)) {
-    const { slot } = member.join;
-    const isSlotFree = slot >= 0 && slot < worldSize && byRank[slot] === undefined;
-    const free = isSlotFree ? slot : byRank.indexOf(undefined);
-    if (free >= 0) byRank[free] = member;
-  }
-  return byRank;
+/** Orders workers so that each keeps its rank, and with it its compiled graphs. New ones fill the free ranks in turn. */
+export function keepRanks<M extends Pick<MemberState, 'rank'>>(workers: readonly M[], size: number): (M | undefined)[] {
+  const byRank = new Map(workers.map((worker) => [worker.rank, worker]));
+  const newcomers = workers.filter(({ rank }) => rank < 0);
+  return Array.from({ length: size }, (_, rank) => byRank.get(rank) ?? newcomers.shift());
 }

@@ -41,6 +41,9 @@ export interface MemberState {
   readonly connectionMs: number;
 }
 
+/** A worker that has sent its report, and waits for the next generation. */
+export type Candidate = MemberState & { readonly waitingReport: NonNullable<MemberState['waitingReport']> };
+
 /**
  * A generation waits for workers (forming), connects them (preparing), trains (running), and may finish its current
  * step to let workers join or leave (draining).
@@ -70,6 +73,12 @@ export interface MembershipState {
   /** The number of applied steps: the highest that a worker has reported since the last generation started. */
   readonly step: number;
   readonly lastCheckpoint: string | null;
+  /** What has become of the newest checkpoint. A drain clears it. */
+  readonly lastSave?: { readonly step: number; readonly isSaved: boolean } | undefined;
+  /** The number of training classes, which is known once a generation has trained. */
+  readonly numClasses?: number;
+  /** A number of workers into whose memory the sharded head has not fitted. The next step clears it. */
+  readonly tooFewForHead?: number | undefined;
   readonly stopping: boolean;
   /** When the phase began. */
   readonly sinceMs: number;
@@ -104,7 +113,7 @@ export interface MembershipState {
   readonly tooFewSinceMs: number | null;
   /** Whether the log has announced that wait, which it does unless restarts are about to end it. */
   readonly isWaitLogged?: boolean;
-  /** The attempts to give a sharded head its workers back. It is absent until the first, and after a lasting success. */
+  /** The attempts to shard the head over more workers. It is absent until the first. */
   readonly growth?: Growth | undefined;
   /** The run's outcome, and the reason that its workers are sent. */
   readonly ended: { readonly outcome: Outcome; readonly reason: string } | null;
@@ -122,13 +131,11 @@ export interface FailedGroups {
   readonly spared: readonly string[];
 }
 
-export interface Growth {
+interface Growth {
   /** The number of attempts in a row that have failed, or whose workers were soon lost again. */
   readonly setbacks: number;
-  /** What has become of the newest checkpoint since the generation was drained. */
-  readonly checkpoint?: { readonly step: number; readonly isSaved: boolean } | undefined;
-  /** After a growth: until when a lost worker is not waited for, and the number of workers before. */
-  readonly trial?: { readonly untilMs: number; readonly numWorkers: number } | undefined;
+  /** After a growth, a lost worker is a setback until this time. */
+  readonly trial?: { readonly untilMs: number } | undefined;
 }
 
 export interface Failure {
@@ -255,7 +262,7 @@ export type Outcome =
   | { readonly kind: 'complete'; readonly finished: ControlBodies['finished'] }
   /** Stopped on request, with a checkpoint. */
   | { readonly kind: 'stopped'; readonly finished: ControlBodies['finished'] }
-  /** Stopped on request with nothing to save: before the first step, or after weights were lost with a worker. */
+  /** Stopped on request with nothing to save: before the first step, or after weights have gone with a worker. */
   | { readonly kind: 'cancelled'; readonly reason: string }
   | (Failure & { readonly kind: 'failed'; readonly userError: boolean });
 

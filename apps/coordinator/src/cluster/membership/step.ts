@@ -2,7 +2,6 @@ import type { ControlBodies } from '@circlet/protocol';
 import { startWithoutGpu, trainWithoutGpu, withGpuAdvice, withWorkingGpu } from './bad-gpus.ts';
 import { onSuspect } from './broken-links.ts';
 import { concludeIfFinished, onStop } from './ending.ts';
-import { withCheckpointOutcome } from './growing.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
 import { onDisconnected, onExited, onFailed } from './losing.ts';
 import { onShareTooLarge, onShareUnsupported, retryWithLessMemory, withFinalMemoryPlan } from './memory-plan.ts';
@@ -90,6 +89,7 @@ function onMessage(
           ...afterStep(withFinalMemoryPlan(updated)),
           step: Math.max(updated.step, message.body.step + 1),
           failedGroups: undefined,
+          tooFewForHead: undefined,
         },
         effects: [],
       };
@@ -97,16 +97,13 @@ function onMessage(
       return onSettled(updated, member, message.body);
     case 'checkpointSaved':
       return {
-        state: {
-          ...withCheckpointOutcome(updated, { step: message.body.step, isSaved: true }),
-          lastCheckpoint: message.body.path,
-        },
+        state: { ...updated, lastSave: { step: message.body.step, isSaved: true }, lastCheckpoint: message.body.path },
         effects: [log('checkpoint saved', { step: message.body.step, path: message.body.path })],
       };
     case 'checkpointMissed': {
       const { step, hasFailed, reason } = message.body;
       return {
-        state: withCheckpointOutcome(updated, { step, isSaved: false }),
+        state: { ...updated, lastSave: { step, isSaved: false } },
         effects: [log(`checkpoint ${hasFailed ? 'failed' : 'left out'}`, { step, reason })],
       };
     }

@@ -6,9 +6,8 @@ import { workers } from './describe.ts';
 import { drainForNewcomers, keepSpares } from './draining.ts';
 import { fail, failureWith, onStop } from './ending.ts';
 import { candidatesOf, countWorkers, formIfPossible } from './forming.ts';
-import { shrinkAfterWait } from './growing.ts';
 import { lose } from './losing.ts';
-import { canReshard } from './sharded-head.ts';
+import { restoresShards, workerRange } from './sharded-head.ts';
 import {
   type Decision,
   isInGeneration,
@@ -43,15 +42,18 @@ function whyLost(state: MembershipState, member: MemberState, nowMs: number): Lo
   if (isDisconnected) return lossOfDisconnected(state, member, nowMs);
   const code = 'CIRCLET_COORDINATOR_WORKER_SILENT';
   // Starting (rank −1), compiling and evaluating can block a worker's event loop, so they get the longer timeout.
-  const isBusy = rank < 0 || phase === 'preparing' || isEvaluating(activity) || activity === 'compiling';
+  const isRebuilding = restoresShards(state) && isInGeneration(member) && member.ready === null;
+  const isBusy =
+    rank < 0 || isRebuilding || phase === 'preparing' || isEvaluating(activity) || activity === 'compiling';
   const silentMs = nowMs - lastHeartbeatMs;
   if (silentMs > (isBusy ? settings.buildingSilenceMs : settings.silenceMs)) {
     return { code, how: `has sent no heartbeat for ${(silentMs / 1000).toFixed(0)} s`, isGone: false };
   }
   // A worker leaves a failed process group at once during a step, but it finishes an evaluation or a save first.
   const isInOldGeneration = phase === 'forming' && isInGeneration(member);
-  if (isInOldGeneration && nowMs - phaseStartMs > settings.silenceMs) {
-    return { code, how: `has not left generation ${generation} within ${settings.silenceMs / 1000} s`, isGone: false };
+  const limitMs = isRebuilding ? settings.buildingSilenceMs : settings.silenceMs;
+  if (isInOldGeneration && nowMs - phaseStartMs > limitMs) {
+    return { code, how: `has not left generation ${generation} within ${limitMs / 1000} s`, isGone: false };
   }
   return null;
 }
@@ -76,34 +78,32 @@ function checkMinWorkers(state: MembershipState, nowMs: number, lostSlots: reado
   const { settings, hasTrained, tooFewSinceMs } = state;
   const restarts = state.restarts.filter(({ slot }) => !lostSlots.includes(slot));
   const { numHere, isEnough: isEnoughWithRestarts } = countWorkers({ ...state, restarts }, nowMs);
-  if (!hasTrained || numHere >= settings.minWorkers) return { state: { ...state, tooFewSinceMs: null }, effects: [] };
+  const { min: required } = workerRange(state);
+  if (!hasTrained || numHere >= required) return { state: { ...state, tooFewSinceMs: null }, effects: [] };
   const isWaitLogged = tooFewSinceMs !== null && state.isWaitLogged === true;
   const waiting = { ...state, tooFewSinceMs: tooFewSinceMs ?? nowMs, isWaitLogged };
   if (isEnoughWithRestarts) return { state: waiting, effects: [] };
   const leftMs = waiting.tooFewSinceMs + settings.waitMs - nowMs;
   if (leftMs > 0) {
-    const wait = { alive: numHere, required: settings.minWorkers, seconds: Math.round(leftMs / 1000) };
+    const wait = { alive: numHere, required, seconds: Math.round(leftMs / 1000) };
     return {
       state: { ...waiting, isWaitLogged: true },
       effects: isWaitLogged ? [] : [log('waiting for workers', wait)],
     };
   }
-  // A run whose class weights are sharded over the ranks may continue by splitting them over fewer workers.
-  if (canReshard(state, numHere))
-    return andThen(shrinkAfterWait(state, numHere, nowMs), (next) => formIfPossible(next, nowMs));
   return giveUp(waiting, numHere, nowMs);
 }
 
 /** Fails the run for lack of workers, after a last checkpoint if the remaining ones can save it. */
 function giveUp(state: MembershipState, count: number, nowMs: number): Decision {
-  const { hasShardedHead, minWorkers, waitMs } = state.settings;
+  const { hasShardedHead, waitMs } = state.settings;
   // Saving needs a waiting worker that has the weights. A sharded head lacks those of the lost worker's classes.
   const canSave = !hasShardedHead && candidatesOf(state, nowMs).some(({ waitingReport }) => waitingReport.hasState);
   const hasGeneration = state.phase !== 'forming';
-  const isSaveUnderWay = state.stopping && (canSave || hasGeneration);
+  const isSaveUnderWay = state.phase === 'draining' || (state.stopping && (canSave || hasGeneration));
   if (isSaveUnderWay) return { state, effects: [] };
 
-  const reason = `the run has had only ${workers(count)} of at least ${minWorkers} for ${Math.round(waitMs / 1000)} s`;
+  const reason = `the run has had only ${workers(count)} of at least ${workerRange(state).min} for ${Math.round(waitMs / 1000)} s`;
   const failure = failureWith(state, reason);
   if (!canSave) return fail(state, failure);
   // The remaining workers form a last generation to save, after which the run ends with the error `givenUp`.

@@ -65,9 +65,9 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
   'head sharded': ({ workers }) => ({
     text: `The head is large, so it is sharded over ${asText(workers)} workers.`,
   }),
-  'head resharded': ({ workers, before, reason }) => ({
-    ...(Number(workers) > Number(before)
-      ? { kind: 'good', text: 'The head is re-sharded over more workers, and no step is lost.' }
+  'head resharded': ({ workers, before, reason, isStepSaved = Number(workers) > Number(before) }) => ({
+    ...(isStepSaved === true
+      ? { kind: 'good', text: 'The head is re-sharded, and no step is lost.' }
       : {
           kind: 'warning',
           text: 'The head is re-sharded over the remaining workers, which resume from the last checkpoint.',
@@ -132,9 +132,7 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
     kind: 'warning',
     text: `The run is waiting for workers${seconds === undefined ? '' : ` for at most ${asText(seconds)} s`}.`,
     reason: required === undefined ? '' : `${asText(alive)} of at least ${asText(required)} are here`,
-    advice:
-      'Start more workers. After the timeout, a sharded head is re-sharded if at least --min-workers remain; ' +
-      'any other run ends.',
+    advice: 'Start more workers. After the timeout, the run ends.',
   }),
   'set aside': ({ place, seconds, reason }) => ({
     kind: 'warning',

@@ -1,7 +1,7 @@
 import type { Recipe } from '@circlet/recipe';
 import { hostname } from 'node:os';
 import { Gauge, type Registry } from 'prom-client';
-import { fullSize } from '../membership/sharded-head.ts';
+import { fullSize } from '../membership/settings.ts';
 import { removedMembers } from '../membership/members.ts';
 import type { MembershipState, MemberState } from '../membership/state.ts';
 import { hostMetrics } from './host-metrics.ts';

@@ -1,5 +1,5 @@
 import { isQuarantined } from '../membership/forming.ts';
-import { fullSize } from '../membership/sharded-head.ts';
+import { workerRange } from '../membership/sharded-head.ts';
 import { removedMembers } from '../membership/members.ts';
 import { isInGeneration, isTraining, type MembershipState, type MemberState } from '../membership/state.ts';
 import { isEvaluating } from '../membership/timeouts.ts';
@@ -45,13 +45,8 @@ export function countMissing(state: MembershipState, numWanted: number): { wante
   // A further worker is wanted from its first step, or from the quarantine that keeps it from one.
   const numKeptOut = state.members.filter((member) => isKeptOut(state, member)).length;
   const numOffered = state.hasTrained ? Math.min(numWorking + numKeptOut, state.settings.maxWorkers) : 0;
-  const wanted = Math.max(numWanted, minWanted(state), numOffered);
+  const wanted = Math.max(numWanted, numRequired(state), numOffered);
   return { wanted, missing: Math.max(0, wanted - numWorking) };
-}
-
-/** Returns the number of workers that a sharded head should have, and that any other run cannot train without. */
-function minWanted(state: MembershipState): number {
-  return state.settings.hasShardedHead ? fullSize(state.settings) : numRequired(state);
 }
 
 /**
@@ -70,8 +65,8 @@ export function isKeptOut(state: MembershipState, member: MemberState): boolean 
 }
 
 /** Returns the number of workers without which the run cannot train. */
-function numRequired({ hasTrained, settings }: MembershipState): number {
-  return hasTrained ? settings.minWorkers : settings.numWorkers;
+function numRequired(state: MembershipState): number {
+  return state.hasTrained ? workerRange(state).min : state.settings.numWorkers;
 }
 
 /**
