@@ -27,7 +27,7 @@ const GROUPS = {
     code: ['apps/coordinator/src/cluster/launchers', 'apps/worker/src/control', 'packages/collective/src/zeromq'],
   },
   machines: {
-    tests: ['test/e2e/large-machines.*'],
+    tests: ['test/e2e/large-machines.*', 'test/e2e/shares.long.*'],
     code: ['packages/collective/src', 'packages/runtime/tensorflow/src/compile', 'apps/worker/src/elastic'],
   },
   night: {

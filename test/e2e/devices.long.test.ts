@@ -35,7 +35,7 @@ describe('--device', () => {
     const options = withNvidiaSmi(place, 'echo "Driver/library version mismatch"; exit 18');
     const args = ['launch', `--recipe=${place.recipe({ steps: 2, more: 'tf32: true' })}`, '--run-dir=run'];
     await using refused = circlet(args, options);
-    expect(await refused.ended).toMatchObject({ code: 2, stderr: expect.stringContaining('mismatch') as string });
+    expect(await refused.ended).toMatchObject({ code: 1, stderr: expect.stringContaining('mismatch') as string });
 
     await using program = circlet([...args, '--device=cpu', '--workers=1', '--decoders=2'], options);
     expect((await program.ended).code).toBe(0);

@@ -100,12 +100,12 @@ export function isNodeFault(error: unknown): boolean {
 
 /** Returns the exit code for an error: USAGE if the same command can never work, and otherwise FAILURE. */
 export function exitCodeOf(error: unknown): number {
-  const { code } = error as { code?: unknown };
+  const { code, fault } = error as { code?: unknown; fault?: unknown };
   // An alternative that ends in `_` matches a whole family of codes, and one that ends in `$` matches exact codes.
   const isUserError =
     typeof code === 'string' &&
     /^CIRCLET_(RECIPE_|PLUGIN_|DATA_|BACKBONE_|CHECKPOINT_|WEIGHTS_|EMBEDDER_|PREDICTION_|SECURITY_|STORAGE_|INDEX_(INPUT|MODEL|FORMAT|IMAGES)$|HUB_(CACHE|NOT_FOUND|OFFLINE)$|TENSORFLOW_TRACE_|TENSORFLOW_DEVICE$|COORDINATOR_(USAGE|PORT_IN_USE|LEDGER_VERSION|STATE_VERSION|STATE_DAMAGED)$)/.test(
       code,
     );
-  return isUserError && !isPassingFault(error) ? EXIT.USAGE : EXIT.FAILURE;
+  return isUserError && fault !== 'driver' && !isPassingFault(error) ? EXIT.USAGE : EXIT.FAILURE;
 }

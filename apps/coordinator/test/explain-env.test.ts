@@ -56,6 +56,8 @@ describe('the defaults of launch', () => {
     [5, resume, ['0'], 5, naming('--workers')],
     [undefined, resume, ['0'], 1, naming('GPU')],
     [undefined, resume, ['0', '1', '2', '3'], 3, naming('runs/a')],
+    [undefined, { ...resume, workers: 1, wantedWorkers: 2 }, ['0', '1', '2'], 2, naming('runs/a')],
+    [undefined, { ...resume, workers: 1, wantedWorkers: 4 }, ['0', '1', '2'], 3, naming('GPU')],
     [undefined, resume, [], 3, naming('runs/a')],
     [undefined, { ...resume, workers: null }, ['0', '2'], 2, naming('GPU')],
     [undefined, null, [], 2, naming('cores')],

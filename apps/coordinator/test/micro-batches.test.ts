@@ -1,9 +1,9 @@
 import { applyOverrides } from '@circlet/recipe';
 import { failure, usageError } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
-import { withWorkForAll } from '../src/cluster/settings/built-in-recipe.ts';
-import { readRecipe, writtenRecipe } from '../src/cluster/settings/effective-recipe.ts';
+import { readRecipe } from '../src/cluster/settings/effective-recipe.ts';
 import { microBatchesFor, workerLimits } from '../src/cluster/settings/micro-batches.ts';
+import { assertBatchNormHasImages } from '../src/operations/batch-advice.ts';
 
 const quickstart = readRecipe('emoji-quickstart');
 const batchOf = (global: number) => ({ 'batch.global': global, 'data.sampler': 'shuffled' });
@@ -12,14 +12,22 @@ it.each([1, 2, 3, 5, 60])('gives each of %i workers one micro-batch', (workers) 
   expect(microBatchesFor(quickstart, workers)).toBe(workers);
 });
 
+it('gives any number of workers equal shares of market-r18, by its file alone', () => {
+  expect(microBatchesFor(readRecipe('market-r18'), 3)).toBe(3);
+});
+
 it.each([
-  [1, {}, 30],
-  [2, {}, 30],
-  [3, {}, null],
-  [3, { batchSize: 90 }, 30],
-  [3, { set: ['batch.microBatchSize=20'] }, 20],
-])('gives market-r18 on %i workers with %j a micro-batch size of %s', (workers, flags, size) => {
-  expect(writtenRecipe('market-r18', withWorkForAll(flags, 'market-r18', workers)).batch.shardSize).toBe(size);
+  ['emoji-quickstart', {}, true],
+  ['emoji-quickstart', { 'model.backbone': 'mobilefacenet', 'model.width': 0.5 }, true],
+  ['market-r18', {}, true],
+  ['market-r18', { 'model.embeddingDimension': 64 }, false],
+  ['market-r18', { 'model.batchNorm': 'synchronised' }, false],
+])('refuses a share of one image only where batch norm fails on it: %s, %j', async (name, overrides, fails) => {
+  const recipe = applyOverrides(readRecipe(name), { ...batchOf(5), ...overrides });
+  const check = (count: number) =>
+    assertBatchNormHasImages(recipe, { numWorkers: count, numShards: count }).catch((error: unknown) => error);
+  expect(await check(3)).toEqual(fails ? usageError('--batch-size=6', '--workers=2') : undefined);
+  expect(await check(2)).toBeUndefined();
 });
 
 it('refuses more workers than samples', () => {

@@ -197,7 +197,8 @@ export class ReplicasUnsteadyError extends CircletError {
 
 /** Returns whether an error lasts until the user corrects it, as one of the data, recipe, checkpoint or installation. */
 export function isUserError(error: unknown): boolean {
-  const { code } = error as { code?: unknown };
+  const { code, fault } = error as { code?: unknown; fault?: unknown };
+  if (fault === 'driver') return false;
   return typeof code === 'string' && USER_ERRORS.some((prefix) => code.startsWith(prefix)) && !isPassingFault(error);
 }
 

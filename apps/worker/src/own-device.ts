@@ -65,5 +65,6 @@ export async function takeDevice(
 export async function freeMibOf(uuid: string): Promise<number | null> {
   const query = [`--id=${uuid}`, '--query-gpu=memory.free', '--format=csv,noheader,nounits'];
   const text = await runNvidiaSmi(query, process.env, {}).catch(() => '');
-  return /^\d+$/.test(text.trim()) ? Number(text) : null;
+  const [mib] = /^\s*\d+\s*$/m.exec(text) ?? [];
+  return mib === undefined ? null : Number(mib);
 }

@@ -1,12 +1,13 @@
 import { hostname } from 'node:os';
 import { type Group, memoryGroups } from '@circlet/collective';
 import { retryRead, watchDisk } from '@circlet/data/internal';
+import { OperationError } from '@circlet/tensorflow';
 import { failure, naming } from '@circlet/testing/matchers';
 import { deferredCommitFlags, type StepRequests, type Trainer, type TrainingBatch } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
 import { describe, expect, it } from 'vitest';
 import type { ControlLink } from '../src/control/control-link.ts';
-import { ShareTooLarge } from '../src/errors.ts';
+import { ShareTooLarge, ShareUnsupported } from '../src/errors.ts';
 import { interruptibly, ReadsFailed, reportDiskWaits, shareInterruption } from '../src/loop/failed-reads.ts';
 import { stepPhases } from '../src/loop/phases.ts';
 import { initialProgress } from '../src/loop/progress.ts';
@@ -249,5 +250,33 @@ it.each([
       diskFault: null,
     });
     await expect(computing).rejects.toBeInstanceOf(asks ? ShareTooLarge : RangeError);
+  },
+);
+
+it.each([
+  [true, 3, true],
+  [false, 3, false],
+  [true, 13, false],
+])(
+  'asks for the planned micro-batches only on others (%s), and only for a wrong argument (status %i)',
+  async (dividesAnew, status, asks) => {
+    const error = new OperationError('GatherV2', status, 'indices[21] = 21 is not in [0, 21)');
+    const trainer = { gradients: () => Promise.reject(error) };
+    const nothing = () => undefined;
+    const loop = {
+      trainer,
+      dividesAnew,
+      data: {},
+      phases: stepPhases(nothing),
+      nextCommitFlags: nothing,
+      precompileForResize: nothing,
+    };
+    const computing = new Steps(loop as never).computeAndAllReduce({
+      step: 0,
+      index: 0,
+      microBatches: [],
+      diskFault: null,
+    });
+    await expect(computing).rejects.toBeInstanceOf(asks ? ShareUnsupported : OperationError);
   },
 );

@@ -24,7 +24,6 @@ data:
   sampler: { P: 20, K: 3, everyImage: true }
 batch:
   global: 60 # about reid-strong-baseline's 16×4
-  shardSize: 30 # for one or two workers, and more take equal shares; SyncBatchNorm is much slower on a CPU
 optimizer:
   kind: adam # borrowed: reid-strong-baseline
   learningRate: 5.0e-4 # above its 3.5e-4, because the schedule is a fifth as long

@@ -18,7 +18,7 @@ async function launch(flags: readonly string[], machine: RunOptions) {
   return { cwd, exitCode, output: stdout + stderr };
 }
 
-it('shards a head over the GPUs that are neither dead nor full, and resumes on fewer without sharing one', async () => {
+it('shards a head over the GPUs that are neither dead nor full, and resumes on as many as work', async () => {
   const { cwd, exitCode, output } = await launch(['--workers=4', '--set=head.sharded=true'], {
     gpus: 4,
     fullGpu: 0,
@@ -37,6 +37,10 @@ it('shards a head over the GPUs that are neither dead nor full, and resumes on f
   });
   expect(resumed.exitCode, resumed.output).toBe(0);
   expect(trainedOn(cwd)).toEqual([3]);
+
+  const repaired = await launch(['--resume=run', '--steps=3'], { cwd, gpus: 2 });
+  expect(repaired.exitCode, repaired.output).toBe(0);
+  expect(trainedOn(cwd)).toEqual([0, 1]);
 });
 
 it('fails in a way that a scheduler retries if fewer than --min-workers GPUs work', async () => {

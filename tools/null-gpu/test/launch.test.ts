@@ -56,7 +56,8 @@ it.each([
   const args = ['launch', `--device=${device}`, ...TINY];
   const { exitCode, stderr, logs } = await circlet('coordinator', args, { ...machine, cwd });
   expect(stderr).toContain(reason);
-  expect(exitCode).toBe(2);
+  // A reboot may cure a driver that does not start, so a scheduler should retry.
+  expect(exitCode).toBe('initError' in machine ? 1 : 2);
   expect(countEvents(logs.flatMap(({ events }) => events)).launches).toBe(0);
   expect(existsSync(join(cwd, 'run/model.safetensors'))).toBe(false);
 });

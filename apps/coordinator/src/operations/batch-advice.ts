@@ -1,4 +1,5 @@
 // Advises on a batch size that does not suit the learning rate, the number of workers or batch norm. It never changes the batch.
+import { UsageError } from '@circlet/common';
 import { counted } from '@circlet/common/format';
 import { isBuiltIn, parseWrittenRecipe, type Recipe, RecipeInvalidError } from '@circlet/recipe';
 import { unevenDealCost } from '@circlet/recipe/internal';
@@ -37,6 +38,8 @@ const ENOUGH_IMAGES = 64;
 const ENOUGH_PIXELS = ENOUGH_IMAGES * 112 * 112;
 /** More GPUs than this are assumed to be on several nodes. */
 const GPUS_PER_NODE = 8;
+
+const CURED = 'The advice above ends this too.';
 
 /** A global batch is cut into `numShards` micro-batches, which are dealt out to the workers. */
 type Division = Readonly<Record<'numWorkers' | 'numShards', number>>;
@@ -107,6 +110,10 @@ export async function batchNormWarning(
 ): Promise<string | null> {
   const { batch, data } = recipe;
   const size = batchNormSize(recipe, batch.global / numShards);
+  if (size === 1 && (await hasBatchNorm(recipe))) {
+    const advice = isCured ? CURED : twoImagesEach(recipe, numShards);
+    return `A micro-batch has only one image, on which a batch norm of pooled features fails. ${advice}`;
+  }
   // A tiny global batch is small for batch norm however it is divided.
   if (size === null || size === batch.global || batch.global <= ENOUGH_CLASSES) return null;
   const adjacentImages = typeof data.sampler === 'string' || batch.spreadClasses === true ? 1 : data.sampler.K;
@@ -121,8 +128,35 @@ export async function batchNormWarning(
   const synchronise = recipe.deterministic ? '' : ', or use SyncBatchNorm with --set=model.batchNorm=synchronised';
   return (
     `Batch norm sees only ${fewer} in each of the ${numShards} micro-batches, which can cost accuracy. ` +
-    (flags.length === 0 ? 'The advice above ends this too.' : `Pass ${flags.join(' ')}${synchronise}.`)
+    (flags.length === 0 ? CURED : `Pass ${flags.join(' ')}${synchronise}.`)
   );
+}
+
+/**
+ * Refuses a micro-batch of one image for a built-in network that ends in a batch norm, which has no variance to divide by.
+ * Only a worker can tell that of other networks, so they get a warning.
+ * @throws UsageError
+ */
+export async function assertBatchNormHasImages(recipe: Recipe, { numShards }: Division): Promise<void> {
+  const { model, batch, seed } = recipe;
+  if (
+    batchNormSize(recipe, batch.global / numShards) !== 1 ||
+    model.onnx !== undefined ||
+    !isBuiltIn('backbone', model.backbone)
+  )
+    return;
+  const { buildNetwork } = await import('@circlet/training/network');
+  if (!buildNetwork(model, seed).buffers.some(({ name }) => /(^|\.)(features|bottleneck)\./.test(name))) return;
+  throw new UsageError(
+    `A batch of ${counted(batch.global, 'image')} in ${counted(numShards, 'micro-batch', 'micro-batches')} leaves one with a single image, but the network's last batch norm needs two. ${twoImagesEach(recipe, numShards)}`,
+  );
+}
+
+function twoImagesEach(recipe: Recipe, numMicroBatches: number): string {
+  const { global, shardSize } = recipe.batch;
+  const larger = `Pass --batch-size=${batchUnit(recipe, 2 * numMicroBatches)}`;
+  if (shardSize !== null) return `${larger} --set=batch.microBatchSize=2.`;
+  return global < 2 ? `${larger}.` : `${larger} or --workers=${Math.floor(global / 2)}.`;
 }
 
 /** Returns the flags that give each micro-batch enough images, and each worker a micro-batch. */

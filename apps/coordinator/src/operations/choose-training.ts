@@ -108,8 +108,9 @@ async function findDevices(
 ): Promise<{ gpus: readonly Gpu[]; numGpus: number; numDevices: number | undefined }> {
   // A recipe for the GPUs of other machines needs none here, unless they are to be timed.
   const isForOtherHost = flags.check === true && flags.device === 'gpu' && flags.minutes === undefined;
-  const { gpus } = await chooseGpus(isForOtherHost ? 'auto' : deviceChoice(flags.device), process.env);
-  const numGpus = group?.numGpus ?? (isForOtherHost ? (flags.workers ?? Math.max(1, gpus.length)) : gpus.length);
+  const { gpus, dead = [] } = await chooseGpus(isForOtherHost ? 'auto' : deviceChoice(flags.device), process.env);
+  const numGpus =
+    group?.numGpus ?? (isForOtherHost ? (flags.workers ?? Math.max(1, gpus.length)) : gpus.length + dead.length);
   return { gpus, numGpus, numDevices: group?.numWorkers };
 }
 

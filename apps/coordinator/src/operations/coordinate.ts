@@ -38,10 +38,11 @@ import { lockRun } from '../cluster/run-folder/run-lock.ts';
 import { LOOPBACK } from '../cluster/launchers/task.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
 import { currentResumeCommand } from '../cluster/output/resume-command.ts';
+import { NodeFaultError } from '../errors.ts';
 import { accessOptions } from './access-flags.ts';
 import { mlflowTarget } from '../cluster/telemetry/mlflow/client.ts';
 import type { TraceOptions } from '../cluster/telemetry/timeline/run-timeline.ts';
-import { batchAdvice, hasBatchNorm } from './batch-advice.ts';
+import { assertBatchNormHasImages, batchAdvice, hasBatchNorm } from './batch-advice.ts';
 import { printCheck, printStart } from './launch-messages.ts';
 import { type LaunchFlags, launchLog, type Planner, type ResolvedLaunch, resolveLaunch } from './resolve-launch.ts';
 
@@ -97,6 +98,7 @@ export async function coordinate(
   if (command === 'launch' && resume === null) assertHasInitialWeights(recipe);
 
   const { options, userValues } = buildJob(launch, s3Lock);
+  await assertBatchNormHasImages(recipe, options);
   const advice = batchAdvice(launch);
   const log = launchLog(launch);
   const warn = (warning: string): void => log('warn', check ? `warning: ${warning}` : warning);
@@ -142,8 +144,9 @@ function buildJob(
   const resumedAttempt = earlierAttempt?.resume == null ? null : earlierAttempt;
   const isUserRecipe = userFlags.recipeText !== undefined || (flags.recipe !== undefined && existsSync(flags.recipe));
   const userValues = userValuesOf(flags, isUserRecipe ? launch.text : null);
-  const usesGpus = (taskGroup?.own.gpus ?? gpuIds).length > 0 || device === 'gpu';
+  const usesGpus = (taskGroup?.numGpus ?? gpuIds.length) > 0 || device === 'gpu';
   const bf16BucketMegabytes = autoBf16BucketMegabytes(resume, usesGpus, userValues);
+  const resumedWorkers = resume?.wantedWorkers ?? resume?.workers ?? 0;
   const options: JobOptions = {
     recipe,
     detector: launch.detector,
@@ -154,9 +157,10 @@ function buildJob(
     isHeadAuto: recipeWithAutoValues.head.sharded === 'auto',
     device,
     numWorkers,
+    wantedWorkers: userFlags.workers === undefined && resumedWorkers > numWorkers ? resumedWorkers : undefined,
     numShards: numMicroBatches,
     memoryPlans: memoryPlans(recipe, numMicroBatches, 'model.recompute' in flagValues(flags), numWorkers),
-    membership: { ...membershipOptions(recipe, flags, numWorkers, numMicroBatches), isHeadOpen },
+    membership: { ...membershipOptions(launch, numMicroBatches), isHeadOpen },
     xlaFailure: resume?.xlaFailure,
     timeouts: parseTimeouts(flags, process.env),
     runs: { root: resolve(flags.runs), path: flags.runDir === undefined ? undefined : resolve(flags.runDir) },
@@ -259,14 +263,20 @@ function suitsShardedHead(recipe: Recipe, numWorkers: number, numMicroBatches: n
 
 /** Returns the limits of elastic training. @throws UsageError when they exclude the initial number of workers */
 function membershipOptions(
-  recipe: Recipe,
-  flags: LaunchFlags,
-  numWorkers: number,
+  { recipe, flags, numWorkers, group }: ResolvedLaunch,
   numMicroBatches: number,
 ): JobOptions['membership'] {
+  const faults = (group?.uncounted ?? []).map(({ rank, host, problem }) => `Task ${rank} on ${host}: ${problem}`);
+  if (faults.length > 0 && (flags.minWorkers ?? 1) > numWorkers) {
+    throw new NodeFaultError(
+      `${faults.join(' ')} The other tasks have ${numWorkers} of the ${flags.minWorkers} GPUs that --min-workers asks for.`,
+    );
+  }
   const minWorkers = wholeNumber('--min-workers', flags.minWorkers ?? 1, 1, numWorkers);
   const { byDefault, atMost } = workerLimits(recipe, numWorkers, numMicroBatches);
-  const maxWorkers = wholeNumber('--max-workers', flags.maxWorkers ?? byDefault, numWorkers, atMost);
+  // The uncounted GPUs belong to the job, so the run must have room for them.
+  const usualMax = faults.length > 0 ? atMost : byDefault;
+  const maxWorkers = wholeNumber('--max-workers', flags.maxWorkers ?? usualMax, numWorkers, atMost);
   return {
     minWorkers,
     maxWorkers,

@@ -43,11 +43,19 @@ export async function printStart(
 ): Promise<void> {
   const { reporter, recipe, resume, group, gpus, gpuWarning, numWorkers } = launch;
   printIntroduction(options, reporter);
+  const mayTakeAll =
+    gpus.length <= recipe.batch.global / (recipe.batch.shardSize ?? 2) && recipe.model.linearProbe !== true;
+  if (resume !== null && group === null && launch.flags.workers === undefined && numWorkers < gpus.length && mayTakeAll)
+    reporter.note(`The run keeps its number of workers. To use all GPUs of this host, pass --workers=${gpus.length}.`);
   if (rateAdvice !== null) reporter.note(rateAdvice);
   const weightsWarning = resume === null ? missingWeights(recipe) : null;
   const numGpuNodes = group !== null && group.numNodes > 1 && group.numGpus > 0 ? group.numNodes : null;
   for (const warning of [
     gpuWarning,
+    ...(group?.uncounted ?? []).map(
+      ({ rank, host }) =>
+        `The GPUs of task ${rank} on ${host} cannot be counted, so the task counts as one missing worker. They all join once their driver answers.`,
+    ),
     weightsWarning,
     ...(await batchWarnings(original, recipe, options, numGpuNodes)),
     accessWarning(options.access, options.bind),
@@ -86,7 +94,8 @@ function printIntroduction(options: JobOptions, reporter: Reporter): void {
       numTasks === undefined
         ? ''
         : ` in ${numTasks} tasks on ${numNodes} node${numNodes === 1 ? '' : 's'}; in this task`;
-    reporter.note(`Starting ${numWorkers} worker${numWorkers === 1 ? '' : 's'}${where} ${gpus}, ${each}.`);
+    const here = local.numOwn === 0 ? 'none' : `${gpus}, ${each}`;
+    reporter.note(`Starting ${numWorkers} worker${numWorkers === 1 ? '' : 's'}${where} ${here}.`);
   }
   if (resumePath !== '') reporter.note(`The run is resuming from ${resumePath}`);
   else if (options.scheduled !== undefined && options.runs.path !== undefined) {

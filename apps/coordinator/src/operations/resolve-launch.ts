@@ -13,7 +13,7 @@ import {
 import { indexOf } from '@circlet/tensorflow/internal';
 import { type SavedRun, savedRun } from '../cluster/settings/resume-changes.ts';
 import { withBatchOrder } from '../cluster/settings/batch-order.ts';
-import { defaultRecipe, withStoredValues, withWorkForAll } from '../cluster/settings/built-in-recipe.ts';
+import { defaultRecipe, withStoredValues } from '../cluster/settings/built-in-recipe.ts';
 import { resumePoint } from '../cluster/settings/resume-point.ts';
 import { autoPrecision, numWorkersOf } from '../cluster/settings/defaults.ts';
 import { assertMounted, effectiveRecipe, readStoredRecipe, recipeText } from '../cluster/settings/effective-recipe.ts';
@@ -135,7 +135,7 @@ export interface ResolvedLaunch extends Start, Hardware, LoadedRecipe {
 export async function resolveLaunch(request: LaunchRequest, planner: Planner | undefined): Promise<ResolvedLaunch> {
   const start = await findStart(request, planner);
   const hardware = await findHardware(start);
-  const { text, written, detector } = await loadRecipe(start, hardware.usualWorkers);
+  const { text, written, detector } = await loadRecipe(start);
   const { flags, group, resume } = start;
   // A linear probe gets one worker by default, because every worker would compute all features for itself.
   const isLoneProbe =
@@ -211,7 +211,7 @@ async function findHardware({ flags, command, scheduled, earlier, plan, group, r
 }
 
 /** Reads the recipe, applies the flags, and fills in its pretrained model, teacher, plugins and face detector. */
-async function loadRecipe(start: Start, numWorkers: number): Promise<LoadedRecipe> {
+async function loadRecipe(start: Start): Promise<LoadedRecipe> {
   const { flags, command, earlier, resume, storedRecipeFile } = start;
   const log = launchLog(start);
   const stored = storedRecipeFile === undefined ? null : readStoredRecipe(storedRecipeFile);
@@ -220,7 +220,7 @@ async function loadRecipe(start: Start, numWorkers: number): Promise<LoadedRecip
   const name = flags.recipe ?? resumedFile ?? defaultRecipe(flags, stored);
   const text = flags.recipeText ?? recipeText(name);
   const isRestart = stored !== null && earlier !== null && resume?.run === earlier.resume?.run;
-  const recipeFlags = isRestart ? withStoredValues(flags, name, stored) : withWorkForAll(flags, name, numWorkers);
+  const recipeFlags = isRestart ? withStoredValues(flags, name, stored) : flags;
   let draft = await recipeWithPretrained(text, recipeFlags, {
     resumed: storedRecipeFile,
     // Rank 0 loads the weights, and downloads them itself if it runs on another host.

@@ -107,7 +107,8 @@ async function keepChoice(
     );
   }
   const { model, batch } = readStoredRecipe(earlier.recipe);
-  const numDevices = jobTasks?.numWorkers ?? (await chooseGpus(deviceChoice(flags.device), process.env)).gpus.length;
+  const { gpus, dead = [] } = await chooseGpus(jobTasks === null ? deviceChoice(flags.device) : 'cpu', process.env);
+  const numDevices = jobTasks?.numWorkers ?? gpus.length + dead.length;
   // Each worker needs at least one micro-batch, which has `shardSize` images.
   const maxWorkers = model.linearProbe === true ? 1 : batch.global / (batch.shardSize ?? 1);
   return {

@@ -48,7 +48,7 @@ it('gives no GPU a second of the --workers while another has none', () => {
     [6, 2],
   ]);
   // The number of GPUs behind a dead driver is unknown.
-  const dead = (rank: number) => offerOf({ rank, gpus: [{ id: '0', uuid: '' }], problem: 'no driver' });
+  const dead = (rank: number) => offerOf({ rank, hasDeadDriver: true, problem: 'no driver' });
   expect(counts([task('a', [0, 1]), dead(1)], 6)).toEqual([2, 4]);
   expect(placeWorkers([task('a', [0, 1]), dead(1), dead(2)])).toHaveLength(3);
 });

@@ -22,7 +22,7 @@ async function endOf(run: TrainedRun, changed: Partial<typeof job> = {}, stop = 
   const page = await writeFinalReport(
     report,
     { ...job, ...changed },
-    { folder: run.folder, reporter, waitForWorkers: workersGone, stop },
+    { folder: run.folder, reporter, waitForWorkers: workersGone, finishedSlots: [0, 1], stop },
   );
   expect(page).toBe(join(run.folder, 'report/index.html'));
   expect(existsSync(page ?? '')).toBe(true);

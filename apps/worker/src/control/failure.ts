@@ -12,12 +12,12 @@ type Failure = Omit<ControlBodies['failed'], 'step'>;
 /** Describes the error that has ended a worker, for the coordinator process that supervises the workers. */
 export function failureOf(thrown: unknown, memoryAdvice: string = LESS_MEMORY): Failure {
   const error = isOutOfMemory(thrown) ? new OutOfMemoryError(thrown, memoryAdvice) : thrown;
-  const { code = 'CIRCLET_WORKER_BUG', message, stack, fault } = error as Error & { code?: string; fault?: string };
+  const { code = 'CIRCLET_WORKER_BUG', message, stack } = error as Error & { code?: string };
   const isKnown = code.startsWith('CIRCLET_') && code !== 'CIRCLET_WORKER_BUG';
   return {
     code,
     message: withLimits(isKnown ? message : (stack ?? message)),
-    userError: isUserError(error) && fault !== 'driver',
+    userError: isUserError(error),
   };
 }
 

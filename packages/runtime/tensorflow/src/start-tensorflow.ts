@@ -94,7 +94,10 @@ function diagnose(gpu: Gpu, directory: string): GpuUnusableError {
     return new GpuUnusableError(gpu, reason, gpuBuildRemedy());
   }
   const log = lines.join(' | ');
-  return new GpuUnusableError(gpu, `its log says "${log}"`, remedyFor(log));
+  const error = new GpuUnusableError(gpu, `its log says "${log}"`, remedyFor(log));
+  // The driver is installed but does not start, which a reboot or another node may cure.
+  const isDriverDead = log.includes('cuInit') && !/libcuda\.so|cuda drivers/.test(log);
+  return isDriverDead ? Object.assign(error, { fault: 'driver' }) : error;
 }
 
 /** Picks the warnings, the errors and the notes about unusable libraries and GPUs out of TensorFlow's log. */

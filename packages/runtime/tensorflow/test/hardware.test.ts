@@ -149,6 +149,7 @@ const ABSENT = 'echo No devices were found; exit 6';
 describe.each([
   ['fails', `${LOST}; exit 255`, `${LOST}; exit 255`],
   ['lists the rest', `${LOST}; ${FIRST}; ${THIRD}`, `${LOST}; ${ABSENT}`],
+  ['lists the rest, and names it on stderr', `${LOST} >&2; ${FIRST}; ${THIRD}`, `${LOST} >&2`],
 ])('with a dead GPU, and an nvidia-smi that then %s', (_how, aboutAll, aboutDead) => {
   const script = `case "$*" in *--id=0) ${FIRST};; *--id=1) ${aboutDead};; *--id=2) ${THIRD};; *--id=*) ${ABSENT};; *) ${aboutAll};; esac`;
 

@@ -253,7 +253,7 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     const { membership: inherited } = predecessor.state;
     return { ...inherited, settings: { ...inherited.settings, ...timeouts } };
   }
-  const { absentWorkers = [] } = options.scheduled?.group ?? {};
+  const { absentWorkers = [], uncounted = [] } = options.scheduled?.group ?? {};
   const numWorkers = options.numWorkers - absentWorkers.length;
   const { local, membership, circletVersion, resumePath, numShards, trace } = options;
   const { device = 'auto', isPrecisionOpen = false, memoryPlans = [] } = options;
@@ -261,7 +261,7 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
   const recipeIn = (precision: 'bf16' | 'fp32'): string => formatJobRecipe(options, precision);
   const settings: MembershipSettings = {
     numWorkers,
-    absentWorkers,
+    absentWorkers: [...absentWorkers, ...uncounted.map(({ host }) => host)],
     ...membership,
     networkTest: networkTest(hostAndPort(options.bind).host, membership.portRange),
     restartsWorkers: local !== null,

@@ -21,6 +21,8 @@ export interface FinalReportOptions {
   readonly reporter: Reporter;
   /** Resolves when this host's workers have exited and freed their memory and GPUs. */
   readonly waitForWorkers: () => Promise<void>;
+  /** The slots of the workers that have trained to the end, whose GPUs are known to work. */
+  readonly finishedSlots: readonly number[];
   /** When this is aborted, the report is written without its slow plots. */
   readonly stop: AbortSignal;
 }
@@ -57,7 +59,7 @@ export async function writeFinalReport(
 async function summarise(
   { trainSeconds }: Report,
   { numWorkers, local, plugins }: Pick<JobOptions, 'numWorkers' | 'local' | 'plugins'>,
-  { folder, reporter, waitForWorkers, stop }: FinalReportOptions,
+  { folder, reporter, waitForWorkers, finishedSlots, stop }: FinalReportOptions,
 ): Promise<void> {
   // `local` is null under `circlet serve`, where this host runs no workers and may lack the data and TensorFlow.
   if (local === null) return;
@@ -67,14 +69,15 @@ async function summarise(
   const limit = AbortSignal.timeout(1000 * limitSeconds);
   try {
     // The task gets the threads of all workers that this process started, which `numOwn` counts in a multi-node job.
-    const threads = local.threads * (local.numOwn ?? numWorkers);
+    const threads = local.threads * Math.max(1, local.numOwn ?? numWorkers);
+    const gpu = local.gpus.find((_, slot) => finishedSlots.includes(slot));
     const write = (out: string): Promise<unknown> =>
       runInWorker(
         'summarise',
         { model: folder, out, threads, isAfterRun: true, plugin: plugins },
         { signal: AbortSignal.any([stop, limit]), onLine: (text) => reporter.note(text) },
         // In its own process group, the child does not get the terminal's Ctrl-C, which is for the coordinator alone.
-        { env: { ...process.env, ...gpuEnvironment(local.gpus[0] ?? '') }, ...OWN_GROUP },
+        { env: { ...process.env, ...gpuEnvironment(gpu) }, ...OWN_GROUP },
       );
     // This process puts the file in place, because only it knows whether it still has the run.
     await replaceFile(join(folder, SUMMARY_FILE), write);

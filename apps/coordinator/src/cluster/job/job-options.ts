@@ -37,6 +37,8 @@ export interface JobOptions {
   /** The plugin files that the user of this process named. Local workers load these, and never those of a stored recipe. */
   readonly plugins?: readonly string[] | undefined;
   readonly numWorkers: number;
+  /** The workers that a resume should start, if this job has too few GPUs for them. */
+  readonly wantedWorkers?: number | undefined;
   /** The number of micro-batches in a global batch. */
   readonly numShards: number;
   /** Micro-batch and activation checkpointing settings, tried until one fits the GPUs. Default: the recipe's own. */
@@ -138,6 +140,8 @@ export interface TaskGroup {
   readonly shares: readonly TaskShare[];
   /** The host of each worker whose task is absent. `numWorkers` includes them, and they have the last slots. */
   readonly absentWorkers: readonly string[];
+  /** The tasks whose GPUs cannot be counted. `numWorkers` has none of theirs, and each counts as one missing worker. */
+  readonly uncounted: readonly TaskShare['offer'][];
   /** The workers of this task. */
   readonly own: { readonly numWorkers: number; readonly gpus: readonly string[]; readonly threads: number };
   /** Returns the same tasks with at most this many workers. */

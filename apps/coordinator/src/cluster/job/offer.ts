@@ -30,6 +30,8 @@ export interface Offer {
   readonly hasData?: boolean;
   /** Why the task cannot train, or null. If it has `gpus` nonetheless, they are dead, and the job may do without them. */
   readonly problem: string | null;
+  /** Whether `problem` is that no GPU answers. If `gpus` is empty then, their number is unknown. */
+  readonly hasDeadDriver?: boolean;
   /** Whether `problem` comes from the machine, such as a dead GPU driver, and not from the user's flags. */
   readonly isNodeFault?: boolean;
 }

@@ -112,6 +112,7 @@ export function writeRunSettings(options: JobOptions, directory: RunDirectory): 
     build: process.env['CIRCLET_BUILD'],
     node: process.version,
     workers: numWorkers,
+    wantedWorkers: options.wantedWorkers,
     shards: numShards,
     threadsPerWorker: local?.threads ?? null,
     gpus: local?.gpus ?? [],

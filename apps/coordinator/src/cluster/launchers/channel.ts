@@ -34,7 +34,13 @@ export type TaskMessage =
   | { readonly kind: 'redirect'; readonly rank: number; readonly host: string }
   // A task that is refused tries the other ports, and then this one again.
   | { readonly kind: 'refused'; readonly reason: string }
-  | { readonly kind: 'start'; readonly workers: RemoteWorkers; readonly token: string | null }
+  // A task whose GPUs are uncounted sends a second offer once its driver answers, and then gets a second `start`.
+  | {
+      readonly kind: 'start';
+      readonly workers: RemoteWorkers;
+      readonly token: string | null;
+      readonly isUncounted?: boolean;
+    }
   | { readonly kind: 'timeout'; readonly timeoutMs: number }
   | { readonly kind: 'warning'; readonly text: string }
   | { readonly kind: 'restart'; readonly slot: number }

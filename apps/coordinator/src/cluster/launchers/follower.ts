@@ -11,6 +11,7 @@ import { type Channel, connectToTask, isWrongSecret, type TaskMessage } from './
 import type { Offer } from '../job/offer.ts';
 import { type JobSecret, SECRET_VARIABLE } from './secret.ts';
 import { describePorts } from './task.ts';
+import { type OfferAgain, startUntilCounted } from './uncounted-gpus.ts';
 
 /** A task is one process that a launcher such as Slurm started. The leader is the task that runs the coordinator. */
 export interface Leader {
@@ -25,6 +26,7 @@ export interface FollowOptions {
   readonly ports: readonly number[];
   /** This process's rank, GPUs and cores, which it sends to the leader. */
   readonly offer: Offer;
+  readonly offerAgain?: OfferAgain;
   /** The key that authenticates the job's processes. It comes from a shared file or an environment variable. */
   readonly secret: JobSecret;
   /** The user's code files that this node was given. Those that the leader names are never loaded. */
@@ -101,7 +103,7 @@ async function tryToFollow(
 async function serveLeader(
   leader: Leader,
   channel: Channel,
-  { offer, stop, reporter, onReport, plugins, overSsh }: FollowOptions,
+  { offer, offerAgain, stop, reporter, onReport, plugins, overSsh }: FollowOptions,
 ): Promise<number | Leader | string> {
   const self = `task ${offer.rank} of ${offer.size} on ${hostname()}`;
   const forwardStop = (): void => {
@@ -122,9 +124,10 @@ async function serveLeader(
       if (message.kind === 'warning') reporter.warn(message.text);
       if (message.kind === 'restart') workers?.restart(message.slot);
       if (message.kind === 'start') {
-        workers = startTaskWorkers(message, channel, plugins);
+        workers = startTaskWorkers(message, channel, plugins, offerAgain);
         const { numWorkers } = message.workers;
-        if (numWorkers > 0)
+        if (message.isUncounted === true) reporter.warn(`${self} waits for its GPUs. ${offer.problem ?? ''}`);
+        else if (numWorkers > 0)
           reporter.note(`${self} runs ${numWorkers} of the workers; task ${leader.rank} prints the log`);
         else reporter.warn(`${self} stays idle, because the run has no use for it or has begun without it.`);
       }
@@ -153,11 +156,16 @@ async function serveLeader(
 }
 
 function startTaskWorkers(
-  { workers, token }: TaskMessage & { readonly kind: 'start' },
+  { workers, token, isUncounted }: TaskMessage & { readonly kind: 'start' },
   channel: Channel,
   plugins: FollowOptions['plugins'],
+  offerAgain: OfferAgain | undefined,
 ): WorkerProcesses {
-  return startWorkers(
+  const start =
+    isUncounted === true
+      ? startUntilCounted(offerAgain, (offer) => channel.send({ kind: 'offer', offer }))
+      : startWorkers;
+  return start(
     { ...workers, plugins, environment: process.env, joinToken: () => token, tree: hostProcessTree() },
     {
       exited: (slot, how, bySignal, lastLines) => channel.send({ kind: 'exited', slot, how, bySignal, lastLines }),

@@ -12,6 +12,7 @@ import type { Absence } from './placement.ts';
 import { describePorts, LOOPBACK, type Task } from './task.ts';
 import { type ConnectedTasks, type Follower, taskGroup } from './task-group.ts';
 import type { TaskStop } from './task-stop.ts';
+import type { OfferAgain } from './uncounted-gpus.ts';
 
 /**
  * The leader's connections to the other tasks of a job, its followers. A task is a process that a launcher such as
@@ -28,7 +29,7 @@ export interface Followers {
   /** The address at which all tasks reach the node of a task. */
   addressOf(rank: number): string;
   /** Returns what the coordinator needs to run workers in all tasks. @throws UsageError */
-  group(totalWorkers: number | undefined): TaskGroup;
+  group(totalWorkers: number | undefined, offerAgain?: OfferAgain): TaskGroup;
   /** Stops listening, sends a last message to every task and disconnects. */
   close(last: TaskMessage): Promise<void>;
 }
@@ -59,7 +60,7 @@ export async function acceptFollowers(
   return {
     gather: (timeoutMs, warn) => rendezvous.gather(task, timeoutMs, Math.min(lastCallMs, timeoutMs / 2), warn),
     addressOf: (rank) => rendezvous.addressOf(rank),
-    group: (totalWorkers) => taskGroup(rendezvous, totalWorkers),
+    group: (totalWorkers, offerAgain) => taskGroup(rendezvous, { totalWorkers, offerAgain }),
     async close(last) {
       rendezvous.isClosed = true;
       stopListening();
@@ -232,7 +233,8 @@ function problemOf(offer: Offer, leaderOffer: Offer, all: readonly Offer[]): Err
     );
   }
   // The workers of dead GPUs report them, and the coordinator decides whether enough others are left.
-  const isDispensable = offer.gpus.length > 0 && all.some(({ gpus, problem }) => problem === null && gpus.length > 0);
+  const isDispensable =
+    offer.hasDeadDriver === true && all.some(({ gpus, problem }) => problem === null && gpus.length > 0);
   if (offer.problem !== null && !isDispensable) {
     const isNodeFault = offer.isNodeFault === true || all.some(({ problem }) => problem === null);
     return new (isNodeFault ? NodeFaultError : UsageError)(`${who}: ${offer.problem}`);

@@ -27,6 +27,16 @@ export function electLeader(offers: readonly Offer[]): Offer {
 }
 
 /**
+ * Tells whether the number of a task's GPUs is unknown. Dead GPUs have no UUIDs, so two tasks of a host that name the same
+ * ones may share them, or each have its own under the same indices.
+ */
+export function isUncounted(offer: Offer, offers: readonly Offer[]): boolean {
+  if (offer.hasDeadDriver !== true) return false;
+  const namesOf = ({ host, gpus }: Offer): string => JSON.stringify([host, gpus]);
+  return offer.gpus.length === 0 || offers.some((other) => other !== offer && namesOf(other) === namesOf(offer));
+}
+
+/**
  * Gives each task its workers, GPUs and threads, with slots in the order of `offers`.
  *
  * @param totalWorkers - The value of `--workers`. By default there is one worker for each GPU, or for each task on the CPU.
@@ -58,9 +68,11 @@ export function placeWorkers(
     const endGpu = Math.floor(((position + 1) * ids.length) / peers.length);
     return ids.slice(firstGpu, Math.max(firstGpu + 1, endGpu));
   });
-  const numDevices = gpusByTask.map(({ length }) => Math.max(1, length));
-  // The workers that are too many for the GPUs that answer were meant for a task whose GPUs do not.
-  const capacities = numDevices.map((count, index) => (offers[index]?.problem == null ? count : Infinity));
+  const numDevices = gpusByTask.map(({ length }, index) =>
+    isUncounted(offers[index] as Offer, offers) ? 0 : Math.max(1, length),
+  );
+  // The workers that are too many for the counted GPUs were meant for the uncounted ones.
+  const capacities = numDevices.map((count) => count || Infinity);
   const numWanted = totalWorkers === undefined ? numDevices : dealWorkers(totalWorkers, capacities);
   let numLeft = maxWorkers;
   const assignments = offers.map((offer, index) => {

@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { CIRCLET_VERSION, commandLine, EXIT, expandHome, IGNORES_HANGUP, messageOf, UsageError } from '@circlet/common';
 import { chooseGpus, DeviceError } from '@circlet/tensorflow/hardware';
 import { installForDevice } from '@circlet/tensorflow/install';
+import { namedGpus } from '@circlet/tensorflow/internal';
 import { codeHash } from '@circlet/worker/tasks';
 import type { Caller } from '../../caller.ts';
 import { allocatedCores } from '../settings/defaults.ts';
@@ -102,6 +103,7 @@ export async function runTask(
         : follow(leader, {
             ports,
             offer,
+            offerAgain: () => offerOf(task, flags, stop.signal),
             secret,
             plugins,
             timeoutMs,
@@ -154,7 +156,7 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
       await metrics?.end('resumed');
       return { ...leader, isOnOtherNode };
     }
-    const group = offers === null ? null : followers.group(flags.workers);
+    const group = offers === null ? null : followers.group(flags.workers, () => offerOf(task, flags, stop.signal));
     const [warning] = offers?.flatMap((other) => overruledFlagsWarning(other, offer) ?? []) ?? [];
     if (warning !== undefined) reporter.warn(warning);
     const releaseMetricsPort = async (): Promise<void> => await metrics?.[Symbol.asyncDispose]();
@@ -236,10 +238,10 @@ async function offerOf(
     await installForDevice(device, signal);
     return { ...offer, gpus: [...gpus.map(({ id, uuid }) => ({ id, uuid })), ...dead.map(asDead)] };
   } catch (error) {
-    // Without a driver, the number of GPUs is unknown, and one stands for all.
-    const dead = error instanceof DeviceError && error.fault === 'driver' ? (error.dead ?? ['0']) : [];
+    const hasDeadDriver = error instanceof DeviceError && error.fault === 'driver';
+    const dead = hasDeadDriver ? (error.dead ?? namedGpus(process.env)) : [];
     // Unless other nodes can make up for dead GPUs, the leader fails the whole job, so that no task waits for this one.
-    return { ...offer, gpus: dead.map(asDead), ...describeSetupError(error, hasGpus) };
+    return { ...offer, gpus: dead.map(asDead), hasDeadDriver, ...describeSetupError(error, hasGpus) };
   }
 }
 

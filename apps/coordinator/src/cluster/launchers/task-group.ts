@@ -12,7 +12,8 @@ import {
 import type { Channel, RemoteWorkers, TaskMessage } from './channel.ts';
 import { overruledFlagsWarning } from './overruled-flags.ts';
 import type { Offer } from '../job/offer.ts';
-import { type Absence, type Placement, placeWorkers } from './placement.ts';
+import { type Absence, isUncounted, type Placement, placeWorkers } from './placement.ts';
+import { hasWorkingGpus, type OfferAgain, placeCounted, placeUncounted, startUntilCounted } from './uncounted-gpus.ts';
 
 const LEAVE_POLL_MS = 250;
 const TIMEOUT_POLL_MS = 1_000;
@@ -39,16 +40,28 @@ export interface ConnectedTasks {
   addressOf(rank: number): string;
 }
 
+interface GroupOptions {
+  /** The value of `--workers`. */
+  readonly totalWorkers: number | undefined;
+  readonly maxWorkers?: number;
+  /** Looks at the leader's hardware again. */
+  readonly offerAgain: OfferAgain | undefined;
+}
+
 /** Divides the workers among the tasks. @throws UsageError */
-export function taskGroup(tasks: ConnectedTasks, totalWorkers: number | undefined, maxWorkers?: number): TaskGroup {
+export function taskGroup(tasks: ConnectedTasks, groupOptions: GroupOptions): TaskGroup {
+  const { totalWorkers, maxWorkers = Infinity, offerAgain } = groupOptions;
   const offers = allOffers(tasks);
   const placements = placeWorkers(offers, totalWorkers, maxWorkers);
   const numWorkersOf = ({ rank }: Offer): number => placements.find((one) => one.rank === rank)?.numWorkers ?? 0;
+  // A recipe that leaves counted GPUs idle has no use for further ones.
+  const usesAll = totalWorkers === undefined && countWorkers(placeWorkers(offers)) <= maxWorkers;
+  const uncounted = offers.filter((offer) => isUncounted(offer, offers) && (usesAll || numWorkersOf(offer) > 0));
   return {
     address: tasks.leaderAddress(),
     numTasks: offers.length,
     numNodes: new Set(offers.map(({ host }) => host)).size,
-    numWorkers: placements.reduce((sum, { numWorkers }) => sum + numWorkers, 0),
+    numWorkers: countWorkers(placements),
     numGpus: placements.reduce((sum, { gpus }) => sum + gpus.length, 0),
     // A task's flags may hold credentials, and the shares are written to a file.
     shares: tasks.offers.map(({ options: _options, ...offer }) => ({
@@ -59,10 +72,16 @@ export function taskGroup(tasks: ConnectedTasks, totalWorkers: number | undefine
     absentWorkers: (tasks.absence?.offers ?? []).flatMap((offer) =>
       new Array<string>(numWorkersOf(offer)).fill(offer.host),
     ),
+    uncounted: usesAll ? uncounted : [],
     own: placements[0] as Placement,
-    limitedTo: (limit) => taskGroup(tasks, totalWorkers, limit),
-    startWorkers: (options, handlers, run) => startOnAllTasks(tasks, placements, options, handlers, run),
+    limitedTo: (limit) => taskGroup(tasks, { ...groupOptions, maxWorkers: limit }),
+    startWorkers: (options, handlers, run) =>
+      startOnAllTasks(tasks, { planned: placements, uncounted, offerAgain }, options, handlers, run),
   };
+}
+
+function countWorkers(placements: readonly Placement[]): number {
+  return placements.reduce((sum, { numWorkers }) => sum + numWorkers, 0);
 }
 
 function allOffers({ offers, absence }: ConnectedTasks): Offer[] {
@@ -71,15 +90,35 @@ function allOffers({ offers, absence }: ConnectedTasks): Offer[] {
 
 function startOnAllTasks(
   tasks: ConnectedTasks,
-  placements: readonly Placement[],
+  { planned, uncounted, offerAgain }: Pick<GroupOptions, 'offerAgain'> & { planned: Placement[]; uncounted: Offer[] },
   options: WorkerProcessesOptions,
   handlers: WorkerProcessesHandlers,
   run: GroupRun,
 ): WorkerProcesses {
   const { leaderOffer, present } = tasks;
   const offers = allOffers(tasks);
-  const slots = Array.from({ length: options.numWorkers }, (_, slot) => slot);
-  const taskOfSlot = (slot: number): number => placements.findLast(({ firstSlot }) => firstSlot <= slot)?.rank ?? 0;
+  const placements = planned.map((placement) => {
+    const index = uncounted.findIndex(({ rank }) => rank === placement.rank);
+    return index < 0 ? placement : placeUncounted(placement, options.numWorkers, index);
+  });
+  const uncountedRanks = new Set(uncounted.map(({ rank }) => rank));
+  const workersFor = (offer: Offer): RemoteWorkers => {
+    const index = offers.findIndex(({ rank }) => rank === offer.rank);
+    if (hasWorkingGpus(offer) && uncountedRanks.delete(offer.rank)) {
+      const taken = offers.flatMap(({ gpus }, at) => gpus.filter(({ id }) => placements[at]?.gpus.includes(id)));
+      const takenUuids = taken.map(({ uuid }) => uuid);
+      placements[index] = placeCounted(
+        placements[index] as Placement,
+        offer,
+        takenUuids,
+        planned[index]?.numWorkers ?? 0,
+      );
+      offers[index] = offer;
+    }
+    return optionsForTask(options, placementOf(offer, offers, placements), run);
+  };
+  const taskOfSlot = (slot: number): number =>
+    placements.find(({ firstSlot, numWorkers }) => firstSlot <= slot && slot < firstSlot + numWorkers)?.rank ?? -1;
   const reportLost = (slot: number): void =>
     handlers.exited(slot, `was lost with task ${taskOfSlot(slot)}`, /* bySignal */ true, /* lastLines */ []);
   let timeoutMs = run.taskTimeoutMs();
@@ -95,13 +134,16 @@ function startOnAllTasks(
     present.forEach(({ channel }) => shareTimeout(channel));
   }, TIMEOUT_POLL_MS).unref();
   const startOnFollower = ({ offer, channel }: Follower): void => {
-    const workers = optionsForTask(options, placementOf(offer, offers, placements), run);
+    const workers = workersFor(offer);
     const warning = overruledFlagsWarning(offer, leaderOffer);
     if (warning !== null) channel.send({ kind: 'warning', text: warning });
     shareTimeout(channel);
-    channel.send({ kind: 'start', workers, token: run.token });
+    channel.send({ kind: 'start', workers, token: run.token, isUncounted: uncountedRanks.has(offer.rank) });
   };
-  const slotsOf = (rank: number): number[] => slots.filter((slot) => taskOfSlot(slot) === rank);
+  const slotsOf = (rank: number): number[] => {
+    const { firstSlot = 0, numWorkers = 0 } = placements.find((placement) => placement.rank === rank) ?? {};
+    return Array.from({ length: numWorkers }, (_, index) => firstSlot + index);
+  };
   /** The tasks that have asked to leave. The end of their workers is reported once, when they disconnect. */
   const leavers = new WeakSet<Follower>();
   const isLeaving = (slot: number): boolean => leavers.has(present.get(taskOfSlot(slot)) as Follower);
@@ -115,6 +157,8 @@ function startOnAllTasks(
   tasks.listeners = {
     arrived: startOnFollower,
     message(message) {
+      if (message.kind === 'offer' && uncountedRanks.has(message.offer.rank) && present.has(message.offer.rank))
+        startOnFollower({ ...(present.get(message.offer.rank) as Follower), offer: message.offer });
       if (message.kind === 'line') handlers.line(message.slot, message.text);
       if (message.kind === 'crashed') handlers.crashed?.(message.crash);
       if (message.kind === 'exited' && !isLeaving(message.slot))
@@ -129,14 +173,20 @@ function startOnAllTasks(
   for (const { rank } of tasks.offers) {
     if (rank !== leaderOffer.rank && !present.has(rank)) slotsOf(rank).forEach(reportLost);
   }
-  const local = startWorkers({ ...options, ...optionsForTask(options, placements[0] as Placement, run) }, handlers);
+  const startHere = (offer: Offer): WorkerProcesses => {
+    const own = { ...options, ...workersFor(offer) };
+    if (!uncountedRanks.has(offer.rank)) return startWorkers(own, handlers);
+    return startUntilCounted(offerAgain, (counted) => (local = startHere(counted)))(own, handlers);
+  };
+  let local = startHere(leaderOffer);
   return {
-    ...local,
+    ended: () => local.ended(),
+    kill: () => local.kill(),
     // `started` lists the processes that a later coordinator could adopt. These workers exit with their task instead.
     started: [],
     placeOf(slot) {
       const rank = taskOfSlot(slot);
-      const offer = present.get(rank)?.offer ?? (offers.find((other) => other.rank === rank) as Offer);
+      const offer = present.get(rank)?.offer ?? offers.find((other) => other.rank === rank) ?? leaderOffer;
       return { host: offer.host, isLost: rank !== leaderOffer.rank && !present.has(rank) };
     },
     restart(slot) {

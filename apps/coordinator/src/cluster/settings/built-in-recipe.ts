@@ -19,16 +19,7 @@ export function defaultRecipe(flags: RecipeFlags, stored: Recipe | null = null):
   return source === undefined || hasOnlyEmoji || beganWithEmoji ? EMOJI_RECIPE : PHOTOS_RECIPE;
 }
 
-/** Unsets a built-in recipe's own micro-batch size if it would leave a worker without any images. */
-export function withWorkForAll<F extends RecipeFlags>(flags: F, name: string, numWorkers: number): F {
-  const given = flagValues(flags);
-  if (name !== 'market-r18' || 'batch.shardSize' in given) return flags;
-  const { global, shardSize } = readRecipe(name).batch;
-  const hasEnough = numWorkers * (shardSize ?? 1) <= Number(flags.batchSize ?? given['batch.global'] ?? global);
-  return hasEnough ? flags : { ...flags, set: ['batch.shardSize=null', ...(flags.set ?? [])] };
-}
-
-/** These keys of built-in recipes have other values in an earlier release, or for another number of workers. */
+/** These keys of built-in recipes have other values in an earlier release. */
 const REVISED_KEYS: readonly (readonly [recipes: RegExp, keys: readonly string[]])[] = [
   [/^market-r18$/, ['batch.shardSize']],
   [/^paper\/table4-.*-circle$/, ['data.sampler', 'freezeBackbone.steps']],

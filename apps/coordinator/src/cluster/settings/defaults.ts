@@ -22,9 +22,10 @@ export function numWorkersOf(
   limits: CgroupLimits = cgroupLimits(),
 ): Reasoned<number> {
   if (flag !== undefined) return { value: flag, because: '--workers sets it' };
+  const resumed = (gpus.length > 0 ? resume?.wantedWorkers : undefined) ?? resume?.workers;
   // Workers share a GPU only if the flag asks for that.
-  if (resume?.workers != null && (gpus.length === 0 || resume.workers <= gpus.length))
-    return { value: resume.workers, because: `the resumed run ${resume.run} had that many` };
+  if (resumed != null && (gpus.length === 0 || resumed <= gpus.length))
+    return { value: resumed, because: `the resumed run ${resume?.run} had that many` };
   if (gpus.length > 0) return { value: gpus.length, because: 'each GPU gets one worker' };
   const capacity = Math.min(limits.cores ?? Infinity, (limits.memoryBytes ?? Infinity) / MIN_WORKER_BYTES);
   return capacity < DEFAULT_WORKERS

@@ -17,7 +17,8 @@ export function microBatchesFor(recipe: Recipe, numWorkers: number, keptSize: nu
     throw new UsageError(
       `--workers: expected at most ${numEqual}, got ${numWorkers}. ` +
         `Each worker needs a micro-batch of ${shardSize} images; ` +
-        'a smaller batch.microBatchSize makes more micro-batches.',
+        'a smaller batch.microBatchSize makes more micro-batches.' +
+        (recipe.deterministic ? '' : ' --set=batch.microBatchSize=null gives the workers equal shares.'),
     );
   }
   if (shardSize !== null) return numEqual;

@@ -18,6 +18,8 @@ export interface ResumePoint {
   readonly recipe: string;
   /** The run's number of workers, or null if it is unknown. */
   readonly workers: number | null;
+  /** The workers that the run had before its last job, if that job had too few GPUs for them. */
+  readonly wantedWorkers?: number | undefined;
   /** The run's number of micro-batches in a step, or null if it is unknown. */
   readonly shards: number | null;
   readonly xlaFailure?: XlaFailure;
@@ -62,7 +64,7 @@ function holdsCheckpoints(folder: string): boolean {
 }
 
 /** Reads the run's run.json. It gives only defaults, so a damaged file is ignored. */
-function readRunJson(run: string): Pick<ResumePoint, 'workers' | 'shards' | 'xlaFailure'> {
+function readRunJson(run: string): Pick<ResumePoint, 'workers' | 'wantedWorkers' | 'shards' | 'xlaFailure'> {
   const count = (value: unknown): number | null =>
     Number.isInteger(value) && Number(value) > 0 ? Number(value) : null;
   try {
@@ -72,6 +74,7 @@ function readRunJson(run: string): Pick<ResumePoint, 'workers' | 'shards' | 'xla
     const { platform, error } = (start['xlaFailure'] ?? {}) as Record<string, unknown>;
     return {
       workers: (workers ?? 0) <= MAX_WORKERS ? workers : null,
+      wantedWorkers: count(start['wantedWorkers']) ?? undefined,
       shards: count(start['shards']),
       ...(typeof platform === 'string' && typeof error === 'string' ? { xlaFailure: { platform, error } } : {}),
     };

@@ -71,6 +71,15 @@ export async function listGpus(environment: NodeJS.ProcessEnv, options?: QueryOp
   return selectionOf(gpus, dead, numInstalled);
 }
 
+/** Returns the entries of CUDA_VISIBLE_DEVICES, which tell a job's GPUs even while the driver is dead. */
+export function namedGpus(environment: NodeJS.ProcessEnv): string[] {
+  const entries = `${environment['CUDA_VISIBLE_DEVICES'] ?? ''},`.split(',').map((entry) => entry.trim());
+  return entries.slice(
+    0,
+    entries.findIndex((entry) => END_OF_LIST.test(entry)),
+  );
+}
+
 /** @throws DeviceError if only dead GPUs are visible, because the CPU must not take their place */
 function selectionOf(gpus: readonly Gpu[], deadGpus: readonly DeadGpu[], numInstalled: number): GpuSelection {
   if (deadGpus.length === 0) return { gpus, numInstalled, problem: null };

@@ -77,7 +77,7 @@ export async function surveyGpus(
     };
     return [{ gpu, isMig: mig === 'Enabled' }];
   });
-  if (boards.length === 0 && table.trim() !== '') throw queryFailed(`printed no list of GPUs: ${firstLine(table)}`);
+  if (boards.length === 0 && table.trim() !== '') throw queryFailed(`printed no list of GPUs: ${mainLine(table)}`);
   const hasMig = boards.some(({ isMig }) => isMig);
   if (!hasMig && dead.length === 0) return { gpus: boards.map(({ gpu }) => gpu), dead };
   const listing = hasMig
@@ -121,10 +121,10 @@ export async function queryGpus(
       typeof answer === 'string' ? answer.split('\n').find((line) => line.startsWith(`${index},`)) : undefined;
     if (row !== undefined) rows.push(row);
     else
-      dead.push({ id: String(index), reason: firstLine(typeof answer === 'string' ? answer : (answer.printed ?? '')) });
+      dead.push({ id: String(index), reason: mainLine(typeof answer === 'string' ? answer : (answer.printed ?? '')) });
   }
   // No index was reported as absent, so the number of GPUs is unknown.
-  if (rows.length === 0) throw typeof all === 'string' ? queryFailed(`failed: ${firstLine(all)}`) : all;
+  if (rows.length === 0) throw typeof all === 'string' ? queryFailed(`failed: ${mainLine(all)}`) : all;
   const lastIndex = Number.parseInt(rows.at(-1) as string, 10);
   return { table: rows.join('\n'), dead: dead.filter(({ id }, at) => at === 0 || Number(id) < lastIndex) };
 }
@@ -172,8 +172,10 @@ export function runNvidiaSmi(
       clearTimeout(timer);
       const printed = `${stdout}\n${stderr}`;
       if (printed.includes('No devices were found') && !printed.includes(LOST_GPU)) return resolve('');
-      if (code === 0 || code === EXIT_CORRUPT_INFOROM) return resolve(stdout);
-      const error = queryFailed(`failed (${signal ?? `exit code ${code}`}): ${firstLine(printed)}`);
+      // A lost GPU may be mentioned on either stream, even if the exit code is 0.
+      const lost = stderr.split('\n').filter((line) => line.includes(LOST_GPU));
+      if (code === 0 || code === EXIT_CORRUPT_INFOROM) return resolve([stdout, ...lost].join('\n'));
+      const error = queryFailed(`failed (${signal ?? `exit code ${code}`}): ${mainLine(printed)}`);
       reject(EXITS_WITHOUT_DRIVER.includes(code) ? error : Object.assign(error, { printed }));
     });
   });
@@ -191,6 +193,8 @@ function queryFailed(problem: string, remedy = 'Repair the driver until nvidia-s
   return Object.assign(error, { fault: 'driver' as const });
 }
 
-function firstLine(text: string): string {
-  return readable(text.trim().split('\n')[0] || 'it printed nothing', 300);
+/** Returns the line about a lost GPU, or else the first one. */
+function mainLine(text: string): string {
+  const lines = text.trim().split('\n');
+  return readable(lines.find((line) => line.includes(LOST_GPU)) || lines[0] || 'it printed nothing', 300);
 }
