@@ -95,8 +95,11 @@ export interface BuiltWorker extends AsyncDisposable {
   checkShare(trainer: Trainer, generation: Pick<ControlBodies['prepare'], 'rank' | 'members'>): void;
   /** Makes the trainer and the data follow the run's clock, which comes with its checkpoint or from a peer. */
   setClock(clock: StepClock | undefined): void;
-  /** Returns the trainer. If the class weights are sharded, another rank or world size builds a new one. */
-  trainerAt(place: Place): Promise<Trainer>;
+  /**
+   * Returns the trainer. If the class weights are sharded, another rank or world size builds a new one.
+   * @param skipInit - Leaves a new trainer without weights, because it will restore a checkpoint.
+   */
+  trainerAt(place: Place, skipInit?: boolean): Promise<Trainer>;
   /** Builds the network of another recipe, only to embed with it. The caller disposes of it. */
   readonly createEmbedder: (recipe: Recipe) => Trainer;
 }
@@ -254,7 +257,7 @@ export async function buildWorker(
     // Embedding uses neither classes nor micro-batches, so both counts are placeholders.
     createEmbedder: (other) =>
       createTrainer({ ...trainerOptions, recipe: other, numClasses: 1, group: null, numShards: 1 }),
-    async trainerAt(place) {
+    async trainerAt(place, skipInit = false) {
       const isSamePlace = lastPlace !== undefined && place.rank === lastPlace.rank && place.size === lastPlace.size;
       if (recipe.head.sharded && !isSamePlace) {
         await trainer?.[Symbol.asyncDispose]();
@@ -262,7 +265,7 @@ export async function buildWorker(
       }
       lastPlace = place;
       // The trainer gets its process group later, through `regroup`.
-      trainer ??= createTrainer({ ...trainerOptions, ...division, group: null, place });
+      trainer ??= createTrainer({ ...trainerOptions, ...division, group: null, place, skipInit });
       return trainer;
     },
     async [Symbol.asyncDispose]() {

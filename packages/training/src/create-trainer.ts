@@ -7,7 +7,7 @@ import { assertRateFactorsNameLayers } from './optimizer/parameter-groups.ts';
 import { scheduleFactor } from './optimizer/schedule.ts';
 import { UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';
 import { memoryWith } from './plan/estimate-memory.ts';
-import { numValues, withFrozenBackbone } from './plan/model.ts';
+import { numValues, withBlankWeights, withFrozenBackbone } from './plan/model.ts';
 import { allReducedParameters, planTraining, type TrainerOptions, type TrainingPlan } from './plan/training-plan.ts';
 import { replicaHashes } from './replica/replica-hashes.ts';
 import { withViews } from './state/flat-variables.ts';
@@ -58,7 +58,12 @@ export function createTrainer(options: TrainerOptions): Trainer {
   let plan = planTraining(options, group ?? options.place ?? null);
   // A trainer that only embeds has one placeholder class, and lacks the parameters of a plugin's loss.
   if (options.numClasses > 1) assertRateFactorsNameLayers(recipe.optimizer, plan.model);
-  const variables = createVariables(engine, plan.model, recipe);
+  const variables = createVariables(
+    engine,
+    plan.model,
+    recipe,
+    options.skipInit === true ? withBlankWeights(plan.model) : plan.model,
+  );
   const optimizer = optimizerStep(engine, plan, variables, clock);
   const embed = embedder(engine, recipe, plan.model, variables, options.embedPrecision ?? 'fp32');
   const trainingMode = trainingModeEmbedder(engine, recipe, plan.model, variables);

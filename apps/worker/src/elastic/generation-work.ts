@@ -130,7 +130,7 @@ async function synchronizeState(self: Participant, generation: Generation): Prom
     rankState.hasState = false;
   }
   worker.setShares(prepare.shares);
-  const trainer = await worker.trainerAt({ rank, size: members.length });
+  const trainer = await worker.trainerAt({ rank, size: members.length }, /* skipInit */ prepare.resumePath !== '');
   self.trainer = trainer;
   trainer.regroup(group);
   try {
@@ -153,7 +153,8 @@ async function synchronizeState(self: Participant, generation: Generation): Prom
     onDifference: (difference) => link.send('replicasDiffered', difference),
     keepEvidence: replicaEvidence(runFolder),
   });
-  if (rank === 0 && !hasStateSource) worker.data.warnings.forEach((text) => log('warn', text));
+  // Only a job that has trained has `prepare.data`, and it has shown these warnings.
+  if (rank === 0 && !hasStateSource && prepare.data == null) worker.data.warnings.forEach((text) => log('warn', text));
   await syncRankState(rankState, trainer, group, prepare, {
     settle: check.settle,
     restoreCheckpoint: () => restoreCheckpoint(self, generation),
@@ -217,9 +218,14 @@ function checkImages({ worker: { data }, log }: Participant, prepare: Generation
   );
 }
 
-async function startNewRun(self: Participant, { group, signal }: Generation): ReturnType<typeof initializeWeights> {
+async function startNewRun(
+  self: Participant,
+  { prepare, group, signal }: Generation,
+): ReturnType<typeof initializeWeights> {
   const { trainer, link, runFolder, memory, log } = self;
   const { createEmbedder, data, recipe, verificationSets } = self.worker;
+  // A trainer that expected a checkpoint may have drawn no weights.
+  if (prepare.resumePath !== '') trainer.startOver();
   // The worker that was expected to be rank 0 does this earlier, unless the run has started without it.
   if (group.rank === 0 && self.welcome.rank !== 0)
     for (const text of await prepareRecord(data, verificationSets, self.welcome, link)) log('warn', text);

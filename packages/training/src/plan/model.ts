@@ -2,6 +2,7 @@ import { drawParameters, initialBuffers, type Network, type ParameterSpec, type 
 import { numElements } from '@circlet/common';
 import { initialClassWeights } from '@circlet/loss';
 import { cachesFeatures, type OptimizerRecipe, type ParameterGroup, type Recipe } from '@circlet/recipe';
+import { LOSS_PREFIX } from '../objective/loss-state.ts';
 import type { HeadPlan } from './head-plan.ts';
 
 /** The name of the class weights, [C, D], with one row for each class or sub-center. If they are sharded, each rank has a range of rows. */
@@ -82,6 +83,18 @@ export function buildModel(
       if (head === null) return;
       const { totalRows: numClasses, firstRow: firstClass, numRows } = head;
       yield [HEAD, initialClassWeights({ dimension, seed, numClasses, firstClass, numRows })];
+    },
+  };
+}
+
+/** Returns the model with zeros for initial values, unless a loss has tensors of its own, which a checkpoint may lack. */
+export function withBlankWeights(model: Model): Model {
+  if (model.parameters.some(({ name }) => name.startsWith(LOSS_PREFIX))) return model;
+  return {
+    ...model,
+    *initialValues() {
+      for (const { name, shape } of [...model.parameters, ...model.buffers])
+        yield [name, new Float32Array(numElements(shape))];
     },
   };
 }

@@ -30,6 +30,8 @@ export interface TrainerOptions {
   readonly embedPrecision?: Recipe['precision'];
   /** The caller's own backbone, which replaces the one that `recipe.model` names. */
   readonly network?: Network;
+  /** Skips drawing the initial weights, which takes seconds in a large model. `restore` or `startOver` must follow. */
+  readonly skipInit?: boolean;
   /** The number of classes in the training data. */
   readonly numClasses: number;
   /** The number of micro-batches in the global batch. It must divide the batch, or be a multiple of the world size. */

@@ -56,8 +56,8 @@ export function isCorrectedMoment(name: string): boolean {
   );
 }
 
-/** Creates all variables with their initial values. */
-export function createVariables(engine: Engine, model: Model, recipe: Recipe): TrainingVariables {
+/** Creates all variables with the initial values of `first`. A reset writes those of `model`. */
+export function createVariables(engine: Engine, model: Model, recipe: Recipe, first: Model = model): TrainingVariables {
   const groups = parameterGroups(model, recipe.optimizer, engine);
   const flats = createFlatVariables(engine, model, recipe, groups);
   // `storage` has the variables that own memory, and `views` the ranges of flat ones. A checkpoint has both kinds.
@@ -65,7 +65,7 @@ export function createVariables(engine: Engine, model: Model, recipe: Recipe): T
   const storage = new Map(flats.map((flat) => [flat.storage.name, flat.storage]));
   const checkpointVariables = new Map<string, Variable>();
   const viewValues: [Variable, Float32Array][] = [];
-  for (const { name, shape, values } of initialValues(model, recipe)) {
+  for (const { name, shape, values } of initialValues(first, recipe)) {
     // A tensor that no flat vector holds gets its own variable. The views' values are uploaded together afterwards.
     const view = views.get(name);
     if (view === undefined) storage.set(name, engine.createVariable(name, { shape, dtype: 'float32' }, values));
