@@ -45,3 +45,24 @@ it.each([
     expect(await circlet('coordinator', ['audit', 'run'], { cwd })).toMatchObject({ exitCode: 0 });
   },
 );
+
+it('saves and says why when a sharded head does not fit into the worker that stays', async () => {
+  const cwd = trainingFolder(8);
+  let isAsked = false;
+  const onStdout = (soFar: string): void => {
+    if (!isAsked && soFar.includes('"event":"step"'))
+      isAsked = process.kill(Number(/"pid":(\d+)/.exec(soFar)?.[1]), 'SIGTERM');
+  };
+  // The weights, their momentum and their gradient take 128 MiB each, and a GPU has 370 MiB.
+  const head = ['--set=losses=[{ kind: subcenter-arcface, centers: 512 }]', '--embedding-dim=1024'];
+  const flags = ['launch', '--recipe=tiny.yaml', ...ONE_STEP, '--steps=999', '--epochs=99', '--log-format=json'];
+  const machine = { gpus: 2, hiddenMiB: 80 * 1024 - 370, cwd, onStdout };
+  const { exitCode, stdout } = await circlet(
+    'coordinator',
+    [...flags, ...head, '--set=xla=false', '--worker-wait=1'],
+    machine,
+  );
+  expect(exitCode, stdout).toBe(1);
+  expect(stdout).toMatch(/"isStepSaved":true.*"head resharded"/);
+  expect(stdout).toMatch(/head does not fit into 1 worker.*The last checkpoint/);
+});

@@ -50,7 +50,7 @@ export function proposesRetry({ nextMemoryPlan, xlaPlatform }: Failure): boolean
 /**
  * Recognizes V8's failure to allocate an array, TensorFlow's TF_RESOURCE_EXHAUSTED (8), and oneDNN's out_of_memory (1),
  * which TensorFlow reports as TF_ABORTED (10) like every oneDNN error. A convolution for whose workspace there is no
- * room fails with another status, and quotes the allocator.
+ * room fails with another status, and quotes the allocator. A copy to a full GPU finds its destination not initialized.
  */
 export function isOutOfMemory(error: unknown): error is Error {
   const { code, status, message } = error as Error & { readonly code?: string; readonly status?: number };
@@ -58,6 +58,8 @@ export function isOutOfMemory(error: unknown): error is Error {
   // TensorFlow has the same status for a full disk and for other resources of the system.
   if (/No space left|quota exceeded|File too large|Too many (?:open files|links)/i.test(message)) return false;
   return (
-    status === 8 || (status === 10 && /\bStatus: 1,/.test(message)) || /out of memory|OUT_OF_MEMORY/i.test(message)
+    status === 8 ||
+    (status === 10 && /\bStatus: 1,/.test(message)) ||
+    /out of memory|OUT_OF_MEMORY|Dst tensor is not initialized/i.test(message)
   );
 }
