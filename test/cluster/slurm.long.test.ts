@@ -95,6 +95,31 @@ it('keeps training when Slurm has noticed a lost node, and requeues a job that h
   await slurm.untilQueue('PENDING');
 });
 
+it("resumes each trial of the manual's sweep after a preemption", async ({ skip }) => {
+  skip(whyNoSlurm() !== '', whyNoSlurm());
+  using place = temporaryPlace();
+  await using nodes = await twoNodes(place);
+  using slurm = await startSlurm(place, nodes, 'pgid');
+  const [script = ''] =
+    /#!\/bin\/bash\n[^`]*--standalone[^`]*/.exec(readFileSync(join(workspace, 'docs/scale/monitoring.md'), 'utf8')) ??
+    [];
+  const flags = endlessRun(place).filter((flag) => !flag.startsWith('--run-dir'));
+  writeFileSync(join(place.path, 'sweep.sh'), script.replace('--data=photos', `${flags.join(' ')} --workers=1`));
+  const job = await slurm.run('sbatch', '--parsable', '--ntasks=2', '--output=slurm.out', 'sweep.sh');
+  const trials = ['sweep/32', 'sweep/64'];
+  for (const trial of trials) await trainsAgain(place, trial, 1);
+  // This signals only the tasks, so it is their exit code that makes the script requeue the job.
+  await slurm.run('scancel', '--signal=TERM', job);
+  await slurm.untilQueue('PENDING');
+  const savedSteps = trials.map((trial) => expectSavedOnStop(place, trial, 1));
+  await slurm.restart(job);
+  for (const trial of trials) await trainsAgain(place, trial, 2);
+  for (const trial of trials) await slurm.run('circlet', 'stop', trial);
+  await slurm.untilQueue('');
+  expect(trials.map((trial) => firstStepOf(place, trial))).toEqual(savedSteps);
+  expect(await slurm.run('scontrol', 'show', 'job', job)).toMatch(/JobState=COMPLETED.*Restarts=1/s);
+});
+
 describe.for(TRACKINGS)('with proctrack/%s', (tracking) => {
   it("saves on scancel under the README's line, Nx and the script, and warns and ends under npx", async ({ skip }) => {
     skip(whyNoSlurm(tracking) !== '', whyNoSlurm(tracking));

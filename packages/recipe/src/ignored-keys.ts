@@ -27,6 +27,11 @@ export function ignoredKeys(recipe: Recipe): { readonly key: string; readonly ne
       validation.maxImages?.validation !== undefined && validation.classEvery === undefined,
       'validation.classEvery',
     ],
+    [
+      'validation.sampleSeed',
+      validation.sampleSeed !== undefined && validation.maxImages === undefined,
+      'validation.maxImages',
+    ],
     ['head.initImages', head.initImages !== undefined && head.init !== 'mean-embeddings', 'head.init: mean-embeddings'],
     [
       'data.classSides',

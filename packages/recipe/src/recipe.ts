@@ -267,6 +267,8 @@ export interface ValidationRecipe {
   readonly interpolate?: boolean | undefined;
   /** Limits the images of each split that are embedded. `train` are those from which whitening is learned. */
   readonly maxImages?: Readonly<Partial<Record<'train' | 'validation' | 'test', number | undefined>>> | undefined;
+  /** Seeds the samples of the scored splits. Without it, the run's `seed` does. */
+  readonly sampleSeed?: number | undefined;
   /** These sets of pairs are scored during training, and never choose a checkpoint. */
   readonly verification?:
     | readonly { readonly source: string; readonly pairs?: string | undefined; readonly kind?: DataKind | undefined }[]

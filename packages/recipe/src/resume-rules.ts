@@ -274,7 +274,7 @@ export const RESUME_RULES: readonly ResumeRule[] = [
       ...['batch.shuffle', 'optimizer.*', 'movingAverage.*', 'collective.*'],
       ...['validation.everySteps', 'validation.everyEpochs', 'validation.verification.*', 'validation.interpolate'],
       ...['validation.keepPretrained', 'validation.pretrainedInput.*', 'validation.maxImages.*'],
-      ...['validation.metric', 'validation.bestCheckpoint'],
+      ...['validation.sampleSeed', 'validation.metric', 'validation.bestCheckpoint'],
     ],
     kind: 'free',
     effect: 'The new value applies from the next step, and the training state is kept.',

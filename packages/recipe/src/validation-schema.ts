@@ -57,6 +57,11 @@ export const validationSchema: z.ZodType<ValidationRecipe> = z.strictObject({
     })
     .optional()
     .describe('Embeds only a sample of a larger split, with fewer images of each class and then fewer classes.'),
+  sampleSeed: nonNegativeInt
+    .optional()
+    .describe(
+      'Seed of the samples of validation and held-out images. A new run that samples them sets it to 1, so that all seeds score the same images. A stored run without it uses its own seed.',
+    ),
   verification: z
     .array(
       z.strictObject({

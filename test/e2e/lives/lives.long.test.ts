@@ -103,7 +103,7 @@ it.each<[string, Chain]>([
   ],
   [
     'draws another sample of the validation images',
-    { start: 'sampled', legs: [{ changes: [['seed', '3']], spoils: true }] },
+    { start: 'sampled', legs: [{ changes: [['validation.sampleSeed', '3']], spoils: true }] },
   ],
   ['halves its batch with its workers', { start: 'classes', legs: [{ changes: [['batch.global', '4']] }] }],
   [

@@ -50,16 +50,33 @@ it.skipIf(python === '')('trains while MLflow is down, catches up, and continues
   await once(proxy.listen(port, '127.0.0.1').unref(), 'listening');
   const [, experimentId = '', runId = ''] = await first.printed(/experiments\/(\d+)\/runs\/(\w{32})/);
   const steps = await stop(first);
-  const readRun = async () =>
+  const readRun = async (id = runId) =>
     (
       await read<{ run: { info: object; data: Record<'params' | 'metrics' | 'tags', Entries> } }>(
-        `runs/get?run_id=${runId}`,
+        `runs/get?run_id=${id}`,
       )
     ).run;
   expect((await readRun()).info).toMatchObject({ run_name: 'first', status: 'KILLED' });
 
   await using second = launch(place, ['--resume=first', `--steps=${steps + 3}`, '--run-dir=second', ...flags]);
   await succeeded(second);
+  // Another gamma makes a fork, and so does a second continuation of one checkpoint. Neither may touch the first run.
+  for (const [name, parent, gamma, numMore] of [
+    ['fork', 'second', '256', 5],
+    ['sibling', 'first', '80', 4],
+  ] as const) {
+    const changes = [`--resume=${parent}`, `--steps=${steps + numMore}`, `--set=losses.0.gamma=${gamma}`];
+    await using fork = launch(place, [...changes, `--run-dir=${name}`, ...flags]);
+    await succeeded(fork);
+    const { info, data } = await readRun(/runs\/(\w{32})/.exec(fork.output)?.[1]);
+    expect({ ...info, ...byKey([...data.params, ...data.tags]) }).toMatchObject({
+      run_name: name,
+      'losses.0.gamma': gamma,
+      'mlflow.parentRunId': runId,
+      'circlet.forkedFrom': naming(parent),
+      'circlet.codeHash': expect.stringMatching(/^[\da-f]+$/) as string,
+    });
+  }
   proxy.close();
   expect(second.log).toContainEqual(expect.objectContaining({ text: naming(runId) }));
   expect(await read(`experiments/get?experiment_id=${experimentId}`)).toMatchObject({ experiment: { name: 'tiny' } });
@@ -93,7 +110,6 @@ it.skipIf(python === '')('trains while MLflow is down, catches up, and continues
     const log = trackRun({
       target: mlflowTarget(`http://127.0.0.1:${serverPort}`, env),
       directory: { path: place.path, write: () => undefined },
-      resumedRun: null,
       recipeName: 'other',
       hyperparameters: () => ({}),
       reporter: { note: say, warn: say },

@@ -20,7 +20,7 @@ export function resumePage(): string {
   return page('Changes on resuming', code('packages/recipe/src/resume-rules.ts'), [
     'The first row that names a changed key, and whose condition holds, says what `--resume` does with it. `key.*` includes all keys below `key`, `N` is an index in a list, and `RUN` is the folder of the resumed run.',
     table(['Keys', 'Condition', 'Change', 'Effect'], rows),
-    'The best validation score carries a fingerprint of what was scored: the images, the network, the preprocessing, the metric, and whether the weights were the EMA. If a change alters that fingerprint, the best checkpoint and early stopping start again, and the run names the cause. With `validation.maxImages`, the seed chooses the scored images too.',
+    'The best validation score carries a fingerprint of what was scored: the images, the network, the preprocessing, the metric, and whether the weights were the EMA. If a change alters that fingerprint, the best checkpoint and early stopping start again, and the run names the cause. With `validation.maxImages`, `validation.sampleSeed` chooses the scored images, and a change of `seed` keeps them.',
     `A run that continues in its own folder may change only ${inPlace.map(code).join(', ')}.`,
   ]);
 }

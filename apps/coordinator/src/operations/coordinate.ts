@@ -13,6 +13,7 @@ import {
 import { pageAccess } from '@circlet/security';
 import { isS3Url, lockPrefix } from '@circlet/storage';
 import { codeHash } from '@circlet/worker/tasks';
+import { lineageOf } from '../cluster/settings/lineage.ts';
 import type { Caller } from '../caller.ts';
 import type { LocalWorkers } from '../cluster/processes/worker-processes.ts';
 import { autoBf16BucketMegabytes, threadsOf } from '../cluster/settings/defaults.ts';
@@ -168,6 +169,7 @@ function buildJob(
     prefixLock: s3Lock,
     resumePath: resume?.checkpoint ?? '',
     resumedRun: resume?.run ?? null,
+    lineage: lineageOf(launch),
     resumeFlag: launch.resumeFlag,
     // These are the flags from which `circlet train` chose the recipe, which a restart must repeat.
     chosenWith: launch.plan?.chosenWith ?? resumedAttempt?.chosenWith ?? undefined,

@@ -1,7 +1,7 @@
 // Resolves the flags of `launch` and `serve` in three steps: where the run starts, its hardware, and its recipe. A run
 // can continue in two ways. --resume names a checkpoint. Or a scheduler such as Slurm restarts the same command, which
 // finds its own earlier attempt in --run-dir. That attempt's checkpoint wins over --resume.
-import { UsageError } from '@circlet/common';
+import { readable, UsageError } from '@circlet/common';
 import type { Recipe, WrittenRecipe } from '@circlet/recipe';
 import {
   chooseGpus,
@@ -21,6 +21,7 @@ import { flagValues, type RecipeFlags } from '../cluster/settings/recipe-overrid
 import { type FaceFlags, withDetector } from '../cluster/settings/face-detector.ts';
 import { deviceChoice } from '../cluster/settings/parse-values.ts';
 import { withPlugins } from '../cluster/settings/recipe-plugins.ts';
+import { withSampleSeed } from '../cluster/settings/sample-seed.ts';
 import { withTeacher } from './teacher.ts';
 import type { TimeoutFlags } from './timeout-flags.ts';
 import type { ScheduledJob, TaskGroup } from '../cluster/job/job-options.ts';
@@ -231,7 +232,15 @@ async function loadRecipe(start: Start): Promise<LoadedRecipe> {
   const { model, teacher, data } = draft;
   // A face detector may be stored with any of the runs, models and data sets that this run starts from.
   const origins = [resume?.run, earlier?.folder, flags.recipe, model.initialWeights, teacher?.model, data.source];
-  draft = withBatchOrder(await withPlugins(draft, flags), stored);
+  const savedHash = draft.pluginsHash;
+  draft = withSampleSeed(withBatchOrder(await withPlugins(draft, flags), stored), stored);
+  // A resume lists this among its changes.
+  if (resume === null && savedHash !== undefined && savedHash !== draft.pluginsHash) {
+    log(
+      'warn',
+      `${flags.check === true ? 'warning: ' : ''}The plugins have changed since this recipe was saved (pluginsHash ${readable(savedHash, 64)} → ${draft.pluginsHash ?? 'none'}), so this run may not repeat its results. Restore the plugins, or remove pluginsHash from the recipe to accept them.`,
+    );
+  }
   const { recipe: written, detector } = await withDetector(draft, flags, origins, log);
   return { text, written, detector: detector?.bytes };
 }

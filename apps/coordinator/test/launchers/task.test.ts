@@ -83,9 +83,11 @@ describe('the task of a process', () => {
     expect(resolveTask(environment, flags)).toMatchObject({ rank, size, host });
   });
 
-  it('is null without a launcher, and with --standalone', () => {
+  it('is null without a launcher, and a job of one task with --standalone', () => {
     expect(resolveTask({ MASTER_ADDR: 'head' }, {})).toBe(null);
-    expect(resolveTask(step, { standalone: true })).toBe(null);
+    expect(resolveTask({}, { standalone: true })).toBe(null);
+    expect(resolveTask({ ...step, SLURM_PROCID: 'x' }, { standalone: true })).toBe(null);
+    expect(resolveTask(step, { standalone: true })).toMatchObject({ launcher: 'Slurm', rank: 0, size: 1 });
   });
 
   it('has a port that all tasks of a step agree on, and that another step does not use', () => {

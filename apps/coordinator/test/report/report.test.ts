@@ -136,10 +136,8 @@ describe('gives a clear error and exit code 2 for', () => {
     expect(existsSync(join(run.folder, 'report'))).toBe(false);
   });
 
-  it('two runs of one name, a misspelt run and an invalid price', async () => {
+  it('a misspelt run and an invalid price', async () => {
     using run = await trainedRun();
-    using other = await trainedRun();
-    await refused(usageError('20261127-150000-emoji'), {}, [run.folder, other.folder]);
     await refused(usageError('recipe.yaml', 'none'), {}, [run.folder, 'none']);
     await refused(usageError('--hourly-price', '-1'), { hourlyPrice: '-1' }, [run.folder]);
   });

@@ -20,6 +20,12 @@ export interface RunFacts {
   readonly curves: Curves;
   /** The metrics on held-out classes, from 0 to 1. */
   readonly scores: Scores | null;
+  /** The images whose scores rank the run: their data's path, its `hash` if that is known, and which of them were scored. */
+  readonly scoredImages?: { readonly source: string; readonly hash?: string; readonly selection: string } | undefined;
+  /** The hash of the workers' code in the run's last job. */
+  readonly codeHash?: string | undefined;
+  /** The name or the folder of the run from whose checkpoint this one has branched off. */
+  readonly forkedFrom?: string | undefined;
   /** The same metrics for the baseline that uses raw pixels as embeddings. */
   readonly rawPixels: Scores | null;
   /** The same metrics for the pretrained weights before any training, if the run evaluated them. */

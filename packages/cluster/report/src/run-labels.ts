@@ -22,7 +22,9 @@ export function sweptKeys(runs: readonly RunFacts[]): SweptKey[] {
   const kept: Difference[] = [];
   for (const difference of sorted) {
     const fits = sorted.length <= MAX_KEYS && difference.key !== 'name';
-    if (fits || numDistinct([...kept, difference]) > numDistinct(kept)) kept.push(difference);
+    // Other code must never hide behind a setting that has changed with it.
+    if (fits || difference.key === 'pluginsHash' || numDistinct([...kept, difference]) > numDistinct(kept))
+      kept.push(difference);
   }
   return kept.map(({ key, values }) => {
     const isAmbiguous = kept.some((other) => other.key !== key && shortNameOf(other.key) === shortNameOf(key));

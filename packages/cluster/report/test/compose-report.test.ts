@@ -85,6 +85,45 @@ describe('several runs', () => {
     expect(legendOf(recipes)).toEqual(Array.from({ length: 12 }, (_, index) => `γ=${8 + index}`));
   });
 
+  const rowsOf = (...runs: Parameters<typeof runOf>[1][]) => {
+    const { page } = composeReport(
+      runs.map((run, at) => runOf(`r${at}`, run)),
+      options,
+    );
+    return /<tbody>(.*?)<\/tbody>/s
+      .exec(page)![1]!
+      .split('<tr>')
+      .slice(1)
+      .map((row) => row.replace(/(<[^>]*>)+/g, ' ').trim());
+  };
+
+  it('are ranked by their held-out scores, and else by their mean accuracy on the sets that they share', () => {
+    const run = (scores: Record<string, number>, recallAt1?: number) => ({
+      scores: recallAt1 === undefined ? null : { recallAt1 },
+      verification: { scores, margins: {} },
+    });
+    const rows = rowsOf(
+      { scores: null },
+      run({ lfw: 0.9, cfp: 0.5, easy: 1 }),
+      run({ lfw: 0.8, cfp: 0.7 }),
+      run({ lfw: 1 }, 0.1),
+      run({ lfw: 0.5 }, 0.2),
+    );
+    expect(rows.map((row) => row.slice(0, 2))).toEqual(['r4', 'r3', 'r2', 'r1', 'r0']);
+    expect(rows[2]).toContain('0.800 0.700');
+  });
+
+  it('are marked if their images or their code differ, but not for a copy of the data', () => {
+    const on = (source: string, hash?: string, selection = 'all') => ({
+      scoredImages: { source, selection, ...(hash && { hash }) },
+    });
+    const same = [on('a', 'x'), on('copy', 'x'), on('a')];
+    expect(rowsOf(...same).join()).not.toContain('set');
+    const rows = rowsOf(...same, on('a', 'y'), on('a', 'x', 'half'), { ...on('b'), codeHash: 'c0de' });
+    expect(rows.map((row) => /set (\d)/.exec(row)?.[1]).join('')).toBe('111234');
+    expect(rows.at(-1)).toContain('c0de');
+  });
+
   it('get distinct line styles, up to the limit', () => {
     const runs = Array.from({ length: MAX_COMPARED_RUNS }, (_, index) => runOf(`run-${index}`));
     const svg = composeReport(runs, options).pictures[0]?.svg ?? '';

@@ -2,6 +2,7 @@
 export {
   asPlainFile,
   checkpointRecipeText,
+  followPointer,
   locateModel,
   type ModelFiles,
   rawWeightsNote,

@@ -3,15 +3,16 @@
 //   RUN, or RUN/model.safetensors               that file, with RUN/recipe.yaml
 //   RUN/checkpoints/step-N                      what was validated at that step: the EMA where the checkpoint has one
 //   RUN/checkpoints/step-N/model.safetensors    the raw weights of that step
+//   RUN/checkpoints/latest                      the checkpoint that this file names
 //
 // Both forms of a checkpoint are read with the recipe in its state.json, because a resume copies checkpoints into a run
 // whose recipe.yaml may differ.
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { readTextFile } from '@circlet/common';
 import { decodeState } from './checkpoint-state.ts';
 import { CheckpointDamagedError } from './errors.ts';
-import { MAX_STATE_BYTES } from './limits.ts';
+import { MAX_POINTER_BYTES, MAX_STATE_BYTES } from './limits.ts';
 import { readState } from './read-checkpoint.ts';
 import { readSafetensors, type SafetensorsFile } from './safetensors-read.ts';
 import { MODEL_FILE } from './transfer/messages.ts';
@@ -34,7 +35,8 @@ export interface ModelFiles {
 }
 
 /** Finds the files of a model, given its file or the folder of a run or checkpoint. */
-export function locateModel(fileOrFolder: string): ModelFiles {
+export function locateModel(named: string): ModelFiles {
+  const fileOrFolder = followPointer(named);
   const isFolder = existsSync(fileOrFolder) && statSync(fileOrFolder).isDirectory();
   const path = isFolder ? join(fileOrFolder, MODEL_FILE) : fileOrFolder;
   const folder = dirname(path);
@@ -50,6 +52,15 @@ export function locateModel(fileOrFolder: string): ModelFiles {
     checkpoint: isCheckpoint ? folder : null,
     recipeFile,
   };
+}
+
+/** Returns the checkpoint that `RUN/checkpoints/latest` names, and any other path as it is. */
+export function followPointer(path: string): string {
+  const [folder, pointer] = [dirname(path), join(dirname(path), 'latest')];
+  if (basename(path) !== 'latest' || !existsSync(pointer)) return path;
+  const stats = statSync(pointer);
+  const name = stats.isFile() && stats.size <= MAX_POINTER_BYTES ? readFileSync(pointer, 'utf8').trim() : '';
+  return /^step-\d+$/.test(name) ? join(folder, name) : path;
 }
 
 /**

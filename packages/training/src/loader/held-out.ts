@@ -83,7 +83,8 @@ export function evaluationImages(
       // These two are computed at their first use, and shared by all versions of the split that `preparedFor` makes.
       let sample: Int32Array | undefined;
       let distinct: DistinctImages | undefined;
-      const itemsFor = ({ validation, seed }: Recipe): Int32Array => {
+      const itemsFor = ({ validation, seed: runSeed }: Recipe): Int32Array => {
+        const seed = name === 'train' ? runSeed : (validation.sampleSeed ?? runSeed);
         const maxImages = validation.maxImages?.[name] ?? (name === 'train' ? MAX_WHITENING_IMAGES : Infinity);
         const preferredItems = itemsToSampleFirst?.().slice(0, maxImages);
         return preferredItems?.length === maxImages ? preferredItems.sort() : sampleClasses(dataset, maxImages, seed);

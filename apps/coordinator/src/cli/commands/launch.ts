@@ -147,7 +147,7 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
       { name: 'hostfile', value: 'FILE', help: 'The same for the hosts in a file, one on each line as for mpirun' },
       {
         name: 'standalone',
-        help: 'Train on this machine alone, ignoring the variables of Slurm, MPI, torchrun and Kubernetes',
+        help: 'Train alone, as a job of one task, even if Slurm, MPI, torchrun or Kubernetes has started others',
       },
       {
         name: 'nodes',

@@ -1,5 +1,5 @@
-import { existsSync, realpathSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { join, resolve, sep } from 'node:path';
 import { EXIT, UsageError } from '@circlet/common';
 import { followLatest } from '@circlet/common/system';
 import type { Command } from '../command.ts';
@@ -27,7 +27,7 @@ export const command: Command<ReportFlags> = {
   group: 'Look at runs',
   summary: 'Write an HTML report of one run or several',
   description:
-    'Writes a self-contained HTML report of a run (default: runs/latest) with its curves, metrics, cluster history, speed and cost. Several runs are labelled by the values in which their recipes differ. A table lists them all with their scores, and the best 12 are shown side by side.',
+    'Writes a self-contained HTML report of a run (default: runs/latest) with its curves, metrics, cluster history, speed and cost. Several runs are labelled by the values in which their recipes differ. A folder of runs stands for the runs in it. A table lists them all with their scores, and the best 12 are shown side by side.',
   arguments: '[runs...]',
   flags: [
     {
@@ -61,25 +61,46 @@ export async function report(flags: ReportFlags, runNames: readonly string[]): P
     runNames.length === 0
       ? [followLatest(DEFAULT_RUN)]
       : await Promise.all(runNames.map((run) => localRun(run, { withModel })));
-  const folders = runFoldersOf(named);
+  const folders = runFoldersOf(named.some(hasRecipe) ? named : named.flatMap((path) => runsBelow(path) ?? path));
   const runs = folders.map(readRun);
-  const duplicate = runs.find(({ name }, index) => runs.findIndex((run) => run.name === name) !== index);
-  if (duplicate !== undefined) {
-    throw new UsageError(
-      `report: expected runs of different names, got two folders that are called ${duplicate.name}; rename one of them`,
-    );
-  }
   const [first = DEFAULT_RUN] = folders;
   // A finished run without scores has no held-out images, which only a pass over its data would show otherwise.
   const plotted = folders.filter((_folder, at) => runs[at]?.outcome.kind !== 'complete' || runs[at].scores !== null);
   if (withModel && (await summarise(plotted, threads, device, flags.plugin)) === EXIT.INTERRUPTED)
     return EXIT.INTERRUPTED;
   // The runs are read again, because `summarise` may have added the data of their embedding plots.
-  const summarisedRuns = folders.map(readRun);
+  const names = namesByFolder(folders);
+  const summarisedRuns = [...names].map(([path, name]) => {
+    const run = readRun(path);
+    return { ...run, name, forkedFrom: names.get(run.forkedFrom ?? '') ?? run.forkedFrom };
+  });
   const folder = resolve(flags.out ?? join(first, runs.length === 1 ? 'report' : 'comparison'));
   const page = await writeReport(summarisedRuns, { folder, hourlyPrice, withPng: true, now: new Date() });
   process.stdout.write(`Report  ${page}\n`);
   return EXIT.OK;
+}
+
+function hasRecipe(folder: string): boolean {
+  return existsSync(join(folder, 'recipe.yaml'));
+}
+
+/** Returns the runs in a sweep's folder, such as `sweep/GAMMA/SEED`, or null if there are none within `depth` levels. */
+function runsBelow(folder: string, depth = 4): string[] | null {
+  if (hasRecipe(folder)) return [folder];
+  if (depth === 0 || !existsSync(folder) || !statSync(folder).isDirectory()) return null;
+  const runs = readdirSync(folder, { withFileTypes: true })
+    .filter((entry) => !entry.isFile() && !entry.name.startsWith('.'))
+    .flatMap(({ name }) => runsBelow(join(folder, name), depth - 1) ?? []);
+  return runs.length === 0 ? null : runs;
+}
+
+/** Names the runs by as many of their paths' last parts as tell them all apart. The keys are the real paths. */
+function namesByFolder(folders: readonly string[]): Map<string, string> {
+  const paths = folders.map((folder) => realpathSync(folder));
+  for (let numParts = 1; ; numParts++) {
+    const names = new Map(paths.map((path) => [path, path.split(sep).slice(-numParts).join('/')]));
+    if (new Set(names.values()).size === names.size) return names;
+  }
 }
 
 /**
@@ -89,7 +110,7 @@ export async function report(flags: ReportFlags, runNames: readonly string[]): P
 function runFoldersOf(named: readonly string[]): string[] {
   const existing = named.filter((path) => existsSync(path));
   const hasSteps = (path: string): boolean =>
-    existsSync(join(path, 'recipe.yaml')) && [HISTORY_FILE, 'report.json'].some((name) => existsSync(join(path, name)));
+    hasRecipe(path) && [HISTORY_FILE, 'report.json'].some((name) => existsSync(join(path, name)));
   const leftOut = existing.some(hasSteps) ? existing.filter((path) => !hasSteps(path)) : [];
   for (const path of leftOut)
     process.stderr.write(`warning: ${path} is left out, because it is no run that has trained.\n`);

@@ -133,7 +133,7 @@ function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders
   const stragglers = observeStragglers(reporter, metrics, directory.log);
   const onPosition = metrics.cluster.ledger;
   const ledger = runLedger({ recipe, folder, resumed, warn, takenOver, nowMs: () => performance.now(), onPosition });
-  const { resumedRun, mlflow: target } = options;
+  const { resumedRun, lineage, mlflow: target } = options;
   const history = keepHistory({ folder, resumedRun, before: takenOver, totals: metrics.totals, nowMs: Date.now, warn });
   const stepTime = watchStepTime({
     reporter,
@@ -148,7 +148,15 @@ function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders
   const hyperparameters = (): Hyperparameters =>
     hyperparametersOf(context.job === null ? recipe : parseStoredRecipe(context.job.membership.state.settings.recipe));
   const tensorboard = tensorboardLog({ folder, resumedRun, hyperparameters, warn });
-  const mlflow = trackRun({ target, directory, resumedRun, recipeName: recipe.name, hyperparameters, reporter });
+  const mlflow = trackRun({
+    target,
+    directory,
+    lineage,
+    codeHash: options.membership.codeHash,
+    recipeName: recipe.name,
+    hyperparameters,
+    reporter,
+  });
   return { directory, observer, stragglers, stepTime, ledger, history, tensorboard, mlflow };
 }
 

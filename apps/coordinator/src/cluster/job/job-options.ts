@@ -9,6 +9,7 @@ import type { RunLock } from '../run-folder/run-lock.ts';
 import type { JobLauncher } from '../run-folder/status-file.ts';
 import type { RunNeeds } from '../status/restart-rules.ts';
 import type { AccessOptions } from '../security/job-security.ts';
+import type { Lineage } from '../settings/lineage.ts';
 import type { MlflowTarget } from '../telemetry/mlflow/client.ts';
 import type { TraceOptions } from '../telemetry/timeline/run-timeline.ts';
 import type { StopHandlers } from '../processes/stop-requests.ts';
@@ -59,6 +60,8 @@ export interface JobOptions {
   readonly resumePath: string;
   /** The folder of the run that is resumed, or null for a new run. */
   readonly resumedRun: string | null;
+  /** A coordinator that takes over has none, and continues what the run's folder holds. */
+  readonly lineage?: Lineage;
   /** The `--resume` that the run began with, as it was typed. */
   readonly resumeFlag?: string | null;
   /** The flags from which `circlet train` chose the recipe, as text. */

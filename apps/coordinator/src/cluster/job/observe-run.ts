@@ -160,6 +160,8 @@ export function observeRun(
       stepsPerEpoch,
       stepOffset,
       firstStep,
+      dataHash: ranks[0]?.ready?.data?.hash,
+      dataFingerprint: ranks[0]?.ready?.dataFingerprint,
       metrics: metricsAddress,
       workers,
     });

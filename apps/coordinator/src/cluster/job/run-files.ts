@@ -120,6 +120,7 @@ export function writeRunSettings(options: JobOptions, directory: RunDirectory): 
     devices: [],
     security: access.mode,
     resumedFrom: checkpointPath === '' ? null : checkpointPath,
+    forkedFrom: options.lineage?.forkedFrom,
     // A restart must match these: --resume as it was typed, and the flags from which `circlet train` chose the recipe.
     ...(options.resumeFlag == null ? {} : { resumeFlag: options.resumeFlag }),
     xlaFailure: options.xlaFailure,

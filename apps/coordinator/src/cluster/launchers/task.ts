@@ -64,7 +64,7 @@ const OR_ALONE = 'or pass --standalone to train in this process alone';
  * Works out which task of a job this process is. The flags come first, then the innermost launcher that sets a rank. A
  * `hint` holds what one launcher's environment variables say: the rank, world size and address.
  *
- * @returns Null without a launcher, and with `--standalone`.
+ * @returns Null without a launcher. With `--standalone`, a launcher's task is a job of its own.
  * @throws UsageError when the launcher leaves the job's size or address open.
  */
 export function resolveTask(
@@ -72,9 +72,13 @@ export function resolveTask(
   flags: TaskFlags,
   hasTerminal: () => boolean = hasControllingTerminal,
 ): Task | null {
-  if (flags.standalone === true) return null;
   const hints = launcherHints(environment);
   const innermost = hints.find(({ rank, problems }) => rank !== null || problems.length > 0);
+  if (flags.standalone === true) {
+    const launcher = hints.find(({ rank, problems }) => rank !== null && problems.length === 0)?.launcher;
+    // A single task meets no other, so it needs neither a port nor an id.
+    return launcher === undefined ? null : { launcher, rank: 0, size: 1, host: LOOPBACK, ports: [], job: '' };
+  }
   if (flags.nodeRank === undefined && innermost === undefined) {
     if (flags.nodes === undefined && flags.rendezvous === undefined) return null;
     throw new UsageError('--nodes and --rendezvous need --node-rank, because no scheduler has set a rank.');

@@ -14,6 +14,8 @@ const ALIVE_OR_UNKNOWN = /^(?:RUNNING|CONFIGURING|RESIZING|SIGNALING|SUSPENDED|S
 
 /** Returns a warning if a wrapper may keep this process from saving a checkpoint on preemption, and otherwise null. */
 export function wrapperWarning(task: Task | null, environment: NodeJS.ProcessEnv): string | null {
+  // The trial runs of `doctor` are thrown away.
+  if (environment['CIRCLET_DOCTOR_RUN'] !== undefined) return null;
   // `ancestorsOf` lists only the runners (npx, npm or Nx) above this process and their shells, the outermost last.
   const runner = ancestorsOf(hostProcessTree(), process.ppid).at(-1);
   // A container ends with its first process. Other runs that were started by hand outlive their wrappers.

@@ -15,6 +15,7 @@ import { clusterHistory } from './cluster-history.ts';
 import { type LoggedEvent, readRunEvents, withSteps } from '../run-folder/run-events.ts';
 import { listSettings } from './run-settings.ts';
 import { readStoredReport, readStoredStart, type StoredReport } from './run-files-format.ts';
+import { scoredImages } from './scored-images.ts';
 import { readSummary } from './summary-file.ts';
 
 /** Reads what the HTML report needs from a run folder. @throws UsageError if it has no steps or an invalid file */
@@ -74,6 +75,9 @@ export function readRun(run: string): RunFacts {
     epochs: report?.steps === steps ? report.epochs : epochsOf(steps, recipe.epochs, trainingStartEvent),
     curves: curvesOf(curveHistory),
     scores: report?.scores ?? null,
+    scoredImages: scoredImages(recipe, report, events),
+    codeHash: lastStart?.codeHash,
+    forkedFrom: lastStart?.forkedFrom,
     margins: report?.margins,
     pretrained: report?.pretrained ?? null,
     trained: report?.trained ?? null,

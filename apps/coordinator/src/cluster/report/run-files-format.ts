@@ -44,6 +44,8 @@ export interface StoredStart {
   /** Each worker's hardware, if recorded. `decoders` are image-decoding processes; `untilStep` is when it left. */
   readonly devices?: readonly WorkerDevice[] | undefined;
   readonly resumedFrom: string | null;
+  readonly forkedFrom?: string | undefined;
+  readonly codeHash?: string | undefined;
   readonly startedAt: string;
 }
 
@@ -97,6 +99,8 @@ const startSchema: z.ZodType<StoredStart> = z.object({
   threadsPerWorker: number.nullable().default(null),
   gpus: z.array(z.union([z.string(), number])).default([]),
   devices: z.array(device).optional(),
+  forkedFrom: z.string().optional(),
+  codeHash: z.string().optional(),
   resumedFrom: z.string().nullable().default(null),
 });
 

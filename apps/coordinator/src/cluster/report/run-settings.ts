@@ -44,8 +44,11 @@ export function listSettings(
     ['Weights from step', report?.modelStep == null ? null : String(report.modelStep)],
     ['Seed', String(recipe.seed)],
     ['Resumed from', start?.resumedFrom ?? null],
+    ['Forked from', start?.forkedFrom ?? null],
     ['Started', start === null ? null : minuteOf(start.startedAt)],
     ['Circlet', report?.versions.circlet ?? start?.circlet ?? null],
+    ['Code hash', start?.codeHash ?? null],
+    ['Plugins’ hash', recipe.pluginsHash ?? null],
     ['Node', report?.versions.node ?? start?.node ?? null],
   ];
   return settings.flatMap(([name, value]) => (value === null || value === '' ? [] : [{ name, value }]));

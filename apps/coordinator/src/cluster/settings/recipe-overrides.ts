@@ -102,7 +102,12 @@ export function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
   }
   for (const setting of flags.set ?? []) {
     const at = setting.indexOf('=');
-    overrides[setting.slice(0, at)] = setting.slice(at + 1);
+    const key = setting.slice(0, at);
+    // Overrides apply in order, so a repeated key moves to the end. What was set inside its earlier value goes with that.
+    const isReplaced = (other: string): boolean => other.startsWith(key) && /^(?:$|[.[])/.test(other.slice(key.length));
+    if (Object.hasOwn(overrides, key))
+      for (const other of Object.keys(overrides).filter(isReplaced)) Reflect.deleteProperty(overrides, other);
+    overrides[key] = setting.slice(at + 1);
   }
   return overrides;
 }

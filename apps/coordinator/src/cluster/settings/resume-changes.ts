@@ -29,12 +29,16 @@ export interface SavedRun extends ResumePoint {
   readonly microBatchSize: number | null;
   /** The run's folder if it has a model, and else the checkpoint's, as after a kill. */
   readonly weights: string;
+  /** The checkpoint's step, unless it is damaged, and whether the run has saved a later one. */
+  readonly step?: number | undefined;
+  readonly hasLaterStep?: boolean;
 }
 
 export async function savedRun(resume: ResumePoint): Promise<SavedRun> {
   const stored = readStoredRecipe(resume.recipe);
   const isFolder = resume.checkpoint === checkpointFolder(resume.run);
-  const path = isFolder ? (await listCheckpoints(resume.checkpoint)).at(-1)?.path : resume.checkpoint;
+  const newest = (await listCheckpoints(checkpointFolder(resume.run))).at(-1);
+  const path = isFolder ? newest?.path : resume.checkpoint;
   // The workers report a damaged checkpoint, and fall back on an earlier one.
   const state = path === undefined ? null : await readCheckpointState(path).catch(() => null);
   const recipe = state === null ? stored : parseStoredRecipe(state.recipe);
@@ -44,6 +48,8 @@ export async function savedRun(resume: ResumePoint): Promise<SavedRun> {
   const isOfJob = stored.batch.global === recipe.batch.global && (isFolder || plannedSize === recipe.batch.global);
   return {
     ...resume,
+    step: state?.step,
+    hasLaterStep: state !== null && state.step < (newest?.step ?? 0),
     // A checkpoint also has the activation checkpointing that its workers chose for their hardware.
     trainedRecipe: { ...recipe, model: { ...recipe.model, recompute: stored.model.recompute } },
     microBatchSize: (isOfJob ? jobSize : null) ?? plannedSize ?? jobSize,

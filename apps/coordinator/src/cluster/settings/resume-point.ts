@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { followPointer } from '@circlet/checkpoint/internal';
 import { readTextFile, UsageError } from '@circlet/common';
 import { pathExists } from '@circlet/common/internal';
 import { followLatest } from '@circlet/common/system';
@@ -23,6 +24,8 @@ export interface ResumePoint {
   /** The run's number of micro-batches in a step, or null if it is unknown. */
   readonly shards: number | null;
   readonly xlaFailure?: XlaFailure;
+  /** The folder of the run from which this one was forked. */
+  readonly forkedFrom?: string;
 }
 
 /**
@@ -31,7 +34,7 @@ export interface ResumePoint {
  * @throws UsageError if there is no checkpoint
  */
 export function resumePoint(text: string, runs: string): ResumePoint {
-  for (const path of [resolve(text), resolve(runs, text)].map(followLatest)) {
+  for (const path of [resolve(text), resolve(runs, text)].map(followPointer).map(followLatest)) {
     const isCheckpoint = pathExists(join(path, 'state.json'));
     const folder = isCheckpoint ? dirname(dirname(path)) : path;
     if (existsSync(join(folder, 'recipe.yaml')) && (isCheckpoint || holdsCheckpoints(join(folder, 'checkpoints')))) {
@@ -64,7 +67,7 @@ function holdsCheckpoints(folder: string): boolean {
 }
 
 /** Reads the run's run.json. It gives only defaults, so a damaged file is ignored. */
-function readRunJson(run: string): Pick<ResumePoint, 'workers' | 'wantedWorkers' | 'shards' | 'xlaFailure'> {
+function readRunJson(run: string): Omit<ResumePoint, 'checkpoint' | 'run' | 'recipe'> {
   const count = (value: unknown): number | null =>
     Number.isInteger(value) && Number(value) > 0 ? Number(value) : null;
   try {
@@ -76,6 +79,7 @@ function readRunJson(run: string): Pick<ResumePoint, 'workers' | 'wantedWorkers'
       workers: (workers ?? 0) <= MAX_WORKERS ? workers : null,
       wantedWorkers: count(start['wantedWorkers']) ?? undefined,
       shards: count(start['shards']),
+      ...(typeof start['forkedFrom'] === 'string' && { forkedFrom: start['forkedFrom'] }),
       ...(typeof platform === 'string' && typeof error === 'string' ? { xlaFailure: { platform, error } } : {}),
     };
   } catch {

@@ -8,35 +8,87 @@ import { runTable } from './table.ts';
 
 const SHOWN_SCORES = ['recallAt1', 'mapAtR', 'map'];
 
-/** Sorts runs by Recall@1, the best first and those without scores last. */
+/** Sorts runs with the best first. Verification sets are test results, so they rank only the runs without held-out scores. */
 export function byScore(runs: readonly RunFacts[]): RunFacts[] {
+  const sets = rankingSets(runs);
   const recallOf = ({ scores }: RunFacts): number => scores?.['recallAt1'] ?? -1;
-  return runs.toSorted((a, b) => recallOf(b) - recallOf(a));
+  const secondOf = ({ scores, verification }: RunFacts): number => {
+    if (scores !== null) return scores['mapAtR'] ?? -1;
+    const accuracies = sets.flatMap((name) => verification?.scores[name] ?? []);
+    return accuracies.length === 0 ? -1 : accuracies.reduce((sum, each) => sum + each) / accuracies.length;
+  };
+  return runs.toSorted((a, b) => recallOf(b) - recallOf(a) || secondOf(b) - secondOf(a));
+}
+
+function verificationSets(runs: readonly RunFacts[]): string[] {
+  return [...new Set(runs.flatMap(({ verification }) => Object.keys(verification?.scores ?? {})))];
+}
+
+/** Returns the sets that the runs without held-out scores have in common, or else all of theirs. */
+function rankingSets(runs: readonly RunFacts[]): string[] {
+  const ranked = runs.filter(({ scores, verification }) => scores === null && verification !== undefined);
+  const all = verificationSets(ranked);
+  const common = all.filter((name) => ranked.every(({ verification }) => verification?.scores[name] !== undefined));
+  return common.length > 0 ? common : all;
+}
+
+/** Numbers the distinct sets of images on which the runs were scored, from 1. */
+function imageSets(runs: readonly RunFacts[]): Map<RunFacts, number> {
+  const sets: NonNullable<RunFacts['scoredImages']>[] = [];
+  const numbers = new Map<RunFacts, number>();
+  for (const run of runs) {
+    const own = run.scoredImages;
+    if (own === undefined) continue;
+    const at = sets.findIndex(
+      ({ source, hash, selection }) =>
+        selection === own.selection && (hash && own.hash ? hash === own.hash : source === own.source),
+    );
+    numbers.set(run, at < 0 ? sets.push(own) : at + 1);
+  }
+  return numbers;
+}
+
+function orderNote(runs: readonly RunFacts[]): string {
+  const sets = rankingSets(runs);
+  const byAccuracy = `their ${sets.length > 1 ? 'mean ' : ''}accuracy on ${sets.join(', ')}`;
+  if (runs.some(({ scores }) => scores !== null))
+    return `The runs are sorted by Recall@1 on held-out images${sets.length > 0 ? `, and those without any by ${byAccuracy}` : ''}.`;
+  if (sets.length === 0) return 'No run has a score, so the runs are not sorted.';
+  return `The runs are sorted by ${byAccuracy}. If you choose a run by these pairs, its accuracy on them is slightly optimistic.`;
+}
+
+interface Column {
+  readonly name: string;
+  readonly cellOf: (run: RunFacts) => string | null | undefined;
 }
 
 /** Shows a row for each run, with the values that differ and its scores. The later sections show `numShown` runs. */
 export function sweepSection(runs: readonly RunFacts[], numShown: number): Markup {
-  const keys = sweptKeys(runs);
+  const sorted = byScore(runs);
+  const setOf = imageSets(sorted);
+  const isMixed = new Set(setOf.values()).size > 1;
+  const column = (name: string, cellOf: Column['cellOf'], isShown = true): Column[] =>
+    isShown ? [{ name, cellOf }] : [];
+  const hasHeldOut = runs.some(({ scores }) => scores !== null);
+  const hasForks = runs.some(({ forkedFrom }) => forkedFrom !== undefined);
   const columns = [
-    ...keys.map(({ name }) => name),
-    ...SHOWN_SCORES.map((name) => SCORE_NAMES[name] ?? name),
-    'Steps',
-    'Ended',
-  ];
-  const rows = byScore(runs).map((run) => ({
-    name: run.name,
-    cells: [
-      ...keys.map(({ values }) => values[runs.indexOf(run)] ?? '–'),
-      ...SHOWN_SCORES.map((name) => score(run.scores?.[name], run.margins?.scores?.[name])),
-      figure(run.steps, /* significant digits */ 9),
-      ENDINGS[run.outcome.kind],
-    ],
-  }));
-  const table = runTable(
-    'Runs',
-    columns.map((name) => ({ name })),
-    rows,
-  );
+    ...sweptKeys(runs).map(({ name, values }) => column(name, (run) => values[runs.indexOf(run)])),
+    ...SHOWN_SCORES.map((name) =>
+      column(SCORE_NAMES[name] ?? name, (run) => score(run.scores?.[name], run.margins?.scores?.[name]), hasHeldOut),
+    ),
+    ...verificationSets(runs).map((name) =>
+      column(name, ({ verification }) => score(verification?.scores[name], verification?.margins[name])),
+    ),
+    column('Scored images', (run) => (setOf.has(run) ? `set ${setOf.get(run)}` : null), isMixed),
+    column('Code', ({ codeHash }) => codeHash, new Set(runs.map(({ codeHash }) => codeHash)).size > 1),
+    column('Forked from', ({ forkedFrom }) => forkedFrom, hasForks),
+    column('Steps', ({ steps }) => figure(steps, /* significant digits */ 9)),
+    column('Ended', ({ outcome }) => ENDINGS[outcome.kind]),
+  ].flat();
+  const rows = sorted.map((run) => ({ name: run.name, cells: columns.map(({ cellOf }) => cellOf(run) ?? '–') }));
+  const warning = isMixed
+    ? markup`<p><strong>These runs were scored on different images, so compare only those with the same set under “Scored images”.</strong></p>`
+    : null;
   const rest = numShown < runs.length ? ` The rest of this page shows the first ${numShown}.` : '';
-  return markup`<section class="card"><h2>Runs</h2>${table}<p class="aside">The runs are sorted by Recall@1 on held-out images.${rest}</p></section>`;
+  return markup`<section class="card runs"><h2>Runs</h2>${warning}${runTable('Runs', columns, rows)}<p class="aside">${orderNote(runs)}${rest}</p></section>`;
 }

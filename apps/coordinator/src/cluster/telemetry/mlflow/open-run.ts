@@ -4,6 +4,10 @@ import { type MlflowCall, MlflowError } from './client.ts';
 export interface RunDescription {
   /** Identifies the training across resumes. Unlike MLflow's own id, it is known while the server is down. */
   readonly key: string;
+  /** The `key` of the run from which this one was forked. */
+  readonly parentKey?: string | undefined;
+  /** The step from which this job continues another folder's run, and what it becomes if that run has finished beyond it. */
+  readonly resumed?: { readonly step: number; fork(): RunDescription };
   readonly name: string;
   /** The name of the experiment, which is created if it is missing. An `experimentId` takes precedence. */
   readonly experiment: string;
@@ -11,7 +15,7 @@ export interface RunDescription {
   /** The name that the experiment with `experimentId` must have, if the user gave both. */
   readonly requiredName?: string | undefined;
   readonly parameters: Hyperparameters;
-  readonly tags: Readonly<Record<string, string>>;
+  readonly tags: Readonly<Record<string, string | undefined>>;
   readonly startedAtMs: number;
 }
 
@@ -21,8 +25,8 @@ interface KeyValue {
 }
 
 interface Run {
-  readonly info: { readonly run_id: string; readonly experiment_id: string };
-  readonly data?: { readonly params?: readonly KeyValue[] };
+  readonly info: { readonly run_id: string; readonly experiment_id: string; readonly status?: string };
+  readonly data?: { readonly params?: readonly KeyValue[]; readonly metrics?: readonly { readonly step?: number }[] };
 }
 
 const KEY_TAG = 'circlet.key';
@@ -42,8 +46,16 @@ export async function openRun(call: MlflowCall, description: RunDescription): Pr
   const experimentId = await (givenId === undefined
     ? openExperiment(call, experiment)
     : checkExperiment(call, givenId, requiredName));
-  const search = { experiment_ids: [experimentId], filter: `tags."${KEY_TAG}" = '${key}'`, max_results: 1 };
-  const [found] = (await call<{ runs?: Run[] }>('runs/search', search)).runs ?? [];
+  const find = async (wanted: string): Promise<Run | undefined> => {
+    const search = { experiment_ids: [experimentId], filter: `tags."${KEY_TAG}" = '${wanted}'`, max_results: 1 };
+    return (await call<{ runs?: Run[] }>('runs/search', search)).runs?.[0];
+  };
+  const { parentKey, resumed } = description;
+  const found = await find(key);
+  // Another resume of the same checkpoint has earned the scores that stand there.
+  if (resumed && found?.info.status === 'FINISHED' && found.data?.metrics?.some(({ step = 0 }) => step > resumed.step))
+    return await openRun(call, resumed.fork());
+  const parent = parentKey === undefined ? undefined : await find(parentKey);
   const creation = {
     experiment_id: experimentId,
     run_name: name,
@@ -63,7 +75,9 @@ export async function openRun(call: MlflowCall, description: RunDescription): Pr
   const fresh = all.filter((parameter) => !logged.has(parameter.key));
   const changed = all.filter((parameter) => (logged.get(parameter.key) ?? parameter.value) !== parameter.value);
   const allTags = [
-    ...Object.entries(tags).map(([tag, value]) => ({ key: tag, value })),
+    ...Object.entries({ ...tags, 'mlflow.parentRunId': parent?.info.run_id }).flatMap(([tag, value]) =>
+      value === undefined ? [] : { key: tag, value },
+    ),
     ...changed.map((parameter) => ({ ...parameter, key: mlflowKey(`resumed.${parameter.key}`) })),
   ];
   for (const [field, entries] of [

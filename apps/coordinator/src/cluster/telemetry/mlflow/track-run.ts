@@ -7,16 +7,18 @@ import type { Reporter } from '../../output/reporter.ts';
 import { MLFLOW_FILE } from '../../run-folder/file-names.ts';
 import { readJsonFile } from '../../run-folder/json-file.ts';
 import type { RunDirectory } from '../../run-folder/run-directory.ts';
+import type { Lineage } from '../../settings/lineage.ts';
 import type { Hyperparameters } from '../scalars.ts';
 import type { MlflowTarget } from './client.ts';
 import { type MlflowLog, mlflowLog } from './mlflow-log.ts';
+import type { RunDescription } from './open-run.ts';
 
 export interface TrackingOptions {
   /** It is undefined without `--mlflow`. A stored file never decides where a run's data is sent. */
   readonly target: MlflowTarget | undefined;
   readonly directory: Pick<RunDirectory, 'path' | 'write'>;
-  /** The folder of the run that this one resumes. */
-  readonly resumedRun: string | null;
+  readonly lineage?: Lineage | undefined;
+  readonly codeHash?: string | undefined;
   readonly recipeName: string;
   readonly hyperparameters: () => Hyperparameters;
   readonly reporter: Pick<Reporter, 'note' | 'warn'>;
@@ -24,48 +26,74 @@ export interface TrackingOptions {
 
 const TRACKING = {
   what: 'the key of an MLflow run',
-  schema: z.object({ key: z.uuid(), experiment: z.string().min(1), experimentId: z.string().min(1).optional() }),
+  schema: z.object({
+    key: z.uuid(),
+    experiment: z.string().min(1),
+    experimentId: z.string().min(1).optional(),
+    parentKey: z.uuid().optional(),
+  }),
   maxBytes: 65_536,
 };
 
-/** Starts logging to MLflow, in the same MLflow run as before a resume or a failover. Returns null without a target. */
+type Tracking = z.infer<typeof TRACKING.schema>;
+
+/**
+ * Starts logging to MLflow, in the same MLflow run as before a resume or a failover. A fork gets a run of its own.
+ * Returns null without a target.
+ */
 export function trackRun(options: TrackingOptions): MlflowLog | null {
-  const { target, directory, recipeName, hyperparameters, reporter } = options;
-  const earlier = readTracking(options);
-  if (earlier === null && target === undefined) return null;
-  const tracking = {
-    ...(earlier ?? { key: randomUUID(), experiment: target?.experiment ?? recipeName }),
+  const { target, directory, lineage, codeHash, recipeName, hyperparameters, reporter } = options;
+  const { resumed = null, replacesAttempt = false } = lineage ?? {};
+  const own = readTracking(directory.path, reporter);
+  const inherited = resumed === null ? null : readTracking(resumed.run, reporter);
+  const continued = (replacesAttempt ? null : own) ?? (resumed?.isFork === true ? null : inherited);
+  if (own === null && continued === null && target === undefined) return null;
+  const begin = (parent: Tracking | null): Tracking => ({
+    ...(target?.experiment === undefined ? (parent ?? { experiment: recipeName }) : { experiment: target.experiment }),
+    key: randomUUID(),
+    parentKey: parent?.key,
+  });
+  const save = (chosen: Tracking): Tracking => {
     // A resume keeps the earlier id unless it is given another, with which the user corrects an id that did not exist.
-    ...(target?.experimentId !== undefined && { experimentId: target.experimentId }),
+    const saved = { ...chosen, experimentId: target?.experimentId ?? chosen.experimentId };
+    directory.write(MLFLOW_FILE, `${JSON.stringify(saved, null, 2)}\n`);
+    return saved;
   };
-  directory.write(MLFLOW_FILE, `${JSON.stringify(tracking, null, 2)}\n`);
+  let tracking = save(continued ?? begin(inherited));
+  let parent = lineage?.forkedFrom;
   if (target === undefined) {
     reporter.warn(
       'this run was logged to MLflow, which will lack the following steps. To log them, pass --mlflow=URL again.',
     );
     return null;
   }
-  const tags = { 'circlet.folder': directory.path, 'circlet.version': CIRCLET_VERSION };
-  const run = {
+  const startedAtMs = Date.now();
+  const fork = (): RunDescription => {
+    [tracking, parent] = [save(begin(inherited)), resumed?.run];
+    return describe();
+  };
+  const describe = (): RunDescription => ({
     ...tracking,
     name: basename(directory.path),
     requiredName: target.experimentId && target.experiment,
-    tags,
-    startedAtMs: Date.now(),
-  };
-  return mlflowLog({
-    target,
-    describe: () => ({ ...run, parameters: hyperparameters() }),
-    note: (text) => reporter.note(text),
-    warn: (text) => reporter.warn(text),
+    parameters: hyperparameters(),
+    tags: {
+      'circlet.folder': directory.path,
+      'circlet.version': CIRCLET_VERSION,
+      'circlet.codeHash': codeHash,
+      'circlet.build': process.env['CIRCLET_BUILD'],
+      'circlet.forkedFrom': parent,
+    },
+    startedAtMs,
+    ...(tracking.key === inherited?.key && resumed?.step !== undefined && { resumed: { step: resumed.step, fork } }),
   });
+  return mlflowLog({ target, describe, note: (text) => reporter.note(text), warn: (text) => reporter.warn(text) });
 }
 
-function readTracking({ directory, resumedRun, reporter }: TrackingOptions): z.infer<typeof TRACKING.schema> | null {
-  const folders = [directory.path, ...(resumedRun === null ? [] : [resumedRun])];
-  const path = folders.map((folder) => join(folder, MLFLOW_FILE)).find(existsSync);
+function readTracking(folder: string, reporter: TrackingOptions['reporter']): Tracking | null {
+  const path = join(folder, MLFLOW_FILE);
   try {
-    return path === undefined ? null : readJsonFile(path, TRACKING);
+    return existsSync(path) ? readJsonFile(path, TRACKING) : null;
   } catch (error) {
     reporter.warn(`${messageOf(error)}. The earlier run in MLflow cannot be continued.`);
     return null;

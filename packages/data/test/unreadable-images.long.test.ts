@@ -1,6 +1,6 @@
 // The invariants of the rule for unreadable images. The real loader and readers meet a simulated disk, on a simulated clock.
 import fc from 'fast-check';
-import { afterAll, afterEach, beforeAll, expect, it, vi } from 'vitest';
+import { afterEach, expect, it, vi } from 'vitest';
 import type { DiskFault } from '../src/core/disk-faults.ts';
 import type { ImageDataset, ImageLocation } from '../src/core/image-dataset.ts';
 import type { PoolJob } from '../src/decoder/pool.ts';
@@ -26,9 +26,7 @@ vi.mock('../src/decoder/pool.ts', () => {
   };
   return { decoderPool: () => ({ decode: (jobs: PoolJob[]) => Promise.resolve(jobs.flatMap(failureOf)) }) };
 });
-beforeAll(() => void vi.resetModules());
 afterEach(() => void (vi.useRealTimers(), vi.unstubAllEnvs()));
-afterAll(() => void vi.resetModules());
 
 const [FULL_WAIT, LIMIT, BATCH] = [100, 20, 8];
 /** A command with a flag for its limit reads through a loader, and counts corrupt images too. */

@@ -1,0 +1,42 @@
+import type { Recipe, WrittenRecipe } from '@circlet/recipe';
+import type { ResumeChange } from '@circlet/recipe/internal';
+import { readStoredRecipe } from './effective-recipe.ts';
+import { chosenChanges, type SavedRun } from './resume-changes.ts';
+
+/** Says whether a job continues an experiment, or begins another whose scores must not replace the earlier ones. */
+export interface Lineage {
+  /** The run in another folder that this job resumes. A fork changes how it trains, or leaves out its last steps. */
+  readonly resumed: { readonly run: string; readonly step: number | undefined; readonly isFork: boolean } | null;
+  /** The folder of the run from which this one, or an earlier job of it, was forked. */
+  readonly forkedFrom: string | undefined;
+  /** Whether the folder holds an attempt with other settings, which has saved nothing. */
+  readonly replacesAttempt: boolean;
+}
+
+interface Launch {
+  readonly resume: SavedRun | null;
+  /** The attempt that the run's own folder holds, with its checkpoint and its recipe's file. */
+  readonly earlier: { readonly resume: object | null; readonly recipe: string } | null;
+  readonly recipe: Recipe;
+  readonly written: WrittenRecipe;
+}
+
+/** These keys only say where files lie, or describe the run. A resume checks the contents of the data and the plugins. */
+const INCIDENTAL_KEY = /^(?:description|plugins|model\.initialWeights|data\.(?:source|imageRoot|more\.\d+\.source))$/;
+
+export function lineageOf({ resume, earlier, recipe, written }: Launch): Lineage {
+  if (earlier?.resume != null) return { resumed: null, forkedFrom: resume?.forkedFrom, replacesAttempt: false };
+  const changesSince = (stored: Recipe): ResumeChange[] =>
+    chosenChanges(stored, recipe, written).filter(({ rule }) => rule.inPlace === undefined);
+  let replacesAttempt: boolean;
+  try {
+    replacesAttempt = earlier !== null && changesSince(readStoredRecipe(earlier.recipe)).length > 0;
+  } catch {
+    // Nothing else reads the recipe of such an attempt, so a damaged one must not end this job.
+    replacesAttempt = true;
+  }
+  if (resume === null) return { resumed: null, forkedFrom: undefined, replacesAttempt };
+  const { run, step, hasLaterStep = false } = resume;
+  const isFork = hasLaterStep || changesSince(resume.trainedRecipe).some(({ key }) => !INCIDENTAL_KEY.test(key));
+  return { resumed: { run, step, isFork }, forkedFrom: isFork ? run : resume.forkedFrom, replacesAttempt };
+}
