@@ -135,6 +135,7 @@ const GROUPS = {
     tests: [
       'apps/coordinator/test/*/browser*.long.*',
       ...['mlflow', 'page', 'report', 'tensorboard', 'trace'].map((name) => `test/e2e/telemetry/${name}.long.*`),
+      'test/e2e/sweep.long.*',
       ...['packages/recognition/embedder/test/*.long.*', 'test/e2e/terminal.long.*'],
     ],
     code: ['packages/cluster/dashboard', 'packages/cluster/report', 'packages/recognition/embedder', '*mlflow*'],

@@ -38,6 +38,14 @@ it('a nested sweep scores the same images at every seed, and its report marks a 
     ['b/1', String(3 - Number(a1![1])), 'a/1'],
   ]);
 
+  // The fork's model might also have been its parent's last checkpoint.
+  writeFileSync(
+    join(place.path, 'sweep/b/1/report.json'),
+    textOf('sweep/b/1/report.json').replace('"modelStep": 3', '"modelStep": 2'),
+  );
+  await ran('report', 'sweep', '--skip-embeddings', '--out=page');
+  expect(textOf('page/index.html')).toContain('a/1, whose weights');
+
   await ran('embed', '--model=sweep/a/1/checkpoints/latest', '--images=photos/class-01', '--output=rows.jsonl');
   appendFileSync(join(place.path, 'plugin.mjs'), '\nconst changed = true;');
   expect(await ran('launch', saved, '--check')).toContain('plugins have changed');

@@ -69,9 +69,11 @@ it.skipIf(python === '')('trains while MLflow is down, catches up, and continues
     await using fork = launch(place, [...changes, `--run-dir=${name}`, ...flags]);
     await succeeded(fork);
     const { info, data } = await readRun(/runs\/(\w{32})/.exec(fork.output)?.[1]);
-    expect({ ...info, ...byKey([...data.params, ...data.tags]) }).toMatchObject({
+    expect({ ...info, ...byKey([...data.params, ...data.tags, ...data.metrics]) }).toMatchObject({
       run_name: name,
       'losses.0.gamma': gamma,
+      'circlet.forkedAtStep': String(name === 'fork' ? steps + 3 : steps),
+      'final/modelStep': expect.any(Number) as number,
       'mlflow.parentRunId': runId,
       'circlet.forkedFrom': naming(parent),
       'circlet.codeHash': expect.stringMatching(/^[\da-f]+$/) as string,

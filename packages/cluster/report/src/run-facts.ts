@@ -26,6 +26,8 @@ export interface RunFacts {
   readonly codeHash?: string | undefined;
   /** The name or the folder of the run from whose checkpoint this one has branched off. */
   readonly forkedFrom?: string | undefined;
+  /** Whether a fork's model is a checkpoint from before the fork, so that its own settings have not earned its scores. */
+  readonly keepsParentWeights?: boolean;
   /** The same metrics for the baseline that uses raw pixels as embeddings. */
   readonly rawPixels: Scores | null;
   /** The same metrics for the pretrained weights before any training, if the run evaluated them. */

@@ -13,7 +13,7 @@ const MAX_KEYS = 3;
 const MAX_VALUE_LENGTH = 20;
 
 /** Returns the keys by which a reader tells the runs apart, with those of the losses first. */
-export function sweptKeys(runs: readonly RunFacts[]): SweptKey[] {
+export function sweptKeys(runs: readonly RunFacts[], maxKeys: number = MAX_KEYS): SweptKey[] {
   const all = recipeDifference(runs.map(({ recipe }) => recipe.values)).filter(({ key }) => key !== 'description');
   const orderOf = ({ key }: Difference): number => (key.startsWith('losses') ? 0 : key === 'name' ? 2 : 1);
   const sorted = all.toSorted((a, b) => orderOf(a) - orderOf(b));
@@ -21,7 +21,7 @@ export function sweptKeys(runs: readonly RunFacts[]): SweptKey[] {
     new Set(runs.map((_, index) => JSON.stringify(keys.map(({ values }) => values[index])))).size;
   const kept: Difference[] = [];
   for (const difference of sorted) {
-    const fits = sorted.length <= MAX_KEYS && difference.key !== 'name';
+    const fits = sorted.length <= maxKeys && difference.key !== 'name';
     // Other code must never hide behind a setting that has changed with it.
     if (fits || difference.key === 'pluginsHash' || numDistinct([...kept, difference]) > numDistinct(kept))
       kept.push(difference);

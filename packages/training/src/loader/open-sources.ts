@@ -47,7 +47,7 @@ export async function openSources(
     limitFlag: '--set=data.maxBroken=N',
     // A run refuses to resume on a smaller data set, whatever its limit.
     afterDeletion:
-      "launch a new run from this one's weights, with --recipe=RUN/recipe.yaml --pretrained=RUN and a new --run-dir",
+      "launch a new run from this one's weights, with --recipe=RUN/recipe.yaml --pretrained=RUN/checkpoints/latest and a new --run-dir",
   });
   for (const photos of morePhotos) readsOf(photos).shareWith(reads);
   cache?.watch(reads);

@@ -121,6 +121,7 @@ export function writeRunSettings(options: JobOptions, directory: RunDirectory): 
     security: access.mode,
     resumedFrom: checkpointPath === '' ? null : checkpointPath,
     forkedFrom: options.lineage?.forkedFrom,
+    forkedAtStep: options.lineage?.forkedAtStep,
     // A restart must match these: --resume as it was typed, and the flags from which `circlet train` chose the recipe.
     ...(options.resumeFlag == null ? {} : { resumeFlag: options.resumeFlag }),
     xlaFailure: options.xlaFailure,

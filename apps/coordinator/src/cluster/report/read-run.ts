@@ -78,6 +78,7 @@ export function readRun(run: string): RunFacts {
     scoredImages: scoredImages(recipe, report, events),
     codeHash: lastStart?.codeHash,
     forkedFrom: lastStart?.forkedFrom,
+    keepsParentWeights: (report?.modelStep ?? Infinity) <= (lastStart?.forkedAtStep ?? -1),
     margins: report?.margins,
     pretrained: report?.pretrained ?? null,
     trained: report?.trained ?? null,

@@ -45,6 +45,7 @@ export interface StoredStart {
   readonly devices?: readonly WorkerDevice[] | undefined;
   readonly resumedFrom: string | null;
   readonly forkedFrom?: string | undefined;
+  readonly forkedAtStep?: number | undefined;
   readonly codeHash?: string | undefined;
   readonly startedAt: string;
 }
@@ -100,6 +101,7 @@ const startSchema: z.ZodType<StoredStart> = z.object({
   gpus: z.array(z.union([z.string(), number])).default([]),
   devices: z.array(device).optional(),
   forkedFrom: z.string().optional(),
+  forkedAtStep: number.optional(),
   codeHash: z.string().optional(),
   resumedFrom: z.string().nullable().default(null),
 });

@@ -7,8 +7,9 @@ import { chosenChanges, type SavedRun } from './resume-changes.ts';
 export interface Lineage {
   /** The run in another folder that this job resumes. A fork changes how it trains, or leaves out its last steps. */
   readonly resumed: { readonly run: string; readonly step: number | undefined; readonly isFork: boolean } | null;
-  /** The folder of the run from which this one, or an earlier job of it, was forked. */
+  /** The folder of the run from which this one, or an earlier job of it, was forked, and the step at which it was. */
   readonly forkedFrom: string | undefined;
+  readonly forkedAtStep: number | undefined;
   /** Whether the folder holds an attempt with other settings, which has saved nothing. */
   readonly replacesAttempt: boolean;
 }
@@ -25,7 +26,8 @@ interface Launch {
 const INCIDENTAL_KEY = /^(?:description|plugins|model\.initialWeights|data\.(?:source|imageRoot|more\.\d+\.source))$/;
 
 export function lineageOf({ resume, earlier, recipe, written }: Launch): Lineage {
-  if (earlier?.resume != null) return { resumed: null, forkedFrom: resume?.forkedFrom, replacesAttempt: false };
+  const inherited = { forkedFrom: resume?.forkedFrom, forkedAtStep: resume?.forkedAtStep };
+  if (earlier?.resume != null) return { resumed: null, ...inherited, replacesAttempt: false };
   const changesSince = (stored: Recipe): ResumeChange[] =>
     chosenChanges(stored, recipe, written).filter(({ rule }) => rule.inPlace === undefined);
   let replacesAttempt: boolean;
@@ -35,8 +37,12 @@ export function lineageOf({ resume, earlier, recipe, written }: Launch): Lineage
     // Nothing else reads the recipe of such an attempt, so a damaged one must not end this job.
     replacesAttempt = true;
   }
-  if (resume === null) return { resumed: null, forkedFrom: undefined, replacesAttempt };
+  if (resume === null) return { resumed: null, ...inherited, replacesAttempt };
   const { run, step, hasLaterStep = false } = resume;
   const isFork = hasLaterStep || changesSince(resume.trainedRecipe).some(({ key }) => !INCIDENTAL_KEY.test(key));
-  return { resumed: { run, step, isFork }, forkedFrom: isFork ? run : resume.forkedFrom, replacesAttempt };
+  return {
+    resumed: { run, step, isFork },
+    ...(isFork ? { forkedFrom: run, forkedAtStep: step } : inherited),
+    replacesAttempt,
+  };
 }

@@ -24,8 +24,9 @@ export interface ResumePoint {
   /** The run's number of micro-batches in a step, or null if it is unknown. */
   readonly shards: number | null;
   readonly xlaFailure?: XlaFailure;
-  /** The folder of the run from which this one was forked. */
+  /** The folder of the run from which this one was forked, and the step at which it was. */
   readonly forkedFrom?: string;
+  readonly forkedAtStep?: number | undefined;
 }
 
 /**
@@ -79,7 +80,10 @@ function readRunJson(run: string): Omit<ResumePoint, 'checkpoint' | 'run' | 'rec
       workers: (workers ?? 0) <= MAX_WORKERS ? workers : null,
       wantedWorkers: count(start['wantedWorkers']) ?? undefined,
       shards: count(start['shards']),
-      ...(typeof start['forkedFrom'] === 'string' && { forkedFrom: start['forkedFrom'] }),
+      ...(typeof start['forkedFrom'] === 'string' && {
+        forkedFrom: start['forkedFrom'],
+        forkedAtStep: count(start['forkedAtStep']) ?? undefined,
+      }),
       ...(typeof platform === 'string' && typeof error === 'string' ? { xlaFailure: { platform, error } } : {}),
     };
   } catch {

@@ -12,7 +12,7 @@ export interface StepScalars {
   readonly scalars: Readonly<Record<string, number>>;
 }
 
-export type FinalReport = Pick<Report, 'steps' | 'scores' | 'threshold'>;
+export type FinalReport = Pick<Report, 'steps' | 'scores' | 'threshold'> & Partial<Pick<Report, 'modelStep'>>;
 
 export type Hyperparameters = Readonly<Record<string, string | number | boolean>>;
 

@@ -7,6 +7,7 @@ import { SCORE_NAMES } from './scores-section.ts';
 import { runTable } from './table.ts';
 
 const SHOWN_SCORES = ['recallAt1', 'mapAtR', 'map'];
+const MAX_KEY_COLUMNS = 8;
 
 /** Sorts runs with the best first. Verification sets are test results, so they rank only the runs without held-out scores. */
 export function byScore(runs: readonly RunFacts[]): RunFacts[] {
@@ -72,7 +73,7 @@ export function sweepSection(runs: readonly RunFacts[], numShown: number): Marku
   const hasHeldOut = runs.some(({ scores }) => scores !== null);
   const hasForks = runs.some(({ forkedFrom }) => forkedFrom !== undefined);
   const columns = [
-    ...sweptKeys(runs).map(({ name, values }) => column(name, (run) => values[runs.indexOf(run)])),
+    ...sweptKeys(runs, MAX_KEY_COLUMNS).map(({ name, values }) => column(name, (run) => values[runs.indexOf(run)])),
     ...SHOWN_SCORES.map((name) =>
       column(SCORE_NAMES[name] ?? name, (run) => score(run.scores?.[name], run.margins?.scores?.[name]), hasHeldOut),
     ),
@@ -81,7 +82,11 @@ export function sweepSection(runs: readonly RunFacts[], numShown: number): Marku
     ),
     column('Scored images', (run) => (setOf.has(run) ? `set ${setOf.get(run)}` : null), isMixed),
     column('Code', ({ codeHash }) => codeHash, new Set(runs.map(({ codeHash }) => codeHash)).size > 1),
-    column('Forked from', ({ forkedFrom }) => forkedFrom, hasForks),
+    column(
+      'Forked from',
+      (run) => (run.keepsParentWeights ? `${run.forkedFrom}, whose weights scored best` : run.forkedFrom),
+      hasForks,
+    ),
     column('Steps', ({ steps }) => figure(steps, /* significant digits */ 9)),
     column('Ended', ({ outcome }) => ENDINGS[outcome.kind]),
   ].flat();

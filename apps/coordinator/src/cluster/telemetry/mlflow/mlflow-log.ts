@@ -93,7 +93,11 @@ export function mlflowLog({ target, describe, note, warn }: MlflowOptions): Mlfl
 
   return {
     message: (message) => add(scalarsOf(message)),
-    finish: (report) => add(finalScalars(report)),
+    finish(report) {
+      const final = finalScalars(report);
+      // The best checkpoint of a fork may be its parent's, which this step shows.
+      add(final && { ...final, scalars: { ...final.scalars, modelStep: report.modelStep ?? NaN } });
+    },
     async close(status) {
       clearInterval(timer);
       closingTimer = setTimeout(() => giveUp.abort(), CLOSING_MS);

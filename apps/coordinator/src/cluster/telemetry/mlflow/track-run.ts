@@ -60,7 +60,7 @@ export function trackRun(options: TrackingOptions): MlflowLog | null {
     return saved;
   };
   let tracking = save(continued ?? begin(inherited));
-  let parent = lineage?.forkedFrom;
+  let [parent, forkedAtStep] = [lineage?.forkedFrom, lineage?.forkedAtStep];
   if (target === undefined) {
     reporter.warn(
       'this run was logged to MLflow, which will lack the following steps. To log them, pass --mlflow=URL again.',
@@ -69,7 +69,7 @@ export function trackRun(options: TrackingOptions): MlflowLog | null {
   }
   const startedAtMs = Date.now();
   const fork = (): RunDescription => {
-    [tracking, parent] = [save(begin(inherited)), resumed?.run];
+    [tracking, parent, forkedAtStep] = [save(begin(inherited)), resumed?.run, resumed?.step];
     return describe();
   };
   const describe = (): RunDescription => ({
@@ -83,6 +83,7 @@ export function trackRun(options: TrackingOptions): MlflowLog | null {
       'circlet.codeHash': codeHash,
       'circlet.build': process.env['CIRCLET_BUILD'],
       'circlet.forkedFrom': parent,
+      'circlet.forkedAtStep': forkedAtStep?.toString(),
     },
     startedAtMs,
     ...(tracking.key === inherited?.key && resumed?.step !== undefined && { resumed: { step: resumed.step, fork } }),
