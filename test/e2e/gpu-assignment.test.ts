@@ -58,10 +58,13 @@ it.runIf(process.platform === 'linux' && !existsSync('/usr/lib/wsl/lib/nvidia-sm
   esac`);
   const env = environmentOf(smi);
   const address = `127.0.0.1:${await freePort()}`;
-  const flag = command === 'join' ? `--coordinator=tcp://${address}` : `--recipe=${place.recipe({ steps: 1 })}`;
+  const flags =
+    command === 'join'
+      ? [`--coordinator=tcp://${address}`]
+      : [`--recipe=${place.recipe({ steps: 1 })}`, '--batch-size=10'];
   const nodes = visible.map((CUDA_VISIBLE_DEVICES, rank) => {
     const ofTask = visible.length > 1 ? [`--node-rank=${rank}`, `--rendezvous=${address}`, '--run-dir=run'] : [];
-    return circlet([...command.split(' '), flag, ...ofTask], {
+    return circlet([...command.split(' '), ...flags, ...ofTask], {
       cwd: place.path,
       env: { ...env, CUDA_VISIBLE_DEVICES },
     });

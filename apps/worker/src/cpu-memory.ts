@@ -1,11 +1,11 @@
 // Linux kills a process that lacks memory, without an error that it could act on. So a CPU worker must know in advance
 // whether a larger share of the batch fits.
-import { freeMemoryBytes, releaseFreedMemory } from '@circlet/common/internal';
+import { freeMemoryBytes } from '@circlet/common/internal';
 import { usableMemoryBytes } from '@circlet/tensorflow/hardware';
 import { ShareTooLarge } from './errors.ts';
 
-/** A worker grows by up to this multiple of its tensors' bytes, because of oneDNN's copies and the heap's fragmentation. */
-const OVERHEAD = 2;
+/** An IResNet, a ResNet and a MobileFaceNet grow a worker by 1.1 to 1.4 times the estimate of their tensors. */
+const OVERHEAD = 1.5;
 /** A decoder process with a full cache of images takes about this much. */
 const DECODER_BYTES = 200 * 2 ** 20;
 
@@ -26,12 +26,11 @@ interface Generation {
   readonly members: readonly { readonly host: string }[];
 }
 
-/** A CPU worker's part of its host's memory. The parts of lost workers stay free, because their replacements need them. */
+/** A CPU worker's part of its host's memory. The parts of lost workers stay free, because TensorFlow would not give them back to their replacements. */
 export class CpuMemory {
   readonly #read: () => HostMemory;
   /** What the worker and its decoders need without any tensor. */
   readonly #baseBytes: number;
-  #worldSize = Infinity;
   /** The numbers of this host's workers: those that it should have, and those in the last full generation. */
   #numPlanned = 1;
   #numWhenFull: number | undefined;
@@ -42,10 +41,8 @@ export class CpuMemory {
     this.#baseBytes = read().ownBytes + numDecoders * DECODER_BYTES;
   }
 
-  /** Counts this host's workers in a new generation, and gives back the memory of a share that was larger. */
+  /** Counts this host's workers in a new generation. */
   enter({ rank, members }: Generation, plannedWorkers: number): void {
-    if (members.length > this.#worldSize) releaseFreedMemory();
-    this.#worldSize = members.length;
     const numTraining = members.filter(({ host }) => host === members[rank]?.host).length;
     if (members.length >= plannedWorkers) this.#numWhenFull = numTraining;
     const inProportion = Math.ceil((numTraining * plannedWorkers) / members.length);

@@ -15,7 +15,7 @@ it.each([
 ])('tells whether a larger share fits on %s', (_what, generations, usable, free, fits) => {
   const memory = new CpuMemory(1, () => ({ usableBytes: usable * GIB, freeBytes: free * GIB, ownBytes: GIB / 2 }));
   for (const hosts of generations) memory.enter({ rank: 0, members: [...hosts].map((host) => ({ host })) }, 4);
-  const check = expect(() => memory.assertFits(2 * GIB));
+  const check = expect(() => memory.assertFits(3 * GIB));
   if (fits) check.not.toThrow();
   else check.toThrow(ShareTooLarge);
 });

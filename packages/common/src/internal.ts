@@ -14,4 +14,4 @@ export { checkPortRange, FIREWALL_ADVICE, listenOnFreePort, networkTest, portsFo
 export { HAS_TCP_TIMEOUTS } from './system/features.ts';
 export { closeAfterSilence } from './system/tcp.ts';
 export { withSourceStack } from './source-stack.ts';
-export { freeMemoryBytes, releaseFreedMemory } from './system/memory.ts';
+export { freeMemoryBytes } from './system/memory.ts';

@@ -2,14 +2,20 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseRecipe, presetText } from '@circlet/recipe';
 import { naming } from '@circlet/testing/matchers';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import * as workerProgram from '../../src/cluster/processes/worker-program.ts';
 import type { Report } from '../../src/cluster/output/report.ts';
 import type { Reporter } from '../../src/cluster/output/reporter.ts';
 import { writeFinalReport } from '../../src/cluster/job/final-report.ts';
 import { type TrainedRun, trainedRun } from '../support/trained-run.ts';
 
 const recipe = parseRecipe(presetText('emoji-quickstart'));
-const job = { recipe, numWorkers: 2, local: { threads: 1, gpus: [], verbose: false }, skipEmbeddings: false };
+const job = {
+  recipe,
+  numWorkers: 2,
+  local: { threads: 1, gpus: [] as string[], verbose: false },
+  skipEmbeddings: false,
+};
 
 /** Makes the page of a run whose model file is damaged, so that a worker that is asked about it fails. */
 async function endOf(run: TrainedRun, changed: Partial<typeof job> = {}, stop = new AbortController().signal) {
@@ -22,7 +28,7 @@ async function endOf(run: TrainedRun, changed: Partial<typeof job> = {}, stop = 
   const page = await writeFinalReport(
     report,
     { ...job, ...changed },
-    { folder: run.folder, reporter, waitForWorkers: workersGone, finishedSlots: [0, 1], stop },
+    { folder: run.folder, reporter, waitForWorkers: workersGone, finishedSlots: [1], stop },
   );
   expect(page).toBe(join(run.folder, 'report/index.html'));
   expect(existsSync(page ?? '')).toBe(true);
@@ -60,4 +66,14 @@ it('embeds nothing with --skip-embeddings, under serve, or after only a few step
   using short = await trainedRun({ steps: 7 });
   expect(await endOf(short)).toEqual([]);
   expect([hasPng(run), hasPng(short)]).toEqual([true, false]);
+});
+
+it.each([
+  [['4', '5'], '5'],
+  [['4'], ''],
+])('does not draw the plots on the first of the GPUs %j if it was left out', async (gpus, expected) => {
+  using run = await trainedRun();
+  using started = vi.spyOn(workerProgram, 'runInWorker').mockRejectedValue(new Error('no plots'));
+  await endOf(run, { local: { ...job.local, gpus } });
+  expect(started.mock.lastCall?.[3]?.env?.['CUDA_VISIBLE_DEVICES']).toBe(expected);
 });
