@@ -38,7 +38,7 @@ const DIFFERENT = [
   // The run waits longer before it gives a shard up.
   ...['broken-link-ends', 'disconnected', 'nothing-to-save'],
   // A change passes through a checkpoint.
-  ...['disagreements', 'leaving-with-the-weights', 'while-others-start'],
+  ...['disagreements', 'leaving-with-the-weights', 'while-others-start', 'all-stuck'],
 ];
 
 it.each(readdirSync(folder))('%s follows the same rules in both layouts of the head', (file) => {

@@ -296,7 +296,7 @@ describe('generationCheckpoints', () => {
     expect(saved.length).toBe(2);
   });
 
-  it.each(['best', 'asked', 'stopped'] as const)(
+  it.each(['best', 'asked', 'regroup', 'stopped'] as const)(
     "saves for the reason '%s' during the backoff after a failed write",
     async (reason) => {
       const { checkpoints, saved, advance } = writer();

@@ -59,10 +59,10 @@ it('saves and says why when a sharded head does not fit into the worker that sta
   const machine = { gpus: 2, hiddenMiB: 80 * 1024 - 370, cwd, onStdout };
   const { exitCode, stdout } = await circlet(
     'coordinator',
-    [...flags, ...head, '--set=xla=false', '--worker-wait=1'],
+    [...flags, ...head, '--set=xla=false', '--worker-wait=20'],
     machine,
   );
   expect(exitCode, stdout).toBe(1);
   expect(stdout).toMatch(/"isStepSaved":true.*"head resharded"/);
-  expect(stdout).toMatch(/head does not fit into 1 worker.*The last checkpoint/);
+  expect(stdout).toMatch(/needs more workers than 1.*only 1 worker of at least 2.*The last checkpoint/);
 });

@@ -41,7 +41,7 @@ export function checkInvariants(before: MembershipState, { state, effects }: Dec
   }
   const holder = state.members.find(({ waitingReport }) => waitingReport?.hasState === true);
   ok(
-    state.prepared?.source !== -1 || holder === undefined,
+    state.prepared?.source !== -1 || state.settings.hasShardedHead || holder === undefined,
     'No checkpoint is restored while a worker has the weights.',
   );
 }

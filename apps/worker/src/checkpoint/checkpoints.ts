@@ -15,8 +15,8 @@ import type { WorkerMetrics } from '../telemetry/metrics.ts';
 import { type BackgroundSaves, backgroundSaves, PATIENCE_MS } from './background-saves.ts';
 import type { SavedRun } from './resume.ts';
 
-/** Why a checkpoint is saved: the recipe's interval, a new best validation, a request, or the run's end. */
-export type SaveReason = 'due' | 'best' | 'asked' | 'complete' | 'stopped';
+/** Why a checkpoint is saved: the recipe's interval, a new best validation, a request, a change of workers, or the run's end. */
+export type SaveReason = 'due' | 'best' | 'asked' | 'regroup' | 'complete' | 'stopped';
 
 export interface Checkpoints {
   isDue(step: number): boolean;
@@ -162,11 +162,12 @@ async function saveCheckpoint(
     return;
   }
 
-  // Rank 0 decides for all whether to save, because only it knows whether the previous checkpoint is done. The run's
-  // last checkpoint does not wait for the previous one's copy to S3, which could outlast a preemption's grace period.
+  // Rank 0 decides for all whether to save, because only it knows whether the previous checkpoint is done. The last checkpoint
+  // of a run or a group does not wait for the previous one's copy to S3, which could outlast a preemption's grace period.
   let mayBegin = false;
   if (group.rank === 0) {
-    const decision = isLast ? saves.untilOnDisk().then(() => true) : saves.mayBegin(step, isRequired);
+    const decision =
+      isLast || saveReason === 'regroup' ? saves.untilOnDisk().then(() => true) : saves.mayBegin(step, isRequired);
     mayBegin = await unlessAborted(decision, ended);
   }
   if (!(await broadcastFlag(group, 'checkpoint', mayBegin))) return;

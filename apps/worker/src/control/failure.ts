@@ -42,9 +42,9 @@ export function isKernelCacheFault(error: unknown): boolean {
   return messageOf(error).includes(join(cacheFolder(), 'tensorflow', 'loops-'));
 }
 
-/** Returns whether the run may go on with other settings: with less memory, or without XLA. */
-export function proposesRetry({ nextMemoryPlan, xlaPlatform }: Failure): boolean {
-  return nextMemoryPlan !== undefined || xlaPlatform !== undefined;
+/** Returns whether the run may go on with other settings: with less memory, with more workers, or without XLA. */
+export function proposesRetry({ code, nextMemoryPlan, xlaPlatform }: Failure): boolean {
+  return code === 'CIRCLET_WORKER_OUT_OF_MEMORY' || nextMemoryPlan !== undefined || xlaPlatform !== undefined;
 }
 
 /**

@@ -114,7 +114,7 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
   /** Binds new sockets, and returns the message that tells the coordinator that this worker can join a generation. */
   async function prepareAvailable(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
     // A leaving worker first finishes writing its checkpoint, because another rank takes over the folder.
-    // With a sharded head the coordinator waits for that, and meanwhile lets the other leavers go.
+    // When it drains a sharded head, the coordinator waits for that, and meanwhile lets the other leavers go.
     if (leave.aborted && !worker.recipe.head.sharded) await saves.settled();
     // The coordinator must be the first to give up on a silent rank, and it waits longer for one that holds a shard.
     // That time counts twice, because TCP may take as long again to resume after an outage.

@@ -23,7 +23,7 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
       if (action === 'apply') await steps.apply(gradients);
       else await steps.discard(gradients, action);
 
-      exit = await validateAndSave(loop, { save, stop });
+      exit = await validateAndSave(loop, { save, stop, regroup });
       if (exit === null && regroup) exit = await leaveGroup(loop);
     }
     return exit;

@@ -6,7 +6,7 @@ import { unlessStopped } from './validation.ts';
 /** Runs the validation and saves the checkpoint if they are due at this step. Returns null if training goes on. */
 export async function validateAndSave(
   loop: TrainingLoop,
-  { stop, save }: { readonly stop: boolean; readonly save: boolean },
+  { stop, save, regroup = false }: { readonly stop: boolean; readonly save: boolean; readonly regroup?: boolean },
 ): Promise<'complete' | 'stopped' | null> {
   const { trainer, data, progress, phases, validation, checkpoints, replicas } = loop;
   // `step` counts the applied steps, so the phases below belong to the step numbered `step - 1`.
@@ -25,6 +25,7 @@ export async function validateAndSave(
     await phases.run('replica audit', step - 1, () => replicas.settle());
     let reason: SaveReason = 'due';
     if (exit !== null) reason = exit;
+    else if (save && regroup) reason = 'regroup';
     else if (isBest) reason = 'best';
     else if (save) reason = 'asked';
     await phases.run('checkpoint', step - 1, () => checkpoints.save(reason));

@@ -65,14 +65,21 @@ export function createVariables(engine: Engine, model: Model, recipe: Recipe, fi
   const storage = new Map(flats.map((flat) => [flat.storage.name, flat.storage]));
   const checkpointVariables = new Map<string, Variable>();
   const viewValues: [Variable, Float32Array][] = [];
-  for (const { name, shape, values } of initialValues(first, recipe)) {
-    // A tensor that no flat vector holds gets its own variable. The views' values are uploaded together afterwards.
-    const view = views.get(name);
-    if (view === undefined) storage.set(name, engine.createVariable(name, { shape, dtype: 'float32' }, values));
-    else viewValues.push([view, values]);
-    checkpointVariables.set(name, view ?? (storage.get(name) as Variable));
+  const dispose = (): void => storage.forEach((variable) => variable[Symbol.dispose]());
+  try {
+    for (const { name, shape, values } of initialValues(first, recipe)) {
+      // A tensor that no flat vector holds gets its own variable. The views' values are uploaded together afterwards.
+      const view = views.get(name);
+      if (view === undefined) storage.set(name, engine.createVariable(name, { shape, dtype: 'float32' }, values));
+      else viewValues.push([view, values]);
+      checkpointVariables.set(name, view ?? (storage.get(name) as Variable));
+    }
+    writeAll(viewValues);
+  } catch (error) {
+    // A worker that lacks the memory may try again with a smaller shard of the head.
+    dispose();
+    throw error;
   }
-  writeAll(viewValues);
 
   const named = (tensors: readonly { readonly name: string }[]): Variables =>
     Object.fromEntries(tensors.map(({ name }) => [name, checkpointVariables.get(name) as Variable]));
@@ -96,7 +103,7 @@ export function createVariables(engine: Engine, model: Model, recipe: Recipe, fi
     storage: (names) => Object.fromEntries(names.map((name) => [name, storage.get(name) as Variable])),
     all: () => Object.values(byKind).flatMap((variables) => Object.values(variables)),
     reset: () => writeAll(resetValues()),
-    [Symbol.dispose]: () => storage.forEach((variable) => variable[Symbol.dispose]()),
+    [Symbol.dispose]: dispose,
   };
 }
 

@@ -54,7 +54,7 @@ export function actionRoutes({ token, state, dispatch, send, log, nowMs }: Actio
       if (member.isLeaving) return refused('that worker is already leaving');
       if (stopping || phase === 'ended') return refused('the run is stopping, with all of its workers');
       if (settings.hasShardedHead && member.rank >= 0 && lastSave?.isSaved === false)
-        return refused('its class weights pass through a checkpoint, and the last one was not saved; save one first');
+        return refused('its class weights pass through a checkpoint, and the last one has failed; save one first');
       if (countRemaining(state(), member.id) < settings.minWorkers) {
         return refused(`the run needs ${workers(settings.minWorkers)}; stop it instead`);
       }

@@ -97,13 +97,13 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   let ending: Pick<RunStatus, 'phase' | 'text'> | null = null;
 
   const status = (): RunStatus => {
-    const { phase, generation, stopping, step, members, settings, tooFewSinceMs } = state();
+    const { phase, generation, stopping, step, members, settings, tooFewSinceMs, hasTrained } = state();
     const numJoined = members.length;
     const stepTime = options.stepTime?.recent ?? null;
     const rate =
       speed && rateNow(speed, recipe.batch.global, ending === null ? (options.stepTime?.openSeconds ?? 0) : 0);
     const waitingText =
-      tooFewSinceMs !== null || (phase === 'forming' && numJoined < settings.numWorkers)
+      tooFewSinceMs !== null || (!hasTrained && phase === 'forming' && numJoined < settings.numWorkers)
         ? `${numJoined} of ${settings.numWorkers} workers are here`
         : '';
     return {

@@ -1,5 +1,6 @@
 import { withResumeHint } from './describe.ts';
 import { hasCurrentWeights } from './disconnected.ts';
+import { isRestoring } from './sharded-head.ts';
 import {
   type Decision,
   type Effect,
@@ -11,9 +12,6 @@ import {
   type Outcome,
   send,
 } from './state.ts';
-
-// These pure functions of the coordinator's state machine end a run. A `Decision` holds the next state, and the effects
-// to carry out, such as messages to workers. A generation is the process group of one fixed set of workers.
 
 /** Ends the run, and sends the reason to every unfinished worker except `culprit`, the one that caused the end. */
 export function end(state: MembershipState, outcome: Outcome, reason: string, culprit?: string): Decision {
@@ -49,16 +47,16 @@ export function onStop(state: MembershipState, reason: string): Decision {
   };
 }
 
-/** Tells whether the run waits for workers after the loss of weights, so that its last checkpoint is all that it has. */
+/** Tells whether weights have gone with a worker, so that the run's last checkpoint is all that it has. */
 export function hasNothingToSave(state: MembershipState): boolean {
-  const { phase, members, settings, givenUp, prepared, tooFewForHead } = state;
-  if (phase !== 'forming' || givenUp !== null || members.some(({ finished }) => finished !== null)) return false;
+  const { members, settings, givenUp, prepared } = state;
+  if (isTraining(state) || givenUp !== null || members.some(({ finished }) => finished !== null)) return false;
   const ranks = members.filter(({ rank }) => rank >= 0);
   if (!settings.hasShardedHead) return ranks.length === 0 && !members.some(hasCurrentWeights);
-  const numShards = ranks.filter(
-    ({ quarantinedUntilMs, isOutdated }) => quarantinedUntilMs === 0 && !isOutdated,
-  ).length;
-  return numShards !== prepared?.members.length || numShards === tooFewForHead;
+  const holders = ranks.filter(
+    (one) => hasCurrentWeights(one) && one.quarantinedUntilMs === 0 && !isRestoring(state, one),
+  );
+  return holders.length !== prepared?.members.length;
 }
 
 export function stopMessages({ members, cause }: MembershipState): Effect[] {

@@ -6,7 +6,7 @@
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
 import { concludeIfFinished, end, fail, failureWith, onStop } from './ending.ts';
-import { isGathering, trackGrowth } from './growing.ts';
+import { awaitsReplacements, trackGrowth } from './growing.ts';
 import { quarantinedUntilMs, placeOf } from './quarantine.ts';
 import { holdWholeHead, isSaving, isStepSaved, keepRanks, workerRange } from './sharded-head.ts';
 import {
@@ -21,6 +21,7 @@ import {
 } from './state.ts';
 
 const TOO_FEW = 'too few workers would stay';
+const UNSAVED = 'the run has stopped without a new checkpoint, which needs all shards of the head';
 
 /** Forms the next generation once all members have left the last one. It returns a state and effects. */
 export function formIfPossible(state: MembershipState, nowMs: number): Decision {
@@ -77,13 +78,10 @@ function formWithShards(
   const free = leaving.filter(({ rank }) => rank !== 0 && !mustStop);
   if (isSaving(state, nowMs)) return release(state, free);
   if (mustStop && isStepSaved(state)) return end(state, { kind: 'cancelled', reason }, reason);
-  if (stopping)
-    return fail(
-      state,
-      failureWith(state, 'the run has stopped without a new checkpoint, which needs all shards of the head'),
-    );
+  if (stopping) return fail(state, failureWith(state, UNSAVED));
   // After the loss of all ranks, the first replacement would otherwise take the whole head.
-  if (!hasEnough || isGathering(state, chosen, nowMs)) return release({ ...state, phase: 'forming' }, leaving);
+  if (!hasEnough || awaitsReplacements(state, chosen.length, nowMs))
+    return release({ ...state, phase: 'forming' }, leaving);
   // Unsaved shards stay where they are. A leaver goes nonetheless once its checkpoint or its link has failed.
   const mustGo = leaving.length > 0 && (phase === 'draining' || (failedGroups?.times ?? 0) > 0);
   const [next, gone] = isWhole && !isStepSaved(state) && !mustGo ? [ranks, []] : [chosen, leaving];
@@ -152,7 +150,7 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
   const generation = state.generation + 1;
   const { hasShardedHead } = state.settings;
   const [workers, before = workers] = [candidates.length, state.prepared?.members.length];
-  const chosen = hasShardedHead && workers === before ? (keepRanks(candidates, workers) as Candidate[]) : candidates;
+  const chosen = hasShardedHead && workers === before ? keepRanks(candidates) : candidates;
   const peers = chosen.map(({ join: { host, pid }, waitingReport: { endpoints } }, rank) => ({
     rank,
     host,
@@ -172,9 +170,7 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
     ...(shares && { shares }),
   };
   const rankOf = new Map(chosen.map(({ id }, rank) => [id, rank]));
-  // A worker that has not restored the checkpoint yet has the shard of its former rank.
-  const dropsShards = hasShardedHead && prepared.source < 0;
-  const members = (dropsShards ? state.members.map(markOutdated) : state.members).map((member) => {
+  const members = state.members.map((member) => {
     const rank = rankOf.get(member.id) ?? -1;
     if (rank < 0) return { ...member, rank };
     return { ...member, rank, waitingReport: null, ready: null, hasSettled: false, activity: 'forming the group' };
@@ -184,24 +180,18 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
   const waitingReport = chosen[prepared.source]?.waitingReport;
   const updateLedger: Decision['effects'] =
     waitingReport === undefined ? [] : [{ kind: 'account', waitingReport }, { kind: 'record' }];
+  const isResized = workers !== before || state.phase === 'draining';
+  const isResharded = hasShardedHead && state.hasTrained && prepared.source < 0 && isResized;
   const resharding = { workers, before, reason: state.cause, isStepSaved: isStepSaved(state) };
   return {
     state: { ...state, phase: 'preparing', generation, prepared, members, sinceMs: nowMs },
     effects: [
       ...updateLedger,
-      ...(dropsShards && state.hasTrained && (workers !== before || state.phase === 'draining')
-        ? [log('head resharded', resharding)]
-        : []),
+      ...(isResharded ? [log('head resharded', resharding)] : []),
       ...chosen.map(({ id }, rank) => send(id, 'prepare', { ...prepared, rank })),
       log('generation formed', { generation, workers, reason: formationReason(state, prepared) }),
     ],
   };
-}
-
-/** Keeps a waiting worker from offering its weights, until it is ready in another generation. */
-export function markOutdated(member: MemberState): MemberState {
-  if (member.waitingReport?.hasState !== true) return member;
-  return { ...member, isOutdated: true, waitingReport: { ...member.waitingReport, hasState: false } };
 }
 
 /**

@@ -28,16 +28,21 @@ export function numToGrowBy(state: MembershipState, waiting: readonly MemberStat
   if (nowMs - sinceMs < pauseMs(state, countSetbacks(state, nowMs))) return 0;
   const numFreeRanks = workerRange(state).max - members.filter(isInGeneration).length;
   if (waiting.length >= numFreeRanks) return numFreeRanks;
-  return isGathering(state, waiting, nowMs) ? 0 : waiting.length;
+  const hosts = new Set(members.filter(isStarting).map(({ join }) => join.host));
+  const awaitsHost = ({ join, connectionMs }: MemberState) => hosts.has(join.host) && nowMs - connectionMs < GATHER_MS;
+  return waiting.every(awaitsHost) ? 0 : waiting.length;
 }
 
-/** Tells whether each of these workers is new, and waits for another of its host that is still starting. */
-export function isGathering({ members }: MembershipState, waiting: readonly MemberState[], nowMs: number): boolean {
-  const starting = members.filter(({ rank, waitingReport }) => rank < 0 && waitingReport === null);
-  const hosts = new Set(starting.map(({ join }) => join.host));
-  return waiting.every(
-    ({ rank, join, connectionMs }) => rank < 0 && hosts.has(join.host) && nowMs - connectionMs < GATHER_MS,
-  );
+/** Tells whether all ranks were lost, and more of their replacements are on the way. */
+export function awaitsReplacements(state: MembershipState, numReady: number, nowMs: number): boolean {
+  const { members, prepared, restarts, settings, sinceMs } = state;
+  if (numReady >= (prepared?.members.length ?? 0) || members.some(({ rank }) => rank >= 0)) return false;
+  if (members.some(isStarting)) return nowMs - sinceMs < GATHER_MS;
+  return restarts.length > 0 && nowMs - sinceMs < settings.waitMs;
+}
+
+function isStarting({ rank, waitingReport }: MemberState): boolean {
+  return rank < 0 && waitingReport === null;
 }
 
 /** Starts a trial or counts a setback, when the `next` workers of a sharded head are about to form a generation. */

@@ -1,15 +1,16 @@
 import { type ControlBodies, differingArithmetic } from '@circlet/protocol';
 import { otherCode } from './describe.ts';
 import { drain, drainForNewcomers } from './draining.ts';
-import { onStop } from './ending.ts';
+import { hasNothingToSave, onStop } from './ending.ts';
 import { candidatesOf, formIfPossible, release } from './forming.ts';
 import { placeOf } from './quarantine.ts';
 import { abandon, lose } from './losing.ts';
 import { fullSize } from './settings.ts';
-import { keepRanks, restoresShards, workerRange } from './sharded-head.ts';
+import { isRestoring, workerRange } from './sharded-head.ts';
 import { withMember, withoutMember } from './members.ts';
 import {
   andThen,
+  countRemaining,
   type Decision,
   type Effect,
   isInGeneration,
@@ -24,7 +25,8 @@ import { peerTimeoutMs } from './timeouts.ts';
 //   join        It has connected. After the `welcome`, it opens its data and compiles its graphs.
 //   available   It can enter the next generation.
 //   leaving     It wants to exit, for example after SIGTERM.
-// Each handler is pure. Its `Decision` has the next state and effects. `andThen` chains two.
+
+const ASKED = 'a worker was asked to leave';
 
 /** Admits a worker to the run, or refuses it with an error code. */
 export function onJoin(state: MembershipState, id: string, nowMs: number, join: ControlBodies['join']): Decision {
@@ -108,17 +110,15 @@ function predictRank(
   state: MembershipState,
   join: ControlBodies['join'],
 ): Pick<ControlBodies['welcome'], 'rank' | 'worldSize'> {
-  const { settings, members, hasTrained, prepared } = state;
+  const { settings, members, hasTrained } = state;
   const { numWorkers, hasShardedHead } = settings;
   const { slot } = join;
   // A worker that the coordinator started is ranked by its index (`slot`), and any other (slot −1) by its arrival.
   if (!hasTrained) return { rank: Math.min(slot < 0 ? members.length : slot, numWorkers - 1), worldSize: numWorkers };
-  const { min, max } = workerRange(state);
-  const [newcomer, numShards] = [{ rank: -1 }, Math.max(min, prepared?.members.length ?? 0)];
-  const freeRank = hasShardedHead ? keepRanks([...members, newcomer], numShards).indexOf(newcomer) : -1;
-  if (freeRank >= 0) return { rank: freeRank, worldSize: numShards };
-  const worldSize = Math.min(max, members.length + 1);
-  return { rank: worldSize - 1, worldSize };
+  // A shard's size follows from the world size, so the workers of a returning host all expect the whole job.
+  const expected = hasShardedHead ? fullSize(settings) : 0;
+  const worldSize = Math.min(workerRange(state).max, Math.max(expected, members.length + 1));
+  return { rank: Math.min(members.length, worldSize - 1), worldSize };
 }
 
 /**
@@ -151,7 +151,7 @@ export function onAvailable(
   const expected = member.rank < 0 ? 0 : state.generation;
   if (report.generation !== expected) return { state, effects: [] };
   // The weights of a worker are outdated if training has continued without it.
-  const waitingReport = { ...report, hasState: report.hasState && !member.isOutdated };
+  const waitingReport = { ...report, hasState: report.hasState && !member.isOutdated && !isRestoring(state, member) };
   return checkNumerics(state, member, waitingReport, (checked) =>
     andThen(noteHeadLayout(checked, report), (next) => onCandidate(next, member, nowMs, waitingReport)),
   );
@@ -176,6 +176,9 @@ function onCandidate(
 ): Decision {
   const step = waitingReport.hasState ? Math.max(state.step, waitingReport.step) : state.step;
   const updated = withMember({ ...state, step }, { ...member, waitingReport, ready: null, hasSettled: false });
+  // A leaver with nothing to hand over does not wait for the other ranks.
+  if (member.isLeaving && state.hasTrained && state.phase === 'forming' && !waitingReport.hasState)
+    return andThen(release(updated, [member]), (next) => formIfPossible(next, nowMs));
   switch (state.phase) {
     case 'forming':
     case 'draining':
@@ -197,15 +200,19 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
     state: withMember(state, { ...member, isLeaving: true }),
     effects: [log('worker asked to leave', { rank, host: join.host, pid: join.pid, reason })],
   };
+  if (state.hasTrained && rank >= 0 && !state.stopping && hasNothingToSave(state)) {
+    const isNeeded = countRemaining(state, member.id) < state.settings.minWorkers;
+    if (isNeeded) return andThen(marked, (next) => stopForTooFew(next, reason));
+    // A group that is still restoring its shards forms again without this worker, so that a host leaves in one change.
+    if (state.phase === 'preparing')
+      return andThen(marked, (next) => abandon({ ...next, growth: undefined }, nowMs, ASKED, /* isPlanned */ true));
+  }
   const holdsWeights = isInGeneration(member) || member.waitingReport?.hasState === true;
   if (!holdsWeights) {
     // If the coordinator starts the workers, the first generation cannot form without all of them.
     const isNeededToStart = !state.hasTrained && state.settings.restartsWorkers && join.slot >= 0;
     return andThen(marked, (next) => (isNeededToStart ? stopForTooFew(next, reason) : release(next, [member])));
   }
-  // A group that is still restoring its shards has nothing to hand over, so it forms again without this worker.
-  if (state.phase === 'preparing' && restoresShards(state) && !state.stopping)
-    return andThen(marked, (next) => abandon(next, nowMs, 'a worker was asked to leave', /* isPlanned */ true));
   return state.phase === 'running' ? andThen(marked, (next) => drainForLeavers(next, nowMs, reason)) : marked;
 }
 
@@ -213,7 +220,7 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
 export function drainForLeavers(state: MembershipState, nowMs: number, reason: string): Decision {
   const staying = state.members.filter((member) => isInGeneration(member) && !member.isLeaving).length;
   const isEnough = staying + candidatesOf(state, nowMs).length >= state.settings.minWorkers;
-  return isEnough ? drain(state, nowMs, 'a worker was asked to leave') : stopForTooFew(state, reason);
+  return isEnough ? drain(state, nowMs, ASKED) : stopForTooFew(state, reason);
 }
 
 function stopForTooFew(state: MembershipState, reason: string): Decision {

@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { describe, describeStep, withNetworkTest, withResumeHint, workers } from './describe.ts';
+import { describe, describeStep, withNetworkTest, withResumeHint } from './describe.ts';
 import { CUT_OFF, hasCurrentWeights } from './disconnected.ts';
 import { concludeIfFinished, end, fail } from './ending.ts';
 import { countWorkers, formIfPossible } from './forming.ts';
@@ -171,18 +171,6 @@ export function onFailed(
   nowMs: number,
   { code, message, userError }: ControlBodies['failed'],
 ): Decision {
-  const { settings, prepared } = state;
-  const size = prepared?.members.length ?? Infinity;
-  // Fewer workers hold more of a sharded head, so the run then waits for more, as it does below `minWorkers`.
-  if (
-    code === 'CIRCLET_WORKER_OUT_OF_MEMORY' &&
-    settings.hasShardedHead &&
-    member.rank >= 0 &&
-    size < settings.numWorkers
-  ) {
-    const how = `ran out of memory, because the sharded head does not fit into ${workers(size)},`;
-    return lose({ ...state, tooFewForHead: size }, member, nowMs, { code, how, isGone: true, isShared: true });
-  }
   const others = state.members.filter((other) => other.id !== member.id && hasCurrentWeights(other));
   // If the last worker with weights fails, the fault is not that of one machine.
   const isLastWithWeights = member.hasTrained && others.length === 0;

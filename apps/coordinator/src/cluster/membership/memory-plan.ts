@@ -2,6 +2,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import { dividesAnew, largestMicroBatch } from '@circlet/recipe/internal';
 import { describe, describePlace } from './describe.ts';
 import { abandon } from './losing.ts';
+import { withoutMember } from './members.ts';
 import type { MembershipSettings } from './settings.ts';
 import { andThen, type Decision, type Effect, log, type MembershipState, type MemberState, send } from './state.ts';
 
@@ -30,58 +31,62 @@ export function retryWithLessMemory(
 }
 
 /**
- * Forms the generation again with smaller micro-batches, because those of its number of workers do not fit. The workers
- * keep their weights, and later generations avoid that size too.
+ * Forms the generation again with other micro-batches, which later generations use too. They get smaller if they do not
+ * fit. If the model fails on their size, the run deals out its planned ones, and workers without one wait as spares.
  */
-export function onShareTooLarge(
+export function onShareFailed(
   state: MembershipState,
   reporter: MemberState,
   nowMs: number,
-  { generation, reason: shortage }: ControlBodies['suspect'],
-): Decision {
-  const { settings, prepared } = state;
-  const shares = prepared?.shares;
-  // Several ranks usually report the same generation.
-  if (generation !== prepared?.generation || shares === undefined || shares.tooLarge !== settings.shares?.tooLarge)
-    return { state, effects: [] };
-  const workers = prepared.members.length;
-  if (!dividesAnew(settings.shares, workers)) return { state, effects: [] };
-  const tooLarge = largestMicroBatch(shares.globalBatch, settings, workers);
-  const next = { ...settings, shares: { ...shares, tooLarge } };
-  const reason = `with ${tooLarge} images at once, ${describe(reporter)} ${shortage}`;
-  const microBatchSize = largestMicroBatch(shares.globalBatch, next, workers);
-  const shrunk = {
-    // A peer may have reported the group as broken, which is no fault of the network.
-    state: { ...state, settings: next, failedGroups: undefined },
-    effects: [log('micro-batches reduced', { workers, microBatchSize, reason })],
-  };
-  return andThen(shrunk, (updated) => abandon(updated, nowMs, 'the micro-batches were too large'));
-}
-
-/**
- * Makes the run deal out its planned micro-batches from now on, because the model fails on another size. The workers keep
- * their weights. Those for which no micro-batch is left wait as spares.
- */
-export function onShareUnsupported(
-  state: MembershipState,
-  reporter: MemberState,
-  nowMs: number,
-  { generation, reason: error }: ControlBodies['suspect'],
+  { generation, reason: problem, needsPlannedSize }: ControlBodies['suspect'],
 ): Decision {
   const { settings, prepared } = state;
   const { shares, numShards } = settings;
+  // Several ranks usually report the same generation.
   if (generation !== prepared?.generation || shares === undefined || shares.keepsPlannedSize === true)
     return { state, effects: [] };
   const workers = prepared.members.length;
-  const maxWorkers = Math.min(settings.maxWorkers, numShards);
-  const next = { ...settings, maxWorkers, shares: { ...shares, keepsPlannedSize: true } };
-  const microBatchSize = largestMicroBatch(shares.globalBatch, next, workers);
-  const reason = `${describe(reporter)} failed on its share: ${error}`;
-  const fixed = {
-    state: { ...state, settings: next, failedGroups: undefined },
-    effects: [log('micro-batches fixed', { workers, microBatches: numShards, microBatchSize, reason })],
+  const formWith = (next: MembershipSettings, event: string, fields: object, cause: string): Decision => {
+    const microBatchSize = largestMicroBatch(shares.globalBatch, next, workers);
+    // A peer may have reported the group as broken, which is no fault of the network.
+    const changed = { ...state, settings: next, failedGroups: undefined };
+    const effects = [log(event, { workers, microBatchSize, ...fields })];
+    return andThen({ state: changed, effects }, (updated) => abandon(updated, nowMs, cause));
   };
-  return andThen(fixed, (updated) => abandon(updated, nowMs, 'the model needs its planned micro-batches'));
+  if (needsPlannedSize === true) {
+    const fields = { microBatches: numShards, reason: `${describe(reporter)} failed on its share: ${problem}` };
+    const maxWorkers = Math.min(settings.maxWorkers, numShards);
+    const fixed = { ...settings, maxWorkers, shares: { ...shares, keepsPlannedSize: true } };
+    return formWith(fixed, 'micro-batches fixed', fields, 'the model needs its planned micro-batches');
+  }
+  if (prepared.shares?.tooLarge !== shares.tooLarge || !dividesAnew(shares, workers)) return { state, effects: [] };
+  const tooLarge = largestMicroBatch(shares.globalBatch, settings, workers);
+  const reason = `with ${tooLarge} images at once, ${describe(reporter)} ${problem}`;
+  const reduced = { ...settings, shares: { ...shares, tooLarge } };
+  return formWith(reduced, 'micro-batches reduced', { reason }, 'the micro-batches were too large');
+}
+
+/**
+ * Makes the run wait for more workers, if one runs out of memory with a larger shard of the head than any that has
+ * trained. That worker joins again. It returns null for any other failure.
+ */
+export function retryWithMoreWorkers(
+  state: MembershipState,
+  member: MemberState,
+  nowMs: number,
+  code: string,
+): Decision | null {
+  const { settings, prepared, fewestTrained = settings.numWorkers } = state;
+  const size = prepared?.members.length ?? Infinity;
+  const hasLargerShard = settings.hasShardedHead && member.rank >= 0 && size < fewestTrained;
+  if (code !== 'CIRCLET_WORKER_OUT_OF_MEMORY' || !hasLargerShard) return null;
+  const reason = `${describe(member)} ran out of memory, so the sharded head needs more workers than ${size} (--min-workers=${size + 1} spares this attempt)`;
+  const short = { ...withoutMember(state, member.id), tooFewForHead: size, lastFailure: { code, message: reason } };
+  const dropped = {
+    state: { ...short, failedGroups: undefined },
+    effects: [send(member.id, 'leftBehind', { reason })],
+  };
+  return andThen(dropped, (next) => abandon(next, nowMs, reason));
 }
 
 /** Tells all workers to join again, so that they get these settings. They lose their weights. */

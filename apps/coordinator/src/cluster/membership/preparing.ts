@@ -1,7 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { dataDisagreement, type Disagreement, withCheckedCopies } from './data-agreement.ts';
 import { end, stopMessages } from './ending.ts';
-import { markOutdated } from './forming.ts';
 import { drainForLeavers, refuse } from './joining.ts';
 import { abandon } from './losing.ts';
 import { withMember, withoutMember } from './members.ts';
@@ -70,6 +69,12 @@ function commit(state: MembershipState, nowMs: number, groupMembers: ReadyGroup)
   return hasLeaver
     ? andThen(committed, (next) => drainForLeavers(next, nowMs, 'a worker was asked to leave'))
     : committed;
+}
+
+/** A worker outside the new group misses its steps. Its last report then stops offering its weights. */
+function markOutdated(member: MemberState): MemberState {
+  if (member.waitingReport?.hasState !== true) return member;
+  return { ...member, isOutdated: true, waitingReport: { ...member.waitingReport, hasState: false } };
 }
 
 /** Refuses new workers whose data, step or graphs differ. Before the first step, a difference ends the run. */

@@ -77,6 +77,8 @@ export interface MembershipState {
   readonly lastSave?: { readonly step: number; readonly isSaved: boolean } | undefined;
   /** The number of training classes, which is known once a generation has trained. */
   readonly numClasses?: number;
+  /** The size of the smallest generation that has applied a step. */
+  readonly fewestTrained?: number;
   /** A number of workers into whose memory the sharded head has not fitted. The next step clears it. */
   readonly tooFewForHead?: number | undefined;
   readonly stopping: boolean;

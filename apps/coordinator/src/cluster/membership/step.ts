@@ -4,7 +4,7 @@ import { onSuspect } from './broken-links.ts';
 import { concludeIfFinished, onStop } from './ending.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
 import { onDisconnected, onExited, onFailed } from './losing.ts';
-import { onShareTooLarge, onShareUnsupported, retryWithLessMemory, withFinalMemoryPlan } from './memory-plan.ts';
+import { onShareFailed, retryWithLessMemory, retryWithMoreWorkers, withFinalMemoryPlan } from './memory-plan.ts';
 import { onReady } from './preparing.ts';
 import { onEventAfterEnd, onReconnected, onJoinedAgain, onTakenOver } from './reconnecting.ts';
 import { onStandstill } from './hangs.ts';
@@ -76,9 +76,10 @@ function onMessage(
       return onAvailable(withWorkingGpu(updated, member), member, nowMs, message.body);
     case 'ready':
       return onReady(updated, member, nowMs, message.body);
-    case 'suspect':
-      if (message.body.needsPlannedSize === true) return onShareUnsupported(updated, member, nowMs, message.body);
-      return (message.body.lacksMemory === true ? onShareTooLarge : onSuspect)(updated, member, nowMs, message.body);
+    case 'suspect': {
+      const isAboutShare = message.body.lacksMemory === true || message.body.needsPlannedSize === true;
+      return (isAboutShare ? onShareFailed : onSuspect)(updated, member, nowMs, message.body);
+    }
     case 'leaving':
       return onLeaving(updated, member, nowMs, message.body.reason);
     // Once a step is applied, the memory plan can no longer change.
@@ -90,6 +91,7 @@ function onMessage(
           step: Math.max(updated.step, message.body.step + 1),
           failedGroups: undefined,
           tooFewForHead: undefined,
+          fewestTrained: Math.min(state.fewestTrained ?? Infinity, state.prepared?.members.length ?? Infinity),
         },
         effects: [],
       };
@@ -102,8 +104,11 @@ function onMessage(
       };
     case 'checkpointMissed': {
       const { step, hasFailed, reason } = message.body;
+      const cause = state.phase === 'draining' && {
+        lastFailure: { code: 'CIRCLET_CHECKPOINT_WRITE', message: `the checkpoint of step ${step} has failed` },
+      };
       return {
-        state: { ...updated, lastSave: { step, isSaved: false } },
+        state: hasFailed ? { ...updated, ...cause, lastSave: { step, isSaved: false } } : updated,
         effects: [log(`checkpoint ${hasFailed ? 'failed' : 'left out'}`, { step, reason })],
       };
     }
@@ -114,6 +119,7 @@ function onMessage(
         startWithoutGpu(updated, member, nowMs, failure) ??
         trainWithoutGpu(updated, member, nowMs, failure) ??
         retryWithLessMemory(updated, member, failure) ??
+        retryWithMoreWorkers(updated, member, nowMs, failure.code) ??
         retryWithoutXla(updated, member, failure) ??
         withGoodbye(id, onFailed(updated, member, nowMs, failure))
       );

@@ -1,13 +1,11 @@
-// These are the timeouts of elastic training. A run is a sequence of generations, each a process group that waits for
-// workers (the phase `forming`), connects them (`preparing`) and trains. To admit workers, it is drained: it ends after
-// its current step. The functions are pure. A `Decision` is the next state and its effects, and `andThen` chains two.
+// These are the timeouts of elastic training.
 import { isShardAwaited, lossOfDisconnected } from './disconnected.ts';
 import { workers } from './describe.ts';
 import { drainForNewcomers, keepSpares } from './draining.ts';
 import { fail, failureWith, onStop } from './ending.ts';
 import { candidatesOf, countWorkers, formIfPossible } from './forming.ts';
 import { lose } from './losing.ts';
-import { restoresShards, workerRange } from './sharded-head.ts';
+import { isRestoring, workerRange } from './sharded-head.ts';
 import {
   type Decision,
   isInGeneration,
@@ -41,8 +39,8 @@ function whyLost(state: MembershipState, member: MemberState, nowMs: number): Lo
   if (finished !== null || isShardAwaited(state, member, nowMs)) return null;
   if (isDisconnected) return lossOfDisconnected(state, member, nowMs);
   const code = 'CIRCLET_COORDINATOR_WORKER_SILENT';
+  const isRebuilding = isRestoring(state, member);
   // Starting (rank −1), compiling and evaluating can block a worker's event loop, so they get the longer timeout.
-  const isRebuilding = restoresShards(state) && isInGeneration(member) && member.ready === null;
   const isBusy =
     rank < 0 || isRebuilding || phase === 'preparing' || isEvaluating(activity) || activity === 'compiling';
   const silentMs = nowMs - lastHeartbeatMs;
