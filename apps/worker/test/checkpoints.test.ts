@@ -107,12 +107,14 @@ describe('generationCheckpoints', () => {
       await checkpoints.save('due');
       await uploading;
       await advance(1);
+      await checkpoints.save('regroup');
+      await advance(1);
       const last = checkpoints.save('stopped').catch((error: unknown) => error);
-      await expect.poll(names, { timeout: 60_000 }).toContain('step-000002');
+      await expect.poll(names, { timeout: 60_000 }).toContain('step-000003');
       bucket.emit('error', Object.assign(new Error('no answer'), { code: 'CIRCLET_STORAGE_UNAVAILABLE' }));
       expect(await last).toMatchObject({ code: 'CIRCLET_CHECKPOINT_WRITE' });
       expect(isUserError(await last)).toBe(false);
-      expect(missed.map(({ step }) => step)).toEqual([1, 2]);
+      expect(missed.map(({ step }) => step)).toEqual([1, 2, 3]);
     },
   );
 
