@@ -147,3 +147,18 @@ it.each(Object.keys(COMMANDS) as Case['command'][])('%s waits, skips and gives u
     if (!isDeleted) check((await (limitFlag === null ? play(row, LIMIT, 0) : play(row, numImages))).error).toBeNull();
   }
 });
+
+it.each([
+  [75, undefined],
+  [Infinity, 'DiskFaultError'],
+])('corrupt images that exceed the limit await a skipped one, which fails for %d s', async (seconds, name) => {
+  const { error, end } = await play({
+    command: 'training',
+    failing: [1, 800],
+    seconds,
+    reason: 'EIO',
+    numCorrupt: LIMIT,
+    stride: 1,
+  });
+  expect([error?.name, end >= Math.min(seconds, FULL_WAIT)]).toEqual([name, true]);
+});
