@@ -11,7 +11,7 @@ const SEEN_BY: Readonly<Record<Plant, RegExp>> = {
   'commit-once-one-is-ready': /^(one generation|equal replicas)$/,
   'rejoin-without-state': /^(equal replicas|one history|same collectives)$/,
   'forget-survivors': /^ledger$/,
-  'commit-once': /^(progress|no needless end)$/,
+  'commit-once': /^(progress|every worker trains|no needless end)$/,
 };
 
 describe('the invariants', () => {
