@@ -37,14 +37,14 @@ async function disk(watcher: Partial<DiskWatcher> = {}, locate = file) {
   (await import('../src/core/retry-read.ts')).watchDisk({ warn: (text) => warnings.push(text), ...watcher });
   const locations = ALL.map(locate);
   const reads = new ImageReads(() => ({ items: locations, locate: (item) => locations[item]! }));
-  const faults = new Map<ImageLocation, { untilMs: number; isMissing: boolean }>();
+  const faults = new Map<ImageLocation, { untilMs: number; isMissing: boolean; error?: Error }>();
   const fail = (items: number[], seconds = Infinity, isMissing = false) =>
     items.forEach((item) => faults.set(locations[item]!, { untilMs: performance.now() + 1000 * seconds, isMissing }));
   async function once(location: ImageLocation) {
     await Promise.resolve();
-    const { untilMs = -1, isMissing } = faults.get(location) ?? {};
-    if (performance.now() >= untilMs) return 'read';
-    throw new FailedRead({ path: location.path, reason: 'EIO', isMissing });
+    const fault = faults.get(location);
+    if (fault === undefined || performance.now() >= fault.untilMs) return 'read';
+    throw (fault.error ??= new FailedRead({ path: location.path, reason: 'EIO', isMissing: fault.isMissing }));
   }
   /** Reads images at once, and returns their outcomes and the time. */
   async function read(items: number[], maxBroken?: number) {

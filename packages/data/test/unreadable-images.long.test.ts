@@ -28,7 +28,7 @@ vi.mock('../src/decoder/pool.ts', () => {
 });
 afterEach(() => void (vi.useRealTimers(), vi.unstubAllEnvs()));
 
-const [FULL_WAIT, LIMIT, BATCH] = [100, 20, 8];
+const [FULL_WAIT, LIMIT, BATCH, FIRST_LATER] = [100, 20, 8, 640];
 /** A command with a flag for its limit reads through a loader, and counts corrupt images too. */
 const COMMANDS = {
   training: ['repeated', '--set=data.maxBroken=N'],
@@ -47,12 +47,14 @@ interface Case {
   readonly numCorrupt: number;
   /** The failing images are neighbours if this is 1. The corrupt ones come before or after them. */
   readonly stride: number;
+  /** A second fault withholds every `distance`th of 80 images, from the moment at which the reader comes to them. */
+  readonly later?: { readonly seconds: number; readonly distance: number };
 }
 
 async function play(
-  { command, failing: [numFailing, length], seconds, reason, numCorrupt, stride }: Case,
+  { command, failing: [numFailing, length], seconds, reason, numCorrupt, stride, later }: Case,
   limit = LIMIT,
-  wait = FULL_WAIT,
+  wait: number | 'skip' = FULL_WAIT,
 ) {
   const { FailedRead, throwIfStorageFault } = await import('../src/core/disk-faults.ts');
   const { PATIENCE, readsOf } = await import('../src/core/read-or-skip.ts');
@@ -65,8 +67,11 @@ async function play(
   const placeOf = ({ path }: ImageLocation) => (Number(path) * stride) % length;
   const fault = { path: 'photo', reason, isMissing: reason === 'ENOENT' };
   const failedRead = new FailedRead(fault);
+  let laterEnd = 0;
+  const isAway = (offset: number) => now() < laterEnd && offset >= 0 && offset < 80 && offset % later!.distance === 0;
   disk = {
-    faultOf: (location) => (placeOf(location) < numFailing && now() < seconds ? fault : null),
+    faultOf: (location) =>
+      (placeOf(location) < numFailing && now() < seconds) || isAway(Number(location.path) - FIRST_LATER) ? fault : null,
     isCorrupt: (location) => placeOf(location) >= length - numCorrupt,
     read: (location) => (disk.faultOf(location) === null ? Promise.resolve() : Promise.reject(failedRead)),
   };
@@ -89,7 +94,8 @@ async function play(
       .catch(throwIfStorageFault);
   async function readAll() {
     for (let first = 0; first < length; first += BATCH) {
-      const batch = [...items.keys()].slice(first, first + BATCH);
+      if (first === FIRST_LATER && later !== undefined) laterEnd = now() + later.seconds;
+      const batch = items.slice(first, first + BATCH).map(({ id }) => Number(id));
       await (limitFlag === null
         ? Promise.all(batch.map(locate).map(read))
         : loader.load({ items: Int32Array.from(batch), augment: null }));
@@ -134,7 +140,9 @@ it.each(Object.keys(COMMANDS) as Case['command'][])('%s waits, skips and gives u
 
     check(error?.name).toBe(isWithinLimit || row.seconds < FULL_WAIT ? undefined : 'DiskFaultError');
     check(skips.length).toBeLessThanOrEqual(LIMIT);
-    check(end).toBeLessThan((isWithinLimit ? 1 : 2) * (FULL_WAIT + 10));
+    // An image that is first seen failing late in a wait needs a part of a second one.
+    const numWaits = (patience === 'final' && numFailing > 2 && numFailing < 300 ? 2 : 1) + (isWithinLimit ? 0 : 1);
+    check(end).toBeLessThan(numWaits * (FULL_WAIT + 10));
     if (!isDeleted && (patience === 'final' || numFailing >= 300))
       check(Math.min(...skips)).toBeGreaterThanOrEqual(FULL_WAIT);
     if (!isDeleted && row.seconds === 3) check(skips).toEqual([]);
@@ -143,8 +151,10 @@ it.each(Object.keys(COMMANDS) as Case['command'][])('%s waits, skips and gives u
     if (error === null) continue;
     check(end).toBeGreaterThanOrEqual(announced.at(-1)! + FULL_WAIT);
     if (numFailing === numImages) continue;
-    check(error.message).toContain(isDeleted ? 'repeat the command' : (limitFlag ?? 'CIRCLET_DISK_RETRY_SECONDS=0'));
-    if (!isDeleted) check((await (limitFlag === null ? play(row, LIMIT, 0) : play(row, numImages))).error).toBeNull();
+    check(error.message).toContain(isDeleted ? 'repeat the command' : (limitFlag ?? 'CIRCLET_DISK_RETRY_SECONDS=skip'));
+    check((await play(row, LIMIT, 0)).error?.name).toBe('DiskFaultError');
+    if (!isDeleted)
+      check((await (limitFlag === null ? play(row, LIMIT, 'skip') : play(row, numImages))).error).toBeNull();
   }
 });
 
@@ -161,4 +171,29 @@ it.each([
     stride: 1,
   });
   expect([error?.name, end >= Math.min(seconds, FULL_WAIT)]).toEqual([name, true]);
+});
+
+const LASTING = { seconds: Infinity, reason: 'EIO', numCorrupt: 0, stride: 1 } as const;
+
+it.each(Object.keys(COMMANDS) as Case['command'][])('%s outlasts an outage after lasting damage', async (command) => {
+  const drawn = fc.tuple(fc.integer({ min: 1, max: 15 }), fc.integer({ min: 3, max: FULL_WAIT - 5 }));
+  for (const distance of [1, 10, 40]) {
+    for (const [numBad, seconds] of fc.sample(drawn, 2)) {
+      const row: Case = { ...LASTING, command, failing: [numBad, 1600], later: { seconds, distance } };
+      const { error, skips } = await play(row);
+      expect(error, JSON.stringify(row)).toBeNull();
+      if (COMMANDS[command][0] === 'final') expect(skips, JSON.stringify(row)).toHaveLength(numBad);
+    }
+  }
+});
+
+it('spends three full waits on damage that is scattered over a large set', async () => {
+  const { error, end, skips } = await play({ ...LASTING, command: 'prepare', failing: [20, 20_000], stride: 37 });
+  expect([error, skips.length, Math.round(end / FULL_WAIT)]).toEqual([null, 20, 3]);
+});
+
+it('lets identify answer after one short wait, if up to 16 photos are bad', async () => {
+  const drawn = fc.tuple(fc.integer({ min: 12, max: 16 }), fc.integer({ min: 40, max: 130 }));
+  for (const failing of [[16, 64] as const, ...fc.sample(drawn, 10)])
+    expect((await play({ ...LASTING, command: 'identify', failing })).end, failing.join(' of ')).toBeLessThan(10);
 });

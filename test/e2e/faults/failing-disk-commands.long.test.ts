@@ -158,12 +158,15 @@ describe.skipIf(!canCompile)('a command whose disk fails', () => {
       ['group', 'many', '--output=many-groups', '--threshold=0.99', ...MODEL],
       ['evaluate', '--data=many', ...MODEL],
     ]) {
-      await using refused = circlet(args, { cwd: place.path, env: disk.env(1) });
+      await using refused = circlet(args, { cwd: place.path, env: disk.env(0) });
       expect([(await refused.ended).code, refused.output]).toEqual([
         1,
-        expect.stringContaining('CIRCLET_DISK_RETRY_SECONDS=0'),
+        expect.stringContaining('CIRCLET_DISK_RETRY_SECONDS=skip'),
       ]);
-      await using advised = circlet(args, { cwd: place.path, env: disk.env(0) });
+      await using advised = circlet(args, {
+        cwd: place.path,
+        env: { ...disk.env(0), CIRCLET_DISK_RETRY_SECONDS: 'skip' },
+      });
       expect((await advised.ended).code, advised.output).toBe(0);
     }
     disk.end('failing');

@@ -12,7 +12,7 @@ export const ENVIRONMENT_VARIABLES: Readonly<Record<string, string | null>> = {
     'How CPUs compute 3×3 convolutions in fp32: `winograd`, `direct`, or `auto` (the default), which times both once for each large shape and caches the faster one. Deterministic mode always uses `winograd`.',
   CIRCLET_COPY_HOST_VIEWS: null,
   CIRCLET_DISK_RETRY_SECONDS:
-    'How long a read of the data may fail or stall before Circlet gives up. The default is 600. With 0, a command that has no flag for its limit of unreadable images skips all of them. Decoding one image may take 60 s, or half of the value that you set if that is more.',
+    'How long a read of the data may fail or stall before Circlet gives up. The default is 600. The value `skip` works like 0, and also lifts the limit of unreadable images for a command that has no flag for it. Decoding one image may take 60 s, or half of the value that you set if that is more.',
   CIRCLET_DOCTOR_RUN: null,
   CIRCLET_FORKED_RANK: null,
   CIRCLET_HANG_TIMEOUT: 'The default of `--hang-timeout`, in seconds.',

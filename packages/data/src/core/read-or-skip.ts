@@ -8,12 +8,14 @@ import { DiskFaultError } from '../errors.ts';
 import { type DiskFault, diskFaultOf, throwIfStorageFault } from './disk-faults.ts';
 import { systemPath } from './file-names.ts';
 import type { ImageLocation } from './image-location.ts';
-import { DiskWait, diskWatcher, retryDelayMs, retryRead, retrySeconds } from './retry-read.ts';
+import { DiskWait, diskWatcher, retryDelayMs, retryRead, retrySeconds, skipsAll } from './retry-read.ts';
 
 const START_MS = Date.now() - 1000 * process.uptime();
 const NUM_PROBES = 16;
-/** An outage is wide if it withholds more than this share of the images, and more than `NUM_PROBES` of them. */
-const WIDE_SHARE = 1 / 8;
+/** An outage is wide if it withholds more than `NUM_PROBES` images of this many samples, which is one in eight. */
+const MAX_SAMPLES = 8;
+/** With `PATIENCE.final`, each image gets a full wait, until lasting damage has cost the time of this many. */
+const MAX_FULL_WAITS = 3;
 /** This is the wait for a deleted file. */
 const SHORTEST_WAIT_SECONDS = 1;
 
@@ -77,7 +79,9 @@ class Disk {
   latest: DiskFaultError | undefined;
   /** How many seconds those images were awaited in vain, and how many of them in a wide outage. Later ones inherit that. */
   waited = { all: 0, wide: 0 };
-  /** When the latest wait has run out, unless another has begun since. */
+  /** When images began to fail in the samples, by `keyOf`. Their own wait counts from then. */
+  readonly sampledMs = new Map<string, number>();
+  /** When a wait has run out in a wide outage or at the limit, unless another has begun since. */
   ranOutMs = -Infinity;
   numSamples = 0;
 }
@@ -122,7 +126,8 @@ export class ImageReads {
   }
 
   noteRead(location: ImageLocation, { unread }: Skips): void {
-    for (const images of [this.#disk.faults, unread]) if (images.size > 0) images.delete(keyOf(location));
+    for (const images of [this.#disk.faults, this.#disk.sampledMs, unread])
+      if (images.size > 0) images.delete(keyOf(location));
   }
 
   /**
@@ -158,6 +163,7 @@ export class ImageReads {
     const [{ patience }, beginMs] = [disk.policy, performance.now()];
     const wideSinceMs = beginMs - 1000 * disk.waited.wide;
     let failingSinceMs = beginMs - 1000 * disk.waited.all;
+    const ownSinceMs = disk.sampledMs.get(keyOf(location)) ?? beginMs;
     let localSinceMs = -Infinity;
     let wait: DiskWait | undefined;
     try {
@@ -169,7 +175,10 @@ export class ImageReads {
         const extent = mayProbe ? await unlessStalled(name, () => this.#extent(location, probe, skips)) : null;
         // The image is read after the others, so that it is not skipped because an outage has just ended.
         outcome = await attempt();
-        if ('result' in outcome) return outcome.result;
+        if ('result' in outcome) {
+          disk.sampledMs.clear();
+          return outcome.result;
+        }
         const isOver = extent !== null && secondsSince(beginMs) >= retrySeconds();
         if (extent === 'total') failingSinceMs = performance.now();
         if (extent === 'total' || extent === 'wide') localSinceMs = performance.now();
@@ -178,10 +187,12 @@ export class ImageReads {
           if (isDeleted && hasRoom()) this.#skip(location, outcome, skips);
           // One sample may miss a wide outage, so several in a row must do so.
           const isLocal = secondsSince(localSinceMs) >= Math.min(patience, PATIENCE.repeated);
-          const all = secondsSince(isOver ? beginMs : failingSinceMs);
+          const all = Math.max(secondsSince(failingSinceMs), isOver ? retrySeconds() : 0);
           const wide = secondsSince(wideSinceMs);
-          const isDue = isLocal ? all >= Math.min(patience, retrySeconds()) : Math.min(all, wide) >= retrySeconds();
-          if (isOver) disk.ranOutMs = performance.now();
+          const needsOwnWait = patience === PATIENCE.final && secondsSince(ownSinceMs) < retrySeconds();
+          const localWait = needsOwnWait ? MAX_FULL_WAITS * retrySeconds() : Math.min(patience, retrySeconds());
+          const isDue = isLocal ? all >= localWait : Math.min(all, wide) >= retrySeconds();
+          if (isOver && !(isLocal && hasRoom())) disk.ranOutMs = performance.now();
           if (isDue && hasRoom()) {
             disk.waited = { all, wide: Math.max(disk.waited.wide, isLocal ? wide - secondsSince(localSinceMs) : wide) };
             this.#skip(location, outcome, skips);
@@ -206,14 +217,14 @@ export class ImageReads {
     }
   }
 
-  /** Returns how users raise a reader's limit. Where they cannot, turning the wait off lifts it. */
+  /** Returns how users raise a reader's limit. Where they cannot, `skipsAll` lifts it. */
   #limitFlag({ limit }: Skips): string | null {
     const { limitFlag = limit === undefined ? null : "the loader's option maxBroken" } = this.#disk.policy;
     return limitFlag;
   }
 
   #room(skips: Skips): number {
-    if (this.#limitFlag(skips) === null && retrySeconds() === 0) return Infinity;
+    if (this.#limitFlag(skips) === null && skipsAll()) return Infinity;
     return (skips.limit ?? this.#disk.policy.limit) - skips.unread.size - skips.corrupt.length;
   }
 
@@ -222,7 +233,7 @@ export class ImageReads {
     const flag = this.#limitFlag(skips);
     const skipMore =
       flag === null
-        ? 'set CIRCLET_DISK_RETRY_SECONDS=0, which skips all of them at once'
+        ? 'set CIRCLET_DISK_RETRY_SECONDS=skip, which skips all of them at once'
         : `raise the limit with ${flag}`;
     const message = `data: cannot read "${name}": ${reason}. Other images can be read, but at most ${skips.limit ?? policy.limit} are skipped. Restore the files or their disk, and try again. To go on without them, ${isDeleted ? policy.afterDeletion : skipMore}`;
     return Object.assign(new DiskFaultError(name, reason, retrySeconds()), { message });
@@ -243,7 +254,7 @@ export class ImageReads {
       const results = await Promise.allSettled(images.map(probe));
       return images.filter((_, at) => results[at]?.status === 'fulfilled');
     };
-    const measure = async (): Promise<Extent> => {
+    const measure = async (failed = new Set<string>(), numSamples = 1): Promise<Extent> => {
       // The sample moves on, because the last one is now in the page cache.
       const round = this.#disk.numSamples++;
       const someOf = <T>(all: T[]): T[] => probedItems(all.length, round).map((index) => all[index] as T);
@@ -260,10 +271,17 @@ export class ImageReads {
           .filter((other) => keyOf(other) !== keyOf(failing) && this.skipOf(other) === undefined)
           .slice(0, Math.ceil(NUM_PROBES / sources.length)),
       );
-      const share = 1 - (await readableOf(others)).length / Math.max(1, others.length);
-      const numImages = Math.max(lists.length, ...sources.map(({ items }) => items.length));
-      if (share === 1) return 'total';
-      return share > WIDE_SHARE && share * numImages > NUM_PROBES ? 'wide' : 'local';
+      const read = await readableOf(others);
+      if (read.length === 0 && numSamples === 1) return 'total';
+      const { sampledMs } = this.#disk;
+      for (const other of others) {
+        if (read.includes(other)) sampledMs.delete(keyOf(other));
+        else failed.add(keyOf(other));
+      }
+      for (const key of failed) if (!sampledMs.has(key)) sampledMs.set(key, performance.now());
+      if (failed.size >= NUM_PROBES) return 'wide';
+      // One sample is too noisy to judge by, unless hardly any of it fails.
+      return failed.size > numSamples && numSamples < MAX_SAMPLES ? await measure(failed, numSamples + 1) : 'local';
     };
     return (this.#probing ??= measure().finally(() => (this.#probing = undefined)));
   }

@@ -13,8 +13,14 @@ export const STALL_SECONDS = 5;
 const NOTE_INTERVAL_MS = 60_000;
 const MAX_RECOVERIES = 3;
 
+/** Tells whether the user has turned off the wait, and also the limit of a command that has no flag for it. */
+export function skipsAll(): boolean {
+  return process.env[RETRY_VARIABLE] === 'skip';
+}
+
 /** Returns how long a read may fail or stall. @throws DataOptionsError */
 export function retrySeconds(byDefault: number = DEFAULT_RETRY_SECONDS): number {
+  if (skipsAll()) return 0;
   const text = process.env[RETRY_VARIABLE] ?? '';
   const seconds = text === '' ? byDefault : Number(text);
   if (seconds >= 0 && Number.isFinite(seconds)) return seconds;

@@ -42,7 +42,8 @@ export async function openSources(
   for (const other of recipe.data.more ?? []) morePhotos.push(await open(other.source));
   const reads = readsOf(mainPhotos);
   reads.setPolicy({
-    patience: recipe.deterministic ? PATIENCE.final : PATIENCE.repeated,
+    // A photo that the search for faces skips is lost to the whole job.
+    patience: recipe.deterministic ? PATIENCE.final : PATIENCE.mendable,
     limit: recipe.data.maxBroken,
     limitFlag: '--set=data.maxBroken=N',
     // A run refuses to resume on a smaller data set, whatever its limit.
@@ -64,6 +65,7 @@ export async function openSources(
     more.push(faces?.dataset ?? photos);
     if (faces !== undefined) moreFaces.push(faces);
   }
+  if (!recipe.deterministic) reads.setPolicy({ patience: PATIENCE.repeated });
   return {
     dataset,
     more,

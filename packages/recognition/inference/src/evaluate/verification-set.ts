@@ -43,8 +43,8 @@ export async function openVerificationSets(
   for (const { source, pairs: pairsFile, kind = 'auto' } of recipe.validation.verification ?? []) {
     // A list of pairs says which images match, so they need no labels.
     const opened = await openDataset(source, { kind, outsideLinks, allowLooseImages: true, allowEmptyClasses: true });
-    // The pairs cannot be scored without all of their images.
-    readsOf(opened).setPolicy({ patience: PATIENCE.final, limitFlag: '--set=data.maxBroken=N' });
+    const patience = recipe.deterministic ? PATIENCE.final : PATIENCE.mendable;
+    readsOf(opened).setPolicy({ patience, limitFlag: '--set=data.maxBroken=N' });
     // The pairs come from the named file, or else from the data set itself, which may have none.
     const scoring =
       pairsFile === undefined ? opened.pairs && builtInPairs(opened, opened.pairs) : pairsProtocol(pairsFile)(opened);
@@ -54,6 +54,8 @@ export async function openVerificationSets(
       );
     }
     const faces = await findFaces?.(opened, scoring.items);
+    // From here on, a skipped image costs one score, whereas a wait halts all workers.
+    if (!recipe.deterministic) readsOf(opened).setPolicy({ patience: PATIENCE.repeated });
     const dataset = faces?.dataset ?? opened;
     const stem = opened.name.replace(/\.bin$/i, '');
     const name = sets.some((set) => set.name === stem) ? `${stem} (${sets.length + 1})` : stem;
