@@ -20,13 +20,15 @@ it.each([
 });
 
 it.each([
+  ['market-r18', { 'batch.shardSize': 30 }],
+  ['market-r18', {}],
   ['paper/table4-market-r50-circle', { 'data.sampler.P': 4, 'data.sampler.K': 16 }],
   ['paper/table4-msmt17-mgn-circle', { 'freezeBackbone.steps': 2000 }],
   ['paper/table5-cars-hdc', { 'losses.0.negativeWeight': 1, 'optimizer.learningRate': 0.001 }],
   ['paper/table5-cub-abe', { 'optimizer.rateFactors': [], 'optimizer.clipNorm': null }],
 ])('restarts a run of %s that began with %o, and still follows a flag', (name, earlierValues) => {
   const recipe = readRecipe(name);
-  const flags = { batchSize: 128, set: ['name=mine'] };
+  const flags = { batchSize: name === 'market-r18' ? 120 : 128, set: ['name=mine'] };
   const stored = overriddenRecipe(applyOverrides(recipe, earlierValues), flags, 'fp32');
   const restarted = (more: object) =>
     overriddenRecipe(recipe, withStoredValues({ ...flags, ...more }, name, stored), 'fp32');

@@ -196,7 +196,7 @@ describe('a run', () => {
   });
 
   it.each([
-    [0.65, ['eth0'], [expect.stringMatching(/42 % .* saturated on node1\. /)]],
+    [0.65, ['eth0'], [expect.stringMatching(/42 % .* saturated: .* out of node1\. /)]],
     [0.1, ['eth0'], []],
     [0.65, [], []],
   ])('of 32 workers judges a wait of 42%% by a backlog of %d on %j', (backlog, interfaces, expected) => {

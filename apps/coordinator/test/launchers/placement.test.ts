@@ -65,3 +65,14 @@ it('elects the first task that holds the newest checkpoint', () => {
     electLeader(steps.map((savedStep, rank) => offerOf({ rank, savedStep }))).rank;
   expect([leaderOf(-1, -1), leaderOf(5, 5), leaderOf(5, 9, 9, -1)]).toEqual([0, 0, 1]);
 });
+
+it('elects a task whose GPUs work, unless another holds a newer checkpoint', () => {
+  const dead = (rank: number, savedStep = -1) => offerOf({ rank, savedStep, problem: 'the driver is dead' });
+  const healthy = (rank: number) => offerOf({ rank, savedStep: -1 });
+  const jobs = [
+    [dead(0), healthy(1), healthy(2)],
+    [dead(0, 5), healthy(1)],
+    [dead(0), dead(1)],
+  ];
+  expect(jobs.map((offers) => electLeader(offers).rank)).toEqual([1, 0, 0]);
+});

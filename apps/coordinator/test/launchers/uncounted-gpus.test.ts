@@ -7,6 +7,7 @@ import { follow } from '../../src/cluster/launchers/follower.ts';
 import { acceptFollowers } from '../../src/cluster/launchers/leader.ts';
 import { fixedSecret } from '../../src/cluster/launchers/secret.ts';
 import { watchForStop } from '../../src/cluster/launchers/task-stop.ts';
+import { placeCounted } from '../../src/cluster/launchers/uncounted-gpus.ts';
 import { eventReporter } from '../../src/cluster/output/json-reporter.ts';
 import * as workerProcesses from '../../src/cluster/processes/worker-processes.ts';
 import { offerOf } from '../support/offer.ts';
@@ -100,3 +101,10 @@ it.each([
     for (const [slot, gpu] of gpuOfSlot) expect(processes.placeOf(slot).host).toBe(gpu?.[0]);
   },
 );
+
+it('shares the GPUs of a repaired host only if it was dealt more workers than any host has GPUs', () => {
+  const offer = offerOf({ rank: 1, gpus: ['0', '1', '2'].map((id) => ({ id, uuid: `GPU-${id}` })) });
+  const former = { rank: 1, firstSlot: 4, numWorkers: 1, gpus: ['0'], threads: 1 };
+  const gpusOf = (numDealt: number) => placeCounted(former, offer, [], numDealt, /* mostGpus */ 4).gpus.join();
+  expect([0, 2, 4, 12].map(gpusOf)).toEqual(['0,1,2', '0,1', '0,1,2,-1', '0,1,2']);
+});

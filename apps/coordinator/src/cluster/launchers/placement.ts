@@ -19,11 +19,13 @@ export interface Absence {
   readonly ownAddress: string | undefined;
 }
 
-/** Returns the first task whose node has the newest checkpoint. That task runs the coordinator. */
+/** Returns the task that runs the coordinator: the first with the newest checkpoint, and if possible with working GPUs. */
 export function electLeader(offers: readonly Offer[]): Offer {
   const hasSaved = offers.some(({ savedStep }) => savedStep >= 0);
   const stepOf = ({ savedStep, resumeStep = -1 }: Offer): number => (hasSaved ? savedStep : resumeStep);
-  return offers.reduce((best, offer) => (stepOf(offer) > stepOf(best) ? offer : best));
+  const newestStep = Math.max(...offers.map(stepOf));
+  const candidates = offers.filter((offer) => stepOf(offer) === newestStep);
+  return candidates.find(({ problem }) => problem === null) ?? (candidates[0] as Offer);
 }
 
 /**

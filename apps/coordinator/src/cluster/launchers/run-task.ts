@@ -147,9 +147,10 @@ async function lead(options: LeadOptions, coordinate: Coordinate): Promise<numbe
       .gather(timeoutMs, (text) => reporter.warn(text))
       .finally(() => waiting?.[Symbol.dispose]());
     metrics?.gathered();
-    const { rank, host } = electLeader(offers ?? [offer]);
+    const { rank, host, problem } = electLeader(offers ?? [offer]);
     if (rank !== task.rank) {
-      reporter.note(`task ${rank} coordinates, because ${host} holds the newest checkpoint`);
+      const merit = offer.problem !== null && problem === null ? 'has working devices' : 'holds the newest checkpoint';
+      reporter.note(`task ${rank} coordinates, because ${host} ${merit}`);
       const leader = { rank, host: followers.addressOf(rank) };
       const isOnOtherNode = leader.host !== followers.addressOf(task.rank);
       await followers.close({ kind: 'redirect', ...leader });

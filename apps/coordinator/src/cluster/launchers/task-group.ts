@@ -112,6 +112,7 @@ function startOnAllTasks(
         offer,
         takenUuids,
         planned[index]?.numWorkers ?? 0,
+        Math.max(...offers.map(({ gpus }) => gpus.length)),
       );
       offers[index] = offer;
     }

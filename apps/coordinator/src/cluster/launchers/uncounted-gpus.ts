@@ -22,16 +22,20 @@ export function placeUncounted(planned: Placement, numPlannedWorkers: number, in
 /**
  * Gives a repaired task the GPUs that no other task of its host has taken.
  * @param numDealt - The workers that `--workers` has dealt to the task, or 0 for one on each GPU.
+ * @param mostGpus - The most GPUs that any other task has. More workers than that were meant to share GPUs.
  */
 export function placeCounted(
   former: Placement,
   offer: Offer,
   takenUuids: readonly string[],
   numDealt: number,
+  mostGpus: number,
 ): Placement {
   const free = offer.gpus.filter(({ uuid }) => uuid === '' || !takenUuids.includes(uuid));
   const numWorkers = numDealt || Math.min(free.length, RESERVED_SLOTS);
   const gpus = (free.length > 0 ? free : offer.gpus).slice(0, numWorkers).map(({ id }) => id);
+  // A worker whose GPU has not come back gets one that does not exist, and so counts as missing.
+  while (numDealt <= mostGpus && gpus.length < numDealt) gpus.push('-1');
   const cores = Math.min(offer.cores, offer.maxCores ?? Infinity);
   const threads = numDealt > 0 ? former.threads : Math.max(1, Math.floor(cores / offer.gpus.length));
   return { ...former, numWorkers, gpus, threads };

@@ -4,14 +4,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import { describe } from './describe.ts';
 import { formIfPossible } from './forming.ts';
 import { withoutMember } from './members.ts';
-import {
-  DEFAULT_MAX_FAILURES,
-  placeOf,
-  QUARANTINE_MS,
-  quarantinedUntilMs,
-  restartMs,
-  withFailure,
-} from './quarantine.ts';
+import { DEFAULT_MAX_FAILURES, placeOf, quarantinedUntilMs, restartMs, withFailure } from './quarantine.ts';
 import type { MembershipSettings } from './settings.ts';
 import { andThen, type Decision, log, type MembershipState, type MemberState, send } from './state.ts';
 
@@ -38,71 +31,43 @@ export function withGpuAdvice(
 }
 
 /**
- * Lets the first generation form without a worker whose GPU cannot be used, or is too small for every memory plan
- * while others are much larger.
+ * Dismisses a worker without a rank whose GPU cannot be used, so no worker is lost. The first generation also forms
+ * without a GPU that is too small for every memory plan while others are much larger.
  *
- * @returns Null if the failure has another cause, training has begun, or fewer than `minWorkers` would be left.
+ * @returns Null if the failure has another cause, or the run would start with fewer than `minWorkers`.
  */
-export function startWithoutGpu(
+export function leaveGpuOut(
   state: MembershipState,
   member: MemberState,
   nowMs: number,
   { code, message, fitsNoPlan = false }: ControlBodies['failed'],
 ): Decision | null {
-  const isUnusable = code === UNUSABLE || (fitsNoPlan && isMuchSmaller(state, member));
-  if (!isUnusable || state.hasTrained || member.rank >= 0) return null;
+  const { hasTrained, unusableGpus = [] } = state;
   const { id, join } = member;
   const { slot, host, pid } = join;
-  const settings = withOneFewer(state.settings, join);
-  if (settings === null) return null;
+  const isUnusable = code === UNUSABLE || (!hasTrained && fitsNoPlan && isMuchSmaller(state, member));
+  const settings = hasTrained ? state.settings : withOneFewer(state.settings, join);
+  if (!isUnusable || member.rank >= 0 || settings === null) return null;
   const reason = `${describe(member)} cannot train: ${message.replace(/\.$/, '')}`;
-  const next = { ...withUnusableGpu(state, member), settings };
+  const isKnown = hasTrained && unusableGpus.includes(gpuOf(join));
+  const workers = hasTrained ? state.members.filter(({ rank }) => rank >= 0).length : settings.numWorkers;
+  const leftOut = log('gpu left out', { host, pid, code, workers, reason, ...(hasTrained && { hasTrained }) });
+  const effects = [send(id, 'goodbye', {}), ...(isKnown ? [] : [leftOut])];
+  let next = { ...withoutMember(state, id), settings, unusableGpus: [...new Set(unusableGpus).add(gpuOf(join))] };
   // A GPU that is too small is not tried again, because it would fail only after it had interrupted the others.
-  const retry =
-    settings.restartsWorkers && slot >= 0 && code === UNUSABLE
-      ? {
-          health: withFailure(state.health, placeOf(join), nowMs, { step: 0, isNeeded: false, maxFailures: 1 }),
-          restarts: [...state.restarts, { slot, atMs: nowMs + QUARANTINE_MS, reason, isStarted: false }],
-        }
-      : { dismissedSlots: [...state.dismissedSlots, slot] };
-  const effects = [
-    send(id, 'goodbye', {}),
-    log('gpu left out', { host, pid, code, workers: settings.numWorkers, reason }),
-  ];
-  return andThen({ state: { ...next, ...retry }, effects }, (without) => formIfPossible(without, nowMs));
-}
-
-/**
- * Dismisses a worker that has joined a running job with an unusable GPU. That GPU is missing already, so no worker is lost.
- *
- * @returns Null if the failure has another cause, or training has not begun.
- */
-export function trainWithoutGpu(
-  state: MembershipState,
-  member: MemberState,
-  nowMs: number,
-  { code, message }: ControlBodies['failed'],
-): Decision | null {
-  if (code !== UNUSABLE || !state.hasTrained || member.rank >= 0) return null;
-  const { id, join } = member;
-  const { slot, host, pid } = join;
-  const reason = `${describe(member)} cannot train: ${message.replace(/\.$/, '')}`;
-  const isKnown = state.unusableGpus?.includes(gpuOf(join)) === true;
-  const workers = state.members.filter(({ rank }) => rank >= 0).length;
-  const effects = [
-    send(id, 'goodbye', {}),
-    ...(isKnown ? [] : [log('gpu left out', { host, pid, code, workers, reason, hasTrained: true })]),
-  ];
+  if (settings.restartsWorkers && slot >= 0 && code === UNUSABLE && !(hasTrained && state.stopping)) {
+    // A GPU may be full for a moment after a crash, so it gets the usual quick restarts until its first quarantine.
+    const place = placeOf(join);
+    const mayBeFull = hasTrained && !(isKnown && quarantinedUntilMs(state.health, place) > 0);
+    const maxFailures = mayBeFull ? (settings.maxFailures ?? DEFAULT_MAX_FAILURES) : 1;
+    const step = hasTrained ? state.step : 0;
+    const health = withFailure(state.health, place, nowMs, { step, isNeeded: false, maxFailures });
+    const restart = { slot, atMs: restartMs(health, place, nowMs), reason, isStarted: false };
+    next = { ...next, health, restarts: [...state.restarts, restart] };
+  } else if (!hasTrained) next = { ...next, dismissedSlots: [...state.dismissedSlots, slot] };
+  if (!hasTrained) return andThen({ state: next, effects }, (without) => formIfPossible(without, nowMs));
   const lastFailure = { code, message: reason, worker: { host, pid, how: `failed: ${message}` } };
-  const next = { ...withUnusableGpu(state, member), lastFailure };
-  const { restartsWorkers, maxFailures = DEFAULT_MAX_FAILURES } = state.settings;
-  if (!restartsWorkers || slot < 0 || state.stopping) return { state: next, effects };
-  // A GPU may be full for a moment after a crash, so it gets the usual quick restarts until its first quarantine.
-  const place = placeOf(join);
-  const limit = isKnown && quarantinedUntilMs(state.health, place) > 0 ? 1 : maxFailures;
-  const health = withFailure(state.health, place, nowMs, { step: state.step, isNeeded: false, maxFailures: limit });
-  const restart = { slot, atMs: restartMs(health, place, nowMs), reason, isStarted: false };
-  return { state: { ...next, health, restarts: [...state.restarts, restart] }, effects };
+  return { state: { ...next, lastFailure }, effects };
 }
 
 /** Ends the quarantine of a GPU that was unusable, because a worker has built its model on it. */
@@ -115,10 +80,6 @@ export function withWorkingGpu(state: MembershipState, { join }: MemberState): M
     unusableGpus: unusableGpus.filter((other) => other !== gpu),
     health: health.map((record) => (record.place === gpu ? { ...record, quarantinedUntilMs: 0 } : record)),
   };
-}
-
-function withUnusableGpu(state: MembershipState, { id, join }: MemberState): MembershipState {
-  return { ...withoutMember(state, id), unusableGpus: [...new Set(state.unusableGpus).add(gpuOf(join))] };
 }
 
 function gpuOf(join: MemberState['join']): string {

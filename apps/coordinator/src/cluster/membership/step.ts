@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { startWithoutGpu, trainWithoutGpu, withGpuAdvice, withWorkingGpu } from './bad-gpus.ts';
+import { leaveGpuOut, withGpuAdvice, withWorkingGpu } from './bad-gpus.ts';
 import { onSuspect } from './broken-links.ts';
 import { concludeIfFinished, onStop } from './ending.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
@@ -116,8 +116,7 @@ function onMessage(
     case 'failed': {
       const failure = withGpuAdvice(updated, member, message.body);
       return (
-        startWithoutGpu(updated, member, nowMs, failure) ??
-        trainWithoutGpu(updated, member, nowMs, failure) ??
+        leaveGpuOut(updated, member, nowMs, failure) ??
         retryWithLessMemory(updated, member, failure) ??
         retryWithMoreWorkers(updated, member, nowMs, failure.code) ??
         retryWithoutXla(updated, member, failure) ??

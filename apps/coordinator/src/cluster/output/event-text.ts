@@ -52,7 +52,7 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
   }),
   'micro-batches fixed': ({ microBatches, microBatchSize, reason }) => ({
     kind: 'warning',
-    text: `The model fails on another number of images, so the workers deal out the ${asText(microBatches)} planned micro-batches of ${asText(microBatchSize)} from now on.`,
+    text: `The model fails on another number of images, so the workers deal out the ${asText(microBatches)} planned micro-batches of ${asText(microBatchSize)} from now on. Any further workers, repaired ones too, stay spares until the run is resumed.`,
     reason: asText(reason),
   }),
   'gpu left out': ({ host, reason, hasTrained }) => ({

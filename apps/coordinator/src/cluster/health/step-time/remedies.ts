@@ -76,10 +76,21 @@ export function networkRemedy(hosts: readonly HostFacts[], choice: NetworkChoice
   return `${cores} ${inUse} ${howToChoose([], choice)} ${sendLess}`;
 }
 
-/** Names the hosts whose link is saturated, in a sentence that ends with a space. Without any, it is empty. */
-export function saturatedLinks(members: readonly Member[], backlogByRank: readonly number[]): string {
-  const names = members.filter(({ rank }) => (backlogByRank[rank] ?? 0) >= SATURATED_SHARE).map(({ host }) => host);
-  return names.length === 0 ? '' : `The network link is saturated on ${firstFew([...new Set(names)])}. `;
+/**
+ * Names the hosts with a backlog, in a sentence that ends with a space. Without any, it is empty. The longest comes
+ * first, because a slow link also fills the queues of the hosts that send to it.
+ */
+export function saturatedLinks(
+  members: readonly Pick<Member, 'rank' | 'host'>[],
+  backlogByRank: readonly number[],
+): string {
+  const names = members
+    .map(({ rank, host }) => ({ host, backlog: backlogByRank[rank] ?? 0 }))
+    .filter(({ backlog }) => backlog >= SATURATED_SHARE)
+    .sort((a, b) => b.backlog - a.backlog)
+    .map(({ host }) => host);
+  if (names.length === 0) return '';
+  return `A network link is saturated: data queues up on the way out of ${firstFew([...new Set(names)])}. `;
 }
 
 function coresRemedy(hosts: readonly HostFacts[], work: string): string | null {
