@@ -36,6 +36,15 @@ const VIEWS: ReadonlySet<string> = new Set(['Identity', 'Reshape']);
  */
 const EPILOGUES: ReadonlySet<string> = new Set(['Cast', 'Sum', 'Identity']);
 
+/**
+ * XLA would draw other numbers from a seed than TensorFlow's kernel does, so that op stays outside the clusters. The ops that
+ * derive its pair of seeds do too, because it reads them on the host.
+ */
+function drawsRandomNumbers(type: string, [first]: readonly GraphNode[]): boolean {
+  const derivesSeeds = (type === 'Unpack' || type === 'Sub') && first?.dtype === DT.INT32 && first.shape.at(-1) === 2;
+  return derivesSeeds || type === 'StatelessRandomUniform';
+}
+
 export class XlaClusters {
   readonly isEnabled: boolean;
   readonly #clusterOfOp = new Map<Pointer, string>();
@@ -149,6 +158,7 @@ export class XlaClusters {
   #isWorthFusing({ type, inputs, numOutputs }: AddedOp, cluster: string): boolean {
     const operands = inputs.flat();
     if (Math.max(operands.length, numOutputs) > MAX_FUSED_PARTS) return false;
+    if (drawsRandomNumbers(type, operands)) return false;
     if (VIEWS.has(type)) return operands.some(({ output }) => this.#clusterOfOp.get(output.oper) === cluster);
     // Constants stay outside, because several clusters share them, and XLA can crash on a cluster that returns one.
     return !operands.every(({ isConstant }) => isConstant);
