@@ -183,6 +183,14 @@ const GROUPS = {
     tests: ['tools/null-gpu/test/fusion.*', 'tools/null-gpu/test/layout.*', 'packages/training/test/gpu/*.long.*'],
     code: ['packages/runtime/tensorflow/src/compile', 'packages/runtime/ops/src', 'tools/null-gpu/src'],
   },
+  'gpu-numbers': {
+    tests: ['test/e2e/posing-gpu/training.*', 'test/e2e/posing-gpu/recipe.*'],
+    code: ['packages/training/src', 'packages/runtime/tensorflow/src', 'packages/cluster/diagnostics/src/doctor'],
+  },
+  'gpu-doctor': {
+    tests: ['test/e2e/posing-gpu/faults.*'],
+    code: ['apps/worker/src/probe', 'packages/runtime/tensorflow/src', 'packages/cluster/diagnostics/src/doctor'],
+  },
   storage: {
     tests: ['test/storage/*.long.*', 'packages/recognition/index/test/postgres.*'],
     code: [

@@ -50,6 +50,8 @@ jobs:
           - gpu-memory
           - gpu-faults
           - gpu-fusion
+          - gpu-numbers
+          - gpu-doctor
           - storage
           - recognition
           - fine-tuning

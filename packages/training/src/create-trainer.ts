@@ -19,8 +19,9 @@ import { disposeAll } from './step/host-arrays.ts';
 import { INITIAL_SCALING, LOSS_SCALING, lossScaling } from './step/loss-scaling.ts';
 import { trainingModeEmbedder } from './step/training-mode-embedder.ts';
 import { programStore } from './step/program-store.ts';
+import type { PendingGradients } from './step/read-gradients.ts';
 import { compileNext, stepPrograms } from './step/step-programs.ts';
-import type { HeldState, PendingStep, Trainer, TrainingBatch } from './trainer.ts';
+import type { HeldState, Trainer, TrainingBatch } from './trainer.ts';
 
 /**
  * Training has up to three phases, each with its own graphs. The backbone may be `frozen` for the first steps, and a
@@ -29,17 +30,13 @@ import type { HeldState, PendingStep, Trainer, TrainingBatch } from './trainer.t
 type Phase = 'frozen' | 'uncompressed' | 'regular';
 
 /** A step whose gradients are computed, and which is not yet applied or discarded. */
-interface Pending extends PendingStep {
-  /** The gradients and the step's other results that stay on the device. */
-  readonly tensors: StepGradients['tensors'];
+interface Pending extends PendingGradients {
   /** With Partial FC, the rows of the class weights that this step sampled. */
   readonly headRows: StepGradients['headRows'];
   /** The global batch's labels and embeddings for the cross-batch memory, if the recipe has one. */
   readonly batch: StepGradients['batch'];
   /** The loss scale with which the gradients were computed. */
   readonly lossScale: number;
-  /** The gradient norm without the class weights. */
-  readonly backboneNorm: number;
 }
 
 /**
@@ -105,6 +102,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
     const [meanPositive = 0, meanNegative = 0, pastBoundary = 0, validAnchors = 0] = statistics;
     return {
       ...results,
+      groups: variables.groups,
       gradientNorm,
       backboneNorm: Math.sqrt(squaredNorms.backbone),
       // The loss and the norm have the same bits on all ranks, so all skip the same steps.

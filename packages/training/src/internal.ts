@@ -2,3 +2,4 @@
 export { type StepClock, UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';
 export { restoreEvaluatedModel } from './state/restore-checkpoint.ts';
 export { countRows, microBatchRows, type Rows } from './plan/micro-batch-plan.ts';
+export { type PendingGradients, readGradients } from './step/read-gradients.ts';

@@ -2,6 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onStopSignals, programPath, UsageError } from '@circlet/common';
+import type { GpuTrial } from '@circlet/diagnostics';
 import {
   compareVariants,
   type Comparison,
@@ -9,6 +10,7 @@ import {
   variantFlags,
   variantName,
   type VariantRun,
+  withEqualMicroBatches,
 } from '@circlet/diagnostics/internal';
 import { type Gpu, hasNativeBf16 } from '@circlet/tensorflow/hardware';
 
@@ -32,14 +34,15 @@ export function checkedRecipe(launchFlags: readonly string[]): string {
 
 /** Trains each variant in turn, because each needs all GPUs. It returns null if the user has interrupted it. */
 export async function tryVariants(
-  { launchFlags, runs, timeoutSeconds }: RecipeTrial,
+  { launchFlags, recipe, runs, timeoutSeconds }: RecipeTrial,
   gpus: readonly Gpu[],
+  remedy: GpuTrial['remedy'],
   print: (text: string) => void,
 ): Promise<Comparison | null> {
   const interruption = new AbortController();
   const onWarning = (text: string): void => print(`  warning: ${text}`);
   const settings = { launchFlags, runs, timeoutSeconds, gpu: gpus[0] ?? null, signal: interruption.signal, onWarning };
-  const variants = variantFlags(gpus.length, hasNativeBf16(gpus));
+  const variants = variantFlags(gpus.length, hasNativeBf16(gpus), /^timestampedAllocator: true/m.test(recipe));
   const results: VariantRun[] = [];
   const stopListening = onStopSignals(() => interruption.abort());
   try {
@@ -48,10 +51,14 @@ export async function tryVariants(
       results.push(await runVariant(flags, settings));
       if (interruption.signal.aborted) return null;
     }
+    const comparable = await withEqualMicroBatches(results, (flags, maxSteps) => {
+      print(`The variants took different micro-batches. Repeating the first steps with ${variantName(flags)}.`);
+      return runVariant(flags, { ...settings, maxSteps });
+    });
+    return interruption.signal.aborted ? null : compareVariants(comparable, remedy);
   } finally {
     stopListening();
   }
-  return compareVariants(results);
 }
 
 /** Writes what the doctor has printed, the recipe and each variant's steps into a new file, and returns its path. */

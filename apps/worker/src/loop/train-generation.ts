@@ -23,6 +23,7 @@ import { untilRecorded } from '../control/until-recorded.ts';
 import { precompileForResize } from '../elastic/precompile.ts';
 import { type RankState, recordSkippedBatch } from '../elastic/rank-state.ts';
 import type { ReplicaCheck } from '../elastic/replica-check.ts';
+import { withSketchForDoctor } from '../probe/doctor-run.ts';
 import { saveTrainingRecord } from '../run-record.ts';
 import { densityReporter } from '../telemetry/dashboard/density-reporter.ts';
 import { retrievals } from '../telemetry/dashboard/retrievals.ts';
@@ -161,7 +162,7 @@ function runLoop(
   const phases = stepPhases((step, phase) => reportPhase(options, step, phase), observers.timeline?.phase);
   return train({
     ...tasks,
-    trainer,
+    trainer: withSketchForDoctor(trainer, recipe, group, signal),
     data,
     progress: rankState.progress,
     hasShardedHead: recipe.head.sharded,

@@ -1,27 +1,44 @@
 import type { Group } from '@circlet/collective';
 import { type ImageBatch, keyedRandom } from '@circlet/data';
+import type { StepSketch, TensorSketch } from '@circlet/protocol/internal';
 import { applyOverrides, type OverrideValue, parseRecipe, type Recipe } from '@circlet/recipe';
 import { type Engine, float32BitInProduct, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
-import { allReduceCheck, buildNetwork, createTrainer, assignMicroBatches, type Trainer } from '@circlet/training';
+import {
+  allReduceCheck,
+  assignMicroBatches,
+  createTrainer,
+  frozenEmbedder,
+  readWeightsOf,
+  type Trainer,
+} from '@circlet/training';
 import { probeGroup, type Rendezvous } from './group.ts';
+import { sketchTensor, stepSketcher } from './sketch-step.ts';
 import { runtimeInfo, type RuntimeInfo } from './tensorflow.ts';
+import { changeWeights, debiasStatistics } from './test-weights.ts';
+
+type Overrides = Readonly<Record<string, OverrideValue>>;
 
 /** `circlet doctor` runs short trainings with these settings on the GPUs, and on a CPU as the reference. */
 export interface TrialSettings {
-  /** The global batch has this many micro-batches, one for each GPU. */
-  readonly numMicroBatches: number;
+  readonly numGpus: number;
   readonly mixedPrecision: 'bf16' | 'fp16' | null;
-  /** The reference worker runs the same trials with float32 buckets and without XLA. */
+  /** The reference worker runs the same trials in fp32, with float32 buckets and without XLA. */
   readonly isReference: boolean;
+  readonly seed: number;
+  /** These replace values of each trial's recipe, to see whether that avoids a fault. */
+  readonly overrides?: Overrides;
+  /** The names of the trials to run. Default: all. */
+  readonly only?: readonly string[];
 }
 
 /** What one rank has computed in one short training. Numbers that are not finite arrive at the doctor as null. */
 export interface TrialResult {
   readonly name: string;
   readonly precision: Recipe['precision'];
+  /** Whether the network has ReLUs or PReLUs, whose gradients jump at 0. */
+  readonly hasKinks: boolean;
   readonly losses: readonly number[];
-  /** How far each of the backbone's trained weights has moved. Only rank 0 reports it. */
-  readonly update: readonly number[];
+  readonly steps: readonly StepSketch[];
   readonly weightsHash: string;
 }
 
@@ -29,19 +46,25 @@ export interface TrainingProbe extends RuntimeInfo {
   readonly trials: readonly TrialResult[];
 }
 
-const NUM_STEPS = 3;
-const MICRO_BATCH_SIZE = 16;
+/** The second step reads the weights and the optimizer state that the first has written. */
+const NUM_STEPS = 2;
+const IMAGES_PER_GPU = 16;
 const IMAGES_PER_CLASS = 4;
+/** The class weights have enough values for a bf16 bucket, and their odd number makes that bucket need padding. */
+const NUM_CLASSES = 257;
 const SIDE = 16;
 
-/** This IResNet10 has 8 to 64 channels. It uses the same ops as IResNet100, and its gradients fill several buckets. */
+/**
+ * This IResNet10 has 8 to 64 channels. It uses the same ops as IResNet100, and its gradients fill several buckets.
+ * Its weight decay is large enough to show in an update.
+ */
 const RECIPE = `
 name: doctor
-model: { backbone: iresnet, depth: 10, width: 0.125, inputShape: [${SIDE}, ${SIDE}, 3], embeddingDimension: 16 }
+model: { backbone: iresnet, depth: 10, width: 0.125, inputShape: [${SIDE}, ${SIDE}, 3], embeddingDimension: 17 }
 losses: [{ kind: class-circle, gamma: 16, margin: 0.25 }]
 head: { sharded: false }
-batch: { global: ${MICRO_BATCH_SIZE} }
-optimizer: { kind: sgd, learningRate: 0.01, momentum: 0.9, weightDecay: 5.0e-4, clipNorm: 5 }
+batch: { global: ${IMAGES_PER_GPU} }
+optimizer: { kind: sgd, learningRate: 0.002, momentum: 0.9, weightDecay: 0.02, clipNorm: 5 }
 collective: { firstBucketMegabytes: 0.05, bucketMegabytes: 0.1 }
 precision: fp32
 epochs: 1
@@ -56,11 +79,26 @@ const VIT = {
   vit: { size: 'tiny', patchSize: 4, pretrainedImageSize: SIDE },
 };
 
-/** Returns the recipe overrides of each trial by its name, which lists the kernels and collective ops that it tests. */
-function trialsOf({ mixedPrecision, isReference }: TrialSettings): Record<string, Record<string, OverrideValue>> {
-  const bf16Buckets = mixedPrecision === 'bf16' && !isReference ? { megabytes: 0.05 } : null;
+/** With these short memories, both moments and their bias corrections matter in the second step. */
+const ADAM = { learningRate: 2e-4, beta1: 0.6, beta2: 0.7, clipNorm: 5 };
+
+const WITHOUT_OPTIMIZATIONS = { precision: 'fp32', xla: false, 'collective.bf16Buckets': null };
+
+const TF32_TRIAL = 'matrix products without TF32';
+
+/**
+ * Returns the recipe overrides of each trial by its name. Whatever can run in fp32 does so in one of them, because rounding to
+ * 16 bits would hide a small fault.
+ */
+function trialsOf({ mixedPrecision }: TrialSettings): Record<string, Overrides> {
+  const buckets = { 'collective.bf16Buckets': mixedPrecision === 'bf16' ? { megabytes: 0.05 } : null };
   return {
-    'replicated head, activation checkpointing': { 'model.recompute': [2, 3] },
+    'replicated head, activation checkpointing': {
+      ...buckets,
+      'model.recompute': [2, 3],
+      'optimizer.nesterov': true,
+      movingAverage: { decay: 0.5 },
+    },
     'sharded head, pair loss, SyncBatchNorm': {
       'head.sharded': true,
       'model.batchNorm': 'synchronised',
@@ -68,12 +106,21 @@ function trialsOf({ mixedPrecision, isReference }: TrialSettings): Record<string
         { kind: 'class-circle', gamma: 16, margin: 0.25 },
         { kind: 'pair-circle', gamma: 16, margin: 0.4 },
       ],
+      optimizer: { ...ADAM, kind: 'adam', weightDecay: 0.02 },
     },
-    ...(mixedPrecision === null
-      ? {}
-      : { 'mixed precision': { precision: mixedPrecision, 'collective.bf16Buckets': bf16Buckets } }),
-    'xla: true, sharded head': { xla: !isReference, 'head.sharded': true },
-    'ViT with fused GELU, LayerNorm and softmax': { model: VIT, precision: mixedPrecision ?? 'fp32' },
+    ...(mixedPrecision === null ? {} : { 'mixed precision': { ...buckets, precision: mixedPrecision } }),
+    // With two micro-batches on each GPU, a sharded head needs gradient caching, whose two passes must share a dropout mask.
+    'xla: true, sharded head': {
+      xla: true,
+      'head.sharded': true,
+      'model.dropout': 0.2,
+      'batch.shardSize': IMAGES_PER_GPU / 2,
+    },
+    'ViT with fused GELU, LayerNorm and softmax': {
+      model: VIT,
+      precision: mixedPrecision ?? 'fp32',
+      optimizer: { ...ADAM, kind: 'adamw', weightDecay: 1 },
+    },
   };
 }
 
@@ -89,64 +136,82 @@ export async function probeTraining(settings: TrialSettings, rendezvous: Rendezv
   using check = allReduceCheck(engine);
   await check.run(group);
   const trials: TrialResult[] = [];
+  const { numGpus, seed, isReference, only } = settings;
+  const replaced: Overrides = isReference ? WITHOUT_OPTIMIZATIONS : (settings.overrides ?? {});
   for (const [name, overrides] of Object.entries(trialsOf(settings))) {
-    const global = MICRO_BATCH_SIZE * settings.numMicroBatches;
-    const recipe = applyOverrides(parseRecipe(RECIPE), { ...overrides, 'batch.global': global });
-    trials.push({ name, ...(await train(engine, group, recipe)) });
+    if (only?.includes(name) === false) continue;
+    const recipe = applyOverrides(parseRecipe(RECIPE), {
+      seed,
+      'batch.global': IMAGES_PER_GPU * numGpus,
+      ...overrides,
+    });
+    trials.push({ name, ...(await train(engine, group, applyOverrides(recipe, replaced))) });
   }
-  // TF32's rounding error is too small to show in the trainings above, so a special matrix product tests for it. Its
-  // result is 1 in float32 and 0 in TF32, and is reported as both the loss and the update of one more trial.
-  const isFp32 = [
-    await float32BitInProduct(engine, /* xla */ false),
-    await float32BitInProduct(engine, /* xla */ !settings.isReference),
-  ];
-  trials.push({
-    name: 'matrix products without TF32',
-    precision: 'fp32',
-    losses: isFp32,
-    update: isFp32,
-    weightsHash: '',
-  });
+  if (only?.includes(TF32_TRIAL) !== false) {
+    // TF32's rounding error is too small to show in the trainings above, so a special matrix product tests for it. Its
+    // result is 1 in float32 and 0 in TF32, and is reported as the loss of one more trial.
+    const losses = [
+      await float32BitInProduct(engine, /* xla */ false),
+      await float32BitInProduct(engine, /* xla */ replaced['xla'] !== false),
+    ];
+    trials.push({ name: TF32_TRIAL, precision: 'fp32', hasKinks: false, losses, steps: [], weightsHash: '' });
+  }
   await group.barrier({ name: 'end' });
   return { ...runtimeInfo(runtime), trials };
 }
 
 async function train(engine: Engine, group: Group, recipe: Recipe): Promise<Omit<TrialResult, 'name'>> {
-  const numMicroBatches = recipe.batch.global / MICRO_BATCH_SIZE;
-  const numClasses = recipe.batch.global / IMAGES_PER_CLASS;
+  const numShards = recipe.batch.global / (recipe.batch.shardSize ?? IMAGES_PER_GPU);
   const schedule = { totalSteps: 100, stepsPerEpoch: 100 };
-  await using trainer = createTrainer({ engine, group, recipe, numClasses, numShards: numMicroBatches, ...schedule });
-  const { first = 0, count = 0 } = assignMicroBatches(numMicroBatches, group.size)[group.rank] ?? {};
-  const before = await backboneWeights(trainer, recipe);
+  await using trainer = createTrainer({ engine, group, recipe, numClasses: NUM_CLASSES, numShards, ...schedule });
+  const isVit = recipe.model.backbone === 'vit';
+  // With its initial weights, so narrow a ViT has uniform attention, and its GELU is nearly linear.
+  if (isVit) await changeWeights(trainer, recipe, ({ role }) => (role === 'weight' ? (value) => 8 * value : null));
+  const { first = 0, count = 0 } = assignMicroBatches(numShards, group.size)[group.rank] ?? {};
+  const batches = Array.from({ length: NUM_STEPS }, (_, step) =>
+    Array.from({ length: count }, (_, index) => microBatch(recipe, step, first + index)),
+  );
+  const sketcher = stepSketcher(trainer, recipe, /* measuresSensitivity */ false);
   const losses: number[] = [];
-  for (let step = 0; step < NUM_STEPS; step++) {
-    const batches = Array.from({ length: count }, (_, index) => microBatch(step, first + index, numClasses));
-    const pending = await trainer.gradients(batches);
+  const steps: StepSketch[] = [];
+  for (const [step, own] of batches.entries()) {
+    // As in a run, the next images are copied to the device during this step.
+    const next = batches[step + 1];
+    const pending = await sketcher.gradients(own, undefined, undefined, next && Promise.resolve(next));
     losses.push(pending.loss);
-    await trainer.apply(pending);
+    const sketch = await sketcher.apply(pending);
+    const embeddings = next === undefined ? await sketchEmbeddings(engine, trainer, recipe) : [];
+    steps.push({ ...sketch, tensors: [...sketch.tensors, ...embeddings] });
   }
-  const after = group.rank === 0 ? await backboneWeights(trainer, recipe) : [];
-  const update = after.map((value, index) => value - (before[index] as number));
-  return { precision: recipe.precision, losses, update, weightsHash: await trainer.weightsHash() };
+  return { precision: recipe.precision, hasKinks: !isVit, losses, steps, weightsHash: await trainer.weightsHash() };
 }
 
-/** Running statistics and optimiser state are left out, because they change far more and would hide a wrong update. */
-async function backboneWeights(trainer: Trainer, recipe: Recipe): Promise<number[]> {
-  const { tensors } = await trainer.snapshot();
-  return buildNetwork(recipe.model).parameters.flatMap(({ name }) => [...(tensors.get(name)?.values ?? [])]);
+/** Embeds new images as a run's validation does, and as the commands do with a saved model. */
+async function sketchEmbeddings(engine: Engine, trainer: Trainer, recipe: Recipe): Promise<TensorSketch[]> {
+  await debiasStatistics(trainer, recipe);
+  const { images, labels } = microBatch(recipe, NUM_STEPS, 0);
+  // Each way costs two more graphs, so a trial takes only one of them.
+  if (recipe.movingAverage !== null)
+    return [await sketchTensor('embeddings', 'validation', await trainer.embed(images, labels.length))];
+  using model = await frozenEmbedder(engine, recipe, await readWeightsOf(trainer, 'backbone'), recipe.name);
+  // A single image has a graph of its own kind.
+  const batchSize = recipe.model.batchNorm === 'synchronised' ? 1 : IMAGES_PER_GPU;
+  return [await sketchTensor('embeddings', 'a saved model', await model.embed(images, labels.length, batchSize))];
 }
 
-/** Returns noisy images whose brightness tells their class. They depend only on the step and the micro-batch's index. */
-function microBatch(step: number, index: number, numClasses: number): ImageBatch {
-  // The four numbers are hashed into a seed, and the zeros are arbitrary constants.
-  const random = keyedRandom(0, 0, step, index);
-  const items = Int32Array.from({ length: MICRO_BATCH_SIZE }, (_, sample) => index * MICRO_BATCH_SIZE + sample);
-  const labels = items.map((item) => item % numClasses);
+/** Returns noisy images whose brightness tells their class. They depend only on the seed, the step and the micro-batch's index. */
+function microBatch({ seed, batch }: Recipe, step: number, index: number): ImageBatch {
+  const random = keyedRandom(seed, step, index);
+  const size = batch.shardSize ?? IMAGES_PER_GPU;
+  const classesInBatch = batch.global / IMAGES_PER_CLASS;
+  const items = Int32Array.from({ length: size }, (_, sample) => index * size + sample);
+  // The labels are spread over all classes, so that each shard of the head gets some.
+  const labels = items.map((item) => ((item % classesInBatch) * NUM_CLASSES) / classesInBatch);
   const bytesPerImage = SIDE * SIDE * 3;
-  // The shape is [MICRO_BATCH_SIZE, SIDE, SIDE, 3]. The class and the noise each add less than 128 to a pixel.
+  // The shape is [size, SIDE, SIDE, 3]. The class and the noise each add less than 128 to a pixel.
   const images = Uint8Array.from(
-    { length: MICRO_BATCH_SIZE * bytesPerImage },
-    (_, at) => 128 * ((labels[Math.floor(at / bytesPerImage)] as number) / numClasses + random.unit()),
+    { length: size * bytesPerImage },
+    (_, at) => 128 * ((labels[Math.floor(at / bytesPerImage)] as number) / NUM_CLASSES + random.unit()),
   );
   return { images, labels, items };
 }

@@ -8,3 +8,4 @@ export {
   type WorkerMetricKey,
   type WorkerMetricLabel,
 } from './worker-metrics.ts';
+export { STEP_PARTS, type StepPart, type StepSketch, type TensorSketch } from './step-sketch.ts';

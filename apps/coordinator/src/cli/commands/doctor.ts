@@ -18,7 +18,7 @@ import {
   MAX_HOSTS,
   runGpuTrial,
 } from '@circlet/diagnostics';
-import { type Comparison, formatVariants, variantsFinding } from '@circlet/diagnostics/internal';
+import { type Comparison, describeWrongResults, formatVariants, variantsFinding } from '@circlet/diagnostics/internal';
 import { type Gpu, listGpus } from '@circlet/tensorflow/hardware';
 import type { Command } from '../command.ts';
 import { PLUGIN, PORT_RANGE, SET } from '../shared-flags.ts';
@@ -120,7 +120,7 @@ export async function doctor(flags: DoctorFlags): Promise<number> {
   let comparison: Comparison | null = null;
   // The variants are tried even if the tiny network fails, because one of them may avoid the cause.
   if (trial !== null && gpuCheck !== null && gpuCheck.gpus.length > 0) {
-    comparison = await tryVariants(trial, gpuCheck.gpus, print);
+    comparison = await tryVariants(trial, gpuCheck.gpus, gpuCheck.trial.remedy, print);
     if (comparison === null) return EXIT.INTERRUPTED;
   }
   const gpuFindings = [gpuCheck?.finding ?? [], comparison === null ? [] : variantsFinding(comparison)].flat();
@@ -193,10 +193,11 @@ async function tryGpus(print: (text: string) => void): Promise<TriedGpus> {
   print(`Training a tiny network on ${where} and on the CPU. The first time, compiling kernels can take minutes.`);
   const trial = await runGpuTrial(gpus);
   const finding = trial.passed
-    ? training.ok(`a tiny network reaches the same loss and weights on ${where} as on the CPU`)
+    ? training.ok(
+        `a tiny network reaches the same gradients, weights, running statistics and embeddings on ${where} as on the CPU`,
+      )
     : training.error(
-        trial.failure ??
-          `training on ${where} does not give the CPU's results; try each GPU alone with CUDA_VISIBLE_DEVICES, and report the block below if all of them fail`,
+        trial.failure ?? `training on ${where} does not give the CPU's results: ${describeWrongResults(trial)}`,
       );
   return { gpus, trial, finding };
 }

@@ -2,6 +2,7 @@ import { release } from 'node:os';
 import { CIRCLET_VERSION, formatBytes } from '@circlet/common';
 import { readable } from '@circlet/protocol';
 import type { Gpu } from '@circlet/tensorflow/hardware';
+import { describeFailedPart, listErrors } from './compare-steps.ts';
 import type { GpuFacts } from './machine/gpu-facts.ts';
 import type { GpuTrial, TrialComparison } from './machine/gpu-trial.ts';
 
@@ -19,9 +20,30 @@ export function formatGpuTrial(trial: GpuTrial, gpus: readonly Gpu[], facts: rea
       return `rank ${rank}: GPU ${board.index}, ${name}, compute capability ${capability?.toFixed(1) ?? 'unknown'}${more}`;
     }),
     ...(failure === null ? ['The all-reduce self-check passed on every rank.'] : failure.split('\n')),
-    ...trial.comparisons.map(comparisonLine),
+    ...trial.comparisons.flatMap((comparison) => [comparisonLine(comparison), ...partLines(comparison)]),
+    ...(trial.remedy == null ? [] : [`The failed trials pass with ${trial.remedy.join(' ')}.`]),
   ];
   return ['```text', ...lines.map((line) => readable(line, 1_500)), '```'].join('\n');
+}
+
+/** Names the first wrong part of each failed trial, from which the others may follow, and says what to do. */
+export function describeWrongResults({ comparisons, remedy }: GpuTrial): string {
+  const faults = comparisons
+    .filter(({ passed }) => !passed)
+    .map(({ name, parts = [], firstWrongPart: part, replicasAreEqual }) => {
+      if (parts.length === 0) return `no ${name}`;
+      return part === undefined && !replicasAreEqual ? 'unequal replicas' : `wrong ${part ?? 'loss'}`;
+    });
+  const advice =
+    remedy == null
+      ? 'turning off XLA, bf16 buckets and mixed precision does not help; try each GPU alone with CUDA_VISIBLE_DEVICES, and report the block below if all of them fail'
+      : `the results are right with ${remedy.join(' ')}, so train with that, and report the block below`;
+  return `${[...new Set(faults)].join(', ')}; ${advice}`;
+}
+
+function partLines({ parts = [] }: TrialComparison): string[] {
+  const failed = parts.filter(({ passed }) => !passed).map(describeFailedPart);
+  return (failed.length > 0 || parts.length === 0 ? failed : [listErrors(parts)]).map((line) => `       ${line}`);
 }
 
 function comparisonLine(comparison: TrialComparison): string {

@@ -1,9 +1,19 @@
+import { STEP_PARTS, type TensorSketch } from '@circlet/protocol/internal';
 import { expect, it } from 'vitest';
 import { compareTrials, type TrainingProbe } from '../../src/doctor/machine/gpu-trial.ts';
+import { stepOf, tensor } from './sketches.ts';
 
-function probe(change: Partial<TrainingProbe['trials'][number]> = {}): TrainingProbe {
-  const trial = { name: 'trial', precision: 'fp32', losses: [4, 2], update: [3, 4], weightsHash: 'a' } as const;
-  return { version: '2.21.0', gpus: 1, trials: [{ ...trial, ...change }] };
+type Change = Partial<TrainingProbe['trials'][number]> & { readonly update?: TensorSketch['sums'] };
+
+function probe({ update = [3, 4], ...change }: Change = {}): TrainingProbe {
+  const trial = { name: 'trial', precision: 'fp32', hasKinks: true, losses: [4, 2], weightsHash: 'a' } as const;
+  const steps = [stepOf([tensor('update', 'fc.weight', update)])];
+  return { version: '2.21.0', gpus: 1, trials: [{ ...trial, steps, ...change }] };
+}
+
+function failedParts(ranks: readonly TensorSketch[][], expected: readonly TensorSketch[]) {
+  const probeOf = (tensors: readonly TensorSketch[]) => probe({ steps: [stepOf(tensors)] });
+  return compareTrials(ranks.map(probeOf), probeOf(expected))[0]?.parts?.filter(({ passed }) => !passed);
 }
 
 it('measures the loss and the weight update relative to the reference', () => {
@@ -25,4 +35,34 @@ it.each([
 it('fails when replicas differ, although rank 0 agrees with the reference', () => {
   const comparisons = compareTrials([probe(), probe({ weightsHash: 'b' })], probe());
   expect(comparisons).toMatchObject([{ updateError: 0, replicasAreEqual: false, passed: false }]);
+});
+
+it.each(STEP_PARTS)('names a small tensor of the %s that is wrong on one rank', (wrong) => {
+  const tensors = (value: number) =>
+    STEP_PARTS.flatMap((part) => [
+      tensor(part, 'large', [3_000, 4_000], { size: 25e6 }),
+      tensor(part, 'small', [part === wrong ? value : 1]),
+    ]);
+  expect(failedParts([tensors(1), tensors(1.2)], tensors(1))).toMatchObject([
+    { part: wrong, tensor: 'small', rank: 1 },
+  ]);
+});
+
+it('passes a gradient that is only noise, and a change that is below the resolution of its weights', () => {
+  const tensors = (noise: number) => [
+    tensor('gradients', 'fc.weight', [3, 4]),
+    tensor('gradients', 'fc.bias', [noise]),
+    tensor('update', 'fc.weight', [noise], { resolution: 1e-6 }),
+  ];
+  expect(failedParts([tensors(1e-7)], tensors(-1e-8))).toEqual([]);
+});
+
+it('adds the shards of the class weights, and does not let them hide the backbone', () => {
+  const tensors = (head: number, backbone: number) => [
+    tensor('gradients', 'head.weight', [head], { isShard: true }),
+    tensor('gradients', 'fc.weight', [backbone]),
+  ];
+  expect(failedParts([tensors(30, 1), tensors(70, 1)], tensors(100, 1))).toEqual([]);
+  expect(failedParts([tensors(30, 1), tensors(60, 1)], tensors(100, 1))).toHaveLength(1);
+  expect(failedParts([tensors(30, 1.05), tensors(70, 1.05)], tensors(100, 1))).toHaveLength(1);
 });

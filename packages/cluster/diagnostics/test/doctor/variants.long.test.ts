@@ -22,7 +22,7 @@ it('trains each variant in a real run, tells apart those that disagree or fail, 
   expect(variants.map(({ problem }) => problem)).toEqual([
     null,
     expect.stringContaining('fp8'),
-    expect.stringContaining('differ'),
+    expect.stringContaining('wrong'),
     null,
   ]);
   // The recipe is deterministic for any number of workers, and its two epochs have six steps each.

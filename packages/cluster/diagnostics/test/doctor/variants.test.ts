@@ -1,5 +1,15 @@
 import { expect, it } from 'vitest';
-import { compareVariants, formatVariants, variantFlags, type VariantRun, variantsFinding } from '../../src/internal.ts';
+import {
+  compareVariants,
+  formatVariants,
+  variantFlags,
+  type VariantRun,
+  variantsFinding,
+  withEqualMicroBatches,
+} from '../../src/internal.ts';
+import { stepOf, tensor } from './sketches.ts';
+
+const sketchesOf = (update: number[], more: object = {}) => [stepOf([tensor('update', 'fc.weight', update)], more)];
 
 /** Returns a run whose first half is slow, and whose later steps take `gradients` + 30 ms, 20 of them for the input. */
 function run(flag: string | null, gradients: number, step: object = {}, failure: string | null = null): VariantRun {
@@ -8,7 +18,14 @@ function run(flag: string | null, gradients: number, step: object = {}, failure:
     seconds: { 'waiting for data': 0.02, gradients: index < 5 ? 30 : gradients, apply: 0.01, checkpoint: 9 },
     ...step,
   }));
-  return { flags: flag === null ? [] : [flag], steps, startSeconds: 20, warnings: [], failure };
+  return {
+    flags: flag === null ? [] : [flag],
+    steps,
+    sketches: sketchesOf([3, 4]),
+    startSeconds: 20,
+    warnings: [],
+    failure,
+  };
 }
 
 it('divides a step into host, device, all-reduce and input', () => {
@@ -57,4 +74,47 @@ it('tries buckets only on several GPUs, and fp16 only without bf16', () => {
   ]);
   expect(variantFlags(8, true).flat()).not.toContain('--precision=fp16');
   expect(variantFlags(8, false).flat()).toContain('--precision=fp16');
+});
+
+it.each([
+  ['rounded', [3.3, 3.7], 0.04, 'ok'],
+  ['turned', [4, 3], 0.04, 'error'],
+  ['turned, in a sensitive network', [4, 3], 0.25, 'ok'],
+  ['0, in a sensitive network', [0, 0], 0.45, 'error'],
+  ['unrelated, in a chaotic network', [4, -3], 1.4, 'warning'],
+  ['negated, in a chaotic network', [-3, -4], 1.4, 'error'],
+])('judges an update that is %s', (_what, update, sensitivity, severity) => {
+  const comparison = compareVariants([
+    { ...run(null, 0.1), sketches: sketchesOf(update) },
+    { ...run('--reference', 0.2), sketches: sketchesOf([3, 4], { sensitivity }) },
+  ]);
+  expect(variantsFinding(comparison).severity).toBe(severity);
+  expect(comparison.fastest?.flags).toEqual(severity === 'ok' ? [] : ['--reference']);
+});
+
+it('recommends no optimization whose update it has not compared', () => {
+  const [broken, allocator] = [run(null, 0.1, {}, 'it crashed'), run('--set=timestampedAllocator=true', 0.05)];
+  expect(compareVariants([broken, allocator]).fastest).toBeNull();
+  expect(compareVariants([run(null, 0.1), { ...allocator, sketches: [] }]).fastest?.flags).toEqual([]);
+  expect(variantFlags(2, true, true).at(-1)).toContain('--set=timestampedAllocator=false');
+});
+
+it('recommends no variant with which the tiny networks were wrong', () => {
+  const runs = [run(null, 0.1), run('--set=xla=false', 0.2)];
+  expect(compareVariants(runs, ['--set=xla=false']).fastest?.flags).toEqual(['--set=xla=false']);
+  expect(compareVariants(runs, null).fastest).toBeNull();
+});
+
+it('compares variants that took different micro-batches at a size that fits all and divides the batch', async () => {
+  const split = (flag: string | null, update: number[], microBatchSizes: number[]): VariantRun => ({
+    ...run(flag, 0.1),
+    sketches: sketchesOf(update, { microBatchSizes }),
+  });
+  const runs = [split(null, [3, 4], [15]), split('--reference', [4, -3], [8, 7])];
+  expect(compareVariants(runs).variants[0]?.isUnverified).toBe(true);
+  const repeated = await withEqualMicroBatches(runs, (flags) => {
+    expect(flags.at(-1)).toBe('--set=batch.microBatchSize=5');
+    return Promise.resolve(split(null, [1, 2], [5, 5, 5]));
+  });
+  expect(compareVariants(repeated).variants.map(({ problem }) => problem)).toEqual([null, null]);
 });

@@ -1,4 +1,7 @@
+import type { StepPart, StepSketch } from '@circlet/protocol/internal';
 import { type Gpu, gpuEnvironment, hasNativeBf16 } from '@circlet/tensorflow/hardware';
+import { compareSteps, type PartComparison } from '../compare-steps.ts';
+import { trialLimits } from '../error-limits.ts';
 import { probeInGroup, type RuntimeFacts } from './worker-probe.ts';
 
 /** One rank's results of a few short test trainings. JSON has no NaN, so a non-finite number arrives as null. */
@@ -6,9 +9,9 @@ export interface TrainingProbe extends RuntimeFacts {
   readonly trials: readonly {
     readonly name: string;
     readonly precision: 'fp32' | 'bf16' | 'fp16';
+    readonly hasKinks: boolean;
     readonly losses: readonly (number | null)[];
-    /** How far each trained weight has moved. Only rank 0 reports it. */
-    readonly update: readonly (number | null)[];
+    readonly steps: readonly StepSketch[];
     readonly weightsHash: string;
   }[];
 }
@@ -21,6 +24,10 @@ export interface TrialComparison {
   readonly lossError: number;
   /** The L2 distance between the two changes of the weights, relative to the CPU's change. */
   readonly updateError: number;
+  /** The gradients, the update, the running statistics, the embeddings and the other results of the training. */
+  readonly parts?: readonly PartComparison[];
+  /** The part that went wrong first, from which the other wrong ones may follow. */
+  readonly firstWrongPart?: StepPart | undefined;
   readonly replicasAreEqual: boolean;
   readonly passed: boolean;
 }
@@ -32,21 +39,21 @@ export interface GpuTrial {
   readonly comparisons: readonly TrialComparison[];
   /** This names the device that failed and gives its error. It is null if all of them trained. */
   readonly failure: string | null;
+  /** If some comparisons have failed, these are the flags of `launch` with which they passed, or null if none helped. */
+  readonly remedy?: readonly string[] | null;
 }
 
 /** On the newest GPUs the driver first compiles every kernel from PTX. */
 const TIMEOUT_MS = 30 * 60_000;
 
-/**
- * These bounds on the relative errors lie between rounding noise and a real fault, as measured on a Zen 3 CPU.
- * Noise changed the loss by 1.1e-7 (fp32) or 1.5e-3 (bf16), and the update by 4.4e-6 (fp32) or 0.05 (bf16).
- * One wrong micro-batch out of two changed the loss by 0.086 and the update by 0.66.
- */
-const TOLERANCES = {
-  fp32: { loss: 1e-3, update: 0.03 },
-  bf16: { loss: 0.03, update: 0.25 },
-  fp16: { loss: 0.03, update: 0.25 },
-} as const;
+const LOSS_LIMITS = { fp32: 1e-3, bf16: 0.03, fp16: 0.03 } as const;
+
+/** Each of these flags turns an optimization off, as the recipe's values beside it do. */
+const REMEDIES: Readonly<Record<string, object>> = {
+  '--set=xla=false': { xla: false },
+  '--set=collective.bf16Buckets=null': { 'collective.bf16Buckets': null },
+  '--precision=fp32': { precision: 'fp32' },
+};
 
 /** fp16 has tensor cores from Volta on. Older GPUs train in fp32. */
 const VOLTA_COMPUTE_CAPABILITY = 7;
@@ -64,10 +71,10 @@ export async function runGpuTrial(devices: readonly (Gpu | null)[]): Promise<Gpu
   // This starts a worker for each target, and gives all results or the first error and its `rank`.
   const train = (
     targets: readonly (Gpu | null)[],
-    { isReference }: { isReference: boolean },
+    settings: { isReference: boolean; only?: string[]; overrides?: object },
   ): ReturnType<typeof probeInGroup<TrainingProbe>> =>
     probeInGroup(
-      ['training', JSON.stringify({ numMicroBatches: devices.length, mixedPrecision, isReference })],
+      ['training', JSON.stringify({ numGpus: devices.length, mixedPrecision, seed: 1, ...settings })],
       targets.map((device) => gpuEnvironment(device?.id)),
       TIMEOUT_MS,
     );
@@ -83,29 +90,56 @@ export async function runGpuTrial(devices: readonly (Gpu | null)[]): Promise<Gpu
   if ('failed' in reference) return failed(null, reference.failed.message);
   const invisibleGpu = devices.find((device, rank) => device !== null && groupResult.found[rank]?.gpus === 0);
   if (invisibleGpu !== undefined) return failed(invisibleGpu, 'TensorFlow does not see it');
-  const comparisons = compareTrials(groupResult.found, reference.found[0] as TrainingProbe);
+  const expected = reference.found[0] as TrainingProbe;
+  const comparisons = compareTrials(groupResult.found, expected);
   const { trials: _trials, ...runtime } = groupResult.found[0] as TrainingProbe;
-  return { passed: comparisons.every(({ passed }) => passed), runtime, comparisons, failure: null };
+  const only = comparisons.filter(({ passed }) => !passed).map(({ name }) => name);
+  if (only.length === 0) return { passed: true, runtime, comparisons, failure: null };
+
+  const trials = expected.trials.filter(({ name }) => only.includes(name));
+  const remedy = await findRemedy(async (flags) => {
+    const overrides = Object.assign({}, ...flags.map((flag) => REMEDIES[flag])) as object;
+    const again = await train(devices, { isReference: false, only, overrides });
+    return 'found' in again && compareTrials(again.found, { ...expected, trials }).every(({ passed }) => passed);
+  });
+  return { passed: false, runtime, comparisons, failure: null, remedy };
+}
+
+/** Returns one flag with which the failed trials pass, or else all flags, or null if even those do not help. */
+async function findRemedy(passesWith: (flags: readonly string[]) => Promise<boolean>): Promise<string[] | null> {
+  const all = Object.keys(REMEDIES);
+  const [likeliest = [], ...others] = all.map((flag) => [flag]);
+  if (await passesWith(likeliest)) return likeliest;
+  if (!(await passesWith(all))) return null;
+  for (const flags of others) if (await passesWith(flags)) return flags;
+  return all;
 }
 
 export function compareTrials(ranks: readonly TrainingProbe[], reference: TrainingProbe): TrialComparison[] {
-  return reference.trials.map(({ name, precision, losses, update }, index) => {
+  return reference.trials.map(({ name, hasKinks, losses, steps }, index) => {
     const byRank = ranks.map(({ trials }) => trials[index]);
+    const precision = byRank[0]?.precision ?? 'fp32';
     const lossError = Math.max(
       ...byRank.flatMap((trial) =>
         losses.map((loss, step) => Math.abs((trial?.losses[step] ?? NaN) / (loss ?? NaN) - 1)),
       ),
     );
-    const updateDifference = update.map((value, at) => (byRank[0]?.update[at] ?? NaN) - (value ?? NaN));
-    const updateError = norm(updateDifference) / norm(update);
+    const limits = trialLimits(precision === 'fp32', hasKinks);
+    const partsOf = (numSteps: number): PartComparison[] =>
+      compareSteps(
+        byRank.map((trial) => trial?.steps.slice(0, numSteps) ?? []),
+        [steps.slice(0, numSteps)],
+        limits,
+      );
+    const parts = partsOf(steps.length);
+    // A wrong update spoils every part of the next step, so the first step is searched first.
+    const suspects = parts.every((part) => part.passed) ? [] : [...partsOf(1), ...parts];
+    const firstWrongPart = suspects.find((part) => !part.passed)?.part;
+    // The test for TF32 has only one kind of result.
+    const updateError = parts.find(({ part }) => part === 'update')?.error ?? lossError;
     const replicasAreEqual = new Set(byRank.map((trial) => trial?.weightsHash)).size === 1;
-    const tolerance = TOLERANCES[precision];
-    // A NaN fails both comparisons.
-    const passed = replicasAreEqual && lossError <= tolerance.loss && updateError <= tolerance.update;
-    return { name, precision, lossError, updateError, replicasAreEqual, passed };
+    // A NaN fails the comparison.
+    const passed = replicasAreEqual && lossError <= LOSS_LIMITS[precision] && firstWrongPart === undefined;
+    return { name, precision, lossError, updateError, parts, firstWrongPart, replicasAreEqual, passed };
   });
-}
-
-function norm(values: readonly (number | null)[]): number {
-  return Math.sqrt(values.reduce<number>((sum, value) => sum + (value ?? NaN) ** 2, 0));
 }

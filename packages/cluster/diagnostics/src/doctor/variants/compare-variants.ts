@@ -1,4 +1,7 @@
 import { median } from '@circlet/common';
+import { compareSteps, describeFailedPart, type PartComparison } from '../compare-steps.ts';
+import { mayBeRounding, recipeLimits } from '../error-limits.ts';
+import type { GpuTrial } from '../machine/gpu-trial.ts';
 import type { LoggedStep, VariantRun } from './run-variant.ts';
 
 /** A typical step of rank 0, in seconds. The four parts add up to `step`. */
@@ -13,12 +16,16 @@ export interface StepDivision {
   readonly input: number;
 }
 
-export interface Variant extends VariantRun {
+export interface Variant extends Omit<VariantRun, 'sketches' | 'repeated'> {
   readonly division: StepDivision | null;
   /** The largest relative differences from the reference's first steps, or null if there is nothing to compare. */
   readonly difference: { readonly loss: number; readonly gradientNorm: number } | null;
   /** The reason not to use this variant, or null if it works. */
   readonly problem: string | null;
+  /** The gradients, the update and the other results of the first step, beside the reference's. */
+  readonly parts: readonly PartComparison[];
+  /** Whether the problem is only that the update could not be compared. */
+  readonly isUnverified: boolean;
 }
 
 export interface Comparison {
@@ -30,22 +37,25 @@ export interface Comparison {
 
 /** Rounding differences grow from step to step, so only the first ones are compared. */
 const COMPARED_STEPS = 3;
-/** These are the limits of the tiny network's test in 16 bits, for its loss and its update. */
+/** These limits hold for each of those steps. The first step is also compared tensor by tensor. */
 const TOLERANCE = { loss: 0.03, gradientNorm: 0.25 };
 /** A later variant must be faster by this factor, so that noise recommends no flag. */
 const MIN_SPEEDUP = 1.03;
+
+const OPT_INS: ReadonlySet<string> = new Set(['--set=timestampedAllocator=true', '--set=xla=true', '--precision=fp16']);
 
 /**
  * Lists the flags of each variant. The first is the recipe as it is. Those that only a GPU can prove follow, and each
  * later one relies on less.
  *
  * @param hasBf16 - Whether the GPUs compute in bf16, which is then the default.
+ * @param hasTimestampedAllocator - Whether the recipe itself turns that allocator on.
  */
-export function variantFlags(numGpus: number, hasBf16: boolean): string[][] {
+export function variantFlags(numGpus: number, hasBf16: boolean, hasTimestampedAllocator = false): string[][] {
   const [withoutXla, float32Buckets] = ['--set=xla=false', '--set=collective.bf16Buckets=null'];
-  return [
+  const variants = [
     [],
-    ['--set=timestampedAllocator=true'],
+    ...(hasTimestampedAllocator ? [[]] : [['--set=timestampedAllocator=true']]),
     ['--set=xla=true'],
     ...(hasBf16 ? [] : [['--precision=fp16']]),
     [withoutXla],
@@ -53,18 +63,55 @@ export function variantFlags(numGpus: number, hasBf16: boolean): string[][] {
     ...(hasBf16 && numGpus > 1 ? [[float32Buckets], [withoutXla, float32Buckets]] : []),
     ...(hasBf16 ? [['--precision=fp32', withoutXla, float32Buckets]] : []),
   ];
+  const defaultAllocator = hasTimestampedAllocator ? ['--set=timestampedAllocator=false'] : [];
+  return variants.map((flags, index) => (index === 0 ? flags : [...flags, ...defaultAllocator]));
 }
 
-/** Compares each run with the last one that has trained, which relies on the least, and finds the fastest that agrees. */
-export function compareVariants(runs: readonly VariantRun[]): Comparison {
-  const reference = runs.findLast((run) => ownProblem(run) === null);
+/**
+ * A variant that needs more memory may take smaller micro-batches, which change batch norm's statistics and dropout's masks.
+ * This then repeats the first steps of the variants with one size, which fits all of them.
+ */
+export async function withEqualMicroBatches(
+  runs: readonly VariantRun[],
+  train: (flags: readonly string[], maxSteps: number) => Promise<VariantRun>,
+): Promise<readonly VariantRun[]> {
+  const trained = runs.filter((run) => ownProblem(run) === null);
+  if (new Set(trained.map((run) => microBatchesOf(run).join())).size <= 1) return runs;
+  const globalBatch = microBatchesOf(trained[0] as VariantRun).reduce((sum, size) => sum + size, 0);
+  let size = Math.min(...trained.flatMap(microBatchesOf));
+  while (globalBatch % size !== 0) size--;
+  const results: VariantRun[] = [];
+  for (const run of runs) {
+    const isRepeated = trained.includes(run) && microBatchesOf(run).some((own) => own !== size);
+    const flags = [...run.flags, `--set=batch.microBatchSize=${size}`];
+    results.push(isRepeated ? { ...run, repeated: await train(flags, COMPARED_STEPS) } : run);
+  }
+  return results;
+}
+
+/**
+ * Compares each run with the last one that has trained, which relies on the least, and finds the fastest that agrees.
+ *
+ * @param remedy - The flags without which the tiny networks were wrong, or null if they were wrong with any. The reference runs
+ * on the GPUs too, so it may share such a fault.
+ */
+export function compareVariants(runs: readonly VariantRun[], remedy: GpuTrial['remedy'] = []): Comparison {
+  // Nothing checks the reference's update, so it must not be a variant that turns an optimization on.
+  const reference = runs.findLast((run) => ownProblem(run) === null && !run.flags.some((flag) => OPT_INS.has(flag)));
+  // In 16 bits, the sensitivity includes the rounding of the activations. A fault could raise it too, so it never makes a variant pass.
+  const noise = runs.findLast(({ sketches }) => sketches[0]?.roundsProducts)?.sketches[0]?.sensitivity ?? 0;
   const variants = runs.map((run): Variant => {
-    const isComparable = reference !== undefined && run !== reference && run.steps.length > 0;
-    const difference = isComparable ? differenceOf(run.steps, reference.steps) : null;
-    const agrees =
-      difference === null || (difference.loss <= TOLERANCE.loss && difference.gradientNorm <= TOLERANCE.gradientNorm);
-    const problem = ownProblem(run) ?? (agrees ? null : 'its first steps differ from those of the reference');
-    return { ...run, division: run.steps.length > 1 ? divideStep(run.steps) : null, difference, problem };
+    const { sketches: _sketches, repeated: _repeated, ...reported } = run;
+    const own = ownProblem(run);
+    const verdict =
+      own !== null || run === reference
+        ? { ...NOT_COMPARED, problem: own }
+        : verdictOn(run.repeated ?? run, reference?.repeated ?? reference, noise);
+    const variant = { ...reported, division: run.steps.length > 1 ? divideStep(run.steps) : null, ...verdict };
+    const hasFailed = verdict.problem !== null && !verdict.isUnverified;
+    if (hasFailed || remedy?.every((flag) => hasEffectOf(run, flag)) === true) return variant;
+    const condition = remedy === null ? 'with any flags' : `without ${remedy.join(' ')}`;
+    return { ...variant, problem: `the tiny networks' results are wrong ${condition}`, isUnverified: false };
   });
   const secondsOf = (variant: Variant | null): number => variant?.division?.step ?? Infinity;
   const fastest = variants
@@ -73,13 +120,66 @@ export function compareVariants(runs: readonly VariantRun[]): Comparison {
   return { variants, reference: reference?.flags ?? null, fastest };
 }
 
-function ownProblem({ failure, steps }: VariantRun): string | null {
+type Verdict = Pick<Variant, 'difference' | 'parts' | 'problem' | 'isUnverified'>;
+
+const NOT_COMPARED = { difference: null, parts: [], isUnverified: false };
+
+function verdictOn(run: VariantRun, reference: VariantRun | undefined, noise: number): Verdict {
+  const unverified = (reason: string): Pick<Verdict, 'problem' | 'isUnverified'> => ({
+    problem: `its update could not be compared, because ${reason}`,
+    isUnverified: true,
+  });
+  if (reference === undefined) return { ...NOT_COMPARED, ...unverified('no more cautious variant has trained') };
+  const failure = ownProblem(run) ?? ownProblem(reference);
+  if (failure !== null) return { ...NOT_COMPARED, ...unverified(`a run with equal micro-batches failed: ${failure}`) };
+  if (microBatchesOf(run).join() !== microBatchesOf(reference).join())
+    return { ...NOT_COMPARED, ...unverified('the reference took other micro-batches') };
+
+  const sensitivity = reference.sketches[0]?.sensitivity ?? 0;
+  const roundsProducts = [...run.sketches, ...reference.sketches].some((sketch) => sketch.roundsProducts);
+  const byRank = ({ sketches }: VariantRun): VariantRun['sketches'][] => sketches.map((sketch) => [sketch]);
+  const parts = compareSteps(byRank(run), byRank(reference), recipeLimits(roundsProducts, sensitivity));
+  const difference = differenceOf(run.steps, reference.steps);
+  const failed = parts.filter(({ passed }) => !passed);
+  const wrong = failed.find(
+    ({ part, error }) => part === 'running statistics' || !(roundsProducts && mayBeRounding(error, noise)),
+  );
+  if (wrong !== undefined) return { difference, parts, problem: describeFailedPart(wrong), isUnverified: false };
+  if (failed.length > 0) {
+    const reason = `rounding alone changes this network's gradients by ${(100 * noise).toFixed(0)}%`;
+    return { difference, parts, ...unverified(reason) };
+  }
+  const agrees = difference.loss <= TOLERANCE.loss && difference.gradientNorm <= TOLERANCE.gradientNorm;
+  return {
+    difference,
+    parts,
+    problem: agrees ? null : 'its first steps differ from those of the reference',
+    isUnverified: false,
+  };
+}
+
+/** On GPUs without bf16, a run is in fp32 without that flag. */
+function hasEffectOf({ flags, sketches }: VariantRun, flag: string): boolean {
+  return (
+    flags.includes(flag) || (flag === '--precision=fp32' && sketches.every(({ roundsProducts }) => !roundsProducts))
+  );
+}
+
+function microBatchesOf({ sketches }: VariantRun): number[] {
+  return sketches.flatMap(({ microBatchSizes }) => microBatchSizes);
+}
+
+function ownProblem({ failure, steps, sketches }: VariantRun): string | null {
   if (failure !== null) return failure;
   if (steps.length < 2) return 'the recipe has only one step, which cannot be timed';
+  if (sketches.length === 0) return 'its workers did not record their first step';
   return steps.some(({ gradientNorm }) => gradientNorm > 0) ? null : 'its gradients are all zero';
 }
 
-function differenceOf(steps: readonly LoggedStep[], reference: readonly LoggedStep[]): Variant['difference'] {
+function differenceOf(
+  steps: readonly LoggedStep[],
+  reference: readonly LoggedStep[],
+): NonNullable<Variant['difference']> {
   const largest = (key: 'loss' | 'gradientNorm'): number =>
     Math.max(
       ...steps.slice(0, Math.min(COMPARED_STEPS, reference.length)).map((step, index) => {

@@ -1,10 +1,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { programPath } from '@circlet/common';
+import type { StepSketch } from '@circlet/protocol/internal';
 import { type Gpu, runNvidiaSmi } from '@circlet/tensorflow/hardware';
 import { hasEnded, processesWith, sendSignal } from '../../chaos/processes.ts';
 
@@ -25,6 +26,10 @@ export interface VariantRun {
   /** The flags that this variant adds to the user's. */
   readonly flags: readonly string[];
   readonly steps: readonly LoggedStep[];
+  /** Each rank's sketch of the first step. It is empty if the run has failed. */
+  readonly sketches: readonly StepSketch[];
+  /** A short second run that is compared in place of this one, because the variants took different micro-batches. */
+  readonly repeated?: VariantRun;
   /** The time from the command's start to the end of its first step, or null if it never got there. */
   readonly startSeconds: number | null;
   readonly warnings: readonly string[];
@@ -40,6 +45,7 @@ export interface RunSettings {
   /** Rank 0's GPU, or null on a CPU. */
   readonly gpu: Gpu | null;
   readonly timeoutSeconds: number;
+  readonly maxSteps?: number;
   readonly signal: AbortSignal;
   readonly onWarning: (text: string) => void;
 }
@@ -57,6 +63,9 @@ const MAX_STEPS = 200;
 const MIN_STEPS = 8;
 const ENOUGH_MS = 60_000;
 
+/** Sketching a large model takes seconds, which must not count as a lost or hung worker. */
+const TIMEOUTS = { CIRCLET_HEARTBEAT_TIMEOUT: '60', CIRCLET_HANG_TIMEOUT: '120' };
+
 /** This is nvidia-smi's longest period of sampling. */
 const SAMPLE_MS = 1_000;
 const MAX_WARNINGS = 20;
@@ -65,14 +74,16 @@ const EXIT_WAIT_MS = 30_000;
 
 /** Trains the first steps of a real `launch` with a variant's flags, and then kills it and removes its folder. */
 export async function runVariant(flags: readonly string[], settings: RunSettings): Promise<VariantRun> {
-  const { launchFlags, runs, gpu, timeoutSeconds, signal, onWarning } = settings;
+  const { launchFlags, runs, gpu, timeoutSeconds, signal, onWarning, maxSteps = MAX_STEPS } = settings;
   mkdirSync(runs, { recursive: true });
   const folder = mkdtempSync(join(runs, '.doctor-'));
-  const ownFlags = ['--standalone', '--log-format=json', `--steps=${MAX_STEPS}`, `--run-dir=${join(folder, 'run')}`];
-  const child = spawn(process.execPath, [programPath('coordinator'), 'launch', ...ownFlags, ...launchFlags, ...flags], {
+  const ownFlags = ['--standalone', '--log-format=json', `--steps=${maxSteps}`, `--run-dir=${join(folder, 'run')}`];
+  // A backbone that is frozen at first would take no part in the steps that are compared and timed.
+  const allFlags = [...ownFlags, ...launchFlags, '--set=freezeBackbone.steps=0', ...flags];
+  const child = spawn(process.execPath, [programPath('coordinator'), 'launch', ...allFlags], {
     stdio: ['ignore', 'pipe', 'pipe'],
-    // Workers have their own process groups, so this variable marks the processes to end.
-    env: { ...process.env, CIRCLET_DOCTOR_RUN: folder },
+    // Workers have their own process groups, so this variable marks the processes to end. It also asks them for their sketches.
+    env: { ...TIMEOUTS, ...process.env, CIRCLET_DOCTOR_RUN: folder },
   });
   const beginMs = performance.now();
   const steps: LoggedStep[] = [];
@@ -105,6 +116,7 @@ export async function runVariant(flags: readonly string[], settings: RunSettings
     const onTimeout = (): void =>
       end(steps.length >= MIN_STEPS ? null : `it trained ${steps.length} steps in ${timeoutSeconds} s (--timeout)`);
     timer = setTimeout(onTimeout, 1_000 * timeoutSeconds);
+    if (signal.aborted) end('it was interrupted');
     signal.addEventListener('abort', () => end('it was interrupted'), { once: true });
     once(child, 'close').then(
       ([code, killedBy]) => end(stderr.trim() || `it ended with ${String(killedBy ?? `exit code ${code}`)}`),
@@ -117,8 +129,17 @@ export async function runVariant(flags: readonly string[], settings: RunSettings
   child.stdout.destroy();
   child.kill('SIGKILL');
   await killAll(`CIRCLET_DOCTOR_RUN=${Buffer.from(folder).toString('latin1')}\0`);
-  rmSync(folder, { recursive: true, force: true });
-  return run;
+  try {
+    return { ...run, sketches: failure === null ? readSketches(folder) : [] };
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+function readSketches(folder: string): StepSketch[] {
+  return readdirSync(folder)
+    .filter((name) => name.startsWith('sketch-'))
+    .map((_name, rank) => JSON.parse(readFileSync(join(folder, `sketch-${rank}.json`), 'utf8')) as StepSketch);
 }
 
 /** A plugin may print lines of its own. */

@@ -1,4 +1,5 @@
 import { readable } from '@circlet/protocol';
+import { listErrors } from '../compare-steps.ts';
 import { check, type Finding } from '../finding.ts';
 import type { Comparison, StepDivision, Variant } from './compare-variants.ts';
 
@@ -12,9 +13,12 @@ export function variantsFinding({ variants, fastest }: Comparison): Finding {
   const problem = readable(variants[0]?.problem ?? '', 500);
   if (fastest === null) return recipe.error(`no variant of the recipe works; without further flags, ${problem}`);
   const isAlone = variants.filter((variant) => variant.problem === null).length === 1;
-  const advice =
-    `the fastest variant that works has ${fastest.flags.length === 0 ? '' : 'the flags '}${variantName(fastest.flags)}` +
-    `${isAlone ? ', but no other variant confirms its results' : ''}; ${timingOf(fastest)}`;
+  const flags = `${fastest.flags.length === 0 ? '' : 'the flags '}${variantName(fastest.flags)}`;
+  const advice = isAlone
+    ? `the most cautious variant that trains has ${flags}, but no other variant confirms its results; ${timingOf(fastest)}`
+    : `the fastest variant that works has ${flags}; ${timingOf(fastest)}`;
+  if (variants[0]?.isUnverified === true)
+    return recipe.warning(`the recipe trains as it is, but ${problem}; ${advice}`);
   if (problem !== '') return recipe.error(`the recipe does not work as it is (${problem}); ${advice}`);
   return isAlone ? recipe.warning(advice) : recipe.ok(advice);
 }
@@ -22,7 +26,7 @@ export function variantsFinding({ variants, fastest }: Comparison): Finding {
 /** Lists each variant with its timing, its difference from the reference, and its problem. */
 export function formatVariants({ variants, reference, fastest }: Comparison): string {
   const lines = variants.flatMap((variant) => {
-    const { flags, problem, difference, startSeconds, division } = variant;
+    const { flags, problem, difference, startSeconds, division, parts, isUnverified } = variant;
     const details = [
       ...(problem === null ? [] : problem.split('\n')),
       ...(division === null ? [] : [timingOf(variant)]),
@@ -33,8 +37,10 @@ export function formatVariants({ variants, reference, fastest }: Comparison): st
         : [
             `the loss differs by ${percent(difference.loss)}, and the gradient norm by ${percent(difference.gradientNorm)}`,
           ]),
+      ...(parts.length === 0 ? [] : [listErrors(parts)]),
     ];
-    const title = `${problem === null ? 'ok    ' : 'FAILED'} ${variantName(flags)}${variant === fastest ? ' (fastest)' : ''}`;
+    const failure = isUnverified ? 'UNSURE' : 'FAILED';
+    const title = `${problem === null ? 'ok    ' : failure} ${variantName(flags)}${variant === fastest ? ' (fastest)' : ''}`;
     return [title, ...details.map((line) => `       ${readable(line, 1_500)}`)];
   });
   return ['```text', ...lines, '```'].join('\n');

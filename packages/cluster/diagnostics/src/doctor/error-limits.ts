@@ -1,0 +1,60 @@
+// These limits lie between rounding errors and faults. docs/scale/gpus.md lists them beside the errors of healthy runs.
+import type { StepPart } from '@circlet/protocol/internal';
+
+/** The largest relative errors that pass, for a part as a whole and for each of its tensors. */
+export interface ErrorLimits {
+  readonly whole: number;
+  readonly tensor: number;
+}
+
+/**
+ * Gradients and all that follows from them need the most room. When rounding moves an activation across a ReLU's kink,
+ * its value hardly changes, but its gradient jumps. Such errors point in all directions, so they leave the norm nearly alone.
+ */
+export type StepLimits = Readonly<Record<'statistics' | 'embeddings' | 'backward' | 'norm', ErrorLimits>>;
+
+export function limitsOfPart(limits: StepLimits, part: StepPart): ErrorLimits {
+  if (part === 'running statistics') return limits.statistics;
+  if (part === 'embeddings') return limits.embeddings;
+  return part === 'gradient norm' ? limits.norm : limits.backward;
+}
+
+const IN_FP32: StepLimits = {
+  embeddings: { whole: 0.002, tensor: 0.002 },
+  statistics: { whole: 0.002, tensor: 0.005 },
+  backward: { whole: 0.02, tensor: 0.1 },
+  norm: { whole: 0.005, tensor: 0.005 },
+};
+
+const IN_16_BITS: StepLimits = {
+  embeddings: { whole: 0.1, tensor: 0.1 },
+  statistics: { whole: 0.02, tensor: 0.08 },
+  backward: { whole: 0.15, tensor: 0.7 },
+  norm: { whole: 0.03, tensor: 0.03 },
+};
+
+/** Returns the limits for a tiny network. One without kinks, such as a ViT, has far smaller errors in 16 bits. */
+export function trialLimits(isFp32: boolean, hasKinks: boolean): StepLimits {
+  if (isFp32) return IN_FP32;
+  return hasKinks ? IN_16_BITS : { ...IN_16_BITS, backward: { whole: 0.06, tensor: 0.12 } };
+}
+
+/**
+ * Returns the limits for a user's network. They grow with its sensitivity, which is about the error of its healthy gradients in
+ * bf16. They never pass gradients that are all 0 (an error of 1), unrelated (√2) or negated (2).
+ */
+export function recipeLimits(roundsProducts: boolean, sensitivity: number): StepLimits {
+  const wanted = roundsProducts ? Math.max(0.2, 3 * sensitivity) : Math.max(0.04, 0.5 * sensitivity);
+  const whole = Math.min(wanted, 0.75);
+  return {
+    embeddings: { whole, tensor: whole },
+    statistics: { whole: whole / 4, tensor: whole },
+    backward: { whole, tensor: Math.min(4 * whole, 1.25) },
+    norm: { whole: whole / 2, tensor: whole / 2 },
+  };
+}
+
+/** Returns whether a network amplifies rounding errors so much that healthy hardware may give this error, although it is above the limit. */
+export function mayBeRounding(error: number, sensitivity: number): boolean {
+  return sensitivity > 0.5 && error < Math.min(1.5 * sensitivity, 1.7);
+}

@@ -1,0 +1,128 @@
+import type { PlantedFault } from '@circlet/testing/posing-gpu';
+import { expect, it } from 'vitest';
+import { temporaryPlace } from '../support/place.ts';
+import { doctor } from './doctor.ts';
+
+interface Case extends PlantedFault {
+  readonly what: string;
+  /** One of the trials that run this code. */
+  readonly trial: string;
+  /** The first part that the fault spoils. */
+  readonly part: string;
+  readonly remedy: string | null;
+  readonly numGpus?: number;
+}
+
+const PLAIN = 'replicated head, activation checkpointing';
+const SHARDED = 'sharded head, pair loss, SyncBatchNorm';
+const XLA = 'xla: true, sharded head';
+const VIT = 'ViT with fused GELU, LayerNorm and softmax';
+const WITHOUT_XLA = '--set=xla=false';
+
+const CASES: readonly Case[] = [
+  {
+    what: 'a biased running variance',
+    code: /(variance_C, )count\d* \/ \(count\d* - 1\)/,
+    replacement: '$1 1',
+    trial: XLA,
+    part: 'running statistics',
+    remedy: WITHOUT_XLA,
+  },
+  {
+    what: "a wrong threshold in PReLU's gradient",
+    code: /(threshold_C = )\w+\.neg/,
+    replacement: '$1',
+    trial: XLA,
+    part: 'gradients',
+    remedy: WITHOUT_XLA,
+  },
+  {
+    what: "XLA's own dropout masks",
+    code: /derivesSeeds \|\| [^;]+/,
+    replacement: 'false',
+    trial: XLA,
+    part: 'running statistics',
+    remedy: WITHOUT_XLA,
+  },
+  {
+    what: 'bf16 buckets that lose 5%',
+    code: /(graph\d*)\.split\((sums\d*), (parts\d*\.map)/,
+    replacement: '$1.split($1.add1("Mul", [$2, $1.constant([], 1, Float32Array.of(0.95))], []), $3',
+    trial: PLAIN,
+    part: 'gradients',
+    remedy: '--set=collective.bf16Buckets=null',
+    numGpus: 2,
+  },
+  {
+    what: 'equal weights that swap places in their common cast',
+    code: /\.reshape\((parts\d*)\[(index\d*)\], (node\d*)\.shape\), depth/,
+    replacement: '.reshape($1[lengths.lastIndexOf(lengths[$2])], $3.shape), depth',
+    trial: VIT,
+    part: 'gradients',
+    remedy: '--precision=fp32',
+  },
+  {
+    what: 'a norm that misses a flat group',
+    code: /(names\d*\.filter\(isOfBackbone\))(\.map\(\(\w+\) => flattened)/,
+    replacement: '$1.slice(1)$2',
+    trial: PLAIN,
+    part: 'gradient norm',
+    remedy: null,
+  },
+  {
+    what: 'a compiled update that does not clip',
+    code: /(updateGroups\()(recipe\d*)(, members)/,
+    replacement: '$1xla ? { ...$2, optimizer: { ...$2.optimizer, clipNorm: null } } : $2$3',
+    trial: PLAIN,
+    part: 'optimizer state',
+    remedy: WITHOUT_XLA,
+  },
+  {
+    what: 'an unfused AdamW without decay',
+    code: /isDecoupled \? (context\d*\.decayedWeights)/,
+    replacement: 'false ? $1',
+    trial: VIT,
+    part: 'update',
+    remedy: null,
+  },
+  {
+    what: 'padding on the wrong side',
+    code: /(\.tensor2d\(attributes\d*\["paddings"\])/,
+    replacement: '$1.map(([a, b]) => (a === 1 && b === 0 ? [b, a] : [a, b]))',
+    trial: VIT,
+    part: 'gradients',
+    remedy: null,
+  },
+  {
+    what: 'a saved model that gets 10% more contrast',
+    code: /\((input_BHWC\d*)(, foldedContext\(foldedWeights)/,
+    replacement: '($1.mul(1.1)$2',
+    trial: SHARDED,
+    part: 'embeddings',
+    remedy: null,
+  },
+];
+
+it('passes healthy GPUs, which round in bf16', async () => {
+  using place = temporaryPlace();
+  const { gpuTrial } = await doctor(place, { numGpus: 2 });
+  expect(gpuTrial.passed).toBe(true);
+  for (const { error, tensorError, limits } of gpuTrial.comparisons.flatMap(({ parts = [] }) => parts)) {
+    // A real GPU sums in another order, and needs room for that.
+    expect(error).toBeLessThan(limits.whole / 2);
+    expect(tensorError).toBeLessThan(limits.tensor / 2);
+  }
+  const [withBf16Buckets, , inBf16] = gpuTrial.comparisons;
+  expect(withBf16Buckets?.updateError).toBeGreaterThan(5e-4);
+  expect(inBf16?.updateError).toBeGreaterThan(5e-3);
+});
+
+it.each(CASES)('fails GPUs with $what', async ({ part, remedy, trial, numGpus, ...fault }) => {
+  using place = temporaryPlace();
+  const { code, gpuTrial, findings } = await doctor(place, { numGpus, faults: [fault], trial });
+  expect(gpuTrial).toMatchObject({ passed: false, remedy: remedy && [remedy] });
+  expect(code).toBe(1);
+  const { text } = findings.at(-1) ?? {};
+  expect(text).toContain(`wrong ${part}`);
+  expect(text).toContain(remedy ?? 'CUDA_VISIBLE_DEVICES');
+});
