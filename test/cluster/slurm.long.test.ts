@@ -103,6 +103,8 @@ it("resumes each trial of the manual's sweep after a preemption", async ({ skip 
   const [script = ''] =
     /#!\/bin\/bash\n[^`]*--standalone[^`]*/.exec(readFileSync(join(workspace, 'docs/scale/monitoring.md'), 'utf8')) ??
     [];
+  // Without this option, the time limit ends the script before it can requeue the job.
+  expect(script).toMatch(/^#SBATCH .*--signal=TERM@/m);
   const flags = endlessRun(place).filter((flag) => !flag.startsWith('--run-dir'));
   writeFileSync(join(place.path, 'sweep.sh'), script.replace('--data=photos', `${flags.join(' ')} --workers=1`));
   const job = await slurm.run('sbatch', '--parsable', '--ntasks=2', '--output=slurm.out', 'sweep.sh');

@@ -34,6 +34,9 @@ it('trains on two data sets, and scores verification sets as evaluate does, even
   expect(reportOf(program)).toMatchObject({ complete: true, data: { classes: 12 + 16, images: 48 + 64 } });
   const scored = program.log.filter(({ event, what }) => event === 'evaluation' && what === 'verification');
   expect(scored.map(({ step }) => step)).toEqual([2, 4, 5]);
+  expect(place.events('run').findLast(({ what }) => what === 'verification')).toMatchObject({
+    fingerprints: [expect.stringMatching(/^[\da-f]{16}$/)],
+  });
   const warnings = place.events('run').filter(({ level }) => level === 'warn');
   expect(warnings.map(({ text }) => text)).toEqual([
     // Both sets have the same pictures as the training folder.

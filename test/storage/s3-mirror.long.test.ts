@@ -87,6 +87,15 @@ describe.skipIf(!hasWeed)(`a run folder that is mirrored to S3${WITHOUT_WEED}`, 
     expect((await readCheckpoint(await localModel(url('tuned/checkpoints/step-000001')))).step).toBe(1);
   });
 
+  it('tells a resume its URL, and whether it has a later checkpoint', async () => {
+    const { save } = await mirrored('forked');
+    for (const step of [1, 2]) await save(contentOf(step));
+    for (const end of ['', '/checkpoints/step-000001', '/checkpoints/step-000002']) {
+      const { resumedBucket } = await open({ resume: url(`forked${end}`) });
+      expect(resumedBucket).toEqual({ url: url('forked'), hasLaterStep: end.endsWith('1') });
+    }
+  });
+
   it('gives several jobs that resume from it at once a whole copy', async () => {
     await (await mirrored('sweep')).save(contentOf(1));
     expect(await Promise.all([1, 2, 3].map(() => resumedStep('sweep')))).toEqual([1, 1, 1]);

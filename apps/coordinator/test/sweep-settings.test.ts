@@ -7,7 +7,7 @@ import { readRecipe } from '../src/cluster/settings/effective-recipe.ts';
 import { lineageOf } from '../src/cluster/settings/lineage.ts';
 import { withFlags } from '../src/cluster/settings/recipe-overrides.ts';
 import type { SavedRun } from '../src/cluster/settings/resume-changes.ts';
-import { withSampleSeed } from '../src/cluster/settings/sample-seed.ts';
+import { otherSampleNote, withSampleSeed } from '../src/cluster/settings/sample-seed.ts';
 
 type Overrides = Parameters<typeof applyOverrides>[1];
 const recipeWith = (overrides: Overrides): Recipe => applyOverrides(readRecipe('emoji-quickstart'), overrides);
@@ -30,9 +30,19 @@ it.each<[Overrides, boolean, boolean]>([
   [{ maxSteps: 900, epochs: 90, threads: 3, 'data.source': '/moved', 'checkpoints.keep': 9 }, false, false],
   [{ 'losses.0.gamma': 7 }, false, true],
   [{ seed: 2 }, false, true],
+  [{ name: 'other', 'validation.verification': [{ source: '/moved/lfw.bin' }] }, false, false],
+  [{ 'validation.everySteps': 7, 'validation.everyEpochs': 0, 'batch.keepActivations': false }, false, false],
+  [{ 'batch.shardSize': 32 }, false, false],
+  [{ 'batch.shardSize': 16 }, false, true],
   [{}, true, true],
 ])('a resume with %o, before a later checkpoint (%s), is a fork: %s', (overrides, hasLaterStep, isFork) => {
-  const resume = { run: 'parent', forkedFrom: 'grandparent', trainedRecipe: base, hasLaterStep } as SavedRun;
+  const resume = {
+    run: 'parent',
+    forkedFrom: 'grandparent',
+    trainedRecipe: base,
+    hasLaterStep,
+    microBatchSize: 32,
+  } as SavedRun;
   const recipe = recipeWith(overrides);
   const launch = { resume, recipe, written: recipe };
   expect(lineageOf({ ...launch, earlier: null })).toMatchObject({
@@ -43,6 +53,26 @@ it.each<[Overrides, boolean, boolean]>([
     resumed: null,
     forkedFrom: 'grandparent',
   });
+});
+
+it('names a parent in S3 by its URL', () => {
+  const resume = { run: 'copy', url: 's3://b/run', trainedRecipe: base, hasLaterStep: true } as SavedRun;
+  expect(lineageOf({ resume, earlier: null, recipe: base, written: base }).forkedFrom).toBe('s3://b/run');
+});
+
+it('says how to score the sample of a run whose saved recipe has no seed for it', async () => {
+  await using folder = await temporaryFolder();
+  const file = join(folder.path, 'recipe.yaml');
+  const noteOf = (saved: Overrides, flags: Overrides = {}) => {
+    writeFileSync(file, formatRecipe(recipeWith(saved)));
+    return otherSampleNote(recipeWith({ ...saved, ...flags }), file);
+  };
+  expect(noteOf(SAMPLED)).toBeNull();
+  writeFileSync(join(folder.path, 'run.json'), '{}');
+  expect(noteOf(SAMPLED, { seed: 5 })).toContain('--set=validation.sampleSeed=2');
+  expect(noteOf(SAMPLED, { 'validation.sampleSeed': 2 })).toBeNull();
+  expect(noteOf({ ...SAMPLED, seed: 1 }, { seed: 5 })).toBeNull();
+  expect(noteOf({ seed: 2 }, SAMPLED)).toBeNull();
 });
 
 it('replaces an attempt without a checkpoint only if the settings differ', async () => {

@@ -21,7 +21,7 @@ import { flagValues, type RecipeFlags } from '../cluster/settings/recipe-overrid
 import { type FaceFlags, withDetector } from '../cluster/settings/face-detector.ts';
 import { deviceChoice } from '../cluster/settings/parse-values.ts';
 import { withPlugins } from '../cluster/settings/recipe-plugins.ts';
-import { withSampleSeed } from '../cluster/settings/sample-seed.ts';
+import { otherSampleNote, withSampleSeed } from '../cluster/settings/sample-seed.ts';
 import { withTeacher } from './teacher.ts';
 import type { TimeoutFlags } from './timeout-flags.ts';
 import type { ScheduledJob, TaskGroup } from '../cluster/job/job-options.ts';
@@ -152,7 +152,7 @@ export async function resolveLaunch(request: LaunchRequest, planner: Planner | u
 
 async function findStart(request: LaunchRequest, planner: Planner | undefined): Promise<Start> {
   const { userFlags, reporter, scheduled, continuesInPlace } = request;
-  const downloaded = await withLocalRuns(userFlags, (line) => reporter.warn(line));
+  const { resumedBucket, ...downloaded } = await withLocalRuns(userFlags, (line) => reporter.warn(line));
   // Everything that can be wrong is found out before anything is started or written.
   if (userFlags.resume !== undefined && userFlags.pretrained !== undefined) {
     throw new UsageError(
@@ -170,7 +170,7 @@ async function findStart(request: LaunchRequest, planner: Planner | undefined): 
   const finishedAttempt = earlier?.finished == null ? null : earlier;
   const storedRecipeFile = resume?.recipe ?? finishedAttempt?.recipe;
   const flags = { ...downloaded, ...plan?.flags, ...preprocessingFlags(downloaded, storedRecipeFile) };
-  const saved = resume && (await savedRun(resume));
+  const saved = resume && { ...(await savedRun(resume)), ...(earlier?.resume == null && resumedBucket) };
   return { ...request, flags, earlier, plan, group, resume: saved, resumeFlag, storedRecipeFile };
 }
 
@@ -232,6 +232,8 @@ async function loadRecipe(start: Start): Promise<LoadedRecipe> {
   const { model, teacher, data } = draft;
   // A face detector may be stored with any of the runs, models and data sets that this run starts from.
   const origins = [resume?.run, earlier?.folder, flags.recipe, model.initialWeights, teacher?.model, data.source];
+  const sampleNote = stored === null ? otherSampleNote(draft, name) : null;
+  if (sampleNote !== null) log('note', sampleNote);
   const savedHash = draft.pluginsHash;
   draft = withSampleSeed(withBatchOrder(await withPlugins(draft, flags), stored), stored);
   // A resume lists this among its changes.

@@ -1,10 +1,12 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { presetText } from '@circlet/recipe';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { report } from '../../src/cli/commands/report.ts';
 import { exitCodeOf } from '../../src/errors.ts';
+import { withdrawScores } from '../../src/cluster/job/run-files.ts';
+import { runDirectoryAt } from '../../src/cluster/run-folder/run-directory.ts';
 import { readRun } from '../../src/cluster/report/read-run.ts';
 import { HISTORY_FILE } from '../../src/cluster/run-folder/file-names.ts';
 import { trainedRun } from '../support/trained-run.ts';
@@ -69,6 +71,47 @@ describe('coordinator:report', () => {
     ).toBe(0);
     expect(said).toContain(join(run.folder, 'report/index.html'));
     expect(stderr.mock.calls).toEqual([[naming('ssh-logs', 'left out')]]);
+  });
+
+  it('ranks a flat and nested face sweep, with a stopped trial and one whose model was replaced', async () => {
+    using run = await trainedRun();
+    const at = (...names: string[]) => join(dirname(run.folder), ...names);
+    const stored = JSON.parse(readFileSync(join(run.folder, 'report.json'), 'utf8')) as object;
+    for (const [name, field, lfw, fingerprints] of [
+      ['flat', 'verification', 0.8, { lfw: 'x' }],
+      ['32/stopped', 'lastVerification', 0.95, { lfw: 'x', cfp: 'z' }],
+      ['32/other', 'verification', 0.7, { lfw: 'y' }],
+      ['32/older', 'verification', 0.6, { lfw: undefined }],
+      ['32/replaced', 'verification', 0.99, { lfw: 'x' }],
+      ['s3-resumed/copy', 'verification', 0.8, { lfw: 'x' }],
+    ] as const) {
+      const scores = Object.keys(fingerprints).map((set) => ({ name: set }));
+      const accuracies = { step: 30, scores: Object.fromEntries(scores.map((set) => [set.name, lfw])), margins: {} };
+      const event = {
+        time: new Date(0),
+        event: 'evaluation',
+        what: 'verification',
+        scores,
+        fingerprints: Object.values(fingerprints),
+        numImages: scores.length,
+      };
+      run.write('report.json', JSON.stringify({ ...stored, scores: null, [field]: accuracies }));
+      run.write('events.jsonl', `${JSON.stringify(event)}\n`);
+      cpSync(run.folder, at(name), { recursive: true });
+    }
+    withdrawScores(runDirectoryAt(at('32/replaced'), null, () => new Date()));
+    expect.soft(readRun(at('32/replaced')).verification).toBeUndefined();
+    expect.soft(readRun(at('32/stopped')).lastVerification).toMatchObject({ step: 30 });
+    expect.soft(readRun(at('flat')).scoredImages).not.toEqual(readRun(at('32/other')).scoredImages);
+    await report({ out: at('page') }, [at('flat'), at('32'), at('s3-resumed')]);
+    const [, table = ''] = /<tbody>(.*?)<\/tbody>/s.exec(readFileSync(at('page/index.html'), 'utf8')) ?? [];
+    expect(table.split('<tr>').slice(1)).toEqual([
+      naming('stopped', '0.950 at step 30', 'set 1'),
+      naming('flat', 'set 1'),
+      naming('other', 'set 2'),
+      naming('older', 'set 1'),
+      naming('replaced'),
+    ]);
   });
 
   it('reports a failed run and an unfinished one', async () => {

@@ -64,6 +64,7 @@ async function verify(sets: readonly VerificationSet[], context: EvaluationConte
   const { trainer, group, log } = context;
   const { step } = trainer;
   const scores: Accuracies['scores'][number][] = [];
+  const fingerprints: string[] = [];
   let numImages = 0;
   for (const set of sets) {
     const embedded = await embedOnAllRanks(context, set.items, (items, options) => set.embed(trainer, items, options));
@@ -71,6 +72,7 @@ async function verify(sets: readonly VerificationSet[], context: EvaluationConte
     try {
       const { accuracy, accuracyStandardError } = await set.score(embedded);
       scores.push({ name: set.name, value: accuracy, margin: Z_95 * accuracyStandardError });
+      fingerprints.push(set.fingerprint ?? '');
       numImages += embedded.items_N.length;
     } catch (error) {
       if (!(error instanceof CircletError)) throw error;
@@ -79,5 +81,5 @@ async function verify(sets: readonly VerificationSet[], context: EvaluationConte
   }
   if (scores.length === 0) return null;
   const conventions = ['embedding: of the image plus that of its mirror image'];
-  return { step, what: 'verification', scores, conventions, numImages, numClasses: 0 };
+  return { step, what: 'verification', scores, fingerprints, conventions, numImages, numClasses: 0 };
 }

@@ -98,6 +98,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     step: u32,
     what: text,
     scores: fc.array(fc.record({ name: text, value: double, margin: double }), { maxLength: 3 }),
+    fingerprints: fc.array(text, { maxLength: 3 }),
     conventions: texts,
     numImages: u32,
     numClasses: u32,

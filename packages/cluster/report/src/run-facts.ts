@@ -21,7 +21,15 @@ export interface RunFacts {
   /** The metrics on held-out classes, from 0 to 1. */
   readonly scores: Scores | null;
   /** The images whose scores rank the run: their data's path, its `hash` if that is known, and which of them were scored. */
-  readonly scoredImages?: { readonly source: string; readonly hash?: string; readonly selection: string } | undefined;
+  readonly scoredImages?:
+    | {
+        readonly source: string;
+        readonly hash?: string;
+        readonly selection: string;
+        /** If verification sets rank the run, `source` lists their names, and this has the known fingerprints by name. */
+        readonly fingerprints?: Readonly<Record<string, string | undefined>>;
+      }
+    | undefined;
   /** The hash of the workers' code in the run's last job. */
   readonly codeHash?: string | undefined;
   /** The name or the folder of the run from whose checkpoint this one has branched off. */
@@ -39,6 +47,8 @@ export interface RunFacts {
     Readonly<Record<'scores' | 'pretrained' | 'rawPixels', Scores | null> & { trained?: Scores | null }> | undefined;
   /** The saved model's accuracy on each verification set, such as LFW, with its margin of error. */
   readonly verification?: { readonly scores: Scores; readonly margins: Scores } | undefined;
+  /** The last accuracies of a run that stopped before its saved model was scored. */
+  readonly lastVerification?: { readonly step: number; readonly scores: Scores; readonly margins: Scores } | undefined;
   /** The calibrated cosine similarity from which two images count as the same. */
   readonly threshold?: Threshold | null;
   /** Sentences that say how the metrics were computed. */

@@ -1,5 +1,6 @@
 import { open, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { checkpointFolder, latestCheckpoint, listCheckpoints } from '@circlet/checkpoint';
 import { isShardIndex, readShardIndex } from '@circlet/common/shard-index';
 import { WeightsFormatError, WeightsUnreadableError, WeightsUnsupportedError } from './errors.ts';
 import { MAX_WEIGHTS_BYTES } from './limits.ts';
@@ -33,11 +34,10 @@ export async function openWeights(source: WeightsSource): Promise<OpenedWeights>
   return isLocal ? opened : { ...opened, fetchBeside: (name) => source.fetchBeside(name) };
 }
 
-/** A folder is searched for these files, in order. An unfinished training run has only its checkpoints. */
+/** A folder is searched for these files, in order. */
 const FILES_IN_FOLDER = [
   'model.safetensors',
   'model.safetensors.index.json',
-  'checkpoints/latest/model.safetensors',
   'pytorch_model.bin',
   'pytorch_model.bin.index.json',
 ];
@@ -48,7 +48,11 @@ async function weightsFileAt(source: string): Promise<string> {
   for (const name of FILES_IN_FOLDER) {
     if ((await statsOf(join(source, name))) !== null) return join(source, name);
   }
-  throw new WeightsUnreadableError(source, `the folder has none of ${FILES_IN_FOLDER.join(', ')}`);
+  // An unfinished training run has only its checkpoints.
+  const checkpoints = checkpointFolder(source);
+  if ((await listCheckpoints(checkpoints)).length > 0)
+    return join((await latestCheckpoint(checkpoints)).path, 'model.safetensors');
+  throw new WeightsUnreadableError(source, `the folder has none of ${FILES_IN_FOLDER.join(', ')}, and no checkpoint`);
 }
 
 /** This many leading bytes identify a file's format. */

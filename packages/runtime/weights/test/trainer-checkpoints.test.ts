@@ -98,8 +98,9 @@ describe('a network inside a larger module', () => {
 });
 
 it('a folder stands for its model, or for its latest checkpoint while it has none', async () => {
-  mkdirSync(join(folder, 'checkpoints', 'latest'), { recursive: true });
-  for (const name of ['checkpoints/latest/model.safetensors', 'model.safetensors']) {
+  mkdirSync(join(folder, 'checkpoints', 'step-000002'), { recursive: true });
+  writeFileSync(join(folder, 'checkpoints', 'latest'), 'step-000002\n');
+  for (const name of ['checkpoints/step-000002/model.safetensors', 'model.safetensors']) {
     await writeSafetensors(join(folder, name), new Map([['net._orig_mod.weight', classWeights]]), { format: 'pt' });
     const { path, tensors } = await readWeights(folder);
     expect([path, ...tensors.keys()]).toEqual([join(folder, name), 'net.weight']);

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
-import { join, resolve, sep } from 'node:path';
+import { basename, join, resolve, sep } from 'node:path';
 import { EXIT, UsageError } from '@circlet/common';
 import { followLatest } from '@circlet/common/system';
 import type { Command } from '../command.ts';
@@ -61,7 +61,7 @@ export async function report(flags: ReportFlags, runNames: readonly string[]): P
     runNames.length === 0
       ? [followLatest(DEFAULT_RUN)]
       : await Promise.all(runNames.map((run) => localRun(run, { withModel })));
-  const folders = runFoldersOf(named.some(hasRecipe) ? named : named.flatMap((path) => runsBelow(path) ?? path));
+  const folders = runFoldersOf(named.flatMap((path) => runsBelow(path) ?? path));
   const runs = folders.map(readRun);
   const [first = DEFAULT_RUN] = folders;
   // A finished run without scores has no held-out images, which only a pass over its data would show otherwise.
@@ -87,6 +87,8 @@ function hasRecipe(folder: string): boolean {
 /** Returns the runs in a sweep's folder, such as `sweep/GAMMA/SEED`, or null if there are none within `depth` levels. */
 function runsBelow(folder: string, depth = 4): string[] | null {
   if (hasRecipe(folder)) return [folder];
+  // This folder holds the downloads of `--resume`, which would list a parent twice.
+  if (basename(folder) === 's3-resumed') return null;
   if (depth === 0 || !existsSync(folder) || !statSync(folder).isDirectory()) return null;
   const runs = readdirSync(folder, { withFileTypes: true })
     .filter((entry) => !entry.isFile() && !entry.name.startsWith('.'))

@@ -25,7 +25,7 @@ import { messageRouter } from './route-messages.ts';
 import type { Job, JobContext, JobEndpoints } from './job.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
 import { driveMembership } from './membership-driver.ts';
-import { observeRun } from './observe-run.ts';
+import { observeRun, updateRunJson } from './observe-run.ts';
 import { LOG_FILE } from '../run-folder/file-names.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { SUMMARY_FILE } from '../report/summary-file.ts';
@@ -156,6 +156,7 @@ function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders
     recipeName: recipe.name,
     hyperparameters,
     reporter,
+    onFork: (fields) => updateRunJson(directory, fields),
   });
   return { directory, observer, stragglers, stepTime, ledger, history, tensorboard, mlflow };
 }

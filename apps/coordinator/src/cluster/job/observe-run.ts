@@ -326,7 +326,7 @@ export function observeRun(
   };
 }
 
-function updateRunJson(directory: RunDirectory, fields: object): void {
+export function updateRunJson(directory: RunDirectory, fields: object): void {
   const text = readTextFile("a run's run.json", join(directory.path, 'run.json'), MAX_REPORT_BYTES);
   directory.write('run.json', `${JSON.stringify({ ...(JSON.parse(text) as object), ...fields }, null, 2)}\n`);
 }

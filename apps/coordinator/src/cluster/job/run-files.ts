@@ -91,7 +91,15 @@ export function withdrawScores(directory: RunDirectory): boolean {
   rmSync(join(directory.path, 'report'), { recursive: true, force: true });
   rmSync(join(directory.path, SUMMARY_FILE), { force: true });
   const report = JSON.parse(readTextFile('the report of a run', file, MAX_REPORT_BYTES)) as object;
-  const withdrawn = { scores: null, threshold: null, modelStep: null, margins: undefined, candidates: undefined };
+  const withdrawn = {
+    scores: null,
+    threshold: null,
+    modelStep: null,
+    margins: undefined,
+    candidates: undefined,
+    verification: undefined,
+    lastVerification: undefined,
+  };
   directory.write('report.json', `${JSON.stringify({ ...report, ...withdrawn }, null, 2)}\n`);
   return true;
 }

@@ -84,6 +84,7 @@ export function readRun(run: string): RunFacts {
     trained: report?.trained ?? null,
     rawPixels: report?.rawPixels ?? null,
     verification: report?.verification,
+    lastVerification: report?.lastVerification,
     threshold: thresholdOfModel(file('model.safetensors')) ?? report?.threshold ?? null,
     conventions: report?.conventions ?? [],
     work: workOf(report, curveHistory, runJson?.resumedFrom != null),

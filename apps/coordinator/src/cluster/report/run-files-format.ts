@@ -32,7 +32,11 @@ export type StoredReport = Pick<
   | 'engine' // This describes the backend that ran the model.
   | 'versions'
   | 'data'
-> & { readonly modelStep: number | null; readonly verification?: Report['verification'] | undefined };
+> & {
+  readonly modelStep: number | null;
+  readonly verification?: Report['verification'] | undefined;
+  readonly lastVerification?: Report['lastVerification'] | undefined;
+};
 
 /** The fields of run.json, which records a run's start, that the report uses. `circlet` and `node` are versions. */
 export interface StoredStart {
@@ -54,6 +58,7 @@ const number = z.number();
 const texts = z.array(z.string());
 const byName = z.record(z.string(), number);
 const scores = byName.nullable().default(null);
+const accuracies = z.object({ step: number, scores: byName, margins: byName }).optional();
 
 const reportSchema: z.ZodType<StoredReport> = z.object({
   complete: z.boolean(),
@@ -73,7 +78,8 @@ const reportSchema: z.ZodType<StoredReport> = z.object({
   rawPixels: scores,
   conventions: texts.default([]),
   margins: z.object({ scores, pretrained: scores, trained: scores, rawPixels: scores }).optional(),
-  verification: z.object({ step: number, scores: byName, margins: byName }).optional(),
+  verification: accuracies,
+  lastVerification: accuracies,
   threshold: z.custom<Threshold>(isThreshold).nullable().default(null),
   versions: z.object({ circlet: z.string(), node: z.string() }),
   data: z.object({ classes: number, images: number, notes: texts, skipped: texts }),

@@ -1,8 +1,11 @@
 import { SAMPLE } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 import type { RunFacts } from '@circlet/report';
+import * as z from 'zod';
 import type { LoggedEvent } from '../run-folder/run-events.ts';
 import type { StoredReport } from './run-files-format.ts';
+
+const SCORED_SETS = z.object({ scores: z.array(z.object({ name: z.string() })), fingerprints: z.array(z.string()) });
 
 /** Describes the images whose scores rank a run: the held-out ones, or else those of its verification sets. */
 export function scoredImages(
@@ -13,11 +16,14 @@ export function scoredImages(
   const evaluationOf = (what: string): LoggedEvent['fields'] =>
     events.findLast(({ event, fields }) => event === 'evaluation' && fields['what'] === what)?.fields ?? {};
   if (report?.scores == null) {
-    if (report?.verification === undefined) return undefined;
-    const sets = validation.verification?.map(({ source, pairs }) => [source, pairs]).sort();
+    const accuracies = report?.verification ?? report?.lastVerification;
+    if (accuracies === undefined) return undefined;
+    const evaluation = evaluationOf('verification');
+    const { scores = [], fingerprints = [] } = SCORED_SETS.safeParse(evaluation).data ?? {};
     return {
-      source: JSON.stringify(sets ?? []),
-      selection: JSON.stringify([evaluationOf('verification')['numImages']]),
+      source: JSON.stringify(Object.keys(accuracies.scores).sort()),
+      selection: JSON.stringify([evaluation['numImages']]),
+      fingerprints: Object.fromEntries(scores.map(({ name }, at) => [name, fingerprints[at]])),
     };
   }
   const { dataHash, dataFingerprint } = events.findLast(({ event }) => event === 'training')?.fields ?? {};

@@ -6,8 +6,14 @@ import { chosenChanges, type SavedRun } from './resume-changes.ts';
 /** Says whether a job continues an experiment, or begins another whose scores must not replace the earlier ones. */
 export interface Lineage {
   /** The run in another folder that this job resumes. A fork changes how it trains, or leaves out its last steps. */
-  readonly resumed: { readonly run: string; readonly step: number | undefined; readonly isFork: boolean } | null;
-  /** The folder of the run from which this one, or an earlier job of it, was forked, and the step at which it was. */
+  readonly resumed: {
+    readonly run: string;
+    /** The run's folder, or its URL if that folder is a download. */
+    readonly name: string;
+    readonly step: number | undefined;
+    readonly isFork: boolean;
+  } | null;
+  /** The folder or URL of the run from which this one, or an earlier job of it, was forked, and the step at which it was. */
   readonly forkedFrom: string | undefined;
   readonly forkedAtStep: number | undefined;
   /** Whether the folder holds an attempt with other settings, which has saved nothing. */
@@ -22,8 +28,15 @@ interface Launch {
   readonly written: WrittenRecipe;
 }
 
-/** These keys only say where files lie, or describe the run. A resume checks the contents of the data and the plugins. */
-const INCIDENTAL_KEY = /^(?:description|plugins|model\.initialWeights|data\.(?:source|imageRoot|more\.\d+\.source))$/;
+/** A change of these keys trains the same model. */
+const INCIDENTAL_KEYS = [
+  /^(?:name|description)$/,
+  // These say where files lie. A resume checks the contents of the data and the plugins.
+  /^(?:plugins|model\.initialWeights|data\.(?:source|imageRoot|more\.\d+\.source))$/,
+  /^validation\.(?:everySteps|everyEpochs|verification)\b/,
+  // These only save memory.
+  /^(?:model\.recompute|batch\.keepActivations|head\.sharded)\b/,
+];
 
 export function lineageOf({ resume, earlier, recipe, written }: Launch): Lineage {
   const inherited = { forkedFrom: resume?.forkedFrom, forkedAtStep: resume?.forkedAtStep };
@@ -38,11 +51,15 @@ export function lineageOf({ resume, earlier, recipe, written }: Launch): Lineage
     replacesAttempt = true;
   }
   if (resume === null) return { resumed: null, ...inherited, replacesAttempt };
-  const { run, step, hasLaterStep = false } = resume;
-  const isFork = hasLaterStep || changesSince(resume.trainedRecipe).some(({ key }) => !INCIDENTAL_KEY.test(key));
+  const { run, url: name = run, step, hasLaterStep = false } = resume;
+  const isIncidental = ({ key }: ResumeChange): boolean =>
+    key === 'batch.shardSize'
+      ? recipe.batch.shardSize === resume.microBatchSize
+      : INCIDENTAL_KEYS.some((pattern) => pattern.test(key));
+  const isFork = hasLaterStep || !changesSince(resume.trainedRecipe).every(isIncidental);
   return {
-    resumed: { run, step, isFork },
-    ...(isFork ? { forkedFrom: run, forkedAtStep: step } : inherited),
+    resumed: { run, name, step, isFork },
+    ...(isFork ? { forkedFrom: name, forkedAtStep: step } : inherited),
     replacesAttempt,
   };
 }

@@ -32,6 +32,8 @@ export interface SavedRun extends ResumePoint {
   /** The checkpoint's step, unless it is damaged, and whether the run has saved a later one. */
   readonly step?: number | undefined;
   readonly hasLaterStep?: boolean;
+  /** The run's URL, if its folder is a download. */
+  readonly url?: string;
 }
 
 export async function savedRun(resume: ResumePoint): Promise<SavedRun> {

@@ -27,6 +27,13 @@ export interface RunFlags {
   readonly resume?: string;
 }
 
+/** What the local copy of a resumed run does not tell. */
+interface ResumedBucket {
+  readonly url: string;
+  /** Whether the bucket has a later checkpoint than the one that `--resume` names. */
+  readonly hasLaterStep: boolean;
+}
+
 /**
  * Replaces URLs in `--run-dir` and `--resume` by local folders below `--runs`, filled with what the bucket holds.
  *
@@ -36,7 +43,7 @@ export interface RunFlags {
 export async function withLocalRuns<F extends RunFlags>(
   flags: F,
   warn: Warn,
-): Promise<F & { readonly runUrl?: string }> {
+): Promise<F & { readonly runUrl?: string; readonly resumedBucket?: ResumedBucket }> {
   const { runs, runDir, resume } = flags;
   if (isS3Url(runs))
     throw new UsageError(`--runs: expected a local folder, got ${runs}; name the run itself with --run-dir`);
@@ -48,9 +55,8 @@ export async function withLocalRuns<F extends RunFlags>(
   }
   if (resume !== undefined && isS3Url(resume)) {
     const isSameRun = parseS3Url(resume).url === local.runUrl;
-    local.resume = isSameRun
-      ? (local.runDir as string)
-      : await downloadToResume(resume, join(resolve(runs), 's3-resumed'), warn);
+    if (isSameRun) local.resume = local.runDir as string;
+    else Object.assign(local, await downloadToResume(resume, join(resolve(runs), 's3-resumed'), warn));
   }
   return { ...flags, ...local };
 }
@@ -136,7 +142,11 @@ async function updateCopy(url: string, folder: string, isWanted: (name: string) 
 }
 
 /** Downloads a run below `root` and returns its local path. The URL is RUN or RUN/checkpoints/step-N. */
-async function downloadToResume(path: string, root: string, warn: Warn): Promise<string> {
+async function downloadToResume(
+  path: string,
+  root: string,
+  warn: Warn,
+): Promise<{ resume: string; resumedBucket: ResumedBucket }> {
   const [, url = '', checkpoint] = /^(.+?)(?:\/(checkpoints\/step-\d+))?$/.exec(parseS3Url(path).url) ?? [];
   const bucket = s3Folder(url);
   const objects = await bucket.list();
@@ -156,7 +166,9 @@ async function downloadToResume(path: string, root: string, warn: Warn): Promise
         if (describesRun(name) || isPretrained(name)) await bucket.download(name, join(draft, name));
     });
   }
-  return checkpoint === undefined ? folder : join(folder, checkpoint);
+  const namedStep = complete.find((each) => each.folder === checkpoint)?.step ?? Infinity;
+  const hasLaterStep = complete.some(({ step }) => step > namedStep);
+  return { resume: join(folder, checkpoint ?? ''), resumedBucket: { url, hasLaterStep } };
 }
 
 /** Downloads the bucket's run into the local folder, unless that holds the same run with at least as many steps. */

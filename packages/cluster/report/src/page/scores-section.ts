@@ -49,6 +49,8 @@ export function scoresSection(runs: readonly RunFacts[]): Markup | null {
   const keys = [...new Set(columns.flatMap(({ scores }) => Object.keys(scores ?? {})))];
   if (keys.length === 0) {
     if (runs.some(({ verification }) => verification !== undefined)) return null;
+    // The table of a sweep shows these accuracies.
+    if (runs.length > 1 && runs.some(({ lastVerification }) => lastVerification !== undefined)) return null;
     const why = runs.some(({ curves }) => curves.validations.step.length > 0)
       ? 'The run has not scored its saved model on the held-out images. The curves show its validations.'
       : 'Nothing was evaluated: the run was stopped early, or it has no held-out images.';

@@ -13,38 +13,59 @@ const MAX_KEY_COLUMNS = 8;
 export function byScore(runs: readonly RunFacts[]): RunFacts[] {
   const sets = rankingSets(runs);
   const recallOf = ({ scores }: RunFacts): number => scores?.['recallAt1'] ?? -1;
-  const secondOf = ({ scores, verification }: RunFacts): number => {
-    if (scores !== null) return scores['mapAtR'] ?? -1;
-    const accuracies = sets.flatMap((name) => verification?.scores[name] ?? []);
+  const secondOf = (run: RunFacts): number => {
+    if (run.scores !== null) return run.scores['mapAtR'] ?? -1;
+    const accuracies = sets.flatMap((name) => accuraciesOf(run)?.scores[name] ?? []);
     return accuracies.length === 0 ? -1 : accuracies.reduce((sum, each) => sum + each) / accuracies.length;
   };
   return runs.toSorted((a, b) => recallOf(b) - recallOf(a) || secondOf(b) - secondOf(a));
 }
 
+function accuraciesOf({ verification, lastVerification }: RunFacts): RunFacts['verification'] {
+  return verification ?? lastVerification;
+}
+
+function accuracyCell({ verification, lastVerification: last }: RunFacts, name: string): string {
+  return last?.scores[name] === undefined
+    ? score(verification?.scores[name], verification?.margins[name])
+    : `${score(last.scores[name], last.margins[name])} at step ${figure(last.step, /* significant digits */ 9)}`;
+}
+
 function verificationSets(runs: readonly RunFacts[]): string[] {
-  return [...new Set(runs.flatMap(({ verification }) => Object.keys(verification?.scores ?? {})))];
+  return [...new Set(runs.flatMap((run) => Object.keys(accuraciesOf(run)?.scores ?? {})))];
 }
 
 /** Returns the sets that the runs without held-out scores have in common, or else all of theirs. */
 function rankingSets(runs: readonly RunFacts[]): string[] {
-  const ranked = runs.filter(({ scores, verification }) => scores === null && verification !== undefined);
+  const ranked = runs.filter((run) => run.scores === null && accuraciesOf(run) !== undefined);
   const all = verificationSets(ranked);
-  const common = all.filter((name) => ranked.every(({ verification }) => verification?.scores[name] !== undefined));
+  const common = all.filter((name) => ranked.every((run) => accuraciesOf(run)?.scores[name] !== undefined));
   return common.length > 0 ? common : all;
+}
+
+/** Only the `ranking` verification sets count. Without fingerprints, their names and their number of images decide. */
+function haveSameImages(first: RunFacts, second: RunFacts, ranking: readonly string[]): boolean {
+  const [a, b] = [first.scoredImages, second.scoredImages];
+  if (a === undefined || b === undefined) return false;
+  if (a.fingerprints === undefined || b.fingerprints === undefined)
+    return a.selection === b.selection && (a.hash && b.hash ? a.hash === b.hash : a.source === b.source);
+  return ranking.every((name) => {
+    const [ofA, ofB] = [a.fingerprints?.[name], b.fingerprints?.[name]];
+    if (ofA && ofB) return ofA === ofB;
+    const hasSet = (run: RunFacts): boolean => accuraciesOf(run)?.scores[name] !== undefined;
+    return a.source === b.source ? a.selection === b.selection : hasSet(first) === hasSet(second);
+  });
 }
 
 /** Numbers the distinct sets of images on which the runs were scored, from 1. */
 function imageSets(runs: readonly RunFacts[]): Map<RunFacts, number> {
-  const sets: NonNullable<RunFacts['scoredImages']>[] = [];
+  const ranking = rankingSets(runs);
+  const firstOfSets: RunFacts[] = [];
   const numbers = new Map<RunFacts, number>();
   for (const run of runs) {
-    const own = run.scoredImages;
-    if (own === undefined) continue;
-    const at = sets.findIndex(
-      ({ source, hash, selection }) =>
-        selection === own.selection && (hash && own.hash ? hash === own.hash : source === own.source),
-    );
-    numbers.set(run, at < 0 ? sets.push(own) : at + 1);
+    if (run.scoredImages === undefined) continue;
+    const at = firstOfSets.findIndex((first) => haveSameImages(first, run, ranking));
+    numbers.set(run, at < 0 ? firstOfSets.push(run) : at + 1);
   }
   return numbers;
 }
@@ -77,9 +98,7 @@ export function sweepSection(runs: readonly RunFacts[], numShown: number): Marku
     ...SHOWN_SCORES.map((name) =>
       column(SCORE_NAMES[name] ?? name, (run) => score(run.scores?.[name], run.margins?.scores?.[name]), hasHeldOut),
     ),
-    ...verificationSets(runs).map((name) =>
-      column(name, ({ verification }) => score(verification?.scores[name], verification?.margins[name])),
-    ),
+    ...verificationSets(runs).map((name) => column(name, (run) => accuracyCell(run, name))),
     column('Scored images', (run) => (setOf.has(run) ? `set ${setOf.get(run)}` : null), isMixed),
     column('Code', ({ codeHash }) => codeHash, new Set(runs.map(({ codeHash }) => codeHash)).size > 1),
     column(

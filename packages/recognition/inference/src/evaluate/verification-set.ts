@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import { WorkerUsageError } from '@circlet/common';
 import { type ImageDataset, imageLoader, openDataset } from '@circlet/data';
 import type { FaceDataset } from '@circlet/data/faces';
@@ -18,6 +19,8 @@ export interface VerificationSet extends AsyncDisposable {
   readonly warnings: readonly string[];
   /** The images that the pairs name. */
   readonly items: Int32Array;
+  /** Identifies those images by the set's names and sizes, wherever it lies. */
+  readonly fingerprint?: string;
   /** Returns a warning if a model with this training record has seen those images or their classes, or else null. */
   overlapWarning(record: TrainingRecord): Promise<string | null>;
   /** Embeds some of those images, each together with its mirror image. */
@@ -76,6 +79,7 @@ export async function openVerificationSets(
       name,
       warnings: (faces?.warnings ?? []).map((warning) => `${name}: ${warning}`),
       items: scoring.items,
+      fingerprint: createHash('sha256').update(opened.fingerprint).update(scoring.items).digest('hex').slice(0, 16),
       async overlapWarning(record) {
         const evidence = { record, overlap: await findOverlap(record, opened), isTrainingSource: false };
         const { heldOut, warning } = await heldOutStatus(opened, scoring.items, evidence);

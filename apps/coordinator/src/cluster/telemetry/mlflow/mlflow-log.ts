@@ -2,7 +2,7 @@ import { counted, messageOf } from '@circlet/common';
 import type { ControlMessage } from '@circlet/protocol';
 import { type FinalReport, finalScalars, scalarsOf, type StepScalars } from '../scalars.ts';
 import { mlflowClient, MlflowError, type MlflowTarget } from './client.ts';
-import { mlflowKey, openRun, type RunDescription } from './open-run.ts';
+import { isTaken, mlflowKey, openRun, type RunDescription } from './open-run.ts';
 
 /** Sends a run's curves and scores to MLflow in the background. While the server is down, they wait in memory. */
 export interface MlflowLog {
@@ -43,6 +43,7 @@ export function mlflowLog({ target, describe, note, warn }: MlflowOptions): Mlfl
   };
   let waiting: Point[] = [];
   let runId: string | null = null;
+  let owners: RunDescription['owners'];
   let sending: Promise<void> | null = null;
   let failure: string | null = null;
   const warned = new Set<string>();
@@ -56,9 +57,10 @@ export function mlflowLog({ target, describe, note, warn }: MlflowOptions): Mlfl
   }
 
   async function sendWaiting(): Promise<void> {
-    if (runId === null) {
-      const { run_id, experiment_id } = await openRun(call, describe());
-      runId = run_id;
+    while (runId === null || (await isTaken(call, runId, owners))) {
+      const description = describe();
+      const { run_id, experiment_id } = await openRun(call, description);
+      [runId, owners] = [run_id, description.owners];
       note(`MLflow has this run at ${target.url}/#/experiments/${experiment_id}/runs/${run_id}`);
     }
     do {

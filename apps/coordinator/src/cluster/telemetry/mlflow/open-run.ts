@@ -6,8 +6,12 @@ export interface RunDescription {
   readonly key: string;
   /** The `key` of the run from which this one was forked. */
   readonly parentKey?: string | undefined;
-  /** The step from which this job continues another folder's run, and what it becomes if that run has finished beyond it. */
-  readonly resumed?: { readonly step: number; fork(): RunDescription };
+  /** Identifies the folders in which this training has run. The last is this job's. */
+  readonly owners?: readonly string[] | undefined;
+  /** The step from which this job continues another folder's run. */
+  readonly resumedStep?: number | undefined;
+  /** Gives this job a new key, because another continuation of the training has taken its run. */
+  readonly fork?: () => RunDescription;
   readonly name: string;
   /** The name of the experiment, which is created if it is missing. An `experimentId` takes precedence. */
   readonly experiment: string;
@@ -26,10 +30,15 @@ interface KeyValue {
 
 interface Run {
   readonly info: { readonly run_id: string; readonly experiment_id: string; readonly status?: string };
-  readonly data?: { readonly params?: readonly KeyValue[]; readonly metrics?: readonly { readonly step?: number }[] };
+  readonly data?: {
+    readonly tags?: readonly KeyValue[];
+    readonly params?: readonly KeyValue[];
+    readonly metrics?: readonly { readonly step?: number }[];
+  };
 }
 
 const KEY_TAG = 'circlet.key';
+const OWNER_TAG = 'circlet.owner';
 /** These are MLflow's limits. */
 const MAX_PARAMETERS_IN_BATCH = 100;
 const MAX_KEY_LENGTH = 250;
@@ -50,11 +59,11 @@ export async function openRun(call: MlflowCall, description: RunDescription): Pr
     const search = { experiment_ids: [experimentId], filter: `tags."${KEY_TAG}" = '${wanted}'`, max_results: 1 };
     return (await call<{ runs?: Run[] }>('runs/search', search)).runs?.[0];
   };
-  const { parentKey, resumed } = description;
+  const { parentKey, owners, resumedStep = Infinity, fork } = description;
   const found = await find(key);
   // Another resume of the same checkpoint has earned the scores that stand there.
-  if (resumed && found?.info.status === 'FINISHED' && found.data?.metrics?.some(({ step = 0 }) => step > resumed.step))
-    return await openRun(call, resumed.fork());
+  const isAhead = found?.info.status === 'FINISHED' && found.data?.metrics?.some(({ step = 0 }) => step > resumedStep);
+  if (fork && (isAhead || hasOtherOwner(found, owners))) return await openRun(call, fork());
   const parent = parentKey === undefined ? undefined : await find(parentKey);
   const creation = {
     experiment_id: experimentId,
@@ -73,10 +82,12 @@ export async function openRun(call: MlflowCall, description: RunDescription): Pr
     value: String(value).slice(0, MAX_VALUE_LENGTH),
   }));
   const fresh = all.filter((parameter) => !logged.has(parameter.key));
-  const changed = all.filter((parameter) => (logged.get(parameter.key) ?? parameter.value) !== parameter.value);
+  const changed = all.filter(
+    ({ key: at, value }) => (tagOf(found, mlflowKey(`resumed.${at}`)) ?? logged.get(at) ?? value) !== value,
+  );
   const allTags = [
-    ...Object.entries({ ...tags, 'mlflow.parentRunId': parent?.info.run_id }).flatMap(([tag, value]) =>
-      value === undefined ? [] : { key: tag, value },
+    ...Object.entries({ ...tags, [OWNER_TAG]: owners?.at(-1), 'mlflow.parentRunId': parent?.info.run_id }).flatMap(
+      ([tag, value]) => (value === undefined ? [] : { key: tag, value }),
     ),
     ...changed.map((parameter) => ({ ...parameter, key: mlflowKey(`resumed.${parameter.key}`) })),
   ];
@@ -89,6 +100,21 @@ export async function openRun(call: MlflowCall, description: RunDescription): Pr
     }
   }
   return info;
+}
+
+/** Tells whether a job in another folder has opened the run since this job did. MLflow has no lock to prevent that. */
+export async function isTaken(call: MlflowCall, runId: string, owners: RunDescription['owners']): Promise<boolean> {
+  return hasOtherOwner((await call<{ run?: Run }>(`runs/get?run_id=${runId}`)).run, owners);
+}
+
+/** A resume that has failed leaves the run to the next one. */
+function hasOtherOwner(run: Run | undefined, owners: RunDescription['owners'] = []): boolean {
+  const owner = tagOf(run, OWNER_TAG);
+  return owner !== undefined && !owners.includes(owner) && run?.info.status !== 'FAILED';
+}
+
+function tagOf(run: Run | undefined, name: string): string | undefined {
+  return run?.data?.tags?.find(({ key }) => key === name)?.value;
 }
 
 /** Returns the id of an experiment that exists. Like MLflow's own client, it refuses an id and a name that disagree. */

@@ -1,4 +1,4 @@
-import { randomUUID } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { CIRCLET_VERSION, messageOf } from '@circlet/common';
@@ -22,7 +22,12 @@ export interface TrackingOptions {
   readonly recipeName: string;
   readonly hyperparameters: () => Hyperparameters;
   readonly reporter: Pick<Reporter, 'note' | 'warn'>;
+  /** Is called if a resume turns out to be a fork, because another one continues the run in MLflow. */
+  readonly onFork?: (origin: Pick<Lineage, 'forkedFrom' | 'forkedAtStep'>) => void;
 }
+
+/** This many keep the file below its size limit. */
+const MAX_OWNERS = 1_000;
 
 const TRACKING = {
   what: 'the key of an MLflow run',
@@ -31,6 +36,7 @@ const TRACKING = {
     experiment: z.string().min(1),
     experimentId: z.string().min(1).optional(),
     parentKey: z.uuid().optional(),
+    owners: z.array(z.string()).optional(),
   }),
   maxBytes: 65_536,
 };
@@ -47,15 +53,17 @@ export function trackRun(options: TrackingOptions): MlflowLog | null {
   const own = readTracking(directory.path, reporter);
   const inherited = resumed === null ? null : readTracking(resumed.run, reporter);
   const continued = (replacesAttempt ? null : own) ?? (resumed?.isFork === true ? null : inherited);
-  if (own === null && continued === null && target === undefined) return null;
+  if (own === null && inherited === null && target === undefined) return null;
+  const owner = createHash('sha256').update(directory.path).digest('hex').slice(0, 16);
   const begin = (parent: Tracking | null): Tracking => ({
     ...(target?.experiment === undefined ? (parent ?? { experiment: recipeName }) : { experiment: target.experiment }),
     key: randomUUID(),
     parentKey: parent?.key,
   });
   const save = (chosen: Tracking): Tracking => {
+    const owners = [...(chosen.owners ?? []).filter((other) => other !== owner), owner].slice(-MAX_OWNERS);
     // A resume keeps the earlier id unless it is given another, with which the user corrects an id that did not exist.
-    const saved = { ...chosen, experimentId: target?.experimentId ?? chosen.experimentId };
+    const saved = { ...chosen, owners, experimentId: target?.experimentId ?? chosen.experimentId };
     directory.write(MLFLOW_FILE, `${JSON.stringify(saved, null, 2)}\n`);
     return saved;
   };
@@ -69,7 +77,12 @@ export function trackRun(options: TrackingOptions): MlflowLog | null {
   }
   const startedAtMs = Date.now();
   const fork = (): RunDescription => {
-    [tracking, parent, forkedAtStep] = [save(begin(inherited)), resumed?.run, resumed?.step];
+    reporter.note('A job in another folder has continued this run in MLflow, so this job gets a run of its own.');
+    tracking = save(begin(tracking));
+    if (resumed !== null) {
+      [parent, forkedAtStep] = [resumed.name, resumed.step];
+      options.onFork?.({ forkedFrom: parent, forkedAtStep });
+    }
     return describe();
   };
   const describe = (): RunDescription => ({
@@ -86,7 +99,8 @@ export function trackRun(options: TrackingOptions): MlflowLog | null {
       'circlet.forkedAtStep': forkedAtStep?.toString(),
     },
     startedAtMs,
-    ...(tracking.key === inherited?.key && resumed?.step !== undefined && { resumed: { step: resumed.step, fork } }),
+    resumedStep: tracking.key === inherited?.key ? resumed?.step : undefined,
+    fork,
   });
   return mlflowLog({ target, describe, note: (text) => reporter.note(text), warn: (text) => reporter.warn(text) });
 }
