@@ -88,7 +88,7 @@ await runBench(parseOptions, USAGE, async ({ classes, hasXla }) => {
     const env = { ...process.env, CUDA_VISIBLE_DEVICES: String(gpu) };
     const child = spawn(process.execPath, [COORDINATOR, 'join', address], {
       env,
-      stdio: ['ignore', 'ignore', 'inherit'],
+      stdio: 'ignore',
     });
     const exitMs = once(child, 'exit').then(() => performance.now());
     return { pid: Number((await nextEvent(run, 'worker joined'))['pid']), exitMs };
