@@ -8,6 +8,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import { concludeIfFinished, end, fail, failureWith, onStop } from './ending.ts';
 import { awaitsReplacements, trackGrowth } from './growing.ts';
 import { quarantinedUntilMs, placeOf } from './quarantine.ts';
+import { hasWeightsOf } from './members.ts';
 import { holdWholeHead, isSaving, isStepSaved, keepRanks, workerRange } from './sharded-head.ts';
 import {
   andThen,
@@ -105,8 +106,8 @@ function onTooFewToStart(state: MembershipState, leaving: readonly MemberState[]
 
 /** Keeps waiting for workers, unless one with weights leaves. A last generation with it then saves a checkpoint. */
 function onTooFewToContinue(state: MembershipState, nowMs: number, present: readonly Candidate[]): Decision {
-  const leaverHasWeights = present.some(({ isLeaving, waitingReport }) => isLeaving && waitingReport.hasState);
-  if (!leaverHasWeights) return { state: { ...state, phase: 'forming' }, effects: [] };
+  if (!present.some((one) => one.isLeaving && hasWeights(one)))
+    return { state: { ...state, phase: 'forming' }, effects: [] };
   return prepare({ ...state, stopping: true, cause: TOO_FEW }, nowMs, present);
 }
 
@@ -148,7 +149,7 @@ export function release(state: MembershipState, leaving: readonly MemberState[])
 /** Starts a generation: assigns the ranks, and tells each member who its peers are and where to get the weights. */
 function prepare(state: MembershipState, nowMs: number, candidates: readonly Candidate[]): Decision {
   const generation = state.generation + 1;
-  const { hasShardedHead } = state.settings;
+  const { hasShardedHead, shares, allowsChangedImages } = state.settings;
   const [workers, before = workers] = [candidates.length, state.prepared?.members.length];
   const chosen = hasShardedHead && workers === before ? keepRanks(candidates) : candidates;
   const peers = chosen.map(({ join: { host, pid }, waitingReport: { endpoints } }, rank) => ({
@@ -157,16 +158,12 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
     pid,
     endpoints,
   }));
-  const images = {
-    ...(state.data && { data: state.data }),
-    ...(state.settings.allowsChangedImages && { allowsChangedImages: true }),
-  };
-  const { shares } = state.settings;
   const prepared = {
     generation,
     members: peers,
     ...startingPoint(state, chosen),
-    ...images,
+    ...(state.data && { data: state.data }),
+    ...(allowsChangedImages && { allowsChangedImages }),
     ...(shares && { shares }),
   };
   const rankOf = new Map(chosen.map(({ id }, rank) => [id, rank]));
@@ -194,59 +191,36 @@ function prepare(state: MembershipState, nowMs: number, candidates: readonly Can
   };
 }
 
+type StartingPoint = Pick<ControlBodies['prepare'], 'step' | 'batches' | 'source' | 'receivers' | 'resumePath'>;
+
 /**
  * Decides where training continues. The lagging ranks copy the weights of the furthest one. If they cannot, `source` is
- * −1 and all take the weights and step from the checkpoint at `resumePath`, if any. Unlike `step`, `batches` counts
+ * −1 and all take the weights and step from the newest checkpoint at `resumePath`, if any. Unlike `step`, `batches` counts
  * skipped batches too.
  */
-function startingPoint(
-  state: MembershipState,
-  chosen: readonly Candidate[],
-): Pick<ControlBodies['prepare'], 'step' | 'batches' | 'source' | 'receivers' | 'resumePath'> {
-  const receivers = laggingRanks(chosen);
-  const source = furthestRank(chosen);
-  const sourceReport = chosen[source]?.waitingReport;
+function startingPoint(state: MembershipState, chosen: readonly Candidate[]): StartingPoint {
+  const { settings, lastCheckpoint } = state;
+  const reports = chosen.map(({ waitingReport }) => waitingReport);
+  const [furthest] = reports.filter(({ hasState }) => hasState).sort((a, b) => b.batches - a.batches);
   // With a sharded head, no rank has another's class weights to give.
-  const isShardLost = state.settings.hasShardedHead && !holdWholeHead(state, chosen);
-  if (sourceReport === undefined || isShardLost) {
-    return { step: 0, batches: 0, source: -1, receivers: [], resumePath: checkpointFolderOf(state) };
+  if (furthest === undefined || (settings.hasShardedHead && !holdWholeHead(state, chosen))) {
+    const resumePath = lastCheckpoint === null ? settings.resumePath : dirname(lastCheckpoint);
+    return { step: 0, batches: 0, source: -1, receivers: [], resumePath };
   }
-  return { step: sourceReport.step, batches: sourceReport.batches, source, receivers, resumePath: '' };
+  const { step, batches } = furthest;
+  const receivers = chosen.flatMap((member, rank) => (hasWeightsOf(member, furthest) ? [] : [rank]));
+  return { step, batches, source: reports.indexOf(furthest), receivers, resumePath: '' };
 }
 
-function formationReason(
-  state: MembershipState,
-  { source, resumePath }: Pick<ControlBodies['prepare'], 'source' | 'resumePath'>,
-): string {
-  const { cause, hasTrained } = state;
-  const why = cause === '' ? 'all expected workers have joined' : cause;
-  if (!hasTrained || source >= 0 || (state.settings.hasShardedHead && isStepSaved(state))) return why;
+function formationReason(state: MembershipState, { source, resumePath }: StartingPoint): string {
+  const why = state.cause || 'all expected workers have joined';
+  if (!state.hasTrained || source >= 0 || (state.settings.hasShardedHead && isStepSaved(state))) return why;
   const start = resumePath === '' ? 'the beginning' : 'the last checkpoint';
   return `${why}; weights were lost, so training restarts from ${start}`;
 }
 
 function isCandidate(member: MemberState): member is Candidate {
   return member.waitingReport !== null && member.finished === null;
-}
-
-/** Returns the run's checkpoint folder, whose newest complete checkpoint is used, or else the one it resumed from. */
-function checkpointFolderOf({ lastCheckpoint, settings }: MembershipState): string {
-  return lastCheckpoint === null ? settings.resumePath : dirname(lastCheckpoint);
-}
-
-/** Returns the rank that has trained furthest, or −1 when no rank has weights. */
-function furthestRank(chosen: readonly Candidate[]): number {
-  const batches = chosen.map(({ waitingReport }) => (waitingReport.hasState ? waitingReport.batches : -1));
-  const furthest = Math.max(...batches);
-  return chosen.findIndex(({ waitingReport }) => waitingReport.hasState && waitingReport.batches === furthest);
-}
-
-/** Returns the ranks that lack the weights of the furthest rank. */
-function laggingRanks(chosen: readonly Candidate[]): number[] {
-  const furthest = chosen[furthestRank(chosen)]?.waitingReport;
-  return chosen.flatMap(({ waitingReport: { hasState, step, batches } }, rank) =>
-    hasState && step === furthest?.step && batches === furthest.batches ? [] : [rank],
-  );
 }
 
 /** Counts the workers, including those that start or reconnect. `isEnough` also counts pending restarts. */

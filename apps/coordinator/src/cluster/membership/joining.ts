@@ -10,6 +10,7 @@ import { isRestoring, workerRange } from './sharded-head.ts';
 import { withMember, withoutMember } from './members.ts';
 import {
   andThen,
+  type Arithmetic,
   countRemaining,
   type Decision,
   type Effect,
@@ -152,9 +153,13 @@ export function onAvailable(
   if (report.generation !== expected) return { state, effects: [] };
   // The weights of a worker are outdated if training has continued without it.
   const waitingReport = { ...report, hasState: report.hasState && !member.isOutdated && !isRestoring(state, member) };
-  return checkNumerics(state, member, waitingReport, (checked) =>
-    andThen(noteHeadLayout(checked, report), (next) => onCandidate(next, member, nowMs, waitingReport)),
-  );
+  const { id, join } = member;
+  const first = state.arithmetic ?? { host: join.host, lines: report.arithmetic };
+  const mismatch = numericsMismatch({ host: join.host, lines: report.arithmetic }, first);
+  if (mismatch !== null)
+    return refuse(withoutMember(state, id), id, join, 'CIRCLET_COORDINATOR_HOSTS_DIFFER', mismatch);
+  const checked = first.lines.length === 0 ? state : { ...state, arithmetic: first };
+  return andThen(noteHeadLayout(checked, report), (next) => onCandidate(next, member, nowMs, waitingReport));
 }
 
 /** Records that a worker shards the class weights. Workers decide that, as only they see the classes. */
@@ -179,18 +184,10 @@ function onCandidate(
   // A leaver with nothing to hand over does not wait for the other ranks.
   if (member.isLeaving && state.hasTrained && state.phase === 'forming' && !waitingReport.hasState)
     return andThen(release(updated, [member]), (next) => formIfPossible(next, nowMs));
-  switch (state.phase) {
-    case 'forming':
-    case 'draining':
-      return formIfPossible(updated, nowMs);
-    case 'running':
-      // A member leaves a running generation only if the process group has failed for all.
-      return member.rank < 0
-        ? drainForNewcomers(updated, nowMs)
-        : abandon(updated, nowMs, `rank ${member.rank} has left the generation`);
-    default:
-      return { state: updated, effects: [] };
-  }
+  if (state.phase !== 'running') return formIfPossible(updated, nowMs);
+  if (member.rank < 0) return drainForNewcomers(updated, nowMs);
+  // A member leaves a running generation only if the process group has failed for all.
+  return abandon(updated, nowMs, `rank ${member.rank} has left the generation`);
 }
 
 /** Lets a worker leave without a rollback if the others can continue. Otherwise the run stops with a checkpoint. */
@@ -227,28 +224,11 @@ function stopForTooFew(state: MembershipState, reason: string): Decision {
   return onStop(state, `${reason}, and without that worker there are too few`);
 }
 
-/**
- * Checks that a worker's numerics (CPU, libraries, threads) match those of the first worker. Only deterministic mode
- * reports them. A worker that differs is refused, because its results would differ in the last bit.
- *
- * @param onMatch - Continues with a worker that matches.
- */
-function checkNumerics(
-  state: MembershipState,
-  member: MemberState,
-  { arithmetic }: Pick<ControlBodies['available'], 'arithmetic'>,
-  onMatch: (state: MembershipState) => Decision,
-): Decision {
-  if (arithmetic.length === 0) return onMatch(state);
-  const { id, join } = member;
-  const { arithmetic: first } = state;
-  if (first === null) return onMatch({ ...state, arithmetic: { host: join.host, lines: arithmetic } });
-  const differing = differingArithmetic(arithmetic, first.lines, [`on ${join.host}`, `on ${first.host}`]);
-  if (differing.length === 0) return onMatch(state);
-  const message =
-    `the recipe is deterministic, but the hosts' numerics differ: ${differing.join('; ')}. ` +
-    'Use hosts of one kind, or set deterministic to false';
-  return refuse(withoutMember(state, id), id, join, 'CIRCLET_COORDINATOR_HOSTS_DIFFER', message);
+/** Says how a worker's numerics (CPU, libraries, threads) differ from the first one's. Only deterministic mode reports them. */
+function numericsMismatch({ host, lines }: Arithmetic, first: Arithmetic): string | null {
+  const differing = differingArithmetic(lines, first.lines, [`on ${host}`, `on ${first.host}`]);
+  if (lines.length === 0 || differing.length === 0) return null;
+  return `the recipe is deterministic, but the hosts' numerics differ: ${differing.join('; ')}. Use hosts of one kind, or set deterministic to false`;
 }
 
 /** Returns why a worker's device contradicts the run's `--device`, or null when it fits. */

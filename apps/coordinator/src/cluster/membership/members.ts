@@ -1,5 +1,5 @@
 // These functions find and replace a member without searching the list.
-import type { MembershipState, MemberState } from './state.ts';
+import type { Candidate, MembershipState, MemberState } from './state.ts';
 
 /** Every worker sends a heartbeat each second, so searching the list for each would take quadratic time. */
 const indexCache = new WeakMap<readonly MemberState[], ReadonlyMap<string, number>>();
@@ -56,4 +56,9 @@ export function ranksOf({ members }: MembershipState): readonly RankPlace[] {
 
 export function withoutMember(state: MembershipState, id: string): MembershipState {
   return { ...state, members: state.members.filter((member) => member.id !== id) };
+}
+
+/** Tells whether a worker has the weights of the step and the batch that another has reported. */
+export function hasWeightsOf({ waitingReport: own }: Candidate, other?: Candidate['waitingReport']): boolean {
+  return own.hasState && own.step === other?.step && own.batches === other.batches;
 }

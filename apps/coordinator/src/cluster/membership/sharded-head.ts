@@ -1,5 +1,6 @@
 // With a sharded head, each rank has class weights that no other has. Other workers can get them only from a checkpoint,
 // so a drained generation saves one, and the loss of a rank sends all back to the last one.
+import { hasWeightsOf } from './members.ts';
 import { type Candidate, isInGeneration, type MembershipState, type MemberState } from './state.ts';
 
 /** The drained workers wait this long for their checkpoint. It then counts as failed. */
@@ -15,9 +16,7 @@ export function workerRange(state: MembershipState): { min: number; max: number 
 /** Tells whether these are the ranks of the last generation, and can go on with the shards that they have. */
 export function holdWholeHead(state: MembershipState, workers: readonly Candidate[]): boolean {
   const [{ min, max }, size] = [workerRange(state), workers.length];
-  const { step, batches } = workers[0]?.waitingReport ?? {};
-  const isCurrent = ({ rank, waitingReport: own }: Candidate): boolean =>
-    rank >= 0 && own.hasState && own.step === step && own.batches === batches;
+  const isCurrent = (one: Candidate): boolean => one.rank >= 0 && hasWeightsOf(one, workers[0]?.waitingReport);
   return size === state.prepared?.members.length && size >= min && size <= max && workers.every(isCurrent);
 }
 
