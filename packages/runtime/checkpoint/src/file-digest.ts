@@ -36,17 +36,12 @@ async function hashFile(path: string, flags: number): Promise<FileDigest> {
     throw error;
   });
   const hash = createHash('sha256');
-  const newChunk = (): Uint8Array => new Uint8Array(new ArrayBuffer(ALIGNMENT_OFFSET + CHUNK_BYTES), ALIGNMENT_OFFSET);
-  let [chunk, next] = [newChunk(), newChunk()];
-  let reading = file.read(chunk, 0, CHUNK_BYTES);
+  const chunk = new Uint8Array(new ArrayBuffer(ALIGNMENT_OFFSET + CHUNK_BYTES), ALIGNMENT_OFFSET);
   let bytes = 0;
   for (;;) {
-    const { bytesRead } = await reading;
+    const { bytesRead } = await file.read(chunk, 0, chunk.length);
     if (bytesRead === 0) return { bytes, sha256: hash.digest('hex') };
-    // The disk reads the next chunk while this one is hashed.
-    reading = file.read(next, 0, CHUNK_BYTES);
     hash.update(chunk.subarray(0, bytesRead));
     bytes += bytesRead;
-    [chunk, next] = [next, chunk];
   }
 }
