@@ -2,8 +2,8 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { naming } from '@circlet/testing/matchers';
-import { beforeEach, expect, it, vi } from 'vitest';
-import type * as Client from '../src/cluster/telemetry/mlflow/client.ts';
+import { beforeEach, expect, it } from 'vitest';
+import type { MlflowTarget } from '../src/cluster/telemetry/mlflow/client.ts';
 import { trackRun } from '../src/cluster/telemetry/mlflow/track-run.ts';
 import { emptyProgress } from './support/membership-events.ts';
 
@@ -26,10 +26,10 @@ function answer(endpoint: string, body: Body = {}): object {
   return { run };
 }
 
-vi.mock('../src/cluster/telemetry/mlflow/client.ts', async (original) => ({
-  ...(await original<typeof Client>()),
-  mlflowClient: () => (endpoint: string, body?: Body) => Promise.resolve(structuredClone(answer(endpoint, body))),
-}));
+const transport: MlflowTarget['transport'] = (url, { body }) => {
+  const answered = answer(url.replace(/.*\/mlflow\//, ''), JSON.parse(body ?? '{}') as Body);
+  return Promise.resolve({ status: 200, text: JSON.stringify(answered) });
+};
 
 beforeEach(() => {
   [runs, said, root] = [[], [], mkdtempSync(join(tmpdir(), 'circlet-mlflow-'))];
@@ -42,7 +42,7 @@ function job(name: string, epochs: number, from?: string, isUntrackedFork = fals
   mkdirSync(path, { recursive: true });
   const resumed = from === undefined ? null : { run: join(root, from), name: from, step: 1, isFork: isUntrackedFork };
   const log = trackRun({
-    target: isUntrackedFork ? undefined : ({ url: 'http://tracker.invalid' } as Client.MlflowTarget),
+    target: isUntrackedFork ? undefined : ({ url: 'http://tracker.invalid', transport } as MlflowTarget),
     directory: { path, write: (file, text) => writeFileSync(join(path, file), text) },
     lineage: { resumed, forkedFrom: undefined, forkedAtStep: undefined, replacesAttempt: false },
     recipeName: 'tiny',

@@ -75,7 +75,7 @@ it("tells each node its slots and GPUs, and a node's replacement the same slots 
     leaderAddress: () => 'node-0',
     addressOf: (rank: number) => `node-${rank}`,
   } as unknown as ConnectedTasks;
-  const group = taskGroup(tasks, undefined);
+  const group = taskGroup(tasks, { totalWorkers: undefined, offerAgain: undefined });
   const own: unknown[] = [];
   const workers = group.startWorkers(
     { ...COMMON, numWorkers: group.numWorkers, gpus: [] },
