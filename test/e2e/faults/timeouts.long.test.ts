@@ -54,7 +54,8 @@ it('raised timeouts reach remote workers, survive a take-over, and can be lowere
   await using _third = circlet(['take-over', '--heartbeat-timeout=15', '--hang-timeout=1', 'run'], options);
   await until('worker came back', 4);
   // A deadline is three times the longest of the last 64 steps, so the step that waited for this coordinator must leave that window.
-  await until('checkpoint saved', count('checkpoint saved') + 65);
+  const numSaved = count('checkpoint saved');
+  for (let more = 1; more <= 65; more++) await until('checkpoint saved', numSaved + more);
   kill(stalling.pid, 'SIGSTOP');
   await expect.poll(events, { timeout: 60_000 }).toEqual(expect.arrayContaining(['hang', 'worker lost']));
 }, 600_000);
