@@ -14,7 +14,7 @@ interface Case extends PlantedFault {
 }
 
 const PLAIN = 'replicated head, activation checkpointing';
-const SHARDED = 'sharded head, pair loss, SyncBatchNorm';
+const UNCOMPILED = 'xla: false';
 const XLA = 'xla: true, sharded head';
 const VIT = 'ViT with fused GELU, LayerNorm and softmax';
 const WITHOUT_XLA = '--set=xla=false';
@@ -97,7 +97,7 @@ const CASES: readonly Case[] = [
     what: 'a saved model that gets 10% more contrast',
     code: /\((input_BHWC\d*)(, foldedContext\(foldedWeights)/,
     replacement: '($1.mul(1.1)$2',
-    trial: SHARDED,
+    trial: UNCOMPILED,
     part: 'embeddings',
     remedy: null,
   },

@@ -9,7 +9,7 @@ import {
   type Trainer,
   type TrainingBatch,
 } from '@circlet/training';
-import { type PendingGradients, readGradients } from '@circlet/training/internal';
+import { type PendingGradients, readGradients, usesXla } from '@circlet/training/internal';
 import { countSketch } from './count-sketch.ts';
 import { jitterWeights, shiftBatchNorms, STATISTICS_DECAY, varyConstants } from './test-weights.ts';
 
@@ -81,8 +81,13 @@ export function stepSketcher(trainer: Trainer, recipe: Recipe, measuresSensitivi
       const changes = (await sketchState(trainer, recipe)).map((after, at) =>
         changeOf(before[at] as TensorSketch, after),
       );
-      const roundsProducts = recipe.precision !== 'fp32' || recipe.tf32 === true;
-      return { tensors: [...gradients, ...norms, ...changes], sensitivity, roundsProducts, microBatchSizes };
+      const uses = {
+        xla: usesXla(recipe, { usesGpu: true }),
+        bf16Buckets: recipe.collective.bf16Buckets != null,
+        mixedPrecision: recipe.precision !== 'fp32',
+      };
+      const roundsProducts = uses.mixedPrecision || recipe.tf32 === true;
+      return { tensors: [...gradients, ...norms, ...changes], sensitivity, roundsProducts, uses, microBatchSizes };
     },
   };
 }

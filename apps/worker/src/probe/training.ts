@@ -121,6 +121,8 @@ function trialsOf({ mixedPrecision }: TrialSettings): Record<string, Overrides> 
       precision: mixedPrecision ?? 'fp32',
       optimizer: { ...ADAM, kind: 'adamw', weightDecay: 1 },
     },
+    // Deterministic runs take this path, and so do the fallback from XLA and the reference of `doctor --recipe`.
+    'xla: false': { xla: false },
   };
 }
 

@@ -37,5 +37,7 @@ export interface StepSketch {
   readonly sensitivity: number;
   /** Whether the products round their operands to bf16, fp16 or TF32. */
   readonly roundsProducts: boolean;
+  /** Whether a GPU takes each optimization, after the recipe, the flags and the defaults have been combined. */
+  readonly uses: Readonly<Record<'xla' | 'bf16Buckets' | 'mixedPrecision', boolean>>;
   readonly microBatchSizes: readonly number[];
 }

@@ -5,7 +5,7 @@ import type { Engine } from '@circlet/tensorflow';
  * Returns whether training uses XLA, TensorFlow's fusing compiler. By default it does on a GPU, unless the run is
  * deterministic. XLA then compiles at least PReLU, GELU, LayerNorm, softmax and the optimizer's update.
  */
-export function usesXla({ xla, deterministic }: Recipe, { usesGpu = false }: Engine): boolean {
+export function usesXla({ xla, deterministic }: Recipe, { usesGpu = false }: Pick<Engine, 'usesGpu'>): boolean {
   return xla ?? (usesGpu && !deterministic);
 }
 

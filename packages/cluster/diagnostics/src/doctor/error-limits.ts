@@ -19,6 +19,9 @@ export function limitsOfPart(limits: StepLimits, part: StepPart): ErrorLimits {
   return part === 'gradient norm' ? limits.norm : limits.backward;
 }
 
+/** In any network and precision, a gradient or an update fails if it is the reference's times a factor this far from 1. */
+export const MAX_SCALE_ERROR = 0.6;
+
 const IN_FP32: StepLimits = {
   embeddings: { whole: 0.002, tensor: 0.002 },
   statistics: { whole: 0.002, tensor: 0.005 },
@@ -54,7 +57,12 @@ export function recipeLimits(roundsProducts: boolean, sensitivity: number): Step
   };
 }
 
-/** Returns whether a network amplifies rounding errors so much that healthy hardware may give this error, although it is above the limit. */
-export function mayBeRounding(error: number, sensitivity: number): boolean {
-  return sensitivity > 0.5 && error < Math.min(1.5 * sensitivity, 1.7);
+/**
+ * Returns whether a network amplifies rounding errors so much that healthy hardware may give this error, although it is above the limit.
+ *
+ * @param noise - The sensitivity in 16 bits. A fault could raise it, so it counts only up to a multiple of the reference's.
+ */
+export function mayBeRounding(error: number, noise: number, sensitivity: number): boolean {
+  const credible = Math.min(noise, 6 * sensitivity);
+  return credible > 0.5 && error < Math.min(1.5 * credible, 1.7);
 }

@@ -22,21 +22,25 @@ export function formatGpuTrial(trial: GpuTrial, gpus: readonly Gpu[], facts: rea
     ...(failure === null ? ['The all-reduce self-check passed on every rank.'] : failure.split('\n')),
     ...trial.comparisons.flatMap((comparison) => [comparisonLine(comparison), ...partLines(comparison)]),
     ...(trial.remedy == null ? [] : [`The failed trials pass with ${trial.remedy.join(' ')}.`]),
+    ...(trial.isIntermittent ? ['The failed trials passed when they were repeated unchanged.'] : []),
   ];
   return ['```text', ...lines.map((line) => readable(line, 1_500)), '```'].join('\n');
 }
 
 /** Names the first wrong part of each failed trial, from which the others may follow, and says what to do. */
-export function describeWrongResults({ comparisons, remedy }: GpuTrial): string {
+export function describeWrongResults({ comparisons, remedy, isIntermittent }: GpuTrial): string {
   const faults = comparisons
     .filter(({ passed }) => !passed)
     .map(({ name, parts = [], firstWrongPart: part, replicasAreEqual }) => {
       if (parts.length === 0) return `no ${name}`;
       return part === undefined && !replicasAreEqual ? 'unequal replicas' : `wrong ${part ?? 'loss'}`;
     });
+  const withoutRemedy = isIntermittent
+    ? 'the fault appears only now and then'
+    : 'turning off XLA, bf16 buckets and mixed precision does not help';
   const advice =
     remedy == null
-      ? 'turning off XLA, bf16 buckets and mixed precision does not help; try each GPU alone with CUDA_VISIBLE_DEVICES, and report the block below if all of them fail'
+      ? `${withoutRemedy}; try each GPU alone with CUDA_VISIBLE_DEVICES, and report the block below if all of them fail`
       : `the results are right with ${remedy.join(' ')}, so train with that, and report the block below`;
   return `${[...new Set(faults)].join(', ')}; ${advice}`;
 }

@@ -6,5 +6,13 @@ it('two worker processes whose host views are copies train to the results of one
   vi.stubEnv('CIRCLET_COPY_HOST_VIEWS', '1');
   const trial = await runGpuTrial([null, null]).finally(() => vi.unstubAllEnvs());
   expect(trial.passed, formatGpuTrial(trial, [], [])).toBe(true);
-  expect(trial.comparisons.map(({ precision }) => precision)).toEqual(['fp32', 'fp32', 'bf16', 'fp32', 'bf16', 'fp32']);
+  expect(trial.comparisons.map(({ precision }) => precision)).toEqual([
+    'fp32',
+    'fp32',
+    'bf16',
+    'fp32',
+    'bf16',
+    'fp32',
+    'fp32',
+  ]);
 });

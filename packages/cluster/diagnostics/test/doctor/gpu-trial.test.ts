@@ -1,6 +1,7 @@
 import { STEP_PARTS, type TensorSketch } from '@circlet/protocol/internal';
-import { expect, it } from 'vitest';
-import { compareTrials, type TrainingProbe } from '../../src/doctor/machine/gpu-trial.ts';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { compareTrials, runGpuTrial, type TrainingProbe } from '../../src/doctor/machine/gpu-trial.ts';
+import * as workerProbe from '../../src/doctor/machine/worker-probe.ts';
 import { stepOf, tensor } from './sketches.ts';
 
 type Change = Partial<TrainingProbe['trials'][number]> & { readonly update?: TensorSketch['sums'] };
@@ -65,4 +66,24 @@ it('adds the shards of the class weights, and does not let them hide the backbon
   expect(failedParts([tensors(30, 1), tensors(70, 1)], tensors(100, 1))).toEqual([]);
   expect(failedParts([tensors(30, 1), tensors(60, 1)], tensors(100, 1))).toHaveLength(1);
   expect(failedParts([tensors(30, 1.05), tensors(70, 1.05)], tensors(100, 1))).toHaveLength(1);
+});
+
+const CRASH = { failed: { code: '', message: 'the probe ended (SIGSEGV)' }, rank: 0 };
+const WRONG = { found: [probe({ update: [0, 0] })] };
+
+it.each([
+  ['a wrong result', 'with XLA', WRONG, { remedy: ['--set=xla=false'] }],
+  ['a crash', 'with XLA', CRASH, { remedy: ['--set=xla=false'] }],
+  ['a crash', 'always', CRASH, { remedy: null }],
+  ['a wrong result', 'once', WRONG, { remedy: null, isIntermittent: true }],
+])('searches a remedy for %s that appears %s', async (_what, when, fault, expected) => {
+  let numRuns = 0;
+  const spy = vi.spyOn(workerProbe, 'probeInGroup').mockImplementation(([, settings = '']) => {
+    const { isReference, overrides } = JSON.parse(settings) as { isReference: boolean; overrides?: { xla?: boolean } };
+    const isSpared =
+      isReference || (when === 'once' && numRuns++ > 0) || (when === 'with XLA' && overrides?.xla === false);
+    return Promise.resolve(isSpared ? { found: [probe()] } : fault);
+  });
+  onTestFinished(() => spy.mockRestore());
+  expect(await runGpuTrial([null])).toMatchObject({ passed: false, ...expected });
 });

@@ -11,5 +11,6 @@ export function tensor(
 }
 
 export function stepOf(tensors: readonly TensorSketch[], more: Partial<StepSketch> = {}): StepSketch {
-  return { tensors, sensitivity: 0.04, roundsProducts: true, microBatchSizes: [12], ...more };
+  const uses = { xla: true, bf16Buckets: false, mixedPrecision: false };
+  return { tensors, sensitivity: 0.04, roundsProducts: true, uses, microBatchSizes: [12], ...more };
 }

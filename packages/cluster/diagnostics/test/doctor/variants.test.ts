@@ -100,9 +100,78 @@ it('recommends no optimization whose update it has not compared', () => {
 });
 
 it('recommends no variant with which the tiny networks were wrong', () => {
-  const runs = [run(null, 0.1), run('--set=xla=false', 0.2)];
+  const sketches = sketchesOf([3, 4], { uses: { xla: false, bf16Buckets: false, mixedPrecision: false } });
+  const runs = [run(null, 0.1), { ...run('--set=xla=false', 0.2), sketches }];
   expect(compareVariants(runs, ['--set=xla=false']).fastest?.flags).toEqual(['--set=xla=false']);
-  expect(compareVariants(runs, null).fastest).toBeNull();
+  const withoutRemedy = compareVariants(runs, null);
+  expect(withoutRemedy).toMatchObject({ fastest: null, variants: [{ isUnverified: true }, { isUnverified: true }] });
+  expect(variantsFinding(withoutRemedy).text).toContain('could be confirmed');
+});
+
+it('passes a recipe that already follows the remedy', () => {
+  const sketches = sketchesOf([3, 4], { uses: { xla: false, bf16Buckets: false, mixedPrecision: false } });
+  const runs = [run(null, 0.1), run('--set=xla=false', 0.2)].map((own) => ({ ...own, sketches }));
+  const remedy = ['--set=xla=false', '--set=collective.bf16Buckets=null', '--precision=fp32'];
+  expect(variantsFinding(compareVariants(runs, remedy)).severity).toBe('ok');
+});
+
+function findingOn(sketches: VariantRun['sketches'], reference: VariantRun['sketches'], step: object = {}) {
+  return variantsFinding(
+    compareVariants([
+      { ...run(null, 0.1, step), sketches },
+      { ...run('--reference', 0.2), sketches: reference },
+    ]),
+  );
+}
+
+it.each([
+  ['zeroed', 1, () => 0, 'error'],
+  ['doubled', 1, () => 2, 'error'],
+  ['small and negated', 0.05, () => -1, 'error'],
+  ['small and noisy', 0.05, (at: number) => (at % 2 === 0 ? 2 : -2), 'ok'],
+  ['only noise', 1e-4, () => 0, 'ok'],
+  ['a little larger', 1, () => 1.3, 'ok'],
+])('judges one tensor of a sensitive network that is %s', (_what, value, factorAt, severity) => {
+  const others = Array.from({ length: 30 }, (_, index) => tensor('update', `${index}.weight`, [1]));
+  const sketches = (factor: (at: number) => number, roundsProducts: boolean) => {
+    const sums = Array.from({ length: 16 }, (_, at) => value * factor(at));
+    const large = tensor('update', 'fc.weight', [100], { size: 1e4 });
+    return [stepOf([...others, large, tensor('update', 'odd.weight', sums)], { sensitivity: 0.13, roundsProducts })];
+  };
+  const finding = findingOn(
+    sketches(factorAt, true),
+    sketches(() => 1, false),
+  );
+  expect(finding.severity).toBe(severity);
+  expect(finding.text.includes('odd.weight')).toBe(severity === 'error');
+});
+
+it('excuses erratic gradients only if the network is sensitive in fp32 too, and the loss agrees', () => {
+  const erratic = sketchesOf([4, -3], { sensitivity: 1.4 });
+  const inFp32 = (sensitivity: number) => sketchesOf([3, 4], { sensitivity, roundsProducts: false });
+  expect(findingOn(erratic, inFp32(0.23)).severity).toBe('warning');
+  expect(findingOn(erratic, inFp32(0.02)).severity).toBe('error');
+  expect(findingOn(erratic, inFp32(0.23), { loss: 250 }).severity).toBe('error');
+});
+
+it.each([
+  ['fp32', sketchesOf([3, 4], { uses: { xla: false, bf16Buckets: false, mixedPrecision: true } })],
+  ['learning rate', [stepOf([tensor('update', 'fc.weight', [1e-7], { resolution: 1e-7 })])]],
+])('warns of an agreement that proves little, and names the cause: %s', (cause, sketches) => {
+  expect(findingOn(sketches, sketches)).toMatchObject({
+    severity: 'warning',
+    text: expect.stringContaining(cause) as string,
+  });
+});
+
+it('shrinks a batch that only tiny micro-batches would divide', async () => {
+  const runs = [[31], [16, 15]].map((microBatchSizes) => ({
+    ...run(null, 0.1),
+    sketches: sketchesOf([3, 4], { microBatchSizes }),
+  }));
+  const results = await withEqualMicroBatches(runs, (flags) => Promise.resolve({ ...run(null, 0.1), flags }));
+  const flags = ['--set=batch.global=30', '--set=batch.microBatchSize=15'];
+  expect(results.map(({ repeated }) => repeated?.flags)).toEqual([flags, flags]);
 });
 
 it('compares variants that took different micro-batches at a size that fits all and divides the batch', async () => {

@@ -39,8 +39,10 @@ export interface GpuTrial {
   readonly comparisons: readonly TrialComparison[];
   /** This names the device that failed and gives its error. It is null if all of them trained. */
   readonly failure: string | null;
-  /** If some comparisons have failed, these are the flags of `launch` with which they passed, or null if none helped. */
+  /** If some trials have failed on the GPUs, these are the flags of `launch` with which they passed, or null if none helped. */
   readonly remedy?: readonly string[] | null;
+  /** Whether the failed trials passed when they were repeated unchanged. No flag is then a remedy. */
+  readonly isIntermittent?: boolean;
 }
 
 /** On the newest GPUs the driver first compiles every kernel from PTX. */
@@ -49,11 +51,16 @@ const TIMEOUT_MS = 30 * 60_000;
 const LOSS_LIMITS = { fp32: 1e-3, bf16: 0.03, fp16: 0.03 } as const;
 
 /** Each of these flags turns an optimization off, as the recipe's values beside it do. */
-const REMEDIES: Readonly<Record<string, object>> = {
-  '--set=xla=false': { xla: false },
-  '--set=collective.bf16Buckets=null': { 'collective.bf16Buckets': null },
-  '--precision=fp32': { precision: 'fp32' },
+const REMEDIES: Readonly<Record<string, { turnsOff: keyof StepSketch['uses']; overrides: object }>> = {
+  '--set=xla=false': { turnsOff: 'xla', overrides: { xla: false } },
+  '--set=collective.bf16Buckets=null': { turnsOff: 'bf16Buckets', overrides: { 'collective.bf16Buckets': null } },
+  '--precision=fp32': { turnsOff: 'mixedPrecision', overrides: { precision: 'fp32' } },
 };
+
+/** Returns whether a step ran without all that the remedy turns off, whether by these flags or by its recipe. */
+export function followsRemedy({ uses }: StepSketch, remedy: readonly string[]): boolean {
+  return Object.entries(REMEDIES).every(([flag, { turnsOff }]) => !(remedy.includes(flag) && uses[turnsOff]));
+}
 
 /** fp16 has tensor cores from Volta on. Older GPUs train in fp32. */
 const VOLTA_COMPUTE_CAPABILITY = 7;
@@ -82,27 +89,36 @@ export async function runGpuTrial(devices: readonly (Gpu | null)[]): Promise<Gpu
     const failure = `${device ? `GPU ${device.id}` : 'The CPU'} could not train: ${message}`;
     return { passed: false, runtime: null, comparisons: [], failure };
   };
+  const searchRemedy = async (expected: TrainingProbe): Promise<Pick<GpuTrial, 'remedy' | 'isIntermittent'>> => {
+    const only = expected.trials.map(({ name }) => name);
+    const passesWith = async (flags: readonly string[]): Promise<boolean> => {
+      const overrides = Object.assign({}, ...flags.map((flag) => REMEDIES[flag]?.overrides)) as object;
+      const again = await train(devices, { isReference: false, only, overrides });
+      return 'found' in again && compareTrials(again.found, expected).every(({ passed }) => passed);
+    };
+    const remedy = await findRemedy(passesWith);
+    return remedy !== null && (await passesWith([])) ? { remedy: null, isIntermittent: true } : { remedy };
+  };
+  const deadlineMs = performance.now() + TIMEOUT_MS;
   const [groupResult, reference] = await Promise.all([
     train(devices, { isReference: false }),
     train([null], { isReference: true }),
   ]);
-  if ('failed' in groupResult) return failed(devices[groupResult.rank ?? 0], groupResult.failed.message);
+  if ('failed' in groupResult) {
+    const crash = failed(devices[groupResult.rank ?? 0], groupResult.failed.message);
+    // After a hang, each repetition could take as long again.
+    if ('failed' in reference || performance.now() >= deadlineMs) return { ...crash, remedy: null };
+    return { ...crash, ...(await searchRemedy(reference.found[0] as TrainingProbe)) };
+  }
   if ('failed' in reference) return failed(null, reference.failed.message);
   const invisibleGpu = devices.find((device, rank) => device !== null && groupResult.found[rank]?.gpus === 0);
   if (invisibleGpu !== undefined) return failed(invisibleGpu, 'TensorFlow does not see it');
   const expected = reference.found[0] as TrainingProbe;
   const comparisons = compareTrials(groupResult.found, expected);
   const { trials: _trials, ...runtime } = groupResult.found[0] as TrainingProbe;
-  const only = comparisons.filter(({ passed }) => !passed).map(({ name }) => name);
-  if (only.length === 0) return { passed: true, runtime, comparisons, failure: null };
-
-  const trials = expected.trials.filter(({ name }) => only.includes(name));
-  const remedy = await findRemedy(async (flags) => {
-    const overrides = Object.assign({}, ...flags.map((flag) => REMEDIES[flag])) as object;
-    const again = await train(devices, { isReference: false, only, overrides });
-    return 'found' in again && compareTrials(again.found, { ...expected, trials }).every(({ passed }) => passed);
-  });
-  return { passed: false, runtime, comparisons, failure: null, remedy };
+  const trials = expected.trials.filter((_trial, index) => comparisons[index]?.passed !== true);
+  if (trials.length === 0) return { passed: true, runtime, comparisons, failure: null };
+  return { passed: false, runtime, comparisons, failure: null, ...(await searchRemedy({ ...expected, trials })) };
 }
 
 /** Returns one flag with which the failed trials pass, or else all flags, or null if even those do not help. */

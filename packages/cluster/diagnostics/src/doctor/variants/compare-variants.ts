@@ -1,7 +1,7 @@
 import { median } from '@circlet/common';
 import { compareSteps, describeFailedPart, type PartComparison } from '../compare-steps.ts';
 import { mayBeRounding, recipeLimits } from '../error-limits.ts';
-import type { GpuTrial } from '../machine/gpu-trial.ts';
+import { followsRemedy, type GpuTrial } from '../machine/gpu-trial.ts';
 import type { LoggedStep, VariantRun } from './run-variant.ts';
 
 /** A typical step of rank 0, in seconds. The four parts add up to `step`. */
@@ -32,6 +32,8 @@ export interface Comparison {
   readonly variants: readonly Variant[];
   /** The flags of the variant that the others are compared with, or null if none has trained. */
   readonly reference: readonly string[] | null;
+  /** Whether the reference is in 16 bits, so that nothing has checked that precision. */
+  readonly lacksFp32Reference: boolean;
   readonly fastest: Variant | null;
 }
 
@@ -41,6 +43,9 @@ const COMPARED_STEPS = 3;
 const TOLERANCE = { loss: 0.03, gradientNorm: 0.25 };
 /** A later variant must be faster by this factor, so that noise recommends no flag. */
 const MIN_SPEEDUP = 1.03;
+
+/** Batch norm over fewer images amplifies rounding errors too much for a comparison. */
+const MIN_MICRO_BATCH = 4;
 
 const OPT_INS: ReadonlySet<string> = new Set(['--set=timestampedAllocator=true', '--set=xla=true', '--precision=fp16']);
 
@@ -78,12 +83,16 @@ export async function withEqualMicroBatches(
   const trained = runs.filter((run) => ownProblem(run) === null);
   if (new Set(trained.map((run) => microBatchesOf(run).join())).size <= 1) return runs;
   const globalBatch = microBatchesOf(trained[0] as VariantRun).reduce((sum, size) => sum + size, 0);
-  let size = Math.min(...trained.flatMap(microBatchesOf));
+  const smallest = Math.min(...trained.flatMap(microBatchesOf));
+  let size = smallest;
   while (globalBatch % size !== 0) size--;
+  // A batch without a useful divisor loses a few images instead.
+  if (size < MIN_MICRO_BATCH) size = smallest;
+  const smallerBatch = globalBatch % size === 0 ? [] : [`--set=batch.global=${globalBatch - (globalBatch % size)}`];
   const results: VariantRun[] = [];
   for (const run of runs) {
     const isRepeated = trained.includes(run) && microBatchesOf(run).some((own) => own !== size);
-    const flags = [...run.flags, `--set=batch.microBatchSize=${size}`];
+    const flags = [...run.flags, ...smallerBatch, `--set=batch.microBatchSize=${size}`];
     results.push(isRepeated ? { ...run, repeated: await train(flags, COMPARED_STEPS) } : run);
   }
   return results;
@@ -109,15 +118,18 @@ export function compareVariants(runs: readonly VariantRun[], remedy: GpuTrial['r
         : verdictOn(run.repeated ?? run, reference?.repeated ?? reference, noise);
     const variant = { ...reported, division: run.steps.length > 1 ? divideStep(run.steps) : null, ...verdict };
     const hasFailed = verdict.problem !== null && !verdict.isUnverified;
-    if (hasFailed || remedy?.every((flag) => hasEffectOf(run, flag)) === true) return variant;
-    const condition = remedy === null ? 'with any flags' : `without ${remedy.join(' ')}`;
-    return { ...variant, problem: `the tiny networks' results are wrong ${condition}`, isUnverified: false };
+    if (hasFailed) return variant;
+    if (remedy === null)
+      return { ...variant, problem: 'it may share the fault that the tiny networks have shown', isUnverified: true };
+    if (run.sketches.every((sketch) => followsRemedy(sketch, remedy))) return variant;
+    return { ...variant, problem: `the tiny networks fail without ${remedy.join(' ')}`, isUnverified: false };
   });
   const secondsOf = (variant: Variant | null): number => variant?.division?.step ?? Infinity;
   const fastest = variants
     .filter(({ problem }) => problem === null)
     .reduce<Variant | null>((best, next) => (MIN_SPEEDUP * secondsOf(next) < secondsOf(best) ? next : best), null);
-  return { variants, reference: reference?.flags ?? null, fastest };
+  const lacksFp32Reference = reference?.sketches[0]?.uses.mixedPrecision === true;
+  return { variants, reference: reference?.flags ?? null, lacksFp32Reference, fastest };
 }
 
 type Verdict = Pick<Variant, 'difference' | 'parts' | 'problem' | 'isUnverified'>;
@@ -142,14 +154,16 @@ function verdictOn(run: VariantRun, reference: VariantRun | undefined, noise: nu
   const difference = differenceOf(run.steps, reference.steps);
   const failed = parts.filter(({ passed }) => !passed);
   const wrong = failed.find(
-    ({ part, error }) => part === 'running statistics' || !(roundsProducts && mayBeRounding(error, noise)),
+    ({ part, error }) => part === 'running statistics' || !(roundsProducts && mayBeRounding(error, noise, sensitivity)),
   );
   if (wrong !== undefined) return { difference, parts, problem: describeFailedPart(wrong), isUnverified: false };
-  if (failed.length > 0) {
+  if (failed.length > 0 && difference.loss <= TOLERANCE.loss) {
     const reason = `rounding alone changes this network's gradients by ${(100 * noise).toFixed(0)}%`;
     return { difference, parts, ...unverified(reason) };
   }
   const agrees = difference.loss <= TOLERANCE.loss && difference.gradientNorm <= TOLERANCE.gradientNorm;
+  if (agrees && !showsUpdate(reference))
+    return { difference, parts, ...unverified('the learning rate is too small to change float32 weights') };
   return {
     difference,
     parts,
@@ -158,11 +172,10 @@ function verdictOn(run: VariantRun, reference: VariantRun | undefined, noise: nu
   };
 }
 
-/** On GPUs without bf16, a run is in fp32 without that flag. */
-function hasEffectOf({ flags, sketches }: VariantRun, flag: string): boolean {
-  return (
-    flags.includes(flag) || (flag === '--precision=fp32' && sketches.every(({ roundsProducts }) => !roundsProducts))
-  );
+function showsUpdate({ sketches }: VariantRun): boolean {
+  return sketches
+    .flatMap(({ tensors }) => tensors)
+    .some(({ part, sums, resolution }) => part === 'update' && Math.hypot(...sums.map(Number)) > 3 * resolution);
 }
 
 function microBatchesOf({ sketches }: VariantRun): number[] {

@@ -64,7 +64,7 @@ const MIN_STEPS = 8;
 const ENOUGH_MS = 60_000;
 
 /** Sketching a large model takes seconds, which must not count as a lost or hung worker. */
-const TIMEOUTS = { CIRCLET_HEARTBEAT_TIMEOUT: '60', CIRCLET_HANG_TIMEOUT: '120' };
+const MIN_TIMEOUTS = { CIRCLET_HEARTBEAT_TIMEOUT: 60, CIRCLET_HANG_TIMEOUT: 120 };
 
 /** This is nvidia-smi's longest period of sampling. */
 const SAMPLE_MS = 1_000;
@@ -80,10 +80,14 @@ export async function runVariant(flags: readonly string[], settings: RunSettings
   const ownFlags = ['--standalone', '--log-format=json', `--steps=${maxSteps}`, `--run-dir=${join(folder, 'run')}`];
   // A backbone that is frozen at first would take no part in the steps that are compared and timed.
   const allFlags = [...ownFlags, ...launchFlags, '--set=freezeBackbone.steps=0', ...flags];
+  const timeouts = Object.entries(MIN_TIMEOUTS).map(([name, seconds]): [string, string] => [
+    name,
+    String(Math.max(seconds, Number(process.env[name]) || 0)),
+  ]);
   const child = spawn(process.execPath, [programPath('coordinator'), 'launch', ...allFlags], {
     stdio: ['ignore', 'pipe', 'pipe'],
     // Workers have their own process groups, so this variable marks the processes to end. It also asks them for their sketches.
-    env: { ...TIMEOUTS, ...process.env, CIRCLET_DOCTOR_RUN: folder },
+    env: { ...process.env, ...Object.fromEntries(timeouts), CIRCLET_DOCTOR_RUN: folder },
   });
   const beginMs = performance.now();
   const steps: LoggedStep[] = [];

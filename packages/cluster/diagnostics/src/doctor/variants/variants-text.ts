@@ -8,19 +8,24 @@ export function variantName(flags: readonly string[]): string {
 }
 
 /** Says which flags to train with. It is an error if the recipe does not work as it is. */
-export function variantsFinding({ variants, fastest }: Comparison): Finding {
+export function variantsFinding({ variants, fastest, lacksFp32Reference }: Comparison): Finding {
   const recipe = check('gpu recipe');
   const problem = readable(variants[0]?.problem ?? '', 500);
+  if (fastest === null && variants.some(({ isUnverified }) => isUnverified))
+    return recipe.error(`no variant of the recipe could be confirmed; without further flags, ${problem}`);
   if (fastest === null) return recipe.error(`no variant of the recipe works; without further flags, ${problem}`);
   const isAlone = variants.filter((variant) => variant.problem === null).length === 1;
   const flags = `${fastest.flags.length === 0 ? '' : 'the flags '}${variantName(fastest.flags)}`;
-  const advice = isAlone
+  const choice = isAlone
     ? `the most cautious variant that trains has ${flags}, but no other variant confirms its results; ${timingOf(fastest)}`
     : `the fastest variant that works has ${flags}; ${timingOf(fastest)}`;
+  const advice = lacksFp32Reference
+    ? `no variant has trained in fp32, so mixed precision itself is unchecked at these shapes; ${choice}`
+    : choice;
   if (variants[0]?.isUnverified === true)
     return recipe.warning(`the recipe trains as it is, but ${problem}; ${advice}`);
   if (problem !== '') return recipe.error(`the recipe does not work as it is (${problem}); ${advice}`);
-  return isAlone ? recipe.warning(advice) : recipe.ok(advice);
+  return isAlone || lacksFp32Reference ? recipe.warning(advice) : recipe.ok(advice);
 }
 
 /** Lists each variant with its timing, its difference from the reference, and its problem. */
