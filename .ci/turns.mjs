@@ -163,12 +163,11 @@ const GROUPS = {
     code: ['packages/training/src', 'packages/runtime/tensorflow/src', 'tools/null-gpu/src'],
   },
   'gpu-memory': {
-    tests: [
-      'tools/null-gpu/test/memory.*',
-      'tools/null-gpu/test/doctor.*',
-      'tools/null-gpu/test/xla-fallback.*',
-      '*/gpu-trial.long.*',
-    ],
+    tests: ['tools/null-gpu/test/memory.*', 'tools/null-gpu/test/xla-fallback.*'],
+    code: ['packages/runtime/tensorflow/src', 'tools/null-gpu/src'],
+  },
+  'gpu-trial': {
+    tests: ['tools/null-gpu/test/doctor.*', '*/gpu-trial.long.*'],
     code: ['packages/runtime/tensorflow/src', 'packages/cluster/diagnostics/src/doctor', 'tools/null-gpu/src'],
   },
   'gpu-faults': {

@@ -48,6 +48,7 @@ jobs:
           - guides
           - gpu-step
           - gpu-memory
+          - gpu-trial
           - gpu-faults
           - gpu-fusion
           - gpu-numbers
