@@ -25,7 +25,7 @@ do {
   await group.allReduce(goesOn, { name: 'vote', lane: 'urgent' });
 } while (goesOn[0] === group.size);
 process.stdout.write(
-  `${JSON.stringify({ edges: queues.take(), seconds: seconds(), exchangedBytes: steps * BYTES, steps })}\n`,
+  `${JSON.stringify({ ...queues.take(), seconds: seconds(), exchangedBytes: steps * BYTES, steps })}\n`,
 );
 await group.barrier({ name: 'end' });
 await group[Symbol.asyncDispose]();
