@@ -1,12 +1,14 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readCheckpoint } from '@circlet/training';
 import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
 import { writeImageFolder } from './support/images.ts';
 import { temporaryPlace } from './support/place.ts';
-import { circlet } from './support/program.ts';
-import { lastJson, launch, reportOf, run, succeeded } from './support/runs.ts';
+import { circlet, kill } from './support/program.ts';
+import { ENDLESS } from './support/recipe.ts';
+import { lastJson, launch, recorded, reportOf, run, stop, succeeded, workersOf } from './support/runs.ts';
 
 function writePairs(folder: string): void {
   const pairs = Array.from({ length: 30 }, (_, pair) => {
@@ -54,6 +56,28 @@ it('trains on two data sets, and scores verification sets as evaluate does, even
   expect(history).toMatchObject({
     verifications: [2, 4, 5].map((step) => ({ step, accuracies: [{ name: 'faces' }] })),
   });
+});
+
+it('lets a worker hand over its class weights before a validation ends, and loses no score', async () => {
+  using place = temporaryPlace();
+  writeImageFolder(join(place.path, 'faces'), { classes: 10, imagesPerClass: 4 });
+  writePairs(place.path);
+  const losses = '[{ kind: class-circle, gamma: 16, margin: 0.25 }]';
+  const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: ENDLESS, losses, more: 'head: { sharded: true }' });
+  await using program = launch(place, [
+    ...[`--recipe=${recipe}`, '--workers=2', '--run-dir=run', '--set=validation.bestCheckpoint=false'],
+    ...['--validate-every=1', '--validate-on=faces,pairs=pairs.txt'],
+  ]);
+  // The verification set comes next.
+  await program.logged({ event: 'evaluation', step: 2 });
+  kill(Number(workersOf(program)[1]?.pid), 'SIGTERM');
+  const { path, step } = await recorded(place, 'run', program, { event: 'checkpoint saved' });
+  expect((await readCheckpoint(String(path))).metadata).toMatchObject({ progress: { isValidationPostponed: true } });
+  await program.logged({ event: 'evaluation', what: 'verification', step: Number(step) + 1 });
+  await stop(program);
+  const steps = program.log.filter(({ what }) => what === 'verification').map((scored) => scored.step);
+  expect(steps).toEqual(steps.map((_, index) => index + 1));
+  expect(place.events('run').filter(({ event }) => /lost|abandoned/.test(event))).toEqual([]);
 });
 
 it('reports the accuracy of the chosen model, whose weights no step has had', async () => {

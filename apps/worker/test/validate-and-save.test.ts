@@ -29,6 +29,18 @@ describe('the training loop', () => {
     expect(validated).toEqual([1, 2, 3, 4, 5].slice(0, script.totalSteps));
   });
 
+  it.each([2, 3])('hands a sharded head over during the validation of step %d, and counts that once', async (step) => {
+    const { trainer, loop, saved } = rehearse({ totalSteps: 3 });
+    loop.validation.run = () => {
+      loop.progress.validationsSinceBest++;
+      const givesWay = trainer.step === step && !loop.progress.isValidationPostponed;
+      return givesWay ? Promise.reject(new ValidationStopped()) : Promise.resolve();
+    };
+    const sharded = { ...loop, hasShardedHead: true, isHandOver: () => Promise.resolve(true) };
+    expect([await train(sharded), saved]).toEqual(['drained', [step]]);
+    expect([await train(sharded), loop.progress.validationsSinceBest]).toEqual(['complete', 3]);
+  });
+
   it('makes up for a postponed validation in a generation that continues from the same state', async () => {
     const { trainer, loop } = rehearse({ totalSteps: 3, stopsAfter: 2 });
     const validated: number[] = [];

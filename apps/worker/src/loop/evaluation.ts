@@ -45,7 +45,7 @@ export interface EvaluationContext {
   /** This signal is aborted when the process group is dissolved, as after the loss of a worker. */
   readonly signal: AbortSignal;
   /** If this returns true on any rank, all ranks give up the evaluation and throw `ValidationStopped`. */
-  readonly isStopped?: () => boolean;
+  readonly isStopped?: (() => boolean) | undefined;
 }
 
 /** What rank 0 keeps between evaluations, so that no backbone embeds an image twice. A new rank 0 computes it again. */

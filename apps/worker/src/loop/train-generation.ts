@@ -42,7 +42,7 @@ import { finishTraining } from './finish.ts';
 import { stepPhases } from './phases.ts';
 import { train } from './train.ts';
 import type { LoopExit, TrainingLoop } from './training-loop.ts';
-import { periodicValidation, type Validation } from './validation.ts';
+import { periodicValidation, type Validation, ValidationStopped } from './validation.ts';
 import { type Verifier, verifier, withVerification } from './verification.ts';
 
 /** `welcome` has the run's settings from the coordinator, which `link` connects to. `saves` writes checkpoints. */
@@ -166,6 +166,7 @@ function runLoop(
     data,
     progress: rankState.progress,
     hasShardedHead: recipe.head.sharded,
+    isHandOver: () => isHandOver(options),
     canShrink: canShrink(recipe, { numShards: welcome.numShards, shares: options.shares }, group.size),
     dividesAnew: dividesAnew(options.shares, group.size),
     replicas,
@@ -274,12 +275,16 @@ function createCheckpoints(options: GenerationOptions): Checkpoints {
 
 /** Periodically scores the validation split (or else the test split), and verification sets such as LFW. */
 function createValidation(
-  { rankState: { progress }, link }: GenerationOptions,
+  options: GenerationOptions,
   context: EvaluationContext,
   reporting: StepReporting,
   verification: Verifier,
 ): Validation {
-  const evaluation = { ...context, isStopped: () => link.stopRequested };
+  const { progress } = options.rankState;
+  // A validation gives way to a change of workers only once. Its step is saved by then, so a leaver's death costs nothing.
+  const givesWay = (): boolean =>
+    context.recipe.head.sharded && !progress.isValidationPostponed && options.readRequests().regroup;
+  const evaluation = { ...context, isStopped: () => options.link.stopRequested || givesWay() };
   const { trainer, data, recipe, group, memory: evaluationCache } = evaluation;
   const { testScores } = evaluationCache;
   const validate = async (): Promise<HeldOutScores | null> => {
@@ -305,7 +310,12 @@ function createValidation(
     promisingScore: progress.firstModel?.promisingScore,
     evaluate: async () => reporting.onValidated(trainer.step, await validate()),
   });
-  return withVerification(heldOutValidation, verification, evaluation, progress);
+  return withVerification(heldOutValidation, verification, evaluation, progress, () => isHandOver(options));
+}
+
+async function isHandOver({ worker, group, signal, link }: GenerationOptions): Promise<boolean> {
+  const ownStop = link.stopRequested ? new ValidationStopped() : null;
+  return worker.recipe.head.sharded && !(await shareInterruption({ group, signal }, ownStop));
 }
 
 /** Shows nearest neighbors of test images on the dashboard. They are optional, so a failure only warns. */

@@ -24,17 +24,12 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
       else await steps.discard(gradients, action);
 
       exit = await validateAndSave(loop, { save, stop, regroup });
-      if (exit === null && regroup) exit = await leaveGroup(loop);
     }
+    // Leaving closes the process group. Without a barrier, a peer that still receives gradients would lose this step.
+    if (exit === 'drained') await loop.barrier();
     return exit;
   } catch (error) {
     if (error instanceof ReadsFailed) await saveAfterFailedReads(loop, error);
     throw error;
   }
-}
-
-async function leaveGroup(loop: TrainingLoop): Promise<LoopExit> {
-  // Leaving closes the process group. Without a barrier, a peer that still receives gradients would lose this step.
-  await loop.barrier();
-  return 'drained';
 }

@@ -27,6 +27,8 @@ export interface TrainingLoop {
   readonly checkpoints: Checkpoints;
   /** Whether the head is sharded. Its ranks can only be regrouped through a checkpoint, so they save before they leave. */
   readonly hasShardedHead?: boolean;
+  /** Tells whether a validation was interrupted only to regroup, and not to stop. All ranks must call it. */
+  readonly isHandOver?: () => Promise<boolean>;
   /** Whether the next generation would have smaller micro-batches, if these do not fit into memory. */
   readonly canShrink?: boolean;
   /** Whether the run can return to its planned micro-batches if the model fails on these. */

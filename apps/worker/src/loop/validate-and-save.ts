@@ -1,31 +1,36 @@
 import type { SaveReason } from '../checkpoint/checkpoints.ts';
 import { ReadsFailed } from './failed-reads.ts';
-import type { TrainingLoop } from './training-loop.ts';
-import { unlessStopped } from './validation.ts';
+import type { LoopExit, TrainingLoop } from './training-loop.ts';
+import { ValidationStopped } from './validation.ts';
 
 /** Runs the validation and saves the checkpoint if they are due at this step. Returns null if training goes on. */
 export async function validateAndSave(
   loop: TrainingLoop,
   { stop, save, regroup = false }: { readonly stop: boolean; readonly save: boolean; readonly regroup?: boolean },
-): Promise<'complete' | 'stopped' | null> {
+): Promise<LoopExit | null> {
   const { trainer, data, progress, phases, validation, checkpoints, replicas } = loop;
   // `step` counts the applied steps, so the phases below belong to the step numbered `step - 1`.
   const { step } = trainer;
   const needsFollowUp = progress.lastFollowedUpStep < step;
   const needsValidation = needsFollowUp && validation.isDue(step) && progress.lastValidatedStep < step;
-  // A scheduler kills a job soon after its request to stop, which leaves time only for the checkpoint.
-  progress.isValidationPostponed = needsValidation && (stop || !(await validate(loop)));
+  // A job is killed soon after its request to stop, and so is a worker that must hand over its shard of the head. That
+  // leaves time only for the checkpoint.
+  const handsOver = regroup && loop.hasShardedHead === true;
+  progress.isValidationPostponed = needsValidation && (stop || handsOver || !(await validate(loop)));
   // A stalled validation score stops training early.
   const isDone = validation.hasStalled || step === data.totalSteps;
-  let exit: 'complete' | 'stopped' | null = isDone ? 'complete' : null;
-  if (stop || progress.isValidationPostponed) exit = 'stopped';
+  let exit: LoopExit | null = regroup ? 'drained' : null;
+  if (stop) exit = 'stopped';
+  else if (progress.isValidationPostponed) exit = handsOver || (await loop.isHandOver?.()) ? 'drained' : 'stopped';
+  else if (isDone) exit = 'complete';
+  const mustSave = save || progress.isValidationPostponed;
   const isBest = validation.isBestAt(step);
-  if (exit === 'stopped' || (needsFollowUp && (isDone || isBest || save || checkpoints.isDue(step)))) {
+  if (exit === 'stopped' || (needsFollowUp && (isDone || isBest || mustSave || checkpoints.isDue(step)))) {
     // The replicas are compared first, so that diverged weights are never saved.
     await phases.run('replica audit', step - 1, () => replicas.settle());
     let reason: SaveReason = 'due';
-    if (exit !== null) reason = exit;
-    else if (save && regroup) reason = 'regroup';
+    if (exit === 'complete' || exit === 'stopped') reason = exit;
+    else if (exit === 'drained' && mustSave) reason = 'regroup';
     else if (isBest) reason = 'best';
     else if (save) reason = 'asked';
     await phases.run('checkpoint', step - 1, () => checkpoints.save(reason));
@@ -34,15 +39,16 @@ export async function validateAndSave(
   return exit;
 }
 
-/** Validates the present step. Returns false if a request to stop has interrupted that. */
+/** Validates the present step. Returns false if a request to stop or to regroup has interrupted that. */
 async function validate({ trainer: { step }, progress, phases, validation }: TrainingLoop): Promise<boolean> {
   const { best, validationsSinceBest } = progress;
   try {
-    if (!(await unlessStopped(phases.run('validation', step - 1, () => validation.run())))) return false;
+    await phases.run('validation', step - 1, () => validation.run());
   } catch (error) {
     // The validation will be repeated, so the part of it that is done must not count.
-    if (error instanceof ReadsFailed)
+    if (error instanceof ReadsFailed || error instanceof ValidationStopped)
       Object.assign(progress, { best, validationsSinceBest, isValidationPostponed: true });
+    if (error instanceof ValidationStopped) return false;
     throw error;
   }
   progress.lastValidatedStep = step;

@@ -9,7 +9,7 @@ const RECALL_TOLERANCE = 0.01;
 
 export const METRIC_NAMES = { recallAt1: 'Recall@1', map: 'mAP', mapAtR: 'mAP@R' } as const;
 
-/** All ranks throw this when one of them has left its share of a validation because the run is asked to stop. */
+/** All ranks throw this when one of them has left its share of a validation because the run is asked to stop or to regroup. */
 export class ValidationStopped extends Error {}
 
 /** Waits for a validation, and returns false if it was stopped. */

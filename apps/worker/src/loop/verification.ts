@@ -3,7 +3,7 @@ import type { VerificationSet } from '@circlet/inference';
 import type { ControlBodies } from '@circlet/protocol';
 import { embedOnAllRanks, type EvaluationContext } from './evaluation.ts';
 import { type Progress, scheduleStep } from './progress.ts';
-import { isMultiple, unlessStopped, type Validation, validationInterval } from './validation.ts';
+import { isMultiple, unlessStopped, type Validation, validationInterval, ValidationStopped } from './validation.ts';
 
 /** A 95% confidence interval spans about this many standard errors to each side. */
 const Z_95 = 1.96;
@@ -14,7 +14,7 @@ type Accuracies = ControlBodies['evaluation'];
 export interface Verifier {
   readonly hasSets: boolean;
   /** Scores the trainer's weights. Every rank must call it. After a stop, it returns null on all ranks. */
-  score(): Promise<Accuracies | null>;
+  score(isStopped?: () => boolean): Promise<Accuracies | null>;
   /** The results of `score` by step. All ranks have the same keys. */
   readonly scored: ReadonlyMap<number, Accuracies | null>;
 }
@@ -23,11 +23,13 @@ export function verifier(sets: readonly VerificationSet[], context: EvaluationCo
   const scored = new Map<number, Accuracies | null>();
   return {
     hasSets: sets.length > 0,
-    async score() {
+    async score(isStopped = context.isStopped) {
       const { step } = context.trainer;
       scored.delete(step);
-      // These scores decide nothing, so a stop drops them. Postponing them would count the validation twice.
-      await unlessStopped(verify(sets, context).then((accuracies) => void scored.set(step, accuracies)));
+      // These scores decide nothing, so a stop drops them.
+      await unlessStopped(
+        verify(sets, { ...context, isStopped }).then((accuracies) => void scored.set(step, accuracies)),
+      );
       return scored.get(step) ?? null;
     },
     scored,
@@ -38,8 +40,9 @@ export function verifier(sets: readonly VerificationSet[], context: EvaluationCo
 export function withVerification(
   validation: Validation,
   verification: Verifier,
-  { trainer, data, recipe, link }: EvaluationContext,
+  { trainer, data, recipe, link, isStopped }: EvaluationContext,
   progress: Progress,
+  isHandOver: () => Promise<boolean>,
 ): Validation {
   if (!verification.hasSets) return validation;
   const { stepsPerEpoch } = data.sampler;
@@ -49,7 +52,8 @@ export function withVerification(
     isDue: (step) => (hasInterval ? validation.isDue(step) : isEpochEnd(step)) || step === data.totalSteps,
     async run() {
       if (validation.isDue(trainer.step)) await validation.run();
-      const accuracies = await verification.score();
+      const accuracies = await verification.score(isStopped);
+      if (!verification.scored.has(trainer.step) && (await isHandOver())) throw new ValidationStopped();
       if (accuracies !== null) link.send('evaluation', accuracies);
     },
     isBestAt: (step) => validation.isBestAt(step),
