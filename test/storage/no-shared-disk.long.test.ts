@@ -35,7 +35,13 @@ describe.skipIf(!hasMountNamespaces)(`workers without the coordinator's disk${sk
     using place = temporaryPlace();
     const recipe = place.recipe({ steps: ENDLESS, losses: LOSSES, more: 'head: { sharded: true }' });
     const token = `--token-file=${join(place.path, 'join.token')}`;
-    await using first = serve(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=runs/first', token]);
+    await using first = serve(place, [
+      `--recipe=${recipe}`,
+      '--workers=2',
+      '--min-workers=2',
+      '--run-dir=runs/first',
+      token,
+    ]);
     const flags = await joinFlags(first);
     await using rankZero = startNode(place, flags);
     await first.logged({ event: 'worker joined' });
@@ -92,7 +98,7 @@ describe.skipIf(!hasMountNamespaces)(`workers without the coordinator's disk${sk
     await verifyCheckpoint(join(checkpoints, 'step-000001'), 1);
   });
 
-  it('re-shard the head when no replacement comes, grow again, and the ledger proves the whole run', async () => {
+  it('re-shard the head after a loss, grow again, and the ledger proves the whole run', async () => {
     using place = temporaryPlace();
     const recipe = place.recipe({ steps: ENDLESS, losses: LOSSES, more: 'head: { sharded: true }' });
     const sizes = [

@@ -50,7 +50,7 @@ it('fails in a way that a scheduler retries if fewer than --min-workers GPUs wor
   });
 });
 
-it('trains on the other task if the only GPU of the coordinator’s task is dead', async () => {
+it('trains on the other task if the only GPU of the first task is dead', async () => {
   const cwd = trainingFolder();
   const job = { SLURM_JOB_ID: cwd, SLURM_STEP_ID: '0', SLURM_STEP_NUM_NODES: '1', SLURM_STEP_NUM_TASKS: '2' };
   const task = (rank: number, machine: RunOptions) =>

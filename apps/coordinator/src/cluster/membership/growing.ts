@@ -29,8 +29,8 @@ export function numToGrowBy(state: MembershipState, waiting: readonly MemberStat
   const numFreeRanks = workerRange(state).max - members.filter(isInGeneration).length;
   if (waiting.length >= numFreeRanks) return numFreeRanks;
   const hosts = new Set(members.filter(isStarting).map(({ join }) => join.host));
-  const awaitsHost = ({ join, connectionMs }: MemberState) => hosts.has(join.host) && nowMs - connectionMs < GATHER_MS;
-  return waiting.every(awaitsHost) ? 0 : waiting.length;
+  const mayWait = waiting.every(({ connectionMs }) => nowMs - connectionMs < GATHER_MS);
+  return mayWait && waiting.some(({ join }) => hosts.has(join.host)) ? 0 : waiting.length;
 }
 
 /** Tells whether all ranks were lost, and more of their replacements are on the way. */
