@@ -79,7 +79,11 @@ export async function openVerificationSets(
       name,
       warnings: (faces?.warnings ?? []).map((warning) => `${name}: ${warning}`),
       items: scoring.items,
-      fingerprint: createHash('sha256').update(opened.fingerprint).update(scoring.items).digest('hex').slice(0, 16),
+      fingerprint: createHash('sha256')
+        .update(opened.fingerprint)
+        .update(JSON.stringify(scoring.calibration ?? scoring.items))
+        .digest('hex')
+        .slice(0, 16),
       async overlapWarning(record) {
         const evidence = { record, overlap: await findOverlap(record, opened), isTrainingSource: false };
         const { heldOut, warning } = await heldOutStatus(opened, scoring.items, evidence);
