@@ -4,7 +4,7 @@ import { createRequire, register } from 'node:module';
 import { join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 
-const { folder, faults } = JSON.parse(process.env.POSING_GPU);
+const { folder, capability, faults } = JSON.parse(process.env.POSING_GPU);
 const gpu = process.env.CUDA_VISIBLE_DEVICES ?? '';
 
 /** This hook of Node's module loader plants the faults, and leaves a file for each one whose code it has found. */
@@ -26,7 +26,8 @@ const COMPUTE_CAPABILITY_MAJOR = 75;
 /** CUDA's functions write their result into their first argument, and return 0 for success. */
 const CUDA = {
   cuDriverGetVersion: (result) => void (result[0] = 13_000),
-  cuDeviceGetAttribute: (result, attribute) => void (result[0] = attribute === COMPUTE_CAPABILITY_MAJOR ? 8 : 0),
+  cuDeviceGetAttribute: (result, attribute) =>
+    void (result[0] = attribute === COMPUTE_CAPABILITY_MAJOR ? capability : 0),
   cudnnGetVersion: () => 91_002,
 };
 

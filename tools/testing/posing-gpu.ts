@@ -20,10 +20,16 @@ export interface PosingGpus extends Disposable {
 /**
  * Lets the CPU pose as Ampere GPUs. The unchanged program then chooses XLA, bf16 activations, bf16 buckets and a GPU's graphs,
  * and TensorFlow's CPU kernels compute them with real numbers.
+ *
+ * @param capability - The major compute capability. With 7, the GPUs have fp16 but no bf16.
  */
-export function posingGpus(count: number, faults: readonly PlantedFault[] = []): PosingGpus {
-  const smi = fakeNvidiaSmi(nvidiaSmiScript(count));
-  const settings = { folder: smi.path, faults: faults.map((fault) => ({ ...fault, code: fault.code.source })) };
+export function posingGpus(count: number, faults: readonly PlantedFault[] = [], capability: number = 8): PosingGpus {
+  const smi = fakeNvidiaSmi(nvidiaSmiScript(count, capability));
+  const settings = {
+    folder: smi.path,
+    capability,
+    faults: faults.map((fault) => ({ ...fault, code: fault.code.source })),
+  };
   return {
     env: {
       PATH: `${smi.path}${delimiter}${process.env['PATH']}`,
@@ -40,7 +46,7 @@ export function posingGpus(count: number, faults: readonly PlantedFault[] = []):
   };
 }
 
-function nvidiaSmiScript(count: number): string {
+function nvidiaSmiScript(count: number, capability: number): string {
   return `
 for argument; do
   case $argument in
@@ -58,7 +64,7 @@ for index in $(seq 0 ${count - 1}); do
       uuid) value=$uuid ;;
       name) value='Posing GPU' ;;
       pci.bus_id) value=00000000:F$index:00.0 ;;
-      compute_cap) value=8.0 ;;
+      compute_cap) value=${capability}.0 ;;
       driver_version) value=580.65.06 ;;
       mig.*) value=Disabled ;;
       memory.total | memory.free) value=80000 ;;

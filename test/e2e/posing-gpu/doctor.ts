@@ -15,6 +15,7 @@ interface Verdict extends Partial<Comparison> {
 
 interface Options {
   readonly numGpus?: number | undefined;
+  readonly capability?: number;
   readonly faults?: readonly PlantedFault[];
   /** The name of the only trial to run. Default: all run. */
   readonly trial?: string;
@@ -24,8 +25,11 @@ interface Options {
 const ONE_TRIAL = new URL('../support/one-trial.mjs', import.meta.url).href;
 
 /** Runs `doctor --gpus` on posing GPUs. The faults must only change numbers, because a crash would fail any check. */
-export async function doctor(place: Place, { numGpus = 1, faults = [], trial, flags = [] }: Options): Promise<Verdict> {
-  using gpus = posingGpus(numGpus, faults);
+export async function doctor(
+  place: Place,
+  { numGpus = 1, capability, faults = [], trial, flags = [] }: Options,
+): Promise<Verdict> {
+  using gpus = posingGpus(numGpus, faults, capability);
   const only =
     trial === undefined ? {} : { ONLY_TRIAL: trial, NODE_OPTIONS: `${gpus.env['NODE_OPTIONS']} --import=${ONE_TRIAL}` };
   const program = circlet(['doctor', '--gpus', '--json', ...flags], { cwd: place.path, env: { ...gpus.env, ...only } });

@@ -101,7 +101,22 @@ const CASES: readonly Case[] = [
     part: 'embeddings',
     remedy: null,
   },
+  {
+    what: 'a norm that misses the large tensors',
+    code: /(names\d*\.filter\(isOfBackbone\))(\.map\(\(\w+\) => flattened)/,
+    replacement: '$1.filter((name) => name.includes("flat/"))$2',
+    trial: 'ResNet with pooling and frozen batch norm',
+    part: 'gradient norm',
+    remedy: null,
+  },
 ];
+
+it('passes healthy GPUs that have only fp16', async () => {
+  using place = temporaryPlace();
+  const { gpuTrial } = await doctor(place, { capability: 7, trial: 'mixed precision' });
+  expect(gpuTrial).toMatchObject({ passed: true, comparisons: [{ precision: 'fp16' }] });
+  expect(gpuTrial.comparisons[0]?.updateError).toBeGreaterThan(1e-4);
+});
 
 it('passes healthy GPUs, which round in bf16', async () => {
   using place = temporaryPlace();

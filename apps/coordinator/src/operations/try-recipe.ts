@@ -42,7 +42,7 @@ export async function tryVariants(
   const interruption = new AbortController();
   const onWarning = (text: string): void => print(`  warning: ${text}`);
   const settings = { launchFlags, runs, timeoutSeconds, gpu: gpus[0] ?? null, signal: interruption.signal, onWarning };
-  const variants = variantFlags(gpus.length, hasNativeBf16(gpus), /^timestampedAllocator: true/m.test(recipe));
+  const variants = variantFlags(gpus.length, hasNativeBf16(gpus), recipe);
   const results: VariantRun[] = [];
   const stopListening = onStopSignals(() => interruption.abort());
   try {
@@ -52,7 +52,9 @@ export async function tryVariants(
       if (interruption.signal.aborted) return null;
     }
     const comparable = await withEqualMicroBatches(results, (flags, maxSteps) => {
-      print(`The variants took different micro-batches. Repeating the first steps with ${variantName(flags)}.`);
+      print(
+        `The comparison needs micro-batches that fit every variant. Repeating the first steps with ${variantName(flags)}.`,
+      );
       return runVariant(flags, { ...settings, maxSteps });
     });
     return interruption.signal.aborted ? null : compareVariants(comparable, remedy);

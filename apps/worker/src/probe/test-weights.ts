@@ -26,7 +26,7 @@ export function varyConstants(trainer: Trainer, recipe: Recipe): Promise<void> {
 }
 
 /**
- * Moves each channel of the batch norms 1.5 standard deviations up or down, so that fewer activations lie near a ReLU's kink,
+ * Puts each channel of the batch norms 1.5 standard deviations above or below 0, so that fewer activations lie near a ReLU's kink,
  * and weakens the residual branches. A deep network would otherwise amplify rounding errors until its
  * gradients in bf16 and fp32 are unrelated.
  */
@@ -38,10 +38,18 @@ export async function shiftBatchNorms(trainer: Trainer, recipe: Recipe): Promise
   await changeWeights(trainer, recipe, ({ name, role, trainable }, values) => {
     if (role === 'norm-scale') scale_C = values;
     // This is the last scale in a block of an IResNet or a ResNet50. `scale_C` sees the change, which is made in place.
-    if (trainable && name.endsWith('.bn3.weight')) return (value, noise) => Math.min(value, branchScale(noise));
+    if (trainable && name.endsWith('.bn3.weight')) return (_scale, noise) => branchScale(noise);
+    if (trainable && role === 'weight' && recipe.model.initialWeights !== null) return reviveFilters(values);
     if (role !== 'norm-offset' || !trainable) return null;
-    return (value, noise, channel) => value + 1.5 * Math.sign(noise) * (scale_C[channel] ?? 1);
+    // A pretrained offset is dropped, because it could cancel the shift.
+    return (_offset, noise, channel) => 1.5 * Math.sign(noise) * (scale_C[channel] ?? 1);
   });
+}
+
+/** Adds noise to pretrained filters, some of which are nearly 0. Batch norm would amplify the rounding errors of their gradients. */
+function reviveFilters(values: Float32Array): Change {
+  const rms = Math.sqrt(values.reduce((sum, value) => sum + value ** 2, 0) / values.length);
+  return (value, noise) => value + 0.5 * rms * noise;
 }
 
 /** Moves every weight about as far as a rounding to bf16 would. Rounding itself would not move weights that were stored in bf16. */

@@ -35,8 +35,8 @@ export interface TrialSettings {
 export interface TrialResult {
   readonly name: string;
   readonly precision: Recipe['precision'];
-  /** Whether the network has ReLUs or PReLUs, whose gradients jump at 0. */
-  readonly hasKinks: boolean;
+  /** The limits of the errors depend on the backbone. */
+  readonly backbone?: string;
   readonly losses: readonly number[];
   readonly steps: readonly StepSketch[];
   readonly weightsHash: string;
@@ -77,6 +77,16 @@ const VIT = {
   width: 0.125,
   recompute: [1],
   vit: { size: 'tiny', patchSize: 4, pretrainedImageSize: SIDE },
+};
+
+/** The last layer of this ResNet18 has over a million weights, so a GPU does not store it in a flat vector with the others. */
+const RESNET = {
+  backbone: 'resnet18',
+  inputShape: [SIDE, SIDE, 3],
+  width: 0.125,
+  lastStride: 1,
+  batchNorm: 'frozen',
+  embeddingDimension: 16_400,
 };
 
 /** With these short memories, both moments and their bias corrections matter in the second step. */
@@ -123,6 +133,12 @@ function trialsOf({ mixedPrecision }: TrialSettings): Record<string, Overrides> 
     },
     // Deterministic runs take this path, and so do the fallback from XLA and the reference of `doctor --recipe`.
     'xla: false': { xla: false },
+    'ResNet with pooling and frozen batch norm': {
+      xla: false,
+      model: RESNET,
+      losses: [{ kind: 'pair-circle', gamma: 16, margin: 0.4 }],
+      optimizer: { ...ADAM, kind: 'adam', weightDecay: 0.02 },
+    },
   };
 }
 
@@ -156,7 +172,7 @@ export async function probeTraining(settings: TrialSettings, rendezvous: Rendezv
       await float32BitInProduct(engine, /* xla */ false),
       await float32BitInProduct(engine, /* xla */ replaced['xla'] !== false),
     ];
-    trials.push({ name: TF32_TRIAL, precision: 'fp32', hasKinks: false, losses, steps: [], weightsHash: '' });
+    trials.push({ name: TF32_TRIAL, precision: 'fp32', losses, steps: [], weightsHash: '' });
   }
   await group.barrier({ name: 'end' });
   return { ...runtimeInfo(runtime), trials };
@@ -166,9 +182,10 @@ async function train(engine: Engine, group: Group, recipe: Recipe): Promise<Omit
   const numShards = recipe.batch.global / (recipe.batch.shardSize ?? IMAGES_PER_GPU);
   const schedule = { totalSteps: 100, stepsPerEpoch: 100 };
   await using trainer = createTrainer({ engine, group, recipe, numClasses: NUM_CLASSES, numShards, ...schedule });
-  const isVit = recipe.model.backbone === 'vit';
+  const { backbone } = recipe.model;
   // With its initial weights, so narrow a ViT has uniform attention, and its GELU is nearly linear.
-  if (isVit) await changeWeights(trainer, recipe, ({ role }) => (role === 'weight' ? (value) => 8 * value : null));
+  if (backbone === 'vit')
+    await changeWeights(trainer, recipe, ({ role }) => (role === 'weight' ? (value) => 8 * value : null));
   const { first = 0, count = 0 } = assignMicroBatches(numShards, group.size)[group.rank] ?? {};
   const batches = Array.from({ length: NUM_STEPS }, (_, step) =>
     Array.from({ length: count }, (_, index) => microBatch(recipe, step, first + index)),
@@ -185,12 +202,12 @@ async function train(engine: Engine, group: Group, recipe: Recipe): Promise<Omit
     const embeddings = next === undefined ? await sketchEmbeddings(engine, trainer, recipe) : [];
     steps.push({ ...sketch, tensors: [...sketch.tensors, ...embeddings] });
   }
-  return { precision: recipe.precision, hasKinks: !isVit, losses, steps, weightsHash: await trainer.weightsHash() };
+  return { precision: recipe.precision, backbone, losses, steps, weightsHash: await trainer.weightsHash() };
 }
 
 /** Embeds new images as a run's validation does, and as the commands do with a saved model. */
 async function sketchEmbeddings(engine: Engine, trainer: Trainer, recipe: Recipe): Promise<TensorSketch[]> {
-  await debiasStatistics(trainer, recipe);
+  if (recipe.model.batchNorm !== 'frozen') await debiasStatistics(trainer, recipe);
   const { images, labels } = microBatch(recipe, NUM_STEPS, 0);
   // Each way costs two more graphs, so a trial takes only one of them.
   if (recipe.movingAverage !== null)

@@ -36,10 +36,14 @@ const IN_16_BITS: StepLimits = {
   norm: { whole: 0.03, tensor: 0.03 },
 };
 
-/** Returns the limits for a tiny network. One without kinks, such as a ViT, has far smaller errors in 16 bits. */
-export function trialLimits(isFp32: boolean, hasKinks: boolean): StepLimits {
-  if (isFp32) return IN_FP32;
-  return hasKinks ? IN_16_BITS : { ...IN_16_BITS, backward: { whole: 0.06, tensor: 0.12 } };
+/**
+ * Returns the limits for a tiny network. The ViT has no kinks, and so has smaller errors in 16 bits. The ResNet has so few
+ * activations that it shows in fp32 when one of them crosses a kink.
+ */
+export function trialLimits(isFp32: boolean, backbone: string | undefined): StepLimits {
+  if (!isFp32) return backbone === 'vit' ? { ...IN_16_BITS, backward: { whole: 0.08, tensor: 0.2 } } : IN_16_BITS;
+  if (backbone !== 'resnet18') return IN_FP32;
+  return { ...IN_FP32, backward: { whole: 0.08, tensor: 0.4 }, norm: { whole: 0.02, tensor: 0.02 } };
 }
 
 /**
@@ -47,11 +51,11 @@ export function trialLimits(isFp32: boolean, hasKinks: boolean): StepLimits {
  * bf16. They never pass gradients that are all 0 (an error of 1), unrelated (√2) or negated (2).
  */
 export function recipeLimits(roundsProducts: boolean, sensitivity: number): StepLimits {
-  const wanted = roundsProducts ? Math.max(0.2, 3 * sensitivity) : Math.max(0.04, 0.5 * sensitivity);
+  const wanted = roundsProducts ? Math.max(0.2, 5 * sensitivity) : Math.max(0.04, 0.5 * sensitivity);
   const whole = Math.min(wanted, 0.75);
   return {
     embeddings: { whole, tensor: whole },
-    statistics: { whole: whole / 4, tensor: whole },
+    statistics: { whole: whole / 8, tensor: whole },
     backward: { whole, tensor: Math.min(4 * whole, 1.25) },
     norm: { whole: whole / 2, tensor: whole / 2 },
   };
@@ -61,8 +65,10 @@ export function recipeLimits(roundsProducts: boolean, sensitivity: number): Step
  * Returns whether a network amplifies rounding errors so much that healthy hardware may give this error, although it is above the limit.
  *
  * @param noise - The sensitivity in 16 bits. A fault could raise it, so it counts only up to a multiple of the reference's.
+ * @param isScaled - Whether a tensor is a wrong multiple of the reference's, which takes more noise to explain.
  */
-export function mayBeRounding(error: number, noise: number, sensitivity: number): boolean {
+export function mayBeRounding(error: number, noise: number, sensitivity: number, isScaled: boolean): boolean {
   const credible = Math.min(noise, 6 * sensitivity);
-  return credible > 0.5 && error < Math.min(1.5 * credible, 1.7);
+  // Above a sensitivity of 0.25, the widest limits leave little room.
+  return credible > (isScaled ? 0.5 : 0.25) && error < Math.min(1.5 * credible, 1.7);
 }

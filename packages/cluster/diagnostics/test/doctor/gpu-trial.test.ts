@@ -7,7 +7,7 @@ import { stepOf, tensor } from './sketches.ts';
 type Change = Partial<TrainingProbe['trials'][number]> & { readonly update?: TensorSketch['sums'] };
 
 function probe({ update = [3, 4], ...change }: Change = {}): TrainingProbe {
-  const trial = { name: 'trial', precision: 'fp32', hasKinks: true, losses: [4, 2], weightsHash: 'a' } as const;
+  const trial = { name: 'trial', precision: 'fp32', losses: [4, 2], weightsHash: 'a' } as const;
   const steps = [stepOf([tensor('update', 'fc.weight', update)])];
   return { version: '2.21.0', gpus: 1, trials: [{ ...trial, steps, ...change }] };
 }

@@ -74,6 +74,7 @@ it('tries buckets only on several GPUs, and fp16 only without bf16', () => {
   ]);
   expect(variantFlags(8, true).flat()).not.toContain('--precision=fp16');
   expect(variantFlags(8, false).flat()).toContain('--precision=fp16');
+  expect(variantFlags(8, false, 'precision: fp16').at(-1)).toContain('--precision=fp32');
 });
 
 it.each([
@@ -96,7 +97,7 @@ it('recommends no optimization whose update it has not compared', () => {
   const [broken, allocator] = [run(null, 0.1, {}, 'it crashed'), run('--set=timestampedAllocator=true', 0.05)];
   expect(compareVariants([broken, allocator]).fastest).toBeNull();
   expect(compareVariants([run(null, 0.1), { ...allocator, sketches: [] }]).fastest?.flags).toEqual([]);
-  expect(variantFlags(2, true, true).at(-1)).toContain('--set=timestampedAllocator=false');
+  expect(variantFlags(2, true, 'timestampedAllocator: true').at(-1)).toContain('--set=timestampedAllocator=false');
 });
 
 it('recommends no variant with which the tiny networks were wrong', () => {
@@ -105,7 +106,7 @@ it('recommends no variant with which the tiny networks were wrong', () => {
   expect(compareVariants(runs, ['--set=xla=false']).fastest?.flags).toEqual(['--set=xla=false']);
   const withoutRemedy = compareVariants(runs, null);
   expect(withoutRemedy).toMatchObject({ fastest: null, variants: [{ isUnverified: true }, { isUnverified: true }] });
-  expect(variantsFinding(withoutRemedy).text).toContain('could be confirmed');
+  expect(variantsFinding(withoutRemedy).text).toMatch(/could be confirmed.*the fastest has no further flags/);
 });
 
 it('passes a recipe that already follows the remedy', () => {
@@ -144,6 +145,27 @@ it.each([
   );
   expect(finding.severity).toBe(severity);
   expect(finding.text.includes('odd.weight')).toBe(severity === 'error');
+});
+
+it.each([
+  ['unrelated', 0.15, (at: number) => (-1) ** at, 'error'],
+  ['unrelated', 0.4, (at: number) => (-1) ** at, 'warning'],
+  ['negated', 0.4, () => -1, 'error'],
+])('judges one tensor that is %s at a sensitivity of %d', (_what, sensitivity, valueAt, severity) => {
+  const sketches = (at: (index: number) => number) => {
+    const odd = tensor(
+      'update',
+      'odd.weight',
+      Array.from({ length: 16 }, (_, index) => at(index)),
+    );
+    return [stepOf([tensor('update', 'fc.weight', [100], { size: 1e4 }), odd], { sensitivity })];
+  };
+  expect(
+    findingOn(
+      sketches(valueAt),
+      sketches(() => 1),
+    ).severity,
+  ).toBe(severity);
 });
 
 it('excuses erratic gradients only if the network is sensitive in fp32 too, and the loss agrees', () => {
@@ -186,4 +208,27 @@ it('compares variants that took different micro-batches at a size that fits all 
     return Promise.resolve(split(null, [1, 2], [5, 5, 5]));
   });
   expect(compareVariants(repeated).variants.map(({ problem }) => problem)).toEqual([null, null]);
+});
+
+it.each([
+  ['confirms the others', 'out of memory', [3, 4], 2, 'ok'],
+  ['rejects the others', 'out of memory', [-3, -4], 2, 'error'],
+  ['still does not fit', 'out of memory', null, 1, 'warning'],
+  ['is left out after a hang', 'it trained 0 steps', [3, 4], 0, 'warning'],
+])('has a second try of fp32 at half the size, which %s', async (_what, failure, update, numRuns, severity) => {
+  const trained = (own: number[], microBatchSizes: number[]) => ({
+    ...run(null, 0.1),
+    sketches: sketchesOf(own, { microBatchSizes }),
+  });
+  const failed = { ...run('--precision=fp32', 0.01, {}, failure), sketches: [] };
+  const sizes: unknown[] = [];
+  const results = await withEqualMicroBatches([trained([3, 4], [16]), failed], (flags) => {
+    sizes.push(flags.at(-1));
+    const own = flags.includes('--precision=fp32') ? update : [3, 4];
+    return Promise.resolve(own === null ? failed : trained(own, [8, 8]));
+  });
+  expect(sizes).toEqual(Array(numRuns).fill('--set=batch.microBatchSize=8'));
+  const comparison = compareVariants(results);
+  expect(variantsFinding(comparison).severity).toBe(severity);
+  expect(comparison.fastest?.flags).toEqual(severity === 'error' ? undefined : []);
 });

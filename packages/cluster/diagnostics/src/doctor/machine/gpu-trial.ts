@@ -9,7 +9,7 @@ export interface TrainingProbe extends RuntimeFacts {
   readonly trials: readonly {
     readonly name: string;
     readonly precision: 'fp32' | 'bf16' | 'fp16';
-    readonly hasKinks: boolean;
+    readonly backbone?: string;
     readonly losses: readonly (number | null)[];
     readonly steps: readonly StepSketch[];
     readonly weightsHash: string;
@@ -132,7 +132,7 @@ async function findRemedy(passesWith: (flags: readonly string[]) => Promise<bool
 }
 
 export function compareTrials(ranks: readonly TrainingProbe[], reference: TrainingProbe): TrialComparison[] {
-  return reference.trials.map(({ name, hasKinks, losses, steps }, index) => {
+  return reference.trials.map(({ name, backbone, losses, steps }, index) => {
     const byRank = ranks.map(({ trials }) => trials[index]);
     const precision = byRank[0]?.precision ?? 'fp32';
     const lossError = Math.max(
@@ -140,7 +140,7 @@ export function compareTrials(ranks: readonly TrainingProbe[], reference: Traini
         losses.map((loss, step) => Math.abs((trial?.losses[step] ?? NaN) / (loss ?? NaN) - 1)),
       ),
     );
-    const limits = trialLimits(precision === 'fp32', hasKinks);
+    const limits = trialLimits(precision === 'fp32', backbone);
     const partsOf = (numSteps: number): PartComparison[] =>
       compareSteps(
         byRank.map((trial) => trial?.steps.slice(0, numSteps) ?? []),

@@ -35,17 +35,16 @@ export interface Comparison {
   /** Whether the reference is in 16 bits, so that nothing has checked that precision. */
   readonly lacksFp32Reference: boolean;
   readonly fastest: Variant | null;
+  /** The variant that would be `fastest`, if the tiny networks had not failed with all settings. */
+  readonly fastestUnconfirmed: Variant | null;
 }
 
 /** Rounding differences grow from step to step, so only the first ones are compared. */
-const COMPARED_STEPS = 3;
+export const COMPARED_STEPS = 3;
 /** These limits hold for each of those steps. The first step is also compared tensor by tensor. */
 const TOLERANCE = { loss: 0.03, gradientNorm: 0.25 };
 /** A later variant must be faster by this factor, so that noise recommends no flag. */
 const MIN_SPEEDUP = 1.03;
-
-/** Batch norm over fewer images amplifies rounding errors too much for a comparison. */
-const MIN_MICRO_BATCH = 4;
 
 const OPT_INS: ReadonlySet<string> = new Set(['--set=timestampedAllocator=true', '--set=xla=true', '--precision=fp16']);
 
@@ -54,9 +53,11 @@ const OPT_INS: ReadonlySet<string> = new Set(['--set=timestampedAllocator=true',
  * later one relies on less.
  *
  * @param hasBf16 - Whether the GPUs compute in bf16, which is then the default.
- * @param hasTimestampedAllocator - Whether the recipe itself turns that allocator on.
+ * @param recipe - The user's recipe as YAML.
  */
-export function variantFlags(numGpus: number, hasBf16: boolean, hasTimestampedAllocator = false): string[][] {
+export function variantFlags(numGpus: number, hasBf16: boolean, recipe: string = ''): string[][] {
+  const hasTimestampedAllocator = /^timestampedAllocator: true/m.test(recipe);
+  const mayUse16Bits = hasBf16 || /^precision: \w+16/m.test(recipe);
   const [withoutXla, float32Buckets] = ['--set=xla=false', '--set=collective.bf16Buckets=null'];
   const variants = [
     [],
@@ -66,36 +67,10 @@ export function variantFlags(numGpus: number, hasBf16: boolean, hasTimestampedAl
     [withoutXla],
     // A single GPU has no buckets.
     ...(hasBf16 && numGpus > 1 ? [[float32Buckets], [withoutXla, float32Buckets]] : []),
-    ...(hasBf16 ? [['--precision=fp32', withoutXla, float32Buckets]] : []),
+    ...(mayUse16Bits ? [['--precision=fp32', withoutXla, float32Buckets]] : []),
   ];
   const defaultAllocator = hasTimestampedAllocator ? ['--set=timestampedAllocator=false'] : [];
   return variants.map((flags, index) => (index === 0 ? flags : [...flags, ...defaultAllocator]));
-}
-
-/**
- * A variant that needs more memory may take smaller micro-batches, which change batch norm's statistics and dropout's masks.
- * This then repeats the first steps of the variants with one size, which fits all of them.
- */
-export async function withEqualMicroBatches(
-  runs: readonly VariantRun[],
-  train: (flags: readonly string[], maxSteps: number) => Promise<VariantRun>,
-): Promise<readonly VariantRun[]> {
-  const trained = runs.filter((run) => ownProblem(run) === null);
-  if (new Set(trained.map((run) => microBatchesOf(run).join())).size <= 1) return runs;
-  const globalBatch = microBatchesOf(trained[0] as VariantRun).reduce((sum, size) => sum + size, 0);
-  const smallest = Math.min(...trained.flatMap(microBatchesOf));
-  let size = smallest;
-  while (globalBatch % size !== 0) size--;
-  // A batch without a useful divisor loses a few images instead.
-  if (size < MIN_MICRO_BATCH) size = smallest;
-  const smallerBatch = globalBatch % size === 0 ? [] : [`--set=batch.global=${globalBatch - (globalBatch % size)}`];
-  const results: VariantRun[] = [];
-  for (const run of runs) {
-    const isRepeated = trained.includes(run) && microBatchesOf(run).some((own) => own !== size);
-    const flags = [...run.flags, ...smallerBatch, `--set=batch.microBatchSize=${size}`];
-    results.push(isRepeated ? { ...run, repeated: await train(flags, COMPARED_STEPS) } : run);
-  }
-  return results;
 }
 
 /**
@@ -106,30 +81,41 @@ export async function withEqualMicroBatches(
  */
 export function compareVariants(runs: readonly VariantRun[], remedy: GpuTrial['remedy'] = []): Comparison {
   // Nothing checks the reference's update, so it must not be a variant that turns an optimization on.
-  const reference = runs.findLast((run) => ownProblem(run) === null && !run.flags.some((flag) => OPT_INS.has(flag)));
+  const hasTrained = (run: VariantRun): boolean => ownProblem(run) === null || ownProblem(run.repeated ?? run) === null;
+  const reference = runs.findLast((run) => hasTrained(run) && !run.flags.some((flag) => OPT_INS.has(flag)));
   // In 16 bits, the sensitivity includes the rounding of the activations. A fault could raise it too, so it never makes a variant pass.
   const noise = runs.findLast(({ sketches }) => sketches[0]?.roundsProducts)?.sketches[0]?.sensitivity ?? 0;
-  const variants = runs.map((run): Variant => {
+  const compared = runs.map((run): Variant => {
     const { sketches: _sketches, repeated: _repeated, ...reported } = run;
     const own = ownProblem(run);
     const verdict =
       own !== null || run === reference
         ? { ...NOT_COMPARED, problem: own }
         : verdictOn(run.repeated ?? run, reference?.repeated ?? reference, noise);
-    const variant = { ...reported, division: run.steps.length > 1 ? divideStep(run.steps) : null, ...verdict };
-    const hasFailed = verdict.problem !== null && !verdict.isUnverified;
+    return { ...reported, division: run.steps.length > 1 ? divideStep(run.steps) : null, ...verdict };
+  });
+  const variants = compared.map((variant, index): Variant => {
+    const hasFailed = variant.problem !== null && !variant.isUnverified;
     if (hasFailed) return variant;
     if (remedy === null)
       return { ...variant, problem: 'it may share the fault that the tiny networks have shown', isUnverified: true };
-    if (run.sketches.every((sketch) => followsRemedy(sketch, remedy))) return variant;
+    if (runs[index]?.sketches.every((sketch) => followsRemedy(sketch, remedy))) return variant;
     return { ...variant, problem: `the tiny networks fail without ${remedy.join(' ')}`, isUnverified: false };
   });
+  return {
+    variants,
+    reference: reference?.flags ?? null,
+    lacksFp32Reference: reference?.sketches[0]?.uses.mixedPrecision === true,
+    fastest: fastestOf(variants),
+    fastestUnconfirmed: remedy === null ? fastestOf(compared) : null,
+  };
+}
+
+function fastestOf(variants: readonly Variant[]): Variant | null {
   const secondsOf = (variant: Variant | null): number => variant?.division?.step ?? Infinity;
-  const fastest = variants
+  return variants
     .filter(({ problem }) => problem === null)
     .reduce<Variant | null>((best, next) => (MIN_SPEEDUP * secondsOf(next) < secondsOf(best) ? next : best), null);
-  const lacksFp32Reference = reference?.sketches[0]?.uses.mixedPrecision === true;
-  return { variants, reference: reference?.flags ?? null, lacksFp32Reference, fastest };
 }
 
 type Verdict = Pick<Variant, 'difference' | 'parts' | 'problem' | 'isUnverified'>;
@@ -150,18 +136,23 @@ function verdictOn(run: VariantRun, reference: VariantRun | undefined, noise: nu
   const sensitivity = reference.sketches[0]?.sensitivity ?? 0;
   const roundsProducts = [...run.sketches, ...reference.sketches].some((sketch) => sketch.roundsProducts);
   const byRank = ({ sketches }: VariantRun): VariantRun['sketches'][] => sketches.map((sketch) => [sketch]);
-  const parts = compareSteps(byRank(run), byRank(reference), recipeLimits(roundsProducts, sensitivity));
+  const limits = recipeLimits(roundsProducts, sensitivity);
+  const parts = compareSteps(byRank(run), byRank(reference), limits);
   const difference = differenceOf(run.steps, reference.steps);
   const failed = parts.filter(({ passed }) => !passed);
   const wrong = failed.find(
-    ({ part, error }) => part === 'running statistics' || !(roundsProducts && mayBeRounding(error, noise, sensitivity)),
+    ({ part, error, scaled }) =>
+      part === 'running statistics' ||
+      !(roundsProducts && mayBeRounding(error, noise, sensitivity, scaled !== undefined)),
   );
   if (wrong !== undefined) return { difference, parts, problem: describeFailedPart(wrong), isUnverified: false };
   if (failed.length > 0 && difference.loss <= TOLERANCE.loss) {
     const reason = `rounding alone changes this network's gradients by ${(100 * noise).toFixed(0)}%`;
     return { difference, parts, ...unverified(reason) };
   }
-  const agrees = difference.loss <= TOLERANCE.loss && difference.gradientNorm <= TOLERANCE.gradientNorm;
+  const agrees =
+    difference.loss <= TOLERANCE.loss &&
+    difference.gradientNorm <= Math.max(TOLERANCE.gradientNorm, limits.backward.whole);
   if (agrees && !showsUpdate(reference))
     return { difference, parts, ...unverified('the learning rate is too small to change float32 weights') };
   return {
@@ -178,11 +169,11 @@ function showsUpdate({ sketches }: VariantRun): boolean {
     .some(({ part, sums, resolution }) => part === 'update' && Math.hypot(...sums.map(Number)) > 3 * resolution);
 }
 
-function microBatchesOf({ sketches }: VariantRun): number[] {
+export function microBatchesOf({ sketches }: VariantRun): number[] {
   return sketches.flatMap(({ microBatchSizes }) => microBatchSizes);
 }
 
-function ownProblem({ failure, steps, sketches }: VariantRun): string | null {
+export function ownProblem({ failure, steps, sketches }: VariantRun): string | null {
   if (failure !== null) return failure;
   if (steps.length < 2) return 'the recipe has only one step, which cannot be timed';
   if (sketches.length === 0) return 'its workers did not record their first step';

@@ -8,13 +8,17 @@ export function variantName(flags: readonly string[]): string {
 }
 
 /** Says which flags to train with. It is an error if the recipe does not work as it is. */
-export function variantsFinding({ variants, fastest, lacksFp32Reference }: Comparison): Finding {
+export function variantsFinding({ variants, fastest, fastestUnconfirmed, lacksFp32Reference }: Comparison): Finding {
   const recipe = check('gpu recipe');
   const problem = readable(variants[0]?.problem ?? '', 500);
+  if (fastestUnconfirmed !== null)
+    return recipe.error(
+      `no variant of the recipe could be confirmed, because all may share the fault of the tiny networks; of those that agree with the reference, the fastest has ${variantName(fastestUnconfirmed.flags)}`,
+    );
   if (fastest === null && variants.some(({ isUnverified }) => isUnverified))
     return recipe.error(`no variant of the recipe could be confirmed; without further flags, ${problem}`);
   if (fastest === null) return recipe.error(`no variant of the recipe works; without further flags, ${problem}`);
-  const isAlone = variants.filter((variant) => variant.problem === null).length === 1;
+  const isAlone = fastest.difference === null && variants.filter((variant) => variant.problem === null).length === 1;
   const flags = `${fastest.flags.length === 0 ? '' : 'the flags '}${variantName(fastest.flags)}`;
   const choice = isAlone
     ? `the most cautious variant that trains has ${flags}, but no other variant confirms its results; ${timingOf(fastest)}`
