@@ -36,12 +36,17 @@ async function hashFile(path: string, flags: number): Promise<FileDigest> {
     throw error;
   });
   const hash = createHash('sha256');
-  const chunk = new Uint8Array(new ArrayBuffer(ALIGNMENT_OFFSET + CHUNK_BYTES), ALIGNMENT_OFFSET);
+  const newChunk = (): Uint8Array => new Uint8Array(new ArrayBuffer(ALIGNMENT_OFFSET + CHUNK_BYTES), ALIGNMENT_OFFSET);
+  let [chunk, next] = [newChunk(), newChunk()];
+  let reading = file.read(chunk, 0, CHUNK_BYTES);
   let bytes = 0;
   for (;;) {
-    const { bytesRead } = await file.read(chunk, 0, chunk.length);
+    const { bytesRead } = await reading;
     if (bytesRead === 0) return { bytes, sha256: hash.digest('hex') };
+    // The disk reads the next chunk while this one is hashed.
+    reading = file.read(next, 0, CHUNK_BYTES);
     hash.update(chunk.subarray(0, bytesRead));
     bytes += bytesRead;
+    [chunk, next] = [next, chunk];
   }
 }

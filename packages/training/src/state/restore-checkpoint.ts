@@ -127,12 +127,13 @@ async function readAndSend(
 }
 
 async function receive(group: Group, sizeOf: (name: string) => number, copyPiece: CopyPiece): Promise<CheckpointState> {
+  const room = new Float32Array(PIECE_VALUES);
   for (;;) {
     const nameOrState = await broadcastJson<string | CheckpointState>(group, 0, null, 'restore');
     if (typeof nameOrState !== 'string') return nameOrState;
     const length = sizeOf(nameOrState);
     for (let begin = 0; begin < length; begin += PIECE_VALUES) {
-      const piece = new Float32Array(Math.min(PIECE_VALUES, length - begin));
+      const piece = room.subarray(0, Math.min(PIECE_VALUES, length - begin));
       await group.broadcast(piece, 0, { name: 'restore' });
       copyPiece(nameOrState, piece, begin);
     }

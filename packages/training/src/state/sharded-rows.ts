@@ -13,11 +13,13 @@ export function fullShape({ shape, part }: Pick<StateTensor, 'shape' | 'part'>):
  * sends its own rows meanwhile, but the others get no pieces. A rank never holds more than its own rows and one piece.
  *
  * @param group - Null means that this rank has all rows.
+ * @param reusesMemory - Lets each piece overwrite the one before, which spares the garbage collector gigabytes.
  */
 export async function* rowsOfAllRanks(
   { shape, values, part }: StateTensor,
   group: Group | null,
   pieceValues: number = PIECE_VALUES,
+  reusesMemory: boolean = false,
 ): AsyncGenerator<Float32Array> {
   if (part === undefined || group === null) {
     yield values;
@@ -25,8 +27,8 @@ export async function* rowsOfAllRanks(
   }
   const rowLength = values.length / (shape[0] as number);
   // Only rank 0 receives, so the others pass the same untouched memory each time.
-  const unused = new Float32Array(group.rank === 0 ? 0 : pieceValues);
-  const roomFor = (length: number) => (group.rank === 0 ? new Float32Array(length) : unused.subarray(0, length));
+  const room = group.rank > 0 || reusesMemory ? new Float32Array(pieceValues) : null;
+  const roomFor = (length: number) => room?.subarray(0, length) ?? new Float32Array(length);
   for (let rank = 0; rank < group.size; rank++) {
     const { numRows } = classRange(part.totalRows / part.rowsPerClass, rank, group.size);
     const length = numRows * part.rowsPerClass * rowLength;

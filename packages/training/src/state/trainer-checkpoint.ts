@@ -115,7 +115,7 @@ async function stageShardedRows(held: HeldState, group: Group | null, writer: Dr
   const sharded = fileOrder(held.tensors.keys()).filter((name) => held.tensors.get(name)?.part !== undefined);
   if (group === null || group.size === 1) return;
   for (const name of sharded) {
-    for await (const piece of rowsOf(held.tensors.get(name) as HeldTensor, group)) {
+    for await (const piece of rowsOf(held.tensors.get(name) as HeldTensor, group, /* reusesMemory */ true)) {
       await writer?.unlessFailed((draft) => draft.stage(name, piece));
     }
   }
@@ -178,8 +178,17 @@ function isWriter(group: Group | null): boolean {
 }
 
 /** Yields a tensor's rows, from all ranks if it is sharded. The first iteration reads it from the device. */
-async function* rowsOf({ shape, part, read }: HeldTensor, group: Group | null): AsyncGenerator<Float32Array> {
-  yield* rowsOfAllRanks({ shape, values: await read(), ...(part === undefined ? {} : { part }) }, group);
+async function* rowsOf(
+  { shape, part, read }: HeldTensor,
+  group: Group | null,
+  reusesMemory: boolean = false,
+): AsyncGenerator<Float32Array> {
+  yield* rowsOfAllRanks(
+    { shape, values: await read(), ...(part === undefined ? {} : { part }) },
+    group,
+    undefined,
+    reusesMemory,
+  );
 }
 
 /** Takes part in gathering all sharded tensors, in the file's order, and drops the rows. Iterating transfers them. */
