@@ -197,3 +197,15 @@ it('lets identify answer after one short wait, if up to 16 photos are bad', asyn
   for (const failing of [[16, 64] as const, ...fc.sample(drawn, 10)])
     expect((await play({ ...LASTING, command: 'identify', failing })).end, failing.join(' of ')).toBeLessThan(10);
 });
+
+it('gives up on a lasting wide outage after one wait, although it first skips up to the limit', async () => {
+  const { error, end } = await play({ ...LASTING, command: 'training', failing: [300, 800] });
+  expect([error?.name, Math.round(end / FULL_WAIT)]).toEqual(['DiskFaultError', 1]);
+});
+
+it('awaits a wide outage that single samples miss', async () => {
+  for (const stride of [7, 37, 101]) {
+    const { skips } = await play({ ...LASTING, command: 'training', failing: [200, 800], stride, seconds: 75 });
+    expect(skips, String(stride)).toEqual([]);
+  }
+});
