@@ -232,3 +232,14 @@ it.each([
   expect(variantsFinding(comparison).severity).toBe(severity);
   expect(comparison.fastest?.flags).toEqual(severity === 'error' ? undefined : []);
 });
+
+it('rejects a variant that is wrong only at its own, larger micro-batches', () => {
+  const reference = run('--precision=fp32', 0.3);
+  const larger = (flag: string | null, update: number[]): VariantRun => ({
+    ...run(flag, 0.1),
+    sketches: sketchesOf(update, { microBatchSizes: [24] }),
+    repeated: reference,
+  });
+  const { variants } = compareVariants([larger(null, [-1, -2]), larger('--set=xla=false', [1, 2]), reference]);
+  expect(variants.map(({ problem }) => problem === null)).toEqual([false, true, true]);
+});

@@ -82,16 +82,24 @@ export function variantFlags(numGpus: number, hasBf16: boolean, recipe: string =
 export function compareVariants(runs: readonly VariantRun[], remedy: GpuTrial['remedy'] = []): Comparison {
   // Nothing checks the reference's update, so it must not be a variant that turns an optimization on.
   const hasTrained = (run: VariantRun): boolean => ownProblem(run) === null || ownProblem(run.repeated ?? run) === null;
-  const reference = runs.findLast((run) => hasTrained(run) && !run.flags.some((flag) => OPT_INS.has(flag)));
+  const cautious = runs.filter((run) => hasTrained(run) && !run.flags.some((flag) => OPT_INS.has(flag)));
+  const reference = cautious.at(-1);
   // In 16 bits, the sensitivity includes the rounding of the activations. A fault could raise it too, so it never makes a variant pass.
-  const noise = runs.findLast(({ sketches }) => sketches[0]?.roundsProducts)?.sketches[0]?.sensitivity ?? 0;
+  const noise =
+    runs.map((run) => run.repeated ?? run).findLast(({ sketches }) => sketches[0]?.roundsProducts)?.sketches[0]
+      ?.sensitivity ?? 0;
+  const verdictOf = (run: VariantRun): Verdict => {
+    const verdict = verdictOn(run.repeated ?? run, reference?.repeated ?? reference, noise);
+    // A fault may show only at a variant's own shapes, so it is also compared with the most cautious one that has those.
+    const peer = cautious.findLast((other) => microBatchesOf(other).join() === microBatchesOf(run).join());
+    if (verdict.problem !== null || run.repeated === undefined || peer === undefined) return verdict;
+    const atOwnShapes = verdictOn(run, peer, noise);
+    return atOwnShapes.problem === null ? verdict : atOwnShapes;
+  };
   const compared = runs.map((run): Variant => {
     const { sketches: _sketches, repeated: _repeated, ...reported } = run;
     const own = ownProblem(run);
-    const verdict =
-      own !== null || run === reference
-        ? { ...NOT_COMPARED, problem: own }
-        : verdictOn(run.repeated ?? run, reference?.repeated ?? reference, noise);
+    const verdict = own !== null || run === reference ? { ...NOT_COMPARED, problem: own } : verdictOf(run);
     return { ...reported, division: run.steps.length > 1 ? divideStep(run.steps) : null, ...verdict };
   });
   const variants = compared.map((variant, index): Variant => {

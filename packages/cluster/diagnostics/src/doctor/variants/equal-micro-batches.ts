@@ -14,7 +14,8 @@ export async function withEqualMicroBatches(
   train: (flags: readonly string[], maxSteps: number) => Promise<VariantRun>,
 ): Promise<readonly VariantRun[]> {
   const trained = runs.filter((run) => ownProblem(run) === null);
-  const [last] = runs.slice(-1).filter(({ failure }) => trained.length > 0 && /memory/i.test(failure ?? ''));
+  const canHalve = trained.length > 0 && equalMicroBatches(trained, 2).size >= MIN_MICRO_BATCH;
+  const [last] = runs.slice(-1).filter(({ failure }) => canHalve && /memory/i.test(failure ?? ''));
   const retried = last && (await train([...last.flags, ...equalMicroBatches(trained, 2).flags], COMPARED_STEPS));
   const fitsAtHalf = retried !== undefined && ownProblem(retried) === null;
   if (!fitsAtHalf && new Set(trained.map((run) => microBatchesOf(run).join())).size <= 1) return runs;

@@ -40,7 +40,9 @@ export function formatVariants({ variants, reference, fastest }: Comparison): st
       ...(problem === null ? [] : problem.split('\n')),
       ...(division === null ? [] : [timingOf(variant)]),
       ...(startSeconds === null ? [] : [`the first step ended after ${startSeconds.toFixed(0)} s`]),
-      ...(flags === reference ? ['it is the reference for the others'] : []),
+      ...(flags === reference
+        ? [`it is the reference for the others${division === null ? ', with smaller micro-batches' : ''}`]
+        : []),
       ...(difference === null
         ? []
         : [
