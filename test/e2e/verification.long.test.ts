@@ -68,15 +68,19 @@ it('lets a worker hand over its class weights before a validation ends, and lose
     ...[`--recipe=${recipe}`, '--workers=2', '--run-dir=run', '--set=validation.bestCheckpoint=false'],
     ...['--validate-every=1', '--validate-on=faces,pairs=pairs.txt'],
   ]);
-  // The verification set comes next.
-  await program.logged({ event: 'evaluation', step: 2 });
+  await program.logged({ event: 'step', step: 2 });
   kill(Number(workersOf(program)[1]?.pid), 'SIGTERM');
   const { path, step } = await recorded(place, 'run', program, { event: 'checkpoint saved' });
   expect((await readCheckpoint(String(path))).metadata).toMatchObject({ progress: { isValidationPostponed: true } });
   await program.logged({ event: 'evaluation', what: 'verification', step: Number(step) + 1 });
   await stop(program);
-  const steps = program.log.filter(({ what }) => what === 'verification').map((scored) => scored.step);
-  expect(steps).toEqual(steps.map((_, index) => index + 1));
+  for (const isVerification of [true, false]) {
+    const scored = program.log.filter(
+      ({ event, what }) => event === 'evaluation' && (what === 'verification') === isVerification,
+    );
+    const steps = Array.from({ length: Number(step) + 1 }, (_, index) => index + 1);
+    expect(scored.slice(0, steps.length).map((one) => one.step)).toEqual(steps);
+  }
   expect(place.events('run').filter(({ event }) => /lost|abandoned/.test(event))).toEqual([]);
 });
 

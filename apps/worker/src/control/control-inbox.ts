@@ -21,6 +21,8 @@ export interface ControlInbox {
   /** Whether the coordinator has asked for a checkpoint. `checkpointGranted` clears the flag. */
   readonly checkpointRequested: boolean;
   checkpointGranted(): void;
+  /** The last generation that was drained for a rank which must hand over its shard of the head, or −1. */
+  readonly urgentlyDrained: number;
   /** Sets the listener for the coordinator's replies with its time, from which this worker finds its clock's offset. */
   onClockAnswer(listener: (answer: ControlBodies['clockAnswer']) => void): void;
   /** Sets the listener for requests for this worker's flight record, the log of its last operations. */
@@ -50,6 +52,7 @@ export function controlInbox(): WritableInbox {
   const replies = pendingReplies(ended.signal);
   let stopRequested = false;
   let checkpointRequested = false;
+  let urgentlyDrained = -1;
   let membershipListener: (message: MembershipMessage) => void = () => undefined;
   let clockListener: (answer: ControlBodies['clockAnswer']) => void = () => undefined;
   let flightListener = (): void => undefined;
@@ -85,6 +88,7 @@ export function controlInbox(): WritableInbox {
         case 'commit':
         case 'abandon':
         case 'drain':
+          if (message.kind === 'drain' && message.body.isUrgent === true) urgentlyDrained = message.body.generation;
           membershipListener(message);
           break;
         case 'clockAnswer':
@@ -123,6 +127,9 @@ export function controlInbox(): WritableInbox {
     },
     get checkpointRequested() {
       return checkpointRequested;
+    },
+    get urgentlyDrained() {
+      return urgentlyDrained;
     },
     checkpointGranted: () => void (checkpointRequested = false),
     onMembership: (listener) => (membershipListener = listener),

@@ -98,6 +98,9 @@ function startLink(channel: ReliableChannel): { link: ControlLink; heartbeatTime
     get checkpointRequested() {
       return inbox.checkpointRequested;
     },
+    get urgentlyDrained() {
+      return inbox.urgentlyDrained;
+    },
     checkpointGranted: inbox.checkpointGranted,
     setPhase(step, phase) {
       status = { step, phase, shareDone: 0 };

@@ -198,7 +198,7 @@ async function restoreCheckpoint(self: Participant, generation: Generation): Pro
   const note = remainingStepsNote({ ...saved, progress }, recipe, stepsPerEpoch);
   if (prepare.rank === 0) {
     const headNote = headLayoutNote(saved.recipe, recipe, self.welcome.recipe);
-    for (const text of [headNote, note]) if (text !== null) log('note', text);
+    for (const text of [headNote, prepare.data == null ? note : null]) if (text !== null) log('note', text);
     await adoptCheckpoints(context, step, progress);
   }
   return { ...restored, progress: encodeProgress(progress) };

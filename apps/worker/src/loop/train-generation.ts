@@ -281,9 +281,9 @@ function createValidation(
   verification: Verifier,
 ): Validation {
   const { progress } = options.rankState;
-  // A validation gives way to a change of workers only once. Its step is saved by then, so a leaver's death costs nothing.
+  // A validation gives way to a leaver, unless its step has just been restored. The leaver's death then costs nothing.
   const givesWay = (): boolean =>
-    context.recipe.head.sharded && !progress.isValidationPostponed && options.readRequests().regroup;
+    options.link.urgentlyDrained === context.group.generation && context.trainer.step !== progress.restoredStep;
   const evaluation = { ...context, isStopped: () => options.link.stopRequested || givesWay() };
   const { trainer, data, recipe, group, memory: evaluationCache } = evaluation;
   const { testScores } = evaluationCache;

@@ -15,13 +15,12 @@ export async function validateAndSave(
   const needsValidation = needsFollowUp && validation.isDue(step) && progress.lastValidatedStep < step;
   // A job is killed soon after its request to stop, and so is a worker that must hand over its shard of the head. That
   // leaves time only for the checkpoint.
-  const handsOver = regroup && loop.hasShardedHead === true;
-  progress.isValidationPostponed = needsValidation && (stop || handsOver || !(await validate(loop)));
+  progress.isValidationPostponed = needsValidation && (stop || !(await validate(loop)));
   // A stalled validation score stops training early.
   const isDone = validation.hasStalled || step === data.totalSteps;
   let exit: LoopExit | null = regroup ? 'drained' : null;
   if (stop) exit = 'stopped';
-  else if (progress.isValidationPostponed) exit = handsOver || (await loop.isHandOver?.()) ? 'drained' : 'stopped';
+  else if (progress.isValidationPostponed) exit = (await loop.isHandOver?.()) ? 'drained' : 'stopped';
   else if (isDone) exit = 'complete';
   const mustSave = save || progress.isValidationPostponed;
   const isBest = validation.isBestAt(step);

@@ -51,9 +51,10 @@ export function withVerification(
   return {
     isDue: (step) => (hasInterval ? validation.isDue(step) : isEpochEnd(step)) || step === data.totalSteps,
     async run() {
-      if (validation.isDue(trainer.step)) await validation.run();
       const accuracies = await verification.score(isStopped);
       if (!verification.scored.has(trainer.step) && (await isHandOver())) throw new ValidationStopped();
+      // No score is reported until both parts are done, because an interrupted validation is repeated.
+      if (validation.isDue(trainer.step)) await validation.run();
       if (accuracies !== null) link.send('evaluation', accuracies);
     },
     isBestAt: (step) => validation.isBestAt(step),

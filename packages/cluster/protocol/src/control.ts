@@ -103,7 +103,7 @@ export interface ControlBodies {
   readonly prepare: WithShares<FieldsWithOptional<circlet.control.Prepare, 'data' | 'allowsChangedImages'>>;
   readonly commit: Fields<circlet.control.Commit>;
   readonly abandon: Fields<circlet.control.Abandon>;
-  readonly drain: Fields<circlet.control.Drain>;
+  readonly drain: FieldsWithOptional<circlet.control.Drain, 'isUrgent'>;
   readonly leftBehind: Fields<circlet.control.LeftBehind>;
   readonly abort: Fields<circlet.control.Abort>;
   readonly stop: Fields<circlet.control.Stop>;

@@ -268,7 +268,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
   }),
   commit: fc.record({ generation: u32 }),
   abandon: fc.record({ generation: u32, reason: text }),
-  drain: fc.record({ generation: u32, reason: text }),
+  drain: fc.record({ generation: u32, reason: text, isUrgent: fc.boolean() }),
   leftBehind: fc.record({ reason: text }),
   abort: fc.record({ reason: text }),
   stop: fc.record({ reason: text }),

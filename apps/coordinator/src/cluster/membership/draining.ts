@@ -9,12 +9,16 @@ import { agreedPlan, type Decision, isInGeneration, log, type MembershipState, s
  * lost.
  */
 export function drain(state: MembershipState, nowMs: number, reason: string): Decision {
+  const next: MembershipState = { ...state, phase: 'draining', sinceMs: nowMs, cause: reason, lastSave: undefined };
   const { generation } = state;
-  const messages = state.members.filter(isInGeneration).map(({ id }) => send(id, 'drain', { generation, reason }));
-  return {
-    state: { ...state, phase: 'draining', sinceMs: nowMs, cause: reason, lastSave: undefined },
-    effects: [...messages, log('generation drained', { generation, reason })],
-  };
+  return { state: next, effects: [...drainOrders(next), log('generation drained', { generation, reason })] };
+}
+
+export function drainOrders(state: MembershipState, onlyId?: string): Decision['effects'] {
+  const ranks = state.members.filter(isInGeneration);
+  const isUrgent = state.settings.hasShardedHead && ranks.some(({ isLeaving }) => isLeaving);
+  const body = { generation: state.generation, reason: state.cause, ...(isUrgent && { isUrgent }) };
+  return ranks.filter(({ id }) => id === (onlyId ?? id)).map(({ id }) => send(id, 'drain', body));
 }
 
 /** Drains the generation to admit waiting workers, after `dwellMs` of training. */

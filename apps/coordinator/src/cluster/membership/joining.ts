@@ -1,6 +1,6 @@
 import { type ControlBodies, differingArithmetic } from '@circlet/protocol';
 import { otherCode } from './describe.ts';
-import { drain, drainForNewcomers } from './draining.ts';
+import { drain, drainForNewcomers, drainOrders } from './draining.ts';
 import { hasNothingToSave, onStop } from './ending.ts';
 import { candidatesOf, formIfPossible, release } from './forming.ts';
 import { placeOf } from './quarantine.ts';
@@ -210,6 +210,8 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
     const isNeededToStart = !state.hasTrained && state.settings.restartsWorkers && join.slot >= 0;
     return andThen(marked, (next) => (isNeededToStart ? stopForTooFew(next, reason) : release(next, [member])));
   }
+  if (state.phase === 'draining' && state.settings.hasShardedHead && state.cause !== ASKED)
+    return andThen(marked, (next) => ({ state: next, effects: drainOrders(next) }));
   return state.phase === 'running' ? andThen(marked, (next) => drainForLeavers(next, nowMs, reason)) : marked;
 }
 

@@ -2,6 +2,7 @@
 // missed messages, so the worker resends its unacknowledged ones, and the coordinator repeats its orders. Each handler
 // is pure: it returns the next state, and the effects that its caller performs.
 import type { ControlBodies } from '@circlet/protocol';
+import { drainOrders } from './draining.ts';
 import { formIfPossible } from './forming.ts';
 import { welcome } from './joining.ts';
 import { withMember } from './members.ts';
@@ -105,7 +106,7 @@ function pendingOrders(state: MembershipState, member: MemberState): Effect[] {
   return [
     send(id, 'commit', { generation }),
     ...(recorded?.generation === generation ? [send(id, 'recorded', recorded)] : []),
-    ...(phase === 'draining' ? [send(id, 'drain', { generation, reason })] : []),
+    ...(phase === 'draining' ? drainOrders(state, id) : []),
     ...(stopping ? [send(id, 'stop', { reason })] : []),
   ];
 }
