@@ -186,6 +186,9 @@ async function train(engine: Engine, group: Group, recipe: Recipe): Promise<Omit
   // With its initial weights, so narrow a ViT has uniform attention, and its GELU is nearly linear.
   if (backbone === 'vit')
     await changeWeights(trainer, recipe, ({ role }) => (role === 'weight' ? (value) => 8 * value : null));
+  // Embeddings are normalized, so a smaller last layer has a larger gradient, which then shows in the norm.
+  if (backbone === 'resnet18')
+    await changeWeights(trainer, recipe, ({ name }) => (name.startsWith('fc.') ? (value) => value / 50 : null));
   const { first = 0, count = 0 } = assignMicroBatches(numShards, group.size)[group.rank] ?? {};
   const batches = Array.from({ length: NUM_STEPS }, (_, step) =>
     Array.from({ length: count }, (_, index) => microBatch(recipe, step, first + index)),

@@ -43,7 +43,12 @@ const IN_16_BITS: StepLimits = {
 export function trialLimits(isFp32: boolean, backbone: string | undefined): StepLimits {
   if (!isFp32) return backbone === 'vit' ? { ...IN_16_BITS, backward: { whole: 0.08, tensor: 0.2 } } : IN_16_BITS;
   if (backbone !== 'resnet18') return IN_FP32;
-  return { ...IN_FP32, backward: { whole: 0.08, tensor: 0.4 }, norm: { whole: 0.02, tensor: 0.02 } };
+  return {
+    ...IN_FP32,
+    embeddings: { whole: 0.01, tensor: 0.01 },
+    backward: { whole: 0.08, tensor: 0.4 },
+    norm: { whole: 0.02, tensor: 0.02 },
+  };
 }
 
 /**
