@@ -14,7 +14,7 @@ interface Case extends PlantedFault {
 }
 
 const PLAIN = 'replicated head, activation checkpointing';
-const UNCOMPILED = 'xla: false';
+const UNCOMPILED = 'ResNet with pooling and frozen batch norm';
 const XLA = 'xla: true, sharded head';
 const VIT = 'ViT with fused GELU, LayerNorm and softmax';
 const WITHOUT_XLA = '--set=xla=false';
@@ -105,7 +105,7 @@ const CASES: readonly Case[] = [
     what: 'a norm that misses the large tensors',
     code: /(names\d*\.filter\(isOfBackbone\))(\.map\(\(\w+\) => flattened)/,
     replacement: '$1.filter((name) => name.includes("flat/"))$2',
-    trial: 'ResNet with pooling and frozen batch norm',
+    trial: UNCOMPILED,
     part: 'gradient norm',
     remedy: null,
   },

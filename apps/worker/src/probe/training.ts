@@ -22,7 +22,7 @@ type Overrides = Readonly<Record<string, OverrideValue>>;
 export interface TrialSettings {
   readonly numGpus: number;
   readonly mixedPrecision: 'bf16' | 'fp16' | null;
-  /** The reference worker runs the same trials in fp32, with float32 buckets and without XLA. */
+  /** The reference worker runs the same trials in fp32, with float32 buckets, and without XLA or activation checkpointing. */
   readonly isReference: boolean;
   readonly seed: number;
   /** These replace values of each trial's recipe, to see whether that avoids a fault. */
@@ -92,7 +92,7 @@ const RESNET = {
 /** With these short memories, both moments and their bias corrections matter in the second step. */
 const ADAM = { learningRate: 2e-4, beta1: 0.6, beta2: 0.7, clipNorm: 5 };
 
-const WITHOUT_OPTIMIZATIONS = { precision: 'fp32', xla: false, 'collective.bf16Buckets': null };
+const WITHOUT_OPTIMIZATIONS = { precision: 'fp32', xla: false, 'collective.bf16Buckets': null, 'model.recompute': [] };
 
 const TF32_TRIAL = 'matrix products without TF32';
 
@@ -110,6 +110,8 @@ function trialsOf({ mixedPrecision }: TrialSettings): Record<string, Overrides> 
       movingAverage: { decay: 0.5 },
     },
     'sharded head, pair loss, SyncBatchNorm': {
+      // Deterministic runs take this path, and so do the fallback from XLA and the reference of `doctor --recipe`.
+      xla: false,
       'head.sharded': true,
       'model.batchNorm': 'synchronised',
       losses: [
@@ -131,8 +133,6 @@ function trialsOf({ mixedPrecision }: TrialSettings): Record<string, Overrides> 
       precision: mixedPrecision ?? 'fp32',
       optimizer: { ...ADAM, kind: 'adamw', weightDecay: 1 },
     },
-    // Deterministic runs take this path, and so do the fallback from XLA and the reference of `doctor --recipe`.
-    'xla: false': { xla: false },
     'ResNet with pooling and frozen batch norm': {
       xla: false,
       model: RESNET,

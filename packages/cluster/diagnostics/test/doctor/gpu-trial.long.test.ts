@@ -14,6 +14,5 @@ it('two worker processes whose host views are copies train to the results of one
     'bf16',
     'fp32',
     'fp32',
-    'fp32',
   ]);
 });
