@@ -32,9 +32,10 @@ describe('the training loop', () => {
   it.each([2, 3])('hands a sharded head over during the validation of step %d, and counts that once', async (step) => {
     const { trainer, loop, saved } = rehearse({ totalSteps: 3 });
     loop.validation.run = () => {
-      loop.progress.validationsSinceBest++;
       const givesWay = trainer.step === step && !loop.progress.isValidationPostponed;
-      return givesWay ? Promise.reject(new ValidationStopped()) : Promise.resolve();
+      if (givesWay) return Promise.reject(new ValidationStopped());
+      loop.progress.validationsSinceBest++;
+      return Promise.resolve();
     };
     const sharded = { ...loop, hasShardedHead: true, isHandOver: () => Promise.resolve(true) };
     expect([await train(sharded), saved]).toEqual(['drained', [step]]);
@@ -76,11 +77,7 @@ describe('the training loop', () => {
       const rehearsal = rehearse({ totalSteps: 4 });
       const { loop, trainer } = rehearsal;
       const announced: string[] = [];
-      loop.validation.run = () => {
-        loop.progress.best = { step: trainer.step, score: 0.5 };
-        loop.progress.validationsSinceBest++;
-        return trainer.step === 2 ? Promise.reject(error) : Promise.resolve();
-      };
+      loop.validation.run = () => (trainer.step === 2 ? Promise.reject(error) : Promise.resolve());
       const phases = stepPhases((step, phase) => announced.push(`${step} ${phase}`));
       return { ...rehearsal, loop: { ...loop, phases }, announced };
     }
@@ -89,7 +86,7 @@ describe('the training loop', () => {
       const { loop, occasions, settled, announced } = failing(new ReadsFailed(outage));
       await expect(train(loop)).rejects.toMatchObject({ fault: outage });
       expect({ settled, occasions }).toEqual({ settled: [2], occasions: ['asked', 'finish'] });
-      expect(loop.progress).toMatchObject({ best: { step: 1 }, validationsSinceBest: 1, isValidationPostponed: true });
+      expect(loop.progress).toMatchObject({ lastValidatedStep: 1, isValidationPostponed: true });
       expect(announced.slice(-3)).toEqual(['1 validation', '1 replica audit', '1 checkpoint']);
     });
 

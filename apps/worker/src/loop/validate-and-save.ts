@@ -40,13 +40,10 @@ export async function validateAndSave(
 
 /** Validates the present step. Returns false if a request to stop or to regroup has interrupted that. */
 async function validate({ trainer: { step }, progress, phases, validation }: TrainingLoop): Promise<boolean> {
-  const { best, validationsSinceBest } = progress;
   try {
     await phases.run('validation', step - 1, () => validation.run());
   } catch (error) {
-    // The validation will be repeated, so the part of it that is done must not count.
-    if (error instanceof ReadsFailed || error instanceof ValidationStopped)
-      Object.assign(progress, { best, validationsSinceBest, isValidationPostponed: true });
+    if (error instanceof ReadsFailed) progress.isValidationPostponed = true;
     if (error instanceof ValidationStopped) return false;
     throw error;
   }

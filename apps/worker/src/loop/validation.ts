@@ -25,7 +25,10 @@ export async function unlessStopped(validating: Promise<void>): Promise<boolean>
 
 export interface Validation {
   isDue(step: number): boolean;
-  /** Evaluates the current weights and updates the best score. @throws ValidationStopped */
+  /**
+   * Evaluates the current weights, and only then updates the best score, because an interrupted validation is repeated.
+   * @throws ValidationStopped
+   */
   run(): Promise<void>;
   /** Returns whether this step has the best score so far, and the recipe keeps the best checkpoint. */
   isBestAt(step: number): boolean;
