@@ -14,12 +14,14 @@ export async function withEqualMicroBatches(
   train: (flags: readonly string[], maxSteps: number) => Promise<VariantRun>,
 ): Promise<readonly VariantRun[]> {
   const trained = runs.filter((run) => ownProblem(run) === null);
-  const canHalve = trained.length > 0 && equalMicroBatches(trained, 2).size >= MIN_MICRO_BATCH;
-  const [last] = runs.slice(-1).filter(({ failure }) => canHalve && /memory/i.test(failure ?? ''));
-  const retried = last && (await train([...last.flags, ...equalMicroBatches(trained, 2).flags], COMPARED_STEPS));
+  const last = runs.at(-1);
+  if (last === undefined || trained.length === 0) return runs;
+  const half = equalMicroBatches(trained, 2);
+  const isRetried = half.size >= MIN_MICRO_BATCH && /memory/i.test(last.failure ?? '');
+  const retried = isRetried ? await train([...last.flags, ...half.flags], COMPARED_STEPS) : undefined;
   const fitsAtHalf = retried !== undefined && ownProblem(retried) === null;
   if (!fitsAtHalf && new Set(trained.map((run) => microBatchesOf(run).join())).size <= 1) return runs;
-  const { size, flags } = equalMicroBatches(trained, fitsAtHalf ? 2 : 1);
+  const { size, flags } = fitsAtHalf ? half : equalMicroBatches(trained, 1);
   const results: VariantRun[] = [];
   for (const run of runs) {
     const isRepeated = trained.includes(run) && microBatchesOf(run).some((own) => own !== size);
