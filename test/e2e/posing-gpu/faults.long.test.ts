@@ -14,7 +14,8 @@ interface Case extends PlantedFault {
 }
 
 const PLAIN = 'replicated head, activation checkpointing';
-const UNCOMPILED = 'ResNet with pooling and frozen batch norm';
+const UNCOMPILED = 'sharded head, pair loss, SyncBatchNorm';
+const RESNET = 'ResNet with pooling and frozen batch norm';
 const XLA = 'xla: true, sharded head';
 const VIT = 'ViT with fused GELU, LayerNorm and softmax';
 const WITHOUT_XLA = '--set=xla=false';
@@ -105,8 +106,64 @@ const CASES: readonly Case[] = [
     what: 'a norm that misses the large tensors',
     code: /(names\d*\.filter\(isOfBackbone\))(\.map\(\(\w+\) => flattened)/,
     replacement: '$1.filter((name) => name.includes("flat/"))$2',
-    trial: UNCOMPILED,
+    trial: RESNET,
     part: 'gradient norm',
+    remedy: null,
+  },
+  {
+    what: "Adam's epsilon under the root",
+    code: /\.sqrt\(second\), secondCorrection/,
+    replacement: '.sqrt(second.add(epsilon)), secondCorrection',
+    trial: UNCOMPILED,
+    part: 'update',
+    remedy: null,
+  },
+  {
+    what: 'flat groups that mix learning rates',
+    code: /stringify\(\[rateFactor, weightDecay,/,
+    replacement: 'stringify([weightDecay,',
+    trial: VIT,
+    part: 'update',
+    remedy: null,
+  },
+  {
+    what: 'an update that ignores the schedule',
+    code: /(const scalars\d* = \{ \.\.\.shared\d*, )(learningRate\d*) \}/,
+    replacement: '$1learningRate: $2.mul(0).add(0.002) }',
+    trial: PLAIN,
+    part: 'update',
+    remedy: null,
+  },
+  {
+    what: 'a compiled update that skips the large tensors',
+    code: /(update\(groups\.filter\(\(\{ isFlat: \w+)( \}\) => !\w+)/,
+    replacement: '$1, name: n$2 && (!xla || n === HEAD)',
+    trial: RESNET,
+    part: 'optimizer state',
+    remedy: WITHOUT_XLA,
+  },
+  {
+    what: 'no gradient for a scale of 0',
+    code: /(const standardized = )((\w+)\.mul\(\w+\.sub\(x, mean_C\), inverseStd_C\))/,
+    replacement: '$1$3.div($3.mul($2, scale), $3.add(scale, 1e-12))',
+    trial: XLA,
+    part: 'gradients',
+    remedy: WITHOUT_XLA,
+  },
+  {
+    what: "a wrong mask in ReLU's 16-bit gradient",
+    code: /(const types = inputTypes\(op, nodes,)/,
+    replacement: 'if (op === "ReluGrad") nodes = [nodes[0], nodes[0]]; $1',
+    trial: RESNET,
+    part: 'gradients',
+    remedy: '--precision=fp32',
+  },
+  {
+    what: 'a gradient that ignores the frozen variance',
+    code: /(x: \(\) => \w+\.mul\(dy, )\w+\.mul\((scale\d*), inverse\d*\(\)\)/,
+    replacement: '$1$2',
+    trial: RESNET,
+    part: 'gradients',
     remedy: null,
   },
 ];

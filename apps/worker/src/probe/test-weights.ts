@@ -12,6 +12,22 @@ export const STATISTICS_DECAY = 0.9;
 
 const branchScale = (noise: number): number => 0.2 * (1 + 0.3 * noise);
 
+/** Gives one of `doctor`'s own networks the kinds of values that a real network of its family has. */
+export async function prepareTinyNetwork(trainer: Trainer, recipe: Recipe): Promise<void> {
+  const { backbone, batchNorm } = recipe.model;
+  await changeWeights(trainer, recipe, ({ name, role }) => {
+    // With its initial weights, so narrow a ViT has uniform attention, and its GELU is nearly linear.
+    if (backbone === 'vit') return role === 'weight' ? (value) => 8 * value : null;
+    // Embeddings are normalized, so a smaller last layer has a larger gradient, which then shows in the norm.
+    if (backbone === 'resnet18') return name.startsWith('fc.') ? (value) => value / 200 : null;
+    // A scale of exactly 0 must get a gradient, or `zeroInitResidual` would switch blocks off for good.
+    return name.endsWith('.downsample.1.weight') ? (_one, noise, at) => (at % 8 === 0 ? 0 : 1 + 0.3 * noise) : null;
+  });
+  // A kernel could ignore a mean of 0 or a variance of 1.
+  if (batchNorm === 'frozen')
+    await changeStatistics(trainer, recipe, (value, _initial, at) => value + (0.1 + 0.6 * value) * noiseAt(at));
+}
+
 /**
  * Gives varied values to the parameters that start as a constant, because constants hide faults. A scale of 0 switches its
  * block off, and a kernel could ignore a scale of 1 or an offset of 0.
@@ -61,18 +77,26 @@ export function jitterWeights(trainer: Trainer, recipe: Recipe): Promise<void> {
  * Removes what is left of the running statistics' initial values. After a few steps those still prevail, and the
  * embeddings would hardly depend on the image.
  */
-export async function debiasStatistics(trainer: Trainer, recipe: Recipe): Promise<void> {
+export function debiasStatistics(trainer: Trainer, recipe: Recipe): Promise<void> {
   const left = STATISTICS_DECAY ** trainer.step;
+  return changeStatistics(trainer, recipe, (value, initial) => (value - left * initial) / (1 - left));
+}
+
+async function changeStatistics(
+  trainer: Trainer,
+  recipe: Recipe,
+  change: (value: number, initial: number, channel: number) => number,
+): Promise<void> {
   const { tensors } = await trainer.snapshot();
-  const debiased = buildNetwork(recipe.model).buffers.map(({ name, initial }): [string, StateTensor] => {
+  const changed = buildNetwork(recipe.model).buffers.map(({ name, initial }): [string, StateTensor] => {
     const { shape, values } = tensors.get(name) as StateTensor;
-    return [name, { shape, values: values.map((value) => (value - left * (initial as number)) / (1 - left)) }];
+    return [name, { shape, values: values.map((value, channel) => change(value, initial as number, channel)) }];
   });
-  trainer.loadWeights(new Map(debiased));
+  trainer.loadWeights(new Map(changed));
 }
 
 /** Changes the network's parameters for which `changeOf` returns a function, in the same way on all ranks. */
-export async function changeWeights(
+async function changeWeights(
   trainer: Trainer,
   recipe: Recipe,
   changeOf: (parameter: Parameter, values: Float32Array) => Change | null,

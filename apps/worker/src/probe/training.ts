@@ -14,7 +14,7 @@ import {
 import { probeGroup, type Rendezvous } from './group.ts';
 import { sketchTensor, stepSketcher } from './sketch-step.ts';
 import { runtimeInfo, type RuntimeInfo } from './tensorflow.ts';
-import { changeWeights, debiasStatistics } from './test-weights.ts';
+import { debiasStatistics, prepareTinyNetwork } from './test-weights.ts';
 
 type Overrides = Readonly<Record<string, OverrideValue>>;
 
@@ -56,7 +56,7 @@ const SIDE = 16;
 
 /**
  * This IResNet10 has 8 to 64 channels. It uses the same ops as IResNet100, and its gradients fill several buckets.
- * Its weight decay is large enough to show in an update.
+ * Its weight decay is large enough to show in an update, and its learning rate changes between the steps.
  */
 const RECIPE = `
 name: doctor
@@ -66,6 +66,7 @@ head: { sharded: false }
 batch: { global: ${IMAGES_PER_GPU} }
 optimizer: { kind: sgd, learningRate: 0.002, momentum: 0.9, weightDecay: 0.02, clipNorm: 5 }
 collective: { firstBucketMegabytes: 0.05, bucketMegabytes: 0.1 }
+schedule: { kind: constant, warmupSteps: 1, warmupFrom: 0.5 }
 precision: fp32
 epochs: 1
 `;
@@ -89,16 +90,23 @@ const RESNET = {
   embeddingDimension: 16_400,
 };
 
-/** With these short memories, both moments and their bias corrections matter in the second step. */
-const ADAM = { learningRate: 2e-4, beta1: 0.6, beta2: 0.7, clipNorm: 5 };
+/** With these short memories, both moments and their bias corrections matter in the second step. So does this large epsilon. */
+const ADAM = { learningRate: 2e-4, beta1: 0.6, beta2: 0.7, epsilon: 1e-3, clipNorm: 5 };
+
+/** Some trials freeze middle blocks, as fine-tuning does. That saves time, and the other blocks have the same ops. */
+const FROZEN_STAGES = ['layer2', 'layer3'].map((layer) => ({ layer, factor: 0 }));
+const VIT_RATE_FACTORS = [
+  { layer: 'blocks.3', factor: 0.3 },
+  ...[1, 2, 4, 5, 6, 7, 8, 9, 10].map((block) => ({ layer: `blocks.${block}`, factor: 0 })),
+];
 
 const WITHOUT_OPTIMIZATIONS = { precision: 'fp32', xla: false, 'collective.bf16Buckets': null, 'model.recompute': [] };
 
 const TF32_TRIAL = 'matrix products without TF32';
 
 /**
- * Returns the recipe overrides of each trial by its name. Whatever can run in fp32 does so in one of them, because rounding to
- * 16 bits would hide a small fault.
+ * Returns the recipe overrides of each trial by its name. Each backbone runs as it does by default. The other trials use fp32,
+ * because rounding to 16 bits would hide a small fault.
  */
 function trialsOf({ mixedPrecision }: TrialSettings): Record<string, Overrides> {
   const buckets = { 'collective.bf16Buckets': mixedPrecision === 'bf16' ? { megabytes: 0.05 } : null };
@@ -126,18 +134,20 @@ function trialsOf({ mixedPrecision }: TrialSettings): Record<string, Overrides> 
       xla: true,
       'head.sharded': true,
       'model.dropout': 0.2,
+      'optimizer.rateFactors': FROZEN_STAGES,
       'batch.shardSize': IMAGES_PER_GPU / 2,
     },
     'ViT with fused GELU, LayerNorm and softmax': {
       model: VIT,
       precision: mixedPrecision ?? 'fp32',
-      optimizer: { ...ADAM, kind: 'adamw', weightDecay: 1 },
+      optimizer: { ...ADAM, kind: 'adamw', weightDecay: 1, rateFactors: VIT_RATE_FACTORS },
     },
     'ResNet with pooling and frozen batch norm': {
-      xla: false,
       model: RESNET,
+      precision: mixedPrecision ?? 'fp32',
       losses: [{ kind: 'pair-circle', gamma: 16, margin: 0.4 }],
-      optimizer: { ...ADAM, kind: 'adam', weightDecay: 0.02 },
+      // Its last layer's weights are small, so a larger step would amplify the rounding errors.
+      optimizer: { ...ADAM, kind: 'adam', learningRate: 2e-5, weightDecay: 0.02, rateFactors: FROZEN_STAGES },
     },
   };
 }
@@ -183,12 +193,7 @@ async function train(engine: Engine, group: Group, recipe: Recipe): Promise<Omit
   const schedule = { totalSteps: 100, stepsPerEpoch: 100 };
   await using trainer = createTrainer({ engine, group, recipe, numClasses: NUM_CLASSES, numShards, ...schedule });
   const { backbone } = recipe.model;
-  // With its initial weights, so narrow a ViT has uniform attention, and its GELU is nearly linear.
-  if (backbone === 'vit')
-    await changeWeights(trainer, recipe, ({ role }) => (role === 'weight' ? (value) => 8 * value : null));
-  // Embeddings are normalized, so a smaller last layer has a larger gradient, which then shows in the norm.
-  if (backbone === 'resnet18')
-    await changeWeights(trainer, recipe, ({ name }) => (name.startsWith('fc.') ? (value) => value / 50 : null));
+  await prepareTinyNetwork(trainer, recipe);
   const { first = 0, count = 0 } = assignMicroBatches(numShards, group.size)[group.rank] ?? {};
   const batches = Array.from({ length: NUM_STEPS }, (_, step) =>
     Array.from({ length: count }, (_, index) => microBatch(recipe, step, first + index)),

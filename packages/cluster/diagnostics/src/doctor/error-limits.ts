@@ -36,19 +36,28 @@ const IN_16_BITS: StepLimits = {
   norm: { whole: 0.03, tensor: 0.03 },
 };
 
-/**
- * Returns the limits for a tiny network. The ViT has no kinks, and so has smaller errors in 16 bits. The ResNet has so few
- * activations that it shows in fp32 when one of them crosses a kink.
- */
+/** The ViT has no kinks, and so has smaller errors. */
+const VIT_IN_16_BITS: StepLimits = { ...IN_16_BITS, backward: { whole: 0.08, tensor: 0.2 } };
+
+/** The ResNet has so few activations that it shows when one of them crosses a kink. */
+const RESNET_IN_FP32: StepLimits = {
+  ...IN_FP32,
+  embeddings: { whole: 0.01, tensor: 0.01 },
+  backward: { whole: 0.08, tensor: 0.4 },
+  norm: { whole: 0.02, tensor: 0.02 },
+};
+
+const RESNET_IN_16_BITS: StepLimits = {
+  ...IN_16_BITS,
+  backward: { whole: 0.25, tensor: 0.9 },
+  norm: { whole: 0.06, tensor: 0.06 },
+};
+
+/** Returns the limits for a tiny network. */
 export function trialLimits(isFp32: boolean, backbone: string | undefined): StepLimits {
-  if (!isFp32) return backbone === 'vit' ? { ...IN_16_BITS, backward: { whole: 0.08, tensor: 0.2 } } : IN_16_BITS;
-  if (backbone !== 'resnet18') return IN_FP32;
-  return {
-    ...IN_FP32,
-    embeddings: { whole: 0.01, tensor: 0.01 },
-    backward: { whole: 0.08, tensor: 0.4 },
-    norm: { whole: 0.02, tensor: 0.02 },
-  };
+  if (backbone === 'resnet18') return isFp32 ? RESNET_IN_FP32 : RESNET_IN_16_BITS;
+  if (isFp32) return IN_FP32;
+  return backbone === 'vit' ? VIT_IN_16_BITS : IN_16_BITS;
 }
 
 /**
