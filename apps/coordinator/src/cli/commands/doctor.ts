@@ -18,7 +18,7 @@ import {
   MAX_HOSTS,
   runGpuTrial,
 } from '@circlet/diagnostics';
-import { type Comparison, describeWrongResults, formatVariants, variantsFinding } from '@circlet/diagnostics/internal';
+import { type Comparison, describeFailedTrial, formatVariants, variantsFinding } from '@circlet/diagnostics/internal';
 import { type Gpu, listGpus } from '@circlet/tensorflow/hardware';
 import type { Command } from '../command.ts';
 import { PLUGIN, PORT_RANGE, SET } from '../shared-flags.ts';
@@ -196,9 +196,7 @@ async function tryGpus(print: (text: string) => void): Promise<TriedGpus> {
     ? training.ok(
         `a tiny network reaches the same gradients, weights, running statistics and embeddings on ${where} as on the CPU`,
       )
-    : training.error(
-        trial.failure ?? `training on ${where} does not give the CPU's results: ${describeWrongResults(trial)}`,
-      );
+    : training.error(describeFailedTrial(trial, where));
   return { gpus, trial, finding };
 }
 

@@ -27,8 +27,15 @@ export function formatGpuTrial(trial: GpuTrial, gpus: readonly Gpu[], facts: rea
   return ['```text', ...lines.map((line) => readable(line, 1_500)), '```'].join('\n');
 }
 
-/** Names the first wrong part of each failed trial, from which the others may follow, and says what to do. */
-export function describeWrongResults({ comparisons, remedy, isIntermittent }: GpuTrial): string {
+/**
+ * Names the crash, or the first wrong part of each failed trial, from which the others may follow, and says what to do.
+ *
+ * @param where - The devices, such as "2 GPUs".
+ */
+export function describeFailedTrial({ failure, comparisons, remedy, isIntermittent }: GpuTrial, where: string): string {
+  // The remedy comes first, because TensorFlow's error may have many lines.
+  if (failure !== null)
+    return remedy == null ? failure : `train with ${remedy.join(' ')}, which avoids this error: ${failure}`;
   const faults = comparisons
     .filter(({ passed }) => !passed)
     .map(({ name, parts = [], firstWrongPart: part, replicasAreEqual }) => {
@@ -42,7 +49,7 @@ export function describeWrongResults({ comparisons, remedy, isIntermittent }: Gp
     remedy == null
       ? `${withoutRemedy}; try each GPU alone with CUDA_VISIBLE_DEVICES, and report the block below if all of them fail`
       : `the results are right with ${remedy.join(' ')}, so train with that, and report the block below`;
-  return `${[...new Set(faults)].join(', ')}; ${advice}`;
+  return `training on ${where} does not give the CPU's results: ${[...new Set(faults)].join(', ')}; ${advice}`;
 }
 
 function partLines({ parts = [] }: TrialComparison): string[] {

@@ -1,6 +1,7 @@
 import { STEP_PARTS, type TensorSketch } from '@circlet/protocol/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { compareTrials, runGpuTrial, type TrainingProbe } from '../../src/doctor/machine/gpu-trial.ts';
+import { describeFailedTrial } from '../../src/doctor/gpu-trial-text.ts';
 import * as workerProbe from '../../src/doctor/machine/worker-probe.ts';
 import { stepOf, tensor } from './sketches.ts';
 
@@ -85,5 +86,7 @@ it.each([
     return Promise.resolve(isSpared ? { found: [probe()] } : fault);
   });
   onTestFinished(() => spy.mockRestore());
-  expect(await runGpuTrial([null])).toMatchObject({ passed: false, ...expected });
+  const trial = await runGpuTrial([null]);
+  expect(trial).toMatchObject({ passed: false, ...expected });
+  expect(describeFailedTrial(trial, '1 GPU').includes('--set=xla=false')).toBe(when === 'with XLA');
 });

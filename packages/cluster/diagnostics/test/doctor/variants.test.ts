@@ -77,6 +77,11 @@ it('tries buckets only on several GPUs, and fp16 only without bf16', () => {
   expect(variantFlags(8, false, 'precision: fp16').at(-1)).toContain('--precision=fp32');
 });
 
+it.each([true, false])('tries XLA unless the recipe is deterministic (%s)', (isDeterministic) => {
+  const flags = variantFlags(1, true, `deterministic: ${isDeterministic}`).flat();
+  expect(flags.includes('--set=xla=true')).toBe(!isDeterministic);
+});
+
 it.each([
   ['rounded', [3.3, 3.7], 0.04, 'ok'],
   ['turned', [4, 3], 0.04, 'error'],
@@ -103,7 +108,9 @@ it('recommends no optimization whose update it has not compared', () => {
 it('recommends no variant with which the tiny networks were wrong', () => {
   const sketches = sketchesOf([3, 4], { uses: { xla: false, bf16Buckets: false, mixedPrecision: false } });
   const runs = [run(null, 0.1), { ...run('--set=xla=false', 0.2), sketches }];
-  expect(compareVariants(runs, ['--set=xla=false']).fastest?.flags).toEqual(['--set=xla=false']);
+  const withRemedy = compareVariants(runs, ['--set=xla=false']);
+  expect(withRemedy.fastest?.flags).toEqual(['--set=xla=false']);
+  expect(variantsFinding(withRemedy).text).toMatch(/trains as it is, but it may share.*the fastest variant that works/);
   const withoutRemedy = compareVariants(runs, null);
   expect(withoutRemedy).toMatchObject({ fastest: null, variants: [{ isUnverified: true }, { isUnverified: true }] });
   expect(variantsFinding(withoutRemedy).text).toMatch(/could be confirmed.*the fastest has no further flags/);

@@ -24,7 +24,7 @@ export interface Variant extends Omit<VariantRun, 'sketches' | 'repeated'> {
   readonly problem: string | null;
   /** The gradients, the update and the other results of the first step, beside the reference's. */
   readonly parts: readonly PartComparison[];
-  /** Whether the problem is only that the update could not be compared. */
+  /** Whether the problem is only that the update could not be confirmed. */
   readonly isUnverified: boolean;
 }
 
@@ -62,7 +62,7 @@ export function variantFlags(numGpus: number, hasBf16: boolean, recipe: string =
   const variants = [
     [],
     ...(hasTimestampedAllocator ? [[]] : [['--set=timestampedAllocator=true']]),
-    ['--set=xla=true'],
+    ...(/^deterministic: true/m.test(recipe) ? [] : [['--set=xla=true']]),
     ...(hasBf16 ? [] : [['--precision=fp16']]),
     [withoutXla],
     // A single GPU has no buckets.
@@ -108,7 +108,8 @@ export function compareVariants(runs: readonly VariantRun[], remedy: GpuTrial['r
     if (remedy === null)
       return { ...variant, problem: 'it may share the fault that the tiny networks have shown', isUnverified: true };
     if (runs[index]?.sketches.every((sketch) => followsRemedy(sketch, remedy))) return variant;
-    return { ...variant, problem: `the tiny networks fail without ${remedy.join(' ')}`, isUnverified: false };
+    const problem = `it may share the fault of the tiny networks, which fail without ${remedy.join(' ')}`;
+    return { ...variant, problem, isUnverified: true };
   });
   return {
     variants,

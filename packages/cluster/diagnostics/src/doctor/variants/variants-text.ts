@@ -18,7 +18,9 @@ export function variantsFinding({ variants, fastest, fastestUnconfirmed, lacksFp
   if (fastest === null && variants.some(({ isUnverified }) => isUnverified))
     return recipe.error(`no variant of the recipe could be confirmed; without further flags, ${problem}`);
   if (fastest === null) return recipe.error(`no variant of the recipe works; without further flags, ${problem}`);
-  const isAlone = fastest.difference === null && variants.filter((variant) => variant.problem === null).length === 1;
+  const agrees = ({ problem: own, isUnverified, parts }: Variant): boolean =>
+    own === null || (isUnverified && parts.length > 0 && parts.every(({ passed }) => passed));
+  const isAlone = fastest.difference === null && variants.filter(agrees).length === 1;
   const flags = `${fastest.flags.length === 0 ? '' : 'the flags '}${variantName(fastest.flags)}`;
   const choice = isAlone
     ? `the most cautious variant that trains has ${flags}, but no other variant confirms its results; ${timingOf(fastest)}`
