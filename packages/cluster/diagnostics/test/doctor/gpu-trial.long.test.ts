@@ -12,7 +12,7 @@ it('two worker processes whose host views are copies train to the results of one
     'bf16',
     'fp32',
     'bf16',
-    'fp32',
+    'bf16',
     'fp32',
   ]);
 });
