@@ -2,7 +2,8 @@ import { memoryGroups } from '@circlet/collective';
 import type { RetrievalScores } from '@circlet/evaluation';
 import { describe, expect, it } from 'vitest';
 import { initialProgress } from '../src/loop/progress.ts';
-import { isWorseThan, periodicValidation } from '../src/loop/validation.ts';
+import { isWorseThan, periodicValidation, ValidationStopped } from '../src/loop/validation.ts';
+import { withVerification } from '../src/loop/verification.ts';
 
 describe('validation', () => {
   type Settings = Parameters<typeof periodicValidation>[0]['settings'];
@@ -90,6 +91,26 @@ describe('validation', () => {
     const both = validations([0.75, 0.45, 0.45], {}, 0.5, 0.4);
     await runAll(both, 3);
     expect(both.map(({ validation }) => validation.hasStalled)).toEqual([true, true]);
+  });
+
+  it.each([
+    ['a hand-over, which repeats it', true, null],
+    ['a stop, which only drops them', false, { step: 10, score: 0.5, fingerprint }],
+  ])('counts a validation once if its verification sets meet %s', async (_what, isHandOver, best) => {
+    const interrupted = { hasSets: true, score: () => Promise.resolve(null), scored: new Map() };
+    const context = {
+      trainer: { step: 10 },
+      data: { sampler: { stepsPerEpoch: 10 } },
+      recipe: { validation: settings },
+    };
+    const ranks = validations([0.5]).map(async ({ validation, progress }) => {
+      const both = withVerification(validation, interrupted, context as never, progress, () =>
+        Promise.resolve(isHandOver),
+      );
+      const error = await both.run().catch((thrown: unknown) => thrown);
+      return [error instanceof ValidationStopped, progress.best];
+    });
+    expect(await Promise.all(ranks)).toEqual(Array(2).fill([isHandOver, best]));
   });
 
   it('is patient anew after each improvement', async () => {
