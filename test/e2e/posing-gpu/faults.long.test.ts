@@ -63,6 +63,14 @@ const CASES: readonly Case[] = [
     remedy: '--precision=fp32',
   },
   {
+    what: 'frozen weights that enter their common cast in reverse order',
+    code: /(concatenated\d* \?\? graph\d*\.concat\(nodes)/,
+    replacement: '$1.toReversed()',
+    trial: VIT,
+    part: 'gradients',
+    remedy: '--precision=fp32',
+  },
+  {
     what: 'a norm that misses a flat group',
     code: /(names\d*\.filter\(isOfBackbone\))(\.map\(\(\w+\) => flattened)/,
     replacement: '$1.slice(1)$2',

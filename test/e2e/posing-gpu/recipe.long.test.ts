@@ -30,11 +30,16 @@ it('rejects only the variant that negates a gradient, although the variants take
     code: /(estimates\.push\()(estimateMemory)/,
     replacement: '$1recipe.xla !== false && plan.numShards === 1 ? 2 ** 40 : $2',
   };
-  const { variants = [], fastest } = await doctor(place, {
+  const {
+    variants = [],
+    fastest,
+    lacksFp32Reference,
+  } = await doctor(place, {
     faults: [negated, tooLarge],
     trial: 'matrix products without TF32',
-    flags: ['--recipe=guarded.yaml'],
+    flags: ['--recipe=guarded.yaml', '--set=precision=bf16'],
   });
+  expect(lacksFp32Reference).toBe(false);
   expect(variants.map(({ flags, problem }) => [flags[0], problem])).toEqual([
     [undefined, null],
     ['--set=timestampedAllocator=true', expect.stringMatching(/gradients.*layer3\.1\.conv1\.weight/)],

@@ -42,7 +42,7 @@ export async function tryVariants(
   const interruption = new AbortController();
   const onWarning = (text: string): void => print(`  warning: ${text}`);
   const settings = { launchFlags, runs, timeoutSeconds, gpu: gpus[0] ?? null, signal: interruption.signal, onWarning };
-  const variants = variantFlags(gpus.length, hasNativeBf16(gpus), recipe);
+  const variants = variantFlags(gpus.length, hasNativeBf16(gpus), recipe, remedy);
   const results: VariantRun[] = [];
   const stopListening = onStopSignals(() => interruption.abort());
   try {

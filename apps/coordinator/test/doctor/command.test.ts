@@ -24,6 +24,7 @@ it.each<[Partial<DoctorFlags>, readonly string[]]>([
   [{ patience: '0' }, ['--patience', '0']],
   [{ recipe: 'face-r100' }, ['--recipe', '--gpus']],
   [{ gpus: true, data: 'faces' }, ['--data', '--recipe']],
+  [{ gpus: true, precision: 'fp32' }, ['--precision', '--recipe']],
   [{ gpus: true, recipe: 'face-r100', timeout: '0' }, ['--timeout', '0']],
 ])('refuses wrong flags, case %#', async (flags, named) => {
   await expect(doctor({ ...usual, ...flags })).rejects.toThrow(usageError(...named));

@@ -40,6 +40,7 @@ export interface DoctorFlags {
   readonly recipe?: string;
   readonly data?: string;
   readonly pretrained?: string;
+  readonly precision?: string;
   readonly set?: readonly string[];
   readonly plugin?: readonly string[];
   readonly timeout?: string;
@@ -88,6 +89,7 @@ export const command: Command<DoctorFlags> = {
       },
       { name: 'data', value: 'PATH', help: 'Training images, as for launch' },
       { name: 'pretrained', value: 'PATH', help: 'Pretrained weights, as for launch' },
+      { name: 'precision', value: 'TYPE', help: 'Precision of the recipe, as for launch' },
       SET,
       PLUGIN,
       { name: 'timeout', value: 'SECONDS', help: `Time for each variant; default: ${VARIANT_TIMEOUT_SECONDS}` },
@@ -153,9 +155,9 @@ function untestedPorts(portRange: string): Finding {
 
 /** Returns the training to try, or null without --recipe. @throws UsageError */
 function parseRecipeFlags(flags: DoctorFlags): RecipeTrial | null {
-  const { recipe, data, pretrained, set, plugin, timeout } = flags;
-  const launchFlags = Object.entries({ recipe, data, pretrained, set, plugin }).flatMap(([name, values = []]) =>
-    [values].flat().map((value) => `--${name}=${value}`),
+  const { recipe, data, pretrained, precision, set, plugin, timeout } = flags;
+  const launchFlags = Object.entries({ recipe, data, pretrained, precision, set, plugin }).flatMap(
+    ([name, values = []]) => [values].flat().map((value) => `--${name}=${value}`),
   );
   if (launchFlags.length === 0 && timeout === undefined) return null;
   if (recipe === undefined || flags.gpus !== true) {
@@ -191,7 +193,9 @@ async function tryGpus(print: (text: string) => void): Promise<TriedGpus> {
   }
   const where = gpus.length === 1 ? '1 GPU' : `${gpus.length} GPUs`;
   print(`Training a tiny network on ${where} and on the CPU. The first time, compiling kernels can take minutes.`);
-  const trial = await runGpuTrial(gpus);
+  const trial = await runGpuTrial(gpus, (flags) =>
+    print(`The check has failed. Repeating it ${flags.length === 0 ? 'unchanged' : `with ${flags.join(' ')}`}.`),
+  );
   const finding = trial.passed
     ? training.ok(
         `a tiny network reaches the same gradients, weights, running statistics and embeddings on ${where} as on the CPU`,

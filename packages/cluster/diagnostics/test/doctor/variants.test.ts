@@ -77,6 +77,13 @@ it('tries buckets only on several GPUs, and fp16 only without bf16', () => {
   expect(variantFlags(8, false, 'precision: fp16').at(-1)).toContain('--precision=fp32');
 });
 
+it('tries fp32 with XLA only if mixed precision is the one fault of the tiny networks', () => {
+  const fp32 = ['--precision=fp32'];
+  expect(variantFlags(1, true, '', fp32).at(-2)).toEqual(fp32);
+  for (const remedy of [[], null, ['--set=xla=false', ...fp32]])
+    expect(variantFlags(1, true, '', remedy)).not.toContainEqual(fp32);
+});
+
 it.each([true, false])('tries XLA unless the recipe is deterministic (%s)', (isDeterministic) => {
   const flags = variantFlags(1, true, `deterministic: ${isDeterministic}`).flat();
   expect(flags.includes('--set=xla=true')).toBe(!isDeterministic);
@@ -185,11 +192,11 @@ it('excuses erratic gradients only if the network is sensitive in fp32 too, and 
 
 it.each([
   ['fp32', sketchesOf([3, 4], { uses: { xla: false, bf16Buckets: false, mixedPrecision: true } })],
-  ['learning rate', [stepOf([tensor('update', 'fc.weight', [1e-7], { resolution: 1e-7 })])]],
+  ['learning rate.*no other variant confirms', [stepOf([tensor('update', 'fc.weight', [1e-7], { resolution: 1e-7 })])]],
 ])('warns of an agreement that proves little, and names the cause: %s', (cause, sketches) => {
   expect(findingOn(sketches, sketches)).toMatchObject({
     severity: 'warning',
-    text: expect.stringContaining(cause) as string,
+    text: expect.stringMatching(cause) as string,
   });
 });
 

@@ -69,8 +69,12 @@ const VOLTA_COMPUTE_CAPABILITY = 7;
  * Trains a tiny network with one worker on each device, and again with one worker on the CPU, and compares the results.
  *
  * @param devices - A null entry is a worker on the CPU, which lets tests run the comparison without a GPU.
+ * @param onRepeat - This is called each time the failed trials are repeated, with the flags that are tried.
  */
-export async function runGpuTrial(devices: readonly (Gpu | null)[]): Promise<GpuTrial> {
+export async function runGpuTrial(
+  devices: readonly (Gpu | null)[],
+  onRepeat?: (flags: readonly string[]) => void,
+): Promise<GpuTrial> {
   const gpus = devices.filter((device) => device !== null);
   const hasFp16 = gpus.every(({ capability }) => (capability ?? 0) >= VOLTA_COMPUTE_CAPABILITY);
   const precisionWithoutBf16 = hasFp16 ? 'fp16' : null;
@@ -92,6 +96,7 @@ export async function runGpuTrial(devices: readonly (Gpu | null)[]): Promise<Gpu
   const searchRemedy = async (expected: TrainingProbe): Promise<Pick<GpuTrial, 'remedy' | 'isIntermittent'>> => {
     const only = expected.trials.map(({ name }) => name);
     const passesWith = async (flags: readonly string[]): Promise<boolean> => {
+      onRepeat?.(flags);
       const overrides = Object.assign({}, ...flags.map((flag) => REMEDIES[flag]?.overrides)) as object;
       const again = await train(devices, { isReference: false, only, overrides });
       return 'found' in again && compareTrials(again.found, expected).every(({ passed }) => passed);

@@ -37,6 +37,8 @@ export interface Comparison {
   readonly fastest: Variant | null;
   /** The variant that would be `fastest`, if the tiny networks had not failed with all settings. */
   readonly fastestUnconfirmed: Variant | null;
+  /** The number of variants that agree with the reference, which is one of them, whatever the tiny networks have shown. */
+  readonly numAgreeing: number;
 }
 
 /** Rounding differences grow from step to step, so only the first ones are compared. */
@@ -54,11 +56,21 @@ const OPT_INS: ReadonlySet<string> = new Set(['--set=timestampedAllocator=true',
  *
  * @param hasBf16 - Whether the GPUs compute in bf16, which is then the default.
  * @param recipe - The user's recipe as YAML.
+ * @param remedy - The flags without which the tiny networks were wrong.
  */
-export function variantFlags(numGpus: number, hasBf16: boolean, recipe: string = ''): string[][] {
+export function variantFlags(
+  numGpus: number,
+  hasBf16: boolean,
+  recipe: string = '',
+  remedy: GpuTrial['remedy'] = [],
+): string[][] {
   const hasTimestampedAllocator = /^timestampedAllocator: true/m.test(recipe);
   const mayUse16Bits = hasBf16 || /^precision: \w+16/m.test(recipe);
-  const [withoutXla, float32Buckets] = ['--set=xla=false', '--set=collective.bf16Buckets=null'];
+  const [fp32, withoutXla, float32Buckets] = [
+    '--precision=fp32',
+    '--set=xla=false',
+    '--set=collective.bf16Buckets=null',
+  ];
   const variants = [
     [],
     ...(hasTimestampedAllocator ? [[]] : [['--set=timestampedAllocator=true']]),
@@ -67,7 +79,9 @@ export function variantFlags(numGpus: number, hasBf16: boolean, recipe: string =
     [withoutXla],
     // A single GPU has no buckets.
     ...(hasBf16 && numGpus > 1 ? [[float32Buckets], [withoutXla, float32Buckets]] : []),
-    ...(mayUse16Bits ? [['--precision=fp32', withoutXla, float32Buckets]] : []),
+    // If only mixed precision is faulty, the run need not give up XLA as well.
+    ...(mayUse16Bits && remedy?.join() === fp32 ? [[fp32]] : []),
+    ...(mayUse16Bits ? [[fp32, withoutXla, float32Buckets]] : []),
   ];
   const defaultAllocator = hasTimestampedAllocator ? ['--set=timestampedAllocator=false'] : [];
   return variants.map((flags, index) => (index === 0 ? flags : [...flags, ...defaultAllocator]));
@@ -117,6 +131,7 @@ export function compareVariants(runs: readonly VariantRun[], remedy: GpuTrial['r
     lacksFp32Reference: reference?.sketches[0]?.uses.mixedPrecision === true,
     fastest: fastestOf(variants),
     fastestUnconfirmed: remedy === null ? fastestOf(compared) : null,
+    numAgreeing: compared.filter(({ problem }) => problem === null).length,
   };
 }
 

@@ -72,6 +72,11 @@ const MAX_WARNINGS = 20;
 /** The driver frees a GPU's memory only when its process has gone, and one that hangs in the driver may never go. */
 const EXIT_WAIT_MS = 30_000;
 
+/** `--set` wins over `--precision` wherever it stands, but a variant's precision must replace the user's. */
+function asSet(flag: string): string {
+  return flag.replace(/^--precision=/, '--set=precision=');
+}
+
 /** Trains the first steps of a real `launch` with a variant's flags, and then kills it and removes its folder. */
 export async function runVariant(flags: readonly string[], settings: RunSettings): Promise<VariantRun> {
   const { launchFlags, runs, gpu, timeoutSeconds, signal, onWarning, maxSteps = MAX_STEPS } = settings;
@@ -79,7 +84,7 @@ export async function runVariant(flags: readonly string[], settings: RunSettings
   const folder = mkdtempSync(join(runs, '.doctor-'));
   const ownFlags = ['--standalone', '--log-format=json', `--steps=${maxSteps}`, `--run-dir=${join(folder, 'run')}`];
   // A backbone that is frozen at first would take no part in the steps that are compared and timed.
-  const allFlags = [...ownFlags, ...launchFlags, '--set=freezeBackbone.steps=0', ...flags];
+  const allFlags = [...ownFlags, ...launchFlags, '--set=freezeBackbone.steps=0', ...flags].map(asSet);
   const timeouts = Object.entries(MIN_TIMEOUTS).map(([name, seconds]): [string, string] => [
     name,
     String(Math.max(seconds, Number(process.env[name]) || 0)),

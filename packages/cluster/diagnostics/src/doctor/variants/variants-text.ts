@@ -8,7 +8,8 @@ export function variantName(flags: readonly string[]): string {
 }
 
 /** Says which flags to train with. It is an error if the recipe does not work as it is. */
-export function variantsFinding({ variants, fastest, fastestUnconfirmed, lacksFp32Reference }: Comparison): Finding {
+export function variantsFinding(comparison: Comparison): Finding {
+  const { variants, fastest, fastestUnconfirmed, numAgreeing, lacksFp32Reference } = comparison;
   const recipe = check('gpu recipe');
   const problem = readable(variants[0]?.problem ?? '', 500);
   if (fastestUnconfirmed !== null)
@@ -18,9 +19,7 @@ export function variantsFinding({ variants, fastest, fastestUnconfirmed, lacksFp
   if (fastest === null && variants.some(({ isUnverified }) => isUnverified))
     return recipe.error(`no variant of the recipe could be confirmed; without further flags, ${problem}`);
   if (fastest === null) return recipe.error(`no variant of the recipe works; without further flags, ${problem}`);
-  const agrees = ({ problem: own, isUnverified, parts }: Variant): boolean =>
-    own === null || (isUnverified && parts.length > 0 && parts.every(({ passed }) => passed));
-  const isAlone = fastest.difference === null && variants.filter(agrees).length === 1;
+  const isAlone = fastest.difference === null && numAgreeing === 1;
   const flags = `${fastest.flags.length === 0 ? '' : 'the flags '}${variantName(fastest.flags)}`;
   const choice = isAlone
     ? `the most cautious variant that trains has ${flags}, but no other variant confirms its results; ${timingOf(fastest)}`
