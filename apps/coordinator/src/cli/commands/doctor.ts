@@ -194,7 +194,7 @@ async function tryGpus(print: (text: string) => void): Promise<TriedGpus> {
   const where = gpus.length === 1 ? '1 GPU' : `${gpus.length} GPUs`;
   print(`Training a tiny network on ${where} and on the CPU. The first time, compiling kernels can take minutes.`);
   const trial = await runGpuTrial(gpus, (flags) =>
-    print(`The check has failed. Repeating it ${flags.length === 0 ? 'unchanged' : `with ${flags.join(' ')}`}.`),
+    print(`Repeating the failed trials ${flags.length === 0 ? 'unchanged' : `with ${flags.join(' ')}`}.`),
   );
   const finding = trial.passed
     ? training.ok(
