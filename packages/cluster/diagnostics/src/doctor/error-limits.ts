@@ -78,11 +78,13 @@ export function recipeLimits(roundsProducts: boolean, sensitivity: number): Step
 /**
  * Returns whether a network amplifies rounding errors so much that healthy hardware may give this error, although it is above the limit.
  *
- * @param noise - The sensitivity in 16 bits. A fault could raise it, so it counts only up to a multiple of the reference's.
+ * @param noise - The sensitivity in 16 bits. If the images differ little from each other, the activations' rounding makes it ten times the
+ * reference's. A fault could raise it too, so it counts only up to a bound.
  * @param isScaled - Whether a tensor is a wrong multiple of the reference's, which takes more noise to explain.
  */
 export function mayBeRounding(error: number, noise: number, sensitivity: number, isScaled: boolean): boolean {
-  const credible = Math.min(noise, 6 * sensitivity);
-  // Above a sensitivity of 0.25, the widest limits leave little room.
-  return credible > (isScaled ? 0.5 : 0.25) && error < Math.min(1.5 * credible, 1.7);
+  const credible = Math.min(noise, Math.max(0.5, 6 * sensitivity));
+  // Above this noise, the limits leave little room.
+  const harmless = isScaled ? 0.5 : Math.min(0.25, recipeLimits(true, sensitivity).backward.whole / 2);
+  return credible > harmless && error < Math.min(1.5 * credible, 1.7);
 }

@@ -191,6 +191,16 @@ it('excuses erratic gradients only if the network is sensitive in fp32 too, and 
 });
 
 it.each([
+  [0.3, 0.33, 'warning'],
+  [0.22, 0.18, 'warning'],
+  [0.3, 0.06, 'error'],
+  [0.6, 0.33, 'error'],
+])('judges an error of %d where only the 16-bit run is sensitive, by %d', (error, sensitivity, severity) => {
+  const inFp32 = sketchesOf([1, 0], { sensitivity: 0.03, roundsProducts: false });
+  expect(findingOn(sketchesOf([1, error], { sensitivity }), inFp32).severity).toBe(severity);
+});
+
+it.each([
   ['fp32', sketchesOf([3, 4], { uses: { xla: false, bf16Buckets: false, mixedPrecision: true } })],
   ['learning rate.*no other variant confirms', [stepOf([tensor('update', 'fc.weight', [1e-7], { resolution: 1e-7 })])]],
 ])('warns of an agreement that proves little, and names the cause: %s', (cause, sketches) => {
