@@ -174,6 +174,31 @@ const CASES: readonly Case[] = [
     part: 'gradients',
     remedy: null,
   },
+  {
+    what: 'doubled results of the collective ops in a compiled pass',
+    code: /(trace\d*)\.xla\.cutAtCollective\(\);\s+return addOp\d*\([^)]*\)/,
+    replacement: '$&.map((n) => ($1.xla.isInWholePass ? $1.graph.add1("AddV2", [n, n], []) : n))',
+    trial: XLA,
+    part: 'gradients',
+    remedy: WITHOUT_XLA,
+    numGpus: 2,
+  },
+  {
+    what: 'embeddings that all come from the first batch',
+    code: /(\.run\(\{ \.\.\.inUse, images: )(padded\d*)/,
+    replacement: '$1(globalThis.firstBatch ??= $2)',
+    trial: PLAIN,
+    part: 'embeddings',
+    remedy: null,
+  },
+  {
+    what: 'a batch norm that assumes square images',
+    code: /(const count\d* = )x\.size \/ scale\d*\.size(;\s+const standardized)/,
+    replacement: '$1x.shape[0] * x.shape[2] ** 2$2',
+    trial: XLA,
+    part: 'gradients',
+    remedy: WITHOUT_XLA,
+  },
 ];
 
 it('passes healthy GPUs that have only fp16', async () => {

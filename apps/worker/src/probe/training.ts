@@ -1,4 +1,5 @@
 import type { Group } from '@circlet/collective';
+import { numElements } from '@circlet/common';
 import { type ImageBatch, keyedRandom } from '@circlet/data';
 import type { StepSketch, TensorSketch } from '@circlet/protocol/internal';
 import { applyOverrides, type OverrideValue, parseRecipe, type Recipe } from '@circlet/recipe';
@@ -53,6 +54,8 @@ const IMAGES_PER_CLASS = 4;
 /** The class weights have enough values for a bf16 bucket, and their odd number makes that bucket need padding. */
 const NUM_CLASSES = 257;
 const SIDE = 16;
+/** The images are embedded in several batches, of which the last needs padding. */
+const EMBEDDING_BATCH = 6;
 
 /**
  * This IResNet10 has 8 to 64 channels. It uses the same ops as IResNet100, and its gradients fill several buckets.
@@ -100,6 +103,11 @@ const VIT_RATE_FACTORS = [
   ...[1, 2, 4, 5, 6, 7, 8, 9, 10].map((block) => ({ layer: `blocks.${block}`, factor: 0 })),
 ];
 
+const BOTH_LOSSES = [
+  { kind: 'class-circle', gamma: 16, margin: 0.25 },
+  { kind: 'pair-circle', gamma: 16, margin: 0.4 },
+];
+
 const WITHOUT_OPTIMIZATIONS = { precision: 'fp32', xla: false, 'collective.bf16Buckets': null, 'model.recompute': [] };
 
 const TF32_TRIAL = 'matrix products without TF32';
@@ -114,28 +122,34 @@ function trialsOf({ mixedPrecision }: TrialSettings): Record<string, Overrides> 
     'replicated head, activation checkpointing': {
       ...buckets,
       'model.recompute': [2, 3],
+      // With two micro-batches on each GPU, a pair loss needs gradient caching, whose two passes must share a dropout mask.
+      losses: BOTH_LOSSES,
+      'batch.shardSize': IMAGES_PER_GPU / 2,
+      'model.dropout': 0.2,
       'optimizer.nesterov': true,
+      // The class weights are small, so only a strong decay shows in their update.
+      'optimizer.weightDecay': 0.5,
+      'optimizer.headDecayFloor': 0.005,
       movingAverage: { decay: 0.5 },
     },
     'sharded head, pair loss, SyncBatchNorm': {
+      ...buckets,
       // Deterministic runs take this path, and so do the fallback from XLA and the reference of `doctor --recipe`.
       xla: false,
       'head.sharded': true,
       'model.batchNorm': 'synchronised',
-      losses: [
-        { kind: 'class-circle', gamma: 16, margin: 0.25 },
-        { kind: 'pair-circle', gamma: 16, margin: 0.4 },
-      ],
+      losses: BOTH_LOSSES,
       optimizer: { ...ADAM, kind: 'adam', weightDecay: 0.02 },
     },
     ...(mixedPrecision === null ? {} : { 'mixed precision': { ...buckets, precision: mixedPrecision } }),
-    // With two micro-batches on each GPU, a sharded head needs gradient caching, whose two passes must share a dropout mask.
+    // With one micro-batch on each GPU, the head's collective ops lie within the compiled pass.
     'xla: true, sharded head': {
       xla: true,
       'head.sharded': true,
       'model.dropout': 0.2,
       'optimizer.rateFactors': FROZEN_STAGES,
-      'batch.shardSize': IMAGES_PER_GPU / 2,
+      // A kernel could mistake the height for the width, or assume that they are even.
+      'model.inputShape': [21, 17, 3],
     },
     'ViT with fused GELU, LayerNorm and softmax': {
       model: VIT,
@@ -144,10 +158,18 @@ function trialsOf({ mixedPrecision }: TrialSettings): Record<string, Overrides> 
     },
     'ResNet with pooling and frozen batch norm': {
       model: RESNET,
+      'batch.shardSize': IMAGES_PER_GPU / 2,
       precision: mixedPrecision ?? 'fp32',
       losses: [{ kind: 'pair-circle', gamma: 16, margin: 0.4 }],
       // Its last layer's weights are small, so a larger step would amplify the rounding errors.
-      optimizer: { ...ADAM, kind: 'adam', learningRate: 2e-5, weightDecay: 0.02, rateFactors: FROZEN_STAGES },
+      optimizer: {
+        ...ADAM,
+        kind: 'adam',
+        learningRate: 2e-5,
+        weightDecay: 0.02,
+        clipHead: false,
+        rateFactors: FROZEN_STAGES,
+      },
     },
   };
 }
@@ -207,35 +229,42 @@ async function train(engine: Engine, group: Group, recipe: Recipe): Promise<Omit
     const pending = await sketcher.gradients(own, undefined, undefined, next && Promise.resolve(next));
     losses.push(pending.loss);
     const sketch = await sketcher.apply(pending);
-    const embeddings = next === undefined ? await sketchEmbeddings(engine, trainer, recipe) : [];
+    const embeddings = await sketchEmbeddings(engine, trainer, recipe);
     steps.push({ ...sketch, tensors: [...sketch.tensors, ...embeddings] });
   }
   return { precision: recipe.precision, backbone, losses, steps, weightsHash: await trainer.weightsHash() };
 }
 
-/** Embeds new images as a run's validation does, and as the commands do with a saved model. */
+/**
+ * Embeds new images in one of two ways, because each costs two more graphs. A validation follows every step, since it must see the
+ * new weights. A saved model embeds after the last step.
+ */
 async function sketchEmbeddings(engine: Engine, trainer: Trainer, recipe: Recipe): Promise<TensorSketch[]> {
-  if (recipe.model.batchNorm !== 'frozen') await debiasStatistics(trainer, recipe);
+  const validates = recipe.movingAverage !== null;
+  const firstStep = validates ? 1 : NUM_STEPS;
+  if (trainer.step < firstStep) return [];
+  if (trainer.step === firstStep && recipe.model.batchNorm !== 'frozen') await debiasStatistics(trainer, recipe);
   const { images, labels } = microBatch(recipe, NUM_STEPS, 0);
-  // Each way costs two more graphs, so a trial takes only one of them.
-  if (recipe.movingAverage !== null)
-    return [await sketchTensor('embeddings', 'validation', await trainer.embed(images, labels.length))];
+  if (validates)
+    return [
+      await sketchTensor('embeddings', 'validation', await trainer.embed(images, labels.length, EMBEDDING_BATCH)),
+    ];
   using model = await frozenEmbedder(engine, recipe, await readWeightsOf(trainer, 'backbone'), recipe.name);
   // A single image has a graph of its own kind.
-  const batchSize = recipe.model.batchNorm === 'synchronised' ? 1 : IMAGES_PER_GPU;
+  const batchSize = recipe.model.batchNorm === 'synchronised' ? 1 : EMBEDDING_BATCH;
   return [await sketchTensor('embeddings', 'a saved model', await model.embed(images, labels.length, batchSize))];
 }
 
 /** Returns noisy images whose brightness tells their class. They depend only on the seed, the step and the micro-batch's index. */
-function microBatch({ seed, batch }: Recipe, step: number, index: number): ImageBatch {
+function microBatch({ seed, batch, model }: Recipe, step: number, index: number): ImageBatch {
   const random = keyedRandom(seed, step, index);
   const size = batch.shardSize ?? IMAGES_PER_GPU;
   const classesInBatch = batch.global / IMAGES_PER_CLASS;
   const items = Int32Array.from({ length: size }, (_, sample) => index * size + sample);
   // The labels are spread over all classes, so that each shard of the head gets some.
   const labels = items.map((item) => ((item % classesInBatch) * NUM_CLASSES) / classesInBatch);
-  const bytesPerImage = SIDE * SIDE * 3;
-  // The shape is [size, SIDE, SIDE, 3]. The class and the noise each add less than 128 to a pixel.
+  const bytesPerImage = numElements(model.inputShape);
+  // The shape is [size, H, W, 3]. The class and the noise each add less than 128 to a pixel.
   const images = Uint8Array.from(
     { length: size * bytesPerImage },
     (_, at) => 128 * ((labels[Math.floor(at / bytesPerImage)] as number) / NUM_CLASSES + random.unit()),
