@@ -74,6 +74,12 @@ describe('the status of a run', () => {
     expect(runStatusOf(folder, recipe)).toBe('begun');
   });
 
+  it('is begun if another release has left the state of a killed coordinator', async () => {
+    const folder = await put('earlier', { recipe: formatRecipe(recipe), hasEnded: false });
+    stateFile(folder, 1, '0.3.0', () => undefined).write(stateWith([]));
+    expect(runStatusOf(folder, recipe)).toBe('begun');
+  });
+
   it('is an error for another recipe or other files, which stay untouched', async () => {
     const folder = await put('other', { recipe: formatRecipe(applyOverrides(recipe, { epochs: 5 })) });
     expect(() => runStatusOf(folder, recipe)).toThrow(usageError('--out', folder, 'epochs', 5, recipe.epochs));

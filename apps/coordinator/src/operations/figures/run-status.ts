@@ -9,6 +9,7 @@ import { readStoredReport } from '../../cluster/report/run-files-format.ts';
 import { STATE_FILE_NAME } from '../../cluster/run-folder/file-names.ts';
 import { withBatchOrder } from '../../cluster/settings/batch-order.ts';
 import { readStoredRecipe } from '../../cluster/settings/effective-recipe.ts';
+import { StateVersionError } from '../../errors.ts';
 
 /**
  * The status of a run that `circlet figures` trains to redraw the paper's plots. `kept` means finished. An unfinished
@@ -56,7 +57,13 @@ export function recipeOfAnyRun(out: string): Recipe | null {
 /** Returns whether the run's workers are alive, using the state file that its coordinator keeps until the end. */
 function isTraining(folder: string): boolean {
   if (!readdirSync(folder).some((name) => STATE_FILE_NAME.test(name))) return false;
-  const { state } = readState(folder, CIRCLET_VERSION);
-  const tree = hostProcessTree();
-  return state.processes.some((worker) => tree.isAlive(worker));
+  try {
+    const { state } = readState(folder, CIRCLET_VERSION);
+    const tree = hostProcessTree();
+    return state.processes.some((worker) => tree.isAlive(worker));
+  } catch (error) {
+    // A killed run of another release must still resume. If that run does train, its folder's lock refuses the resume.
+    if (error instanceof StateVersionError) return false;
+    throw error;
+  }
 }
