@@ -15,7 +15,9 @@ export const teacherSchema: z.ZodType<TeacherRecipe> = z.strictObject({
   sha256: z
     .string()
     .optional()
-    .describe("Hash of the teacher's weights file, or of a checkpoint's state.json. Circlet sets it."),
+    .describe(
+      "Hash of the teacher's weights file without large class weights, or of a checkpoint's state.json. Circlet sets it.",
+    ),
 });
 
 /** Returns the loss by which a recipe learns from its teacher, or null if it has no teacher. */

@@ -73,7 +73,7 @@ export async function convertWeights(
   const { buildNetwork } = await import('@circlet/training/network');
   const namingScheme = oneOf('--names', flags.names, ['auto', ...WEIGHT_NAMES]);
   const network = buildNetwork(recipe.model, recipe.seed);
-  const file = await readWeights(isHubUrl(source) ? new HubModel(source, { log }) : source);
+  const file = await readWeights(isHubUrl(source) ? new HubModel(source, { log }) : source, { classWeights: false });
   if (FACES in file.metadata && recipe.data.faces === undefined) {
     throw new UsageError(
       `${flags.weights} expects aligned faces. Import it with --faces to take raw photos, or with --set=data.faces=false if you align them yourself.`,

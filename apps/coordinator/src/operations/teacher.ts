@@ -1,7 +1,7 @@
 import { realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileDigest } from '@circlet/checkpoint';
-import { rawWeightsNote } from '@circlet/checkpoint/internal';
+import { rawWeightsNote, teacherSha256 } from '@circlet/checkpoint/internal';
 import { expandHome, UsageError } from '@circlet/common';
 import { type OverrideValue, overrideWritten, type WrittenRecipe } from '@circlet/recipe';
 import type { PretrainedOptions } from './pretrained/pretrained-model.ts';
@@ -33,10 +33,14 @@ export async function withTeacher(
 ): Promise<WrittenRecipe> {
   const { teacher } = recipe;
   if (teacher == null) return recipe;
-  const found = await findTeacher(teacher.model, log, (isNamedByFlag ? undefined : teacher.sha256) ?? resumedHash);
+  const pinned = (isNamedByFlag ? undefined : teacher.sha256) ?? resumedHash;
+  const found = await findTeacher(teacher.model, log, pinned);
   const { source, checkpoint, recipe: own } = found;
   // A checkpoint's state.json has its recipe, and the checksums of its weights and its EMA.
-  const { sha256 } = await fileDigest(checkpoint === null ? source : join(checkpoint, 'state.json'), false);
+  const sha256 =
+    checkpoint === null
+      ? await teacherSha256(source, pinned)
+      : (await fileDigest(join(checkpoint, 'state.json'), /* fromDisk */ false)).sha256;
   if (!isNamedByFlag && teacher.sha256 !== undefined && sha256 !== teacher.sha256) {
     throw new UsageError(
       `The teacher ${source} has changed since this recipe was stored. Restore it, or accept the new one with --teacher=${source}.`,

@@ -38,7 +38,7 @@ export async function readInitialWeights(
   { model, seed }: Pick<Recipe, 'model' | 'seed'>,
   log: Logger,
 ): Promise<{ readonly tensors: TensorMap; readonly isForeign: boolean }> {
-  const file = await readWeights(isHubUrl(source) ? new HubModel(source, { log }) : source);
+  const file = await readWeights(isHubUrl(source) ? new HubModel(source, { log }) : source, { classWeights: false });
   const isForeign = file.metadata['format'] !== 'circlet';
   const matched = await matchWeights(file, buildNetwork(model, seed), 'auto', seed).catch((error: unknown) => {
     throw error instanceof WeightsMismatchError && !isForeign ? withRecipeOfRun(error, source) : error;

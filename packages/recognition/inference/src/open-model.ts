@@ -109,7 +109,7 @@ function fastestPrecision(): Recipe['precision'] {
 
 /** @throws CheckpointMissingError, CheckpointDamagedError */
 export async function readEmbeddingTensors(model: string | ModelFiles): Promise<EmbeddingTensors> {
-  return (await readModelTensors(typeof model === 'string' ? locateModel(model) : model, affectsEmbeddings)).tensors;
+  return (await readModelTensors(typeof model === 'string' ? locateModel(model) : model)).tensors;
 }
 
 interface EngineOptions {
@@ -186,7 +186,7 @@ export function untrainedModel(recipe: Recipe, { directory, threads }: EngineOpt
 /** Loads the weights of the file `path` into a trainer. @throws CheckpointArchitectureError if they do not fit */
 export async function loadWeights(trainer: Trainer, path: string, tensors: EmbeddingTensors): Promise<void> {
   const state = await trainer.snapshot();
-  const expected = shapesOf(modelTensors(state)).filter(({ name }) => affectsEmbeddings(name));
+  const expected = shapesOf(modelTensors(state)).filter(({ name }) => name !== HEAD);
   mustMatchTensors(path, expected, shapesOf(tensors));
   await trainer.restore({ step: 0, tensors: new Map([...state.tensors, ...tensors]) });
 }
@@ -239,11 +239,6 @@ function hashWith(plugin: string | undefined, { model, data }: Recipe, tensors: 
     hash.update(new Uint8Array(values.buffer, values.byteOffset, values.byteLength));
   }
   return hash.digest('hex');
-}
-
-/** The class weights, which may take gigabytes, do not affect the embeddings. */
-function affectsEmbeddings(name: string): boolean {
-  return name !== HEAD;
 }
 
 function shapesOf(tensors: ReadonlyMap<string, { readonly shape: readonly number[] }>): ExpectedTensor[] {

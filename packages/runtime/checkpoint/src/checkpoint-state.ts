@@ -87,6 +87,7 @@ function validateFields(path: string, body: Readonly<Record<string, unknown>>): 
 function fileDigestOf(files: unknown, name: string): FileDigest | null {
   const digest = isRecord(files) ? files[name] : undefined;
   if (!isRecord(digest)) return null;
-  const { bytes, sha256 } = digest;
-  return isCount(bytes) && typeof sha256 === 'string' && /^[0-9a-f]{64}$/.test(sha256) ? { bytes, sha256 } : null;
+  const { bytes, sha256, networkSha256 } = digest;
+  if (!isCount(bytes) || typeof sha256 !== 'string' || !/^[0-9a-f]{64}$/.test(sha256)) return null;
+  return { bytes, sha256, ...(typeof networkSha256 === 'string' && { networkSha256 }) };
 }

@@ -7,7 +7,9 @@ export {
   type ModelFiles,
   rawWeightsNote,
   readModelTensors,
+  teacherSha256,
 } from './model-files.ts';
+export { isClassWeights } from './class-weights.ts';
 export { decodeState } from './checkpoint-state.ts';
 export { LOCK_FILE, MODEL_WAIT_PHASE, PRETRAINED_FILE } from './transfer/messages.ts';
 export { PERMIT_NAME, revokePermits } from './transfer/permit.ts';

@@ -11,10 +11,12 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { readTextFile } from '@circlet/common';
 import { decodeState } from './checkpoint-state.ts';
+import { isClassWeights } from './class-weights.ts';
 import { CheckpointDamagedError } from './errors.ts';
+import { fileDigest } from './file-digest.ts';
 import { MAX_POINTER_BYTES, MAX_STATE_BYTES } from './limits.ts';
 import { readState } from './read-checkpoint.ts';
-import { readSafetensors, type SafetensorsFile } from './safetensors-read.ts';
+import { networkSha256Of, readSafetensors, type SafetensorsFile } from './safetensors-read.ts';
 import { MODEL_FILE } from './transfer/messages.ts';
 
 const OPTIMIZER_FILE = 'optimizer.safetensors';
@@ -84,12 +86,12 @@ export function rawWeightsNote({ source, path, checkpoint }: ModelFiles): string
 }
 
 /**
- * Reads a model's tensors. Those of a checkpoint are verified by their checksums.
+ * Reads a model's tensors, by default without its class weights. Those of a checkpoint are verified by their checksums.
  * @throws CheckpointMissingError, CheckpointDamagedError
  */
 export async function readModelTensors(
   { source, path, checkpoint }: ModelFiles,
-  isWanted: (name: string) => boolean = () => true,
+  isWanted: (name: string) => boolean = (name) => !isClassWeights(name),
 ): Promise<SafetensorsFile> {
   if (checkpoint === null) return await readSafetensors(path, undefined, isWanted);
   const { files } = await readState(checkpoint);
@@ -104,6 +106,19 @@ export async function readModelTensors(
   // Frozen layers have no EMA, and running statistics have one only with `ema.buffers`.
   const tensors = new Map([...raw.tensors].map(([name, tensor]) => [name, averages.get(EMA_PREFIX + name) ?? tensor]));
   return { ...raw, tensors };
+}
+
+/**
+ * Returns the hash by which a run pins a model's file as its teacher. Class weights that take most of the file are left out.
+ *
+ * @param pinned - A stored hash. It is returned if it is that of the whole file, which earlier releases stored.
+ * @throws CheckpointMissingError, CheckpointDamagedError
+ */
+export async function teacherSha256(path: string, pinned?: string): Promise<string> {
+  const ofNetwork = await networkSha256Of(path);
+  if (ofNetwork !== undefined && (pinned === undefined || pinned === ofNetwork)) return ofNetwork;
+  const { sha256 } = await fileDigest(path, /* fromDisk */ false);
+  return sha256 === pinned ? sha256 : (ofNetwork ?? sha256);
 }
 
 function hasEma(checkpoint: string): boolean {

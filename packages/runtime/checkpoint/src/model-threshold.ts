@@ -4,7 +4,7 @@ import { type Threshold, thresholdFromMetadata, thresholdMetadata } from '@circl
 import { CheckpointDamagedError, CheckpointWriteError } from './errors.ts';
 import { MAX_HEADER_BYTES } from './limits.ts';
 import { decodeHeader, frameHeader } from './safetensors-header.ts';
-import { writeFlushed } from './safetensors-write.ts';
+import { writeChunks } from './safetensors-write.ts';
 
 // A model's threshold is the cosine similarity from which two images count as the same. It is stored in the metadata of
 // the safetensors header, so it cannot be separated from the weights that it belongs to.
@@ -43,7 +43,7 @@ export async function writeModelMetadata(path: string, entries: Readonly<Record<
     yield* createReadStream(path, { start: 8 + json.length, highWaterMark: 2 ** 20 });
   }
   try {
-    await replaceFile(path, (partial) => writeFlushed(partial, pieces));
+    await replaceFile(path, (partial) => writeChunks(partial, pieces));
   } catch (cause) {
     throw new CheckpointWriteError(path, cause);
   }

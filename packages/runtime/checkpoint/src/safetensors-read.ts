@@ -1,9 +1,10 @@
 import { createHash, type Hash } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
 import { numElements } from '@circlet/common';
+import { isClassWeights, isMostlyClassWeights } from './class-weights.ts';
 import { CheckpointDamagedError, CheckpointMissingError } from './errors.ts';
 import { MAX_HEADER_BYTES } from './limits.ts';
-import { decodeHeader, type NamedTensor, type TensorEntry } from './safetensors-header.ts';
+import { decodeHeader, type NamedTensor, type SafetensorsHeader, type TensorEntry } from './safetensors-header.ts';
 import type { FileDigest } from './safetensors-write.ts';
 import { decodeValues } from './tensor-values.ts';
 
@@ -27,7 +28,9 @@ export const PIECE_VALUES: number = 2 ** 20;
 export interface ScanOptions {
   /** The file counts as damaged unless it has this size and checksum. */
   readonly expected?: FileDigest;
-  /** Receives the names and shapes, in file order, before any value is read. It may throw. */
+  /** Selects the tensors, by name and the file's metadata. Others are read only if the checksum needs them. */
+  readonly isWanted?: (name: string, metadata: SafetensorsFile['metadata']) => boolean;
+  /** Receives the names and shapes of the wanted tensors, in file order, before any value is read. It may throw. */
   readonly inspect?: (entries: readonly Pick<StoredTensor, 'name' | 'shape'>[]) => void;
 }
 
@@ -44,17 +47,15 @@ export async function readSafetensors(
 ): Promise<SafetensorsFile> {
   const tensors = new Map<string, NamedTensor>();
   const onTensor = async ({ name, shape, pieces }: StoredTensor): Promise<void> => {
-    const values = new Float32Array(isWanted(name) ? numElements(shape) : 0);
+    const values = new Float32Array(numElements(shape));
     let offset = 0;
     for await (const piece of pieces) {
-      // An unwanted tensor is read too, because the file is read and hashed in sequence.
-      if (values.length === 0) continue;
       values.set(piece, offset);
       offset += piece.length;
     }
-    if (isWanted(name)) tensors.set(name, { shape, values });
+    tensors.set(name, { shape, values });
   };
-  const metadata = await scanSafetensors(path, onTensor, expected === undefined ? {} : { expected });
+  const metadata = await scanSafetensors(path, onTensor, { isWanted, ...(expected && { expected }) });
   return { tensors, metadata };
 }
 
@@ -67,39 +68,77 @@ export async function readSafetensors(
 export async function scanSafetensors(
   path: string,
   onTensor: (tensor: StoredTensor) => Promise<void>,
-  { expected, inspect }: ScanOptions = {},
+  { expected, isWanted = () => true, inspect }: ScanOptions = {},
 ): Promise<Readonly<Record<string, string>>> {
-  await using file = await open(path, 'r').catch((cause: unknown) => {
+  await using file = await openFile(path, expected);
+  const hash = expected === undefined ? null : createHash('sha256');
+  const { entries, metadata, read } = await readHeader(file, path, hash, expected?.bytes);
+  const wanted = new Set(entries.filter(({ name }) => isWanted(name, metadata)));
+  inspect?.([...wanted]);
+  const needsClassWeights = [...wanted].some(({ name }) => isClassWeights(name));
+  const networkSha256 = needsClassWeights ? undefined : expected?.networkSha256;
+  const isHashed = (name: string): boolean => hash !== null && !(networkSha256 !== undefined && isClassWeights(name));
+  for (const entry of entries) {
+    if (wanted.has(entry)) await onTensor({ ...entry, pieces: readPieces(entry, read) });
+    else if (isHashed(entry.name)) await readToHash(entry, read);
+  }
+  const [sha256, expectedSha256] = [hash?.digest('hex'), networkSha256 ?? expected?.sha256];
+  if (sha256 !== expectedSha256) {
+    const scope = networkSha256 === undefined ? '' : ' without the class weights';
+    throw new CheckpointDamagedError(path, `its SHA-256${scope} should be ${expectedSha256}, it is ${sha256}`);
+  }
+  return metadata;
+}
+
+/**
+ * Returns the SHA-256 of a file's header and of all its tensors but the class weights. It returns undefined unless
+ * those take most of the file, because the checksum of the whole file then costs at most twice as much.
+ * @throws CheckpointMissingError, CheckpointDamagedError
+ */
+export async function networkSha256Of(path: string): Promise<string | undefined> {
+  await using file = await openFile(path);
+  const hash = createHash('sha256');
+  const { entries, read } = await readHeader(file, path, hash);
+  if (!isMostlyClassWeights(entries)) return undefined;
+  for (const entry of entries) if (!isClassWeights(entry.name)) await readToHash(entry, read);
+  return hash.digest('hex');
+}
+
+function openFile(path: string, expected?: FileDigest): Promise<FileHandle> {
+  return open(path, 'r').catch((cause: unknown) => {
     if (!isMissing(cause)) throw cause;
     if (expected === undefined) throw new CheckpointMissingError(path, { cause });
     throw new CheckpointDamagedError(path, 'it is missing', { cause });
   });
+}
+
+/** Fills an array with the bytes at an offset from the end of the header, and adds them to the file's hash. */
+type Read = (into: Uint8Array, offset: number) => Promise<void>;
+
+/** The file begins with the header's length as a little-endian u64. */
+async function readHeader(
+  file: FileHandle,
+  path: string,
+  hash: Hash | null,
+  expectedBytes?: number,
+): Promise<SafetensorsHeader & { readonly read: Read }> {
   const stats = await file.stat();
   if (!stats.isFile()) throw new CheckpointDamagedError(path, 'it is not a file');
   const { size } = stats;
-  if (expected !== undefined && size !== expected.bytes) {
-    throw new CheckpointDamagedError(path, `it should have ${expected.bytes} bytes, it has ${size}`);
+  if (expectedBytes !== undefined && size !== expectedBytes) {
+    throw new CheckpointDamagedError(path, `it should have ${expectedBytes} bytes, it has ${size}`);
   }
-  const hash = createHash('sha256');
-  const read: Read = (into) => readAndHash(file, path, into, hash);
-  const [json, dataBytes] = await readHeader(path, size, read);
-  const header = decodeHeader(path, json, dataBytes);
-  inspect?.(header.entries);
-  for (const entry of header.entries) await onTensor({ ...entry, pieces: readPieces(entry, read) });
-  const sha256 = hash.digest('hex');
-  if (expected !== undefined && sha256 !== expected.sha256) {
-    throw new CheckpointDamagedError(path, `its SHA-256 should be ${expected.sha256}, it is ${sha256}`);
-  }
-  return header.metadata;
-}
-
-type Read = (into: Uint8Array) => Promise<void>;
-
-/** The file begins with the header's length as a little-endian u64. `dataBytes` counts the bytes after the header. */
-async function readHeader(path: string, size: number, read: Read): Promise<[json: Uint8Array, dataBytes: number]> {
   if (size < 8) throw new CheckpointDamagedError(path, `a safetensors file has at least 8 bytes, it has ${size}`);
+  const readAt = async (into: Uint8Array, position: number): Promise<void> => {
+    for (let done = 0; done < into.length;) {
+      const { bytesRead } = await file.read(into, done, into.length - done, position + done);
+      if (bytesRead === 0) throw new CheckpointDamagedError(path, 'it became shorter while it was read');
+      hash?.update(into.subarray(done, done + bytesRead)); // Hashing between reads keeps each block of the event loop short.
+      done += bytesRead;
+    }
+  };
   const prefix = new Uint8Array(8);
-  await read(prefix);
+  await readAt(prefix, 0);
   const length = Number(new DataView(prefix.buffer).getBigUint64(0, true));
   if (length > Math.min(MAX_HEADER_BYTES, size - 8)) {
     const limit = length > MAX_HEADER_BYTES ? `, and a header has at most ${MAX_HEADER_BYTES}` : '';
@@ -109,8 +148,8 @@ async function readHeader(path: string, size: number, read: Read): Promise<[json
     );
   }
   const json = new Uint8Array(length);
-  await read(json);
-  return [json, size - 8 - length];
+  await readAt(json, 8);
+  return { ...decodeHeader(path, json, size - 8 - length), read: (into, offset) => readAt(into, 8 + length + offset) };
 }
 
 async function* readPieces({ dtype, shape, begin, end }: TensorEntry, read: Read): AsyncGenerator<Float32Array> {
@@ -119,18 +158,14 @@ async function* readPieces({ dtype, shape, begin, end }: TensorEntry, read: Read
   for (let offset = 0; offset < count; offset += PIECE_VALUES) {
     // A new buffer is aligned for every dtype.
     const bytes = new Uint8Array(Math.min(PIECE_VALUES, count - offset) * bytesPerValue);
-    await read(bytes);
+    await read(bytes, begin + offset * bytesPerValue);
     yield decodeValues(dtype, bytes);
   }
 }
 
-async function readAndHash(file: FileHandle, path: string, into: Uint8Array, hash: Hash): Promise<void> {
-  for (let done = 0; done < into.length;) {
-    const { bytesRead } = await file.read(into, done, into.length - done);
-    if (bytesRead === 0) throw new CheckpointDamagedError(path, 'it became shorter while it was read');
-    hash.update(into.subarray(done, done + bytesRead)); // Hashing between reads keeps each block of the event loop short.
-    done += bytesRead;
-  }
+async function readToHash({ begin, end }: TensorEntry, read: Read): Promise<void> {
+  const bytes = new Uint8Array(Math.min(PIECE_VALUES * Float32Array.BYTES_PER_ELEMENT, end - begin));
+  for (let offset = begin; offset < end; offset += bytes.length) await read(bytes.subarray(0, end - offset), offset);
 }
 
 /** Returns whether an error means that a file, or a folder on its path, does not exist. */

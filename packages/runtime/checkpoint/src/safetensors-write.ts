@@ -9,6 +9,8 @@ import { encodeHeader, type TensorSource, type TensorSources } from './safetenso
 export interface FileDigest {
   readonly bytes: number;
   readonly sha256: string;
+  /** A checkpoint's file that is mostly class weights also has the SHA-256 of its other bytes. */
+  readonly networkSha256?: string | undefined;
 }
 
 /** A chunk of this size is efficient for the disk, and hashing it blocks the event loop for only about 3 ms. */
@@ -55,6 +57,16 @@ export async function writeFlushed(
   pieces: () => Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
 ): Promise<FileDigest> {
   const hash = createHash('sha256');
+  const bytes = await writeChunks(path, pieces, (chunk) => hash.update(chunk));
+  return { bytes, sha256: hash.digest('hex') };
+}
+
+/** Works like {@link writeFlushed} without a checksum, and returns the file's size. */
+export async function writeChunks(
+  path: string,
+  pieces: () => Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  onChunk?: (chunk: Uint8Array) => void,
+): Promise<number> {
   let bytes = 0;
   await using file = await withRoom(path, () => openToWrite(path, 'wx'));
   // NFS reports a full quota late, and has then dropped any chunk since the last flush. So those are kept, by offset.
@@ -70,7 +82,7 @@ export async function writeFlushed(
   for await (const piece of pieces()) {
     for (let start = 0; start < piece.length; start += CHUNK_BYTES) {
       const chunk = piece.subarray(start, start + CHUNK_BYTES);
-      hash.update(chunk);
+      onChunk?.(chunk);
       await persist(() => writeFully(file, chunk, bytes));
       unflushed.set(bytes, chunk);
       if ((bytes % FLUSH_BYTES) + chunk.length >= FLUSH_BYTES) await flush();
@@ -78,7 +90,7 @@ export async function writeFlushed(
     }
   }
   await flush();
-  return { bytes, sha256: hash.digest('hex') };
+  return bytes;
 }
 
 /** Repeats short writes. They happen when the disk fills up, for example, and the next write then reports the error. */

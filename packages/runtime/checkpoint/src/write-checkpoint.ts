@@ -11,7 +11,8 @@ import {
 import { type CheckpointState, encodeState } from './checkpoint-state.ts';
 import { CheckpointContentError, CheckpointError, CheckpointWriteError } from './errors.ts';
 import type { TensorSources } from './safetensors-header.ts';
-import { writeFlushed, writeSafetensors } from './safetensors-write.ts';
+import { networkSha256Of } from './safetensors-read.ts';
+import { type FileDigest, writeFlushed, writeSafetensors } from './safetensors-write.ts';
 import { stageTensors } from './staged-tensors.ts';
 import { verifyCheckpoint } from './verify-checkpoint.ts';
 
@@ -107,8 +108,12 @@ export async function publishDraft(directory: string, draftPath: string, step: n
 
 async function writeFiles(draftPath: string, content: CheckpointContent): Promise<void> {
   const metadata = { format: 'circlet', step: String(content.step) };
-  const model = await writeSafetensors(join(draftPath, 'model.safetensors'), content.model, metadata);
-  const optimizer = await writeSafetensors(join(draftPath, 'optimizer.safetensors'), content.optimizer, metadata);
+  const write = async (path: string, tensors: TensorSources): Promise<FileDigest> => {
+    const digest = await writeSafetensors(path, tensors, metadata);
+    return { ...digest, networkSha256: await networkSha256Of(path) };
+  };
+  const model = await write(join(draftPath, 'model.safetensors'), content.model);
+  const optimizer = await write(join(draftPath, 'optimizer.safetensors'), content.optimizer);
   const files = { 'model.safetensors': model, 'optimizer.safetensors': optimizer };
   await writeFlushed(join(draftPath, 'state.json'), () => [Buffer.from(encodeState(content, files))]);
 }

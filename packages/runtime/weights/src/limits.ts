@@ -1,5 +1,5 @@
 /**
- * The maximum size of a weights file. A class head for a million identities takes 2 GB. Exceeding it raises
+ * The maximum size of a PyTorch or ONNX file. A class head for a million identities takes 2 GB. Exceeding it raises
  * `CIRCLET_WEIGHTS_FORMAT`.
  */
 export const MAX_WEIGHTS_BYTES: number = 8 * 2 ** 30;
@@ -12,7 +12,7 @@ export const MAX_WEIGHTS_TENSORS = 65_536;
 
 /**
  * The maximum total number of elements in a weights file's tensors, which may share storage and are loaded as float32.
- * Exceeding it raises `CIRCLET_WEIGHTS_FORMAT`.
+ * Class weights that are not read do not count. Exceeding it raises `CIRCLET_WEIGHTS_FORMAT`.
  */
 export const MAX_WEIGHTS_VALUES: number = 2 ** 30;
 

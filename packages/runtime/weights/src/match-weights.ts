@@ -137,7 +137,7 @@ function loadTensors(
 
   // A tensor outside the submodule is used only if it fills a gap, such as a BNNeck stored beside the backbone.
   const candidates = new Map(inside);
-  const leftOut: string[] = [];
+  const leftOut = [...(file.unread ?? [])];
   for (const [libraryName, key] of outside) {
     const name = map.toCirclet(libraryName);
     const fillsGap = name !== null && needed.has(name) && !namesInside.has(name) && !candidates.has(libraryName);

@@ -1,5 +1,5 @@
 import { type NamedTensor, scanSafetensors, type TensorMap } from '@circlet/checkpoint';
-import { locateModel, readModelTensors } from '@circlet/checkpoint/internal';
+import { isClassWeights, locateModel, readModelTensors } from '@circlet/checkpoint/internal';
 import { numElements } from '@circlet/common';
 import type { OnnxGraph } from '@circlet/onnx';
 import { WeightsFormatError } from './errors.ts';
@@ -23,17 +23,24 @@ export interface WeightsFile {
   readonly graph: OnnxGraph | null;
   /** For a PyTorch checkpoint, this names the entry that held the tensors, such as `state_dict`, and the others. */
   readonly entry?: CheckpointEntry;
+  /** The names of the tensors that `classWeights: false` has kept out of `tensors`. */
+  readonly unread?: readonly string[];
 }
 
 /**
  * Reads a safetensors, PyTorch or ONNX file, and detects the format from its first bytes. The folder of a Circlet
  * checkpoint gives the weights that were validated, which are the EMA if it has one.
  *
+ * @param options.classWeights - With false, the class weights of a Circlet model are not read. They may take gigabytes,
+ * and no network uses them. The default is true.
  * @throws WeightsUnreadableError, WeightsFormatError, WeightsUnsupportedError; CheckpointDamagedError for a safetensors file
  * @example
  * const file = await readWeights('resnet50.pth');
  */
-export async function readWeights(source: WeightsSource): Promise<WeightsFile> {
+export async function readWeights(
+  source: WeightsSource,
+  { classWeights = true }: { readonly classWeights?: boolean } = {},
+): Promise<WeightsFile> {
   const { path, format, isZip, size, shards, fetchBeside } = await openWeights(source);
   if (shards !== null) return { path, format, tensors: await readShards(path, shards), metadata: {}, graph: null };
   if (format === 'PyTorch') {
@@ -43,12 +50,17 @@ export async function readWeights(source: WeightsSource): Promise<WeightsFile> {
   if (format === 'ONNX') return { path, format, ...(await readOnnx({ path, size, fetchBeside })) };
   const model = typeof source === 'string' ? locateModel(source) : null;
   const isCheckpointFolder = model !== null && model.source === model.checkpoint;
-  return {
-    path,
-    format,
-    ...(await (isCheckpointFolder ? readModelTensors(model) : readSafetensors(path))),
-    graph: null,
+  const unread = new Set<string>();
+  const isWanted = (name: string, isCirclet: boolean = true): boolean => {
+    // In another program's file, `head.weight` may be a layer of the network.
+    if (classWeights || !isCirclet || !isClassWeights(name)) return true;
+    unread.add(name);
+    return false;
   };
+  const file = await (isCheckpointFolder
+    ? readModelTensors(model, (name) => isWanted(name))
+    : readSafetensors(path, isWanted));
+  return { path, format, ...file, graph: null, ...(unread.size > 0 && { unread: [...unread] }) };
 }
 
 /** Merges the shards that `save_pretrained` writes for a large model. */
@@ -65,7 +77,10 @@ async function readShards(index: string, shards: readonly string[]): Promise<Ten
   return tensors;
 }
 
-async function readSafetensors(path: string): Promise<Pick<WeightsFile, 'tensors' | 'metadata'>> {
+async function readSafetensors(
+  path: string,
+  isWanted: (name: string, isCirclet: boolean) => boolean,
+): Promise<Pick<WeightsFile, 'tensors' | 'metadata'>> {
   const tensors = new Map<string, NamedTensor>();
   const metadata = await scanSafetensors(
     path,
@@ -78,7 +93,10 @@ async function readSafetensors(path: string): Promise<Pick<WeightsFile, 'tensors
       }
       tensors.set(name, { shape, values });
     },
-    { inspect: (entries) => assertWithinLimits(path, 'safetensors file', entries) },
+    {
+      isWanted: (name, { format }) => isWanted(name, format === 'circlet'),
+      inspect: (entries) => assertWithinLimits(path, 'safetensors file', entries),
+    },
   );
   // `withoutWrappers` strips name segments such as DDP's `module.` and torch.compile's `_orig_mod.`.
   return { tensors: metadata['format'] === 'circlet' ? tensors : withoutWrappers(tensors), metadata };

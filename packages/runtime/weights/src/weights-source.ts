@@ -65,12 +65,13 @@ async function beginningOf(path: string): Promise<{ readonly firstBytes: Buffer;
   try {
     const stats = await file.stat();
     if (!stats.isFile()) throw new WeightsUnreadableError(path, 'it is not a file');
-    if (stats.size > MAX_WEIGHTS_BYTES) {
+    const bytes = Buffer.alloc(Math.min(FIRST_BYTES, stats.size));
+    await file.read(bytes, 0, bytes.length, 0);
+    // Only the wanted tensors of a safetensors file are read, and their values are limited.
+    if (stats.size > MAX_WEIGHTS_BYTES && !isSafetensors(bytes)) {
       const problem = `expected at most ${MAX_WEIGHTS_BYTES} bytes, it has ${stats.size}`;
       throw new WeightsFormatError(path, 'file of weights', problem);
     }
-    const bytes = Buffer.alloc(Math.min(FIRST_BYTES, stats.size));
-    await file.read(bytes, 0, bytes.length, 0);
     return { firstBytes: bytes, size: stats.size };
   } finally {
     await file.close();
@@ -85,12 +86,17 @@ const TORCH_TAR = Buffer.from('sys_info\0');
 
 const isZip = (firstBytes: Buffer): boolean => firstBytes.subarray(0, 4).toString('latin1') === 'PK\x03\x04';
 
+function isPytorch(firstBytes: Buffer): boolean {
+  return isZip(firstBytes) || (firstBytes[0] === 0x80 /* pickle's PROTO */ && firstBytes.includes(TORCH_MAGIC_NUMBER));
+}
+
+/** A safetensors file has its JSON header after an 8-byte length. */
+const isSafetensors = (firstBytes: Buffer): boolean => firstBytes[8] === 0x7b /* { */ && !isPytorch(firstBytes);
+
 /** Recognises a weights file's format by its first bytes, and explains common wrong downloads. */
 function formatOf(path: string, firstBytes: Buffer): WeightsFormat {
-  if (isZip(firstBytes) || (firstBytes[0] === 0x80 /* pickle's PROTO */ && firstBytes.includes(TORCH_MAGIC_NUMBER)))
-    return 'PyTorch';
-  // A safetensors file has its JSON header after an 8-byte length.
-  if (firstBytes[8] === 0x7b /* { */) return 'safetensors';
+  if (isPytorch(firstBytes)) return 'PyTorch';
+  if (isSafetensors(firstBytes)) return 'safetensors';
   // A ModelProto: its first field is the version of the format, a small number.
   if (firstBytes[0] === 0x08 && (firstBytes[1] as number) < 0x20) return 'ONNX';
   if (firstBytes.subarray(0, TORCH_TAR.length).equals(TORCH_TAR)) {

@@ -73,7 +73,7 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
   const onnxNetwork = weights.isOnnxBackbone(network) && names === undefined ? network : null;
   const defaultScheme = () => (isBuiltIn('backbone', recipe.model.backbone) ? usualNames(network.name) : 'circlet');
   const scheme = names === undefined ? defaultScheme() : oneOf('--names', names, WEIGHT_NAMES);
-  const { tensors } = await matchWeights(await readWeights(found.source), network, 'circlet');
+  const { tensors } = await matchWeights(await readWeights(found.source, { classWeights: false }), network, 'circlet');
   const threshold = readModelThreshold(found.path);
   const path = resolve(out);
   const { mustHavePage: assertPageIsBuilt, writePage } = await import('@circlet/embedder/page');

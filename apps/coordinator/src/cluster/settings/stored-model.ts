@@ -1,3 +1,4 @@
+import { join } from 'node:path';
 import { fileDigest } from '@circlet/checkpoint';
 import { asPlainFile, checkpointRecipeText, locateModel, type ModelFiles } from '@circlet/checkpoint/internal';
 import { readTextFile, UsageError } from '@circlet/common';
@@ -23,8 +24,11 @@ export function storedModel(path: string, flag = '--model'): StoredModel {
  */
 export async function storedTeacher(path: string, sha256: string | undefined): Promise<StoredModel> {
   const files = locateModel(path);
-  const mayBeRaw = files.checkpoint !== null && sha256 !== undefined && pathExists(files.path);
-  const isRaw = mayBeRaw && (await fileDigest(files.path, /* fromDisk */ false)).sha256 === sha256;
+  const isPinned = async (file: string): Promise<boolean> =>
+    sha256 !== undefined && pathExists(file) && (await fileDigest(file, /* fromDisk */ false)).sha256 === sha256;
+  const { checkpoint } = files;
+  const isRaw =
+    checkpoint !== null && !(await isPinned(join(checkpoint, 'state.json'))) && (await isPinned(files.path));
   return withRecipe(isRaw ? asPlainFile(files) : files, '--teacher');
 }
 

@@ -166,7 +166,9 @@ export async function preprocessingOfWeights(
   options: HubOptions,
 ): Promise<Preprocessing | null> {
   const { readWeights } = await import('@circlet/weights');
-  const { metadata } = await readWeights(isHubUrl(source) ? new HubModel(source, options) : source);
+  const { metadata } = await readWeights(isHubUrl(source) ? new HubModel(source, options) : source, {
+    classWeights: false,
+  });
   const stated = preprocessingInMetadata(metadata, inputShape, options.log) ?? configured;
   const [, , channels] = inputShape;
   return stated !== null && channels === 1 ? inGrey(stated) : stated;
@@ -177,7 +179,9 @@ export async function fitsNetwork(source: string, model: ModelRecipe, options: H
   const { matchWeights, readWeights, WeightsError } = await import('@circlet/weights');
   const { buildNetwork } = await import('@circlet/training/network');
   try {
-    const weights = await readWeights(isHubUrl(source) ? new HubModel(source, options) : source);
+    const weights = await readWeights(isHubUrl(source) ? new HubModel(source, options) : source, {
+      classWeights: false,
+    });
     await matchWeights(weights, buildNetwork(model));
     return true;
   } catch (error) {

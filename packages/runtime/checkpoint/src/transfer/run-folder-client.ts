@@ -42,6 +42,7 @@ import {
   PRETRAINED_FILE,
   probeName,
 } from './messages.ts';
+import { openTeacherFile } from './teacher-file.ts';
 import { confirmPermit, permitPath } from './permit.ts';
 
 /**
@@ -301,14 +302,7 @@ async function openTeacher(request: RequestFunction, sha256: string | undefined)
   const changed = new CheckpointDamagedError(path, 'the teacher has changed since the run began');
   if (sizes.length < CHECKPOINT_FILES.length) {
     const recipe = (await readWhole((offset) => request('teacher', { name: 'recipe', offset }))).toString();
-    if (await hasTeacherHash(path)) return { ...inPlace(path), recipe };
-    const download = async (folder: string): Promise<string> => {
-      const copy = join(folder, 'teacher.safetensors');
-      await downloadFile(copy, sizes[0] ?? 0, read);
-      if (await hasTeacherHash(copy)) return copy;
-      throw changed;
-    };
-    return { ...(await intoStaging(download)), recipe };
+    return { ...(await openTeacherFile(path, sizes[0] ?? 0, sha256, read)), recipe };
   }
   const isRaw = path.endsWith(MODEL_FILE);
   const found = { path: isRaw ? dirname(path) : path, sha256: sha256 ?? '', sizes };
