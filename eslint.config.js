@@ -1,5 +1,6 @@
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
+import { acrossRealms, nodeChildren } from './tools/eslint/built-in-rules.mjs';
 import { folderOrder, noCycle } from './tools/eslint/import-rules.mjs';
 import generateProtobuf from './tools/nx-plugin/generate-protobuf.mjs';
 
@@ -158,6 +159,13 @@ export default tseslint.config(
       'no-console': 'error',
     },
   },
+  {
+    files: ['{packages,packages/*,apps}/*/src/**/*.ts'],
+    ignores: ['packages/common/src/node-children.ts'],
+    rules: { 'no-restricted-syntax': ['error', ...acrossRealms, ...nodeChildren] },
+  },
+  // A worker is always a program of its own, so it has only one realm.
+  { files: ['apps/worker/src/**/*.ts'], rules: { 'no-restricted-syntax': ['error', ...nodeChildren] } },
   {
     // Nx forbids every import of an application. These two projects lie above the applications that they import.
     files: ['{apps/coordinator,packages/circlet}/src/**/*.ts'],

@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url';
+import { isInstance } from '@circlet/common/internal/realms';
 import type { Threshold } from '@circlet/common/threshold';
 import type { EmbeddedFace, FaceSearch } from '@circlet/index';
 import { type CallOptions, loadCore } from './call.ts';
@@ -73,6 +74,6 @@ export async function loadModel(
     return loadModel(core.SFACE.url, { ...others, ...given });
   }
   const { signal, plugins, ...options } = given;
-  const model = source instanceof URL && source.protocol === 'file:' ? fileURLToPath(source) : source;
+  const model = isInstance(source, URL) && source.protocol === 'file:' ? fileURLToPath(source) : source;
   return core.loadModel(core.loadModelOptions({ ...options, model, plugin: plugins }), { signal });
 }

@@ -1,5 +1,6 @@
-import { type ChildProcess, fork } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
+import { spawnNode } from '@circlet/common/internal';
 import { CollectiveArgumentError, GroupAbortedError } from './errors.ts';
 import type { Group } from './group.ts';
 import { connectGroup } from './zeromq/connect.ts';
@@ -57,7 +58,10 @@ async function startRanks(worldSize: number, ownEndpoints: readonly string[]): P
     throw new CollectiveArgumentError('forkGroup: the other ranks need a script to run; save the program in a file');
   }
   const children = Array.from({ length: worldSize - 1 }, (_, index) =>
-    fork(script as string, args, { env: { ...process.env, [RANK_VARIABLE]: String(index + 1) } }),
+    spawnNode([...process.execArgv, script as string, ...args], {
+      stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
+      env: { ...process.env, [RANK_VARIABLE]: String(index + 1) },
+    }),
   );
   try {
     const others = await Promise.all(children.map((child, index) => endpointsOf(child, index + 1)));
@@ -72,7 +76,11 @@ async function startRanks(worldSize: number, ownEndpoints: readonly string[]): P
 
 function endpointsOf(child: ChildProcess, rank: number): Promise<string[]> {
   return new Promise((resolve, reject) => {
-    child.once('message', resolve).once('error', reject);
+    // A rank runs the user's script, which may send other messages, such as the 'ready' that process managers await.
+    child.on('message', (message: { circletEndpoints?: string[] } | null) => {
+      if (message?.circletEndpoints !== undefined) resolve(message.circletEndpoints);
+    });
+    child.once('error', reject);
     child.once('exit', (code, signal) => {
       if (code !== 0) process.exitCode ||= 1;
       reject(
@@ -94,6 +102,6 @@ function joinRankZero(ownEndpoints: readonly string[]): Promise<Rendezvous> {
       process.off('disconnect', fail);
       resolve(rendezvous as Rendezvous);
     });
-    process.send?.(ownEndpoints);
+    process.send?.({ circletEndpoints: ownEndpoints });
   });
 }

@@ -1,3 +1,4 @@
+import { isInstance } from '@circlet/common/internal/realms';
 import type { Algorithm } from './all-reduce/algorithm.ts';
 import { beginActivity, type CollectiveActivity, trackWait, type Wait, type WaitKind } from './activity.ts';
 import type { Edge, Frame, Transport } from './edge.ts';
@@ -175,7 +176,7 @@ export class Scheduler {
       if (size > 1) await body(this.#contextOf(op, laneName, sequence, activity));
     } catch (error) {
       activity.hasFailed = true;
-      this.fail(error instanceof Error ? error : new Error(String(error)));
+      this.fail(isInstance(error, Error) ? error : new Error(String(error)));
       // This is the group's first failure, which may have caused `error`.
       throw this.#transport.signal.reason;
     } finally {
@@ -271,5 +272,5 @@ function newLane(): Lane {
 }
 
 function reasonOf(reason: unknown): string {
-  return reason instanceof Error ? reason.message : 'aborted by its signal';
+  return isInstance(reason, Error) ? reason.message : 'aborted by its signal';
 }

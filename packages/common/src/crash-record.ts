@@ -5,6 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { childEnvironment } from './node-children.ts';
 import { STOP_SIGNALS } from './signals.ts';
 import { abortIfOutOfThreads, faultOfExitCode } from './system/index.ts';
 
@@ -90,11 +91,12 @@ export function spawnRecorded(
   args: readonly string[],
   options: RecordedSpawnOptions,
 ): RecordedProcess {
-  const { stdio, env = process.env } = options;
+  const { stdio } = options;
+  const env = childEnvironment(options.env);
   const file = openNameless();
   // An entry's index in `stdio` is its descriptor in the child.
   const inherited =
-    file === null ? {} : { stdio: [...stdio, file], env: { ...env, [FD_VARIABLE]: String(stdio.length) } };
+    file === null ? { env } : { stdio: [...stdio, file], env: { ...env, [FD_VARIABLE]: String(stdio.length) } };
   const child = Object.assign(spawn(command, args, { ...options, ...inherited }), { crash: null as Crash | null });
   abortIfOutOfThreads(child);
   // A child without a pid failed to start, and emits no `exit`.

@@ -1,3 +1,4 @@
+import { isInstance } from './realms.ts';
 import { withSourceStack } from './source-stack.ts';
 
 /** The base of Circlet's errors. docs/reference/errors.md says what to do about each code. */
@@ -57,14 +58,14 @@ export const EXIT = { OK: 0, FAILURE: 1, USAGE: 2, PREEMPTED: 75, INTERRUPTED: 1
 
 /** Tells whether an error, or one of its causes, is an outage of object storage or of the data's disk. A restart may cure that, so it never exits with `USAGE`. */
 export function isStorageOutage(error: unknown): boolean {
-  if (!(error instanceof Error)) return false;
+  if (!isInstance(error, Error)) return false;
   const { code, isOutage } = error as { code?: unknown; isOutage?: unknown };
   return code === 'CIRCLET_STORAGE_UNAVAILABLE' || isOutage === true || isStorageOutage(error.cause);
 }
 
 /** Returns the message of a thrown value, which need not be an `Error`. */
 export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
+  return isInstance(error, Error) ? error.message : String(error);
 }
 
 /** Returns what a program prints for an error that ends it: the code and message of Circlet's own errors, and the stack of others. */

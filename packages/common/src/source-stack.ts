@@ -1,5 +1,6 @@
 // Node's --enable-source-maps reads every module's map at every start. Here a map is read only for an error that is reported.
 import type { SourceMap, SourceMapPayload } from 'node:module';
+import { isInstance } from './realms.ts';
 
 /** It captures the URL, line and column of a frame in an ES module. */
 const POSITION = /(file:\/\/\S+\.js):(\d+):(\d+)(?=\)?$)/gm;
@@ -8,7 +9,7 @@ const maps = new Map<string, SourceMap>();
 
 /** Rewrites an error's stack to name the TypeScript sources, and returns the error. A frame without a readable map stays as it is. */
 export function withSourceStack<Thrown>(error: Thrown): Thrown {
-  if (error instanceof Error && typeof error.stack === 'string') {
+  if (isInstance(error, Error) && typeof error.stack === 'string') {
     // An assignment would throw if the error is frozen.
     Reflect.set(error, 'stack', error.stack.replace(POSITION, sourcePosition));
   }

@@ -7,6 +7,7 @@ import { dirname, join, relative, sep } from 'node:path';
 import { cacheFolder } from './cache-folder.ts';
 import { messageOf } from './errors.ts';
 import { NOTE_PREFIX } from './programs.ts';
+import { isInstance } from './realms.ts';
 import { isWindows } from './system/index.ts';
 
 /** Only a write reveals a quota, so a folder is tried with a file of this size. */
@@ -114,7 +115,7 @@ function isWithin(folder: string, path: string): boolean {
 
 /** Finds, among an error's causes, a system call that has failed in a folder or on the way to it. */
 function faultIn(folder: string, error: unknown): Error | null {
-  if (!(error instanceof Error)) return null;
+  if (!isInstance(error, Error)) return null;
   const { syscall, path, code = '' } = error as NodeJS.ErrnoException;
   if (syscall === undefined) return faultIn(folder, error.cause);
   // A write to an open file has no path. Node has no name for EDQUOT, and calls it unknown.

@@ -59,7 +59,7 @@ export function labelTensor(loss: string, labels: Labels): Tensor1D {
   const index = values.findIndex((label) => typeof label !== 'number' || (label | 0) !== label);
   if (index < 0) {
     // A Float32Array stays one, so that the loss can warn of ids that it has rounded.
-    const onHost = labels instanceof Float32Array ? labels.slice() : (values as number[]);
+    const onHost = isFloat32Array(labels) ? labels.slice() : (values as number[]);
     return withLabelsOnHost(tensor1d(values as number[], 'int32'), onHost);
   }
   const wrong = values[index];
@@ -90,6 +90,11 @@ function isTfjsNode(): boolean {
 /** This avoids `instanceof`, because the caller's tensors may come from another copy of tfjs-core. */
 export function isTensor(value: unknown): value is Tensor {
   return typeof value === 'object' && value !== null && 'dataId' in value;
+}
+
+/** This avoids `instanceof`, because the array may come from another realm, as in Jest or an iframe. */
+export function isFloat32Array(value: unknown): value is Float32Array {
+  return Object.prototype.toString.call(value) === '[object Float32Array]';
 }
 
 /** @throws LossInputError unless the mask of nonzero embeddings has one float32 for each label */

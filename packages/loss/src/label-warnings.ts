@@ -1,5 +1,5 @@
 import { getBackend, type Tensor1D } from '@tensorflow/tfjs-core';
-import { labelsOnHost } from './inputs.ts';
+import { isFloat32Array, labelsOnHost } from './inputs.ts';
 
 // These are the warnings about labels that are valid, but from which a pair-level loss learns nothing or the wrong thing.
 
@@ -63,7 +63,7 @@ export function anchorProblem(labels: ArrayLike<number>, remembered: ArrayLike<n
 
 /** Returns a message if the labels are, or will be, stored as float32, and one is too large for that. */
 export function roundingProblem(labels: ArrayLike<number>): string | undefined {
-  const isFloat = labels instanceof Float32Array;
+  const isFloat = isFloat32Array(labels);
   if (!isFloat && getBackend() !== 'webgl') return undefined;
   const large = Array.from(labels).find((label) => Math.abs(label) >= FLOAT32_INTEGER_LIMIT);
   if (large === undefined) return undefined;

@@ -1,7 +1,7 @@
 import * as tf from '@tensorflow/tfjs-core';
 import type { Labels } from './contract.ts';
 import { LossInputError } from './errors.ts';
-import { isTensor, labelTensor } from './inputs.ts';
+import { isFloat32Array, isTensor, labelTensor } from './inputs.ts';
 import { roundingProblem, warnOnce } from './label-warnings.ts';
 
 // Shapes: N = samples, D = width of the model's output, K = 1 or D.
@@ -43,7 +43,7 @@ export function layersTargets(model: ModelOutputs, labels: Labels, output?: numb
   return tf.tidy(() => {
     const labels_N = labelTensor('layersTargets', values);
     // The loss gets int32 targets, so only here can it be seen that the labels were float32.
-    if (values instanceof Float32Array) warnOnce('layersTargets')(roundingProblem(values));
+    if (isFloat32Array(values)) warnOnce('layersTargets')(roundingProblem(values));
     return tf.tile(tf.expandDims<tf.Tensor2D>(labels_N, 1), [1, width]);
   });
 }

@@ -1,5 +1,5 @@
-import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '@circlet/common';
+import { isDeepEqual } from '@circlet/common/internal/realms';
 import { RecipeInvalidError } from './errors.ts';
 
 /** Common names that a user may write in a recipe in place of a key. Parsing leaves only the key. */
@@ -36,7 +36,7 @@ type Setting = readonly [dottedKey: string, value: unknown];
 
 /** @throws RecipeInvalidError unless two spellings of one key have the same value */
 export function assertSameValue([key, value]: Setting, [otherKey, otherValue]: Setting): void {
-  if (isDeepStrictEqual(value, otherValue)) return;
+  if (isDeepEqual(value, otherValue)) return;
   throw new RecipeInvalidError([
     `${key} is ${JSON.stringify(value)} and ${otherKey} is ${JSON.stringify(otherValue)}, but they are two names for one key; remove one of them`,
   ]);

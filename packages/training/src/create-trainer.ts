@@ -1,3 +1,4 @@
+import { isInstance } from '@circlet/common/internal/realms';
 import { compressionState, defaultStartStep } from './compression/compression-state.ts';
 import { embedder } from './embedder.ts';
 import { TrainingPlanError } from './errors.ts';
@@ -91,7 +92,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
   const withFeatures = async (microBatches: readonly TrainingBatch[]): Promise<TrainingBatch[]> => {
     const batches: TrainingBatch[] = [];
     for (const { images, ...rest } of microBatches) {
-      const features = images instanceof Float32Array ? images : await embed.stem(images, rest.labels.length);
+      const features = isInstance(images, Float32Array) ? images : await embed.stem(images, rest.labels.length);
       batches.push({ ...rest, images: features });
     }
     return batches;

@@ -1,5 +1,6 @@
 import type { FoldedSpec, ForwardContext } from '@circlet/backbone';
 import { numElements } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 import type { Recipe } from '@circlet/recipe';
 import type { DeviceTensor, Engine, Program, TensorSpec, Variable } from '@circlet/tensorflow';
 import type * as tf from '@tensorflow/tfjs-core';
@@ -44,11 +45,11 @@ export function embedder(
   const { backbone, stem, afterStem, projection } = createStages(engine, recipe, model, variables, precision);
   return {
     async run(input, count, batchSize) {
-      const features = input instanceof Float32Array ? input : await backbone.run(input, count, batchSize);
+      const features = isInstance(input, Float32Array) ? input : await backbone.run(input, count, batchSize);
       return (await projection?.run(features, count, batchSize)) ?? features;
     },
     async features(input, count) {
-      const remainingLayers = input instanceof Float32Array ? afterStem : backbone;
+      const remainingLayers = isInstance(input, Float32Array) ? afterStem : backbone;
       // If the stem is the whole backbone, its output already is the features.
       return (await remainingLayers?.run(input, count)) ?? (input as Float32Array);
     },

@@ -3,8 +3,8 @@
 // Like `rsync`, it embeds only what is new. An item whose file has moved gets the new path and label.
 // One whose file was overwritten is replaced by the new picture. One whose file is gone is reported, but stays.
 import { resolve } from 'node:path';
-import { isDeepStrictEqual } from 'node:util';
 import { formatCount, readable, UsageError } from '@circlet/common';
+import { isDeepEqual } from '@circlet/common/internal/realms';
 import { unusedLevelWarnings } from '@circlet/data';
 import {
   type Calibration,
@@ -239,7 +239,7 @@ async function applyFlagsToPresent({ index, flags, context }: Job, items: readon
     context.signal.throwIfAborted();
     await index.update(items.slice(first, first + COPIES_PER_WRITE).map(({ id }) => ({ id, keepImage: true })));
   }
-  const numDiffering = items.filter((item) => metadata && !isDeepStrictEqual(item.metadata, metadata)).length;
+  const numDiffering = items.filter((item) => metadata && !isDeepEqual(item.metadata, metadata)).length;
   if (numDiffering === 0) return;
   context.onLine?.(
     `Items that were enrolled before keep their metadata: ${formatCount(numDiffering)}. To apply --metadata to them, remove them and add them again.`,

@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { types } from 'node:util';
 import { locateModel } from '@circlet/checkpoint/internal';
 import { pendingCalls, readable, UsageError } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 import { type EmbeddedFace, type FaceSearch, markEmbedding } from '@circlet/index';
 import type { ModelCall, ModelInfo, TaskOptions, TaskResult, ThresholdChoice } from '@circlet/worker/tasks';
 import { ModelChangedError, ModelClosedError, ModelCrashedError } from '../errors.ts';
@@ -135,9 +136,9 @@ export async function loadModel(
 
 /** Returns an image as its contents or an absolute path. @throws UsageError */
 function checkedImage(image: unknown, index: number): Uint8Array | Blob | string {
-  if (types.isUint8Array(image) || image instanceof Blob) return image;
+  if (types.isUint8Array(image) || isInstance(image, Blob)) return image;
   if (types.isAnyArrayBuffer(image)) return new Uint8Array(image);
-  if (typeof image !== 'string' && !(image instanceof URL)) {
+  if (typeof image !== 'string' && !isInstance(image, URL)) {
     const type = Object.prototype.toString.call(image).slice('[object '.length, -1);
     throw new UsageError(`Image ${index + 1} is of type ${type}. Pass the bytes of an image file, or its path.`);
   }
@@ -151,7 +152,7 @@ function checkedImage(image: unknown, index: number): Uint8Array | Blob | string
 
 function readBlobs(images: readonly (Uint8Array | Blob | string)[]): Promise<(Uint8Array | string)[]> {
   return Promise.all(
-    images.map(async (image) => (image instanceof Blob ? new Uint8Array(await image.arrayBuffer()) : image)),
+    images.map(async (image) => (isInstance(image, Blob) ? new Uint8Array(await image.arrayBuffer()) : image)),
   );
 }
 

@@ -1,7 +1,7 @@
-import { spawnSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onStopSignals, programPath, UsageError } from '@circlet/common';
+import { runNode } from '@circlet/common/internal';
 import type { GpuTrial } from '@circlet/diagnostics';
 import {
   compareVariants,
@@ -27,7 +27,7 @@ export interface RecipeTrial {
 /** Returns the recipe that `launch` would train. @throws UsageError with `launch`'s own message */
 export function checkedRecipe(launchFlags: readonly string[]): string {
   const args = [programPath('coordinator'), 'launch', '--standalone', '--check', ...launchFlags];
-  const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
+  const { status, stdout, stderr } = runNode(args);
   if (status !== 0) throw new UsageError(`launch refuses these flags. ${stderr.trim()}`);
   return stdout;
 }

@@ -1,4 +1,4 @@
-import { isDeepStrictEqual } from 'node:util';
+import { isDeepEqual } from '@circlet/common/internal/realms';
 import { readable } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 import { coverageOf } from './coverage.ts';
@@ -86,7 +86,7 @@ const FREE_ON_RESUME: readonly string[] = ['totalSteps', 'offsets', 'unseenEvery
 function planFindings(plan: PositionPlan, generations: readonly GenerationHistory[], isFileIntact: boolean): Finding[] {
   const differences = (from: PositionPlan, to: PositionPlan): { name: string; old: string; next: string }[] =>
     (Object.keys(to) as (keyof PositionPlan)[])
-      .filter((name) => !isDeepStrictEqual(from[name], to[name]))
+      .filter((name) => !isDeepEqual(from[name], to[name]))
       .map((name) => ({ name, old: JSON.stringify(from[name]), next: JSON.stringify(to[name]) }));
   const changes = generations.slice(1).flatMap(({ run, generation, step, plan: used }, index) => {
     const { plan: before } = generations[index] as GenerationHistory;

@@ -1,3 +1,4 @@
+import { isPlainObject } from '@circlet/common/internal/realms';
 import { circlet } from '../generated/control.js';
 import { ProtocolBodyError, ProtocolMessageError, ProtocolVersionError } from './errors.ts';
 import { numFields } from './control-fields.ts';
@@ -220,7 +221,7 @@ export function decodeEnvelope(bytes: Uint8Array): { readonly message: ControlMe
 function deleteNulls(message: Record<string, unknown>): void {
   for (const [name, value] of Object.entries(message)) {
     if (value === null) delete message[name];
-    else if (Object.getPrototypeOf(value) === Object.prototype) deleteNulls(value as Record<string, unknown>);
+    else if (isPlainObject(value)) deleteNulls(value);
   }
 }
 

@@ -2,8 +2,9 @@ import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readdir, rm, stat, utimes } from 'node:fs/promises';
 import { join } from 'node:path';
-import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads';
+import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads';
 import { cacheFolder } from '@circlet/common';
+import { startThread } from '@circlet/common/internal';
 import { inWritableCache, makeFolder } from '@circlet/common/internal/folders';
 import { StorageLocalDiskError } from './errors.ts';
 import { type RangePlan, rangeReader, type ReadRange } from './range-reader.ts';
@@ -108,7 +109,7 @@ function blockingReader(plan: RangePlan): CachedFolder['readSync'] {
   const entry = new URL(isSource ? '../dist/range-thread.js' : './range-thread.js', import.meta.url);
   const { port1, port2 } = new MessageChannel();
   const done = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
-  new Worker(entry, { workerData: { plan, port: port2, done }, transferList: [port2], execArgv: [] }).unref();
+  startThread(entry, { workerData: { plan, port: port2, done }, transferList: [port2] }).unref();
   return (name, offset, bytes) => {
     Atomics.store(done, 0, 0);
     port1.postMessage([name, offset, bytes]);

@@ -1,4 +1,5 @@
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
+import { startThread } from '@circlet/common/internal';
 import koffi from 'koffi';
 import type { ChannelReply, ChannelRequest } from './channel-thread.ts';
 
@@ -32,9 +33,9 @@ export class ChannelThread {
   constructor() {
     // Node 20 cannot run TypeScript, so the sources use the build too.
     const folder = import.meta.url.endsWith('.ts') ? '../../dist/shared-memory' : '.';
-    this.#worker = new Worker(new URL(`${folder}/channel-thread.js`, import.meta.url), { execArgv: [] });
+    const entry = new URL(`${folder}/channel-thread.js`, import.meta.url);
+    this.#worker = startThread(entry, {}, (reply: ChannelReply) => this.#pending.shift()?.(reply));
     let cause: unknown;
-    this.#worker.on('message', (reply: ChannelReply) => this.#pending.shift()?.(reply));
     this.#worker.on('error', (error) => (cause = error));
     this.#worker.on('exit', () => {
       const error = new Error('a thread of the all-reduce has exited', { cause });

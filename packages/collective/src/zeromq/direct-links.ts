@@ -1,3 +1,4 @@
+import { isInstance } from '@circlet/common/internal/realms';
 import type { FrameHeader } from '@circlet/protocol';
 import type { Edge } from '../edge.ts';
 import { ConnectError } from '../errors.ts';
@@ -99,10 +100,9 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
         aborted: () => undefined,
         failed(problem) {
           // `stranger` describes an unexpected sender, such as "rank 3 of job 'x' with 8 ranks".
-          const error =
-            problem instanceof Error
-              ? problem
-              : new ConnectError(rank, peers[0] ?? rank, `${problem.stranger} came instead`);
+          const error = isInstance(problem, Error)
+            ? problem
+            : new ConnectError(rank, peers[0] ?? rank, `${problem.stranger} came instead`);
           onFailed(error);
           reject(error);
         },

@@ -1,4 +1,5 @@
 import { hkdfSync } from 'node:crypto';
+import { isInstance } from '@circlet/common/internal/realms';
 import { type AeadMessage, type AeadResult, type Cipher, CIPHERS, fastestCipher, runAead, TAG_BYTES } from './aead.ts';
 import { sendBuffers } from './frame-memory.ts';
 
@@ -39,7 +40,7 @@ export function frameEncryptor(secret: Uint8Array, rank: number, cipher: Cipher 
     const { key, nonce } = nextKeyAndNonce(cipher);
     const message = { cipher, key, nonce, associatedData: prefix, header, payload, tag: null };
     const result = runAead(message, () => nextBuffer(payload.length));
-    return result instanceof Promise ? result.then(partsOf) : partsOf(result);
+    return isInstance(result, Promise) ? result.then(partsOf) : partsOf(result);
   };
 }
 

@@ -1,3 +1,4 @@
+import { isInstance } from '@circlet/common/internal/realms';
 import { encodeFrame, type FrameHeader, isIPv6Address } from '@circlet/protocol';
 import { surviveOutages } from '@circlet/security/internal';
 import { Push } from 'zeromq';
@@ -59,7 +60,7 @@ export function pushLane({ lingerMs, peerTimeoutMs, keys, protect, onQueued, pro
       signal?.throwIfAborted();
       const parts = protect(encodeFrame(header), payload);
       // A small frame is queued at once, so that a failing rank's ABORT message leaves before the socket closes.
-      if (!(parts instanceof Promise)) return socket.send(parts);
+      if (!isInstance(parts, Promise)) return socket.send(parts);
       // After an abort the caller may have overwritten the payload while it was being encrypted.
       return parts.then((ready) => (signal?.throwIfAborted(), socket.send(ready)));
     });

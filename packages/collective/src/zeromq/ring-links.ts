@@ -1,6 +1,7 @@
 // On the ring, each rank sends messages (frames) to its successor and receives from its predecessor. There are two
 // ordered streams (lanes): `bulk` carries gradients, and `urgent` the small ops that must not wait for them.
 // A connection opens with a HELLO frame, which identifies the sender. An ABORT frame says that the group has failed.
+import { isInstance } from '@circlet/common/internal/realms';
 import type { FrameHeader } from '@circlet/protocol';
 import type { Edge } from '../edge.ts';
 import { ConnectError, GroupAbortedError } from '../errors.ts';
@@ -150,10 +151,9 @@ export class RingLinks {
         aborted: (origin, reason) => onFailed(new GroupAbortedError(origin, reason)),
         failed: (problem) => {
           if (this.#isClosed) return;
-          const error =
-            problem instanceof Error
-              ? problem
-              : new ConnectError(rank, predecessor, `${problem.stranger} came instead`);
+          const error = isInstance(problem, Error)
+            ? problem
+            : new ConnectError(rank, predecessor, `${problem.stranger} came instead`);
           onFailed(error);
           reject(error);
         },

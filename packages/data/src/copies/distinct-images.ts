@@ -1,4 +1,5 @@
 import { formatCount } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 import type { Item } from '../contract.ts';
 import type { ImageDataset, Images } from '../core/image-dataset.ts';
 import { MAX_COMPARED_IMAGES } from '../limits.ts';
@@ -54,7 +55,7 @@ export async function distinctImages(dataset: ImageDataset, options: DistinctOpt
   // Each image's original is the position of the first image of its group. It is negative for a training image.
   // In [0, 0, 2, -1], image 1 copies image 0, image 2 is unique, and image 3 copies a training image.
   const { trained = [], maxTrained = Math.floor((MAX_COMPARED_IMAGES - items.length) / trained.length) } = options;
-  const earlier = trained.map((source) => (source instanceof Uint8Array ? source : sampleOf(source, maxTrained)));
+  const earlier = trained.map((source) => (isInstance(source, Uint8Array) ? source : sampleOf(source, maxTrained)));
   const originals = await findCopies(images, { ...options, earlier });
   const itemAt = (position: number): Item => images.items.at(position) as Item;
   const isTrainingImage = (original: number): boolean => original < 0;
@@ -101,7 +102,7 @@ function sampleOf(images: Images, maxImages: number): Images {
 
 function countImages(sources: readonly (Images | Uint8Array)[]): number {
   const lengths = sources.map((each) =>
-    each instanceof Uint8Array ? each.length / FINGERPRINT_BYTES : each.items.length,
+    isInstance(each, Uint8Array) ? each.length / FINGERPRINT_BYTES : each.items.length,
   );
   return lengths.reduce((sum, length) => sum + length, 0);
 }

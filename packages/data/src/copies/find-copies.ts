@@ -1,5 +1,6 @@
 // A fingerprint is a tiny thumbnail and a checksum, both made from the image as an RGB square of SIDE × SIDE pixels.
 // Shapes: N = images, F = bytes of a fingerprint.
+import { isInstance } from '@circlet/common/internal/realms';
 import type { Images } from '../core/image-dataset.ts';
 import { DataOptionsError } from '../errors.ts';
 import { MAX_COMPARED_IMAGES } from '../limits.ts';
@@ -48,7 +49,7 @@ export async function findCopies(images: Images, options: CopyOptions = {}): Pro
     const match = nearest_N[index] as number;
     if (match === -1) continue;
     const [matchSource] = locate(all, match);
-    const hasPixels = !(matchSource instanceof Uint8Array);
+    const hasPixels = !isInstance(matchSource, Uint8Array);
     const isExact = checksumOf(fingerprints_NF, match) === checksumOf(fingerprints_NF, index);
     if (hasPixels && !isExact) toVerify.push(match, index);
   }
@@ -79,7 +80,7 @@ function concatenate(sources: readonly Source[]): Concatenation {
   let count = 0;
   const ranges = sources.map((source) => {
     const begin = count;
-    count += source instanceof Uint8Array ? source.length / FINGERPRINT_BYTES : source.items.length;
+    count += isInstance(source, Uint8Array) ? source.length / FINGERPRINT_BYTES : source.items.length;
     return { source, begin, end: count };
   });
   return { ranges, count };
@@ -94,7 +95,7 @@ async function fingerprintAll({ ranges, count }: Concatenation, options: Decodin
   const parts: Uint8Array[] = [];
   for (const { source, begin, end } of ranges) {
     const decoding = withProgressRange(options, (DECODING_SHARE * begin) / count, (DECODING_SHARE * end) / count);
-    parts.push(source instanceof Uint8Array ? source : await imageFingerprints(source, decoding));
+    parts.push(isInstance(source, Uint8Array) ? source : await imageFingerprints(source, decoding));
   }
   return parts.length === 1 ? (parts[0] as Uint8Array) : Buffer.concat(parts);
 }

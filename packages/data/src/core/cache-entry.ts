@@ -5,6 +5,7 @@ import { open, readdir, rm, stat, utimes, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { DefaultDeserializer, DefaultSerializer } from 'node:v8';
 import { replaceFile } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 import { acquireLock, tryLock } from '@circlet/common/shared-cache';
 import { makeFolder, warnOfCache } from '@circlet/common/internal/folders';
 
@@ -67,7 +68,7 @@ async function writeEntry(path: string, value: unknown): Promise<void> {
   const arrays: Uint8Array[] = [];
   const serializer = Object.assign(new DefaultSerializer(), {
     _writeHostObject(array: NodeJS.TypedArray): void {
-      serializer.writeUint32(ARRAY_TYPES.findIndex((type) => array instanceof type));
+      serializer.writeUint32(ARRAY_TYPES.findIndex((type) => isInstance(array, type)));
       serializer.writeDouble(array.byteLength);
       arrays.push(new Uint8Array(array.buffer, array.byteOffset, array.byteLength));
     },
@@ -107,7 +108,7 @@ async function readEntry<T>(path: string, skippedDigest: string): Promise<{ valu
       const type = ARRAY_TYPES[deserializer.readUint32()];
       const memory = new ArrayBuffer(deserializer.readDouble());
       arrays.push(new Uint8Array(memory));
-      return type === Buffer ? Buffer.from(memory) : new (type as Uint8ArrayConstructor)(memory);
+      return type?.name === 'Buffer' ? Buffer.from(memory) : new (type as Uint8ArrayConstructor)(memory);
     },
   });
   deserializer.readHeader();

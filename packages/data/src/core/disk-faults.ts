@@ -3,6 +3,7 @@
 import { statSync } from 'node:fs';
 import { isPassingFault } from '@circlet/common/internal';
 import { lacksRoom, systemErrorName } from '@circlet/common/internal/files';
+import { isInstance } from '@circlet/common/internal/realms';
 import { DataCacheError, DataStorageError, DiskFaultError } from '../errors.ts';
 
 /** A read that has failed or stalled. */
@@ -33,7 +34,7 @@ export const NO_ANSWER = 'the disk does not answer';
 /** Returns the disk's fault among an error and its causes, or null. `path` stands in if the error names no file. */
 export function diskFaultOf(error: unknown, path = ''): DiskFault | null {
   // Object storage has retried by itself, and the cache is not the data's disk.
-  if (!(error instanceof Error) || error instanceof DataStorageError || error instanceof DataCacheError) return null;
+  if (!isInstance(error, Error) || error instanceof DataStorageError || error instanceof DataCacheError) return null;
   if (error instanceof DiskFaultError) return error;
   if (error instanceof FailedRead) return error.fault;
   const { code = '', path: namedPath = path, cause } = error as NodeJS.ErrnoException;

@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { isInstance } from '@circlet/common/internal/realms';
 import {
   callPlugin,
   describeValue,
@@ -71,7 +72,7 @@ export async function readPluginImage(location: Extract<ImageLocation, { kind: '
   const { dataset, id, path, options } = location;
   const definition = findDefinition<DatasetDefinition>('dataset', dataset, /* built-in definitions */ []);
   const image: unknown = await definition.read?.(id, { source: path, options });
-  if (image instanceof Uint8Array)
+  if (isInstance(image, Uint8Array))
     return { kind: 'encoded', bytes: Buffer.from(image.buffer, image.byteOffset, image.length) };
   const { data, height = 0, width = 0, channels } = (image ?? {}) as Partial<RawImage>;
   const hasSize =
@@ -87,7 +88,7 @@ export async function readPluginImage(location: Extract<ImageLocation, { kind: '
 }
 
 export function isBytes(value: unknown): value is Uint8Array {
-  return value instanceof Uint8Array || value instanceof Uint8ClampedArray;
+  return isInstance(value, Uint8Array) || isInstance(value, Uint8ClampedArray);
 }
 
 async function listItems(definition: DatasetDefinition, source: string, options: OptionValues): Promise<DatasetItem[]> {

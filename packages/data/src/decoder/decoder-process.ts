@@ -1,10 +1,11 @@
-import { type ChildProcess, fork } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { closeSync, existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { createInterface } from 'node:readline';
 import { NOTE_PREFIX } from '@circlet/common';
-import { crashOutput, openNameless } from '@circlet/common/internal';
-import { abortIfOutOfThreads, fittingNodeOptions, NODE_ENVIRONMENT } from '@circlet/common/system';
+import { crashOutput, openNameless, spawnNode } from '@circlet/common/internal';
+import { isInstance } from '@circlet/common/internal/realms';
+import { abortIfOutOfThreads } from '@circlet/common/system';
 import type { DiskFault } from '../core/disk-faults.ts';
 import { DecoderStartError } from '../errors.ts';
 import { type BlockingRead, blockingReadOf } from './blocking-read.ts';
@@ -50,18 +51,11 @@ export function startDecoder(
   if (!existsSync(program)) throw new DecoderStartError(`"${program}" does not exist`);
   const memory = maybeSharedMemory();
   let readsFile = openNameless();
-  const child = fork(program, [], {
+  const child = spawnNode([program], {
     serialization: 'advanced', // This sends typed arrays in binary, at 800 MB/s, instead of as JSON.
     stdio: ['ignore', 'ignore', 'pipe', 'ipc', memory?.descriptor ?? 'ignore', readsFile ?? 'ignore'],
-    execArgv: [],
     // Node parses all extra certificates when it starts, and a decoder opens no connection.
-    env: {
-      ...process.env,
-      ...NODE_ENVIRONMENT,
-      UV_THREADPOOL_SIZE: String(settings.threads),
-      NODE_OPTIONS: fittingNodeOptions(process.env['NODE_OPTIONS']),
-      NODE_EXTRA_CA_CERTS: undefined,
-    },
+    env: { ...process.env, UV_THREADPOOL_SIZE: String(settings.threads), NODE_EXTRA_CA_CERTS: undefined },
   });
   const output = crashOutput();
   if (child.stderr != null) createInterface({ input: child.stderr }).on('line', (text) => output.add(text));
@@ -74,7 +68,7 @@ export function startDecoder(
     if (message.kind === 'note') return printOnce(message.text);
     const { task, pixels, broken } = message;
     // The message holds either the pixels, or their position in the shared memory.
-    events.decoded(task, pixels instanceof Uint8Array ? pixels : (memory as SharedMemory).read(pixels), broken);
+    events.decoded(task, isInstance(pixels, Uint8Array) ? pixels : (memory as SharedMemory).read(pixels), broken);
   });
   const exited = waitForExit(child).then((exitReason) => {
     child.removeAllListeners('message'); // A late message must not read the shared memory after it is closed.

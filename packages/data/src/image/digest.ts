@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { isInstance } from '@circlet/common/internal/realms';
 import { throwIfStorageFault } from '../core/disk-faults.ts';
 import type { Images } from '../core/image-dataset.ts';
 import { readsOf, skipOf } from '../core/read-or-skip.ts';
@@ -22,7 +23,7 @@ export interface ImageRegion {
  */
 export function imageDigest(image: Uint8Array | StoredImage, region: ImageRegion = {}): string {
   const hash = createHash('sha256');
-  if (image instanceof Uint8Array) hash.update(image);
+  if (isInstance(image, Uint8Array)) hash.update(image);
   else if (image.kind === 'encoded') hash.update(image.bytes);
   else hash.update(image.pixels.values).update(`\0${image.pixels.height} ${image.pixels.width}`);
   const { landmarks, box, quarterTurns } = region;

@@ -1,6 +1,7 @@
 // Converts images of more than 8 bits (deep images) to 8 bits. That needs a range: the values that become black and
 // white. The type alone does not tell it. A 12-bit camera writes 0 to 4,095 into a 16-bit file, which is almost black
 // in the file's nominal range of 0 to 65,535. The lowest and highest values that an image really has are its extent.
+import { isInstance } from '@circlet/common/internal/realms';
 import { flatten, type Pixels } from '@circlet/pixels';
 
 type Range = readonly [black: number, white: number];
@@ -43,7 +44,7 @@ const MIN_CONTRAST = 1 / 16;
 export function rangeFor(image: DeepImage, options: RangeOptions): Range | null {
   const { valueRange, onRangeNote }: RangeOptions = options.isPreview === true ? { valueRange: 'auto' } : options;
   const { type, isFloat, nominalRange } = image;
-  const isUint16 = image.values instanceof Uint16Array;
+  const isUint16 = isInstance(image.values, Uint16Array);
   const extent = extentOf(image);
   const suits = (range: Range): boolean => holds(range, extent, isFloat) && hasContrast(range, extent);
   const note = (text: string): void =>

@@ -1,3 +1,4 @@
+import { isInstance } from '@circlet/common/internal/realms';
 import { flatten as flattenOntoWhite, type Pixels } from '@circlet/pixels';
 import { EmbedderImageError } from './errors.ts';
 import { applyOrientation, takeWebpOrientation } from './webp-orientation.ts';
@@ -29,7 +30,7 @@ export async function imagePixels(image: EmbedderImage, index: number): Promise<
   try {
     return await decodeInBrowser(image);
   } catch (cause) {
-    const what = image instanceof Blob ? 'a file' : 'something';
+    const what = isInstance(image, Blob) ? 'a file' : 'something';
     const problem = `expected an image, got ${what} that the browser cannot decode (${(cause as Error).message})`;
     throw new EmbedderImageError(index, problem, { cause });
   }
@@ -48,8 +49,9 @@ function fromRawPixels(image: Extract<EmbedderImage, { data: unknown }>, index: 
 
 async function decodeInBrowser(image: Exclude<EmbedderImage, { data: unknown }>): Promise<Pixels> {
   // A WebP file's EXIF orientation is applied below, and any other by the browser. Orientation 1 means upright.
-  const { file, orientation } =
-    image instanceof Blob ? await takeWebpOrientation(image) : { file: image, orientation: 1 };
+  const { file, orientation } = isInstance(image, Blob)
+    ? await takeWebpOrientation(image)
+    : { file: image, orientation: 1 };
   const bitmap = await createImageBitmap(file, {
     imageOrientation: 'from-image',
     premultiplyAlpha: 'none',
@@ -57,7 +59,7 @@ async function decodeInBrowser(image: Exclude<EmbedderImage, { data: unknown }>)
   });
   try {
     const { width, height } = bitmap;
-    const isMaybeTransparent = image instanceof Blob && image.type !== 'image/jpeg';
+    const isMaybeTransparent = isInstance(image, Blob) && image.type !== 'image/jpeg';
     const rgba = (isMaybeTransparent ? rgbaByTexture(bitmap) : null) ?? rgbaByCanvas(bitmap);
     return applyOrientation(flattenOntoWhite(height, width, rgba), orientation);
   } finally {

@@ -1,8 +1,8 @@
 // This is the first step of grouping photos. The index caches a record of each photo under its key (`photoKeys`), so only
 // new photos are embedded. A photo's parts are its faces, or else the whole image. If it shows Anna, who is in the
 // index, and a stranger, its record has Anna's box in `enrolled` and the stranger's embedding in `alone`.
-import { isDeepStrictEqual } from 'node:util';
 import { messageOf } from '@circlet/common';
+import { isDeepEqual } from '@circlet/common/internal/realms';
 import { fingerprintOfFile } from '@circlet/data/copies';
 import { areaOf, sharedArea } from '@circlet/data/faces';
 import type { ImageReads } from '@circlet/data/internal';
@@ -82,7 +82,7 @@ export async function embedPhotos(
       files.push(file);
       const record = toSave.get(file.digest) ?? (records.get(file.digest) as PhotoRecord);
       const picture = keys.pictureOf(file.digest);
-      if (!isDeepStrictEqual(record.picture, picture)) toSave.set(file.digest, { ...record, picture });
+      if (!isDeepEqual(record.picture, picture)) toSave.set(file.digest, { ...record, picture });
     }
     await save([...toSave]);
     await keys.save();

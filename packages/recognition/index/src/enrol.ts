@@ -3,8 +3,8 @@
 // - used to relabel the item of its image, if clustering left that in an unnamed group such as `group-3`;
 // - or else added, with a warning if it matches another label.
 // The first two cases need the option `skipsKnown`. Without it, every row is added.
-import { isDeepStrictEqual } from 'node:util';
 import { groupNumber } from '@circlet/common/group-label';
+import { isDeepEqual } from '@circlet/common/internal/realms';
 import type { EnrolledItem, IndexModel, Match, NewItem } from './contract.ts';
 import { isSamePart } from './embed-photos.ts';
 import { IndexError, IndexInputError } from './errors.ts';
@@ -173,7 +173,7 @@ function isSameImage(item: Match, row: CheckedRow): boolean {
 
 /** Tells whether a row adds nothing to the item of the same image, or would undo a correction of its label. */
 function makesRedundant(item: Match, row: CheckedRow): boolean {
-  if (item.label === row.label) return isDeepStrictEqual(item.metadata, row.metadata);
+  if (item.label === row.label) return isDeepEqual(item.metadata, row.metadata);
   const wouldLoseName = groupNumber(row.label) !== null && groupNumber(item.label) === null;
   return wouldLoseName || item.formerLabels?.includes(row.label) === true;
 }

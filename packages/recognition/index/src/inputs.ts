@@ -3,6 +3,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { formatBytes, formatCount, isRecord, messageOf, readable } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 import { MAX_IMAGE_BYTES } from '@circlet/data';
 import { type ImageReads, probeImage, retryRead, throwIfStorageFault } from '@circlet/data/internal';
 import type { ImageSource, ItemChange, Query } from './contract.ts';
@@ -21,7 +22,7 @@ export function markEmbedding(vector: Float32Array, modelSha256: string): Float3
 }
 
 export function isVector(query: Query): query is Float32Array | readonly number[] {
-  return query instanceof Float32Array || query instanceof Float64Array || Array.isArray(query);
+  return isInstance(query, Float32Array) || isInstance(query, Float64Array) || Array.isArray(query);
 }
 
 /** Returns an L2-normalized copy. @throws IndexError unless the model could have made the vector */
@@ -55,7 +56,7 @@ export function unitVector(vector: Float32Array | readonly number[], { sha256, d
 }
 
 export function pathOf(image: ImageSource): string | null {
-  if (image instanceof URL && image.protocol === 'file:') return fileURLToPath(image);
+  if (isInstance(image, URL) && image.protocol === 'file:') return fileURLToPath(image);
   return typeof image === 'string' ? image : null;
 }
 
@@ -64,9 +65,9 @@ export function pathOf(image: ImageSource): string | null {
  * @throws IndexError if it is no image file, or cannot be read; DiskFaultError
  */
 export async function imageBytes(image: ImageSource, reads?: ImageReads): Promise<Buffer> {
-  if (image instanceof Uint8Array) return Buffer.from(image.buffer, image.byteOffset, image.byteLength);
-  if (image instanceof ArrayBuffer) return Buffer.from(image);
-  if (image instanceof Blob) return Buffer.from(await image.arrayBuffer());
+  if (isInstance(image, Uint8Array)) return Buffer.from(image.buffer, image.byteOffset, image.byteLength);
+  if (isInstance(image, ArrayBuffer)) return Buffer.from(image);
+  if (isInstance(image, Blob)) return Buffer.from(await image.arrayBuffer());
   const path = pathOf(image);
   if (path === null) throw invalid('an image as a path or bytes, or a vector', image);
   const read = async (): Promise<Buffer> => {
@@ -104,7 +105,7 @@ export function checkedMetadata(metadata: unknown = {}): Record<string, unknown>
   } catch {
     throw invalid(expected, metadata);
   }
-  const isPlain = isRecord(metadata) && !(metadata instanceof Map || metadata instanceof Set);
+  const isPlain = isRecord(metadata) && !(isInstance(metadata, Map) || isInstance(metadata, Set));
   const copy: unknown = isPlain && Buffer.byteLength(json) <= MAX_METADATA_BYTES ? JSON.parse(json) : null;
   if (isRecord(copy)) return copy;
   throw invalid(expected, metadata);
@@ -152,7 +153,7 @@ export function checkedChange(change: ItemChange): ItemChange {
 
 /** @throws IndexError */
 export function checkedBox(value: unknown): number[] {
-  const box = Array.isArray(value) || value instanceof Float32Array ? [...(value as Iterable<number>)] : [];
+  const box = Array.isArray(value) || isInstance(value, Float32Array) ? [...(value as Iterable<number>)] : [];
   const [left = 0, top = 0, right = 0, bottom = 0] = box;
   if (box.length === 4 && box.every(Number.isFinite) && right - left > 1 && bottom - top > 1) return box;
   throw invalid('a box as left, top, right and bottom in pixels, such as [40, 10, 140, 130]', box.join() || value);

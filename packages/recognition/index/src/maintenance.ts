@@ -1,7 +1,7 @@
 // Calibrating and finding suspects each cost thousands of searches. They run in a thread with a connection of its own, so
 // that a server's requests wait neither for its event loop nor for its store.
 import { once } from 'node:events';
-import { Worker } from 'node:worker_threads';
+import { startThread } from '@circlet/common/internal';
 import * as errors from './errors.ts';
 import { measureScores } from './measure-scores.ts';
 import type { Store, StoredModel } from './store.ts';
@@ -46,12 +46,15 @@ export async function runJob<Name extends JobName>(
   // A thread cannot load TypeScript on Node 20, so tests that run from source use the built file.
   const entry = new URL(`${import.meta.url.endsWith('.ts') ? '../dist' : '.'}/maintenance-thread.js`, import.meta.url);
   const workerData: JobRequest = { name, address: store.address, model, numProbes };
-  const thread = new Worker(entry, { workerData, execArgv: [] });
+  const replies: JobReply[] = [];
+  const thread = startThread(entry, { workerData }, (reply: JobReply) => replies.push(reply));
   // Terminating the thread could leave its lock on the file, so it is asked to stop.
   const stop = (): void => thread.postMessage('stop');
   signal?.addEventListener('abort', stop);
   try {
-    const [[reply]] = await Promise.all([once(thread, 'message') as Promise<[JobReply]>, once(thread, 'exit')]);
+    // Node delivers all messages of a thread before its exit.
+    await once(thread, 'exit');
+    const [reply] = replies as [JobReply];
     if ('error' in reply) throw new errors[reply.error](reply.message);
     return reply.result as JobResult<Name>;
   } finally {

@@ -1,7 +1,7 @@
 // A photo is known by its pixels, because photo managers write ratings and keywords into its file. Its key is the digest
 // of the first file in which the index met it, and every other file with those pixels gets the same key. A file is
 // decoded for this only once, since its digest is then stored with the picture.
-import { isDeepStrictEqual } from 'node:util';
+import { isDeepEqual } from '@circlet/common/internal/realms';
 import { imageDigest } from '@circlet/data';
 import { fingerprintOfFile } from '@circlet/data/copies';
 import { pixelDigest } from '@circlet/data/internal';
@@ -89,7 +89,7 @@ export async function photoKeys(
       for (const key of unsavedKeys) {
         const picture = pictureByKey.get(key);
         for (const item of itemsByKey.get(key) ?? []) {
-          if (!isDeepStrictEqual(item.picture, picture)) changes.push({ id: item.id, picture });
+          if (!isDeepEqual(item.picture, picture)) changes.push({ id: item.id, picture });
           item.picture = picture;
         }
       }

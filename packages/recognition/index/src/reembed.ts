@@ -1,4 +1,5 @@
 import { formatCount, readable } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 import { PATIENCE } from '@circlet/data/internal';
 import type { IndexItem, IndexModel } from './contract.ts';
 import { type IndexError, IndexImagesError } from './errors.ts';
@@ -28,7 +29,7 @@ export async function reembed(
         // After a loss the rest is only read, so that the error soon names all that is lost.
         const result = await (lost.size === 0 ? embedAgain(store, item, model) : imageOf(store, item, model));
         if (result === null) lost.add(item.id);
-        else if (result instanceof Float32Array) vectors.set(item.id, result);
+        else if (isInstance(result, Float32Array)) vectors.set(item.id, result);
       });
       await Promise.all(embedding);
       onProgress?.(vectors.size, numItems);

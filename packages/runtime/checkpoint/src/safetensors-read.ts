@@ -1,6 +1,7 @@
 import { createHash, type Hash } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
 import { numElements } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 import { isClassWeights, isMostlyClassWeights } from './class-weights.ts';
 import { CheckpointDamagedError, CheckpointMissingError } from './errors.ts';
 import { MAX_HEADER_BYTES } from './limits.ts';
@@ -170,5 +171,5 @@ async function readToHash({ begin, end }: TensorEntry, read: Read): Promise<void
 
 /** Returns whether an error means that a file, or a folder on its path, does not exist. */
 export function isMissing(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && (error.code === 'ENOENT' || error.code === 'ENOTDIR');
+  return isInstance(error, Error) && 'code' in error && (error.code === 'ENOENT' || error.code === 'ENOTDIR');
 }

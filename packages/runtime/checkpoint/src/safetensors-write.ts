@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
 import { numElements } from '@circlet/common';
 import { openToWrite, withRoom } from '@circlet/common/internal/files';
+import { isInstance } from '@circlet/common/internal/realms';
 import { CheckpointContentError } from './errors.ts';
 import { encodeHeader, type TensorSource, type TensorSources } from './safetensors-header.ts';
 
@@ -29,7 +30,7 @@ export async function writeSafetensors(
   metadata: Readonly<Record<string, string>> = {},
 ): Promise<FileDigest> {
   for (const [name, { shape, values }] of tensors) {
-    if (values instanceof Float32Array) assertFitsShape(path, name, shape, values.length);
+    if (isInstance(values, Float32Array)) assertFitsShape(path, name, shape, values.length);
   }
   const { bytes: header, order } = encodeHeader(path, tensors, metadata);
   return await writeFlushed(path, async function* () {
@@ -37,7 +38,7 @@ export async function writeSafetensors(
     for (const name of order) {
       const { shape, values } = tensors.get(name) as TensorSource;
       let written = 0;
-      for await (const piece of values instanceof Float32Array ? [values] : values) {
+      for await (const piece of isInstance(values, Float32Array) ? [values] : values) {
         yield new Uint8Array(piece.buffer, piece.byteOffset, piece.byteLength);
         written += piece.length;
       }

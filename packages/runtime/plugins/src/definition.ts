@@ -1,4 +1,5 @@
 import { messageOf } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 import { describeValue, isPluginError, PluginDefinitionError, PluginFailedError } from './errors.ts';
 
 export type DefinitionType = 'backbone' | 'loss' | 'dataset' | 'transform';
@@ -88,7 +89,7 @@ export function callPlugin<T>(definition: Definition, call: () => T): T {
   Error.stackTraceLimit = Math.max(stackTraceLimit, 40);
   try {
     const result = call();
-    return result instanceof Promise ? (result.catch(rethrow) as T) : result;
+    return isInstance(result, Promise) ? (result.catch(rethrow) as T) : result;
   } catch (error) {
     return rethrow(error);
   } finally {
@@ -98,7 +99,7 @@ export function callPlugin<T>(definition: Definition, call: () => T): T {
 
 /** Returns the innermost `file:line` of an error's stack that lies in a plugin. */
 export function locationInPlugin(error: unknown): string | undefined {
-  const stack = error instanceof Error ? (error.stack ?? '') : '';
+  const stack = isInstance(error, Error) ? (error.stack ?? '') : '';
   const [, path, line] = new RegExp(`file://(\\S+)\\?${PLUGIN_MARK}=\\w+:(\\d+)`).exec(stack) ?? [];
   return path === undefined ? undefined : `${decodeURIComponent(path)}:${line ?? ''}`;
 }

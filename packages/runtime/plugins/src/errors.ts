@@ -1,4 +1,5 @@
 import { CircletError } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 
 /** The base of this package's errors. */
 abstract class PluginError extends CircletError {
@@ -40,7 +41,7 @@ export function describeValue(value: unknown): string {
   if (typeof value === 'string') return JSON.stringify(value.slice(0, 80));
   if (typeof value === 'function') return 'a function';
   if (typeof value !== 'object' || value === null) return String(value);
-  if (value instanceof Promise) return 'a promise';
+  if (isInstance(value, Promise)) return 'a promise';
   if (Array.isArray(value)) return `an array of ${value.length}`;
   if (ArrayBuffer.isView(value)) return `a ${value.constructor.name} of ${value.byteLength} bytes`;
   const { shape, dtype } = value as { shape?: unknown; dtype?: unknown };

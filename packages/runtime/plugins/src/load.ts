@@ -1,9 +1,9 @@
-import { spawnSync } from 'node:child_process';
 import { realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { isFile, messageOf } from '@circlet/common';
-import { NODE_ENVIRONMENT } from '@circlet/common/system';
+import { runNode } from '@circlet/common/internal';
+import { isInstance } from '@circlet/common/internal/realms';
 import { type Definition, isDefinition, locationInPlugin, PLUGIN_MARK } from './definition.ts';
 import { isPluginError, PluginDefinitionError, PluginLoadError } from './errors.ts';
 import { seedMathRandom } from './seeded-random.ts';
@@ -85,7 +85,7 @@ async function importPlugin(file: string): Promise<{ readonly hash: string; read
     exports = (await import(`${pathToFileURL(file).href}?${PLUGIN_MARK}=${hash}`)) as object;
   } catch (cause) {
     const location =
-      locationInPlugin(cause) ?? (cause instanceof SyntaxError ? locateSyntaxError(file) : undefined) ?? file;
+      locationInPlugin(cause) ?? (isInstance(cause, SyntaxError) ? locateSyntaxError(file) : undefined) ?? file;
     // A PluginError comes from a `define…` call that the file made while it was imported.
     const ErrorClass = isPluginError(cause) ? PluginDefinitionError : PluginLoadError;
     throw new ErrorClass(`the plugin ${location} cannot be loaded: ${reasonOf(cause)}`, { cause });
@@ -99,10 +99,7 @@ async function importPlugin(file: string): Promise<{ readonly hash: string; read
 
 /** The error of a failed `import()` has no position, but Node's syntax check prints one. */
 function locateSyntaxError(file: string): string | undefined {
-  const { stderr } = spawnSync(process.execPath, ['--check', file], {
-    encoding: 'utf8',
-    env: { ...process.env, ...NODE_ENVIRONMENT },
-  });
+  const { stderr } = runNode(['--check', file]);
   return stderr.split('\n').find((line) => line.startsWith(`${file}:`));
 }
 
@@ -111,5 +108,5 @@ function reasonOf(error: unknown): string {
   const { code } = (error ?? {}) as { code?: string };
   if (code === 'ERR_UNKNOWN_FILE_EXTENSION') return `${message}. Compile it to JavaScript, or name it .mjs.`;
   if (code === 'MODULE_NOT_FOUND') return `${message.split('\n')[0] ?? ''}. Write the plugin as an ES module (.mjs).`;
-  return error instanceof SyntaxError ? `SyntaxError: ${message}` : message;
+  return isInstance(error, SyntaxError) ? `SyntaxError: ${message}` : message;
 }

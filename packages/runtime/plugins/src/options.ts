@@ -1,4 +1,4 @@
-import { isDeepStrictEqual } from 'node:util';
+import { isDeepEqual, isInstance } from '@circlet/common/internal/realms';
 import { type Definition, pluginFailure } from './definition.ts';
 import { describeValue } from './errors.ts';
 
@@ -56,7 +56,9 @@ function validate(schema: unknown, input: unknown): Validation {
   const standard = (schema as Partial<StandardSchema<unknown>> | null)?.['~standard'];
   if (standard !== undefined) {
     const result = standard.validate(input);
-    return result instanceof Promise ? { issues: [{ message: 'its schema is asynchronous' }] } : (result as Validation);
+    return isInstance(result, Promise)
+      ? { issues: [{ message: 'its schema is asynchronous' }] }
+      : (result as Validation);
   }
   // The option is declared by its default value. A default of null or undefined allows any type.
   if (input === undefined) return { value: schema };
@@ -72,7 +74,7 @@ function typeName(value: unknown): string {
 function isPlainData(value: unknown): boolean {
   try {
     // JSON turns −0 into 0, which the strict comparison would reject.
-    return value === 0 || isDeepStrictEqual(JSON.parse(JSON.stringify(value)), value);
+    return value === 0 || isDeepEqual(JSON.parse(JSON.stringify(value)), value);
   } catch {
     return false;
   }

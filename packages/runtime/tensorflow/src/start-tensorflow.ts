@@ -1,6 +1,6 @@
-import { spawnSync } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import { commandLine, programPath, readable } from '@circlet/common';
+import { runNode } from '@circlet/common/internal';
 import { gpusOf, type Runtime, startRuntime } from './runtime.ts';
 import { isCpuBuild, locateRuntime, type RuntimeLocation } from './install/location.ts';
 import type { Gpu } from './hardware/nvidia-smi.ts';
@@ -81,8 +81,7 @@ function diagnose(gpu: Gpu, directory: string): GpuUnusableError {
   }
   // TensorFlow looks for GPUs only once in a process, and this process has silenced its log. So a child process starts
   // TensorFlow again with full logging.
-  const { stderr } = spawnSync(process.execPath, [programPath('worker'), 'tensorflow-log', directory], {
-    encoding: 'utf8',
+  const { stderr } = runNode([programPath('worker'), 'tensorflow-log', directory], {
     stdio: ['ignore', 'ignore', 'pipe'],
     env: { ...process.env, TF_CPP_MIN_LOG_LEVEL: '0', TF_CPP_VMODULE: 'dso_loader=1' },
     timeout: DIAGNOSIS_TIMEOUT_MS,

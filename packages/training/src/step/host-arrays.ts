@@ -1,3 +1,4 @@
+import { isInstance } from '@circlet/common/internal/realms';
 import type { DeviceTensor } from '@circlet/tensorflow';
 import type { TrainingPlan } from '../plan/training-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
@@ -38,7 +39,7 @@ export function teacherEmbeddings(batches: readonly TrainingBatch[]): Float32Arr
 export function concatenatedImages(batches: readonly TrainingBatch[]): TrainingBatch['images'] {
   const parts = batches.map(({ images }) => images);
   if (parts.length === 1) return parts[0] as TrainingBatch['images'];
-  return parts.every((part) => part instanceof Float32Array)
+  return parts.every((part) => isInstance(part, Float32Array))
     ? concatenatedFloats(parts)
     : Buffer.concat(parts as Uint8Array[]);
 }

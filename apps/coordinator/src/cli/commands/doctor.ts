@@ -3,6 +3,7 @@ import { hostname } from 'node:os';
 import { resolve } from 'node:path';
 import { EXIT, section, styleFor, UsageError } from '@circlet/common';
 import { networkTest } from '@circlet/common/internal';
+import { isInstance } from '@circlet/common/internal/realms';
 import {
   beGuest,
   check,
@@ -184,7 +185,7 @@ async function tryGpus(print: (text: string) => void): Promise<TriedGpus> {
     finding: training.error(failure),
   });
   const selection = await listGpus(process.env).catch((error: Error) => error);
-  if (selection instanceof Error) return failed(selection.message);
+  if (isInstance(selection, Error)) return failed(selection.message);
   const { gpus, problem } = selection;
   if (gpus.length === 0) {
     return failed(

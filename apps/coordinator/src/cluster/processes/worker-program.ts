@@ -12,7 +12,7 @@ import {
   spawnRecorded,
 } from '@circlet/common';
 import { type CrashOutput, crashOutput } from '@circlet/common/internal';
-import { fittingNodeOptions, forwardSignal, NODE_ENVIRONMENT, withLimits } from '@circlet/common/system';
+import { forwardSignal, withLimits } from '@circlet/common/system';
 import {
   AWAIT_REQUEST,
   type TaskName,
@@ -48,9 +48,6 @@ export class TaskCrashedError extends RunFailedError {
   declare readonly lastLines: readonly string[];
 }
 
-/** A worker would wait for a debugger or refuse its script with these options of Node. */
-const MAIN_PROGRAM_OPTIONS = /(?<=^|\s)--(?:inspect[\w-]*|input[-_]type)(?:=\S*|\s+[^\s-]\S*)?/g;
-
 /** Starts a worker process and sends it its task. `stdio` must include an IPC channel. */
 export function startWorker<Name extends TaskName>(
   name: Name,
@@ -60,14 +57,7 @@ export function startWorker<Name extends TaskName>(
   const child = spawnRecorded(process.execPath, [programPath('worker'), name, ...label, AWAIT_REQUEST], {
     ...rest,
     windowsHide: true,
-    env: {
-      ...env,
-      ...NODE_ENVIRONMENT,
-      UV_THREADPOOL_SIZE: String(POOL_THREADS),
-      NODE_OPTIONS: fittingNodeOptions(env['NODE_OPTIONS']?.replace(MAIN_PROGRAM_OPTIONS, '')),
-      // Under `node --watch`, this would make Node report every import over the IPC channel.
-      WATCH_REPORT_DEPENDENCIES: undefined,
-    },
+    env: { ...env, UV_THREADPOOL_SIZE: String(POOL_THREADS) },
   });
   // Sending fails only if the process has ended, which its own events report.
   if (child.connected) child.send({ name, options }, () => undefined);

@@ -1,7 +1,7 @@
 // Finds the flags and the keys of a recipe that a user has set, but that the run does not follow. They get warnings
 // instead of errors, because scripts and stored recipes contain them.
-import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '@circlet/common';
+import { isDeepEqual } from '@circlet/common/internal/realms';
 import { ignoredKeys, readYaml, type Recipe, valuesByKey } from '@circlet/recipe';
 import { flagValues, type KeyValues, type RecipeFlags, scalePixels } from './recipe-overrides.ts';
 import { readRecipe } from './effective-recipe.ts';
@@ -51,7 +51,7 @@ export function conflictWarnings({ set = [], ...flags }: RecipeFlags & FaceFlags
     const valuesOfFlag = flagValues({ [option]: value } as RecipeFlags);
     const conflict = Object.keys(valuesOfFlag).find((key) => {
       const isSet = Object.keys(setValues).some((setKey) => isWithin(key, setKey));
-      return isSet && !isDeepStrictEqual(setValues[key], valuesOfFlag[key]);
+      return isSet && !isDeepEqual(setValues[key], valuesOfFlag[key]);
     });
     const flag = `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`;
     if (conflict !== undefined) warnings.push(`${flag} and --set both set ${conflict}, and --set wins. Pass only one.`);

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { messageOf, UsageError } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 import { HubModel, type HubOptions } from '@circlet/storage';
 
 interface PinnedFile {
@@ -43,7 +44,7 @@ export async function fetchPinned(hub: HubModel, file: string, sha256: string | 
 
 /** Describes a failed download without the remedy in a HubError's message, which is about other models. */
 function faultOf(error: unknown): string {
-  if (!(error instanceof Error && 'fault' in error)) return messageOf(error);
+  if (!(isInstance(error, Error) && 'fault' in error)) return messageOf(error);
   const fault = String(error.fault);
   return error.cause === undefined ? fault : `${fault}: ${messageOf(error.cause)}`;
 }

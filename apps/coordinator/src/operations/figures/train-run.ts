@@ -1,8 +1,8 @@
-import { spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { EXIT, programPath, UsageError } from '@circlet/common';
+import { spawnNode } from '@circlet/common/internal';
 import { forwardSignal, OWN_GROUP } from '@circlet/common/system';
 import { formatRecipe } from '@circlet/recipe';
 import { onStopRequests } from '../../cluster/processes/stop-requests.ts';
@@ -47,7 +47,7 @@ export function trainRun(run: PlannedRun, { out, numWorkers, device, onStep }: T
     '--skip-embeddings',
     '--standalone',
   ];
-  const child = spawn(process.execPath, [programPath('coordinator'), 'launch', ...flags], {
+  const child = spawnNode([programPath('coordinator'), 'launch', ...flags], {
     // The IPC channel lets the child notice when this process dies.
     stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
     // Ctrl-C must reach only this process, which forwards it once.

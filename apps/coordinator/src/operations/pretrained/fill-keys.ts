@@ -1,6 +1,6 @@
 // Fills the keys that a recipe leaves out from a pretrained model, and reports those that contradict it.
-import { isDeepStrictEqual } from 'node:util';
 import { isRecord } from '@circlet/common';
+import { isDeepEqual } from '@circlet/common/internal/realms';
 import { formatRecipe, overrideWritten, pretrainedTrunk, type WrittenRecipe } from '@circlet/recipe';
 import { flagValues, type RecipeFlags } from '../../cluster/settings/recipe-overrides.ts';
 import { writtenRecipeOf } from '../../cluster/settings/effective-recipe.ts';
@@ -136,7 +136,7 @@ export function normalizationDifferences({ data }: WrittenRecipe, expected: Prep
 }
 
 /** Describes a key whose value is not the expected one. The list is empty if it is. */
-function difference<T>(key: string, actual: T, expected: T, isSame: IsSame<T> = isDeepStrictEqual): string[] {
+function difference<T>(key: string, actual: T, expected: T, isSame: IsSame<T> = isDeepEqual): string[] {
   return isSame(actual, expected) ? [] : [`${key} is ${JSON.stringify(actual)} instead of ${JSON.stringify(expected)}`];
 }
 

@@ -1,9 +1,10 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { pathToFileURL } from 'node:url';
 import { programPath } from '@circlet/common';
+import { spawnNode } from '@circlet/common/internal';
 import { INSIDE_FOLDER } from './inside-messages.ts';
 import { processesWith, sendSignal } from './processes.ts';
 import { afterEvent, initialView, type RunEvent, type RunView } from './run-view.ts';
@@ -123,7 +124,7 @@ export function launchRun({
   };
 
   function startCoordinator(commandArgs: readonly string[]): ChildProcess {
-    const child = spawn(process.execPath, [programPath('coordinator'), ...commandArgs], {
+    const child = spawnNode([programPath('coordinator'), ...commandArgs], {
       // The IPC channel lets the child notice when this process ends for any reason.
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
       // Detaching keeps Ctrl-C from the child, because this process ends the run itself.

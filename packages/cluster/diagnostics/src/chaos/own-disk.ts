@@ -1,6 +1,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { childEnvironment } from '@circlet/common/internal';
 import { OWN_DISK } from './fill-disk.ts';
 
 const NAMESPACE = ['--user', '--map-root-user', '--mount'];
@@ -22,7 +23,7 @@ export async function againWithOwnDisk(folder: string, args: readonly string[]):
   const inside = [process.execPath, ...process.execArgv, ...args];
   const child = spawn('unshare', [...NAMESPACE, 'sh', '-c', MOUNT, 'sh', disk, ...inside], {
     stdio: 'inherit',
-    env: { ...process.env, [OWN_DISK]: disk },
+    env: { ...childEnvironment(), [OWN_DISK]: disk },
   });
   // A terminal sends Ctrl-C to both processes, so only SIGTERM is forwarded.
   const forward = (signal: NodeJS.Signals): void => void child.kill(signal);

@@ -10,6 +10,7 @@ import {
   type RequestHandler,
 } from '@circlet/common/http';
 import { isLoopback } from '@circlet/common/internal';
+import { isInstance } from '@circlet/common/internal/realms';
 import type { PageAccess } from './access.ts';
 import { PageOptionsError } from '../errors.ts';
 import { bearerCheck } from './bearer-token.ts';
@@ -197,7 +198,7 @@ function handleAction(guard: Guard, action: PageAction, request: IncomingMessage
       ({ status, text }) =>
         response.writeHead(status, { ...BASE_HEADERS, 'content-type': 'text/plain; charset=utf-8' }).end(`${text}\n`),
       (error: unknown) => {
-        const isClientError = error instanceof SyntaxError;
+        const isClientError = isInstance(error, SyntaxError);
         response
           .writeHead(isClientError ? 400 : 500, BASE_HEADERS)
           .end(isClientError ? 'expected a JSON object\n' : 'this action is unavailable at the moment\n');

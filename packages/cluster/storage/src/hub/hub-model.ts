@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { basename, posix } from 'node:path';
 import { formatBytes } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 import { isShardIndex, readShardIndex } from '@circlet/common/shard-index';
 import { inWritableCache } from '@circlet/common/internal/folders';
 import { checksumOf, ModelCache } from './cache.ts';
@@ -230,7 +231,7 @@ export class HubModel {
         { cause },
       );
     }
-    if (!(cause instanceof Error && 'syscall' in cause)) return cause;
+    if (!(isInstance(cause, Error) && 'syscall' in cause)) return cause;
     return new HubCacheError(
       `The cache ${cache} cannot be written (${cause.message}). Free some space, or set HF_HUB_CACHE to a writable folder.`,
       { cause },

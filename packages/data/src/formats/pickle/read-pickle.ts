@@ -2,6 +2,7 @@
 // EMPTY_LIST, MARK, BININT1 1, BININT1 2, APPENDS, STOP, where APPENDS pops everything since the MARK into the list.
 // Bytes values, such as images, are not copied. They become `PickleBytes`, an offset and a length in the file.
 import { readable } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 import { MAX_PICKLE_STEPS, MAX_PICKLE_TEXT_BYTES } from '../../limits.ts';
 import type { ByteSource } from './byte-source.ts';
 import {
@@ -316,7 +317,7 @@ function append(m: Machine, values: readonly PickleValue[]): void {
 
 function mapOnTop(m: Machine): Map<PickleValue, PickleValue> {
   const map = top(m);
-  if (!(map instanceof Map)) throw new Error('it sets an item of a value that is not a dictionary');
+  if (!isInstance(map, Map)) throw new Error('it sets an item of a value that is not a dictionary');
   return map;
 }
 

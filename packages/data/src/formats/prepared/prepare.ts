@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { isInstance } from '@circlet/common/internal/realms';
 import type { Item } from '../../contract.ts';
 import { throwIfStorageFault } from '../../core/disk-faults.ts';
 import type { ImageDataset, ImageLocation } from '../../core/image-dataset.ts';
@@ -45,7 +46,7 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
     assertSameRecords: () => assertSameRecords(dataset, reader, options),
     async canRead(itemIndex: number) {
       signal?.throwIfAborted();
-      return itemIndex < dataset.items.length && !((await read(itemIndex)) instanceof Error);
+      return itemIndex < dataset.items.length && !isInstance(await read(itemIndex), Error);
     },
   };
   await using preparation = await maybeContentDigest(dataset, { signal })
@@ -69,7 +70,7 @@ export async function prepareDataset(dataset: ImageDataset, options: PrepareOpti
     const images = await readBatch(begin, end, atOnce, read);
     // A file that is forbidden is no fault of the image, and the cause usually affects others.
     for (const [itemIndex, image] of images) {
-      if (image instanceof Error && 'syscall' in image) throw asDataError(dataset.locate(itemIndex).path, image);
+      if (isInstance(image, Error) && 'syscall' in image) throw asDataError(dataset.locate(itemIndex).path, image);
     }
     await writeBatch(dataset, images, preparation);
     reportProgress(end);
@@ -100,7 +101,7 @@ async function assertSameRecords(
         unread = skipOf(dataset, itemIndex);
         continue;
       }
-      if (!(image instanceof Error)) {
+      if (!isInstance(image, Error)) {
         const payload = image.kind === 'pixels' ? image.pixels.values : image.bytes;
         if (imageDigest(payload).startsWith(contentHash.toString('hex'))) continue;
       }
@@ -173,10 +174,10 @@ async function writeBatch(dataset: ImageDataset, images: Batch, preparation: Pre
   const itemAt = (itemIndex: number): Item => dataset.items.at(itemIndex) as Item;
   // Corrupt images are logged first, because a resume takes a written record to mean that all earlier items are done.
   for (const [itemIndex, image] of images) {
-    if (image instanceof Error) await preparation.addCorrupt(itemIndex, itemAt(itemIndex).id, image.message);
+    if (isInstance(image, Error)) await preparation.addCorrupt(itemIndex, itemAt(itemIndex).id, image.message);
   }
   for (const [itemIndex, image] of images) {
-    if (image instanceof Error) continue;
+    if (isInstance(image, Error)) continue;
     const { id, classIndex, sourceIndex, part } = itemAt(itemIndex);
     await preparation.addRecord(encodeRecord({ name: id, image, place: itemIndex, classIndex, sourceIndex, part }));
   }

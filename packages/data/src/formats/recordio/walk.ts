@@ -40,7 +40,7 @@ export async function* walkRecords(path: string): AsyncGenerator<readonly Walked
       const isContinuation = offset > begin;
       try {
         const buffered = file.read(offset, CHUNK_HEADER_BYTES + HEAD_BYTES);
-        const bytes = buffered instanceof Buffer ? buffered : await buffered;
+        const bytes = Buffer.isBuffer(buffered) ? buffered : await buffered;
         const chunk = chunkHeader(bytes);
         assertChunkOrder(chunk.flag, isContinuation);
         const end = offset + CHUNK_HEADER_BYTES + paddedBytes(chunk.bytes);

@@ -5,6 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isRecord, replaceFile } from '@circlet/common';
 import { inWritableCache } from '@circlet/common/internal/folders';
+import { isInstance } from '@circlet/common/internal/realms';
 import type { FileMetaData, SchemaTree } from 'hyparquet';
 import { READER_VERSION } from '../../core/reader-version.ts';
 import { DataCacheError, DataError, DataTableError } from '../../errors.ts';
@@ -165,10 +166,10 @@ async function extractImages(
 ): Promise<ExtractedImages> {
   const list = join(folder, 'rows.json');
   const extract = async (cell: unknown, row: number): Promise<ImageCell> => {
-    const struct = cell instanceof Uint8Array ? asImageOrPath(cell) : cell;
+    const struct = isInstance(cell, Uint8Array) ? asImageOrPath(cell) : cell;
     const { bytes = null, path = null }: Row = isRecord(struct) ? struct : {};
     const name = typeof path === 'string' ? path.trim() : '';
-    if (!(bytes instanceof Uint8Array)) return [name, false];
+    if (!isInstance(bytes, Uint8Array)) return [name, false];
     try {
       mkdirSync(dirname(fileOfRow(folder, row)), { recursive: true });
       await replaceFile(fileOfRow(folder, row), (partial) => writeFile(partial, bytes));

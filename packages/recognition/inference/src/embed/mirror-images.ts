@@ -1,3 +1,4 @@
+import { isInstance } from '@circlet/common/internal/realms';
 import { type ImageShape, mirror } from '@circlet/data';
 import type { Trainer } from '@circlet/training';
 
@@ -10,7 +11,7 @@ export function withMirrorImages(
   return {
     async embed(images, count, batchSize) {
       // Float input is not pixels, but the cached output of a frozen backbone, which a linear probe trains on.
-      if (images instanceof Float32Array) throw new TypeError('Cached features cannot be mirrored; pass the pixels.');
+      if (isInstance(images, Float32Array)) throw new TypeError('Cached features cannot be mirrored; pass the pixels.');
       const original = await trainer.embed(images, count, batchSize);
       const mirrored = await trainer.embed(mirrorImages(images, shape), count, batchSize);
       if (join === 'add') return original.map((value, position) => value + (mirrored[position] as number));

@@ -1,3 +1,4 @@
+import { isInstance } from '@circlet/common/internal/realms';
 import * as tf from '@tensorflow/tfjs-core';
 import { TraceAssignError, TraceGradientError, TraceRandomError, TraceUnusedError } from '../errors.ts';
 
@@ -98,8 +99,9 @@ function explainMissingGradient(where: string, compute: () => GradientResult): G
   try {
     return compute();
   } catch (error) {
-    const op =
-      error instanceof Error ? /gradient function not found for (.+?)\.?$/.exec(error.message)?.[1] : undefined;
+    const op = isInstance(error, Error)
+      ? /gradient function not found for (.+?)\.?$/.exec(error.message)?.[1]
+      : undefined;
     throw op === undefined ? error : new TraceGradientError(where, op, { cause: error });
   }
 }

@@ -1,3 +1,4 @@
+import { isInstance } from '@circlet/common/internal/realms';
 import { registerMissingGradients } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import type { ActiveProgram, TfjsBackend } from '../backend/backend-contract.ts';
@@ -217,7 +218,7 @@ function prefersChannelsFirst({ convolutionTypes, xla }: Trace): boolean {
 }
 
 function assertTensors(definition: ProgramDefinition, returned: unknown): Record<string, tf.Tensor> {
-  if (returned instanceof Promise) {
+  if (isInstance(returned, Promise)) {
     // The promise's own error would only be a consequence of the one below.
     returned.catch(() => undefined);
     throw new ProgramDefinitionError(

@@ -1,3 +1,4 @@
+import { isInstance } from '@circlet/common/internal/realms';
 import type { CApi, Pointer } from '../c-api/declarations.ts';
 import { detachView, flushView, viewMemory } from '../c-api/foreign-memory.ts';
 import { bytesPerElement, DT, numElements, toDims } from '../dtypes.ts';
@@ -49,20 +50,20 @@ function toElementArray(dtype: number, values: TensorValues, count: number): Ele
   switch (dtype) {
     case DT.FLOAT:
     case DT.COMPLEX64: // The real and imaginary parts are interleaved.
-      return values instanceof Float32Array ? values : Float32Array.from(numbers);
+      return isInstance(values, Float32Array) ? values : Float32Array.from(numbers);
     case DT.INT32:
-      return values instanceof Int32Array ? values : Int32Array.from(numbers);
+      return isInstance(values, Int32Array) ? values : Int32Array.from(numbers);
     case DT.INT64:
       // tfjs-node passes an int64 as pairs of int32 halves, or as one int32 per element.
-      if (values instanceof BigInt64Array) {
+      if (isInstance(values, BigInt64Array)) {
         return values;
       }
-      if (values instanceof Int32Array && values.length === 2 * count) {
+      if (isInstance(values, Int32Array) && values.length === 2 * count) {
         return new BigInt64Array(values.slice().buffer);
       }
       return BigInt64Array.from(Array.from(numbers).slice(0, count), BigInt);
     default:
-      return values instanceof Uint8Array ? values : Uint8Array.from(numbers);
+      return isInstance(values, Uint8Array) ? values : Uint8Array.from(numbers);
   }
 }
 

@@ -1,3 +1,4 @@
+import { isInstance } from '@circlet/common/internal/realms';
 import type { Pointer } from '../c-api/declarations.ts';
 import { type Graph, type GraphNode, typeAttribute } from '../compile/graph.ts';
 import { DT } from '../dtypes.ts';
@@ -44,7 +45,7 @@ export function apply(
 
 export function vector(values: Float32Array | Int32Array): Expression {
   const op = { type: 'Const', inputs: [], attributes: [], numOutputs: 1, isConstant: true, values };
-  return { op, index: 0, shape: [values.length], dtype: values instanceof Int32Array ? DT.INT32 : DT.FLOAT };
+  return { op, index: 0, shape: [values.length], dtype: isInstance(values, Int32Array) ? DT.INT32 : DT.FLOAT };
 }
 
 export function inputOf({ op }: Expression, position: number = 0): Expression {

@@ -1,4 +1,4 @@
-import { isDeepStrictEqual } from 'node:util';
+import { isDeepEqual } from '@circlet/common/internal/realms';
 import { UnsupportedOpError } from '../errors.ts';
 import { type Computed, type Constant, type GraphOp, type GraphValue, inOrder, operands } from './graph.ts';
 
@@ -39,7 +39,7 @@ function assertDistinctNames(output: Computed): Computed {
   const seen = new Map<string, Float32Array>();
   for (const value of inOrder(output)) {
     if (value.kind !== 'constant') continue;
-    if (!isDeepStrictEqual(seen.get(value.name) ?? value.values, value.values)) {
+    if (!isDeepEqual(seen.get(value.name) ?? value.values, value.values)) {
       throw new UnsupportedOpError(`BatchNorm beside the shared weight ${value.name}`, 'Export without --fold.');
     }
     seen.set(value.name, value.values);

@@ -1,5 +1,6 @@
 import type { Network } from '@circlet/backbone';
 import type { TensorMap } from '@circlet/checkpoint';
+import { isInstance } from '@circlet/common/internal/realms';
 import * as tf from '@tensorflow/tfjs-core';
 import { UnsupportedOpError } from '../errors.ts';
 import { type Computed, TRACED_BATCH } from './graph.ts';
@@ -54,7 +55,7 @@ function chainedOps(): Disposable {
 
 /** Searches an error and its causes for an op that cannot be traced. A plugin's error wraps the original one. */
 function unsupportedOp(error: unknown): UnsupportedOpError | undefined {
-  if (!(error instanceof Error)) return undefined;
+  if (!isInstance(error, Error)) return undefined;
   if (error instanceof UnsupportedOpError) return error;
   const kernel = /Kernel '(\w+)' not registered/.exec(error.message)?.[1];
   return kernel === undefined ? unsupportedOp(error.cause) : new UnsupportedOpError(kernel);

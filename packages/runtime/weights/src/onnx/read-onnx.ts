@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import type { TensorMap } from '@circlet/checkpoint';
 import { CircletError } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 import type { OnnxGraph } from '@circlet/onnx';
 import {
   decodeModel,
@@ -60,7 +61,7 @@ export async function readOnnxFile<Result>(
   } catch (cause) {
     if (cause instanceof CircletError) throw cause;
     // protobufjs throws a RangeError when a field is longer than the rest of the file.
-    const problem = cause instanceof RangeError ? 'it is cut off or damaged' : (cause as Error).message;
+    const problem = isInstance(cause, RangeError) ? 'it is cut off or damaged' : (cause as Error).message;
     throw new WeightsFormatError(path, ONNX_FORMAT, problem, { cause });
   }
 }

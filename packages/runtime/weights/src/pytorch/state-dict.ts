@@ -1,3 +1,4 @@
+import { isInstance } from '@circlet/common/internal/realms';
 import { isArray, OpaqueObject, type PickleValue } from '@circlet/data/pickle';
 import { MAX_WEIGHTS_TENSORS } from '../limits.ts';
 import { withoutWrappers } from '../module-prefixes.ts';
@@ -56,7 +57,7 @@ interface Search {
 export function stateDictIn(value: PickleValue): CheckpointEntry & { readonly tensors: Map<string, TorchTensor> } {
   const search: Search = { visits: 0, classes: new Set() };
   const { keys, tensors: found } = findWeights(value, [], search);
-  const topKeys = value instanceof Map ? [...value.keys()].filter((key) => typeof key === 'string') : [];
+  const topKeys = isInstance(value, Map) ? [...value.keys()].filter((key) => typeof key === 'string') : [];
   if (found.size === 0) {
     const has = topKeys.length === 0 ? '' : `; its keys are ${topKeys.slice(0, 10).join(', ')}`;
     const classes = [...search.classes].slice(0, 10).join(', ');
@@ -102,7 +103,7 @@ function findWeights(value: PickleValue, keys: readonly string[], search: Search
 /** Collects what `state_dict()` would return for an `nn.Module` that was saved whole, by torch.save or torch.jit.save. */
 function collectModule(module: OpaqueObject, prefix: string, tensors: Tensors, search: Search, depth: number): void {
   const { state, className } = module;
-  if (!(state instanceof Map)) return;
+  if (!isInstance(state, Map)) return;
   if (depth > MAX_MODULE_DEPTH) throw new Error(`its modules are nested more than ${MAX_MODULE_DEPTH} deep`);
   const isTorchScript = className.startsWith('__torch__.');
   const groups = isTorchScript
@@ -118,7 +119,7 @@ function collectModule(module: OpaqueObject, prefix: string, tensors: Tensors, s
 function entriesOf(value: PickleValue, search: Search): (readonly [string, PickleValue])[] {
   const entries = isArray(value)
     ? value.map((item, index) => [String(index), item] as const)
-    : [...(value instanceof Map ? value : [])];
+    : [...(isInstance(value, Map) ? value : [])];
   search.visits += entries.length;
   if (search.visits > MAX_VISITS) throw new Error(`it has more than ${MAX_VISITS} entries`);
   return entries.filter((entry): entry is [string, PickleValue] => typeof entry[0] === 'string');

@@ -1,4 +1,5 @@
 import { type FileHandle, open } from 'node:fs/promises';
+import { isInstance } from '@circlet/common/internal/realms';
 import { fileSource, isArray, type PickleValue, readPickle } from '@circlet/data/pickle';
 import { WeightsFormatError } from '../errors.ts';
 import { MAX_WEIGHTS_PICKLE_BYTES, MAX_WEIGHTS_TENSORS } from '../limits.ts';
@@ -40,7 +41,7 @@ export async function openTorchPickles(path: string): Promise<TorchFile> {
       return pickle.value;
     };
     const [, , system, value, keys] = [nextPickle(), nextPickle(), nextPickle(), nextPickle(), nextPickle()];
-    assertLittleEndian(path, system instanceof Map && system.get('little_endian') === true ? 'little' : 'big');
+    assertLittleEndian(path, isInstance(system, Map) && system.get('little_endian') === true ? 'little' : 'big');
     const stored = isArray(keys) ? keys.map((key) => storages.get(key as string)) : [];
     const ranges = await locateStorages(path, file, size, end, stored);
     // Reading a missing storage fails with the error of a truncated file.

@@ -1,4 +1,5 @@
 import { numElements } from '@circlet/common';
+import { isInstance } from '@circlet/common/internal/realms';
 import { type Computed, type Constant, type GraphOp, type GraphValue, inOrder, type Sides } from '../graph/graph.ts';
 
 /** An op of a TensorFlow graph, as the JSON form of its protobuf messages has it. */
@@ -57,7 +58,7 @@ export function tensorflowNodes(output: Computed, dialect: Dialect): TensorflowG
     return name;
   }
   function constant(name: string, shape: readonly number[], values: Float32Array | Int32Array): string {
-    const dtype = { type: values instanceof Float32Array ? 'DT_FLOAT' : 'DT_INT32' };
+    const dtype = { type: isInstance(values, Float32Array) ? 'DT_FLOAT' : 'DT_INT32' };
     const tensor = { dtype: dtype.type, tensorShape: { dim: shape.map((size) => ({ size: String(size) })) } };
     nodes.push({ name, op: 'Const', input: [], attr: { dtype, value: { tensor } } });
     constants.push({ name, shape, values });

@@ -1,5 +1,6 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { isInstance } from '@circlet/common/internal/realms';
 import type { Computed } from '../graph/graph.ts';
 import type { OnnxOptions } from '../onnx/write-onnx.ts';
 import { WeightsWriteError } from '../errors.ts';
@@ -34,7 +35,7 @@ export async function writeGraphModel(folder: string, output: Computed, options:
         weights: constants.map(({ name, shape, values }) => ({
           name,
           shape,
-          dtype: values instanceof Float32Array ? 'float32' : 'int32',
+          dtype: isInstance(values, Float32Array) ? 'float32' : 'int32',
         })),
       },
     ],

@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import {
   accessSync,
   closeSync,
@@ -13,6 +13,7 @@ import {
 import { hostname, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { CIRCLET_VERSION, EXIT, messageOf } from '@circlet/common';
+import { spawnNode } from '@circlet/common/internal';
 import { processInfo } from '@circlet/common/system';
 import { STOP_FILE } from '../../run-folder/file-names.ts';
 import { tryParseJson } from '../../run-folder/json-file.ts';
@@ -165,8 +166,8 @@ function claim(stateFile: string, state: TaskState): boolean {
   }
 }
 
-function spawnTask({ args, variables, place }: TaskStart, stateFile: string, log: number): ReturnType<typeof spawn> {
-  return spawn(process.execPath, [process.argv[1] as string, ...args], {
+function spawnTask({ args, variables, place }: TaskStart, stateFile: string, log: number): ChildProcess {
+  return spawnNode([process.argv[1] as string, ...args], {
     // The path is looked up again, in case a disk has been mounted over it since this relay started.
     cwd: process.cwd(),
     detached: true,

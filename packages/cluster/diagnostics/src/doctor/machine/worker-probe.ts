@@ -1,7 +1,7 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { POOL_THREADS, programPath } from '@circlet/common';
-import { crashOutput } from '@circlet/common/internal';
+import { crashOutput, spawnNode } from '@circlet/common/internal';
 import { abortIfOutOfThreads } from '@circlet/common/system';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
 
@@ -110,7 +110,7 @@ interface RunningProbe {
 
 /** Starts a worker process that measures this host, and sends its results as IPC messages. */
 function startProbe(args: readonly string[], environment: NodeJS.ProcessEnv, patienceMs: number): RunningProbe {
-  const child = spawn(process.execPath, [programPath('worker'), 'probe', ...args], {
+  const child = spawnNode([programPath('worker'), 'probe', ...args], {
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     env: { ...process.env, UV_THREADPOOL_SIZE: String(POOL_THREADS), ...environment },
   });

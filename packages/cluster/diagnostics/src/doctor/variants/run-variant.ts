@@ -1,10 +1,11 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { programPath } from '@circlet/common';
+import { spawnNode } from '@circlet/common/internal';
 import type { StepSketch } from '@circlet/protocol/internal';
 import { type Gpu, runNvidiaSmi } from '@circlet/tensorflow/hardware';
 import { hasEnded, processesWith, sendSignal } from '../../chaos/processes.ts';
@@ -89,7 +90,7 @@ export async function runVariant(flags: readonly string[], settings: RunSettings
     name,
     String(Math.max(seconds, Number(process.env[name]) || 0)),
   ]);
-  const child = spawn(process.execPath, [programPath('coordinator'), 'launch', ...allFlags], {
+  const child = spawnNode([programPath('coordinator'), 'launch', ...allFlags], {
     stdio: ['ignore', 'pipe', 'pipe'],
     // Workers have their own process groups, so this variable marks the processes to end. It also asks them for their sketches.
     env: { ...process.env, ...Object.fromEntries(timeouts), CIRCLET_DOCTOR_RUN: folder },
@@ -99,7 +100,7 @@ export async function runVariant(flags: readonly string[], settings: RunSettings
   const warnings: string[] = [];
   let firstStepMs: number | null = null;
   let stderr = '';
-  child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr = (stderr + text).slice(-2_000)));
+  child.stderr?.setEncoding('utf8').on('data', (text: string) => (stderr = (stderr + text).slice(-2_000)));
   using utilization = sampleUtilization(gpu);
   let timer: NodeJS.Timeout | undefined;
 
@@ -110,7 +111,7 @@ export async function runVariant(flags: readonly string[], settings: RunSettings
       const hasEnough = steps.length >= MIN_STEPS && performance.now() - firstStepMs > ENOUGH_MS;
       if (hasEnough || step + 1 >= totalSteps) end(null);
     };
-    createInterface({ input: child.stdout }).on('line', (line) => {
+    createInterface({ input: child.stdout as Readable }).on('line', (line) => {
       const event = parseEvent(line);
       if (event?.event === 'step') onStep(event);
       else if (event?.event === 'failed') end(event.text ?? 'the run failed');
@@ -135,7 +136,7 @@ export async function runVariant(flags: readonly string[], settings: RunSettings
   clearTimeout(timer);
   const startSeconds = firstStepMs === null ? null : (firstStepMs - beginMs) / 1000;
   const run = { flags, steps: [...steps], startSeconds, warnings: [...warnings], failure };
-  child.stdout.destroy();
+  child.stdout?.destroy();
   child.kill('SIGKILL');
   await killAll(`CIRCLET_DOCTOR_RUN=${Buffer.from(folder).toString('latin1')}\0`);
   try {
