@@ -101,8 +101,7 @@ it("resumes each trial of the manual's sweep after a preemption", async ({ skip 
   await using nodes = await twoNodes(place);
   using slurm = await startSlurm(place, nodes, 'pgid');
   const [script = ''] =
-    /#!\/bin\/bash\n[^`]*--standalone[^`]*/.exec(readFileSync(join(workspace, 'docs/scale/monitoring.md'), 'utf8')) ??
-    [];
+    /#!\/bin\/bash\n[^`]*--standalone[^`]*/.exec(readFileSync(join(workspace, 'docs/train/sweeps.md'), 'utf8')) ?? [];
   // Without this option, the time limit ends the script before it can requeue the job.
   expect(script).toMatch(/^#SBATCH .*--signal=TERM@/m);
   const flags = endlessRun(place).filter((flag) => !flag.startsWith('--run-dir'));

@@ -106,10 +106,10 @@ async function check([name = '', ...args]: readonly string[], numGpus: number) {
 }
 
 it('finds the cluster commands of the README, the guides, the help and the deployment files', () => {
-  const found = ['README.md', 'docs/scale/multi-node.md', 'docs/reference/commands.md', SCRIPT, MANIFEST].map(
-    (file) => commands.filter((command) => command.file === file).length,
+  const found = ['README.md', 'docs/scale/', 'docs/reference/commands.md', SCRIPT, MANIFEST].map(
+    (file) => commands.filter((command) => command.file.startsWith(file)).length,
   );
-  [2, 9, 5, 2, 1].forEach((least, index) => expect(found[index], found.join()).toBeGreaterThanOrEqual(least));
+  [1, 11, 5, 2, 1].forEach((least, index) => expect(found[index], found.join()).toBeGreaterThanOrEqual(least));
 });
 
 it.each(commands)('$file: $line', async ({ args, numGpus }) => {

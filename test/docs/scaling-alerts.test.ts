@@ -8,6 +8,7 @@ import { DEPLOY, hasPrometheus } from '../e2e/support/prometheus.ts';
 import { root } from './support/markdown.ts';
 
 const guide = readFileSync(join(root, 'docs/scale/scaling.md'), 'utf8');
+const details = readFileSync(join(root, 'tools/bench/src/scale/README.md'), 'utf8');
 const rowsIn = (text: string) => (/(^\|.*\n)+/m.exec(text)?.[0] ?? '').trim().split('\n').slice(2);
 const cellsOf = (row: string) => row.split('|').slice(1).map(Number) as [number, number, number, number];
 
@@ -16,7 +17,7 @@ const PREDICTED = [
   ...rowsIn(guide).flatMap((row) =>
     [...row.matchAll(/\((0\.\d+)\)/g)].map(([, efficiency]) => [cellsOf(row)[0], 1 - Number(efficiency)] as const),
   ),
-  ...rowsIn(guide.slice(guide.indexOf('### Where the predicted time goes')))
+  ...rowsIn(details.slice(details.indexOf('## Where the predicted time goes')))
     .map(cellsOf)
     .map(([gpus, head, last, step]) => [gpus, (head + last) / step] as const),
 ];
@@ -27,7 +28,7 @@ const LIMITS = [
   [64, 0.6],
   [512, 0.75],
 ] as const;
-const trafficRows = rowsIn(guide.slice(guide.indexOf('### Counted network traffic'))).map(cellsOf);
+const trafficRows = rowsIn(details.slice(details.indexOf('## Counted network traffic'))).map(cellsOf);
 /** Returns the share of a step in which a node's link carries the traffic that the guide has counted. */
 function loadOf(workers: number, gigabits: number, stepMs: number): number {
   const megabytes = trafficRows

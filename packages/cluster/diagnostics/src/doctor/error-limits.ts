@@ -1,4 +1,5 @@
-// These limits lie between rounding errors and faults. docs/scale/gpus.md lists them beside the errors of healthy runs.
+// These limits lie between rounding errors and faults.
+// docs/reference/gpu-rules.md#limits-of-the-check has the errors of healthy runs.
 import type { StepPart } from '@circlet/protocol/internal';
 
 /** The largest relative errors that pass, for a part as a whole and for each of its tensors. */
@@ -36,10 +37,13 @@ const IN_16_BITS: StepLimits = {
   norm: { whole: 0.03, tensor: 0.03 },
 };
 
-/** The ViT has no kinks, and so has smaller errors. */
+/** The ViT has no kinks, and so has smaller errors. Its healthy gradients differed by 2.5%, and by 4.3% in one tensor. */
 const VIT_IN_16_BITS: StepLimits = { ...IN_16_BITS, backward: { whole: 0.08, tensor: 0.2 } };
 
-/** The ResNet has so few activations that it shows when one of them crosses a kink. */
+/**
+ * The ResNet has so few activations that it shows when one of them crosses a kink. In 16 bits, its healthy gradients
+ * differed by 6.8%, by 63% in one tensor, and by 1.9% in their norm.
+ */
 const RESNET_IN_FP32: StepLimits = {
   ...IN_FP32,
   embeddings: { whole: 0.01, tensor: 0.01 },
