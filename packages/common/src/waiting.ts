@@ -12,3 +12,18 @@ export function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal): Prom
     void promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
   });
 }
+
+/** Runs a task for each index below `count`, several at a time. After a failure it waits for the running ones, then throws. */
+export async function forEachIndex(
+  count: number,
+  concurrency: number,
+  task: (index: number) => Promise<void>,
+): Promise<void> {
+  const failures: unknown[] = [];
+  let next = 0;
+  const runTasks = async (): Promise<void> => {
+    while (failures.length === 0 && next < count) await task(next++).catch((error: unknown) => failures.push(error));
+  };
+  await Promise.all(Array.from({ length: Math.min(concurrency, count) }, runTasks));
+  if (failures.length > 0) throw failures[0];
+}

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it } from 'vitest';
-import { backOffMs, unlessAborted } from '../src/waiting.ts';
+import { backOffMs, forEachIndex, unlessAborted } from '../src/waiting.ts';
 
 it('doubles the pause between retries up to its limit, however many there are', () => {
   expect([0, 1, 2, 3, 5_000].map((numRetries) => backOffMs(numRetries, 10, 50))).toEqual([10, 20, 40, 50, 50]);
@@ -28,5 +28,30 @@ describe('unlessAborted', () => {
   it('prefers an earlier abort to the outcome of its promise', async () => {
     await expect(unlessAborted(Promise.resolve(7), AbortSignal.abort(reason))).rejects.toBe(reason);
     await expect(unlessAborted(Promise.reject(failure), AbortSignal.abort(reason))).rejects.toBe(reason);
+  });
+});
+
+describe('forEachIndex', () => {
+  it('runs each index once, and as many at a time as it may', async () => {
+    const [started, running] = [[] as number[], new Set<number>()];
+    let most = 0;
+    await forEachIndex(7, 3, async (index) => {
+      started.push(index);
+      most = Math.max(most, running.add(index).size);
+      await new Promise(setImmediate);
+      running.delete(index);
+    });
+    expect([started, most, running.size]).toEqual([[0, 1, 2, 3, 4, 5, 6], 3, 0]);
+  });
+
+  it('starts nothing after a failure, and throws it once the running tasks have ended', async () => {
+    const [failure, ended] = [new Error('failed'), [] as number[]];
+    const all = forEachIndex(7, 3, async (index) => {
+      if (index === 1) throw failure;
+      await new Promise(setImmediate);
+      ended.push(index);
+    });
+    await expect(all).rejects.toBe(failure);
+    expect(ended).toEqual([0, 2]);
   });
 });

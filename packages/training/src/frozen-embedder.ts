@@ -1,6 +1,7 @@
 // Runs stored weights without a trainer, whose optimizer and initial values would take most of the time of loading.
 import { mustMatchTensors, type TensorMap } from '@circlet/checkpoint';
 import { numElements } from '@circlet/common';
+import { forEachIndex } from '@circlet/common/internal/waiting';
 import type { Recipe } from '@circlet/recipe';
 import type { DeviceTensor, Engine, Program, TensorSpec } from '@circlet/tensorflow';
 import type * as tf from '@tensorflow/tfjs-core';
@@ -82,20 +83,14 @@ export async function frozenEmbedder(
       programs.set(batchSize, program);
       const [imageBytes, dimension] = [numElements(network.inputShape), network.embeddingDimension];
       const embeddings_BD = new Float32Array(count * dimension);
-      // The concurrent loops share this index of the first image that none of them has taken.
-      let next = 0;
-      const runBatches = async (): Promise<void> => {
-        while (next < count) {
-          const begin = next;
-          next += batchSize;
-          const size = Math.min(batchSize, count - begin);
-          const padded = new Uint8Array(batchSize * imageBytes);
-          padded.set(images.subarray(begin * imageBytes, (begin + size) * imageBytes));
-          const { embeddings } = await program.run({ ...weights, images: padded });
-          embeddings_BD.set((await readAndDispose(embeddings)).subarray(0, size * dimension), begin * dimension);
-        }
-      };
-      await Promise.all(Array.from({ length: concurrency ?? 1 }, runBatches));
+      await forEachIndex(Math.ceil(count / batchSize), concurrency ?? 1, async (index) => {
+        const begin = index * batchSize;
+        const size = Math.min(batchSize, count - begin);
+        const padded = new Uint8Array(batchSize * imageBytes);
+        padded.set(images.subarray(begin * imageBytes, (begin + size) * imageBytes));
+        const { embeddings } = await program.run({ ...weights, images: padded });
+        embeddings_BD.set((await readAndDispose(embeddings)).subarray(0, size * dimension), begin * dimension);
+      });
       return embeddings_BD;
     },
     [Symbol.dispose]() {

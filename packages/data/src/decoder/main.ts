@@ -2,6 +2,7 @@ import { writeSync } from 'node:fs';
 import { messageOf, onStopSignals, resetSignals } from '@circlet/common';
 import { withSourceStack } from '@circlet/common/internal';
 import { fitAddressSpace } from '@circlet/common/system';
+import { forEachIndex } from '@circlet/common/internal/waiting';
 import { isPluginError, mustMatchPlugins, usePlugins } from '@circlet/plugins';
 import { diskFaultOf } from '../core/disk-faults.ts';
 import { nameOf } from '../core/read-or-skip.ts';
@@ -103,41 +104,36 @@ async function decodeAll(
   if (taskBuffer.length < numBytes) taskBuffer = new Uint8Array(numBytes);
   const pixels = taskBuffer.subarray(0, numBytes);
   const broken: FailedJob[] = [];
-  let next = 0;
   let reportedMs = performance.now();
-  const runJobs = async (): Promise<void> => {
-    while (next < jobs.length) {
-      const jobIndex = next++;
-      // `position` is [epoch, step, micro-batch, index in it] and seeds the augmentation. Null disables it.
-      const { location, position } = jobs[jobIndex] as DecodeJob;
-      try {
-        const isTransformed = position !== null && transforms.length > 0;
-        if (isTransformed || location.kind === 'plugin') {
-          pluginsLoaded ??= loadPlugins(settings);
-          await pluginsLoaded;
-        }
-        const crop = position === null ? undefined : trainingCrop(augment, [seed, ...position]);
-        const values = await reader.read(location, shape, crop);
-        if (position !== null) augmentImage(values, shape, augment, [seed, ...position]);
-        if (isTransformed) await applyTransforms(values, shape, transforms, [seed, ...position]);
-        pixels.set(values, jobIndex * imageBytes);
-      } catch (error) {
-        // A corrupt image is an ordinary result here. The loader counts and replaces it.
-        pixels.fill(0, jobIndex * imageBytes, (jobIndex + 1) * imageBytes);
-        broken.push({
-          jobIndex,
-          reason: firstLine(error),
-          fault: diskFaultOf(error, nameOf(location)),
-          ...(isPluginError(error) && { isPluginFault: true }),
-          ...(error instanceof HeicDecoderMissingError && { isDecoderMissing: true }),
-        });
+  await forEachIndex(jobs.length, threads, async (jobIndex) => {
+    // `position` is [epoch, step, micro-batch, index in it] and seeds the augmentation. Null disables it.
+    const { location, position } = jobs[jobIndex] as DecodeJob;
+    try {
+      const isTransformed = position !== null && transforms.length > 0;
+      if (isTransformed || location.kind === 'plugin') {
+        pluginsLoaded ??= loadPlugins(settings);
+        await pluginsLoaded;
       }
-      if (performance.now() - reportedMs < PROGRESS_INTERVAL_MS) continue;
-      reportedMs = performance.now();
-      reply({ kind: 'progress' });
+      const crop = position === null ? undefined : trainingCrop(augment, [seed, ...position]);
+      const values = await reader.read(location, shape, crop);
+      if (position !== null) augmentImage(values, shape, augment, [seed, ...position]);
+      if (isTransformed) await applyTransforms(values, shape, transforms, [seed, ...position]);
+      pixels.set(values, jobIndex * imageBytes);
+    } catch (error) {
+      // A corrupt image is an ordinary result here. The loader counts and replaces it.
+      pixels.fill(0, jobIndex * imageBytes, (jobIndex + 1) * imageBytes);
+      broken.push({
+        jobIndex,
+        reason: firstLine(error),
+        fault: diskFaultOf(error, nameOf(location)),
+        ...(isPluginError(error) && { isPluginFault: true }),
+        ...(error instanceof HeicDecoderMissingError && { isDecoderMissing: true }),
+      });
     }
-  };
-  await Promise.all(Array.from({ length: Math.min(threads, jobs.length) }, runJobs));
+    if (performance.now() - reportedMs < PROGRESS_INTERVAL_MS) return;
+    reportedMs = performance.now();
+    reply({ kind: 'progress' });
+  });
   return { pixels, broken };
 }
 

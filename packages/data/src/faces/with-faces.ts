@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
 import { formatCount, listSome } from '@circlet/common';
+import { forEachIndex } from '@circlet/common/internal/waiting';
 import type { Pixels } from '@circlet/pixels';
 import type { Item } from '../contract.ts';
 import { throwIfStorageFault } from '../core/disk-faults.ts';
@@ -150,25 +151,20 @@ async function detectBlock(
   );
   if (uncached.length === 0) return detections;
 
-  // Several calls of this function run concurrently, with `uncached` as their work queue.
-  async function drainQueue(): Promise<void> {
-    for (let next = uncached.pop(); next !== undefined; next = uncached.pop()) {
-      const { at, key, decode } = next;
-      // Another process may have finished the block before this one got the lock.
-      detections[at] = cache.get(key);
-      if (detections[at] !== undefined) continue;
-      const photo = await unlessCorrupt(decode);
-      if (photo === undefined) continue;
-      const faces = await findFaces(photo, detector, 'main');
-      const detection = { numFaces: faces.length, landmarks: faces[0]?.landmarks ?? [] };
-      detections[at] = detection;
-      cache.set(key, detection);
-    }
+  async function detect(index: number): Promise<void> {
+    const { at, key, decode } = uncached[index] as (typeof uncached)[number];
+    // Another process may have finished the block before this one got the lock.
+    detections[at] = cache.get(key);
+    if (detections[at] !== undefined) return;
+    const photo = await unlessCorrupt(decode);
+    if (photo === undefined) return;
+    const faces = await findFaces(photo, detector, 'main');
+    const detection = { numFaces: faces.length, landmarks: faces[0]?.landmarks ?? [] };
+    detections[at] = detection;
+    cache.set(key, detection);
   }
   const keys = images.map((image) => image?.key ?? '');
-  const gotLock = await cache.claim(keys, async () => {
-    await Promise.all(Array.from({ length: CONCURRENT_IMAGES }, drainQueue));
-  });
+  const gotLock = await cache.claim(keys, () => forEachIndex(uncached.length, CONCURRENT_IMAGES, detect));
   return gotLock ? detections : null;
 }
 

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { forEachIndex } from '@circlet/common/internal/waiting';
 import { loadSharp } from '../../image/sharp.ts';
 import { buildOnce } from './build-once.ts';
 import type { EmojiDrawing } from './catalogue.ts';
@@ -54,16 +55,11 @@ const MAX_CONCURRENT_RENDERS = 8;
 /** Renders the drawings on white to [N, 32, 32, 3], which takes about 20 s on two cores. */
 async function render(drawings: readonly EmojiDrawing[], onProgress: (numDone: number) => void): Promise<Uint8Array> {
   const pixels = new Uint8Array(drawings.length * emojiImageBytes);
-  let next = 0;
   let numDone = 0;
-  const work = async (): Promise<void> => {
-    while (next < drawings.length) {
-      const index = next++;
-      pixels.set(await draw(drawings[index] as EmojiDrawing), index * emojiImageBytes);
-      onProgress(++numDone);
-    }
-  };
-  await Promise.all(Array.from({ length: MAX_CONCURRENT_RENDERS }, work));
+  await forEachIndex(drawings.length, MAX_CONCURRENT_RENDERS, async (index) => {
+    pixels.set(await draw(drawings[index] as EmojiDrawing), index * emojiImageBytes);
+    onProgress(++numDone);
+  });
   return pixels;
 }
 

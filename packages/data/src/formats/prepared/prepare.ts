@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isInstance } from '@circlet/common/internal/realms';
+import { forEachIndex } from '@circlet/common/internal/waiting';
 import type { Item } from '../../contract.ts';
 import { throwIfStorageFault } from '../../core/disk-faults.ts';
 import type { ImageDataset, ImageLocation } from '../../core/image-dataset.ts';
@@ -121,14 +122,9 @@ async function readBatch(
   read: (itemIndex: number) => Promise<StoredImage | Error>,
 ): Promise<Batch> {
   const batch: Batch = [];
-  let next = begin;
-  const readNext = async (): Promise<void> => {
-    while (next < end) {
-      const itemIndex = next++;
-      batch[itemIndex - begin] = [itemIndex, await read(itemIndex)];
-    }
-  };
-  await Promise.all(Array.from({ length: atOnce }, readNext));
+  await forEachIndex(end - begin, atOnce, async (at) => {
+    batch[at] = [begin + at, await read(begin + at)];
+  });
   return batch;
 }
 

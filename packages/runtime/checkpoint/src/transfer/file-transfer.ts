@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { mkdir, open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writableTmpdir } from '@circlet/common/internal/folders';
-import { unlessAborted } from '@circlet/common/internal/waiting';
+import { forEachIndex, unlessAborted } from '@circlet/common/internal/waiting';
 import { fileDigest } from '../file-digest.ts';
 import { CHECKPOINT_FILES, CHUNK_BYTES, type FileAnswer, type FileOperation, type FileRequest } from './messages.ts';
 
@@ -120,17 +120,6 @@ export async function readWhole(read: (offset: number) => Promise<FileAnswer>): 
   }
 }
 
-/** Runs a task for each chunk, several at a time. After a failure it waits for the running ones, then throws. */
-async function forEachChunk(bytes: number, task: (offset: number) => Promise<void>): Promise<void> {
-  const failures: unknown[] = [];
-  let next = 0;
-  const runTasks = async (): Promise<void> => {
-    while (failures.length === 0 && next < bytes) {
-      const offset = next;
-      next += CHUNK_BYTES;
-      await task(offset).catch((error: unknown) => failures.push(error));
-    }
-  };
-  await Promise.all(Array.from({ length: MAX_CHUNKS_IN_FLIGHT }, runTasks));
-  if (failures.length > 0) throw failures[0];
+function forEachChunk(bytes: number, task: (offset: number) => Promise<void>): Promise<void> {
+  return forEachIndex(Math.ceil(bytes / CHUNK_BYTES), MAX_CHUNKS_IN_FLIGHT, (index) => task(index * CHUNK_BYTES));
 }
