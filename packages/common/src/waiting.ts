@@ -27,3 +27,14 @@ export async function forEachIndex(
   await Promise.all(Array.from({ length: Math.min(concurrency, count) }, runTasks));
   if (failures.length > 0) throw failures[0];
 }
+
+/** Resolves to the promise's value, or to `otherwise` after `ms` milliseconds. */
+export async function within<T, U>(promise: Promise<T>, ms: number, otherwise: U): Promise<T | U> {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const timeout = new Promise<U>((resolve) => (timer = setTimeout(() => resolve(otherwise), ms)));
+  try {
+    return await Promise.race([promise, timeout]);
+  } finally {
+    clearTimeout(timer);
+  }
+}

@@ -1,6 +1,6 @@
 import { getEventListeners } from 'node:events';
-import { describe, expect, it } from 'vitest';
-import { backOffMs, forEachIndex, unlessAborted } from '../src/waiting.ts';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { backOffMs, forEachIndex, unlessAborted, within } from '../src/waiting.ts';
 
 it('doubles the pause between retries up to its limit, however many there are', () => {
   expect([0, 1, 2, 3, 5_000].map((numRetries) => backOffMs(numRetries, 10, 50))).toEqual([10, 20, 40, 50, 50]);
@@ -54,4 +54,13 @@ describe('forEachIndex', () => {
     await expect(all).rejects.toBe(failure);
     expect(ended).toEqual([0, 2]);
   });
+});
+
+it('waits for a promise only so long, and leaves no timer', async () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  expect([await within(Promise.resolve(7), 100, 'late'), vi.getTimerCount()]).toEqual([7, 0]);
+  const waiting = within(new Promise(() => undefined), 100, 'late');
+  vi.advanceTimersByTime(100);
+  expect(await waiting).toBe('late');
 });

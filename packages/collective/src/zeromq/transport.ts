@@ -4,6 +4,7 @@
 // - In the security mode `encrypted`, liveness links detect a peer whose frames do not arrive.
 // A rank that fails sends an ABORT frame around the ring, so that all ranks fail at once instead of timing out.
 import { messageOf } from '@circlet/common';
+import { within } from '@circlet/common/internal/waiting';
 import { FRAME, type FrameHeader } from '@circlet/protocol';
 import { isPublicKey } from '@circlet/security';
 import type { Transport } from '../edge.ts';
@@ -157,14 +158,14 @@ class GroupLinks {
   async connect(timeoutMs: number): Promise<void> {
     const { ring, direct } = this;
     const { rank } = this.#options;
-    const connected = Promise.all([ring.connect(), direct.connected, this.#liveness?.connected]);
-    if (await resolvesWithin(connected, timeoutMs)) return;
+    const connected = Promise.all([ring.connect(), direct.connected, this.#liveness?.connected]).then(() => true);
+    if (await within(connected, timeoutMs, false)) return;
     const [unreached] = this.#unreached;
     if (unreached !== undefined) {
       const [address, peer] = unreached;
       throw new ConnectError(rank, peer, `it accepted no connection at ${address} within ${timeoutMs} ms`);
     }
-    if (await resolvesWithin(connected, timeoutMs / 2)) return;
+    if (await within(connected, timeoutMs / 2, false)) return;
     const absent = ring.isConnected ? (direct.missing()[0] ?? ring.predecessor) : ring.predecessor;
     throw new ConnectError(rank, absent, `it did not appear within ${timeoutMs} ms`);
   }
@@ -211,16 +212,4 @@ function admitMembers({ guard }: BoundLanes, identity: Parameters<BoundLanes['gu
   throw new CollectiveArgumentError(
     `rank ${identity.rank} was bound with security ${guard.mode}, rank ${other} without a key; give all ranks the same`,
   );
-}
-
-async function resolvesWithin(promise: Promise<unknown>, ms: number): Promise<boolean> {
-  let timer: NodeJS.Timeout | undefined;
-  const timeout = new Promise<boolean>((resolve) => {
-    timer = setTimeout(() => resolve(false), ms);
-  });
-  try {
-    return await Promise.race([promise.then(() => true), timeout]);
-  } finally {
-    clearTimeout(timer);
-  }
 }

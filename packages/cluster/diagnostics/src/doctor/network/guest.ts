@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { within } from '@circlet/common/internal/waiting';
 import { hostAndPort, isIPv6Address, routeTo } from '@circlet/protocol';
 import { heartbeat } from '@circlet/security';
 import { Dealer } from 'zeromq';
@@ -10,7 +11,6 @@ import { startEcho } from './echo.ts';
 import { decodeMessage, type DoctorMessage, encodeMessage, type HostCard } from './messages.ts';
 import { listenOnRange } from './ports.ts';
 import { type Obstacle, reasonOf, tryEdge } from './try-edge.ts';
-import { within } from './within.ts';
 
 export interface GuestOptions {
   /** The address of the `circlet doctor` on the first host, which leads the checks. */

@@ -1,7 +1,7 @@
+import { within } from '@circlet/common/internal/waiting';
 import { tcpAddress } from '@circlet/protocol';
 import type { HostCard } from './messages.ts';
 import type { Attempt } from './try-edge.ts';
-import { within } from './within.ts';
 
 /** A host that does not finish a connection test within this time is lost. The longest test takes 28 s. */
 const TRY_MS = 30_000;

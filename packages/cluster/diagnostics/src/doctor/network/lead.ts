@@ -1,5 +1,6 @@
 import { commandLine, hostForOthers, PortInUseError } from '@circlet/common';
 import { listenOnFreePort, portsFor } from '@circlet/common/internal';
+import { within } from '@circlet/common/internal/waiting';
 import { hostAndPort, isIPv6Address, readable, tcpAddress } from '@circlet/protocol';
 import { Router } from 'zeromq';
 import type { Finding } from '../finding.ts';
@@ -11,7 +12,6 @@ import { decodeMessage, type DoctorMessage, encodeMessage, type HostCard } from 
 import { networkFindings } from './network-findings.ts';
 import { listenOnRange } from './ports.ts';
 import { type Edge, tryEdge } from './try-edge.ts';
-import { within } from './within.ts';
 
 export interface LeadOptions {
   /** The address to listen on, as `tcp://HOST:PORT`. */

@@ -1,9 +1,9 @@
 import { connect } from 'node:net';
+import { within } from '@circlet/common/internal/waiting';
 import { clockReading, hostAndPort, isIPv6Address, tcpAddress } from '@circlet/protocol';
 import { Dealer } from 'zeromq';
 import { MAX_ECHO_BYTES, MAX_GUEST_BYTES } from '../limits.ts';
 import { ASK, DATA } from './echo.ts';
-import { within } from './within.ts';
 
 /** The result of testing the connection to another host's echo server, which answers each message with its time. */
 export type Attempt =
