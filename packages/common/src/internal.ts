@@ -16,3 +16,4 @@ export { HAS_TCP_TIMEOUTS } from './system/features.ts';
 export { closeAfterSilence } from './system/tcp.ts';
 export { withSourceStack } from './source-stack.ts';
 export { freeMemoryBytes } from './system/memory.ts';
+export { readOrEmpty } from './text-file.ts';

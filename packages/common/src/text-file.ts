@@ -23,3 +23,12 @@ export function isFile(path: string): boolean {
     return false;
   }
 }
+
+/** Reads a file that may be absent or forbidden, as those of /proc and /sys may be. Any error gives an empty string. */
+export function readOrEmpty(path: string): string {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return '';
+  }
+}

@@ -1,9 +1,9 @@
 // A scheduler or a login sets limits on each process. Libraries report them in their own words, or abort without any.
 import type { ChildProcess } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { formatBytes } from '../format.ts';
+import { readOrEmpty } from '../text-file.ts';
 
 /** A limit that is set on this process. */
 export interface ResourceLimit {
@@ -136,12 +136,4 @@ function cgroupThreadLimit(): number {
     }
   }
   return lowest;
-}
-
-function readOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
 }

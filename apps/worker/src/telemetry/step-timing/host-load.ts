@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
 import { availableParallelism, loadavg } from 'node:os';
+import { readOrEmpty } from '@circlet/common/internal';
 
 /** The load on this worker's host, which helps to explain a straggler. A fraction is −1 if it is unknown. */
 export interface HostLoad {
@@ -45,12 +45,4 @@ function cpuTimes(): { readonly total: number; readonly steal: number } | null {
   if (ticks === undefined) return null;
   const values = ticks.split(' ').slice(0, 8).map(Number);
   return { total: values.reduce((sum, value) => sum + value, 0), steal: values[7] ?? 0 };
-}
-
-export function readOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
 }

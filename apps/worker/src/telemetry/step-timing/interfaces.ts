@@ -1,7 +1,7 @@
 import { networkInterfaces } from 'node:os';
 import { isVirtual } from '@circlet/common';
+import { readOrEmpty } from '@circlet/common/internal';
 import { hostAndPort } from '@circlet/protocol';
-import { readOrEmpty } from './host-load.ts';
 
 /**
  * Lists this host's network interfaces as `eth0 (10.0.0.1)`. The one through which the other ranks reach this rank comes

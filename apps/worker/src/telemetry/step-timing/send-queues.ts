@@ -1,6 +1,6 @@
 import { isIPv4 } from 'node:net';
 import { endianness } from 'node:os';
-import { readOrEmpty } from './host-load.ts';
+import { readOrEmpty } from '@circlet/common/internal';
 
 /** TCP delays the acknowledgement of a packet or two, so fewer bytes than this also wait before an idle link. */
 const MIN_BACKLOG_BYTES = 32_768;

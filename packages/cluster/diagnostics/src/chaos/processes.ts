@@ -1,4 +1,5 @@
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { readOrEmpty } from '@circlet/common/internal';
 
 /** The resources of a process, read from Linux's /proc. */
 export interface ProcessUsage {
@@ -60,14 +61,6 @@ export function sendSignal(pid: number, signal: NodeJS.Signals): boolean {
     return true;
   } catch {
     return false;
-  }
-}
-
-function readOrEmpty(path: string): string {
-  try {
-    return readFileSync(path, 'latin1');
-  } catch {
-    return ''; // It has just ended, or is another user's.
   }
 }
 

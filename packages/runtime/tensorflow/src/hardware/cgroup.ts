@@ -1,7 +1,7 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
-import { tryOr } from '../try-or.ts';
+import { readOrEmpty } from '@circlet/common/internal';
 
 /** The limits that a container or a batch scheduler has set on this process's cgroup. Null means no limit. */
 export interface CgroupLimits {
@@ -14,7 +14,7 @@ const NO_LIMIT_BYTES = 2 ** 60;
 
 /** Returns the lowest limits of this process's cgroup and its ancestors, if any (Linux). Tests replace `root`. */
 export function cgroupLimits(root = '/'): CgroupLimits {
-  const memberships = readTextOrNull(join(root, 'proc/self/cgroup')) ?? '';
+  const memberships = readOrEmpty(join(root, 'proc/self/cgroup'));
   const limits = memberships
     .trim()
     .split('\n')
@@ -50,19 +50,19 @@ function groupAndAncestors(mount: string, path: string): string[] {
 }
 
 function limitsOfVersion2(folder: string): CgroupLimits {
-  const [quota, period] = (readTextOrNull(join(folder, 'cpu.max')) ?? 'max').split(/\s+/).map(Number);
+  const [quota, period] = readOrEmpty(join(folder, 'cpu.max')).split(/\s+/).map(Number);
   return {
     cores: quotaInCores(quota, period),
-    memoryBytes: parseMemoryLimit(readTextOrNull(join(folder, 'memory.max'))),
+    memoryBytes: parseMemoryLimit(readOrEmpty(join(folder, 'memory.max'))),
   };
 }
 
 function limitsOfVersion1(folder: string): CgroupLimits {
-  const quota = Number(readTextOrNull(join(folder, 'cpu.cfs_quota_us')) ?? -1);
-  const period = Number(readTextOrNull(join(folder, 'cpu.cfs_period_us')));
+  const quota = Number(readOrEmpty(join(folder, 'cpu.cfs_quota_us')));
+  const period = Number(readOrEmpty(join(folder, 'cpu.cfs_period_us')));
   return {
     cores: quotaInCores(quota, period),
-    memoryBytes: parseMemoryLimit(readTextOrNull(join(folder, 'memory.limit_in_bytes'))),
+    memoryBytes: parseMemoryLimit(readOrEmpty(join(folder, 'memory.limit_in_bytes'))),
   };
 }
 
@@ -70,16 +70,12 @@ function quotaInCores(quota = NaN, period = NaN): number | null {
   return quota > 0 && period > 0 ? quota / period : null;
 }
 
-function parseMemoryLimit(text: string | null): number | null {
-  const value = Number(text ?? NaN);
+function parseMemoryLimit(text: string): number | null {
+  const value = Number(text);
   return value > 0 && value < NO_LIMIT_BYTES ? value : null;
 }
 
 function minLimit(limits: readonly (number | null)[]): number | null {
   const values = limits.filter((value) => value !== null);
   return values.length === 0 ? null : Math.min(...values);
-}
-
-function readTextOrNull(path: string): string | null {
-  return tryOr(() => readFileSync(path, 'utf8').trim(), null);
 }
