@@ -17,3 +17,4 @@ export { closeAfterSilence } from './system/tcp.ts';
 export { withSourceStack } from './source-stack.ts';
 export { freeMemoryBytes } from './system/memory.ts';
 export { readOrEmpty } from './text-file.ts';
+export { imageProgressParts } from './progress.ts';

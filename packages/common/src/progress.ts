@@ -1,5 +1,5 @@
 import { stripVTControlCharacters } from 'node:util';
-import { duration } from './format.ts';
+import { duration, formatCount, formatSpeed } from './format.ts';
 
 /** A stream such as `process.stdout`, which may be a terminal. */
 export interface ProgressStream {
@@ -97,4 +97,26 @@ export function phaseProgress(
     },
     [Symbol.dispose]: display[Symbol.dispose],
   };
+}
+
+/**
+ * Returns the parts of `1,280 of 5,000 images  412 images/s  9 s left  3 skipped`. `numBefore` counts the finished images
+ * that an earlier pass had done, and `formatSlow` formats a rate below 10.
+ */
+export function imageProgressParts(
+  {
+    numDone,
+    numImages,
+    numBefore,
+    numBroken,
+  }: Readonly<Record<'numDone' | 'numImages' | 'numBefore' | 'numBroken', number>>,
+  seconds: number,
+  formatSlow: (rate: number) => string = formatSpeed,
+): string[] {
+  const rate = seconds > 0 ? (numDone - numBefore) / seconds : 0;
+  const parts = [`${formatCount(numDone)} of ${formatCount(numImages)} images`];
+  const speed = rate < 10 ? formatSlow(rate) : formatCount(Math.round(rate));
+  if (rate > 0) parts.push(`${speed} images/s`, `${duration((numImages - numDone) / rate)} left`);
+  if (numBroken > 0) parts.push(`${formatCount(numBroken)} skipped`);
+  return parts;
 }

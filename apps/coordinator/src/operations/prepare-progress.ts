@@ -1,5 +1,5 @@
-import { duration, formatCount, progressBar, progressDisplay, type ProgressStream } from '@circlet/common';
-import { formatSpeed } from '@circlet/common/format';
+import { formatCount, progressBar, progressDisplay, type ProgressStream } from '@circlet/common';
+import { imageProgressParts } from '@circlet/common/internal';
 import type { PrepareProgress } from '@circlet/data';
 
 /** The bar gets the first of these lengths that fits. */
@@ -21,10 +21,11 @@ export function prepareReporter(
   if (!display.isTerminal) display.isDue(0);
   return {
     update(progress) {
-      const { numDone, numItems, numBefore } = progress;
+      const { numDone, numItems, numBefore, numDuplicates } = progress;
       if (numBefore > 0 && numDone === numBefore) display.print(`Resuming after ${formatCount(numBefore)} images.`);
       if (!display.isDue(numDone < numItems ? INTERVAL_MS[display.isTerminal ? 'terminal' : 'plain'] : 0)) return;
-      const parts = partsOf(progress, (nowMs() - startMs) / 1000);
+      const parts = imageProgressParts({ ...progress, numImages: numItems }, (nowMs() - startMs) / 1000);
+      if (numDuplicates > 0) parts.push(`${formatCount(numDuplicates)} duplicates`);
       display.show(display.isTerminal ? fitLine(parts, numDone / numItems, display.width) : parts.join('  '));
     },
     [Symbol.dispose]: display[Symbol.dispose],
@@ -36,19 +37,4 @@ function fitLine(parts: readonly string[], fraction: number, width: number): str
   const withBars = BAR_CELLS.map((cells) => [progressBar(fraction, cells), ...parts]);
   const lines = [...withBars, parts].map((shown) => shown.join('  '));
   return lines.find(({ length }) => length <= width) ?? (parts[0] ?? '').slice(0, width);
-}
-
-function partsOf({ numDone, numItems, numBroken, numDuplicates, numBefore }: PrepareProgress, seconds: number) {
-  const rate = seconds > 0 ? (numDone - numBefore) / seconds : 0;
-  return [
-    `${formatCount(numDone)} of ${formatCount(numItems)} images`,
-    ...(rate > 0
-      ? [
-          `${rate < 10 ? formatSpeed(rate) : formatCount(Math.round(rate))} images/s`,
-          `${duration((numItems - numDone) / rate)} left`,
-        ]
-      : []),
-    ...(numBroken > 0 ? [`${formatCount(numBroken)} skipped`] : []),
-    ...(numDuplicates > 0 ? [`${formatCount(numDuplicates)} duplicates`] : []),
-  ];
 }

@@ -1,4 +1,5 @@
-import { duration, formatCount, progressDisplay, type ProgressStream } from '@circlet/common';
+import { formatCount, progressDisplay, type ProgressStream } from '@circlet/common';
+import { imageProgressParts } from '@circlet/common/internal';
 import type { EmbeddedBlock } from './embed-images.ts';
 
 /** The progress of embedding a data set. */
@@ -15,12 +16,8 @@ const LOG_INTERVAL_MS = 10_000;
 const REDRAW_INTERVAL_MS = 200;
 
 /** Formats a line such as `1,280 of 5,000 images  412 images/s  9 s left  3 skipped`. */
-export function embedProgress({ numDone, numImages, numBefore, numBroken }: EmbedProgress, seconds: number): string {
-  const rate = seconds > 0 ? (numDone - numBefore) / seconds : 0;
-  const parts = [`${formatCount(numDone)} of ${formatCount(numImages)} images`];
-  if (rate > 0) parts.push(`${rateText(rate)} images/s`, `${duration((numImages - numDone) / rate)} left`);
-  if (numBroken > 0) parts.push(`${formatCount(numBroken)} skipped`);
-  return parts.join('  ');
+export function embedProgress(progress: EmbedProgress, seconds: number): string {
+  return imageProgressParts(progress, seconds, rateText).join('  ');
 }
 
 /** Redraws one line in a terminal, which stays there after `end`. Elsewhere it prints a line at intervals. */
