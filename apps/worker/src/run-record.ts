@@ -37,10 +37,10 @@ export async function prepareRecord(
 
 /**
  * Saves the training record and the list of photos with no face or several. After step 0, the record is saved only if
- * this host sees that the run folder lacks it, or if a resume may have brought a new teacher. A failed write only
- * warns.
+ * this host sees that the run folder lacks it, if a resume may have brought a new teacher, or if it `hasChanged`.
+ * A failed write only warns.
  */
-export async function saveTrainingRecord(context: EvaluationContext): Promise<void> {
+export async function saveTrainingRecord(context: EvaluationContext, hasChanged = false): Promise<void> {
   const { trainer, data, recipe, runFolder, signal, log, onProgress } = context;
   const { step } = trainer;
   const save = (name: string, json: string): Promise<string> =>
@@ -52,7 +52,7 @@ export async function saveTrainingRecord(context: EvaluationContext): Promise<vo
     });
   }
   const mayBeOutdated = recipe.teacher != null || !(await exists(join(runFolder.path, TRAINING_RECORD_FILE)));
-  if (step > 0 && !((await exists(runFolder.path)) && mayBeOutdated)) return;
+  if (step > 0 && !hasChanged && !((await exists(runFolder.path)) && mayBeOutdated)) return;
   try {
     await save(
       TRAINING_RECORD_FILE,

@@ -8,6 +8,12 @@ import { type FinishContext, finishTraining } from '../src/loop/finish.ts';
 import { initialProgress } from '../src/loop/progress.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 
+const dataWith = (test: object | null) => ({
+  validation: null,
+  test: test && { name: 'test', dataset: {}, items: Int32Array.of(0), ...test },
+  retrySkipped: () => Promise.resolve(false),
+});
+
 /** A run of one worker with 12 steps, whose folder is not there. */
 function finishing(runDirectory: string, log: FinishContext['log'], wantsToStop: () => boolean): FinishContext {
   const held = { step: 12, tensors: new Map(), [Symbol.dispose]: () => undefined };
@@ -19,8 +25,13 @@ function finishing(runDirectory: string, log: FinishContext['log'], wantsToStop:
   };
   return {
     trainer: { step: 12, hold: () => held },
-    group: { rank: 0, size: 1, broadcast: () => Promise.resolve() },
-    data: { validation: null, test: null },
+    group: {
+      rank: 0,
+      size: 1,
+      broadcast: () => Promise.resolve(),
+      allGather: (local: unknown) => Promise.resolve(local),
+    },
+    data: dataWith(null),
     link,
     runFolder: sharedRunFolder(runDirectory),
     log,
@@ -113,9 +124,8 @@ it('counts as stopped if a stop interrupts the closing evaluation', async () => 
   const finish = {
     ...context,
     trainer: { ...context.trainer, features: () => Promise.resolve(Float32Array.of(1)) },
-    group: { ...context.group, allGather: (local: Int32Array) => Promise.resolve(local) },
     recipe: { model: { embeddingDimension: 1 }, validation: {} },
-    data: { validation: null, test: { name: 'test', items, load: () => Promise.resolve({ items }) } },
+    data: dataWith({ load: () => Promise.resolve({ items }) }),
   } as unknown as FinishContext;
   expect(await finishTraining(finish)).toEqual({
     path: join(root, 'model.safetensors'),
@@ -133,7 +143,7 @@ it('has written the model when the closing evaluation fails', async () => {
       () => undefined,
       () => false,
     ),
-    data: { validation: null, test: { name: 'test', items: Int32Array.of(0), load: () => Promise.reject(fault) } },
+    data: dataWith({ load: () => Promise.reject(fault) }),
   } as unknown as FinishContext;
   await expect(finishTraining(finish)).rejects.toBe(fault);
   expect(readdirSync(root).toSorted()).toEqual([naming('.writer-'), 'model.safetensors']);

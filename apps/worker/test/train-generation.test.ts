@@ -1,10 +1,22 @@
-import { existsSync, mkdirSync, rmdirSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmdirSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { DataOptionsError, keyedRandom } from '@circlet/data';
+import { readsOf } from '@circlet/data/internal';
+import { openVerificationSets } from '@circlet/inference';
+import { openTrainingData } from '@circlet/training/loader';
 import { failure, naming } from '@circlet/testing/matchers';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { totalsOf } from '../src/telemetry/send-totals.ts';
-import { type Rank, twoWorkers, useWorkers } from './support/generation.ts';
+import { imageFolder, type Rank, twoWorkers, useWorkers } from './support/generation.ts';
 
 useWorkers();
 
@@ -197,6 +209,7 @@ describe('an evaluation', () => {
     for (const { verificationSets } of run.ranks) {
       verificationSets.push({
         name: 'pairs',
+        dataset: {},
         items: Int32Array.of(0, 1, 2),
         embed: (_trainer: unknown, items_N: Int32Array) =>
           Promise.resolve({ items_N, embeddings_ND: new Float32Array(8 * items_N.length) }),
@@ -211,6 +224,48 @@ describe('an evaluation', () => {
     // The last scores are those of the finished model.
     expect(evaluated(run.ranks[0], 'unseen').map(({ step }) => step)).toEqual([...expected.validated, 6]);
   });
+});
+
+it('keeps no passing fault of the disk in its scores, its threshold or its training record', async () => {
+  vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '0');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const run = twoWorkers({ validation: { everySteps: 6, bestCheckpoint: true } });
+  const [source, pairs] = [join(run.runDirectory, 'images'), join(run.runDirectory, 'pairs.txt')];
+  cpSync(imageFolder(), source, { recursive: true });
+  const recipe = { ...run.recipe, validation: { ...run.recipe.validation, verification: [{ source, pairs }] } };
+  for (const rank of run.ranks) {
+    const data = await openTrainingData(recipe, source, 4);
+    onTestFinished(() => data[Symbol.asyncDispose]());
+    Object.setPrototypeOf(rank.data, data);
+  }
+  const { train, unseen } = run.ranks[0].data.split;
+  const [a, b, c] = [0, 1, 14].map((item) => unseen!.items.at(item)!.id);
+  writeFileSync(pairs, `${a} ${b} 1\n${a} ${c} 0\n`.repeat(10));
+  for (const { verificationSets } of run.ranks) verificationSets.push(...(await openVerificationSets(recipe, 1)));
+
+  // Even root cannot open a link to itself.
+  const withhold = (path: string) => (renameSync(path, `${path}.away`), symlinkSync(path, path));
+  const mend = (path: string) => renameSync(`${path}.away`, path);
+  const [trained, heldOut] = [train.locate(0).path, unseen!.locate(14).path];
+  for (const path of [trained, heldOut]) withhold(path);
+  run.ranks[0].requests = () => (existsSync(`${trained}.away`) && mend(trained), {});
+  // The held-out image, which rank 1 embeds, can be read only during a full wait.
+  let numWaiting = 0;
+  const prototype = Object.getPrototypeOf(readsOf(train)) as ReturnType<typeof readsOf>;
+  using _raise = vi.spyOn(prototype, 'raisePatience').mockImplementation((seconds) => {
+    if (seconds === Infinity && numWaiting++ === 0) mend(heldOut);
+    return { [Symbol.dispose]: () => void (seconds === Infinity && --numWaiting === 0 && withhold(heldOut)) };
+  });
+
+  const [result] = await run.train();
+  expect(bodies(run.ranks[0], 'evaluation')).toMatchObject([
+    { what: 'unseen', numImages: 14 },
+    { what: 'unseen', numImages: 15, threshold: {} },
+    { what: 'raw-pixels', numImages: 15 },
+  ]);
+  expect(result).toMatchObject({ complete: true, model: { verification: { numImages: 3 } } });
+  const record = JSON.parse(readFileSync(join(run.runDirectory, 'trained-on.json'), 'utf8')) as unknown;
+  expect(record).toMatchObject({ runs: [{ hasAllImages: true }] });
 });
 
 describe("the run's model", () => {

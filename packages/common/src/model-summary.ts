@@ -5,6 +5,8 @@ export interface ModelSummary {
   readonly images: number;
   /** The size of the whole held-out set: the results cover a sample of `images` out of `ofImages`. */
   readonly ofImages: number;
+  /** This is true if the disk has withheld some of them, so that the next report computes the results again. */
+  readonly lacksImages?: boolean | undefined;
   readonly classes: number;
   readonly scores: PairScores;
   /** The results of the same network before training, or null if they are unknown. */

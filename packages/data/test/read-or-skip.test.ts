@@ -149,6 +149,26 @@ it('waits in full for a prepared set, although another reader has skipped the im
   expect(await read([1])).toEqual(after('read', 150));
 });
 
+it('waits in full only once for the results that are kept, and announces each wait as it is', async () => {
+  const { reads, fail, read, warnings } = await disk();
+  reads.setPolicy({ patience: 5 });
+  fail([1]);
+  expect(await read([1])).toEqual(after('skipped', 5));
+  for (const seconds of [200, 0]) {
+    using _patience = reads.raisePatience(Infinity);
+    expect(await read([1])).toEqual(after('skipped', seconds));
+  }
+  fail([1], 0);
+  await read([1]);
+  fail([2]);
+  expect(await read([2])).toEqual(after('skipped', 5));
+  reads.setPolicy({ limit: 1, limitFlag: '--limit' });
+  fail([3], 20);
+  expect(await read([3])).toEqual(after('read', 20));
+  const [short, full] = ['5 s, or 3 min 20 s', '3 min 20 s'];
+  expect(warnings.flatMap((text) => /up to (.* s)\b/.exec(text)?.[1] ?? [])).toEqual([short, full, short, full]);
+});
+
 it('keeps data sets apart, unless they are trained together', async () => {
   const [first, other, joined] = [await disk(), await disk(), await disk()];
   joined.reads.shareWith(first.reads);

@@ -54,6 +54,7 @@ it('replaces and lists such an image, and loads it again once it can be read', a
   disk.fail(2);
   for (const _ of [1, 2]) expect([...(await loader.load(request(2, 4))).images]).toEqual([30, 40]);
   expect(loader.skipped).toEqual([{ id: 'c1/0.pgm', reason: naming('ELOOP') }]);
+  expect(loader.isUnusable?.(2)).toBe(false);
   disk.mend(2);
   expect([...(await loader.load(request(2, 4))).images]).toEqual([20, 40]);
   // It no longer counts towards the limit.
@@ -69,6 +70,7 @@ it('blames the data for too many unreadable images only if the corrupt ones suff
   await loader.load(request(0));
   expect(isStorageOutage(await loader.load(request(2)).catch((error: unknown) => error))).toBe(true);
   await expect(loader.load(request(4))).rejects.toThrow(failure('CIRCLET_DATA_TOO_MANY_BROKEN', 'found 2'));
+  expect(loader.isUnusable?.(2)).toBe(true);
 });
 
 it('does not wait for a deleted file that is read without its data set', async () => {

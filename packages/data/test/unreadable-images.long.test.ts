@@ -32,6 +32,8 @@ const [FULL_WAIT, LIMIT, BATCH, FIRST_LATER] = [100, 20, 8, 640];
 /** A command with a flag for its limit reads through a loader, and counts corrupt images too. */
 const COMMANDS = {
   training: ['repeated', '--set=data.maxBroken=N'],
+  'final score': ['final', '--set=data.maxBroken=N'],
+  whitening: ['mendable', '--set=data.maxBroken=N'],
   deterministic: ['final', '--set=data.maxBroken=N'],
   embed: ['mendable', '--max-broken=N'],
   prepare: ['final', null],
@@ -76,12 +78,23 @@ async function play(
     read: (location) => (disk.faultOf(location) === null ? Promise.resolve() : Promise.reject(failedRead)),
   };
   const [announced, skips]: [number[], number[]] = [[], []];
-  using _watch = watchDisk({ warn: (text) => (text.startsWith('Skipped') ? skips : announced).push(now()) });
+  let promisedSeconds: number | undefined;
+  using _watch = watchDisk({
+    warn(text) {
+      (text.startsWith('Skipped') ? skips : announced).push(now());
+      const [wait, minutes = 0, rest = 0] = /up to (?:(\d+) min )?(\d+) s/.exec(text) ?? [];
+      if (wait !== undefined) promisedSeconds ??= 60 * Number(minutes) + Number(rest);
+    },
+  });
   const items = Array.from({ length }, (_, id) => ({ id: String(id), classIndex: 0 }));
   const locate = (item: number): ImageLocation => ({ kind: 'file', path: String(item) });
   const dataset = { items, classes: ['a'], locate } as unknown as ImageDataset;
   const [patience, limitFlag] = COMMANDS[command];
-  readsOf(dataset).setPolicy({ patience: PATIENCE[patience], limit, limitFlag });
+  // A run raises its training's patience for the results that it keeps.
+  const endsRun = command === 'final score' || command === 'whitening';
+  readsOf(dataset).setPolicy({ patience: PATIENCE[endsRun ? 'repeated' : patience], limit, limitFlag });
+  using _patience = endsRun ? readsOf(dataset).raisePatience(PATIENCE[patience]) : null;
+  const replaced: number[] = [];
   const loader = imageLoader(dataset, {
     shape: { height: 1, width: 1, channels: 1 },
     seed: 1,
@@ -98,13 +111,19 @@ async function play(
       const batch = items.slice(first, first + BATCH).map(({ id }) => Number(id));
       await (limitFlag === null
         ? Promise.all(batch.map(locate).map(read))
-        : loader.load({ items: Int32Array.from(batch), augment: null }));
+        : loader
+            .load({ items: Int32Array.from(batch), augment: null })
+            .then((loaded) => replaced.push(...batch.filter((item, at) => loaded.items[at] !== item))));
     }
     return null;
   }
   const ended = readAll()
     .catch((error: Error) => error)
-    .then((error) => ({ error, end: now(), announced, skips }));
+    .then((error) => {
+      // A cache keeps the replacements of these images.
+      const keptIntact = replaced.filter((item) => loader.isUnusable?.(item) && !disk.isCorrupt(locate(item)));
+      return { error, end: now(), announced, skips, promisedSeconds, keptIntact };
+    });
   await vi.runAllTimersAsync();
   return await ended;
 }
@@ -133,13 +152,15 @@ it.each(Object.keys(COMMANDS) as Case['command'][])('%s waits, skips and gives u
   for (const [at, { corrupt, ...rest }] of fc.sample(drawn, rows.length).entries()) {
     const [numFailing, numImages] = rows[at]!.failing;
     const row: Case = { ...rows[at]!, ...rest, numCorrupt: numFailing + corrupt < numImages ? corrupt : 0 };
-    const { error, end, announced, skips } = await play(row);
+    const { error, end, announced, skips, promisedSeconds, keptIntact } = await play(row);
     const check = (value: unknown) => expect(value, JSON.stringify({ ...row, error: error?.message, end, announced }));
     const isWithinLimit = numFailing + (limitFlag === null ? 0 : row.numCorrupt) <= LIMIT;
     const isDeleted = row.reason === 'ENOENT';
 
     check(error?.name).toBe(isWithinLimit || row.seconds < FULL_WAIT ? undefined : 'DiskFaultError');
     check(skips.length).toBeLessThanOrEqual(LIMIT);
+    check(keptIntact).toEqual([]);
+    if (!isDeleted && skips.length > 0) check(skips[0]).toBeGreaterThanOrEqual(announced[0]! + promisedSeconds!);
     // An image that is first seen failing late in a wait needs a part of a second one.
     const numWaits = (patience === 'final' && numFailing > 2 && numFailing < 300 ? 2 : 1) + (isWithinLimit ? 0 : 1);
     check(end).toBeLessThan(numWaits * (FULL_WAIT + 10));

@@ -12,3 +12,9 @@ export async function broadcastScalar(group: Group, name: string, value: number)
 export async function broadcastFlag(group: Group, name: string, flag: boolean): Promise<boolean> {
   return (await broadcastScalar(group, name, flag ? 1 : 0)) === 1;
 }
+
+/** Returns on every rank whether any rank's `flag` is set. */
+export async function isSetOnAnyRank(group: Group, name: string, flag: boolean): Promise<boolean> {
+  const counts = new Array<number>(group.size).fill(1);
+  return (await group.allGather(Int32Array.of(flag ? 1 : 0), counts, { name })).includes(1);
+}

@@ -7,6 +7,7 @@ import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { isStorageOutage } from '@circlet/common';
 import { countTrainedClasses, DataError, type DatasetSplit } from '@circlet/data';
+import { PATIENCE, readsOf } from '@circlet/data/internal';
 import { EvaluationError, type RetrievalScores } from '@circlet/evaluation';
 import {
   BLOCK,
@@ -46,6 +47,8 @@ export interface EvaluationContext {
   readonly signal: AbortSignal;
   /** If this returns true on any rank, all ranks give up the evaluation and throw `ValidationStopped`. */
   readonly isStopped?: (() => boolean) | undefined;
+  /** Whether the results are the run's last. No later epoch makes up for an image that they skip. */
+  readonly isFinal?: boolean;
 }
 
 /** What rank 0 keeps between evaluations, so that no backbone embeds an image twice. A new rank 0 computes it again. */
@@ -71,7 +74,7 @@ export async function evaluateStep(context: EvaluationContext, images: HeldOut |
 }
 
 /** Returns a callback that reports progress, and that throws `ValidationStopped` after a request to stop. */
-function untilStopped({ onProgress, isStopped }: EvaluationContext): (fraction: number) => void {
+export function untilStopped({ onProgress, isStopped }: EvaluationContext): (fraction: number) => void {
   return (fraction) => {
     onProgress(fraction);
     if (isStopped?.() === true) throw new ValidationStopped();
@@ -96,7 +99,7 @@ export async function featuresOf(
   if (!isCachedOnRankZero) {
     const backbone: Pick<Trainer, 'embed'> = { embed: (input, count) => embedder.features(input, count) };
     const dimension = context.recipe.model.embeddingDimension;
-    const features = await embedOnAllRanks(context, images.items, (items, options) =>
+    const features = await embedOnAllRanks(context, images, (items, options) =>
       embedItems(backbone, (wanted) => images.load(wanted), items, dimension, options),
     );
     if (features !== null && images.name !== 'train') await interruptibly(context, () => findCopies(context, images));
@@ -129,13 +132,23 @@ export function forgetSteps({ features }: EvaluationMemory, keptStep?: number): 
 /** A rank sends this as its number of embeddings when it could not embed its images. */
 const FAILED = -1;
 
+/** Lets the run's last results wait for images that the disk withholds. A whitening needs only a sample of the training images. */
+function patienceFor({ isFinal }: EvaluationContext, { name, dataset }: ScoredImages): Disposable | null {
+  if (isFinal !== true) return null;
+  return readsOf(dataset).raisePatience(name === 'train' ? PATIENCE.mendable : PATIENCE.final);
+}
+
+type ScoredImages = Pick<HeldOut, 'dataset' | 'items'> & { readonly name?: HeldOut['name'] };
+
 /** Divides images among the ranks, and gathers their embeddings. It returns null if a rank could not embed its share. */
 export async function embedOnAllRanks(
   context: EvaluationContext,
-  items: Int32Array,
+  images: ScoredImages,
   embedLocally: (items: Int32Array, options: EmbeddingOptions) => Promise<Embedded>,
 ): Promise<Embedded | null> {
   const { trainer, recipe, group, link, signal } = context;
+  const { items } = images;
+  using _patience = patienceFor(context, images);
   link.setPhase(trainer.step, 'evaluation');
   const dimension = recipe.model.embeddingDimension;
   // In a deterministic run the ranks divide batches of `BLOCK` images, so that no batch depends on the world size.
@@ -206,16 +219,24 @@ export function skipEvaluation(onSkipped: (error: Error) => void): (error: unkno
   };
 }
 
-/** Computes the same metrics with raw pixels as embeddings, as a baseline. Returns null if they do not fit in RAM. */
-export async function evaluateRawPixels(data: TrainingData, test: HeldOut): Promise<RetrievalScores | null> {
+/**
+ * Computes the same metrics with raw pixels as embeddings, as a baseline. Returns null if they do not fit in RAM.
+ * @param items - The images on which the model was scored. Another rank may have waited in vain for the others.
+ */
+export async function evaluateRawPixels(
+  context: EvaluationContext,
+  test: HeldOut,
+  items: Int32Array,
+): Promise<RetrievalScores | null> {
+  const { data } = context;
+  using _patience = patienceFor(context, test);
   const { height, width, channels } = data.shape;
   const numValues = height * width * channels;
   // `pixelKeeper` keeps every image that it loads, and `embedded()` returns them as mean-centred [N, D] vectors.
   const pixels = pixelKeeper((wanted) => data.evaluation(wanted), test.items.length, numValues);
   if (pixels === null) return null;
-  await pixels.load(test.items);
-  const distinct = await test.distinct();
-  const scores = await scoreUnseen(test.dataset, withoutCopies(pixels.embedded(), distinct), numValues);
+  await pixels.load(items);
+  const scores = await scoreUnseen(test.dataset, pixels.embedded(), numValues);
   const embedding = 'pixels minus the mean image of the evaluated set';
   return { ...scores, conventions: { ...scores.conventions, embedding } };
 }

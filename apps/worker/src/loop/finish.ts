@@ -1,16 +1,17 @@
 import { join } from 'node:path';
 import { CheckpointWriteError, type LocalCheckpoint } from '@circlet/checkpoint';
-import { messageOf } from '@circlet/common';
+import { isStorageOutage, messageOf } from '@circlet/common';
 import { countTrainedClasses } from '@circlet/data';
 import { calibrateOnImages, keepForSummary } from '@circlet/inference';
 import { type ControlBodies, SELECTION } from '@circlet/protocol';
 import { copyState } from '@circlet/training';
 import { restoreEvaluatedModel } from '@circlet/training/internal';
 import { isLostCheckpoint, openBestCheckpoint } from '../checkpoint/best-score.ts';
+import { saveTrainingRecord } from '../run-record.ts';
 import { validationImages } from '../selection/candidates.ts';
 import { type Choice, chooseModel, NATIVE_SIZE_KEY } from '../selection/choose-model.ts';
 import { scoreStartingModel } from '../selection/starting-model.ts';
-import { broadcastFlag } from './broadcast-scalar.ts';
+import { broadcastFlag, isSetOnAnyRank } from './broadcast-scalar.ts';
 import {
   type EvaluationContext,
   evaluateRawPixels,
@@ -20,7 +21,9 @@ import {
   scoresMessage,
   skipEvaluation,
   stepKey,
+  untilStopped,
 } from './evaluation.ts';
+import { interruptibly } from './failed-reads.ts';
 import type { Progress } from './progress.ts';
 import { METRIC_NAMES, metricOf, ValidationStopped } from './validation.ts';
 import type { Verifier } from './verification.ts';
@@ -50,7 +53,8 @@ export async function finishTraining(context: FinishContext): Promise<SavedModel
   const best = context.recipe.validation.bestCheckpoint ? context.progress.best : null;
   const bestStep = best?.step ?? 0;
   try {
-    if (context.complete) return { bestStep, ...(await finishComplete(context, best)), complete: true };
+    if (context.complete)
+      return { bestStep, ...(await finishComplete({ ...context, isFinal: true }, best)), complete: true };
   } catch (error) {
     if (!(error instanceof ValidationStopped)) throw error;
   }
@@ -73,6 +77,7 @@ async function finishComplete(context: FinishContext, best: Best | null): Promis
   const interruptible = { ...context, isStopped: () => link.stopRequested };
   const hasCandidates = recipe.model.whitening === true || recipe.validation.keepPretrained === true;
   const path = (await keepFirstModel(context)) ?? (await writeModel(context));
+  await retrySkipped(interruptible);
   if (validationImages(context) === null) return { path, step: trainer.step, ...(await verifyModel(context)) };
   if (best !== null && !(await holdsBest(context, best))) {
     const last = best.step === trainer.step ? null : await evaluateStep(interruptible, validationImages(context));
@@ -92,6 +97,22 @@ async function finishComplete(context: FinishContext, best: Best | null): Promis
   return { path, step: choice.step, ...(evaluation && { evaluation }), ...verified };
 }
 
+/** Repeats or forgets all that may lack an image which the disk has withheld during training. @throws ValidationStopped */
+async function retrySkipped(context: FinishContext): Promise<void> {
+  const { data, group, memory, signal, log } = context;
+  const hasSkipped = await interruptibly(context, async () => {
+    const isRepeated = await data
+      .retrySkipped({ signal, onShare: untilStopped(context) })
+      .catch(skipEvaluation(({ message }) => log('warn', `the skipped images were not read again: ${message}`)));
+    if (isRepeated === false) return false;
+    if (group.rank === 0) await saveTrainingRecord(context, /* hasChanged */ true);
+    return true;
+  });
+  if (!(await isSetOnAnyRank(group, 'skipped images', hasSkipped))) return;
+  // The keys stay, because they show which steps this generation has validated.
+  for (const key of memory.features.keys()) memory.features.set(key, {});
+}
+
 /**
  * Returns the accuracies of the saved model, which the trainer holds. It is scored again unless the training loop has
  * scored the same weights. `choice` is set if the model was chosen from several candidates.
@@ -107,9 +128,8 @@ async function verifyModel(
     // Only rank 0 has the winner's projection.
     await copyState(trainer, group, 0);
   }
-  const isKnown = choice === undefined && verification.scored.has(trainer.step);
-  const accuracies = isKnown ? verification.scored.get(trainer.step) : await verification.score();
-  return accuracies == null ? {} : { verification: accuracies };
+  const accuracies = await verification.finalScore(/* mayReuse */ choice === undefined);
+  return accuracies === null ? {} : { verification: accuracies };
 }
 
 /** Saves the best model that has been validated, or else the last weights. There is no time to evaluate or download. */
@@ -220,8 +240,10 @@ async function reportChoice(context: FinishContext, choice: Choice): Promise<Con
   link.send('evaluation', evaluation);
   using _guard = await runFolder.claim();
   await keepForSummary(runFolder.path, test.dataset, { final: chosen.embedded, pretrained: pretrained?.embedded });
-  const raw = await evaluateRawPixels(data, test).catch(
-    skipEvaluation((error) => log('warn', `the raw-pixel baseline was skipped: ${error.message}`)),
+  const skip = skipEvaluation((error) => log('warn', `the raw-pixel baseline was skipped: ${error.message}`));
+  const raw = await evaluateRawPixels(context, test, chosen.embedded.items_N).catch((error: unknown) =>
+    // A stop ends a wait for the disk.
+    link.stopRequested && isStorageOutage(error) ? null : skip(error),
   );
   if (raw !== null) link.send('evaluation', scoresMessage('raw-pixels', step, raw, split));
   return evaluation;

@@ -1,6 +1,8 @@
 import { CircletError } from '@circlet/common';
+import { readsOf } from '@circlet/data/internal';
 import type { VerificationSet } from '@circlet/inference';
 import type { ControlBodies } from '@circlet/protocol';
+import { isSetOnAnyRank } from './broadcast-scalar.ts';
 import { embedOnAllRanks, type EvaluationContext } from './evaluation.ts';
 import { type Progress, scheduleStep } from './progress.ts';
 import { isMultiple, unlessStopped, type Validation, validationInterval, ValidationStopped } from './validation.ts';
@@ -15,22 +17,31 @@ export interface Verifier {
   readonly hasSets: boolean;
   /** Scores the trainer's weights. Every rank must call it. After a stop, it returns null on all ranks. */
   score(isStopped?: () => boolean): Promise<Accuracies | null>;
+  /** Works like `score`, and waits in full for unreadable images. It may reuse this step's result, unless that may lack any. */
+  finalScore(mayReuse: boolean): Promise<Accuracies | null>;
   /** The results of `score` by step. All ranks have the same keys. */
   readonly scored: ReadonlyMap<number, Accuracies | null>;
 }
 
 export function verifier(sets: readonly VerificationSet[], context: EvaluationContext): Verifier {
   const scored = new Map<number, Accuracies | null>();
+  const score = async (changes: Pick<EvaluationContext, 'isStopped' | 'isFinal'>): Promise<Accuracies | null> => {
+    const { step } = context.trainer;
+    scored.delete(step);
+    // These scores decide nothing, so a stop drops them.
+    await unlessStopped(
+      verify(sets, { ...context, ...changes }).then((accuracies) => void scored.set(step, accuracies)),
+    );
+    return scored.get(step) ?? null;
+  };
   return {
     hasSets: sets.length > 0,
-    async score(isStopped = context.isStopped) {
-      const { step } = context.trainer;
-      scored.delete(step);
-      // These scores decide nothing, so a stop drops them.
-      await unlessStopped(
-        verify(sets, { ...context, isStopped }).then((accuracies) => void scored.set(step, accuracies)),
-      );
-      return scored.get(step) ?? null;
+    score: (isStopped = context.isStopped) => score({ isStopped }),
+    async finalScore(mayReuse) {
+      const known = mayReuse ? scored.get(context.trainer.step) : undefined;
+      const hasSkipped = sets.some(({ dataset }) => readsOf(dataset).lastSkip() !== undefined);
+      if (known !== undefined && !(await isSetOnAnyRank(context.group, 'skipped images', hasSkipped))) return known;
+      return (await score({ isFinal: true })) ?? known ?? null;
     },
     scored,
   };
@@ -72,7 +83,8 @@ async function verify(sets: readonly VerificationSet[], context: EvaluationConte
   const fingerprints: string[] = [];
   let numImages = 0;
   for (const set of sets) {
-    const embedded = await embedOnAllRanks(context, set.items, (items, options) => set.embed(trainer, items, options));
+    const images = { dataset: set.dataset, items: set.items };
+    const embedded = await embedOnAllRanks(context, images, (items, options) => set.embed(trainer, items, options));
     if (embedded === null || group.rank !== 0) continue;
     try {
       const { accuracy, accuracyStandardError } = await set.score(embedded);

@@ -82,6 +82,9 @@ export function useWorkers(): void {
   });
 }
 
+/** Returns the folder of the workers' images. */
+export const imageFolder = () => join(root, 'images');
+
 /** Prepares two workers for a new run. */
 export function twoWorkers(overrides: Record<string, unknown> = {}) {
   const recipe = applyOverrides(RECIPE, overrides);
@@ -91,6 +94,7 @@ export function twoWorkers(overrides: Record<string, unknown> = {}) {
   const messagesAtExit: string[][] = [];
   return {
     ranks: workers.map(({ self }) => self) as [Rank, Rank],
+    recipe,
     runDirectory,
     /** The kinds of messages that rank 0 had sent when each rank last left a generation. */
     messagesAtExit,

@@ -21,7 +21,7 @@ const SHORTEST_WAIT_SECONDS = 1;
 
 /**
  * How many seconds an image is awaited beside readable ones, by what skipping it costs. Training meets it again, and a
- * query is soon repeated. An output takes longer to mend, and a prepared set or a deterministic run keeps the gap.
+ * query is soon repeated. An output takes longer to mend, and a prepared set, a final score or a deterministic run keeps the gap.
  */
 export const PATIENCE: Readonly<Record<'sample' | 'repeated' | 'mendable' | 'final', number>> = {
   sample: 1,
@@ -76,6 +76,8 @@ class Disk {
   readonly skips: Skips = { unread: new Map(), corrupt: [] };
   /** The images whose last read was skipped, by `keyOf`. Below the limit, they get one attempt and no further wait. */
   readonly faults = new Map<string, DiskFaultError>();
+  /** The patience with which each of them was first skipped. */
+  readonly patienceOf = new Map<string, number>();
   latest: DiskFaultError | undefined;
   /** How many seconds those images were awaited in vain, and how many of them in a wide outage. Later ones inherit that. */
   waited = { all: 0, wide: 0 };
@@ -104,8 +106,17 @@ export class ImageReads {
 
   setPolicy(policy: Partial<ReadPolicy>): void {
     // What was skipped with less patience is awaited anew.
-    if ((policy.patience ?? 0) > this.#disk.policy.patience) this.#disk.faults.clear();
-    this.#disk.policy = { ...this.#disk.policy, ...policy };
+    const { faults, patienceOf, policy: before } = this.#disk;
+    const { patience = 0 } = policy;
+    if (patience > before.patience) for (const [key, earlier] of patienceOf) if (earlier < patience) faults.delete(key);
+    this.#disk.policy = { ...before, ...policy };
+  }
+
+  /** Raises the patience for some reads whose result is kept, until the return value is disposed of. */
+  raisePatience(atLeast: number): Disposable {
+    const { patience } = this.#disk.policy;
+    this.setPolicy({ patience: Math.max(patience, atLeast) });
+    return { [Symbol.dispose]: () => this.setPolicy({ patience }) };
   }
 
   /** Gives this data set the wait, the skips and the policy of another, which the same command reads. */
@@ -126,7 +137,7 @@ export class ImageReads {
   }
 
   noteRead(location: ImageLocation, { unread }: Skips): void {
-    for (const images of [this.#disk.faults, this.#disk.sampledMs, unread])
+    for (const images of [this.#disk.faults, this.#disk.patienceOf, this.#disk.sampledMs, unread])
       if (images.size > 0) images.delete(keyOf(location));
   }
 
@@ -200,7 +211,10 @@ export class ImageReads {
           if (isOver || (!hasRoom() && wait === undefined && secondsSince(disk.ranOutMs) < retrySeconds()))
             throw this.#tooMany(name, outcome, skips, isDeleted);
         }
-        if (wait === undefined) [wait, disk.ranOutMs] = [new DiskWait(outcome), -Infinity];
+        if (wait === undefined) {
+          wait = new DiskWait(outcome, /* secondsSoFar */ 0, hasRoom() ? patience : Infinity);
+          disk.ranOutMs = -Infinity;
+        }
         if (isOver || diskWatcher().isStopped?.() === true) throw wait.error();
         await sleep(retryDelayMs(numRetries));
       }
@@ -244,6 +258,7 @@ export class ImageReads {
     disk.latest = new DiskFaultError(name, reason, disk.waited.all);
     disk.faults.set(keyOf(location), disk.latest);
     skips.unread.set(keyOf(location), location);
+    if (isNew) disk.patienceOf.set(keyOf(location), disk.policy.patience);
     if (isNew) diskWatcher().warn(`Skipped "${readable(name, 500)}" for now (${reason}). It may be intact.`);
     throw new SkippedRead(reason);
   }

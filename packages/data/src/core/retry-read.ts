@@ -35,7 +35,7 @@ export function retryDelayMs(numRetries: number): number {
 export interface DiskWatcher {
   /** Receives the fault when the process begins to wait, and null when no read waits any more. */
   readonly onWait?: (fault: DiskFault | null) => void;
-  /** Receives a sentence for the user, at most once a minute. */
+  /** Receives a sentence for the user. A wait of the same length is announced at most once a minute. */
   readonly warn: (text: string) => void;
   /** While this returns true, as after a request to stop, a read that would wait fails instead. */
   readonly isStopped?: () => boolean;
@@ -45,12 +45,15 @@ export interface DiskWatcher {
 
 const PRINTER: DiskWatcher = { warn: (text) => void process.stderr.write(`${NOTE_PREFIX}${text}\n`) };
 let watcher = PRINTER;
-let warnedMs = -Infinity;
+let warned = { atMs: -Infinity, limit: '' };
 const waits = new Set<DiskWait>();
 
 /** Replaces the default watcher, which prints to stderr, until the result is disposed of. */
 export function watchDisk(own: Partial<DiskWatcher>): Disposable {
-  [watcher, warnedMs] = [{ ...PRINTER, ...own }, -Infinity];
+  [watcher, warned] = [
+    { ...PRINTER, ...own },
+    { atMs: -Infinity, limit: '' },
+  ];
   return { [Symbol.dispose]: () => void (watcher = PRINTER) };
 }
 
@@ -70,16 +73,18 @@ export class DiskWait implements Disposable {
   readonly #limitSeconds = watcher.waitsForever === true ? Infinity : retrySeconds();
   readonly #beginMs: number;
 
-  constructor(fault: DiskFault, secondsSoFar = 0) {
+  /** @param patience - The reader skips its image after this many seconds, if it can read most others. */
+  constructor(fault: DiskFault, secondsSoFar = 0, patience = Infinity) {
     this.fault = fault;
     this.#beginMs = performance.now() - 1000 * secondsSoFar;
     waits.add(this);
     // A reader that joins a wait announces nothing, because the command ends with the first one's time.
     if (waits.size > 1) return;
     watcher.onWait?.(fault);
-    if (this.isOver || performance.now() - warnedMs < NOTE_INTERVAL_MS) return;
-    warnedMs = performance.now();
-    const limit = duration(this.#limitSeconds);
+    const full = duration(this.#limitSeconds);
+    const limit = patience < this.#limitSeconds ? `${duration(patience)}, or ${full} if many images fail` : full;
+    if (this.isOver || (limit === warned.limit && performance.now() - warned.atMs < NOTE_INTERVAL_MS)) return;
+    warned = { atMs: performance.now(), limit };
     watcher.warn(`Cannot read "${readable(fault.path, 500)}" (${fault.reason}). Waiting for the disk, up to ${limit}.`);
   }
 

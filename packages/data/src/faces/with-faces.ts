@@ -39,6 +39,8 @@ export interface FaceDataset {
   readonly doubtful: readonly DoubtfulPhoto[];
   /** These sentences count the doubtful photos, and name the first few. */
   readonly warnings: readonly string[];
+  /** Searches the photos that the disk has withheld so far, and returns whether it could read any of them. */
+  searchAgain?(): Promise<boolean>;
 }
 
 /** A process locks a block of this many images in the shared cache. */
@@ -71,7 +73,19 @@ export async function withFaces(dataset: ImageDataset, options: FaceOptions): Pr
   const { items = Int32Array.from(dataset.items.keys()) } = options;
   const unannotated = items.filter((item) => annotatedFace(dataset.locate(item)) === undefined);
   const cache = faceCache(cacheDir, detector.sha256);
-  const table = await detectAll(dataset, unannotated, reader, cache, options);
+  const table = {
+    numFaces_N: new Int32Array(dataset.items.length).fill(NOT_SEARCHED),
+    landmarks_N10: new Float64Array(unannotated.length === 0 ? 0 : 10 * dataset.items.length),
+  };
+  let withheld = await detectAll(dataset, unannotated, reader, cache, table, options);
+  const searchAgain = async (): Promise<boolean> => {
+    const numBefore = withheld.length;
+    using ownReader = imageReader({ images: dataset });
+    withheld = await detectAll(dataset, withheld, ownReader, cache, table, { ...options, onShare: undefined });
+    return withheld.length < numBefore;
+  };
+  // Training goes without a photo that has no landmarks, so the withheld ones get a second pass at once.
+  await searchAgain();
 
   const doubtful = doubtfulPhotos(dataset, unannotated, table);
   const faceless = doubtful.filter(({ faces }) => faces === 0).map(({ image }) => image);
@@ -86,24 +100,22 @@ export async function withFaces(dataset: ImageDataset, options: FaceOptions): Pr
   if (!cache.isWritable)
     warnings.push(`The faces are not cached, because ${cacheDir} cannot be written. Set XDG_CACHE_HOME`);
   const locate = (item: number): ImageLocation => attachFace(dataset.locate(item), item, table);
-  return { dataset: { ...dataset, locate }, doubtful, warnings };
+  return { dataset: { ...dataset, locate }, doubtful, warnings, searchAgain };
 }
 
+/** Enters the faces of some images into the table, and returns the images that the disk has withheld. */
 async function detectAll(
   dataset: ImageDataset,
   items: Int32Array,
   reader: ImageReader,
   cache: FaceCache,
+  { numFaces_N, landmarks_N10 }: FaceTable,
   options: FaceOptions,
-): Promise<FaceTable> {
+): Promise<Int32Array> {
   const { signal, onShare } = options;
-  const numFaces_N = new Int32Array(dataset.items.length).fill(NOT_SEARCHED);
-  const landmarks_N10 = new Float64Array(items.length === 0 ? 0 : 10 * dataset.items.length);
-  const blocksOf = (some: Int32Array): Int32Array[] =>
-    Array.from({ length: Math.ceil(some.length / IMAGES_PER_BLOCK) }, (_, at) =>
-      some.subarray(at * IMAGES_PER_BLOCK, (at + 1) * IMAGES_PER_BLOCK),
-    );
-  let pending = blocksOf(items);
+  let pending = Array.from({ length: Math.ceil(items.length / IMAGES_PER_BLOCK) }, (_, at) =>
+    items.subarray(at * IMAGES_PER_BLOCK, (at + 1) * IMAGES_PER_BLOCK),
+  );
   let numDone = 0;
   // A block that another process has locked is tried again, until its results are in the cache.
   while (pending.length > 0) {
@@ -120,14 +132,12 @@ async function detectAll(
         landmarks_N10.set(detection?.landmarks ?? [], 10 * (block[at] as number));
       });
       numDone += detections?.length ?? 0;
-      onShare?.(Math.min(1, numDone / items.length));
+      onShare?.(numDone / items.length);
     }
     pending = claimedByOthers;
     if (pending.length > 0) await sleep(POLL_MS);
-    // A photo without landmarks is lost to the whole job, so those that the disk has withheld get a second pass.
-    else if (numDone === items.length) pending = blocksOf(items.filter((item) => skipOf(dataset, item) !== undefined));
   }
-  return { numFaces_N, landmarks_N10 };
+  return items.filter((item) => numFaces_N[item] === UNREADABLE && skipOf(dataset, item) !== undefined);
 }
 
 /** Returns each image's detection (undefined if it is unreadable), or null if another process has locked the block. */

@@ -75,6 +75,8 @@ export interface ImageLoader extends Loader {
   readonly processIds: readonly number[];
   /** The total time in which a batch was being read or decoded. A loader that is always busy limits the training. */
   readonly busySeconds?: number;
+  /** Tells whether an image is replaced for good, because it is corrupt or shows no face. The disk may withhold any other for a while. */
+  isUnusable?(itemIndex: number): boolean;
 }
 
 /**
@@ -207,6 +209,7 @@ export function imageLoader(
   const queue = prefetchQueue(prefetch, decodeBatch);
   return {
     skipped: failedImages.skipped,
+    isUnusable: (itemIndex) => failedImages.isUnusable(itemIndex),
     get processIds() {
       return pool.processIds;
     },

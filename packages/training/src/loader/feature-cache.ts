@@ -1,4 +1,4 @@
-import type { Loader } from '@circlet/data';
+import type { ImageLoader } from '@circlet/data';
 import type { FeatureExtractor, TrainingBatch } from '../trainer.ts';
 
 /** Images are decoded and passed through the backbone in blocks of this size. */
@@ -21,7 +21,9 @@ interface Entry {
   readonly item: number;
 }
 
-export function featureCache(loader: Pick<Loader, 'load'>, extract: FeatureExtractor): FeatureCache {
+export type CachedLoader = Pick<ImageLoader, 'load' | 'isUnusable'>;
+
+export function featureCache(loader: CachedLoader, extract: FeatureExtractor): FeatureCache {
   const entries = new Map<number, Entry>();
   let dimension = 0;
   const isFull = (): boolean => entries.size * dimension >= MAX_VALUES;
@@ -43,7 +45,10 @@ export function featureCache(loader: Pick<Loader, 'load'>, extract: FeatureExtra
         const features_D = features_BD.subarray(row * dimension, (row + 1) * dimension);
         block.set(items[begin + row] as number, { features_D, label: batch.labels[row] as number, item });
       });
-      if (!isFull()) block.forEach((entry, requestedItem) => entries.set(requestedItem, entry));
+      for (const [requestedItem, entry] of isFull() ? [] : block) {
+        // An image that the disk has withheld is tried again at its next use.
+        if (entry.item === requestedItem || loader.isUnusable?.(requestedItem)) entries.set(requestedItem, entry);
+      }
       yield block;
     }
   }

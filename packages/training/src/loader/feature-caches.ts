@@ -1,6 +1,6 @@
-import type { ImageDataset, Loader } from '@circlet/data';
+import type { ImageDataset } from '@circlet/data';
 import type { FeatureExtractor } from '../trainer.ts';
-import { featureCache, type FeatureCache } from './feature-cache.ts';
+import { type CachedLoader, featureCache, type FeatureCache } from './feature-cache.ts';
 
 export interface FillOptions {
   readonly signal: AbortSignal;
@@ -13,7 +13,7 @@ export interface FillOptions {
 /** A data split, and the indices of the images whose features are computed ahead of time. */
 interface FillRequest {
   readonly images: ImageDataset;
-  readonly loader: Pick<Loader, 'load'>;
+  readonly loader: CachedLoader;
   readonly items: Int32Array;
 }
 

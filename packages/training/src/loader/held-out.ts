@@ -26,6 +26,8 @@ export interface HeldOut {
 export interface EvaluationImages extends AsyncDisposable {
   readonly loaders: readonly ImageLoader[];
   loaderOf(images: ImageDataset): ImageLoader;
+  /** Makes all splits search for copies again, and load their images with new loaders. */
+  startOver(): void;
   /**
    * @param seenImages - Returns the images that the model has seen. Their duplicates in this split are not scored.
    * @param itemsToSampleFirst - Returns the images from which a sample is taken first, if they suffice.
@@ -58,8 +60,10 @@ export function evaluationImages(
   remember: RememberCopies,
 ): EvaluationImages {
   const opened: { readonly images: ImageDataset; readonly inputRecipe: Recipe; readonly loader: ImageLoader }[] = [];
+  let numRetired = 0;
+  const copies = new Map<HeldOut['name'], DistinctImages>();
   const loaderOf = (images: ImageDataset, inputRecipe = recipe): ImageLoader => {
-    const found = opened.find((each) => each.images === images && each.inputRecipe === inputRecipe);
+    const found = opened.slice(numRetired).find((each) => each.images === images && each.inputRecipe === inputRecipe);
     if (found !== undefined) return found.loader;
     const { resize, maxBroken } = inputRecipe.data;
     const options = {
@@ -79,10 +83,13 @@ export function evaluationImages(
       return opened.map(({ loader }) => loader);
     },
     loaderOf,
+    startOver() {
+      numRetired = opened.length;
+      copies.clear();
+    },
     split(name, dataset, seenImages, itemsToSampleFirst) {
-      // These two are computed at their first use, and shared by all versions of the split that `preparedFor` makes.
+      // This is computed at its first use, and shared by all versions of the split that `preparedFor` makes.
       let sample: Int32Array | undefined;
-      let distinct: DistinctImages | undefined;
       const itemsFor = ({ validation, seed: runSeed }: Recipe): Int32Array => {
         const seed = name === 'train' ? runSeed : (validation.sampleSeed ?? runSeed);
         const maxImages = validation.maxImages?.[name] ?? (name === 'train' ? MAX_WHITENING_IMAGES : Infinity);
@@ -110,7 +117,11 @@ export function evaluationImages(
           const cache = inputRecipe === recipe ? caches.get(dataset) : undefined;
           return cache?.load(items) ?? loaderOf(dataset, inputRecipe).load({ items, augment: null });
         },
-        distinct: async (options) => (distinct ??= await findCopies(options)),
+        async distinct(options) {
+          const distinct = copies.get(name) ?? (await findCopies(options));
+          copies.set(name, distinct);
+          return distinct;
+        },
         preparedFor,
       });
       return preparedFor(recipe);

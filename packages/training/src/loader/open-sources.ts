@@ -16,6 +16,8 @@ interface Sources {
   /** The photos that show no face or several. */
   readonly doubtfulFaces: readonly DoubtfulPhoto[] | undefined;
   faceWarnings(): readonly string[];
+  /** Searches the main data set's photos that the disk has withheld, and returns whether it could read any. */
+  searchFacesAgain(): Promise<boolean>;
   readonly toDispose: readonly ImageDataset[];
 }
 
@@ -42,7 +44,7 @@ export async function openSources(
   for (const other of recipe.data.more ?? []) morePhotos.push(await open(other.source));
   const reads = readsOf(mainPhotos);
   reads.setPolicy({
-    // A photo that the search for faces skips is lost to the whole job.
+    // A photo that the search for faces skips is lost to this job's training.
     patience: recipe.deterministic ? PATIENCE.final : PATIENCE.mendable,
     limit: recipe.data.maxBroken,
     limitFlag: '--set=data.maxBroken=N',
@@ -71,6 +73,7 @@ export async function openSources(
     more,
     doubtfulFaces: mainFaces && [mainFaces, ...moreFaces].flatMap(({ doubtful }) => doubtful),
     faceWarnings: () => [...faceWarnings(dataset, recipe, mainFaces), ...moreFaces.flatMap(({ warnings }) => warnings)],
+    searchFacesAgain: async () => (await mainFaces?.searchAgain?.()) === true,
     toDispose: [dataset, ...morePhotos],
   };
 }

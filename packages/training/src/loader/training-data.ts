@@ -14,9 +14,9 @@ import {
   type SamplerState,
   unusedLevelWarnings,
 } from '@circlet/data';
-import { gatherImages, type Images } from '@circlet/data/copies';
+import { type DecodingOptions, gatherImages, type Images } from '@circlet/data/copies';
 import type { DoubtfulPhoto, FaceDataset } from '@circlet/data/faces';
-import { isLarge, type RunCache } from '@circlet/data/internal';
+import { isLarge, readsOf, type RunCache } from '@circlet/data/internal';
 import { cachesFeatures, type Recipe, totalSteps } from '@circlet/recipe';
 import { type RunRecord, runRecord } from '../record/run-record.ts';
 import type { FeatureExtractor } from '../trainer.ts';
@@ -70,6 +70,11 @@ export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingReco
   cacheFeatures(extract: FeatureExtractor, options: CacheOptions): Promise<void>;
   /** Drops the cached output of the frozen layers, which is wrong once they get other weights. */
   dropCachedFeatures(): void;
+  /**
+   * If the disk has withheld any image so far, repeats or forgets what may lack it: the faces, the copies, the leaked
+   * classes and the training record. It returns whether that was so.
+   */
+  retrySkipped(options?: DecodingOptions): Promise<boolean>;
   /** Makes all further batches hold this teacher's embeddings. It may be called once. */
   useTeacher(teacher: Teacher): void;
   /** Asserts that a checkpoint's sampler state belongs to this data. @throws DataChangedError */
@@ -188,6 +193,14 @@ export async function openTrainingData(
       return caches.fill([filledAhead, ...filledOnUse], extract, options);
     },
     dropCachedFeatures: () => caches.clear(),
+    async retrySkipped(options) {
+      if (readsOf(dataset).lastSkip() === undefined) return false;
+      // The loaders and the caches have taken a photo without landmarks for a corrupt one.
+      if (await sources.searchFacesAgain()) caches.clear();
+      evaluated.startOver();
+      await lineage.readAgain(options);
+      return true;
+    },
     useTeacher: (model) => void (teacher = teacherCache(split.train, model, decoders)),
     mustBeThatOf(state) {
       // The sampler is not needed, but resuming it throws if the data has changed.
@@ -199,9 +212,11 @@ export async function openTrainingData(
         throw new DataChangedError(dataset.name, String(saved), String(content), OR_ALLOW);
     },
     get skipped() {
-      return [loader, ...evaluated.loaders].flatMap(({ skipped }) =>
+      const all = [loader, ...evaluated.loaders].flatMap(({ skipped }) =>
         skipped.filter(({ reason }) => reason !== NO_FACE),
       );
+      // Several loaders may have met the same image.
+      return [...new Map(all.map((image) => [image.id, image])).values()];
     },
     async [Symbol.asyncDispose]() {
       await loader[Symbol.asyncDispose]();

@@ -3,7 +3,7 @@
 // record, which lists what it and its ancestors were trained on.
 import { type DatasetSplit, type ImageDataset, splitDataset, subset } from '@circlet/data';
 import type { DecodingOptions } from '@circlet/data/copies';
-import { isLarge, type RunCache } from '@circlet/data/internal';
+import { isLarge, readsOf, type RunCache } from '@circlet/data/internal';
 import { findOverlap, mergeRecords, pickEvenly, recordTraining, type TrainingRecord } from '@circlet/data/record';
 import type { Recipe } from '@circlet/recipe';
 import { ancestorsRecord, recordInFolder } from './model-record.ts';
@@ -17,6 +17,8 @@ export interface RunRecord {
   readonly warnings: readonly string[];
   /** Returns the record of this run and its ancestors. The first call reads the images that it samples. */
   readonly trainingRecord: (options?: RecordOptions) => Promise<TrainingRecord>;
+  /** Repeats the search for leaked classes and the record, if the disk has withheld an image from them. */
+  readonly readAgain: (options?: DecodingOptions) => Promise<void>;
 }
 
 interface RecordOptions extends DecodingOptions {
@@ -41,13 +43,19 @@ export async function runRecord(dataset: ImageDataset, split: DatasetSplit, opti
   const ancestors = await findAncestors(options);
   const hasUnknownAncestor = ancestors?.isComplete === false;
 
-  let trainedBefore = new Set<string>();
+  const reads = readsOf(dataset);
+  const trainedBefore = new Set<string>();
   const warnings: string[] = [];
-  if (ancestors !== null && unseen !== null) {
+  const searchLeaks = async (): Promise<void> => {
+    if (ancestors === null || unseen === null) return;
     const build = (): Promise<string[]> => findLeaks(ancestors, dataset, unseen.classes);
     const entry = { format: 'leaks-1', key: [unseen.fingerprint, ancestors], build };
     const isWorthKeeping = (): boolean => isLarge(dataset.items.length);
-    trainedBefore = new Set(await (options.cache?.get({ ...entry, isWorthKeeping }) ?? build()));
+    for (const name of await (options.cache?.get({ ...entry, isWorthKeeping }) ?? build())) trainedBefore.add(name);
+  };
+  await searchLeaks();
+  const mayLackLeaks = reads.lastSkip() !== undefined;
+  if (ancestors !== null && unseen !== null) {
     const parent = recipe.teacher == null ? 'the starting model' : 'the teacher or the starting model';
     if (trainedBefore.size > 0) {
       warnings.push(
@@ -59,23 +67,40 @@ export async function runRecord(dataset: ImageDataset, split: DatasetSplit, opti
   }
 
   let ownRecords: TrainingRecord[] | undefined;
+  let mayLackImages = false;
+  const recordOwn = async (reading?: DecodingOptions): Promise<TrainingRecord[]> => {
+    const skipBefore = reads.lastSkip();
+    const records = [await recordTraining(splitDataset(dataset, recipe.data), reading)];
+    for (const train of more) records.push(await recordTraining({ train, unseen: null }, reading));
+    mayLackImages = reads.lastSkip() !== skipBefore;
+    return records;
+  };
   const trainingRecord = async ({ isResumed = false, ...reading }: RecordOptions = {}): Promise<TrainingRecord> => {
     const stored = isResumed && ownRecords === undefined && runFolder !== undefined ? recordInFolder(runFolder) : null;
     // A new teacher adds to a stored record. A damaged one has no runs.
     if (stored !== null && stored.runs.length > 0)
       return mergeRecords(ancestors === null ? [stored] : [stored, ancestors]);
-    if (ownRecords === undefined) {
-      const records = [await recordTraining(splitDataset(dataset, recipe.data), reading)];
-      for (const train of more) records.push(await recordTraining({ train, unseen: null }, reading));
-      ownRecords = records;
-    }
+    ownRecords ??= await recordOwn(reading);
     return mergeRecords(ancestors === null ? ownRecords : [...ownRecords, ancestors]);
   };
   return {
     split: { ...split, trainedBefore, hasUnknownAncestor },
     warnings,
     trainingRecord,
+    async readAgain(reading) {
+      if (mayLackLeaks) await searchLeaks();
+      if (ownRecords === undefined || !mayLackImages) return;
+      const again = await recordOwn(reading);
+      // The disk may now withhold more than it did.
+      if (digitsIn(again) >= digitsIn(ownRecords)) ownRecords = again;
+    },
   };
+}
+
+/** Returns the total length of the images' digests. */
+function digitsIn(records: readonly TrainingRecord[]): number {
+  const classes = records.flatMap(({ runs }) => runs.flatMap(({ trained, heldOut }) => [...trained, ...heldOut]));
+  return classes.reduce((sum, { images }) => sum + images.length, 0);
 }
 
 /** Returns the ancestors' merged record. If their files are gone, a resumed run has a copy in its own folder. */

@@ -40,6 +40,8 @@ export interface DataSelection {
   readonly protocol?: string | undefined;
   /** Also scores the classes that the model was trained on, and lets their threshold replace a stored one. */
   readonly includeTrained?: boolean;
+  /** Whether the threshold is stored with the model. */
+  readonly saveThreshold?: boolean | undefined;
   readonly labels: LabelFlags;
 }
 
@@ -76,8 +78,9 @@ export async function openEvaluationData(
     // A list of pairs says which of them match, so the images need no class labels.
     ...(pairs !== undefined && { allowLooseImages: true, allowEmptyClasses: true }),
   });
-  // A list of pairs cannot be scored without all of its images.
-  const patience = (pairs ?? dataset.pairs) === undefined ? PATIENCE.mendable : PATIENCE.final;
+  // A list of pairs cannot be scored without all of its images, and a stored threshold would keep the gap.
+  const needsAll = (pairs ?? dataset.pairs) !== undefined || selection.saveThreshold === true;
+  const patience = needsAll ? PATIENCE.final : PATIENCE.mendable;
   readsOf(dataset).setPolicy({ patience, limit: data.maxBroken, limitFlag: null });
   return dataset;
 }

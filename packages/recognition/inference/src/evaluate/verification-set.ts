@@ -17,6 +17,7 @@ import { builtInPairs, pairsProtocol } from './pairs.ts';
 export interface VerificationSet extends AsyncDisposable {
   readonly name: string;
   readonly warnings: readonly string[];
+  readonly dataset: ImageDataset;
   /** The images that the pairs name. */
   readonly items: Int32Array;
   /** Identifies those images by the set's names and sizes, wherever it lies. */
@@ -57,12 +58,13 @@ export async function openVerificationSets(
       );
     }
     const faces = await findFaces?.(opened, scoring.items);
-    // From here on, a skipped image costs one score, whereas a wait halts all workers.
+    // From here on, a skipped image costs one score, whereas a wait halts all workers. The final score raises the patience.
     if (!recipe.deterministic) readsOf(opened).setPolicy({ patience: PATIENCE.repeated });
     const dataset = faces?.dataset ?? opened;
     const stem = opened.name.replace(/\.bin$/i, '');
     const name = sets.some((set) => set.name === stem) ? `${stem} (${sets.length + 1})` : stem;
     const embed: VerificationSet['embed'] = async (trainer, items, options) => {
+      await faces?.searchAgain?.();
       // The decoder processes end after each use, since there may be many sets and hours between two uses.
       await using loader = imageLoader(dataset, {
         shape,
@@ -78,6 +80,7 @@ export async function openVerificationSets(
     sets.push({
       name,
       warnings: (faces?.warnings ?? []).map((warning) => `${name}: ${warning}`),
+      dataset,
       items: scoring.items,
       fingerprint: createHash('sha256')
         .update(opened.fingerprint)
