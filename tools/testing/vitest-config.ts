@@ -18,7 +18,7 @@ const BUILT_FILE = /\/(?:packages|apps|tools)\/(?:(?:cluster|recognition|runtime
 /** These quick tests use a POSIX shell, signals, file modes or symbolic links, so Windows leaves them out. */
 const POSIX_TESTS = [
   'apps/coordinator/test/{crash-record,effective-recipe,exit-codes,run-directory,token-file,worker-processes}',
-  'apps/coordinator/test/{failover/state-file,launchers/rendezvous,report/report}',
+  'apps/coordinator/test/{failover/state-file,launchers/killed-programs,launchers/rendezvous,report/report}',
   'apps/worker/test/join-keys',
   'packages/runtime/checkpoint/test/{interrupted-write,shared-disk}',
   'packages/data/test/{folder,hostile,own-data/files,skipped-reads}',

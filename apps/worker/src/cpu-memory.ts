@@ -1,7 +1,7 @@
 // Linux kills a process that lacks memory, without an error that it could act on. So a CPU worker must know in advance
 // whether a larger share of the batch fits.
-import { freeMemoryBytes } from '@circlet/common/internal';
-import { usableMemoryBytes } from '@circlet/tensorflow/hardware';
+import { cgroupLimits, usableMemoryBytes } from '@circlet/tensorflow/hardware';
+import { freeUsableBytes } from '@circlet/tensorflow/internal';
 import { ShareTooLarge } from './errors.ts';
 
 /** An IResNet, a ResNet and a MobileFaceNet grow a worker by 1.1 to 1.4 times the estimate of their tensors. */
@@ -12,13 +12,19 @@ const DECODER_BYTES = 200 * 2 ** 20;
 interface HostMemory {
   /** The host's memory, or the limit of the job or container. */
   readonly usableBytes: number;
+  /** The part of it that no program holds. */
   readonly freeBytes: number;
   /** The resident memory of this process. */
   readonly ownBytes: number;
 }
 
-function readHostMemory(): HostMemory {
-  return { usableBytes: usableMemoryBytes(), freeBytes: freeMemoryBytes(), ownBytes: process.memoryUsage.rss() };
+/** Tests replace `root`. */
+export function readHostMemory(root = '/'): HostMemory {
+  return {
+    usableBytes: usableMemoryBytes(cgroupLimits(root)),
+    freeBytes: freeUsableBytes(root),
+    ownBytes: process.memoryUsage.rss(),
+  };
 }
 
 interface Generation {
@@ -53,7 +59,7 @@ export class CpuMemory {
   assertFits(tensorBytes: number): void {
     const { usableBytes, freeBytes, ownBytes } = this.#read();
     const neededBytes = this.#baseBytes + OVERHEAD * tensorBytes;
-    // Other programs may hold a part of the host's memory.
+    // Other programs may hold a part of the host's or the container's memory.
     const budgetBytes = Math.min(usableBytes / this.#numPlanned, ownBytes + freeBytes / this.#numPlanned);
     if (neededBytes <= budgetBytes) return;
     const [needed, budget] = [neededBytes, budgetBytes].map((bytes) => (bytes / 2 ** 30).toFixed(1));

@@ -1,5 +1,8 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { temporaryFolder } from '@circlet/testing/folders';
 import { expect, it } from 'vitest';
-import { CpuMemory } from '../src/cpu-memory.ts';
+import { CpuMemory, readHostMemory } from '../src/cpu-memory.ts';
 import { ShareTooLarge } from '../src/errors.ts';
 
 const GIB = 2 ** 30;
@@ -18,4 +21,42 @@ it.each([
   const check = expect(() => memory.assertFits(3 * GIB));
   if (fits) check.not.toThrow();
   else check.toThrow(ShareTooLarge);
+});
+
+// The cgroup `pod` may take 1,000 bytes and is charged with 900. Of its page cache, 300 are files and 200 shared memory.
+it.each([
+  [
+    'v2',
+    '0::/pod/job',
+    {
+      'pod/memory.max': 1000,
+      'pod/memory.current': 900,
+      'pod/memory.stat': 'anon 350\nfile 500\nshmem 200\ninactive_file 100\nactive_file 200\nslab_reclaimable 50',
+      'pod/job/memory.max': 'max',
+      'pod/job/memory.current': 10,
+    },
+    450,
+  ],
+  [
+    'v1',
+    '4:memory:/pod/job\n0::/',
+    {
+      'memory/pod/memory.limit_in_bytes': 1000,
+      'memory/pod/memory.usage_in_bytes': 900,
+      'memory/pod/memory.stat':
+        'inactive_file 0\nactive_file 0\ntotal_cache 500\ntotal_inactive_file 100\ntotal_active_file 200',
+      'memory/pod/job/memory.limit_in_bytes': 800,
+      'memory/pod/job/memory.usage_in_bytes': 10,
+    },
+    400,
+  ],
+  ['a container that hides its usage', '0::/docker/abc', { 'memory.max': 1000 }, 1000],
+])('counts what its cgroups hold and cannot reclaim, in %s', async (_what, memberships, files, freeBytes) => {
+  await using root = await temporaryFolder();
+  for (const [name, text] of Object.entries({ ...files, '../../../proc/self/cgroup': memberships })) {
+    const path = join(root.path, 'sys/fs/cgroup', name);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, `${text}\n`);
+  }
+  expect(readHostMemory(root.path)).toMatchObject({ freeBytes });
 });

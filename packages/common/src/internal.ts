@@ -18,3 +18,4 @@ export { withSourceStack } from './source-stack.ts';
 export { freeMemoryBytes } from './system/memory.ts';
 export { readOrEmpty } from './text-file.ts';
 export { imageProgressParts } from './progress.ts';
+export { askProgram, MAX_ASKINGS, wasKilled } from './system/ask-program.ts';

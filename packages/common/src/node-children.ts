@@ -1,13 +1,7 @@
 // Every Node process and thread of Circlet starts here, so that none inherits what is meant for the user's own program.
-import {
-  type ChildProcess,
-  spawn,
-  type SpawnOptions,
-  spawnSync,
-  type SpawnSyncOptions,
-  type SpawnSyncReturns,
-} from 'node:child_process';
+import { type ChildProcess, spawn, type SpawnOptions, type SpawnSyncOptions } from 'node:child_process';
 import { Worker, type WorkerOptions } from 'node:worker_threads';
+import { type Answer, askProgramSync } from './system/ask-program.ts';
 import { fittingNodeOptions, NODE_ENVIRONMENT } from './system/index.ts';
 import { isRecord } from './values.ts';
 
@@ -30,9 +24,9 @@ export function spawnNode(args: readonly string[], options: SpawnOptions): Child
   return spawn(process.execPath, args, { ...options, env: childEnvironment(options.env) });
 }
 
-/** Runs Node in a child process, and waits for its output. */
-export function runNode(args: readonly string[], options: SpawnSyncOptions = {}): SpawnSyncReturns<string> {
-  return spawnSync(process.execPath, args, { ...options, encoding: 'utf8', env: childEnvironment(options.env) });
+/** Runs Node in a child process, and waits for its output. It is null if the process takes too long or is always killed. */
+export function runNode(args: readonly string[], options: SpawnSyncOptions = {}): Answer | null {
+  return askProgramSync(process.execPath, args, { ...options, env: childEnvironment(options.env) });
 }
 
 /** Starts a worker thread. `onMessage` receives what the thread's own code posts. */

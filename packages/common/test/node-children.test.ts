@@ -21,7 +21,7 @@ it.each([
 
 it("a child keeps the user's options of Node, but waits for no debugger", () => {
   vi.stubEnv('NODE_OPTIONS', '--inspect-port=0 --no-warnings');
-  expect(runNode(['-p', 'process.env.NODE_OPTIONS']).stdout.trim()).toBe('--no-warnings');
+  expect(runNode(['-p', 'process.env.NODE_OPTIONS'])?.stdout.trim()).toBe('--no-warnings');
 });
 
 it("a thread's own messages are told from the imports that Node 26 reports", async () => {

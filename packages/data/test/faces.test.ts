@@ -3,7 +3,7 @@ import { dirname, join } from 'node:path';
 import type { Pixels } from '@circlet/pixels';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { failure } from '@circlet/testing/matchers';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { watchDisk } from '../src/core/retry-read.ts';
 import { alignedFace, type Detector, type Face, findFaces, withFaces } from '../src/faces/index.ts';
 import { alignFace, FACE_TEMPLATE, imageLoader, NO_FACE, openDataset, prepareDataset } from '../src/index.ts';
@@ -241,6 +241,20 @@ describe('withFaces', () => {
     using _watch = watchDisk({ warn: (text) => text.startsWith('Skipped') && renameSync(`${path}.away`, path) });
     const found = await withFaces(dataset, { detector: discDetector(), cacheDir: join(folder.path, 'cache') });
     expect(found.dataset.locate(1).face).toHaveLength(10);
+  });
+
+  it('searches a photo again that the disk gives back only later', async () => {
+    await using folder = await temporaryFolder();
+    const dataset = await photos(folder.path, { 'a/one.ppm': [face(40)], 'a/two.ppm': [face(50)] });
+    const { path } = dataset.locate(1);
+    renameSync(path, `${path}.away`);
+    vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '0');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    using _watch = watchDisk({ warn: vi.fn() });
+    const found = await withFaces(dataset, { detector: discDetector(), cacheDir: join(folder.path, 'cache') });
+    expect([await found.searchAgain?.(), found.dataset.locate(1).face?.length]).toEqual([false, 0]);
+    renameSync(`${path}.away`, path);
+    expect([await found.searchAgain?.(), found.dataset.locate(1).face?.length]).toEqual([true, 10]);
   });
 
   it('refuses data without any face, and works without a cache', async () => {

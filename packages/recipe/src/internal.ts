@@ -17,3 +17,4 @@ export {
 export type { UpdateContext } from './optimizers/optimizer.ts';
 export { optimizerOf, OPTIMIZERS } from './optimizers/table.ts';
 export { largeHeadNote } from './head-sharding.ts';
+export { gainsFromCompiledPasses } from './compiled-passes.ts';

@@ -6,7 +6,7 @@ import type { GpuTrial } from '@circlet/diagnostics';
 import {
   compareVariants,
   type Comparison,
-  runVariant,
+  type runVariant,
   variantFlags,
   variantName,
   type VariantRun,
@@ -27,9 +27,11 @@ export interface RecipeTrial {
 /** Returns the recipe that `launch` would train. @throws UsageError with `launch`'s own message */
 export function checkedRecipe(launchFlags: readonly string[]): string {
   const args = [programPath('coordinator'), 'launch', '--standalone', '--check', ...launchFlags];
-  const { status, stdout, stderr } = runNode(args);
-  if (status !== 0) throw new UsageError(`launch refuses these flags. ${stderr.trim()}`);
-  return stdout;
+  const answer = runNode(args);
+  if (answer === null)
+    throw new UsageError('launch gave no answer about these flags. Add --check to them and run launch to see why.');
+  if (answer.status !== 0) throw new UsageError(`launch refuses these flags. ${answer.stderr.trim()}`);
+  return answer.stdout;
 }
 
 /** Trains each variant in turn, because each needs all GPUs. It returns null if the user has interrupted it. */
@@ -38,6 +40,7 @@ export async function tryVariants(
   gpus: readonly Gpu[],
   remedy: GpuTrial['remedy'],
   print: (text: string) => void,
+  run: typeof runVariant,
 ): Promise<Comparison | null> {
   const interruption = new AbortController();
   const onWarning = (text: string): void => print(`  warning: ${text}`);
@@ -48,14 +51,14 @@ export async function tryVariants(
   try {
     for (const [index, flags] of variants.entries()) {
       print(`Training variant ${index + 1} of ${variants.length} of the recipe, with ${variantName(flags)}.`);
-      results.push(await runVariant(flags, settings));
+      results.push(await run(flags, settings));
       if (interruption.signal.aborted) return null;
     }
     const comparable = await withEqualMicroBatches(results, (flags, maxSteps) => {
       print(
         `The comparison needs micro-batches that fit every variant. Repeating the first steps with ${variantName(flags)}.`,
       );
-      return runVariant(flags, { ...settings, maxSteps });
+      return run(flags, { ...settings, maxSteps });
     });
     return interruption.signal.aborted ? null : compareVariants(comparable, remedy);
   } finally {

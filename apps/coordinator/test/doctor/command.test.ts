@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
-import { usageError } from '@circlet/testing/matchers';
-import { afterAll, expect, it } from 'vitest';
-import { doctor, type DoctorFlags } from '../../src/cli/commands/doctor.ts';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { naming, usageError } from '@circlet/testing/matchers';
+import { afterAll, expect, it, vi } from 'vitest';
+import { doctor, type DoctorFlags, type Probes } from '../../src/cli/commands/doctor.ts';
 
 const usual: DoctorFlags = { hosts: '2', patience: '60', runs: 'runs' };
 
@@ -28,4 +29,65 @@ it.each<[Partial<DoctorFlags>, readonly string[]]>([
   [{ gpus: true, recipe: 'face-r100', timeout: '0' }, ['--timeout', '0']],
 ])('refuses wrong flags, case %#', async (flags, named) => {
   await expect(doctor({ ...usual, ...flags })).rejects.toThrow(usageError(...named));
+});
+
+const PASSED = { passed: true, runtime: null, comparisons: [], failure: null };
+const WRONG_IN_BF16 = { ...PASSED, passed: false, remedy: ['--precision=fp32'] };
+
+/** Runs `doctor --gpus` on made-up results, and returns what it prints and the flags of each training. */
+async function examine(
+  numGpus: number,
+  trial: object,
+  flags: Partial<DoctorFlags> = {},
+  failure: string | null = null,
+) {
+  await using folder = await temporaryFolder();
+  const trained: string[] = [];
+  const gpus = Array.from({ length: numGpus }, (_, at) => ({ id: `${4 + at}`, capability: 8, board: { index: at } }));
+  const step = { loss: 1, gradientNorm: 1, images: 8, seconds: { gradients: 1 }, waitedSeconds: 0 };
+  const probes = {
+    examineMachine: () => Promise.resolve({ findings: [] }),
+    listGpus: () => Promise.resolve({ gpus, problem: null }),
+    runGpuTrial: (_gpus: unknown, onRepeat: (flags: string[]) => void) => (onRepeat([]), Promise.resolve(trial)),
+    checkedRecipe: () => 'model:\n  backbone: iresnet\n  batchNorm: per-shard\nprecision: bf16\n',
+    runVariant(own: string[], { launchFlags, maxSteps }: { launchFlags: string[]; maxSteps?: number }) {
+      trained.push([...launchFlags, ...own, ...(maxSteps === undefined ? [] : ['again'])].join(' '));
+      const mixedPrecision = !own.includes('--precision=fp32');
+      const microBatchSizes = mixedPrecision && maxSteps === undefined ? [8] : [4, 4];
+      const tensors = [{ part: 'update', name: 'fc.weight', size: 2, sums: [3, 4], resolution: 0 }];
+      const sketches = [{ tensors, sensitivity: 0, uses: { mixedPrecision }, microBatchSizes }];
+      return Promise.resolve({ flags: own, steps: [step, step], sketches, startSeconds: 1, warnings: [], failure });
+    },
+  } as unknown as Probes;
+  let printed = '';
+  using _stdout = vi.spyOn(process.stdout, 'write').mockImplementation((text) => Boolean((printed += String(text))));
+  const code = await doctor({ patience: '60', runs: folder.path, gpus: true, ...flags }, probes);
+  return { code, printed, trained };
+}
+
+it('says that real sizes are unchecked, unless it has tried a recipe', async () => {
+  expect(await examine(2, PASSED)).toMatchObject({ code: 0, printed: naming('unchecked', '--recipe', ': PASSED') });
+  const { code, printed, trained } = await examine(2, PASSED, { recipe: 'mine', precision: 'bf16' });
+  expect([code, printed]).toEqual([0, naming(': PASSED')]);
+  expect(printed).not.toMatch(/unchecked|CUDA_VISIBLE_DEVICES/);
+  expect(trained[0]).toBe('--recipe=mine --precision=bf16');
+  expect(trained).toContainEqual(naming('again'));
+  // This recipe's passes are compiled anyway.
+  expect(trained).not.toContainEqual(naming('xla=true'));
+});
+
+it.each([1, 2])('says how to find a faulty GPU among %i, and still names the remedy', async (numGpus) => {
+  const { code, printed, trained } = await examine(numGpus, WRONG_IN_BF16, { recipe: 'mine' });
+  expect([code, printed]).toEqual([
+    1,
+    naming('Repeating the failed', 'right with --precision=fp32', 'may share the fault'),
+  ]);
+  expect(/gpu training.*CUDA_VISIBLE_DEVICES.* 4, 5/.test(printed)).toBe(numGpus > 1);
+  expect(trained).toContain('--recipe=mine --precision=fp32');
+});
+
+it('opens the block for a bug report with FAILED if only the recipe fails', async () => {
+  const { code, printed } = await examine(2, PASSED, { recipe: 'mine' }, 'the loss is NaN');
+  expect([code, printed]).toEqual([1, naming('doctor --gpus: FAILED')]);
+  expect(printed).toMatch(/gpu recipe.*CUDA_VISIBLE_DEVICES/);
 });

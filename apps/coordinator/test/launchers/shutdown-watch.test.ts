@@ -13,6 +13,9 @@ const SYSTEMCTL = {
   'without D-Bus': 'echo "Failed to connect to bus: No such file or directory" >&2; exit 1',
   offline: 'echo offline; exit 1',
   'ending this login': '[ "$*" = "is-active session-7.scope" ] && echo deactivating || echo running',
+  'always killed': 'kill -HUP $$',
+  'killed once, and then running': 'if [ -e "$0.$1" ]; then echo running; else : >"$0.$1"; kill -HUP $$; fi',
+  'killed once, and then stopping': 'if [ -e "$0.$1" ]; then echo stopping; else : >"$0.$1"; exit 143; fi',
   missing: null,
 };
 
@@ -29,6 +32,9 @@ it.each([
   [['SIGTERM', 'SIGHUP'], 'degraded', false],
   [['SIGTERM', 'SIGHUP'], 'offline', false],
   [['SIGTERM', 'SIGHUP'], 'missing', false],
+  [['SIGTERM', 'SIGHUP'], 'always killed', false],
+  [['SIGTERM', 'SIGHUP'], 'killed once, and then running', false],
+  [['SIGTERM'], 'killed once, and then stopping', true],
   [['SIGINT', 'SIGTERM'], 'stopping', false],
 ] as const)('tells whether %j is a shutdown while systemd is %s', async (signals, state, expected) => {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-systemd-'));

@@ -1,8 +1,9 @@
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import fs, { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
 import { presetText } from '@circlet/recipe';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
-import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { report } from '../../src/cli/commands/report.ts';
 import { exitCodeOf } from '../../src/errors.ts';
 import { withdrawScores } from '../../src/cluster/job/run-files.ts';
@@ -112,6 +113,28 @@ describe('coordinator:report', () => {
       naming('older', 'set 1'),
       naming('replaced'),
     ]);
+  });
+
+  it('leaves out a folder that it cannot read, with a warning', async () => {
+    using run = await trainedRun();
+    const disk = dirname(run.folder);
+    // Root may read any folder, so the refusals are made up.
+    const [lost, foreign] = [join(disk, 'lost+found'), join(disk, 'foreign')];
+    mkdirSync(lost);
+    cpSync(run.folder, foreign, { recursive: true });
+    for (const name of ['readdirSync', 'accessSync'] as const) {
+      const original = fs[name] as (...args: unknown[]) => never;
+      const spy = vi.spyOn(fs, name).mockImplementation((path: unknown, ...rest: unknown[]) => {
+        if (path !== lost && path !== join(foreign, 'report.json')) return original(path, ...rest);
+        throw Object.assign(new Error('EACCES: permission denied'), { code: 'EACCES' });
+      });
+      onTestFinished(() => (spy.mockRestore(), syncBuiltinESMExports()));
+    }
+    syncBuiltinESMExports();
+    using stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+    expect(await report({ out: join(run.folder, 'page') }, [disk])).toBe(0);
+    expect(stderr.mock.calls.flat()).toEqual([naming(foreign, 'EACCES'), naming(lost, 'EACCES')]);
+    await expect(report({}, [lost])).rejects.toThrow(usageError(lost));
   });
 
   it('reports a failed run and an unfinished one', async () => {

@@ -1,5 +1,5 @@
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { askProgramSync } from './ask-program.ts';
 import { koffi } from './native.ts';
 
 export interface ProcessInfo {
@@ -34,12 +34,9 @@ function fromProc(pid: number): ProcessInfo | null {
 
 function fromPs(pid: number): ProcessInfo | null {
   const columns = ['ppid=', 'state=', 'lstart=', 'command='].flatMap((column) => ['-o', column]);
-  const line = execFileSync('/bin/ps', ['-ww', ...columns, '-p', String(pid)], {
-    encoding: 'utf8',
-    stdio: ['ignore', 'pipe', 'ignore'],
-    // The date would follow the user's language, and a laptop's time zone can change during a run.
-    env: { LC_ALL: 'C', TZ: 'UTC' },
-  });
+  // The date would follow the user's language, and a laptop's time zone can change during a run.
+  const env = { LC_ALL: 'C', TZ: 'UTC' };
+  const line = askProgramSync('/bin/ps', ['-ww', ...columns, '-p', String(pid)], { env })?.stdout ?? '';
   // A line is `501 S+ Mon Nov 23 20:59:56 2026 node …`. That of a zombie, whose state is Z, does not match.
   const [, parent, began = '', command = ''] = /^(\d+) +[^Z ]\S* +((?:\S+ +){4}\S+) +(.*)$/.exec(line.trim()) ?? [];
   return parent === undefined ? null : { parent: Number(parent), began, command };

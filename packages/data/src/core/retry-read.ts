@@ -74,7 +74,7 @@ export class DiskWait implements Disposable {
   readonly #beginMs: number;
 
   /** @param patience - The reader skips its image after this many seconds, if it can read most others. */
-  constructor(fault: DiskFault, secondsSoFar = 0, patience = Infinity) {
+  constructor(fault: DiskFault, secondsSoFar = 0, patience: number = Infinity) {
     this.fault = fault;
     this.#beginMs = performance.now() - 1000 * secondsSoFar;
     waits.add(this);

@@ -99,7 +99,7 @@ async function importPlugin(file: string): Promise<{ readonly hash: string; read
 
 /** The error of a failed `import()` has no position, but Node's syntax check prints one. */
 function locateSyntaxError(file: string): string | undefined {
-  const { stderr } = runNode(['--check', file]);
+  const stderr = runNode(['--check', file])?.stderr ?? '';
   return stderr.split('\n').find((line) => line.startsWith(`${file}:`));
 }
 

@@ -4,3 +4,4 @@ export { replacedLibrariesNote } from './cuda-libraries.ts';
 export { indexOf, namedGpus } from './hardware/gpus.ts';
 export { howToLeaveOut } from './hardware/leave-out.ts';
 export { queryGpus } from './hardware/nvidia-smi.ts';
+export { freeUsableBytes } from './hardware/cgroup.ts';

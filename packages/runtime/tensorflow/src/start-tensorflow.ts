@@ -81,13 +81,21 @@ function diagnose(gpu: Gpu, directory: string): GpuUnusableError {
   }
   // TensorFlow looks for GPUs only once in a process, and this process has silenced its log. So a child process starts
   // TensorFlow again with full logging.
-  const { stderr } = runNode([programPath('worker'), 'tensorflow-log', directory], {
+  const answer = runNode([programPath('worker'), 'tensorflow-log', directory], {
     stdio: ['ignore', 'ignore', 'pipe'],
     env: { ...process.env, TF_CPP_MIN_LOG_LEVEL: '0', TF_CPP_VMODULE: 'dso_loader=1' },
     timeout: DIAGNOSIS_TIMEOUT_MS,
     killSignal: 'SIGKILL',
   });
-  const lines = gpuProblemsIn(stderr ?? '');
+  if (answer === null) {
+    const error = new GpuUnusableError(
+      gpu,
+      'a second start hung or was killed, so the reason is unknown',
+      'Check the driver with nvidia-smi, and try again',
+    );
+    return Object.assign(error, { fault: 'driver' });
+  }
+  const lines = gpuProblemsIn(answer.stderr);
   if (lines.length === 0) {
     const reason = `it logs no reason, as is usual for a build without CUDA (${directory})`;
     return new GpuUnusableError(gpu, reason, gpuBuildRemedy());

@@ -66,6 +66,12 @@ describe('listGpus', () => {
     expect((await listed(THREE, '1', order)).gpus).toMatchObject([{ id: '1' }]);
   });
 
+  it('asks a killed nvidia-smi again, and calls no GPU dead for it', async () => {
+    const killedOnce = `[ -e "$0.asked" ] || { : >"$0.asked"; kill -HUP $$; }\ncase "$*" in *--id=*) exit 1;; esac\n${THREE}`;
+    expect((await listed(killedOnce)).gpus).toHaveLength(3);
+    await expect(listed('kill -HUP $$')).rejects.toThrow('was killed');
+  });
+
   it.each([null, 'echo "No devices were found"; exit 6'])('finds none with nvidia-smi as %s', async (script) => {
     expect(await listed(script, '0')).toEqual({ gpus: [], numInstalled: 0, problem: null });
   });

@@ -1,4 +1,5 @@
 import type { Recipe } from '@circlet/recipe';
+import { gainsFromCompiledPasses } from '@circlet/recipe/internal';
 import type { Engine } from '@circlet/tensorflow';
 
 /**
@@ -9,12 +10,9 @@ export function usesXla({ xla, deterministic }: Recipe, { usesGpu = false }: Pic
   return xla ?? (usesGpu && !deterministic);
 }
 
-/**
- * Returns whether XLA also compiles the forward and backward passes. That is the default where it is known to move
- * fewer bytes: for an IResNet in 16 bits, whose batch norms it fuses. SyncBatchNorm would cut the passes at every layer.
- */
+/** Returns whether XLA also compiles the forward and backward passes. That is the default where it is known to move fewer bytes. */
 export function compilesPasses(recipe: Recipe, engine: Engine): boolean {
   const { xla, model, precision } = recipe;
-  const movesFewerBytes = model.backbone === 'iresnet' && model.batchNorm === 'per-shard' && precision !== 'fp32';
+  const movesFewerBytes = gainsFromCompiledPasses(model, precision);
   return xla ?? (usesXla(recipe, engine) && movesFewerBytes && engine.hasUnwantedTf32 !== true);
 }

@@ -19,7 +19,14 @@ import {
   MAX_HOSTS,
   runGpuTrial,
 } from '@circlet/diagnostics';
-import { type Comparison, describeFailedTrial, formatVariants, variantsFinding } from '@circlet/diagnostics/internal';
+import {
+  type Comparison,
+  describeFailedTrial,
+  formatVariants,
+  runVariant,
+  variantsFinding,
+  withSearchForBadGpu,
+} from '@circlet/diagnostics/internal';
 import { type Gpu, listGpus } from '@circlet/tensorflow/hardware';
 import type { Command } from '../command.ts';
 import { PLUGIN, PORT_RANGE, SET } from '../shared-flags.ts';
@@ -50,11 +57,22 @@ export interface DoctorFlags {
 /** On the newest GPUs, the driver first compiles every kernel. */
 const VARIANT_TIMEOUT_SECONDS = 900;
 
+/** These parts start other programs. Tests replace them. */
+export interface Probes {
+  readonly examineMachine: typeof examineMachine;
+  readonly listGpus: typeof listGpus;
+  readonly runGpuTrial: typeof runGpuTrial;
+  readonly checkedRecipe: typeof checkedRecipe;
+  readonly runVariant: typeof runVariant;
+}
+
+const PROBES: Probes = { examineMachine, listGpus, runGpuTrial, checkedRecipe, runVariant };
+
 export const command: Command<DoctorFlags> = {
   group: 'Prepare and examine',
   summary: 'Check that this machine and its network can train',
   description:
-    'Checks that this machine can train. With --bind and --peer it checks several hosts together, and tries every pair in both directions. With --gpus and --recipe it finds the flags with which that recipe trains fastest.',
+    'Checks that this machine can train. With --bind and --peer it checks several hosts together, and tries every pair in both directions. With --gpus and --recipe it also checks the GPUs at that recipe’s real sizes, and finds the flags with which it trains fastest.',
   flags: [
     {
       name: 'bind',
@@ -104,13 +122,13 @@ export const command: Command<DoctorFlags> = {
     'doctor --bind=tcp://10.0.0.1:7000 --nodes=2',
     'doctor --peer=tcp://10.0.0.1:7000',
   ],
-  run: doctor,
+  run: (flags) => doctor(flags),
 };
 
 /** Checks whether this machine, or several, can train. Returns the exit code, which is 1 if something must be fixed. */
-export async function doctor(flags: DoctorFlags): Promise<number> {
+export async function doctor(flags: DoctorFlags, probes: Probes = PROBES): Promise<number> {
   const network = parseNetworkFlags(flags);
-  const trial = parseRecipeFlags(flags);
+  const trial = parseRecipeFlags(flags, probes);
   if (flags.bind === undefined && (flags.nodes ?? flags.hosts) !== undefined) {
     process.stderr.write('--nodes has no effect without --bind, which leads a check of several hosts.\n');
   }
@@ -118,22 +136,28 @@ export async function doctor(flags: DoctorFlags): Promise<number> {
     if (flags.json !== true) process.stdout.write(`${text}\n`);
   };
   print('Examining this machine.');
-  const examination = await examineMachine(process.env, resolve(flags.runs));
-  const gpuCheck = flags.gpus === true ? await tryGpus(print) : null;
+  const examination = await probes.examineMachine(process.env, resolve(flags.runs));
+  const gpuCheck = flags.gpus === true ? await tryGpus(print, /* hasRecipe */ trial !== null, probes) : null;
   let comparison: Comparison | null = null;
   // The variants are tried even if the tiny network fails, because one of them may avoid the cause.
   if (trial !== null && gpuCheck !== null && gpuCheck.gpus.length > 0) {
-    comparison = await tryVariants(trial, gpuCheck.gpus, gpuCheck.trial.remedy, print);
+    comparison = await tryVariants(trial, gpuCheck.gpus, gpuCheck.trial.remedy, print, probes.runVariant);
     if (comparison === null) return EXIT.INTERRUPTED;
   }
-  const gpuFindings = [gpuCheck?.finding ?? [], comparison === null ? [] : variantsFinding(comparison)].flat();
+  const recipeFindings = comparison === null ? [] : [variantsFinding(comparison)];
+  const gpuFindings =
+    gpuCheck === null
+      ? []
+      : [gpuCheck.finding, ...recipeFindings].map((each) => withSearchForBadGpu(each, gpuCheck.gpus));
   const untested = network === null && flags.portRange !== undefined ? [untestedPorts(flags.portRange)] : [];
   const localExamination = { ...examination, findings: [...examination.findings, ...gpuFindings, ...untested] };
   const findings =
     network === null ? localExamination.findings : await checkWithOtherHosts(localExamination, network, print);
   const isFit = !hasError(findings);
   const blocks = [
-    ...(gpuCheck === null ? [] : [formatGpuTrial(gpuCheck.trial, gpuCheck.gpus, (await gpuFacts(process.env)).gpus)]),
+    ...(gpuCheck === null
+      ? []
+      : [formatGpuTrial(gpuCheck.trial, gpuCheck.gpus, (await gpuFacts(process.env)).gpus, hasError(recipeFindings))]),
     ...(comparison === null ? [] : [formatVariants(comparison)]),
   ];
   const textFor = (stream: { readonly isTTY?: boolean }, environment: NodeJS.ProcessEnv): string =>
@@ -155,7 +179,7 @@ function untestedPorts(portRange: string): Finding {
 }
 
 /** Returns the training to try, or null without --recipe. @throws UsageError */
-function parseRecipeFlags(flags: DoctorFlags): RecipeTrial | null {
+function parseRecipeFlags(flags: DoctorFlags, probes: Probes): RecipeTrial | null {
   const { recipe, data, pretrained, precision, set, plugin, timeout } = flags;
   const launchFlags = Object.entries({ recipe, data, pretrained, precision, set, plugin }).flatMap(
     ([name, values = []]) => [values].flat().map((value) => `--${name}=${value}`),
@@ -166,7 +190,7 @@ function parseRecipeFlags(flags: DoctorFlags): RecipeTrial | null {
     throw new UsageError(`${given} is for trying a recipe on the GPUs, which needs both --gpus and --recipe.`);
   }
   const timeoutSeconds = wholeNumber('--timeout', timeout ?? VARIANT_TIMEOUT_SECONDS, 1, 86_400);
-  return { launchFlags, recipe: checkedRecipe(launchFlags), runs: resolve(flags.runs), timeoutSeconds };
+  return { launchFlags, recipe: probes.checkedRecipe(launchFlags), runs: resolve(flags.runs), timeoutSeconds };
 }
 
 interface TriedGpus {
@@ -176,7 +200,7 @@ interface TriedGpus {
 }
 
 /** Trains a tiny network on the visible GPUs and on the CPU, and reports whether the results agree. */
-async function tryGpus(print: (text: string) => void): Promise<TriedGpus> {
+async function tryGpus(print: (text: string) => void, hasRecipe: boolean, probes: Probes): Promise<TriedGpus> {
   // `check` runs nothing. It returns the constructors (`ok`, `error`) of findings with this title.
   const training = check('gpu training');
   const failed = (failure: string): TriedGpus => ({
@@ -184,7 +208,7 @@ async function tryGpus(print: (text: string) => void): Promise<TriedGpus> {
     trial: { passed: false, runtime: null, comparisons: [], failure },
     finding: training.error(failure),
   });
-  const selection = await listGpus(process.env).catch((error: Error) => error);
+  const selection = await probes.listGpus(process.env).catch((error: Error) => error);
   if (isInstance(selection, Error)) return failed(selection.message);
   const { gpus, problem } = selection;
   if (gpus.length === 0) {
@@ -194,12 +218,15 @@ async function tryGpus(print: (text: string) => void): Promise<TriedGpus> {
   }
   const where = gpus.length === 1 ? '1 GPU' : `${gpus.length} GPUs`;
   print(`Training a tiny network on ${where} and on the CPU. The first time, compiling kernels can take minutes.`);
-  const trial = await runGpuTrial(gpus, (flags) =>
+  const trial = await probes.runGpuTrial(gpus, (flags) =>
     print(`Repeating the failed trials ${flags.length === 0 ? 'unchanged' : `with ${flags.join(' ')}`}.`),
   );
+  const unchecked = hasRecipe
+    ? ''
+    : '; real sizes of the batch, the network and the head are still unchecked, so repeat this command with your --recipe and --data';
   const finding = trial.passed
     ? training.ok(
-        `a tiny network reaches the same gradients, weights, running statistics and embeddings on ${where} as on the CPU`,
+        `a tiny network reaches the same gradients, weights, running statistics and embeddings on ${where} as on the CPU${unchecked}`,
       )
     : training.error(describeFailedTrial(trial, where));
   return { gpus, trial, finding };

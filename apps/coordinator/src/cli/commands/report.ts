@@ -1,6 +1,6 @@
-import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { accessSync, constants, existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { basename, join, resolve, sep } from 'node:path';
-import { EXIT, UsageError } from '@circlet/common';
+import { EXIT, messageOf, UsageError } from '@circlet/common';
 import { followLatest } from '@circlet/common/system';
 import type { Command } from '../command.ts';
 import { deviceChoice, wholeNumber } from '../../cluster/settings/parse-values.ts';
@@ -50,6 +50,8 @@ export const command: Command<ReportFlags> = {
 };
 
 const DEFAULT_RUN = 'runs/latest';
+/** A report needs these files of a run, where they exist. */
+const RUN_FILES = ['recipe.yaml', 'run.json', 'report.json', 'events.jsonl', HISTORY_FILE, SUMMARY_FILE];
 
 /** Writes the report of one run or several. @throws UsageError if a folder is no run, has no steps or is damaged */
 export async function report(flags: ReportFlags, runNames: readonly string[]): Promise<number> {
@@ -62,6 +64,7 @@ export async function report(flags: ReportFlags, runNames: readonly string[]): P
       ? [followLatest(DEFAULT_RUN)]
       : await Promise.all(runNames.map((run) => localRun(run, { withModel })));
   const folders = runFoldersOf(named.flatMap((path) => runsBelow(path) ?? path));
+  if (folders.length === 0) throw new UsageError(`report: cannot read ${named.join(', ')}; check the permissions`);
   const runs = folders.map(readRun);
   const [first = DEFAULT_RUN] = folders;
   // A finished run without scores has no held-out images, which only a pass over its data would show otherwise.
@@ -84,9 +87,21 @@ function hasRecipe(folder: string): boolean {
   return existsSync(join(folder, 'recipe.yaml'));
 }
 
-/** Returns the runs in a sweep's folder, such as `sweep/GAMMA/SEED`, or null if there are none within `depth` levels. */
+/** Returns the runs in a sweep's folder, such as `sweep/GAMMA/SEED`, or null if there are none within `depth` levels. An unreadable folder gives an empty list. */
 function runsBelow(folder: string, depth = 4): string[] | null {
-  if (hasRecipe(folder)) return [folder];
+  try {
+    return runsIn(folder, depth);
+  } catch (error) {
+    process.stderr.write(`warning: ${folder} is left out, because it cannot be read (${messageOf(error)}).\n`);
+    return [];
+  }
+}
+
+function runsIn(folder: string, depth: number): string[] | null {
+  if (hasRecipe(folder)) {
+    for (const name of RUN_FILES) if (existsSync(join(folder, name))) accessSync(join(folder, name), constants.R_OK);
+    return [folder];
+  }
   // This folder holds the downloads of `--resume`, which would list a parent twice.
   if (basename(folder) === 's3-resumed') return null;
   if (depth === 0 || !existsSync(folder) || !statSync(folder).isDirectory()) return null;

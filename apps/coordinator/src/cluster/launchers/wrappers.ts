@@ -1,6 +1,6 @@
-import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
+import { askProgram } from '@circlet/common/internal';
 import { ancestorsOf, hostProcessTree, isNx } from '../processes/process-tree.ts';
 import { isScheduled, type Task } from './task.ts';
 import type { TaskStop } from './task-stop.ts';
@@ -69,11 +69,11 @@ export function watchSlurmJob(task: Task, environment: NodeJS.ProcessEnv, stop: 
   if (task.rank !== 0 || job === undefined) return null;
   if (ancestorsOf(hostProcessTree(), process.ppid).every(isNx)) return null;
   const ask = (): void => {
-    execFile('squeue', ['-h', '-t', 'all', '-j', job, '-o', '%A %T'], { timeout: POLL_MS }, (_error, stdout) => {
+    void askProgram('squeue', ['-h', '-t', 'all', '-j', job, '-o', '%A %T'], POLL_MS).then((answer) => {
       // For the last job of a job array, squeue lists the whole array, so this job's line must be picked out.
       const state =
-        stdout
-          .split('\n')
+        answer
+          ?.split('\n')
           .find((line) => line.startsWith(`${job} `))
           ?.slice(job.length + 1) ?? '';
       if (!ALIVE_OR_UNKNOWN.test(state)) stop.request(`the Slurm job is ${state}`);

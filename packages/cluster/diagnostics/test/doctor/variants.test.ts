@@ -84,6 +84,19 @@ it('tries fp32 with XLA only if mixed precision is the one fault of the tiny net
     expect(variantFlags(1, true, '', remedy)).not.toContainEqual(fp32);
 });
 
+it.each([
+  ['iresnet', 'per-shard', 'precision: bf16', false],
+  ['iresnet', 'per-shard', 'precision: auto', false],
+  ['iresnet', 'per-shard', 'precision: bf16\nxla: false', true],
+  ['iresnet', 'per-shard', 'precision: fp32', true],
+  ['iresnet', 'synchronised', 'precision: bf16', true],
+  ['resnet', 'per-shard', 'precision: bf16', true],
+  ['resnet', 'per-shard', 'xla: true', false],
+])('tries xla=true only where it changes the step: %s, %s, %j', (backbone, batchNorm, keys, isTried) => {
+  const recipe = `model:\n  backbone: ${backbone}\n  batchNorm: ${batchNorm}\n${keys}\n`;
+  expect(variantFlags(1, true, recipe).flat().includes('--set=xla=true')).toBe(isTried);
+});
+
 it.each([true, false])('tries XLA unless the recipe is deterministic (%s)', (isDeterministic) => {
   const flags = variantFlags(1, true, `deterministic: ${isDeterministic}`).flat();
   expect(flags.includes('--set=xla=true')).toBe(!isDeterministic);

@@ -3,6 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { readable } from '@circlet/common';
+import { MAX_ASKINGS, wasKilled } from '@circlet/common/internal';
 import { DeviceError } from '../errors.ts';
 import { tryOr } from '../try-or.ts';
 
@@ -138,11 +139,24 @@ function migSlices(gpu: Gpu, listing: string): Gpu[] {
 }
 
 /** Returns what nvidia-smi prints, or an empty string when the host has no GPU. @throws DeviceError */
-export function runNvidiaSmi(
+export async function runNvidiaSmi(
+  args: readonly string[],
+  environment: NodeJS.ProcessEnv,
+  options: QueryOptions,
+): Promise<string> {
+  for (let numAsked = 0; numAsked < MAX_ASKINGS; numAsked++) {
+    const answer = await askOnce(args, environment, options);
+    if (answer !== null) return answer;
+  }
+  throw queryFailed(`was killed ${MAX_ASKINGS} times`, 'Try again');
+}
+
+/** Returns null if another process has killed nvidia-smi, which says nothing about a GPU. */
+function askOnce(
   args: readonly string[],
   environment: NodeJS.ProcessEnv,
   { timeoutMs = 60_000, deviceFolder = '/dev' }: QueryOptions,
-): Promise<string> {
+): Promise<string | null> {
   return new Promise((resolve, reject) => {
     // A search by `spawn` would report an unreadable folder on the PATH as a program that cannot be started.
     const onPath = (environment['PATH'] ?? '/usr/bin').split(delimiter).map((folder) => join(folder, 'nvidia-smi'));
@@ -170,6 +184,7 @@ export function runNvidiaSmi(
     });
     child.on('close', (code, signal) => {
       clearTimeout(timer);
+      if (wasKilled(code, signal)) return resolve(null);
       const printed = `${stdout}\n${stderr}`;
       if (printed.includes('No devices were found') && !printed.includes(LOST_GPU)) return resolve('');
       // A lost GPU may be mentioned on either stream, even if the exit code is 0.

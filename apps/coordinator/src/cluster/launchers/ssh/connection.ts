@@ -1,6 +1,7 @@
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { promisify, stripVTControlCharacters } from 'node:util';
+import { stripVTControlCharacters } from 'node:util';
+import { askProgram } from '@circlet/common/internal';
 import { HAS_SIGNALS, killGroup, OWN_GROUP } from '@circlet/common/system';
 import { MESSAGE_PREFIX, OVER_SSH, type RelayMessage, type RelayRequest } from './messages.ts';
 
@@ -132,6 +133,6 @@ export function shellQuoted(word: string): string {
 /** Resolves an alias of ssh's configuration, which the other hosts do not know. */
 export async function hostNameOf(target: string): Promise<string> {
   // If ssh is missing or its configuration is wrong, the first connection reports that.
-  const { stdout } = await promisify(execFile)('ssh', ['-G', '-T', '--', target]).catch(() => ({ stdout: '' }));
-  return /^hostname (\S+)$/m.exec(stdout)?.[1] ?? target.replace(/^.*@/, '');
+  const settings = (await askProgram('ssh', ['-G', '-T', '--', target])) ?? '';
+  return /^hostname (\S+)$/m.exec(settings)?.[1] ?? target.replace(/^.*@/, '');
 }

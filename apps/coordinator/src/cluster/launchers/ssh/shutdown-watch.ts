@@ -1,5 +1,5 @@
-import { execFile } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { askProgram } from '@circlet/common/internal';
 
 /** A SIGHUP within this time of a SIGTERM belongs to it. Signals that are pending together arrive in any order. */
 const SAME_KILL_MS = 500;
@@ -39,11 +39,7 @@ export function watchForShutdown(emitter: Pick<NodeJS.Process, 'on' | 'off'> = p
   };
 }
 
-/** Returns the state that `systemctl` prints, or null if it is not installed. Its exit code is not 0 in most states. */
-function systemctl(...args: string[]): Promise<string | null> {
-  return new Promise((resolve) =>
-    execFile('systemctl', args, { timeout: SYSTEMCTL_MS }, (error, stdout) =>
-      resolve(error?.code === 'ENOENT' ? null : stdout.trim()),
-    ),
-  );
+/** Returns the state that `systemctl` prints, or null if it is not installed or gives no answer. */
+async function systemctl(...args: string[]): Promise<string | null> {
+  return (await askProgram('systemctl', args, SYSTEMCTL_MS))?.trim() ?? null;
 }

@@ -1,4 +1,5 @@
 import { median } from '@circlet/common';
+import { gainsFromCompiledPasses } from '@circlet/recipe/internal';
 import { compareSteps, describeFailedPart, type PartComparison } from '../compare-steps.ts';
 import { mayBeRounding, recipeLimits } from '../error-limits.ts';
 import { followsRemedy, type GpuTrial } from '../machine/gpu-trial.ts';
@@ -66,6 +67,11 @@ export function variantFlags(
 ): string[][] {
   const hasTimestampedAllocator = /^timestampedAllocator: true/m.test(recipe);
   const mayUse16Bits = hasBf16 || /^precision: \w+16/m.test(recipe);
+  const valueOf = (key: string): string | undefined => new RegExp(`^ *${key}: (\\S+)`, 'm').exec(recipe)?.[1];
+  const model = { backbone: valueOf('backbone'), batchNorm: valueOf('batchNorm') };
+  const xla = valueOf('xla');
+  const precision = valueOf('precision') === 'auto' && hasBf16 ? 'bf16' : valueOf('precision');
+  const compilesPasses = xla === undefined ? gainsFromCompiledPasses(model, precision) : xla === 'true';
   const [fp32, withoutXla, float32Buckets] = [
     '--precision=fp32',
     '--set=xla=false',
@@ -74,7 +80,7 @@ export function variantFlags(
   const variants = [
     [],
     ...(hasTimestampedAllocator ? [[]] : [['--set=timestampedAllocator=true']]),
-    ...(/^deterministic: true/m.test(recipe) ? [] : [['--set=xla=true']]),
+    ...(compilesPasses || valueOf('deterministic') === 'true' ? [] : [['--set=xla=true']]),
     ...(hasBf16 ? [] : [['--precision=fp16']]),
     [withoutXla],
     // A single GPU has no buckets.
