@@ -61,6 +61,9 @@ describe('a run of two workers', () => {
     const score = formatScore(report.scores.recallAt1, report.margins.scores.recallAt1);
     expect(printed).toContain(score);
     expect(read('report/index.html')).toContain(score);
+    // A comparison of runs tells by these whether they were scored on the same images.
+    const training = place.events('runs/latest').find(({ event }) => event === 'training');
+    expect(training).toMatchObject({ dataHash: naming(/^\w{32}/), dataFingerprint: naming(/\w/) });
     // Nobody asked for a trace.
     expect(place.files().filter((file) => file.includes('trace'))).toEqual([]);
   });

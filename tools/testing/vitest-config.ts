@@ -18,11 +18,11 @@ const BUILT_FILE = /\/(?:packages|apps|tools)\/(?:(?:cluster|recognition|runtime
 /** These quick tests use a POSIX shell, signals, file modes or symbolic links, so Windows leaves them out. */
 const POSIX_TESTS = [
   'apps/coordinator/test/{crash-record,effective-recipe,exit-codes,run-directory,token-file,worker-processes}',
-  'apps/coordinator/test/{failover/state-file,launchers/killed-programs,launchers/rendezvous,report/report}',
-  'apps/worker/test/join-keys',
+  'apps/coordinator/test/{failover/state-file,job-wiring,launchers/killed-programs,launchers/rendezvous,report/report}',
+  'apps/worker/test/{join-keys,gpu-facts}',
   'packages/runtime/checkpoint/test/{interrupted-write,shared-disk}',
   'packages/data/test/{folder,hostile,own-data/files,skipped-reads}',
-  'packages/training/test/loader/content-hash',
+  'packages/training/test/loader/{content-hash,kept-results}',
   'packages/cluster/diagnostics/test/chaos/host',
   'packages/cluster/security/test/page-access',
   'packages/runtime/tensorflow/test/{device,hardware}',

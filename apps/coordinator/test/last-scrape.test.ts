@@ -1,3 +1,4 @@
+import { numRunsInTest } from '@circlet/testing/cases';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { allScrapedByMs } from '../src/cluster/telemetry/last-scrape.ts';
@@ -11,8 +12,9 @@ function scrapesOf(seconds: number, phase: number): number[] {
 
 /** Returns when the coordinator exits, which checks ten times a second what it has seen so far. */
 function exitMs(timesMs: number[], endedAtMs: number): number {
+  const sorted = timesMs.toSorted((a, b) => a - b);
   for (let nowMs = endedAtMs; ; nowMs += 100) {
-    const seen = timesMs.filter((timeMs) => timeMs <= nowMs && timeMs > nowMs - HISTORY_MS).sort((a, b) => a - b);
+    const seen = sorted.filter((timeMs) => timeMs <= nowMs && timeMs > nowMs - HISTORY_MS);
     if (nowMs >= allScrapedByMs(seen, endedAtMs)) return nowMs;
   }
 }
@@ -29,7 +31,7 @@ it('waits until both servers behind one address have scraped, whatever their int
         expect(timesMs.find((timeMs) => timeMs >= endedAtMs)).toBeLessThanOrEqual(exitAtMs);
       expect(exitAtMs - endedAtMs).toBeLessThan(64_000);
     }),
-    { numRuns: 300 },
+    { numRuns: numRunsInTest(300) },
   );
 });
 

@@ -97,3 +97,10 @@ it('warns a fork without --mlflow, and remembers its parent', async () => {
   await job('a', 20).close('FINISHED');
   expect(runs[1]?.data.tags).toContainEqual({ key: 'mlflow.parentRunId', value: '0' });
 });
+
+it("logs the step of a run's model, which may be its parent's", async () => {
+  const log = job('p', 10);
+  log.finish({ steps: 9, modelStep: 4, scores: { recallAt1: 0.5 }, threshold: null } as never);
+  await log.close('FINISHED');
+  expect(runs[0]?.data.metrics).toContainEqual(expect.objectContaining({ key: naming('modelStep'), value: 4 }));
+});

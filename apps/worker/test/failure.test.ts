@@ -1,7 +1,7 @@
 import { WorkerUsageError } from '@circlet/common';
 import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { failureOf } from '../src/control/failure.ts';
+import { failureOf, proposesRetry } from '../src/control/failure.ts';
 
 /** What this throws. */
 function thrownBy(act: () => unknown): unknown {
@@ -32,6 +32,10 @@ describe('the failure that a worker reports', () => {
       ),
       'Conv2D: Operation received an exception: Status: 1, message: could not create a memory',
     ],
+    [
+      Object.assign(new Error('Dst tensor is not initialized.'), { code: 'CIRCLET_TENSORFLOW_OPERATION', status: 13 }),
+      'Dst tensor is not initialized',
+    ],
     [thrownBy(() => new ArrayBuffer(2 ** 52)), 'Array buffer allocation failed'],
   ])('includes advice when memory has run out', (error, why) => {
     expect(failureOf(error)).toEqual({
@@ -39,6 +43,15 @@ describe('the failure that a worker reports', () => {
       message: naming(why, 'batch.microBatchSize', 'model.recompute', /^[^\n]*$/),
       userError: false,
     });
+    expect(proposesRetry(failureOf(error))).toBe(true);
+  });
+
+  it("does not blame the user for a GPU's dead driver", () => {
+    const error = Object.assign(new Error('no GPU'), { code: 'CIRCLET_WORKER_GPU_UNUSABLE' });
+    expect([failureOf(error).userError, failureOf(Object.assign(error, { fault: 'driver' })).userError]).toEqual([
+      true,
+      false,
+    ]);
   });
 
   it('does not take a full disk for a lack of memory', () => {

@@ -15,6 +15,7 @@ import { openVerificationSets } from '@circlet/inference';
 import { openTrainingData } from '@circlet/training/loader';
 import { failure, naming } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ShareUnsupported } from '../src/errors.ts';
 import { totalsOf } from '../src/telemetry/send-totals.ts';
 import { imageFolder, type Rank, twoWorkers, useWorkers } from './support/generation.ts';
 
@@ -172,6 +173,32 @@ it('trains on no stand-in for a batch that one rank cannot read, and saves the s
   }
 });
 
+it('ends only the generation if the model fails on a share other than the planned one', async () => {
+  const run = twoWorkers();
+  for (const { trainer } of run.ranks)
+    trainer.gradients = () => Promise.reject(Object.assign(new Error('Incompatible shapes'), { status: 3 }));
+  expect(await run.train({ globalBatch: 8, plannedWorkers: 4, tooLarge: 0 })).toContainEqual(
+    expect.any(ShareUnsupported),
+  );
+});
+
+it("sketches the first step of each rank in doctor's runs, and estimates a step's memory", async () => {
+  const run = twoWorkers();
+  vi.stubEnv('CIRCLET_DOCTOR_RUN', run.runDirectory);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  run.ranks[0].requests = () => ({ stop: true });
+  expect(await run.train()).toMatchObject([{ step: 1 }, { step: 1 }]);
+  for (const { rank, trainer } of run.ranks) {
+    expect(JSON.parse(readFileSync(join(run.runDirectory, `sketch-${rank}.json`), 'utf8'))).toMatchObject({
+      tensors: expect.arrayContaining(
+        ['gradients', 'update'].map((part): unknown => expect.objectContaining({ part })),
+      ) as unknown,
+      microBatchSizes: [2, 2],
+    });
+    expect(trainer.estimateBytes?.()).toBeGreaterThan(0);
+  }
+});
+
 describe('an evaluation', () => {
   const evaluated = (rank: Rank, wanted: string) => bodies(rank, 'evaluation').filter(({ what }) => what === wanted);
 
@@ -263,7 +290,10 @@ it('keeps no passing fault of the disk in its scores, its threshold or its train
     { what: 'unseen', numImages: 15, threshold: {} },
     { what: 'raw-pixels', numImages: 15 },
   ]);
-  expect(result).toMatchObject({ complete: true, model: { verification: { numImages: 3 } } });
+  expect(result).toMatchObject({
+    complete: true,
+    model: { verification: { numImages: 3, fingerprints: [naming(/^\w{16}$/)] } },
+  });
   const record = JSON.parse(readFileSync(join(run.runDirectory, 'trained-on.json'), 'utf8')) as unknown;
   expect(record).toMatchObject({ runs: [{ hasAllImages: true }] });
 });

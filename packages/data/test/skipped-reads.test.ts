@@ -135,6 +135,13 @@ it.each([0, 5, 11])('leaves image %i out of a prepared set, which then never cha
   expect(await disk.prepare('set')).toEqual(lacking);
 });
 
+it('waits in full for the images of a prepared set', async () => {
+  await using disk = await photos();
+  using setPolicy = vi.spyOn(readsOf(disk.dataset), 'setPolicy');
+  await disk.prepare('set');
+  expect(setPolicy).toHaveBeenCalledWith({ patience: Infinity });
+});
+
 it('keeps a set whose corrupt image was repaired, and refuses one whose other images have changed', async () => {
   await using disk = await photos();
   writeFileSync(disk.pathOf(5), 'no image');

@@ -11,6 +11,7 @@ it('finds no ignored key in a built-in recipe', () => {
 it.each([
   ['validation.interpolate', true, { 'validation.keepPretrained': true, 'model.initialWeights': 'a.pth' }],
   ['validation.by', 'image', { 'validation.classEvery': 5 }],
+  ['validation.sampleSeed', 3, { 'validation.maxImages.test': 100 }],
   ['head.initImages', 2, { 'head.init': 'mean-embeddings' }],
   ['data.cacheFeatures', true, { 'data.augmentation.flip': 0 }],
   ['batch.shuffle', true, { 'data.sampler': { P: 128, K: 4 } }],

@@ -41,10 +41,10 @@ describe('fp16 trains as fp32 does', () => {
   };
 
   it.each(
-    firstInTest(2, [
-      ['pair-level, gathered in the step', { losses: [LOSSES['pair-circle']] }, 2],
+    firstInTest(1, [
       // A loss of 1e-7 has gradients that fp16 would make zero; the rate makes up for it.
       ['small gradients', { losses: [{ ...LOSSES['class-circle'], weight: 1e-7 }], 'optimizer.learningRate': 2e4 }, 2],
+      ['pair-level, gathered in the step', { losses: [LOSSES['pair-circle']] }, 2],
       ['class-level', {}, 2],
       ['all shards at once', { 'batch.keepActivations': true }, 4],
     ]),

@@ -43,7 +43,6 @@ it('rejects only the variant that negates a gradient, although the variants take
   expect(variants.map(({ flags, problem }) => [flags[0], problem])).toEqual([
     [undefined, null],
     ['--set=timestampedAllocator=true', expect.stringMatching(/gradients.*layer3\.1\.conv1\.weight/)],
-    ['--set=xla=true', null],
     ['--set=xla=false', null],
     ['--precision=fp32', null],
   ]);

@@ -48,7 +48,7 @@ it.each([
     rmSync(folder, { recursive: true });
   });
   const emitter = new EventEmitter();
-  using watch = watchForShutdown(emitter as NodeJS.Process);
+  using watch = watchForShutdown(emitter as NodeJS.Process, /* sameKillMs */ 1);
   signals.forEach((signal) => emitter.emit(signal, signal));
   expect(await watch.isShutdown()).toBe(expected);
 });

@@ -1,6 +1,15 @@
-import fs, { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import fs, {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { presetText } from '@circlet/recipe';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
 import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -10,6 +19,9 @@ import { withdrawScores } from '../../src/cluster/job/run-files.ts';
 import { runDirectoryAt } from '../../src/cluster/run-folder/run-directory.ts';
 import { readRun } from '../../src/cluster/report/read-run.ts';
 import { HISTORY_FILE } from '../../src/cluster/run-folder/file-names.ts';
+import { writeFinalReport } from '../../src/cluster/job/final-report.ts';
+import * as workerProgram from '../../src/cluster/processes/worker-program.ts';
+import * as reportWriter from '../../src/cluster/report/write-report.ts';
 import { trainedRun } from '../support/trained-run.ts';
 
 const NAMES = ['gradient-norm', 'learning-rate', 'loss', 'recall', 'similarities', 'speed'];
@@ -113,6 +125,72 @@ describe('coordinator:report', () => {
       naming('older', 'set 1'),
       naming('replaced'),
     ]);
+  });
+
+  it("names a fork's parent as the table does, and says that it has kept its weights", async () => {
+    using run = await trainedRun();
+    const fork = join(dirname(run.folder), 'fork');
+    cpSync(run.folder, fork, { recursive: true });
+    const start = JSON.parse(readFileSync(join(fork, 'run.json'), 'utf8')) as object;
+    const origin = { forkedFrom: realpathSync(run.folder), forkedAtStep: 40, codeHash: 'c0de' };
+    writeFileSync(join(fork, 'run.json'), JSON.stringify({ ...start, ...origin }));
+    using write = vi.spyOn(reportWriter, 'writeReport').mockResolvedValue('');
+    await report({}, [run.folder, fork]);
+    expect(write.mock.calls[0]?.[0]).toMatchObject([
+      { keepsParentWeights: false },
+      { forkedFrom: basename(run.folder), keepsParentWeights: true, codeHash: 'c0de' },
+    ]);
+    expect(JSON.stringify(write.mock.calls[0]?.[0][1])).toEqual(naming('Forked from', 'Code hash'));
+  });
+
+  it('draws the plots on a GPU that has trained to the end, and again if they lack an image', async () => {
+    using run = await trainedRun();
+    run.write('model.safetensors', '');
+    using _write = vi.spyOn(reportWriter, 'writeReport').mockResolvedValue('');
+    using task = vi.spyOn(workerProgram, 'runInWorker').mockRejectedValue(new Error('no plots'));
+    const scores = {
+      rocAuc: 1,
+      equalErrorRate: 0,
+      numPositive: 1,
+      numNegative: 1,
+      roc: { falseAccept: [], trueAccept: [] },
+      tarAtFar: [],
+      cmc: [],
+      bins: { positive: [], negative: [] },
+      conventions: [],
+    };
+    const map = {
+      classes: [],
+      sheet: { jpeg: '', tile: 1, columns: 1 },
+      umap: { x: [], y: [] },
+      pca: { x: [], y: [], shares: [] },
+    };
+    const summary = {
+      format: 1,
+      images: 2,
+      ofImages: 3,
+      classes: 1,
+      scores,
+      untrained: null,
+      rawPixels: null,
+      map,
+      gallery: null,
+    };
+    for (const lacksImages of [undefined, true]) {
+      run.write('summary.json', JSON.stringify({ ...summary, lacksImages }));
+      await writeFinalReport(
+        { steps: 1_000, complete: true, trainSeconds: 1 } as never,
+        { recipe: { batch: { global: 8 } }, local: { threads: 2, numOwn: 0, gpus: ['5', '6'] } } as never,
+        {
+          folder: run.folder,
+          reporter: { note: vi.fn(), warn: vi.fn() } as never,
+          waitForWorkers: () => Promise.resolve(),
+          members: [-1, 0].map((rank, slot) => ({ rank, join: { slot } })) as never,
+          stop: new AbortController().signal,
+        },
+      );
+    }
+    expect(task.mock.calls).toMatchObject([['summarise', { threads: 2 }, {}, { env: { CUDA_VISIBLE_DEVICES: '6' } }]]);
   });
 
   it('leaves out a folder that it cannot read, with a warning', async () => {

@@ -25,7 +25,7 @@ export async function oneAtATime<Result>(work: (slow: Slow) => Promise<Result>):
           running = null;
         }
       };
-      return [name, { value }] as const;
+      return [name, { value, writable: true }] as const;
     });
     return Object.create(part, Object.fromEntries(delayed)) as typeof part;
   };

@@ -5,6 +5,8 @@ import { failure } from '@circlet/testing/matchers';
 import { expect, it, vi } from 'vitest';
 import { imageBytes, maybeImageBytes } from '../src/inputs.ts';
 import { goneTest } from '../src/known-photos.ts';
+import { reembed } from '../src/reembed.ts';
+import { readsOfStore } from '../src/store-reads.ts';
 
 it('takes a photo on a failing disk neither for wrong input nor for a deleted one', async () => {
   failStatOf('/failing/');
@@ -18,4 +20,11 @@ it('takes a photo on a failing disk neither for wrong input nor for a deleted on
   await expect(maybeImageBytes('/failing/3.png', reads)).rejects.toThrow(failure('CIRCLET_DATA_UNREADABLE'));
   expect(goneTest([])('key', '/absent/1.png')).toBe(true);
   expect(() => goneTest([])('key', '/failing/1.png')).toThrow(failure('CIRCLET_DATA_UNREADABLE'));
+});
+
+it('waits in full while it embeds an index again, and then as before', async () => {
+  const store = { list: () => Promise.resolve([]), replaceVectors: () => Promise.resolve(true) } as never;
+  using setPolicy = vi.spyOn(readsOfStore(store), 'setPolicy');
+  await reembed(store, {} as never);
+  expect(setPolicy.mock.calls.flat()).toEqual([{ patience: Infinity }, { patience: 60 }]);
 });

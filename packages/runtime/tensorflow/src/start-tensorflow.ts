@@ -74,14 +74,15 @@ export function mayUseTf32(): boolean {
   return gpuHasBf16(selectedDevice()?.gpu?.capability ?? null) && process.env['NVIDIA_TF32_OVERRIDE'] !== '0';
 }
 
-function diagnose(gpu: Gpu, directory: string): GpuUnusableError {
+/** Says why TensorFlow does not see a GPU. Tests replace `ask`. */
+export function diagnose(gpu: Gpu, directory: string, ask: typeof runNode = runNode): GpuUnusableError {
   if (isCpuBuild(directory)) {
     const reason = `${directory} holds the CPU build of TensorFlow`;
     return new GpuUnusableError(gpu, reason, gpuBuildRemedy());
   }
   // TensorFlow looks for GPUs only once in a process, and this process has silenced its log. So a child process starts
   // TensorFlow again with full logging.
-  const answer = runNode([programPath('worker'), 'tensorflow-log', directory], {
+  const answer = ask([programPath('worker'), 'tensorflow-log', directory], {
     stdio: ['ignore', 'ignore', 'pipe'],
     env: { ...process.env, TF_CPP_MIN_LOG_LEVEL: '0', TF_CPP_VMODULE: 'dso_loader=1' },
     timeout: DIAGNOSIS_TIMEOUT_MS,

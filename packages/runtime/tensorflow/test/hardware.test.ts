@@ -6,6 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { chooseGpus, type DeviceChoice, hasNativeBf16, usableCores, x86HasBf16 } from '../src/hardware/index.ts';
 import { listGpus } from '../src/hardware/gpus.ts';
 import { processorHasBf16 } from '../src/index.ts';
+import { diagnose } from '../src/start-tensorflow.ts';
 
 const THREE = listing(['GPU-1f00', 'GPU-2c00', 'GPU-2d00']);
 const MIG = `case "$1" in
@@ -175,4 +176,17 @@ describe.each([
     await expect(listed(script, '1')).rejects.toMatchObject({ ...fault, dead: ['1'] });
     await expect(listed(aboutDead)).rejects.toMatchObject(fault);
   });
+});
+
+it.each([
+  [
+    'a driver that does not start',
+    'E0000 00:00:1.0 1 cuda_platform.cc:51] failed call to cuInit: CUDA_ERROR_UNKNOWN',
+    'driver',
+  ],
+  ['a second start that was killed', null, 'driver'],
+  ['a build without CUDA', '', undefined],
+])('lets a scheduler retry an unusable GPU only if it may recover: %s', (_what, stderr, fault) => {
+  const ask = () => (stderr === null ? null : { status: 0, stdout: '', stderr });
+  expect((diagnose({ id: '0', name: 'H100' } as never, '/tensorflow', ask) as { fault?: string }).fault).toBe(fault);
 });

@@ -5,6 +5,7 @@ import type { ImageDataset } from '@circlet/data';
 import { type ImageReads, readsOfFiles } from '@circlet/data/internal';
 import { applyOverrides, parseRecipe, presetText } from '@circlet/recipe';
 import { temporaryFolder } from '@circlet/testing/folders';
+import { naming } from '@circlet/testing/matchers';
 import { expect, it, vi } from 'vitest';
 import { openSources } from '../../src/loader/open-sources.ts';
 
@@ -29,4 +30,9 @@ it.each([
   };
   await openSources(recipe, source, 1, vi.fn(), findFaces);
   expect([inSearch, patience()]).toEqual(expected);
+  expect(setPolicy.mock.calls[0]?.[0]).toMatchObject({
+    limit: recipe.data.maxBroken,
+    limitFlag: naming('data.maxBroken'),
+    afterDeletion: naming('--pretrained'),
+  });
 });

@@ -44,7 +44,7 @@ export interface Cluster extends AsyncDisposable {
 }
 
 export function testRuntime() {
-  return startRuntime({ directory: locateRuntime().directory, intraOpThreads: 1, logLevel: 3 });
+  return startRuntime({ directory: locateRuntime().directory, intraOpThreads: 1 });
 }
 
 export function cluster(options: ClusterOptions): Cluster {

@@ -130,8 +130,8 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
   directory.publish(job.warn);
   directory.log('ended', { complete: report.complete, steps: report.steps });
   const folder = directory.path;
-  const finishedSlots = job.membership.state.members.filter(({ rank }) => rank >= 0).map((member) => member.join.slot);
-  const page = await writeFinalReport(report, options, { folder, reporter, waitForWorkers, finishedSlots, stop });
+  const { members } = job.membership.state;
+  const page = await writeFinalReport(report, options, { folder, reporter, waitForWorkers, members, stop });
   await Promise.all([uploadRunFolder(job), job.mlflow?.close(report.complete ? 'FINISHED' : 'KILLED')]);
   const location = { directory: job.mirror?.url ?? directory.path, page };
   reporter.report(report, location.directory, page);

@@ -4,6 +4,7 @@ import { duration, replaceFile } from '@circlet/common';
 import { rmSync } from '@circlet/common/internal/files';
 import { OWN_GROUP } from '@circlet/common/system';
 import { gpuEnvironment } from '@circlet/tensorflow/hardware';
+import type { MembershipState } from '../membership/state.ts';
 import type { Report } from '../output/report.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { lacksSummary, SUMMARY_FILE } from '../report/summary-file.ts';
@@ -21,8 +22,8 @@ export interface FinalReportOptions {
   readonly reporter: Reporter;
   /** Resolves when this host's workers have exited and freed their memory and GPUs. */
   readonly waitForWorkers: () => Promise<void>;
-  /** The slots of the workers that have trained to the end, whose GPUs are known to work. */
-  readonly finishedSlots: readonly number[];
+  /** The run's last workers. Those with a rank have trained to the end, so their GPUs are known to work. */
+  readonly members: MembershipState['members'];
   /** When this is aborted, the report is written without its slow plots. */
   readonly stop: AbortSignal;
 }
@@ -33,11 +34,12 @@ export async function writeFinalReport(
   job: Pick<JobOptions, 'recipe' | 'numWorkers' | 'local' | 'plugins' | 'skipEmbeddings'>,
   options: FinalReportOptions,
 ): Promise<string | null> {
-  const { folder, reporter } = options;
+  const { folder, reporter, members } = options;
+  const finishedSlots = members.filter(({ rank }) => rank >= 0).map((member) => member.join.slot);
   const isTrialRun = report.steps * job.recipe.batch.global < MIN_IMAGES_FOR_PLOTS;
   const hasHeldOutScores = report.complete && report.scores !== null;
   if (hasHeldOutScores && !isTrialRun && !job.skipEmbeddings && lacksSummary(folder))
-    await summarise(report, job, options);
+    await summarise(report, job, options, finishedSlots);
   // Rank 0 left the held-out embeddings in this file only for the summary above.
   rmSync(join(folder, EMBEDDINGS_FILE), { force: true });
   try {
@@ -59,7 +61,8 @@ export async function writeFinalReport(
 async function summarise(
   { trainSeconds }: Report,
   { numWorkers, local, plugins }: Pick<JobOptions, 'numWorkers' | 'local' | 'plugins'>,
-  { folder, reporter, waitForWorkers, finishedSlots, stop }: FinalReportOptions,
+  { folder, reporter, waitForWorkers, stop }: FinalReportOptions,
+  finishedSlots: readonly number[],
 ): Promise<void> {
   // `local` is null under `circlet serve`, where this host runs no workers and may lack the data and TensorFlow.
   if (local === null) return;

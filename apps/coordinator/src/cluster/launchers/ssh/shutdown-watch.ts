@@ -16,7 +16,10 @@ export interface ShutdownWatch extends Disposable {
  * `systemctl` may no longer reach systemd. Only then does a SIGHUP with the SIGTERM decide: logind gives each login
  * `SendSIGHUP=yes`, but a terminal whose first process exits sends SIGHUP too. See systemctl(1) and systemd.kill(5).
  */
-export function watchForShutdown(emitter: Pick<NodeJS.Process, 'on' | 'off'> = process): ShutdownWatch {
+export function watchForShutdown(
+  emitter: Pick<NodeJS.Process, 'on' | 'off'> = process,
+  sameKillMs: number = SAME_KILL_MS,
+): ShutdownWatch {
   const lastMs = { SIGINT: -Infinity, SIGHUP: -Infinity, SIGTERM: -Infinity };
   const signals = Object.keys(lastMs) as (keyof typeof lastMs)[];
   const note = (signal: keyof typeof lastMs): void => void (lastMs[signal] = performance.now());
@@ -24,16 +27,16 @@ export function watchForShutdown(emitter: Pick<NodeJS.Process, 'on' | 'off'> = p
   return {
     async isShutdown() {
       // Only a person presses Ctrl-C. Nx passes it on as SIGTERM too.
-      if (performance.now() - lastMs.SIGINT < SAME_KILL_MS) return false;
+      if (performance.now() - lastMs.SIGINT < sameKillMs) return false;
       const session = process.env['XDG_SESSION_ID'];
       const [system, login] = await Promise.all([
         systemctl('is-system-running'),
         session === undefined ? null : systemctl('is-active', `session-${session}.scope`),
-        sleep(SAME_KILL_MS),
+        sleep(sameKillMs),
       ]);
       if (system === 'stopping' || login === 'deactivating') return true;
       const isUnreachable = system === '' || system === 'unknown';
-      return isUnreachable && Math.abs(lastMs.SIGHUP - lastMs.SIGTERM) < SAME_KILL_MS;
+      return isUnreachable && Math.abs(lastMs.SIGHUP - lastMs.SIGTERM) < sameKillMs;
     },
     [Symbol.dispose]: () => signals.forEach((signal) => emitter.off(signal, note)),
   };

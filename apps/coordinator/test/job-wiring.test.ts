@@ -1,0 +1,230 @@
+// Follows the flags of `launch` and `train` into a real job, in this process. Only the workers' processes are replaced.
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { writeCheckpoint } from '@circlet/checkpoint';
+import { CIRCLET_VERSION } from '@circlet/common';
+import { formatRecipe, parseRecipe } from '@circlet/recipe';
+import { locateRuntime } from '@circlet/tensorflow';
+import { fakeNvidiaSmi, listing } from '@circlet/testing/fake-nvidia-smi';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { freePort } from '@circlet/testing/free-port';
+import { naming, usageError } from '@circlet/testing/matchers';
+import { readPolicyOf } from '@circlet/testing/read-policy';
+import { beforeEach, expect, it, vi } from 'vitest';
+import { parseOptions, parserOf } from '../src/cli/command.ts';
+import { loadCommand } from '../src/cli/commands.ts';
+import { prepare } from '../src/cli/commands/prepare.ts';
+import { readState } from '../src/cluster/failover/state-file.ts';
+import * as stepTime from '../src/cluster/health/step-time/watch-step-time.ts';
+import * as taskGroups from '../src/cluster/launchers/task-group.ts';
+import * as workerProcesses from '../src/cluster/processes/worker-processes.ts';
+import { resumePoint } from '../src/cluster/settings/resume-point.ts';
+import * as metrics from '../src/cluster/telemetry/metrics.ts';
+import * as tracking from '../src/cluster/telemetry/mlflow/track-run.ts';
+import * as autoRecipe from '../src/operations/auto-recipe/choose-recipe.ts';
+import { launch } from '../src/operations/launch.ts';
+import type { LaunchFlags } from '../src/operations/resolve-launch.ts';
+import { train } from '../src/operations/train.ts';
+import { queryIndex } from '../src/operations/use-index.ts';
+
+const TWO_GPUS = listing(['GPU-a', 'GPU-b']);
+const DEAD_DRIVER = 'echo "Failed to initialize NVML: Driver/library version mismatch"; exit 18';
+const ONE_DEAD_GPU = `case "$*" in *--id=0) ${listing(['GPU-a'])};; *--id=2) echo No devices were found; exit 6;;
+  *) echo Unable to determine the device handle; exit 255;; esac`;
+
+let root = '';
+let setDriver: (script: string) => void;
+/** The options of each start of workers. */
+let started: workerProcesses.WorkerProcessesOptions[];
+const at = (...names: string[]) => join(root, ...names);
+const runJson = (run: string) => JSON.parse(readFileSync(at(run, 'run.json'), 'utf8')) as object;
+
+const recipeText = (more = '') => `name: tiny
+model: { backbone: iresnet, depth: 10, width: 0.0625, inputShape: [16, 16, 1], embeddingDimension: 8 }
+losses: [{ kind: pair-circle, gamma: 32, margin: 0.25 }]
+data: { source: ${at('photos')} }
+batch: { global: 16 }
+optimizer: { kind: sgd, learningRate: 0.01 }
+precision: fp32
+epochs: 9
+${more}`;
+
+beforeEach(async () => {
+  const [folder, smi] = [await temporaryFolder(), fakeNvidiaSmi('')];
+  [root, started] = [folder.path, []];
+  setDriver = (script) => writeFileSync(join(smi.path, 'nvidia-smi'), `#!/bin/sh\n${script}\n`);
+  setDriver(TWO_GPUS);
+  // The named TensorFlow keeps a run from downloading the build for GPUs.
+  vi.stubEnv('CIRCLET_TENSORFLOW_DIR', locateRuntime(undefined, { forCpu: true }).directory);
+  vi.stubEnv('PATH', smi.path).stubEnv('CUDA_VISIBLE_DEVICES', undefined);
+  vi.spyOn(workerProcesses, 'startWorkers').mockImplementation((options) => {
+    started.push(options);
+    return { started: [], restart: vi.fn(), ended: () => Promise.resolve(), kill: vi.fn(), placeOf: vi.fn() };
+  });
+  for (let item = 0; item < 48; item++) {
+    mkdirSync(at('photos', `c${item >> 2}`), { recursive: true });
+    writeFileSync(at('photos', `c${item >> 2}`, `${item}.pgm`), `P5\n1 1\n255\n${String.fromCharCode(65 + item)}`);
+  }
+  writeFileSync(at('tiny.yaml'), recipeText());
+  return async () => {
+    vi.unstubAllEnvs().restoreAllMocks();
+    smi[Symbol.dispose]();
+    await folder[Symbol.asyncDispose]();
+  };
+});
+
+async function withDefaults(name: string, flags: object, args: string[] = []) {
+  const command = await loadCommand(name);
+  return { ...parseOptions<object>(parserOf(name, command), command, args), ...flags } as never;
+}
+
+/** Starts a command, which runs until it is disposed of. `said` has the texts of its log. */
+function start(flags: Partial<LaunchFlags>, command: 'launch' | 'train' = 'launch') {
+  const [stop, said] = [new AbortController(), [] as string[]];
+  const emit = (_event: string, { text = '' }: { text?: string }) => void said.push(text);
+  const caller = { signal: stop.signal, handlesSignals: false, emit };
+  const ended = withDefaults(command, { runs: at('runs'), runDir: at('run'), ...flags }).then((all) =>
+    command === 'launch' ? launch(all, 'launch', caller) : train(all, caller),
+  );
+  const settled = ended.catch((error: unknown) => error);
+  const until = async (isTrue: () => boolean) => {
+    await Promise.race([ended, vi.waitUntil(isTrue, { timeout: 120_000, interval: 10 })]);
+    expect(isTrue(), said.join('\n')).toBe(true);
+  };
+  return { said, ended, until, [Symbol.asyncDispose]: async () => void (stop.abort('over'), await settled) };
+}
+
+/** Writes a stopped run with checkpoints of the steps 10 and 20. */
+async function stoppedRun(facts: object, more = '') {
+  const recipe = formatRecipe(parseRecipe(recipeText(more)));
+  for (const step of [10, 20]) {
+    const state = { step, epoch: 1, recipe, sampler: { step }, random: {}, metadata: {} };
+    await writeCheckpoint(at('parent/checkpoints'), { ...state, model: new Map(), optimizer: new Map() });
+  }
+  writeFileSync(at('parent/recipe.yaml'), recipe);
+  writeFileSync(at('parent/run.json'), JSON.stringify(facts));
+}
+
+it('remembers the workers that a resume has no GPUs for, and the run from which it is forked', async () => {
+  await stoppedRun({ workers: 4 });
+  const [trackRun, watch] = [vi.spyOn(tracking, 'trackRun'), vi.spyOn(stepTime, 'watchStepTime')];
+  const created = vi.spyOn(metrics, 'coordinatorMetrics');
+  await using job = start({ resume: at('parent/checkpoints/step-000010') });
+  await job.until(() => started.length > 0);
+  const origin = { forkedFrom: at('parent'), forkedAtStep: 10 };
+  expect.soft(runJson('run')).toMatchObject({ workers: 2, wantedWorkers: 4, ...origin });
+
+  const [tracked] = trackRun.mock.calls[0]!;
+  expect.soft(tracked).toMatchObject({ lineage: origin, codeHash: naming(/\w/) });
+  tracked.onFork?.({ forkedFrom: 'other', forkedAtStep: 3 });
+  expect.soft(runJson('run')).toMatchObject({ forkedFrom: 'other', forkedAtStep: 3 });
+
+  watch.mock.calls[0]![0].onBacklog(0.5);
+  const { registry } = created.mock.results[0]!.value as metrics.CoordinatorMetrics;
+  expect.soft(await registry.metrics()).toMatch(/^circlet_link_backlog_ratio\S* 0.5$/m);
+});
+
+it('keeps fewer workers than GPUs and says so, and reads what an earlier job has remembered', async () => {
+  const remembered = { forkedFrom: 'grandparent', forkedAtStep: 5 };
+  await stoppedRun({ workers: 1, ...remembered });
+  await using job = start({ resume: at('parent/checkpoints/latest') });
+  await job.until(() => started.length > 0);
+  expect.soft(job.said).toContainEqual(naming('--workers=2'));
+  expect.soft(runJson('run')).toMatchObject({ workers: 1, resumedFrom: naming('step-000020'), ...remembered });
+  writeFileSync(at('parent/run.json'), JSON.stringify({ workers: 1, wantedWorkers: 2 }));
+  expect.soft(resumePoint(at('parent'), root).wantedWorkers).toBe(2);
+});
+
+it('gives a new run the common sample, and says how it differs from the run whose recipe it takes', async () => {
+  await stoppedRun({}, 'seed: 2\nvalidation: { maxImages: { test: 12 } }\npluginsHash: 0123456789abcdef');
+  await using job = start({ recipe: at('parent/recipe.yaml') });
+  await job.until(() => started.length > 0);
+  expect.soft(readFileSync(at('run/recipe.yaml'), 'utf8')).toContain('sampleSeed: 1');
+  expect.soft(job.said).toContainEqual(naming('validation.sampleSeed=2'));
+  expect.soft(job.said).toContainEqual(naming('pluginsHash'));
+});
+
+it('refuses micro-batches of one image before it starts a worker', async () => {
+  await using job = start({ recipe: at('tiny.yaml'), set: ['batch.global=2', 'data.sampler=shuffled'] });
+  await expect(job.until(() => started.length > 0)).rejects.toThrow(usageError('single image'));
+});
+
+/** Starts a job of two tasks. The driver of the second is dead. */
+async function withDeadDriver(flags: Partial<LaunchFlags>, visible?: string) {
+  const job = { recipe: at('tiny.yaml'), nodes: 2, rendezvous: `127.0.0.1:${await freePort()}`, ...flags };
+  const leader = start({ ...job, nodeRank: 0 });
+  await leader.until(() => leader.said.some((text) => text.includes('waits for the others')));
+  setDriver(DEAD_DRIVER);
+  vi.stubEnv('CUDA_VISIBLE_DEVICES', visible);
+  const follower = start({ ...job, nodeRank: 1 });
+  return {
+    leader,
+    follower,
+    [Symbol.asyncDispose]: async () =>
+      void (await Promise.all([leader, follower].map((task) => task[Symbol.asyncDispose]()))),
+  };
+}
+
+it('counts a task with a dead driver as missing, and gives its GPUs workers once they answer', async () => {
+  const taskGroup = vi.spyOn(taskGroups, 'taskGroup');
+  const inJob = vi
+    .spyOn(tracking, 'trackRun')
+    .mockImplementation(() => (setDriver(listing(['GPU-c', 'GPU-d', 'GPU-e'])), null));
+  await using tasks = await withDeadDriver({});
+  await tasks.leader.until(() => inJob.mock.calls.length > 0 && started.length > 2);
+  expect.soft(started.at(-1)).toMatchObject({ numWorkers: 3, gpus: ['0', '1', '2'] });
+  expect.soft(tasks.leader.said).toContainEqual(naming('task 1', 'cannot be counted'));
+  expect.soft(tasks.follower.said).toContainEqual(naming('waits for its GPUs'));
+  const { settings } = readState(at('run'), CIRCLET_VERSION).state.membership;
+  expect.soft(settings).toMatchObject({ numWorkers: 2, absentWorkers: { length: 1 } });
+  expect.soft(settings.maxWorkers).toBeGreaterThanOrEqual(5);
+  // The leader can ask its own driver again too.
+  expect.soft(await taskGroup.mock.calls[0]![1].offerAgain?.()).toMatchObject({ rank: 0, gpus: { length: 3 } });
+});
+
+it("plans with the GPUs that a dead driver's task was given by name", async () => {
+  await using tasks = await withDeadDriver({}, '0,1');
+  await tasks.leader.until(() => started.length > 0);
+  expect(runJson('run')).toMatchObject({ workers: 4 });
+});
+
+it('blames the node if the other tasks have fewer GPUs than --min-workers', async () => {
+  await using tasks = await withDeadDriver({ minWorkers: 3 });
+  await expect(tasks.leader.until(() => started.length > 0)).rejects.toMatchObject({
+    code: 'CIRCLET_COORDINATOR_NODE_FAULT',
+  });
+});
+
+it('lets train count a dead GPU, when it chooses a recipe and when it is restarted', async () => {
+  setDriver(ONE_DEAD_GPU);
+  const chosen = new Error('chosen');
+  const chooseRecipe = vi.spyOn(autoRecipe, 'chooseRecipe').mockImplementation(() => {
+    throw chosen;
+  });
+  await expect(start({ data: at('photos'), check: true }, 'train').ended).rejects.toBe(chosen);
+  expect.soft(chooseRecipe.mock.calls[0]![0]).toMatchObject({ numGpus: 2 });
+
+  await stoppedRun({ workers: 2, chosenWith: '' });
+  await using job = start({ data: at('photos'), runDir: at('parent'), nodes: 1, nodeRank: 0 }, 'train');
+  await job.until(() => started.length > 0);
+  expect.soft(started[0]).toMatchObject({ numWorkers: 2 });
+});
+
+it('gives each command the patience with unreadable images that the manual lists', async () => {
+  const data = at('photos');
+  using _stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  // The missing detector would end a command that sets its patience too late.
+  const preparing = async () =>
+    await prepare(
+      await withDefaults('prepare', { faces: true, detector: at('none.onnx') }, [
+        `--data=${data}`,
+        `--out=${at('set')}`,
+      ]),
+    );
+  expect.soft(await readPolicyOf(preparing)).toEqual({ patience: Infinity });
+  expect
+    .soft(await readPolicyOf(() => start({ data, check: true }, 'train').ended))
+    .toEqual({ patience: 1, limit: Infinity });
+  const identifying = () => queryIndex([data], { index: at('index') } as never, { onLine: vi.fn() } as never, vi.fn());
+  expect.soft(await readPolicyOf(identifying)).toMatchObject({ patience: 5 });
+});
