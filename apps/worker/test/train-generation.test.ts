@@ -16,6 +16,7 @@ import { openTrainingData } from '@circlet/training/loader';
 import { failure, naming } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ShareUnsupported } from '../src/errors.ts';
+import * as testWeights from '../src/probe/test-weights.ts';
 import { totalsOf } from '../src/telemetry/send-totals.ts';
 import { imageFolder, type Rank, twoWorkers, useWorkers } from './support/generation.ts';
 
@@ -185,9 +186,14 @@ it('ends only the generation if the model fails on a share other than the planne
 it("sketches the first step of each rank in doctor's runs, and estimates a step's memory", async () => {
   const run = twoWorkers();
   vi.stubEnv('CIRCLET_DOCTOR_RUN', run.runDirectory);
-  onTestFinished(() => void vi.unstubAllEnvs());
+  onTestFinished(() => void vi.unstubAllEnvs().restoreAllMocks());
+  // These change the weights of the recipe's network, which the linear one lacks.
+  const changes = (['varyConstants', 'shiftBatchNorms', 'jitterWeights'] as const).map((name) =>
+    vi.spyOn(testWeights, name).mockResolvedValue(undefined),
+  );
   run.ranks[0].requests = () => ({ stop: true });
   expect(await run.train()).toMatchObject([{ step: 1 }, { step: 1 }]);
+  for (const change of changes) expect(change).toHaveBeenCalledTimes(2);
   for (const { rank, trainer } of run.ranks) {
     expect(JSON.parse(readFileSync(join(run.runDirectory, `sketch-${rank}.json`), 'utf8'))).toMatchObject({
       tensors: expect.arrayContaining(
