@@ -1,6 +1,6 @@
 // Node loads this file into every process of a test (posing-gpu.ts). A process that was given a GPU then finds its CPU listed as one.
 import { writeFileSync } from 'node:fs';
-import { createRequire, register } from 'node:module';
+import { register } from 'node:module';
 import { join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 
@@ -39,7 +39,8 @@ const TENSORFLOW = {
 if (isMainThread && /^\d/.test(gpu)) {
   register(import.meta.url);
   process.env.CIRCLET_COPY_HOST_VIEWS = '1';
-  const koffi = createRequire(import.meta.url)('koffi');
+  // `require` would give a copy of the object that the TensorFlow package imports.
+  const { default: koffi } = await import('koffi');
   const loadLibrary = koffi.load;
   koffi.load = (path, ...options) => {
     if (path?.startsWith('libcud'))

@@ -19,6 +19,7 @@ import * as stepTime from '../src/cluster/health/step-time/watch-step-time.ts';
 import * as taskGroups from '../src/cluster/launchers/task-group.ts';
 import * as workerProcesses from '../src/cluster/processes/worker-processes.ts';
 import { resumePoint } from '../src/cluster/settings/resume-point.ts';
+import * as downloads from '../src/cluster/storage/download-run.ts';
 import * as metrics from '../src/cluster/telemetry/metrics.ts';
 import * as tracking from '../src/cluster/telemetry/mlflow/track-run.ts';
 import * as autoRecipe from '../src/operations/auto-recipe/choose-recipe.ts';
@@ -122,6 +123,15 @@ it('remembers the workers that a resume has no GPUs for, and the run from which 
   watch.mock.calls[0]![0].onBacklog(0.5);
   const { registry } = created.mock.results[0]!.value as metrics.CoordinatorMetrics;
   expect.soft(await registry.metrics()).toMatch(/^circlet_link_backlog_ratio\S* 0.5$/m);
+});
+
+it('names a parent in S3 by its URL, and knows from the bucket that it has a later step', async () => {
+  await stoppedRun({ workers: 2 });
+  const resumedBucket = { url: 's3://runs/parent', hasLaterStep: true };
+  vi.spyOn(downloads, 'withLocalRuns').mockImplementation((flags) => Promise.resolve({ ...flags, resumedBucket }));
+  await using job = start({ resume: at('parent') });
+  await job.until(() => started.length > 0);
+  expect(runJson('run')).toMatchObject({ forkedFrom: resumedBucket.url });
 });
 
 it('keeps fewer workers than GPUs and says so, and reads what an earlier job has remembered', async () => {

@@ -3,7 +3,7 @@ import { failure, usageError } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
 import { readRecipe } from '../src/cluster/settings/effective-recipe.ts';
 import { microBatchesFor, workerLimits } from '../src/cluster/settings/micro-batches.ts';
-import { assertBatchNormHasImages } from '../src/operations/batch-advice.ts';
+import { assertBatchNormHasImages, batchNormWarning } from '../src/operations/batch-advice.ts';
 
 const quickstart = readRecipe('emoji-quickstart');
 const batchOf = (global: number) => ({ 'batch.global': global, 'data.sampler': 'shuffled' });
@@ -28,6 +28,11 @@ it.each([
     assertBatchNormHasImages(recipe, { numWorkers: count, numShards: count }).catch((error: unknown) => error);
   expect(await check(3)).toEqual(fails ? usageError('--batch-size=6', '--workers=2') : undefined);
   expect(await check(2)).toBeUndefined();
+});
+
+it('warns of a micro-batch of one image', async () => {
+  const recipe = applyOverrides(quickstart, batchOf(5));
+  expect(await batchNormWarning(recipe, { numWorkers: 5, numShards: 5 })).toContain('--workers=2');
 });
 
 it('refuses more workers than samples', () => {

@@ -1,9 +1,12 @@
 import type { ImageBatch, ImageDataset, Item } from '@circlet/data';
+import { readsOf } from '@circlet/data/internal';
+import { memoryGroups } from '@circlet/collective';
 import { embedItems, engineSimilarity, scoreUnseen } from '@circlet/inference';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import { testRuntime } from '@circlet/testing/runtime';
 import * as tf from '@tensorflow/tfjs-core';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { embedOnAllRanks } from '../src/loop/evaluation.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 
 describe('embedItems', () => {
@@ -51,6 +54,23 @@ describe('embedItems', () => {
     await expect(embedItems(fakeTrainer(), load([], []), Int32Array.of(1), 1, { signal: ended })).rejects.toBe(reason);
   });
 });
+
+it.each([
+  ['a validation during training', false, 'test', []],
+  ['a final score', true, 'test', [[Infinity]]],
+  ['the final whitening', true, 'train', [[60]]],
+] as const)(
+  'raises the patience with unreadable images only for what is kept: %s',
+  async (_what, isFinal, name, calls) => {
+    const [dataset, items_N] = [{} as ImageDataset, Int32Array.of(0)];
+    using raise = vi.spyOn(readsOf(dataset), 'raisePatience');
+    const [group] = memoryGroups(1, { generation: 1 });
+    const context = { isFinal, group, trainer: {}, recipe: { model: {} }, link: { setPhase: vi.fn() } };
+    const embed = () => Promise.resolve({ items_N, embeddings_ND: new Float32Array(1) });
+    await embedOnAllRanks(context as never, { name, dataset, items: items_N }, embed);
+    expect(raise.mock.calls).toEqual(calls);
+  },
+);
 
 describe('engineSimilarity', () => {
   it('leaves nothing on the device when it is disposed of', async () => {

@@ -146,7 +146,17 @@ it.each(firstInTest(3, CASES))('trains unequal shares as one worker would: %s, %
   const byRank = DEALS[deal];
   const rounds = range(deal === 'one pass' ? -1 : -2, 0).map((index) => byRank.flatMap((own) => own.at(index) ?? []));
   const reference = normalizedIn(recipe.model.batchNorm === 'synchronised' ? rounds : byRank.flat());
-  const common = () => ({ engine: tensorflowEngine(testRuntime()), recipe, ...LENGTH });
+  const ordersOfPorts = new Set<unknown>();
+  const common = () => {
+    const engine = tensorflowEngine(testRuntime());
+    const original = engine.compile.bind(engine);
+    const compile: typeof engine.compile = (definition) => {
+      if (definition.ports && /^(?:gradients|training-embedding|batch-loss)/.test(definition.name))
+        ordersOfPorts.add(definition.portsInTraceOrder);
+      return original(definition);
+    };
+    return { engine: { ...engine, compile }, recipe, ...LENGTH };
+  };
   const shares = () => ({
     globalBatch: GLOBAL,
     plannedWorkers: 4,
@@ -166,6 +176,8 @@ it.each(firstInTest(3, CASES))('trains unequal shares as one worker would: %s, %
   const tolerance = recipe.precision === 'fp16' ? 2e-2 : 5e-4;
   try {
     expect(new Set(ranks.map(({ planHash }) => planHash)).size).toBe(1);
+    // Graphs of unequal depths would deadlock unless they started their collective ops in the order of tracing.
+    expect([...ordersOfPorts]).toEqual([true]);
     // The second step reads the memory that the first has filled.
     for (const _step of [0, 1]) {
       const expected = await step(alone, [range(0, GLOBAL)]);

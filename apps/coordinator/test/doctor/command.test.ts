@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
+import { runVariant } from '@circlet/diagnostics/internal';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { naming, usageError } from '@circlet/testing/matchers';
-import { afterAll, expect, it, vi } from 'vitest';
+import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { doctor, type DoctorFlags, type Probes } from '../../src/cli/commands/doctor.ts';
 
 const usual: DoctorFlags = { hosts: '2', patience: '60', runs: 'runs' };
@@ -90,4 +91,33 @@ it('opens the block for a bug report with FAILED if only the recipe fails', asyn
   const { code, printed } = await examine(2, PASSED, { recipe: 'mine' }, 'the loss is NaN');
   expect([code, printed]).toEqual([1, naming('doctor --gpus: FAILED')]);
   expect(printed).toMatch(/gpu recipe.*CUDA_VISIBLE_DEVICES/);
+});
+
+/** This runs before `launch`. It passes on what the process was given as its sketch, reports one step and exits. */
+const STAND_IN = `const { writeFileSync, writeSync } = await import('node:fs');
+const { CIRCLET_DOCTOR_RUN: folder, CIRCLET_HANG_TIMEOUT: hang } = process.env;
+writeFileSync(folder + '/sketch-0.json', JSON.stringify({ args: process.argv.join(' '), hang }));
+writeSync(1, JSON.stringify({ event: 'step', step: 0, totalSteps: 1 }) + '\\n');
+process.exit();`;
+
+it("asks a variant's run for sketches of an unfrozen backbone, with the variant's precision", async () => {
+  await using folder = await temporaryFolder();
+  vi.stubEnv('NODE_OPTIONS', `--import=data:text/javascript,${encodeURIComponent(STAND_IN)}`);
+  vi.stubEnv('CIRCLET_HANG_TIMEOUT', '1');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const settings = {
+    launchFlags: ['--set=precision=bf16'],
+    runs: folder.path,
+    gpu: null,
+    timeoutSeconds: 600,
+    maxSteps: 3,
+  };
+  const { sketches } = await runVariant(['--precision=fp32'], {
+    ...settings,
+    signal: new AbortController().signal,
+    onWarning: vi.fn(),
+  });
+  expect(sketches).toEqual([
+    { args: naming('--steps=3', 'freezeBackbone.steps=0', /precision=bf16.*--set=precision=fp32/), hang: '120' },
+  ]);
 });

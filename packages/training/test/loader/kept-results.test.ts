@@ -53,10 +53,12 @@ it("gives micro-batches of unequal sizes the teacher's embeddings of their own i
   const batches = [
     [5, 1, 2],
     [9, 7],
+    [3, 4],
   ].map((items) => ({ items: Int32Array.from(items) }));
   expect((await cache.addTo(batches as never)).map(({ teacher }) => [...teacher!])).toEqual([
     [5, 1, 2],
     [9, 7],
+    [3, 4],
   ]);
 });
 

@@ -120,7 +120,7 @@ export async function summarise(options: SummariseOptions): Promise<void> {
     rawPixels: rawPixels === null ? null : await scoresOf(rawPixels.embedded(), valuesPerImage),
     map: await imageMap(plotted),
     gallery: await gallery(plotted, labels, similarityBlock),
-    ...(readsOf(fullDataset).lastSkip() !== undefined && { lacksImages: true }),
+    lacksImages: readsOf(fullDataset).lastSkip() !== undefined,
     seconds: (performance.now() - begun) / 1000,
   };
   replaceOutput(out, `${JSON.stringify(summary)}\n`);
