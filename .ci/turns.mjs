@@ -226,7 +226,7 @@ const GROUPS = {
       ...['vit', 'compression/*', 'engines', 'unlike-workers', 'recompute', 'keep-activations', 'estimate-memory'].map(
         (name) => `packages/training/test/${name}.long.*`,
       ),
-      ...['test/precision/*', 'test/twin/twin.*', 'test/onnx/node-tests.*'],
+      ...['test/precision/*', 'test/twin/twin.*', 'test/onnx/node-tests.*', 'packages/loss/test/browser.long.*'],
     ],
     code: ['training', 'backbone', 'loss', 'runtime/ops', 'runtime/tensorflow'].map((name) => `packages/${name}/src`),
   },

@@ -7,6 +7,7 @@ import { checkedLabels, labelTensor } from './inputs.ts';
 import { labelsOfTargets } from './layers-targets.ts';
 import { throwIfAny } from './option-checks.ts';
 import { pairMasks } from './pairs.ts';
+import { readValues } from './read-values.ts';
 
 // Shapes: B = samples, D = embedding dimension.
 
@@ -16,14 +17,19 @@ import { pairMasks } from './pairs.ts';
  *
  * It reads the embeddings, and compares all pairs in plain JavaScript, so its memory does not grow with B².
  *
- * @throws LossInputError
+ * @returns The recall, or NaN if an embedding is not finite.
+ * @throws LossInputError, also if a lost GPU cannot be read
  * @example
  * recallAt1(embeddings, labels); // => 1
  */
 export function recallAt1(embeddings: AnyTensor, labels: Labels): number {
   const embeddings_BD = embeddings as tf.Tensor2D;
-  const classes = tf.tidy(() => checkedLabels('recallAt1', 'embeddings', embeddings_BD, labels).arraySync());
-  const rows = embeddings_BD.arraySync();
+  const classes = tf.tidy(() =>
+    readValues('recallAt1', 'labels', checkedLabels('recallAt1', 'embeddings', embeddings_BD, labels)),
+  );
+  const values = readValues('recallAt1', 'embeddings', embeddings_BD);
+  if (!values.every(Number.isFinite)) return NaN;
+  const rows = tf.util.toNestedArray(embeddings_BD.shape, values) as number[][];
   const norms = rows.map((row) => Math.sqrt(dot(row, row)));
   const isHit = (row: number[], query: number): boolean => {
     let [nearestPositive, nearestNegative] = [-Infinity, -Infinity];
@@ -75,6 +81,8 @@ export function layersAccuracy(
         loss.kind === 'class'
           ? tf.equal(tf.floorDiv(tf.argMax(outputs, 1), tf.scalar(loss.weightsPerClass, 'int32')), labels_B)
           : isNearestPositive(outputs as tf.Tensor2D, labels_B, inputsOnTape(labels_B.size));
+      // tfjs reads the result later, and would take a lost device's zeros for a score.
+      readValues('layersAccuracy', 'outputs', isRight_B);
       return tf.cast(isRight_B as tf.Tensor1D, 'float32');
     });
   return callable(accuracy, { name: 'acc' });

@@ -3,7 +3,7 @@ import type { MemoryLoss, ShardableLoss } from './contract.ts';
 import { detached, withGradient } from './custom-gradient.ts';
 import { batchCosines } from './distances.ts';
 import type { Exponents } from './exponents.ts';
-import { EXCLUDED, logSumExp, softplus } from './log-sum-exp.ts';
+import { logSumExp, maskOffset, softplus } from './log-sum-exp.ts';
 import { marginSoftmax } from './margin-softmax.ts';
 import { normalizeMemory } from './memory.ts';
 import { minePairs, miningProblems, miningWithDefaults, type PairMining } from './mining.ts';
@@ -180,9 +180,9 @@ export function pairLevel(
           softplus(tf.add(overAnchors(positiveLogSum_B), overAnchors(negativeLogSum_B)));
 
     // The rest is a statistic. A negative is separated if its logit plus that of the anchor's hardest positive is below
-    // 0. Subtracting the huge `EXCLUDED` keeps all but the positives out of the maximum.
+    // 0. Subtracting the huge offset keeps all but the positives out of the maximum.
     const hardest_B1 = tf.max(
-      tf.sub(detached(positiveLogits_BR), tf.mul(tf.sub(1, masks.positive_BR), EXCLUDED)),
+      tf.sub(detached(positiveLogits_BR), tf.mul(tf.sub(1, masks.positive_BR), maskOffset())),
       1,
       true,
     );

@@ -1,7 +1,7 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { detached, withGradient } from './custom-gradient.ts';
 import { positivePart } from './hinge.ts';
-import { EXCLUDED } from './log-sum-exp.ts';
+import { maskOffset } from './log-sum-exp.ts';
 import type { NormalizedMemory } from './memory.ts';
 import { unitRows } from './unit-vectors.ts';
 
@@ -59,7 +59,7 @@ function root(squared_BR: tf.Tensor2D): tf.Tensor2D {
 /** Returns the maximum over the last axis among entries with mask 1, or −1e30 without any. Ties share the gradient. */
 export function maskedMax(x: tf.Tensor, mask: tf.Tensor): tf.Tensor {
   return withGradient([x], () => {
-    const kept = tf.sub(x, tf.mul(tf.sub(1, mask), EXCLUDED));
+    const kept = tf.sub(x, tf.mul(tf.sub(1, mask), maskOffset()));
     const value = tf.max(kept, -1);
     const isMax = tf.mul(tf.cast(tf.equal(kept, tf.expandDims(value, -1)), 'float32'), mask);
     return {

@@ -1,4 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
+import { maskOffset } from './log-sum-exp.ts';
 import { positiveProblems, throwIfAny } from './option-checks.ts';
 import type { LossResult, PairLevelLoss } from './contract.ts';
 import { noGrad, detached } from './custom-gradient.ts';
@@ -89,7 +90,7 @@ function hardestPairs(losses_BR: tf.Tensor2D, mask_BR: tf.Tensor2D, fraction: nu
     const ranks_N = tf.range(1, masked_BR.size + 1);
     const k = tf.mul(tf.sum(upperMask_BR), fraction);
     const isTopK_N = tf.lessEqual(ranks_N, k);
-    const threshold = tf.min(tf.where(isTopK_N, descending_N, tf.fill(descending_N.shape, Infinity)));
+    const threshold = tf.min(tf.where(isTopK_N, descending_N, tf.fill(descending_N.shape, maskOffset())));
     const isHard_BR = tf.logicalAnd<tf.Tensor2D>(tf.greaterEqual(masked_BR, threshold), tf.greater(masked_BR, 0));
     return tf.cast(isHard_BR, 'float32');
   });

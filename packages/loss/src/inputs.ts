@@ -1,6 +1,7 @@
 import { backend, getBackend, type Tensor, type Tensor1D, type Tensor2D, tensor1d } from '@tensorflow/tfjs-core';
 import type { Labels } from './contract.ts';
 import { LossInputError } from './errors.ts';
+import { warnOfHalfTextures } from './webgl.ts';
 
 /** `model.fit` calls a loss with the targets first and the outputs second, so the errors that this causes end with the hint. */
 const COMPILE_HINT = '. If you gave the loss to model.compile, wrap it in layersLoss(loss)';
@@ -121,6 +122,7 @@ export function checkMatrix(loss: string, name: string, matrix: Tensor2D): void 
   if (matrix.dtype !== 'float32') {
     throw new LossInputError(loss, name, `must be float32, got ${matrix.dtype}; cast it first${hint}`);
   }
+  warnOfHalfTextures(loss);
 }
 
 /**

@@ -3,6 +3,7 @@ import type { Labels } from './contract.ts';
 import { LossInputError } from './errors.ts';
 import { isFloat32Array, isTensor, labelTensor } from './inputs.ts';
 import { roundingProblem, warnOnce } from './label-warnings.ts';
+import { readValues } from './read-values.ts';
 
 // Shapes: N = samples, D = width of the model's output, K = 1 or D.
 
@@ -50,7 +51,7 @@ export function layersTargets(model: ModelOutputs, labels: Labels, output?: numb
 
 /** Returns the integer that each row repeats. One-hot rows would pass a shape check, and train on two classes. */
 export function labelsOfTargets(loss: string, targets_NK: tf.Tensor): ArrayLike<number> {
-  const values = targets_NK.dataSync();
+  const values = readValues(loss, 'labels', targets_NK);
   const width = targets_NK.size / (targets_NK.shape[0] ?? 1);
   const firstOfRow = (at: number): number | undefined => values[at - (at % width)];
   const index = values.findIndex((value, at) => !Number.isInteger(value) || value !== firstOfRow(at));

@@ -1,11 +1,14 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { withGradient } from './custom-gradient.ts';
+import { hasHalfTextures, isWebGl } from './webgl.ts';
 
 /**
  * Subtracting this masks a logit out. It is finite, because −Infinity gives NaN for a fully masked row. It lies far
- * beyond every real logit (Circle loss at scale γ = 1024 reaches ±4032), and twice its value still fits in float32.
+ * beyond every real logit (Circle loss at scale γ = 1024 reaches ±4032), and twice its value still fits in the backend's floats.
  */
-export const EXCLUDED = 1e30;
+export function maskOffset(): number {
+  return hasHalfTextures() ? 2e4 : 1e30;
+}
 
 /**
  * Computes a masked `logsumexp` of each row of [N, K]. A fully masked row gives about −1e30, which a softplus turns
@@ -15,9 +18,11 @@ export const EXCLUDED = 1e30;
  */
 export function logSumExp(z_NK: tf.Tensor2D, excluded_NK?: tf.Tensor2D): tf.Tensor1D {
   return withGradient([z_NK], () => {
-    const kept_NK = excluded_NK === undefined ? z_NK : tf.sub(z_NK, tf.mul(excluded_NK, EXCLUDED));
+    const kept_NK = excluded_NK === undefined ? z_NK : tf.sub(z_NK, tf.mul(excluded_NK, maskOffset()));
     const largest_N1 = tf.max(kept_NK, 1, true);
-    const terms_NK = tf.exp(tf.sub(kept_NK, largest_N1));
+    const shifted_NK = tf.sub(kept_NK, largest_N1);
+    // WebGL pads odd sizes, and computes on the padding too. An overflow there would make the gradient's product NaN.
+    const terms_NK = tf.exp(isWebGl() ? tf.minimum(shifted_NK, 0) : shifted_NK);
     const total_N1 = tf.sum(terms_NK, 1, true);
     return {
       value: tf.squeeze<tf.Tensor1D>(tf.add(largest_N1, tf.log(total_N1)), [1]),

@@ -5,7 +5,7 @@ import { maskedMax } from './distances.ts';
 import { noGrad, detached } from './custom-gradient.ts';
 import { LossInputError } from './errors.ts';
 import type { Exponents } from './exponents.ts';
-import { EXCLUDED, logSumExp, softplus } from './log-sum-exp.ts';
+import { logSumExp, maskOffset, softplus } from './log-sum-exp.ts';
 import { lossResult } from './result.ts';
 import { maxOverRanks, shardableLoss, sumOverRanks } from './shardable-loss.ts';
 
@@ -138,9 +138,9 @@ export function oneHotTargets(labels_B: tf.Tensor1D, firstClass: number, numColu
 
 /** Returns the maxima over all ranks: the target logit of the rank that holds the class, and the largest logsumexp. */
 function allReduceMaxima(local: Terms, oneHot_BC: tf.Tensor2D, inRange_B: tf.Tensor1D, shard: ClassShard): Terms {
-  // A rank without the sample's class sends −EXCLUDED, which stands for −∞.
+  // A rank without the sample's class sends a huge negative number, which stands for −∞.
   const holdsClass_B = tf.sum(oneHot_BC, 1);
-  const maskedTarget_B = tf.sub<tf.Tensor1D>(local.target_B, tf.mul(tf.sub(1, holdsClass_B), EXCLUDED));
+  const maskedTarget_B = tf.sub<tf.Tensor1D>(local.target_B, tf.mul(tf.sub(1, holdsClass_B), maskOffset()));
   const maxima = maxOverRanks(tf.concat1d([maskedTarget_B, local.logSumExp_B]), shard);
   const [maxTarget_B, logSumExp_B] = tf.split(maxima, 2) as [tf.Tensor1D, tf.Tensor1D];
   // No rank holds a label that is out of range, so its logit is reset to 0.

@@ -1,5 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { noGrad, withGradient } from './custom-gradient.ts';
+import { hasHalfTextures } from './webgl.ts';
 
 // The gradients here are written by hand with `withGradient`, which is like a `torch.autograd.Function`.
 // Shapes: B = samples, D = embedding dimension, C = classes.
@@ -81,5 +82,7 @@ function inverseNorms(x: tf.Tensor2D): { inverse: tf.Tensor2D; nonzero: tf.Tenso
 
 function squaredNorms(x: tf.Tensor2D): { squared: tf.Tensor; isZero: tf.Tensor } {
   const squared = tf.sum(tf.square(x), 1, true);
-  return { squared, isZero: tf.cast(tf.less(squared, SMALLEST_SQUARED_NORM), 'float32') };
+  // In 16 bits, the limit itself rounds to 0.
+  const isBelow = hasHalfTextures() ? tf.lessEqual : tf.less;
+  return { squared, isZero: tf.cast(isBelow(squared, SMALLEST_SQUARED_NORM), 'float32') };
 }

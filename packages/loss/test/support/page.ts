@@ -40,7 +40,7 @@ export async function pageIn(executablePath: string, folder: string): Promise<Se
     async outputOf(file) {
       const read = async (): Promise<string> => {
         await page.goto(`http://127.0.0.1:${(server.address() as AddressInfo).port}/${file}`, { timeout: 0 });
-        return (await page.locator('output', { hasNotText: 'training' }).textContent({ timeout: 0 })) ?? '';
+        return (await page.locator('output', { hasNotText: /^training$/ }).textContent({ timeout: 0 })) ?? '';
       };
       return Promise.race([read(), thrown]);
     },
