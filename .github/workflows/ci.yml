@@ -15,10 +15,11 @@ concurrency:
 
 jobs:
   run:
-    name: ${{ matrix.part }}
+    name: ${{ matrix.part }} on Node ${{ matrix.node }}
     strategy:
       fail-fast: false
       matrix:
+        node: [22]
         part:
           - checks
           - tests
@@ -57,11 +58,14 @@ jobs:
           - recognition
           - fine-tuning
           - numerics
+        include:
+          - { part: tests, node: 20 }
+          - { part: tests, node: 26 }
     runs-on: ubuntu-24.04
     # `.ci/tools` installs Debian's packages as root, on a system without systemd. The tests of several hosts need the
     # privilege to create network namespaces.
     container:
-      image: node:22-bookworm
+      image: node:${{ matrix.node }}-bookworm
       options: --privileged --init --shm-size=4g
     timeout-minutes: 90
     steps:

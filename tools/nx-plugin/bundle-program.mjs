@@ -19,7 +19,7 @@ const WORKSPACE_FILE =
  * modules.
  */
 const BANNER = `if (!process.getBuiltinModule) {
-  console.error('circlet needs Node 20 (from 20.19), 22 (from 22.13) or 24, this is ' + process.version + '; install one of them');
+  console.error('circlet needs Node 20 (from 20.19), 22 (from 22.13), 24 or 26, this is ' + process.version + '; install one of them');
   process.exit(2);
 }
 const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);`;

@@ -33,6 +33,7 @@ const lines = (facts: MachineInfo, isTensorflowThere = true): string[] =>
 describe('machineFindings', () => {
   it('passes a healthy machine', () => {
     expect(lines(well)).toEqual([]);
+    expect(lines({ ...well, node: 'v26.10.0' })).toEqual([]);
     expect(machineFindings(well, true)).toContainEqual({
       check: 'processor',
       severity: 'ok',
