@@ -40,6 +40,7 @@ const EXPLAINED = [
   'processor_config.json',
   'open_clip_config.json',
   'preprocess_cfg.json',
+  'pnpm-workspace.yaml',
 ];
 
 const ENDING = '\\.(?:ts|js|mjs|json|jsonl|yaml|proto|py|md)';

@@ -58,11 +58,11 @@ describe('an installation', { timeout: MINUTES_20 }, () => {
   beforeAll(() => run(place.path, 'git', 'clone', '--quiet', workspace, clone));
   afterAll(() => place[Symbol.dispose]());
 
-  async function worksFrom(name: string, source: string) {
+  async function worksFrom(name: string, ...source: string[]) {
     const project = join(place.path, name);
     mkdirSync(project);
     writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
-    await run(project, 'npm', 'install', source);
+    await run(project, 'npm', 'install', ...source);
     expect(existsSync(join(project, 'node_modules/@tensorflow/tfjs-node-gpu'))).toBe(false);
     const circlet = (...args: string[]) => run(project, 'npx', '--no', 'circlet', ...args);
     expect(await circlet('help', 'join', 'install')).toMatch(
@@ -134,5 +134,5 @@ describe('an installation', { timeout: MINUTES_20 }, () => {
     await worksFrom('from-tarball', join(clone, tarballs[0] ?? ''));
   });
 
-  it('works from a git URL', () => worksFrom('from-git', `git+file://${clone}`));
+  it('works from a git URL', () => worksFrom('from-git', '--allow-git=root', `git+file://${clone}`));
 });

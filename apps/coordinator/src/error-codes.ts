@@ -410,8 +410,9 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     remedy: 'Check the URL and the server, or install what the message names.',
   },
   CIRCLET_LOSS_INPUT: {
-    cause: 'The shapes of the embeddings, logits or labels do not match.',
-    remedy: 'Pass a matrix with one row per sample, and one int32 label per sample.',
+    cause: 'The shapes of the embeddings, logits or labels do not match, or a lost GPU cannot return their values.',
+    remedy:
+      'Pass a matrix with one row per sample, and one int32 label per sample. If the GPU is lost, reload the page.',
   },
   CIRCLET_LOSS_OPTIONS: {
     cause: 'An option of a loss is out of range.',
@@ -428,6 +429,10 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   CIRCLET_MODEL_CRASHED: {
     cause: 'The process of `loadModel` ended while it loaded the model, or twice during one call.',
     remedy: 'Check the free memory, and lower `maxBatch`. The next call starts another process.',
+  },
+  CIRCLET_NEEDS_NODE: {
+    cause: 'Bun or Deno ran a command or a function that needs TensorFlow or ZeroMQ.',
+    remedy: 'Run the program with Node.js.',
   },
   CIRCLET_OPS_INPUT: {
     cause: 'An op received inputs that it does not support.',

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { CIRCLET_VERSION, errorText, EXIT, resetSignals } from '@circlet/common';
-import { withSourceStack } from '@circlet/common/internal';
+import { assertNode, withSourceStack } from '@circlet/common/internal';
 import { fitAddressSpace, withLimits } from '@circlet/common/system';
 import { parseOptions, parserOf } from './cli/command.ts';
 import { recordResumeCommand } from './cli/record-resume-command.ts';
@@ -34,6 +34,7 @@ async function main([name = 'help', ...args]: readonly string[]): Promise<number
     await printHelp((name === 'help' ? args : [name]).filter((arg) => !arg.startsWith('-')));
     return EXIT.OK;
   }
+  assertNode(`circlet ${name}`);
   for (const note of acceptCaches(process.env)) process.stderr.write(`${note}\n`);
   const command = await loadCommand(name);
   const parser = parserOf(name, command);

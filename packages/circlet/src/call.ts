@@ -23,7 +23,10 @@ export interface ImageProgress {
 }
 
 /** Plugin files import this package in every process, so the coordinator's libraries are loaded only when a function needs them. */
-export const loadCore = (): Promise<typeof Core> => import('@circlet/coordinator');
+export async function loadCore(): Promise<typeof Core> {
+  (await import('@circlet/common/internal')).assertNode('Training or running a model');
+  return import('@circlet/coordinator');
+}
 
 /** Checks a call's options against the flags of its command, and returns them with their defaults. */
 export async function optionsOf<Options>(

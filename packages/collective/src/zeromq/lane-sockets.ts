@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { availableParallelism } from 'node:os';
-import { listenOnFreePort, warnOfUnknownOptions } from '@circlet/common/internal';
+import { assertNode, listenOnFreePort, warnOfUnknownOptions } from '@circlet/common/internal';
 import { HAS_ABSTRACT_SOCKETS } from '@circlet/common/system';
 import { tcpAddress } from '@circlet/protocol';
 import { type ConnectionWatch, heartbeat, watchConnections } from '@circlet/security';
@@ -82,6 +82,7 @@ export interface BindOptions {
  * const { endpoints } = await bindLanes();
  */
 export async function bindLanes(options: BindOptions = {}): Promise<BoundLanes> {
+  assertNode('A process group');
   const { host, maxFrameBytes = MAX_FRAME_BYTES, sharedMemory = true, peerTimeoutMs = PEER_TIMEOUT_MS } = options;
   const { maxStreams = Math.min(4, Math.max(1, Math.floor(availableParallelism() / 4))) } = options;
   const { security, ports } = options;

@@ -118,8 +118,9 @@ function waitForExit(child: ChildProcess): Promise<string> {
 
 function keepAlive(child: ChildProcess, enabled: boolean): void {
   const stderr = child.stderr as (NodeJS.ReadableStream & { ref(): void; unref(): void }) | null;
+  // Under Bun, not all of these handles have the two methods.
   for (const handle of [child, child.channel, stderr]) {
-    if (enabled) handle?.ref();
-    else handle?.unref();
+    if (enabled) handle?.ref?.();
+    else handle?.unref?.();
   }
 }
