@@ -52,7 +52,9 @@ it('processes and threads work under node --watch', async () => {
 });
 
 it("a package's lint rules refuse what breaks in another realm or under node --watch", async () => {
-  const { rules } = await new ESLint({ cwd: workspace }).calculateConfigForFile('packages/data/src/index.ts');
+  const { rules } = (await new ESLint({ cwd: workspace }).calculateConfigForFile(
+    'packages/data/src/index.ts',
+  )) as Required<Linter.Config>;
   const config = { rules: { 'no-restricted-syntax': rules['no-restricted-syntax'] } };
   const refused = [
     ...['Float32Array', 'BigInt64Array', 'ArrayBuffer', 'URL', 'Blob', 'Error'].map((name) => `x instanceof ${name}`),

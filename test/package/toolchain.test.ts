@@ -19,7 +19,7 @@ describe.each(['Bun', 'Deno'])('under %s', (runtime) => {
     onTestFinished(() => void delete process.versions[key]);
     await expect(call()).rejects.toMatchObject({
       code: 'CIRCLET_NEEDS_NODE',
-      message: expect.stringContaining(runtime),
+      message: expect.stringContaining(runtime) as string,
     });
   });
 });
@@ -36,6 +36,8 @@ it('an index takes vectors from another realm', async () => {
   const model = { sha256: 'a'.repeat(64), dimension: 2, embed: () => Promise.resolve([]) };
   await using folder = await temporaryFolder();
   await using index = await openIndex(`${folder.path}/index`, { model, onWarning() {} });
-  await index.add(runInNewContext('Float32Array.of(1, 0)'), { label: 'mug' });
-  expect(await index.search(runInNewContext('Float64Array.of(1, 0.1)'), { k: 1 })).toMatchObject([{ label: 'mug' }]);
+  await index.add(runInNewContext('Float32Array.of(1, 0)') as Float32Array, { label: 'mug' });
+  expect(await index.search(runInNewContext('Float64Array.of(1, 0.1)') as number[], { k: 1 })).toMatchObject([
+    { label: 'mug' },
+  ]);
 });

@@ -5,15 +5,15 @@ import { runNode, spawnNode, startThread } from '../src/node-children.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 
-const stdio = ['ignore', 'ignore', 'inherit', 'ipc'];
+const stdio: ['ignore', 'ignore', 'inherit', 'ipc'] = ['ignore', 'ignore', 'inherit', 'ipc'];
 
 it.each([
-  ['spawnNode', (args) => spawnNode(args, { stdio })],
-  ['spawnRecorded', (args) => spawnRecorded(process.execPath, args, { stdio })],
+  ['spawnNode', (args: string[]) => spawnNode(args, { stdio })],
+  ['spawnRecorded', (args: string[]) => spawnRecorded(process.execPath, args, { stdio })],
 ])('a child of %s sends only its own messages under node --watch', async (_name, start) => {
   vi.stubEnv('WATCH_REPORT_DEPENDENCIES', '1');
   const child = start(['-e', `import('data:text/javascript,').then(() => process.send('own'))`]);
-  const messages = [];
+  const messages: unknown[] = [];
   child.on('message', (message) => messages.push(message));
   await once(child, 'close');
   expect(messages).toEqual(['own']);
@@ -29,7 +29,7 @@ it("a thread's own messages are told from the imports that Node 26 reports", asy
   vi.stubEnv('NODE_OPTIONS', '--v8-pool-size=2');
   const posted = [{ 'watch:import': ['file:///a.js'] }, 0, { 'watch:require': ['/b.js'] }, { result: 1 }];
   const program = `import { parentPort, workerData } from 'node:worker_threads'; workerData.forEach((each) => parentPort.postMessage(each));`;
-  const messages = [];
+  const messages: unknown[] = [];
   await once(
     startThread(new URL(`data:text/javascript,${program}`), { workerData: posted }, (each) => messages.push(each)),
     'exit',

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { runInNewContext } from 'node:vm';
+import { runInNewContext, runInThisContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { isDeepEqual, isInstance, isPlainObject } from '../src/realms.ts';
 
@@ -11,13 +11,13 @@ const VALUES = [
 ];
 
 it.each(VALUES)('classifies %s from another realm as instanceof does within one', (source) => {
-  const [own, foreign] = [(0, eval)(source), runInNewContext(source)];
-  expect(CLASSES.map((type) => isInstance(foreign, type))).toEqual(CLASSES.map((type) => own instanceof type));
+  const [own, foreign] = [runInThisContext(source), runInNewContext(source)] as unknown[];
+  expect(CLASSES.map((type) => isInstance<unknown>(foreign, type))).toEqual(CLASSES.map((type) => own instanceof type));
   expect(isPlainObject(foreign)).toBe(source.startsWith('({'));
 });
 
 it("recognises Node's own values by the classes of another realm", () => {
-  const foreign = runInNewContext('({ Uint8Array, Error })');
+  const foreign = runInNewContext('({ Uint8Array, Error })') as typeof globalThis;
   expect(isInstance(readFileSync(import.meta.filename), foreign.Uint8Array)).toBe(true);
   expect(isInstance(AbortSignal.abort().reason, foreign.Error)).toBe(true);
   expect(isInstance(new File([], 'a.jpg'), class Blob {})).toBe(true);

@@ -4,16 +4,19 @@ import { join } from 'node:path';
 import { findChromium } from '@circlet/testing/browser';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { differences } from './golden/case.ts';
+import { differences, type GoldenCase } from './golden/case.ts';
 import { GOLDEN_CASES } from './golden/cases.ts';
 import { NOT_FINITE_CASES } from './golden/not-finite-cases.ts';
 import { temporaryFolder } from './support/packed-package.ts';
 import { pageIn } from './support/page.ts';
 
+/** These are the values of each output of each golden case. */
+type Outputs = Record<string, Record<string, number[]>>;
+
 const chromium = findChromium();
 
 describe.skipIf(chromium === null)('in Chromium', { timeout: 1_500_000 }, () => {
-  let folder;
+  let folder: string;
   beforeAll(async () => {
     folder = await temporaryFolder();
     const entryPoints = [join(import.meta.dirname, 'support/browser-program.ts')];
@@ -23,7 +26,7 @@ describe.skipIf(chromium === null)('in Chromium', { timeout: 1_500_000 }, () => 
   });
   afterAll(() => rm(folder, { recursive: true, force: true }));
 
-  async function call(name, ...args) {
+  async function call<Result = Outputs>(name: string, ...args: unknown[]) {
     const script = `import { ${name} } from './program.js';
       document.querySelector('output').value = JSON.stringify(await ${name}(...${JSON.stringify(args)}));`;
     await writeFile(
@@ -32,28 +35,28 @@ describe.skipIf(chromium === null)('in Chromium', { timeout: 1_500_000 }, () => 
     );
     await using page = await pageIn(chromium!, folder);
     const text = await page.outputOf('index.html');
-    const result = JSON.parse(text, (_key, value) =>
+    const result = JSON.parse(text, (_key, value: unknown) =>
       name === 'golden' && typeof value === 'string' ? Number(value) : value,
-    );
+    ) as Result;
     return { result, warnings: page.warnings.filter((warning) => warning.includes('16-bit')) };
   }
 
-  const problemsOf = (cases, result) =>
-    cases.flatMap((each) => differences(each, result[each.name]).map((text) => `${each.name}: ${text}`));
-  const withTolerance = (each, tolerance) => ({
+  const problemsOf = (cases: GoldenCase[], result: Outputs) =>
+    cases.flatMap((each) => differences(each, result[each.name]!).map((text) => `${each.name}: ${text}`));
+  const withTolerance = (each: GoldenCase, tolerance: number) => ({
     ...each,
     tolerance: Object.fromEntries(Object.keys(each.expected).map((output) => [output, tolerance])),
   });
-  const hasTinyLoss = ({ expected }) => expected.loss?.[0] > 0 && expected.loss[0] < 1e-7;
+  const hasTinyLoss = ({ expected }: GoldenCase) => expected['loss']?.some((loss) => loss > 0 && loss < 1e-7);
 
   it.each(['wasm', 'webgl'])('every loss gives the golden numbers on %s', async (backend) => {
     const { result, warnings } = await call('golden', backend);
-    // WebGL's logarithm is exact only to 1e-7 near 1, and that is the scale of these losses' tolerance.
+    // WebGL's logarithm is exact only to 1e-7 near 1, so these losses may be off by their own size.
     const cases = GOLDEN_CASES.map((each) =>
       backend === 'webgl' && hasTinyLoss(each) ? { ...each, tolerance: { ...each.tolerance, loss: 1 } } : each,
     );
     expect(problemsOf(cases, result)).toEqual([]);
-    expect(NOT_FINITE_CASES.filter(({ name }) => !Number.isNaN(result[name].loss[0]))).toEqual([]);
+    expect(NOT_FINITE_CASES.filter(({ name }) => !Number.isNaN(result[name]?.['loss']?.[0]))).toEqual([]);
     expect(warnings).toEqual([]);
   });
 
@@ -66,12 +69,12 @@ describe.skipIf(chromium === null)('in Chromium', { timeout: 1_500_000 }, () => 
   });
 
   it("WebGL's padding of an odd number of classes leaves the gradient finite", async () => {
-    const { result } = await call('oddClasses');
-    expect(result.webgl).toEqual(result.cpu.map((value) => expect.closeTo(value, 2)));
+    const { result } = await call<{ cpu: number[]; webgl: number[] }>('oddClasses');
+    expect(result.webgl).toEqual(result.cpu.map((value): unknown => expect.closeTo(value, 2)));
   });
 
   it('the metrics throw when WebGL has lost its context, but score collapsed embeddings', async () => {
-    const lost = expect.stringContaining('lost its device');
+    const lost: unknown = expect.stringContaining('lost its device');
     expect((await call('metricsAroundLoss')).result).toEqual({
       before: [1, 1],
       collapsed: [0, 0],

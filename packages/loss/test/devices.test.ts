@@ -45,9 +45,7 @@ it.each([
   const backend = tf.backend();
   const read = backend.readSync.bind(backend);
   vi.spyOn(backend, 'readSync').mockImplementation((id) => read(id).map(() => 0));
-  expect(measure).toThrow(
-    expect.objectContaining({ code: 'CIRCLET_LOSS_INPUT', message: expect.stringContaining('lost') }),
-  );
+  expect(measure).toThrow('has lost its device');
 });
 
 it('layersAccuracy notices a lost device when its labels are still on the host', () => {

@@ -16,9 +16,9 @@ async function use(backend: string, flags = {}) {
 /** Returns the outputs of each case by its name, as text because JSON has no NaN. */
 export async function golden(backend: string, flags = {}, pattern = '') {
   await use(backend, flags);
-  const outputs = [];
+  const outputs: [string, unknown][] = [];
   for (const each of [...GOLDEN_CASES, ...NOT_FINITE_CASES].filter(({ name }) => name.match(pattern))) {
-    const entries = Object.entries(await runEagerly(each)).map(([name, values]) => [name, values.map(String)]);
+    const entries = Object.entries(await runEagerly(each)).map(([name, values]) => [name, values.map(String)] as const);
     outputs.push([each.name, Object.fromEntries(entries)]);
   }
   return Object.fromEntries(outputs);
