@@ -44,14 +44,16 @@ it.each([
   expect(measureZeros()).toBe(0);
   const backend = tf.backend();
   const read = backend.readSync.bind(backend);
-  vi.spyOn(backend, 'readSync').mockImplementation((id) => read(id).map(() => 0));
+  vi.spyOn(backend, 'readSync').mockImplementation((id) => new Float32Array(read(id).length));
   expect(measure).toThrow('has lost its device');
 });
 
 it('layersAccuracy notices a lost device when its labels are still on the host', () => {
   const [backend, onHost] = [tf.backend(), targets()];
   const read = backend.readSync.bind(backend);
-  vi.spyOn(backend, 'readSync').mockImplementation((id) => (id === onHost.dataId ? read(id) : read(id).map(() => 0)));
+  vi.spyOn(backend, 'readSync').mockImplementation((id) =>
+    id === onHost.dataId ? read(id) : new Float32Array(read(id).length),
+  );
   expect(() => layersAccuracy(circleLoss())(onHost, perfect())).toThrow('outputs could not be read');
 });
 
