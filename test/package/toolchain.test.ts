@@ -1,10 +1,10 @@
 import { spawnSync } from 'node:child_process';
-import { runInNewContext } from 'node:vm';
 import { programPath } from '@circlet/common';
-import { temporaryFolder } from '@circlet/testing/folders';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { forkGroup } from '../../packages/collective/src/index.ts';
-import { evaluate, loadModel, openIndex, train } from '../../packages/circlet/src/index.ts';
+import { evaluate } from '../../packages/circlet/src/evaluate.ts';
+import { loadModel } from '../../packages/circlet/src/load-model.ts';
+import { train } from '../../packages/circlet/src/train.ts';
+import { forkGroup } from '../../packages/collective/src/fork-group.ts';
 
 describe.each(['Bun', 'Deno'])('under %s', (runtime) => {
   const key = runtime.toLowerCase();
@@ -30,14 +30,4 @@ it('a command under Bun says that it needs Node', () => {
     encoding: 'utf8',
   });
   expect([status, stderr]).toEqual([2, expect.stringContaining('CIRCLET_NEEDS_NODE')]);
-});
-
-it('an index takes vectors from another realm', async () => {
-  const model = { sha256: 'a'.repeat(64), dimension: 2, embed: () => Promise.resolve([]) };
-  await using folder = await temporaryFolder();
-  await using index = await openIndex(`${folder.path}/index`, { model, onWarning() {} });
-  await index.add(runInNewContext('Float32Array.of(1, 0)') as Float32Array, { label: 'mug' });
-  expect(await index.search(runInNewContext('Float64Array.of(1, 0.1)') as number[], { k: 1 })).toMatchObject([
-    { label: 'mug' },
-  ]);
 });

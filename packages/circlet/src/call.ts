@@ -22,9 +22,14 @@ export interface ImageProgress {
   readonly numBroken: number;
 }
 
+/** Rejects under Bun and Deno, before anything large is loaded. */
+export async function assertNode(): Promise<void> {
+  (await import('@circlet/common/internal')).assertNode('Training or running a model');
+}
+
 /** Plugin files import this package in every process, so the coordinator's libraries are loaded only when a function needs them. */
 export async function loadCore(): Promise<typeof Core> {
-  (await import('@circlet/common/internal')).assertNode('Training or running a model');
+  await assertNode();
   return import('@circlet/coordinator');
 }
 

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import type { Report } from '@circlet/coordinator';
 import type { LaunchFlags } from '@circlet/coordinator/train';
-import { type CallOptions, optionsOf, withListener } from './call.ts';
+import { assertNode, type CallOptions, optionsOf, withListener } from './call.ts';
 import type { LabelOptions } from './label-options.ts';
 
 /** A recipe as an object, with the keys of a recipe file. It is checked against the same schema. */
@@ -119,6 +119,7 @@ export async function train({
   onEvent,
   ...rest
 }: TrainOptions = {}): Promise<TrainResult> {
+  await assertNode();
   const core = await import('@circlet/coordinator/train');
   const overrides = Object.entries(set).flatMap(([key, value]) =>
     value === undefined ? [] : `${key}=${JSON.stringify(value)}`,

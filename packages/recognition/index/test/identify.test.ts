@@ -1,3 +1,4 @@
+import { runInNewContext } from 'node:vm';
 import type { Threshold } from '@circlet/common/threshold';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { naming } from '@circlet/testing/matchers';
@@ -55,4 +56,13 @@ it('takes the threshold for pairs while the index is too small', async () => {
   await using index = await openIndex(folder.path, { model: { ...vectorModel(16), threshold } });
   await index.addAll(views(16, [1], 1));
   expect(await index.calibrate()).toMatchObject({ threshold: 0.6, falseIdentificationRate: null });
+});
+
+it('an index takes vectors from another realm', async () => {
+  await using folder = await temporaryFolder();
+  await using index = await openIndex(folder.path, { model: vectorModel(2) });
+  await index.add(runInNewContext('Float32Array.of(1, 0)') as Float32Array, { label: 'mug' });
+  expect(await index.search(runInNewContext('Float64Array.of(1, 0.1)') as number[], { k: 1 })).toMatchObject([
+    { label: 'mug' },
+  ]);
 });
