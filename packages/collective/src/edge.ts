@@ -45,6 +45,12 @@ export interface Transport extends AsyncDisposable {
   sendNote(note: string): void;
   /** Sets the listener for the previous rank's notes. */
   onNote(listener: (note: string) => void): void;
+  /** Sends a frame to any rank, outside the order of the lanes. It connects to that rank if necessary. */
+  post(peer: number, header: FrameHeader, payload: Uint8Array): Promise<void>;
+  /** Sets the listener for the frames that other ranks post. */
+  onPost(listener: (frame: Frame) => void): void;
+  /** Closes the connection to a rank, if only `post` has used it. All frames on it must have arrived. */
+  hangUp(peer: number): void;
   /** Makes pending and later receives reject, so that nothing waits for a failed group. */
   fail(error: Error): void;
 }

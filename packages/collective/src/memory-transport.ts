@@ -1,5 +1,5 @@
 import { warnOfUnknownOptions } from '@circlet/common/internal';
-import type { Edge, Transport } from './edge.ts';
+import type { Edge, Frame, Transport } from './edge.ts';
 import { GroupAbortedError } from './errors.ts';
 import type { Group } from './group.ts';
 import { Inbox } from './inbox.ts';
@@ -26,6 +26,7 @@ export function memoryTransports(size: number): MemoryTransport[] {
   const inboxes = Array.from({ length: size }, () => new Map<string, Inbox>());
   const lostListeners: ((peer: number) => void)[] = new Array<(peer: number) => void>(size).fill(() => undefined);
   const noteListeners = new Map<number, (note: string) => void>();
+  const postListeners = new Map<number, (frame: Frame) => void>();
   const failures = Array.from({ length: size }, () => new AbortController());
   const signalOf = (rank: number): AbortSignal => (failures[rank] as AbortController).signal;
 
@@ -77,6 +78,16 @@ export function memoryTransports(size: number): MemoryTransport[] {
     },
     sendNote: (note) => void setImmediate(() => noteListeners.get(wrap(rank + 1, size))?.(note)),
     onNote: (listener) => void noteListeners.set(rank, listener),
+    post(peer, header, payload) {
+      setImmediate(() => {
+        if (signalOf(rank).aborted || signalOf(peer).aborted) return;
+        const copy = new Uint8Array(payload);
+        postListeners.get(peer)?.({ header, payload: copy, free: () => copy.fill(0xff) });
+      });
+      return Promise.resolve();
+    },
+    onPost: (listener) => void postListeners.set(rank, listener),
+    hangUp: () => undefined,
     fail: (error) => failRank(rank, error),
     vanish() {
       failures[rank]?.abort(new Error('vanished'));

@@ -37,6 +37,7 @@ import { treeAllReduce } from './tree/all-reduce.ts';
 import { twoLevelAllGather, twoLevelReduceScatter, type TwoLevelSetting } from './two-level-gather.ts';
 import type { SumKernel } from './wasm-module.ts';
 import { defaultReducer } from './wasm-reducer.ts';
+import { createWindows, WINDOWS } from './windows.ts';
 
 export interface RingGroupOptions extends PlanOverrides {
   /** The number of the process group, which increases whenever workers join or leave. */
@@ -140,7 +141,9 @@ export function ringGroup(
     return { hosts, phases, codec, pool };
   };
 
+  const internals = { [WINDOWS]: createWindows(transport, generation) };
   return {
+    ...internals,
     rank,
     size,
     generation,

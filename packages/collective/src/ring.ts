@@ -16,6 +16,11 @@ export const OPERATION = {
   ALL_REDUCE_TREE: 7,
   ALL_REDUCE_MAX: 8,
   SEND_TO_ROOT: 9,
+  // These are the requests and answers of windows.ts.
+  GET: 10,
+  PUT: 11,
+  ANSWER: 12,
+  REFUSAL: 13,
 } as const;
 
 const EMPTY = new Uint8Array(0);

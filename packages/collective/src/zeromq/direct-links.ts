@@ -1,8 +1,10 @@
 import { isInstance } from '@circlet/common/internal/realms';
 import type { FrameHeader } from '@circlet/protocol';
-import type { Edge } from '../edge.ts';
+import type { Edge, Frame } from '../edge.ts';
 import { ConnectError } from '../errors.ts';
 import { Inbox } from '../inbox.ts';
+import { isPosted } from '../windows.ts';
+import type { ProtectFrame } from './frame-cipher.ts';
 import type { GroupGuard } from './lane-guard.ts';
 import { type BoundLanes, KEY_INDEX, type Lane, LANES } from './lane-sockets.ts';
 import type { Liveness } from './liveness.ts';
@@ -31,11 +33,15 @@ export interface DirectLinksOptions {
   readonly onDisconnect: (peer: number) => void;
   /** Called when a message is malformed or comes from outside the group. */
   readonly onFailed: (error: Error) => void;
+  readonly onPost: (frame: Frame) => void;
+  /** A rank must accept a connection that `post` opens within this time. */
+  readonly connectTimeoutMs: number;
 }
 
 /**
  * The point-to-point connections that the halving-doubling and two-level all-reduces need besides the ring. Each peer
- * has one in each direction for each lane, which is an ordered stream of collective ops.
+ * has one in each direction for each lane, which is an ordered stream of collective ops. `post` uses those of the bulk
+ * lane, and opens one to any other rank when it is needed.
  */
 export interface DirectLinks extends Disposable {
   /** Resolves when this rank and all its peers have exchanged HELLO messages. */
@@ -43,6 +49,8 @@ export interface DirectLinks extends Disposable {
   /** Returns the peers whose HELLO has not arrived. */
   missing(): number[];
   edge(lane: Lane, peer: number): Edge;
+  post(peer: number, header: FrameHeader, payload: Uint8Array): Promise<void>;
+  hangUp(peer: number): void;
   fail(error: Error): void;
 }
 
@@ -51,7 +59,12 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
   const { rank, size, job, generation, peers, endpoints, sends, hello, groupGuard, liveness, onDisconnect, onFailed } =
     options;
   const linkOf = new Map<string, { readonly push: PushLane; readonly inbox: Inbox }>();
+  /** The connections that `post` has opened. */
+  const onDemand = new Map<number, PushLane>();
+  /** A connection that is opened again goes on counting its frames, so that no nonce is repeated. */
+  const protectors = new Map<string, ProtectFrame>();
   const awaitingHello = new Set<string>();
+  const otherRanks = [...endpoints.keys()].filter((other) => other !== rank);
   const find = (lane: Lane, peer: number) => {
     const link = linkOf.get(`${lane} ${peer}`);
     if (link === undefined)
@@ -59,26 +72,50 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
     return link;
   };
 
-  /** Registers the link in `linkOf` and `awaitingHello`, connects, and sends this rank's HELLO. */
-  async function connect(lane: Lane, peer: number): Promise<void> {
+  function open(lane: Lane, peer: number): PushLane {
     const endpointIndex = endpointIndexOf(lane);
-    const keys = bound.guard.pushOptions(endpoints[peer]?.[KEY_INDEX] ?? '');
-    const push = pushLane({
+    const protect = protectors.get(`${lane} ${peer}`) ?? groupGuard.sender(peer, endpointIndex);
+    protectors.set(`${lane} ${peer}`, protect);
+    return pushLane({
       lingerMs: 0,
       peerTimeoutMs: bound.peerTimeoutMs,
-      keys,
-      protect: groupGuard.sender(peer, endpointIndex),
+      keys: bound.guard.pushOptions(endpoints[peer]?.[KEY_INDEX] ?? ''),
+      protect,
       onQueued: () => liveness?.sent(peer, endpointIndex),
       // The probe is sent once when the connection falls idle, so that the receiver notices a lost last frame.
       probe: bound.guard.mode === 'authenticated' ? hello : undefined,
     });
-    linkOf.set(`${lane} ${peer}`, { push, inbox: new Inbox() });
-    awaitingHello.add(`${lane} ${peer}`);
-    push.onDisconnect(() => onDisconnect(peer));
-    await options.dial(peer, endpoints[peer]?.[endpointIndex] ?? '', (address) => {
+  }
+
+  const addressOf = (lane: Lane, peer: number): string => endpoints[peer]?.[endpointIndexOf(lane)] ?? '';
+
+  /** Connects, and sends this rank's HELLO. */
+  const greet = (push: PushLane, lane: Lane, peer: number): Promise<void> =>
+    options.dial(peer, addressOf(lane, peer), (address) => {
       push.connect(address);
       return push.send(hello, new Uint8Array(0));
     });
+
+  /** Registers the link in `linkOf` and `awaitingHello`, and connects. */
+  async function connect(lane: Lane, peer: number): Promise<void> {
+    const push = open(lane, peer);
+    linkOf.set(`${lane} ${peer}`, { push, inbox: new Inbox() });
+    awaitingHello.add(`${lane} ${peer}`);
+    push.onDisconnect(() => onDisconnect(peer));
+    await greet(push, lane, peer);
+  }
+
+  /** Returns at once, because the frames wait behind the HELLO. */
+  function connectOnDemand(peer: number): PushLane {
+    const push = open('bulk', peer);
+    onDemand.set(peer, push);
+    push.onDisconnect(() => onDemand.get(peer) === push && onDisconnect(peer));
+    const problem = `it accepted no connection at ${addressOf('bulk', peer)} within ${options.connectTimeoutMs} ms`;
+    const timer = setTimeout(() => onFailed(new ConnectError(rank, peer, problem)), options.connectTimeoutMs).unref();
+    greet(push, 'bulk', peer)
+      .catch(onFailed)
+      .finally(() => clearTimeout(timer));
+    return push;
   }
 
   /** Routes a lane's frames to the peers' inboxes from here on, and resolves when every peer's HELLO has arrived. */
@@ -87,7 +124,15 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
     // An inspector verifies the authentication tags of unencrypted frames.
     const inspector = (peer: number) => groupGuard.inspector(peer, endpointIndex);
     const decryptor = (peer: number) => groupGuard.decryptor(peer, endpointIndex);
-    const expected = { ranks: peers, job, generation, size, guard: bound.guard, inspector, decryptor };
+    const expected = {
+      ranks: lane === 'bulk' ? [...new Set([...peers, ...otherRanks])] : peers,
+      job,
+      generation,
+      size,
+      guard: bound.guard,
+      inspector,
+      decryptor,
+    };
     return new Promise((resolve, reject) => {
       void readLane(bound.direct[lane].pull, expected, {
         decrypted: (peer) => liveness?.received(peer, endpointIndex),
@@ -95,7 +140,8 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
           awaitingHello.delete(`${lane} ${peer}`);
           if (peers.every((other) => !awaitingHello.has(`${lane} ${other}`))) resolve();
         },
-        frame: (frame) => find(lane, frame.header.rank).inbox.put(frame),
+        frame: (frame) =>
+          isPosted(frame.header) ? options.onPost(frame) : find(lane, frame.header.rank).inbox.put(frame),
         // The ABORT message of a failed group travels only around the ring.
         aborted: () => undefined,
         failed(problem) {
@@ -125,8 +171,17 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
         receive: (sequence) => inbox.take(sequence),
       };
     },
+    post: (peer, header, payload) =>
+      sends.send(linkOf.get(`bulk ${peer}`)?.push ?? onDemand.get(peer) ?? connectOnDemand(peer), header, payload),
+    hangUp(peer) {
+      onDemand.get(peer)?.[Symbol.dispose]();
+      onDemand.delete(peer);
+    },
     fail: (error) => linkOf.forEach(({ inbox }) => inbox.fail(error)),
-    [Symbol.dispose]: () => linkOf.forEach(({ push }) => push[Symbol.dispose]()),
+    [Symbol.dispose]() {
+      linkOf.forEach(({ push }) => push[Symbol.dispose]());
+      onDemand.forEach((push) => push[Symbol.dispose]());
+    },
   };
 }
 

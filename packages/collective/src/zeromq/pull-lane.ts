@@ -41,8 +41,8 @@ export interface PullListeners {
  */
 export async function readLane(socket: Pull, expected: Senders, listeners: PullListeners): Promise<void> {
   const greeted = new Set<number>();
-  const tagVerifiers = new Map(expected.ranks.map((rank) => [rank, expected.inspector(rank)]));
-  const decryptors = new Map(expected.ranks.map((rank) => [rank, expected.decryptor?.(rank)]));
+  const tagVerifiers = perSender(expected, expected.inspector);
+  const decryptors = perSender(expected, (rank) => expected.decryptor?.(rank) ?? null);
   const isEncrypted = expected.guard.mode === 'encrypted';
   try {
     for await (const received of socket) {
@@ -71,6 +71,15 @@ export async function readLane(socket: Pull, expected: Senders, listeners: PullL
   }
 }
 
+/** Derives a sender's keys at its first frame, because most ranks of a large group never send one. */
+function perSender<T>({ ranks }: Senders, create: (rank: number) => T | null): (rank: number) => T | null {
+  const known = new Map<number, T | null>();
+  return (rank) => {
+    if (!known.has(rank) && ranks.includes(rank)) known.set(rank, create(rank));
+    return known.get(rank) ?? null;
+  };
+}
+
 /**
  * Decrypts a frame. Only members can connect, so a frame that does not decrypt was modified in transit. That fails the
  * lane, which also keeps the attacker from sending more.
@@ -80,11 +89,11 @@ export async function readLane(socket: Pull, expected: Senders, listeners: PullL
 async function decrypt(
   parts: readonly Buffer[],
   { ranks, guard }: Senders,
-  decryptors: ReadonlyMap<number, DecryptFrame | null | undefined>,
+  decryptors: (rank: number) => DecryptFrame | null,
 ): Promise<Buffer[]> {
   const [headerBytes = EMPTY, payload = EMPTY] = parts;
   const sender = senderOf(headerBytes) ?? -1;
-  const frame = parts.length === 2 ? await decryptors.get(sender)?.(headerBytes, payload) : null;
+  const frame = parts.length === 2 ? await decryptors(sender)?.(headerBytes, payload) : null;
   if (frame) return [frame.header, frame.payload];
   guard.onStranger('forged');
   throw new FramesLostError(ranks.includes(sender) ? sender : (ranks[0] as number));
@@ -99,7 +108,7 @@ async function decrypt(
 function acceptedHeader(
   parts: readonly Buffer[],
   { ranks, generation, guard: { mode, onStranger } }: Senders,
-  tagVerifiers: ReadonlyMap<number, SealInspector | null>,
+  tagVerifiers: (rank: number) => SealInspector | null,
 ): FrameHeader | null {
   const [headerBytes = EMPTY, payload = EMPTY] = parts;
   let header: FrameHeader;
@@ -120,7 +129,7 @@ function acceptedHeader(
   // A forwarded ABORT names the rank that it started from, and not its sender. It travels only on the ring, where a
   // socket has one possible sender.
   const sender = ranks.length === 1 ? (ranks[0] as number) : header.rank;
-  const verdict = tagVerifiers.get(sender)?.inspect(headerBytes, payload) ?? 'forged';
+  const verdict = tagVerifiers(sender)?.inspect(headerBytes, payload) ?? 'forged';
   // `next` is the expected frame. `lost` is a valid frame that shows that earlier ones are missing.
   if (verdict === 'next') return header;
   if (verdict === 'lost') throw new FramesLostError(sender);

@@ -34,7 +34,10 @@ interface RingConnection {
  */
 export const ABORT_GRACE_MS = { predecessor: 250, successor: 2_000 };
 
-interface RingOptions extends Omit<DirectLinksOptions, 'peers' | 'liveness' | 'onDisconnect'> {
+interface RingOptions extends Omit<
+  DirectLinksOptions,
+  'peers' | 'liveness' | 'onDisconnect' | 'onPost' | 'connectTimeoutMs'
+> {
   readonly onSent: (peer: number, endpointIndex: number) => void;
   readonly onDecrypted: (peer: number, endpointIndex: number) => void;
   readonly onDisconnect: (peer: number, graceMs: number) => void;

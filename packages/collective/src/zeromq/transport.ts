@@ -1,13 +1,13 @@
 // Collective ops send their messages (frames) over a transport, which has three kinds of connections:
 // - The ring links each rank to the next one, its successor.
-// - Direct links reach the further peers that some all-reduce algorithms need.
+// - Direct links reach the further peers that some all-reduce algorithms need, and on demand any other rank.
 // - In the security mode `encrypted`, liveness links detect a peer whose frames do not arrive.
 // A rank that fails sends an ABORT frame around the ring, so that all ranks fail at once instead of timing out.
 import { messageOf } from '@circlet/common';
 import { within } from '@circlet/common/internal/waiting';
 import { FRAME, type FrameHeader } from '@circlet/protocol';
 import { isPublicKey } from '@circlet/security';
-import type { Transport } from '../edge.ts';
+import type { Frame, Transport } from '../edge.ts';
 import { CollectiveArgumentError, ConnectError, FramesLostError, GroupAbortedError } from '../errors.ts';
 import { type DirectLinks, directLinks } from './direct-links.ts';
 import type { GroupGuard } from './lane-guard.ts';
@@ -31,6 +31,8 @@ export interface ZeromqTransportOptions {
   readonly connectTimeoutMs?: number;
 }
 
+const CONNECT_TIMEOUT_MS = 30_000;
+
 export interface ZeromqTransport extends Transport {
   /** The number of parallel connections that all ranks offer for the bulk lane, which carries gradient buckets. */
   readonly maxStreams: number;
@@ -45,7 +47,7 @@ export interface ZeromqTransport extends Transport {
  * CollectiveArgumentError if the ranks were bound with different security modes
  */
 export async function zeromqTransport(bound: BoundLanes, options: ZeromqTransportOptions): Promise<ZeromqTransport> {
-  const { rank, endpoints, connectTimeoutMs = 30_000 } = options;
+  const { rank, endpoints, connectTimeoutMs = CONNECT_TIMEOUT_MS } = options;
   const links = new GroupLinks(bound, options);
   const { ring, direct } = links;
   const transport: ZeromqTransport = {
@@ -60,6 +62,9 @@ export async function zeromqTransport(bound: BoundLanes, options: ZeromqTranspor
     onPeerLost: (listener) => (links.onPeerLost = listener),
     sendNote: (note) => ring.sendNote(note),
     onNote: (listener) => (ring.onNote = listener),
+    post: (peer, header, payload) => direct.post(peer, header, payload),
+    onPost: (listener) => (links.onPost = listener),
+    hangUp: (peer) => direct.hangUp(peer),
     fail: (error) => links.fail(error),
     [Symbol.asyncDispose]() {
       links.close();
@@ -88,11 +93,12 @@ class GroupLinks {
   readonly #unreached = new Map<string, number>();
   readonly failure = new AbortController();
   onPeerLost: (peer: number) => void = () => undefined;
+  onPost: (frame: Frame) => void = () => undefined;
   #isClosed = false;
 
   constructor(bound: BoundLanes, options: ZeromqTransportOptions) {
     this.#options = options;
-    const { rank, endpoints, generation, job, peers = [] } = options;
+    const { rank, endpoints, generation, job, peers = [], connectTimeoutMs = CONNECT_TIMEOUT_MS } = options;
     const keys = endpoints.map((rankEndpoints) => rankEndpoints[KEY_INDEX] ?? '');
     const groupGuard = admitMembers(bound, { job, generation, rank, keys });
     const hello = this.#controlHeader(FRAME.HELLO, rank, job);
@@ -148,7 +154,15 @@ class GroupLinks {
     const onFailed = (error: Error): void => {
       if (!this.#isClosed) this.fail(error);
     };
-    this.direct = directLinks(bound, { ...shared, peers, liveness: this.#liveness, onDisconnect, onFailed });
+    this.direct = directLinks(bound, {
+      ...shared,
+      peers,
+      connectTimeoutMs,
+      liveness: this.#liveness,
+      onDisconnect,
+      onFailed,
+      onPost: (frame) => this.onPost(frame),
+    });
   }
 
   /**

@@ -1,0 +1,128 @@
+import { createServer } from 'node:net';
+import { once } from 'node:events';
+import { failure } from '@circlet/testing/matchers';
+import { expect, it, vi } from 'vitest';
+import { bindLanes, connectGroup, type Group, memoryGroups } from '../src/index.ts';
+import { directPeers, oneHost } from '../src/topology.ts';
+import { createWindows, MAX_WINDOW_VALUES, windowsOf } from '../src/windows.ts';
+import { memoryTransports } from '../src/memory-transport.ts';
+import { zeromqTransport } from '../src/zeromq/transport.ts';
+import { connected, onAllRanks } from './support/groups.ts';
+
+/** Exposes an array whose values name the rank, and returns it. */
+function exposeArray(group: Group, length: number): Float32Array {
+  const array = Float32Array.from({ length }, (_, at) => group.rank + at / 8);
+  windowsOf(group).expose('array', {
+    read: (begin, into) => into.set(array.subarray(begin, begin + into.length)),
+    write: (begin, values) => array.set(values, begin),
+  });
+  return array;
+}
+
+it.each(['plain', 'authenticated', 'encrypted'] as const)(
+  'reads and writes the windows of all other ranks beside collective ops, in the mode %s',
+  async (mode) => {
+    // Ranks 0 and 3 have no connection for collective ops.
+    expect(directPeers(oneHost(4), 0)).not.toContain(3);
+    const groups = await connected(4, { algorithm: 'halving-doubling' }, { mode, sharedMemory: false });
+    await onAllRanks(groups, async (group) => {
+      const { rank } = group;
+      const array = exposeArray(group, 4 + MAX_WINDOW_VALUES);
+      await group.barrier({ name: 'exposed' });
+      const sum = new Float32Array(1_000).fill(1);
+      const visits = groups
+        .filter((other) => other !== group)
+        .map(async ({ rank: peer }) => {
+          const { values } = await windowsOf(group).get(peer, 'array', 4, MAX_WINDOW_VALUES);
+          expect(values.every((value, at) => value === peer + (4 + at) / 8)).toBe(true);
+          await windowsOf(group).put(peer, 'array', rank, Float32Array.of(-rank - 1));
+        });
+      await Promise.all([...visits, group.allReduce(sum, { name: 'sum' })]);
+      await group.barrier({ name: 'visited' });
+      expect([...array.subarray(0, 4)]).toEqual([0, 1, 2, 3].map((at) => (at === rank ? rank + at / 8 : -at - 1)));
+      expect(new Set(sum)).toEqual(new Set([4]));
+    });
+  },
+);
+
+it('passes on positions beyond 32 bits, refuses what is not exposed, and ends its transfers with the group', async () => {
+  const [first, second] = memoryGroups(2, { generation: 1 }).map((group) => ({ group, windows: windowsOf(group) }));
+  const exposed = second!.windows.expose('far', { read: (begin, into) => into.fill(begin - 2 ** 33) });
+  expect([...(await first!.windows.get(1, 'far', 2 ** 33 + 5, 1)).values]).toEqual([5]);
+  const refused = failure('CIRCLET_COLLECTIVE_ARGUMENT', 'far');
+  await expect(first!.windows.put(1, 'far', 0, Float32Array.of(1))).rejects.toEqual(refused);
+  await expect(first!.windows.get(1, 'far', 0, MAX_WINDOW_VALUES + 1)).rejects.toEqual(refused);
+  exposed[Symbol.dispose]();
+  await expect(first!.windows.get(1, 'far', 0, 1)).rejects.toEqual(refused);
+  const reading = first!.windows.get(1, 'far', 0, 1);
+  second!.group.abort('killed');
+  await expect(reading).rejects.toEqual(failure('CIRCLET_COLLECTIVE_ABORTED', 'killed'));
+});
+
+it('keeps few connections open on a rank that visits 63 others in turn', async () => {
+  const [own, ...others] = memoryTransports(64);
+  const open = new Set<number>();
+  const windows = createWindows(
+    {
+      ...own!,
+      post: (peer, ...frame) => (open.add(peer), own!.post(peer, ...frame)),
+      hangUp: (peer) => open.delete(peer),
+    },
+    1,
+  );
+  for (const other of others) {
+    createWindows(other, 1).expose('array', { read: () => undefined });
+    await windows.get(other.rank, 'array', 0, 1);
+    expect(open.size).toBeLessThanOrEqual(16);
+  }
+});
+
+it.each(['authenticated', 'encrypted'] as const)(
+  'connects again after it has hung up, in the mode %s',
+  async (mode) => {
+    const security = { mode, onStranger: expect.unreachable };
+    const bound = await Promise.all([0, 1, 2, 3].map(() => bindLanes({ security })));
+    const options = { job: 'job', generation: 1, endpoints: bound.map(({ endpoints }) => endpoints) };
+    const transports = await Promise.all(
+      bound.map((lanes, rank) => zeromqTransport(lanes, { ...options, rank, peers: directPeers(oneHost(4), rank) })),
+    );
+    const [first, , , last] = transports.map((transport) => createWindows(transport, 1));
+    last!.expose('array', { read: (begin, into) => into.fill(begin) });
+    for (const begin of [1, 2, 3]) {
+      expect([...(await first!.get(3, 'array', begin, 1)).values]).toEqual([begin]);
+      transports[0]!.hangUp(3);
+    }
+    for (const transport of transports) await transport[Symbol.asyncDispose]();
+  },
+);
+
+it('fails the group, and names the rank, if that accepts no connection', async () => {
+  const silent = createServer().listen(0, '127.0.0.1');
+  await once(silent, 'listening');
+  const bound = await Promise.all([0, 1, 2, 3].map(() => bindLanes({ host: '127.0.0.1', sharedMemory: false })));
+  const endpoints = bound.map((lanes) => lanes.endpoints);
+  const blocked = endpoints.with(
+    3,
+    endpoints[3]!.with(2, `tcp://127.0.0.1:${(silent.address() as { port: number }).port}`),
+  );
+  const timeouts = { connectTimeoutMs: 60_000 };
+  const groups = await Promise.all(
+    bound.map((lanes, rank) =>
+      connectGroup(lanes, {
+        job: 'job',
+        generation: 1,
+        rank,
+        algorithm: 'ring',
+        endpoints: rank === 0 ? blocked : endpoints,
+        ...timeouts,
+      }),
+    ),
+  );
+  vi.useFakeTimers({ toFake: ['setTimeout'] });
+  const reading = windowsOf(groups[0]!).get(3, 'array', 0, 1);
+  vi.advanceTimersByTime(timeouts.connectTimeoutMs);
+  vi.useRealTimers();
+  await expect(reading).rejects.toMatchObject({ code: 'CIRCLET_COLLECTIVE_CONNECT', peer: 3 });
+  await Promise.all(groups.map((group) => group[Symbol.asyncDispose]()));
+  silent.close();
+});
