@@ -1,10 +1,12 @@
 import { registerMissingGradients } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { checkedInput } from './checked-input.ts';
+import { numElements } from './dtypes.ts';
 import type {
   DeviceTensor,
   Engine,
   HostArray,
+  HostBuffer,
   Program,
   ProgramDefinition,
   ProgramScope,
@@ -33,6 +35,8 @@ export function eagerEngine(backendName: string): Engine {
   return {
     description: `tfjs ${backendName}, op by op`,
     createVariable: (name, spec, initial) => new EagerVariable(name, spec, initial, withBackend),
+    allocate: (spec) => new ArrayBackedBuffer(spec, new Float32Array(numElements(spec.shape))),
+    hold: (variable) => Promise.resolve(new ArrayBackedBuffer(variable.spec, variable.readSync() as Float32Array)),
     upload: (spec, value) => withBackend(() => new EagerTensor(spec, tensorOf(spec, value))),
     compile: (definition) => eagerProgram(definition, withBackend),
     [Symbol.asyncDispose]: () => Promise.resolve(),
@@ -56,11 +60,32 @@ function onBackend<T>(name: string, body: () => T): T {
 }
 
 /** Creates a tfjs tensor. tfjs has no uint8, so such values become float32. */
-function tensorOf(spec: TensorSpec, value: HostArray): tf.Tensor {
+function tensorOf(spec: TensorSpec, source: HostArray | HostBuffer): tf.Tensor {
+  const value = ArrayBuffer.isView(source) ? source : (source as ArrayBackedBuffer).values;
   const dtype = spec.dtype === 'uint8' ? 'float32' : spec.dtype;
   // tfjs keeps the array that it is given, so it gets a copy.
   const copy = dtype === 'float32' ? Float32Array.from(value) : value.slice();
   return tf.keep(tf.tensor(copy, [...spec.shape], dtype));
+}
+
+class ArrayBackedBuffer implements HostBuffer {
+  readonly spec: TensorSpec;
+  readonly values: Float32Array;
+
+  constructor(spec: TensorSpec, values: Float32Array) {
+    this.spec = spec;
+    this.values = values;
+  }
+
+  read(begin: number, into: Float32Array): void {
+    into.set(this.values.subarray(begin, begin + into.length));
+  }
+
+  write(begin: number, values: Float32Array): void {
+    this.values.set(values, begin);
+  }
+
+  [Symbol.dispose](): void {}
 }
 
 class EagerTensor implements DeviceTensor {
@@ -88,7 +113,7 @@ class EagerVariable implements Variable {
   readonly #withBackend: OnBackend;
   tensor: tf.Tensor;
 
-  constructor(name: string, spec: TensorSpec, initial: HostArray, withBackend: OnBackend) {
+  constructor(name: string, spec: TensorSpec, initial: HostArray | HostBuffer, withBackend: OnBackend) {
     this.name = name;
     this.spec = spec;
     this.#withBackend = withBackend;
@@ -104,7 +129,7 @@ class EagerVariable implements Variable {
     return this.spec.dtype === 'uint8' ? Uint8Array.from(values) : values.slice();
   }
 
-  write(value: HostArray): void {
+  write(value: HostArray | HostBuffer): void {
     this.replace(this.#withBackend(() => tensorOf(this.spec, value)));
   }
 

@@ -22,6 +22,16 @@ export interface DeviceTensor extends Disposable {
   read(): Promise<HostArray>;
 }
 
+/**
+ * The values of a large float32 tensor in host memory. They are copied in and out in pieces, so no JavaScript array is as
+ * large, and disposal frees them at once. `begin` is an index in row-major order.
+ */
+export interface HostBuffer extends Disposable {
+  readonly spec: TensorSpec;
+  read(begin: number, into: Float32Array): void;
+  write(begin: number, values: Float32Array): void;
+}
+
 /** State on the device, such as a weight. Only `write` or a program's `assign`, `applyMomentum`, … change it. */
 export interface Variable extends Disposable {
   readonly name: string;
@@ -30,7 +40,8 @@ export interface Variable extends Disposable {
   snapshot(): DeviceTensor;
   /** Copies the value to the host, and blocks the event loop until then. */
   readSync(): HostArray;
-  write(value: HostArray): void;
+  /** A CPU uses the memory of a host buffer without copying it, so dispose of the buffer afterwards. */
+  write(value: HostArray | HostBuffer): void;
 }
 
 /** The precision of convolutions and matrix products. fp16 ends at 65,504, so its gradients need loss scaling. */
@@ -219,7 +230,14 @@ export interface Engine extends AsyncDisposable {
   readonly usesGpu?: boolean;
   /** Whether XLA would compute float32 products in TF32 against the runtime's options. Default: false. */
   readonly hasUnwantedTf32?: boolean;
-  createVariable(name: string, spec: TensorSpec, initial: HostArray): Variable;
+  createVariable(name: string, spec: TensorSpec, initial: HostArray | HostBuffer): Variable;
+  /** Returns a buffer whose values are undefined. It takes memory only as they are written. */
+  allocate(spec: TensorSpec): HostBuffer;
+  /**
+   * Returns a variable's present value, for reading only. A GPU copies it now. A CPU shares the variable's memory, and
+   * copies it only if the variable is updated while the buffer exists.
+   */
+  hold(variable: Variable): Promise<HostBuffer>;
   upload(spec: TensorSpec, value: HostArray): DeviceTensor;
   /** Works like `upload`, but waits for the device on a pool thread. An engine without a device may lack it. */
   uploadAsync?(spec: TensorSpec, value: HostArray): Promise<DeviceTensor>;

@@ -1,6 +1,7 @@
 import { registerTfjsBackend } from './backend/tfjs-backend.ts';
 import { compileProgram } from './compile/compiled-program.ts';
 import { NativeVariable, placeTensor, placeTensorAsync } from './compile/device-values.ts';
+import { NativeBuffer } from './compile/host-buffer.ts';
 import type { Engine, Program } from './engine.ts';
 import { gpusOf, type Runtime } from './runtime.ts';
 
@@ -20,6 +21,8 @@ export function tensorflowEngine(runtime: Runtime): Engine {
     hasUnwantedTf32: runtime.hasUnwantedTf32 === true,
     createVariable: (name, spec, initial) =>
       new NativeVariable(runtime, name, `${prefix}/variable${numNames++}`, spec, initial),
+    allocate: (spec) => new NativeBuffer(runtime.api, spec),
+    hold: (variable) => (variable as NativeVariable).hold(),
     upload: (spec, value) => placeTensor(runtime, spec, value),
     uploadAsync: (spec, value) => placeTensorAsync(runtime, spec, value),
     compile(definition) {

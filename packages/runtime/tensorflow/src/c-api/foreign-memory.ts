@@ -13,7 +13,9 @@ const ARE_VIEWS_COPIES = 'electron' in process.versions;
 
 let memcpy: NativeFunction | undefined;
 
-function copy(target: Pointer | ArrayBufferLike, source: Pointer | ArrayBufferLike, numBytes: number): void {
+type Memory = Pointer | ArrayBufferLike | Float32Array;
+
+export function copyMemory(target: Memory, source: Memory, numBytes: number): void {
   memcpy ??= cLibrary().func('void memcpy(void *target, const void *source, size_t size)');
   memcpy(target, source, numBytes);
 }
@@ -23,7 +25,7 @@ export function viewMemory(address: Pointer | null, numBytes: number): ArrayBuff
   if (numBytes === 0 || address === null) return new ArrayBuffer(0);
   if (!ARE_VIEWS_COPIES) return koffi.view(address, numBytes);
   const view = new ArrayBuffer(numBytes);
-  copy(view, address, numBytes);
+  copyMemory(view, address, numBytes);
   return view;
 }
 
@@ -58,7 +60,7 @@ export class RecurringViews {
 
 /** Makes sure that the memory holds what was written to its view. */
 export function flushView(address: Pointer | null, { buffer }: ArrayBufferView): void {
-  if (ARE_VIEWS_COPIES && buffer.byteLength > 0) copy(address as Pointer, buffer, buffer.byteLength);
+  if (ARE_VIEWS_COPIES && buffer.byteLength > 0) copyMemory(address as Pointer, buffer, buffer.byteLength);
 }
 
 /**

@@ -1,10 +1,11 @@
 import type { Pointer } from '../c-api/declarations.ts';
 import { dtypeOf } from '../dtypes.ts';
 import { newHandle, readHandle, readHandleSync } from '../eager/eager-binding.ts';
-import type { DeviceTensor, HostArray, TensorSpec, Variable } from '../engine.ts';
+import type { DeviceTensor, HostArray, HostBuffer, TensorSpec, Variable } from '../engine.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
 import { call } from './call.ts';
 import { stringAttribute, typeAttribute } from './graph.ts';
+import { NativeBuffer } from './host-buffer.ts';
 import { ATTRIBUTE } from '../native-binding.ts';
 import { checked, checkedAsync } from '../status.ts';
 
@@ -83,7 +84,7 @@ export class NativeVariable implements Variable {
   readonly #runtime: Runtime;
 
   /** @param sharedName - TensorFlow's key for the storage. Variables with the same key would share their value. */
-  constructor(runtime: Runtime, name: string, sharedName: string, spec: TensorSpec, initial: HostArray) {
+  constructor(runtime: Runtime, name: string, sharedName: string, spec: TensorSpec, initial: HostArray | HostBuffer) {
     this.#runtime = runtime;
     this.name = name;
     this.spec = spec;
@@ -96,7 +97,7 @@ export class NativeVariable implements Variable {
       ],
     });
     this.resource = resource as Pointer;
-    this.write(initial);
+    this.#assign(initial);
   }
 
   snapshot(): DeviceTensor {
@@ -111,8 +112,33 @@ export class NativeVariable implements Variable {
     return readHandleSync(this.#runtime, value.handle) as HostArray;
   }
 
-  write(value: HostArray): void {
-    using tensor = uploadTensor(this.#runtime, this.spec, value);
+  async hold(): Promise<HostBuffer> {
+    const { api } = this.#runtime;
+    this.#allowSharing();
+    using value = this.snapshot() as NativeTensor;
+    const tensor = await checkedAsync<Pointer>(api, 'read', (status, done) =>
+      api.TFE_TensorHandleResolve.async(value.handle, status, done),
+    );
+    return new NativeBuffer(api, this.spec, tensor);
+  }
+
+  write(value: HostArray | HostBuffer): void {
+    if (!ArrayBuffer.isView(value)) this.#allowSharing();
+    this.#assign(value);
+  }
+
+  /**
+   * Once a graph has accessed single rows, TensorFlow copies the whole variable whenever it is read or assigned. This
+   * returns it to copy-on-write until the next such access.
+   */
+  #allowSharing(): void {
+    call(this.#runtime, 'DisableCopyOnRead', [this.resource], /* numOutputs */ 0);
+  }
+
+  #assign(value: HostArray | HostBuffer): void {
+    using tensor = ArrayBuffer.isView(value)
+      ? uploadTensor(this.#runtime, this.spec, value)
+      : new NativeTensor(this.#runtime, this.spec, (value as NativeBuffer).toHandle());
     call(this.#runtime, 'AssignVariableOp', [this.resource, tensor.handle], /* numOutputs */ 0, {
       attributes: [typeAttribute('dtype', dtypeOf(this.spec.dtype))],
     });
