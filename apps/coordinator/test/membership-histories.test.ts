@@ -60,11 +60,12 @@ const STARTS = [
 ];
 
 /** Returns what a healthy worker says next. */
-function nextWords({ phase, step: at }: MembershipState, member: MemberState): string {
+function nextWords({ phase, step: at, prepared }: MembershipState, member: MemberState): string {
   const { id, rank, ready, waitingReport, isDisconnected, hasTrained, finished } = member;
   if (isDisconnected) return `back ${id} at=${at}`;
   if (rank < 0 && waitingReport === null) return `available ${id}`;
   if (finished !== null || waitingReport !== null) return 'tick';
+  if (phase === 'preparing' && prepared?.donors !== undefined) return `available ${id} at=${at}`;
   if (phase === 'preparing') return ready === null ? `ready ${id} at=${at}` : 'tick';
   return phase === 'running' ? `settled ${id} ${at}` : `available ${id} at=${at} {"hasState":${hasTrained}}`;
 }

@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { isHandOver } from '../src/cluster/membership/sharded-head.ts';
 import { isInGeneration } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
 import { checkInvariants } from './support/membership-invariants.ts';
@@ -8,7 +9,7 @@ import { ScenarioRun } from './support/scenario.ts';
 
 const folder = join(import.meta.dirname, 'scenarios');
 
-/** Plays a scenario in one layout, with equal shares and a fast disk. Returns who trains after each command. */
+/** Plays a scenario in one layout, with equal shares and hand-overs that end at once. Returns who trains after each command. */
 function whoTrains(file: string, hasShardedHead: boolean): string[] {
   const run = new ScenarioRun((state, event) => {
     const decision = step(state, event);
@@ -18,9 +19,11 @@ function whoTrains(file: string, hasShardedHead: boolean): string[] {
   const blocks = readFileSync(join(folder, file), 'utf8').trim().split(/\n\n+/);
   const commands = blocks.flatMap((block) => block.split('\n----')[0]?.match(/^[^#].*/gm) ?? []);
   return commands.map((command) => {
-    const drainedAt = run.state.phase === 'draining' && /^(?:available|regroup) .*at=(\d+)/.exec(command)?.[1];
-    if (drainedAt) run.state = { ...run.state, lastSave: { step: Number(drainedAt), isSaved: true } };
     run.play(command);
+    if (isHandOver(run.state)) {
+      const ranks = run.state.members.filter(isInGeneration).map(({ id }) => id);
+      for (const id of ranks) run.play(`available ${id} at=${run.state.prepared?.step}`);
+    }
     const { settings, phase, members } = run.state;
     if (command.startsWith('workers')) {
       const shares = { globalBatch: 250, plannedWorkers: settings.numWorkers, tooLarge: 0 };
@@ -37,8 +40,8 @@ const DIFFERENT = [
   ...['back-off', 'too-few-workers', 'waits-for-workers', 'worker-wait-counts-once', 'hang-reports'],
   // The run waits longer before it gives a shard up.
   ...['broken-link-ends', 'disconnected', 'nothing-to-save'],
-  // A change passes through a checkpoint.
-  ...['disagreements', 'leaving-with-the-weights', 'while-others-start', 'all-stuck'],
+  // A leaver's shard must reach another worker, and the loss of all ranks waits for their replacements.
+  ...['leaving-with-the-weights', 'while-others-start', 'all-stuck'],
 ];
 
 it.each(readdirSync(folder))('%s follows the same rules in both layouts of the head', (file) => {

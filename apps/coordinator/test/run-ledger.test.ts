@@ -70,6 +70,15 @@ describe('runLedger', () => {
     expect(auditOf('two')).toMatchObject({ isProven: true, steps: 6, abandonedPositions: 8 });
   });
 
+  it('records a stop that had nothing to save as a stop', () => {
+    {
+      using ledger = runLedger({ recipe, folder: root, resumed: null, nowMs: () => 0, warn: () => undefined });
+      begin(ledger, plan);
+      ledger.end({ kind: 'cancelled', reason: 'SIGINT' });
+    }
+    expect(ledgerOf(root)?.stored.records.at(-1)).toMatchObject({ kind: 'ended', how: 'stopped' });
+  });
+
   it('counts samples by batches and not by steps, from the offset of a changed batch size', () => {
     const positions: number[] = [];
     const onPosition = (position: number) => positions.push(position);

@@ -31,7 +31,7 @@ import {
 } from '@circlet/tensorflow';
 import { defaultDecoders, selectedDevice } from '@circlet/tensorflow/hardware';
 import { replacedLibrariesNote } from '@circlet/tensorflow/internal';
-import { createTrainer, type Trainer } from '@circlet/training';
+import { createTrainer, type Trainer, type TrainerOptions } from '@circlet/training';
 import { type StepClock, UNSHIFTED_CLOCK } from '@circlet/training/internal';
 import { openTrainingData, type TrainingData } from '@circlet/training/loader';
 import { detectorFileOf, type FaceDataset, withFaces } from '@circlet/data/faces';
@@ -96,10 +96,11 @@ export interface BuiltWorker extends AsyncDisposable {
   /** Makes the trainer and the data follow the run's clock, which comes with its checkpoint or from a peer. */
   setClock(clock: StepClock | undefined): void;
   /**
-   * Returns the trainer. If the class weights are sharded, another rank or world size builds a new one.
+   * Returns the trainer. If the class weights are sharded, another rank or world size builds a new one, without weights.
    * @param skipInit - Leaves a new trainer without weights, because it will restore a checkpoint.
+   * @param rows - A new trainer starts with these rows of a sharded head.
    */
-  trainerAt(place: Place, skipInit?: boolean): Promise<Trainer>;
+  trainerAt(place: Place, skipInit?: boolean, rows?: TrainerOptions['rows']): Promise<Trainer>;
   /** Builds the network of another recipe, only to embed with it. The caller disposes of it. */
   readonly createEmbedder: (recipe: Recipe) => Trainer;
 }
@@ -257,7 +258,7 @@ export async function buildWorker(
     // Embedding uses neither classes nor micro-batches, so both counts are placeholders.
     createEmbedder: (other) =>
       createTrainer({ ...trainerOptions, recipe: other, numClasses: 1, group: null, numShards: 1 }),
-    async trainerAt(place, skipInit = false) {
+    async trainerAt(place, skipInit = false, rows) {
       const isSamePlace = lastPlace !== undefined && place.rank === lastPlace.rank && place.size === lastPlace.size;
       if (recipe.head.sharded && !isSamePlace) {
         await trainer?.[Symbol.asyncDispose]();
@@ -265,7 +266,14 @@ export async function buildWorker(
       }
       lastPlace = place;
       // The trainer gets its process group later, through `regroup`.
-      trainer ??= createTrainer({ ...trainerOptions, ...division, group: null, place, skipInit });
+      trainer ??= createTrainer({
+        ...trainerOptions,
+        ...division,
+        group: null,
+        place,
+        rows,
+        skipInit: skipInit || recipe.head.sharded,
+      });
       return trainer;
     },
     async [Symbol.asyncDispose]() {

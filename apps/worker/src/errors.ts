@@ -109,6 +109,9 @@ export class OutOfMemoryError extends CircletError {
 /** This generation's micro-batches do not fit into the worker's memory. It keeps its weights for a generation with smaller ones. */
 export class ShareTooLarge extends Error {}
 
+/** A step with this worker's shard of the head does not fit into its memory. It keeps its rows for a generation with more workers. */
+export class ShardTooLarge extends Error {}
+
 /** The model fails on the size of this generation's micro-batches. The worker keeps its weights for a generation with the planned ones. */
 export class ShareUnsupported extends Error {
   constructor(cause: unknown) {

@@ -5,6 +5,7 @@ export { broadcastScalar } from './loop/broadcast-scalar.ts';
 export { runMembership, type GenerationWork } from './elastic/run-membership.ts';
 export { encodeProgress, type Progress } from './loop/progress.ts';
 export {
+  dropShard,
   initialRankState,
   recordSkippedBatch,
   type RankState,

@@ -107,14 +107,12 @@ describe('generationCheckpoints', () => {
       await checkpoints.save('due');
       await uploading;
       await advance(1);
-      await checkpoints.save('regroup');
-      await advance(1);
       const last = checkpoints.save('stopped').catch((error: unknown) => error);
-      await expect.poll(names, { timeout: 60_000 }).toContain('step-000003');
+      await expect.poll(names, { timeout: 60_000 }).toContain('step-000002');
       bucket.emit('error', Object.assign(new Error('no answer'), { code: 'CIRCLET_STORAGE_UNAVAILABLE' }));
       expect(await last).toMatchObject({ code: 'CIRCLET_CHECKPOINT_WRITE' });
       expect(isUserError(await last)).toBe(false);
-      expect(missed.map(({ step }) => step)).toEqual([1, 2, 3]);
+      expect(missed.map(({ step }) => step)).toEqual([1, 2]);
     },
   );
 
@@ -298,7 +296,7 @@ describe('generationCheckpoints', () => {
     expect(saved.length).toBe(2);
   });
 
-  it.each(['best', 'asked', 'regroup', 'stopped'] as const)(
+  it.each(['best', 'asked', 'stopped'] as const)(
     "saves for the reason '%s' during the backoff after a failed write",
     async (reason) => {
       const { checkpoints, saved, advance } = writer();

@@ -3,21 +3,18 @@ import { decideStep } from '../src/loop/decide-step.ts';
 
 it.each([
   ['', 'apply'],
-  ['sharded', 'apply'],
   ['save', 'apply save'],
   ['stop', 'apply stop'],
   ['regroup', 'apply regroup'],
-  ['regroup sharded', 'apply save regroup'],
   ['save stop regroup', 'apply save stop regroup'],
   ['NaN', 'skip'],
   ['NaN save', 'skip'],
   ['NaN stop', 'skip stop'],
   ['NaN regroup', 'skip regroup'],
-  ['NaN regroup sharded', 'skip'],
-  ['NaN stop regroup sharded', 'skip stop'],
+  ['NaN stop regroup', 'skip stop regroup'],
   ['differ', 'repeat'],
   ['differ NaN', 'repeat'],
-  ['differ save stop regroup sharded', 'repeat'],
+  ['differ save stop regroup', 'repeat'],
   ['incomplete stop', 'postpone stop'],
   ['incomplete stop differ NaN save regroup', 'postpone stop'],
 ])('a step with the facts [%s] has the verdict [%s]', (facts, verdict) => {
@@ -26,7 +23,6 @@ it.each([
     agreed: { save: has('save'), stop: has('stop'), regroup: has('regroup'), differ: has('differ') },
     isIncomplete: has('incomplete'),
     isFinite: !has('NaN'),
-    hasShardedHead: has('sharded'),
   });
   expect([action, ...(['save', 'stop', 'regroup'] as const).filter((key) => next[key])].join(' ')).toBe(verdict);
 });

@@ -14,7 +14,7 @@ import { type Group, memoryGroups } from '@circlet/collective';
 import { failure, naming } from '@circlet/testing/matchers';
 import { beginCheckpoint, saveCheckpoint } from '@circlet/training';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { assertSameArithmetic, restoreAll } from '../src/checkpoint/restore.ts';
+import { assertSameArithmetic, restoreAll, restoreNewest } from '../src/checkpoint/restore.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 
@@ -35,12 +35,12 @@ beforeEach(async () => {
 afterEach(() => rmSync(run, { recursive: true }));
 
 /** Restores in a new run that resumes from `path`. */
-async function restored(path = folder, onProgress?: (fraction: number) => void) {
+async function restored(path = folder, onProgress: (fraction: number) => void = () => undefined) {
   const trainer = fakeTrainer();
   const told: string[] = [];
   const tell = (level: string, text: string): void => void told.push(`${level}: ${text}`);
-  await using checkpoint = await sharedRunFolder(join(run, 'next'), path).checkpointToResume(tell);
-  await restoreAll(trainer, group, checkpoint, onProgress);
+  const [runFolder, { signal }] = [sharedRunFolder(join(run, 'next'), path), new AbortController()];
+  await restoreNewest(trainer, group, { runFolder, log: tell, signal, onFound: () => undefined, onProgress });
   return { step: trainer.step, told };
 }
 
@@ -90,11 +90,11 @@ describe('assertSameArithmetic', () => {
 
 const at = (step: number, file = ''): string => join(folder, `step-00000${step}`, file);
 
-describe('restoreAll', () => {
+describe('restoreNewest', () => {
   it('reports the restored fraction after each tensor', async () => {
     const shares: number[] = [];
     await restored(folder, (share) => shares.push(share));
-    expect(shares).toEqual([1 / 3, 2 / 3, 1]);
+    expect(shares).toEqual([1 / 3, 2 / 3, 1, 1]);
   });
 
   it('restores the latest checkpoint and logs it', async () => {
@@ -120,6 +120,18 @@ describe('restoreAll', () => {
       naming(/^warn: /, at(2)),
       naming(/^note: /, at(1)),
     ]);
+  });
+
+  it('finds a flipped bit in the latest checkpoint as it reads, and then restores the one before', async () => {
+    const bytes = readFileSync(at(4, 'optimizer.safetensors'));
+    writeFileSync(at(4, 'optimizer.safetensors'), bytes.fill(bytes.at(-1)! ^ 1, bytes.length - 1));
+    const shares: number[] = [];
+    expect(await restored(folder, (share) => shares.push(share))).toEqual({
+      step: 3,
+      told: [naming(/^warn: /, at(4, 'optimizer.safetensors'), 'SHA-256'), naming(/^note: /, at(3))],
+    });
+    // The coordinator has not hashed the latest one, so the worker has read both.
+    expect(shares.filter((share) => share === 1 / 3)).toHaveLength(2);
   });
 
   it('does not fall back from a checkpoint that the user named, and reports its fault', async () => {

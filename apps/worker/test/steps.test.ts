@@ -74,6 +74,7 @@ async function trainRank(group: Group, { fails, isStopped = false, requests, has
       isDue: () => false,
       save: () => Promise.resolve(void seen.saved.push(`step ${trainer.step}, batch ${progress.position}`)),
       finish: () => Promise.resolve(),
+      giveWay: () => Promise.resolve(),
     },
     replicas: { settle: () => Promise.resolve() },
     precompileForResize: () => undefined,
@@ -115,11 +116,11 @@ describe('a step', () => {
   });
 
   it.each([
-    ['a replicated head', {}, []],
-    ['a sharded head', { hasShardedHead: true }, ['step 1, batch 1']],
-  ])('is followed by a resize, through a checkpoint only if that needs one: %s', async (_head, loop, saved) => {
+    ['a replicated head', {}],
+    ['a sharded head', { hasShardedHead: true }],
+  ])('is followed by a resize without a checkpoint: %s', async (_head, loop) => {
     const ranks = await trainRanks({ loop }, { loop, requests: () => ({ regroup: true }) });
-    expect(ranks).toMatchObject(Array(2).fill({ end: 'drained', saved }));
+    expect(ranks).toMatchObject(Array(2).fill({ end: 'drained', saved: [] }));
   });
 
   it.each([

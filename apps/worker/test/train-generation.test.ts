@@ -1,13 +1,4 @@
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  renameSync,
-  rmdirSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import { cpSync, existsSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DataOptionsError, keyedRandom } from '@circlet/data';
 import { readsOf } from '@circlet/data/internal';
@@ -305,19 +296,6 @@ it('keeps no passing fault of the disk in its scores, its threshold or its train
 });
 
 describe("the run's model", () => {
-  it('is written once the disk allows it, and each attempt has all ranks, which may hold shards', async () => {
-    const run = twoWorkers();
-    const obstacle = join(run.runDirectory, 'model.safetensors');
-    mkdirSync(obstacle);
-    const holds = run.ranks.map(({ trainer }) => vi.spyOn(trainer, 'hold'));
-    const ending = run.train();
-    await expect.poll(() => bodies(run.ranks[0], 'note')).toContainEqual({ level: 'warn', text: naming(obstacle) });
-    rmdirSync(obstacle);
-    expect(await ending).toMatchObject(Array(2).fill({ complete: true }));
-    expect(await run.model()).toEqual(run.ranks[0].weights.get(6));
-    expect(holds[1]).toHaveBeenCalledTimes(holds[0]!.mock.calls.length);
-  });
-
   /** Makes each test image's embedding name its class at these steps, and makes it noise at all others. */
   function scoreWellAt(goodSteps: readonly number[], { trainer, data, rank }: Rank) {
     const test = data.test!;

@@ -3,6 +3,7 @@ import { ReadsFailed } from '../src/loop/failed-reads.ts';
 import { stepPhases } from '../src/loop/phases.ts';
 import { decodeProgress, encodeProgress } from '../src/loop/progress.ts';
 import type { TrainingLoop } from '../src/loop/training-loop.ts';
+import { validateAndSave } from '../src/loop/validate-and-save.ts';
 import { ValidationStopped } from '../src/loop/validation.ts';
 import { trainOneAtATime as train } from './support/one-at-a-time.ts';
 import { rehearse } from './support/rehearsal.ts';
@@ -38,8 +39,23 @@ describe('the training loop', () => {
       return Promise.resolve();
     };
     const sharded = { ...loop, hasShardedHead: true, isHandOver: () => Promise.resolve(true) };
-    expect([await train(sharded), saved]).toEqual(['drained', [step]]);
+    expect([await train(sharded), saved]).toEqual(['drained', []]);
     expect([await train(sharded), loop.progress.validationsSinceBest]).toEqual(['complete', 3]);
+  });
+
+  it("leaves a sharded head's best checkpoint to the next group, if the workers change at its step", async () => {
+    const { loop, saved, occasions } = rehearse({ totalSteps: 3, best: [1] });
+    const sharded = { ...loop, hasShardedHead: true };
+    await loop.trainer.apply(await loop.trainer.gradients([]));
+    expect(await validateAndSave(sharded, { stop: false, save: true, regroup: true })).toBe('drained');
+    expect(await train(sharded)).toBe('complete');
+    expect({ saved, occasions }).toEqual({ saved: [1, 3], occasions: ['owe', 'best', 'complete'] });
+  });
+
+  it('saves and stops without a step in a generation that only saves', async () => {
+    const { loop, saved, trainer } = rehearse({ totalSteps: 3 });
+    await trainer.apply(await trainer.gradients([]));
+    expect([await train({ ...loop, onlySaves: true }), saved, trainer.step]).toEqual(['stopped', [1], 1]);
   });
 
   it('makes up for a postponed validation in a generation that continues from the same state', async () => {

@@ -12,6 +12,7 @@ import { numValues, withBlankWeights, withFrozenBackbone } from './plan/model.ts
 import { allReducedParameters, planTraining, type TrainerOptions, type TrainingPlan } from './plan/training-plan.ts';
 import { replicaHashes } from './replica/replica-hashes.ts';
 import { withViews } from './state/flat-variables.ts';
+import { shardedHead } from './state/shard.ts';
 import { holdVariables, isOfHead, readHeld, stateHash, writeVariables } from './state/trainer-state.ts';
 import { averageName, createVariables } from './state/variables.ts';
 import { Prefetcher } from './step/batch-feed.ts';
@@ -56,17 +57,17 @@ export function createTrainer(options: TrainerOptions): Trainer {
   let plan = planTraining(options, group ?? options.place ?? null);
   // A trainer that only embeds has one placeholder class, and lacks the parameters of a plugin's loss.
   if (options.numClasses > 1) assertRateFactorsNameLayers(recipe.optimizer, plan.model);
-  const variables = createVariables(
-    engine,
-    plan.model,
-    recipe,
-    options.skipInit === true ? withBlankWeights(plan.model) : plan.model,
-  );
+  const isSharded = (name: string): boolean => plan.head?.sharded === true && isOfHead(name);
+  const variables =
+    options.skipInit === true
+      ? createVariables(engine, plan.model, recipe, withBlankWeights(plan.model), /* isLarge */ isSharded, options.rows)
+      : createVariables(engine, plan.model, recipe);
   const optimizer = optimizerStep(engine, plan, variables, clock);
   const embed = embedder(engine, recipe, plan.model, variables, options.embedPrecision ?? 'fp32');
   const trainingMode = trainingModeEmbedder(engine, recipe, plan.model, variables);
-  const isSharded = (name: string): boolean => plan.head?.sharded === true && isOfHead(name);
   const replicated = variables.all().filter(({ name }) => !isSharded(name));
+  const sharded = variables.all().filter(({ name }) => isSharded(name));
+  const place = { rank: plan.rank, size: plan.ranks.length };
   // Ranks compare hashes of the replicated variables, one slice at a time, to detect that their copies have diverged.
   const replica = replicaHashes(engine, replicated, options.numReplicaSlices);
   const scaling = lossScaling(variables.scaling[LOSS_SCALING]);
@@ -82,11 +83,9 @@ export function createTrainer(options: TrainerOptions): Trainer {
   const gradientStepFor = (phasePlan: TrainingPlan, phase: Phase): GradientStep =>
     (stepsByPhase[phase] ??= gradientStep(store, phasePlan, stepPrograms(engine, phasePlan, variables), currentGroup));
 
-  /** Takes a snapshot of the wanted variables, which `readHeld` later copies to the host. */
-  const hold = (isWanted: (name: string) => boolean = () => true): HeldState => {
-    const wanted = variables.all().filter(({ name }) => isWanted(name));
-    return holdVariables(wanted, plan.head, step);
-  };
+  /** Takes a snapshot of the variables, which `readHeld` later copies to the host. */
+  const hold = (only?: 'replicated'): HeldState =>
+    holdVariables(only === undefined ? variables.all() : replicated, plan.head, step);
 
   /** Runs the frozen layers on pixels. A Float32Array already holds their output. */
   const withFeatures = async (microBatches: readonly TrainingBatch[]): Promise<TrainingBatch[]> => {
@@ -181,11 +180,12 @@ export function createTrainer(options: TrainerOptions): Trainer {
     stem: plan.model.stem === null ? undefined : embed.stem,
     // Without running statistics the two modes differ only by dropout.
     embedInTrainingMode: (images, count) => (plan.model.buffers.length === 0 ? embed : trainingMode).run(images, count),
-    snapshot: () => readHeld(hold()),
-    hold: () => hold(),
+    snapshot: (only) => readHeld(hold(only)),
+    hold,
+    head: plan.head?.sharded === true ? shardedHead(engine, sharded, plan.head, place) : undefined,
     restore(state) {
       embed.invalidate('all');
-      writeVariables(variables.all(), state.tensors);
+      writeVariables(sharded.some(({ name }) => state.tensors.has(name)) ? variables.all() : replicated, state.tensors);
       scaling.restored(state.tensors);
       compression.reset();
       step = state.step;
@@ -208,7 +208,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
       step = 0;
     },
     replica,
-    weightsHash: async () => stateHash(await readHeld(hold((name) => !isSharded(name)))),
+    weightsHash: async () => stateHash(await readHeld(hold('replicated'))),
     [Symbol.asyncDispose]() {
       for (const part of [prefetcher, store, optimizer, embed, trainingMode, replica, compression, variables])
         part[Symbol.dispose]();

@@ -2,6 +2,7 @@ import type { Group } from '@circlet/collective';
 import type { ImageBatch } from '@circlet/data';
 import type { Pass } from './plan/passes.ts';
 import type { ReplicaHashes } from './replica/replica-hashes.ts';
+import type { ShardedHead } from './state/shard.ts';
 
 /**
  * Trains one rank's replica of the model. A worker creates one trainer, keeps it when the process group changes, and
@@ -61,13 +62,16 @@ export interface Trainer extends AsyncDisposable {
   readonly stem?: FeatureExtractor | undefined;
   /** Embeds one batch as a training step would, with the batch's own statistics, and changes nothing. */
   embedInTrainingMode(images: Uint8Array, count: number): Promise<Float32Array>;
-  /** Copies every variable to the host. Later steps do not change the copy. */
-  snapshot(): Promise<TrainerState>;
+  /** Copies every variable to the host, or all but a sharded head. Later steps do not change the copy. */
+  snapshot(only?: 'replicated'): Promise<TrainerState>;
   /**
    * Takes a copy-on-write snapshot of every variable, which stays on the device until it is read. Later steps do not
    * change it. Call it between two optimizer steps.
    */
-  hold(): HeldState;
+  hold(only?: 'replicated'): HeldState;
+  /** This is set if the head is sharded. It moves this rank's rows with fewer copies than the methods for all variables. */
+  readonly head?: ShardedHead | undefined;
+  /** Replaces the state. A sharded head keeps its values if the state has none of its tensors. */
   restore(state: TrainerState): Promise<void>;
   /**
    * Replaces the weights and running statistics that `tensors` names, and their EMA. Unlike `restore`, it needs no copy of the rest.

@@ -1,6 +1,5 @@
 import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { memoryGroups } from '@circlet/collective';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { batchOf } from '@circlet/testing/images';
 import { naming } from '@circlet/testing/matchers';
@@ -16,7 +15,6 @@ import {
   saveModel,
   type Trainer,
 } from '../src/index.ts';
-import { rowsOfAllRanks, copyLocalRows, fullShape } from '../src/state/sharded-rows.ts';
 import { type Cluster, cluster, type ClusterOptions } from './support/cluster.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
@@ -49,9 +47,9 @@ async function restore({ trainers, groups }: Cluster, path: string) {
       restoreCheckpoint(trainer, groups[rank] ?? null, path, (share) => shares[rank]?.push(share)),
     ),
   );
-  // All ranks tell the same of how much has come, up to all of it.
+  // Rank 0 tells how much it has read, and all ranks tell when they are done.
+  expect(shares[0]?.length).toBeGreaterThan(3);
   for (const told of shares) {
-    expect(told).toEqual(shares[0]);
     expect(told).toEqual(told.toSorted((a, b) => a - b));
     expect(told.at(-1)).toBe(1);
   }
@@ -238,56 +236,4 @@ it('a model file that cannot be written leaves nothing half-written behind', asy
   const [trainer] = one.trainers as [Trainer];
   await expect(saveModel(trainer, null, path)).rejects.toMatchObject({ code: 'CIRCLET_CHECKPOINT_WRITE' });
   expect(await readdir(folder.path)).toEqual(['model.safetensors']);
-});
-
-describe('sharded rows', () => {
-  // Seven rows of three values; pieces end within rows and within parts.
-  const whole = Float32Array.from({ length: 21 }, (_, index) => index);
-  const rangesOf: Readonly<Record<number, readonly (readonly [first: number, rows: number])[]>> = {
-    1: [[0, 7]],
-    2: [
-      [0, 4],
-      [4, 3],
-    ],
-    3: [
-      [0, 3],
-      [3, 2],
-      [5, 2],
-    ],
-  };
-  const partsOf = (numRanks: number) =>
-    (rangesOf[numRanks] ?? []).map(([firstRow, rows]) => ({
-      shape: [rows, 3],
-      values: whole.slice(firstRow * 3, (firstRow + rows) * 3),
-      part: { firstRow, totalRows: 7, rowsPerClass: 1 },
-    }));
-
-  it.each([1, 2, 3])('reach only the first of %d ranks, in order, whatever the size of pieces', async (numRanks) => {
-    const groups = memoryGroups(numRanks, { generation: 1 });
-    for (const pieceValues of [1, 2, 5, 9, 100]) {
-      const seen = await Promise.all(
-        partsOf(numRanks).map(async (part, rank) => {
-          expect(fullShape(part)).toEqual([7, 3]);
-          const pieces: number[][] = [];
-          for await (const piece of rowsOfAllRanks(part, groups[rank] ?? null, pieceValues)) pieces.push([...piece]);
-          expect(pieces.every(({ length }) => length <= pieceValues)).toBe(true);
-          return pieces.flat();
-        }),
-      );
-      expect(seen).toEqual(seen.map((_, rank) => (rank === 0 ? [...whole] : [])));
-    }
-    await Promise.all(groups.map((group) => group[Symbol.asyncDispose]()));
-  });
-
-  it.each([1, 2, 3])('are copied from pieces of the complete tensor on %d ranks', (numRanks) => {
-    for (const pieceValues of [1, 2, 5, 9, 100]) {
-      for (const { shape, values, part } of partsOf(numRanks)) {
-        const own = { shape, values: new Float32Array(values.length).fill(NaN), part };
-        for (let begin = 0; begin < whole.length; begin += pieceValues) {
-          copyLocalRows(own, whole.subarray(begin, begin + pieceValues), begin);
-        }
-        expect(own.values).toEqual(values);
-      }
-    }
-  });
 });

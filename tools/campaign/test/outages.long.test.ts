@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { runSchedule } from '../src/simulation/run-schedule.ts';
-import { describeSchedule, drawOneWayLinks, drawOutages, type Fault } from '../src/simulation/schedule.ts';
+import { describeSchedule, drawChanges, drawOneWayLinks, drawOutages, type Fault } from '../src/simulation/schedule.ts';
 
 const NUM_SCHEDULES = 12;
 
@@ -13,6 +13,14 @@ it('trains with every wanted worker once the power losses have passed, and loses
     numGrowths += tally.growths;
   }
   expect(numGrowths).toBeGreaterThan(NUM_SCHEDULES / 4);
+}, 900_000);
+
+it('keeps every row and every step of a sharded head through its changes, unless a holder dies', async () => {
+  for (let seed = 5; seed <= 80; seed++) {
+    const schedule = drawChanges(seed);
+    const { problem, last } = await runSchedule(schedule);
+    expect.soft(problem, [...describeSchedule(schedule), ...last].join('\n')).toBeNull();
+  }
 }, 900_000);
 
 it('trains, ends or raises an alert behind one-way links, and keeps the last copy of the weights', async () => {

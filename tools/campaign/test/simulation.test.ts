@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { virtualClock } from '../src/simulation/clock.ts';
 import { runSchedule } from '../src/simulation/run-schedule.ts';
-import { drawSchedule } from '../src/simulation/schedule.ts';
+import { drawChanges, drawSchedule } from '../src/simulation/schedule.ts';
 
 // A slice of what `npx nx run test:campaign --only=simulation` tries at full size.
 
@@ -22,6 +22,18 @@ describe('a simulated cluster', () => {
       Object.keys(faults).forEach((kind) => happened.add(kind));
     }
     expect(happened.size).toBeGreaterThan(5);
+  });
+
+  it('moves the rows of a sharded head through seeded joins, leaves and deaths, and notices if it does not', async () => {
+    let [numGrowths, numHandOvers] = [0, 0];
+    for (let seed = 1; seed <= 4; seed++) {
+      const { problem, last, tally } = await runSchedule(drawChanges(seed));
+      expect(problem, `seed ${seed}\n${last.join('\n')}`).toBeNull();
+      [numGrowths, numHandOvers] = [numGrowths + tally.growths, numHandOvers + tally.handOvers];
+    }
+    expect(Math.min(numGrowths, numHandOvers)).toBeGreaterThan(1);
+    const { problem } = await runSchedule(drawChanges(1), { plant: 'keep-old-rows' });
+    expect(problem).toMatchObject({ invariant: 'whole head' });
   });
 
   it('plays the same schedule the same way', async () => {

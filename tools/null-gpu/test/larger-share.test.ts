@@ -65,4 +65,7 @@ it('saves and says why when a sharded head does not fit into the worker that sta
   expect(exitCode, stdout).toBe(1);
   expect(stdout).toMatch(/"isStepSaved":true.*"head resharded"/);
   expect(stdout).toMatch(/needs more workers than 1.*only 1 worker of at least 2.*The last checkpoint/);
+  const lastOf = (event: string): number =>
+    Number([...stdout.matchAll(new RegExp(`"step":(\\d+),.*"event":"${event}"`, 'g'))].at(-1)?.[1]);
+  expect(lastOf('checkpoint saved')).toBe(lastOf('generation committed'));
 });

@@ -5,13 +5,12 @@ import { step } from '../../src/cluster/membership/step.ts';
 import { ScenarioRun } from '../support/scenario.ts';
 
 it.each([
-  ['workers 2 sharded', 'saved a 3', 200, 'draining'],
-  ['workers 2 sharded min=2', 'saved a 3', 409, 'running'],
-  ['workers 2 sharded', 'missed a 3 failed the disk is full', 409, 'running'],
-  ['workers 2', 'missed a 3 failed the disk is full', 200, 'draining'],
-])('answers a request to drain a worker of "%s" after "%s" with %i', (start, checkpoint, status, phase) => {
+  ['workers 2 sharded', 200, 'draining'],
+  ['workers 2 sharded min=2', 409, 'running'],
+  ['workers 2', 200, 'draining'],
+])('answers a request to drain a worker of "%s" with %i, even after a failed checkpoint', (start, status, phase) => {
   const run = new ScenarioRun();
-  for (const command of [start, 'started a b', checkpoint]) run.play(command);
+  for (const command of [start, 'started a b', 'missed a 3 failed the disk is full']) run.play(command);
   const routes = actionRoutes({
     token: '',
     state: () => run.state,

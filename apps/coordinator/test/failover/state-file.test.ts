@@ -69,27 +69,6 @@ describe('the failover state file', () => {
     expect(decodeState('x', encodeState(odd, RELEASE), RELEASE)).toEqual(odd);
   });
 
-  it("reads a member's report under its other name", () => {
-    const stored = (member: object) => ({ membership: { members: [member], settings: {} } }) as unknown as DurableState;
-    const bytes = encodeState(stored({ standing: { step: 3 } }), RELEASE);
-    expect(decodeState('x', bytes, RELEASE)).toEqual(stored({ waitingReport: { step: 3 } }));
-  });
-
-  it.each(['isFixed', 'hasFixedSize'])('knows that the head is sharded from the former key %s', (key) => {
-    const stored = (settings: object) => ({ membership: { settings } }) as unknown as DurableState;
-    const bytes = encodeState(stored({ numWorkers: 2, [key]: true }), RELEASE);
-    expect(decodeState('x', bytes, RELEASE)).toEqual(stored({ numWorkers: 2, hasShardedHead: true }));
-  });
-
-  it("gives a released coordinator's sharded head the user's limits back", () => {
-    const lastSave = { step: 7, isSaved: true };
-    const pinned = { numWorkers: 3, minWorkers: 3, maxWorkers: 3, minReshardWorkers: 2, maxReshardWorkers: 5 };
-    const membership = { settings: { ...pinned, absentWorkers: ['b'] }, growth: { setbacks: 1, checkpoint: lastSave } };
-    const read = decodeState('x', encodeState({ membership } as unknown as DurableState, RELEASE), RELEASE).membership;
-    expect(read.settings).toEqual({ numWorkers: 4, absentWorkers: ['b'], minWorkers: 2, maxWorkers: 5 });
-    expect(read).toMatchObject({ lastSave, growth: { setbacks: 1 } });
-  });
-
   it('is refused when any byte is changed or missing', () => {
     const whole = encodeState(state(), RELEASE);
     fc.assert(

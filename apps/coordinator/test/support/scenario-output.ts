@@ -11,8 +11,20 @@ export function describeEffect(effect: Effect): string {
     case 'send': {
       const { to, message, body } = effect;
       if (message === 'prepare') {
-        const { generation, rank, members, step: at, batches, source, receivers, resumePath, ...rest } = effect.body;
-        const ring = members.map(({ endpoints }) => endpoints.join()).join(' ');
+        const {
+          generation,
+          rank,
+          members,
+          step: at,
+          batches,
+          source,
+          receivers,
+          resumePath,
+          donors,
+          ...rest
+        } = effect.body;
+        const addresses = (peers: typeof members): string => peers.map(({ endpoints }) => endpoints.join()).join(' ');
+        const ring = donors === undefined ? addresses(members) : `${addresses(members)} | ${addresses(donors)}`;
         const from = resumePath === '' && source >= 0 ? '' : ` from=${resumePath || 'seed'}`;
         const copied = source < 0 && at + batches === 0 ? '' : ` source=${source} at=${at}/${batches}`;
         const copies = receivers.length > 0 ? ` receivers=${receivers.join()}` : '';

@@ -4,8 +4,10 @@ import {
   type Effect,
   initialState,
   type MembershipEvent,
+  type MembershipState,
   type WorkerMessage,
 } from '../../src/cluster/membership/state.ts';
+import { isHandOver } from '../../src/cluster/membership/sharded-head.ts';
 import { step } from '../../src/cluster/membership/step.ts';
 import { eventOf, namedWords, settingsOf, untilTraining } from './membership-events.ts';
 import { describeEffect, describeState } from './scenario-output.ts';
@@ -83,13 +85,31 @@ export class ScenarioRun {
   }
 
   #dispatch(event: MembershipEvent): readonly Effect[] {
-    const { state, effects } = this.#decide(this.state, event);
+    const { state, effects } = this.#decide(this.state, withShard(this.state, event));
     this.state = state;
     return effects;
   }
 }
 
-function withFields(event: MembershipEvent, { sequence, ...fields }: { sequence?: number }): MembershipEvent {
+/**
+ * Adds the shard that a worker of a sharded head reports. It has its new one if it was ready, or if a hand-over has ended
+ * as planned, and otherwise its old one. `{"shard":…}` says that it was interrupted at another moment.
+ */
+function withShard(state: MembershipState, event: MembershipEvent): MembershipEvent {
+  if (event.kind !== 'message' || event.message.kind !== 'available' || !state.settings.hasShardedHead) return event;
+  const { body } = event.message;
+  const member = state.members.find(({ id }) => id === event.id);
+  if (member === undefined || state.prepared === null || !body.hasState || 'shard' in body) return event;
+  const { holders = [], members } = state.prepared;
+  const hasMoved = member.ready !== null || holders.length === 0 || isHandOver(state);
+  const [rank, size] = hasMoved ? [member.rank, members.length] : [holders.indexOf(member.rank), holders.length];
+  return withFields(event, rank >= 0 && rank < size ? { shard: { rank, size } } : { hasState: false });
+}
+
+function withFields(
+  event: MembershipEvent,
+  { sequence, ...fields }: { sequence?: number; [name: string]: unknown },
+): MembershipEvent {
   if (event.kind !== 'message') return event;
   const message = { ...event.message, body: { ...event.message.body, ...fields } } as WorkerMessage;
   return { ...event, message, ...(sequence !== undefined && { sequence }) };

@@ -1,5 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { backOffMs } from '@circlet/common/internal/waiting';
+import { backOffMs, within } from '@circlet/common/internal/waiting';
 import type { CheckpointReference } from '@circlet/training';
 
 /** Tracks the checkpoints that rank 0 writes while training continues: one at a time, with backoff after a failure. */
@@ -19,12 +18,51 @@ export interface BackgroundSaves {
    *
    * @param isLast - Whether this is the last checkpoint of the run.
    * @param onDisk - Resolves when the checkpoint is in the run folder, which may be before its upload ends.
+   * @param sharded - This is set if the head is sharded, because the write then depends on the process group.
    */
-  begin(step: number, uploaded: Promise<CheckpointReference>, isLast: boolean, onDisk: Promise<void>): void;
+  begin(
+    step: number,
+    uploaded: Promise<CheckpointReference>,
+    isLast: boolean,
+    onDisk: Promise<void>,
+    sharded?: ShardedWrite,
+  ): void;
   /** Tells whether no checkpoint has been written for this long. The first call starts the clock if none has. */
   isOverdue(intervalMs: number): boolean;
   /** Waits until no write is running. Returns the error of the last write, or null if it succeeded. */
   settled(): Promise<Error | null>;
+  /** The step of the checkpoint that is still fetching rows from the ranks, or null. */
+  readonly fetchingStep: number | null;
+  /**
+   * Drops the running write if it still needs the process group, or this worker, after a short wait. The checkpoint is then
+   * owed. One that must be kept goes on.
+   */
+  drop(needed: 'group' | 'worker'): Promise<void>;
+  /** Waits until no write needs the process group. */
+  untilFetched(): Promise<void>;
+  /** Makes the next step save a checkpoint. */
+  owe(): void;
+  /** Tells whether a checkpoint is owed, and may begin now. */
+  isOwed(): boolean;
+  /** Another worker may become the writer, and adopts this, so that no change of workers puts off the next checkpoint. */
+  backlog: Backlog;
+}
+
+/** The write of a checkpoint with a sharded head. */
+export interface ShardedWrite {
+  /** `ended` resolves when the rows have arrived, or cannot arrive because of `failure`. */
+  readonly rows: { readonly ended: Promise<void>; readonly failure: Error | null };
+  /** Whether no later checkpoint can replace this one, because it is the best or is kept for good. */
+  readonly isIrreplaceable: boolean;
+  cancel(): void;
+}
+
+interface Backlog {
+  /** The time since the last write ended. */
+  readonly idleMs: number;
+  readonly isOwed: boolean;
+  /** The number of checkpoints that were dropped since one was saved. */
+  readonly numDropped: number;
 }
 
 export interface BackgroundSavesDependencies {
@@ -42,16 +80,24 @@ export const PATIENCE_MS = 1_000;
 /** After a failure, periodic checkpoints pause this long. The pause doubles with each failure in a row. */
 const FIRST_RETRY_MS = 5_000;
 const LONGEST_RETRY_MS = 320_000;
+/** After this many dropped checkpoints in a row, a leaver waits for the next one. Frequent leavers would otherwise prevent all. */
+const MAX_DROPPED = 2;
+
+interface Write {
+  readonly step: number;
+  readonly beganMs: number;
+  readonly onDisk: Promise<void>;
+  /** This resolves when the write and any upload have succeeded or failed, and that has been reported. */
+  readonly ended: Promise<void>;
+  readonly sharded: ShardedWrite | undefined;
+  isFetching: boolean;
+  isDropped: boolean;
+}
 
 export function backgroundSaves(dependencies: BackgroundSavesDependencies): BackgroundSaves {
   const { nowMs, patienceMs, onSaved, onMissed } = dependencies;
-  let current: {
-    readonly step: number;
-    readonly beganMs: number;
-    readonly onDisk: Promise<void>;
-    /** This resolves when the write and any upload have succeeded or failed, and that has been reported. */
-    readonly ended: Promise<void>;
-  } | null = null;
+  let current: Write | null = null;
+  let [isOwed, numDropped] = [false, 0];
   let failuresInRow = 0;
   let notBeforeMs = -Infinity;
   let failure: Error | null = null;
@@ -67,7 +113,7 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
   return {
     async mayBegin(step, isRequired) {
       if (isRequired) await current?.ended;
-      else if (current !== null) await waitAtMost(patienceMs, current.ended);
+      else if (current !== null) await within(current.ended, patienceMs, undefined);
       if (current !== null) {
         const seconds = ((nowMs() - current.beganMs) / 1000).toFixed(1);
         const reason =
@@ -82,25 +128,65 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
     async untilOnDisk() {
       if (current !== null) await Promise.race([current.onDisk, current.ended]);
     },
-    begin(step, uploaded, isLast, onDisk) {
+    begin(step, uploaded, isLast, onDisk, sharded) {
       const beganMs = nowMs();
       // Outcomes are reported in order, even when the previous checkpoint is still being uploaded.
       const inOrder = current === null ? uploaded : Promise.allSettled([current.ended, uploaded]).then(() => uploaded);
-      const ended = inOrder.then(
+      const reported = inOrder.then(
         async (saved) => {
-          failuresInRow = 0;
+          [failuresInRow, numDropped] = [0, 0];
           notBeforeMs = -Infinity;
           failure = null;
           await onSaved(saved, (nowMs() - beganMs) / 1000);
         },
-        (error: unknown) => recordFailure(step, isLast, error),
+        (error: unknown) => {
+          if (write.isDropped) return;
+          // The disk is not at fault if the group has failed, so the next group saves without waiting until that is due.
+          isOwed ||= sharded?.rows.failure != null;
+          recordFailure(step, isLast, error);
+        },
       );
-      const clear = (): void => {
-        // The run's last checkpoint may have replaced `current`. Each has its own `onDisk` promise, which serves as id.
-        if (current?.onDisk === onDisk) current = null;
+      const ended = reported.finally(() => {
+        // The run's last checkpoint may have replaced `current`.
+        if (current === write) current = null;
         idleSinceMs = nowMs();
+      });
+      const write: Write = {
+        step,
+        beganMs,
+        onDisk,
+        ended,
+        sharded,
+        isFetching: sharded !== undefined,
+        isDropped: false,
       };
-      current = { step, beganMs, onDisk, ended: ended.finally(clear) };
+      void sharded?.rows.ended.then(() => (write.isFetching = false));
+      [current, isOwed] = [write, false];
+    },
+    get fetchingStep() {
+      return current?.isFetching === true ? current.step : null;
+    },
+    untilFetched: async () => void (current?.isDropped === false && (await current.sharded?.rows.ended)),
+    async drop(needed) {
+      const write = current;
+      if (write?.sharded === undefined || write.isDropped) return;
+      const { rows, isIrreplaceable, cancel } = write.sharded;
+      if (isIrreplaceable || numDropped >= MAX_DROPPED) return;
+      if ((await within(needed === 'group' ? rows.ended : write.ended, patienceMs, 'late')) !== 'late') return;
+      [write.isDropped, isOwed] = [true, true];
+      numDropped++;
+      cancel();
+      const reason = `the checkpoint of step ${write.step} gives way to a later one, because the workers change or stop`;
+      onMissed(write.step, /* hasFailed */ false, reason);
+    },
+    owe: () => void (isOwed = true),
+    isOwed: () => isOwed && current === null && nowMs() >= notBeforeMs,
+    get backlog() {
+      return { idleMs: current === null ? nowMs() - (idleSinceMs ?? nowMs()) : 0, isOwed, numDropped };
+    },
+    set backlog(backlog) {
+      idleSinceMs = nowMs() - backlog.idleMs;
+      ({ isOwed, numDropped } = backlog);
     },
     isOverdue(intervalMs) {
       idleSinceMs ??= nowMs();
@@ -111,11 +197,4 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
       return failure;
     },
   };
-}
-
-async function waitAtMost(patienceMs: number, ended: Promise<void>): Promise<void> {
-  const waiting = new AbortController();
-  const patience = sleep(patienceMs, undefined, { signal: waiting.signal }).catch(() => undefined);
-  await Promise.race([ended, patience]);
-  waiting.abort();
 }

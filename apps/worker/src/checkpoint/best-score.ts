@@ -1,8 +1,11 @@
 // Decides whether a resumed run keeps its best validation. It does if the score has the run's own fingerprint, and the
 // checkpoint of that step is neither missing nor damaged.
 import { createHash } from 'node:crypto';
+import { join } from 'node:path';
 import {
   CheckpointDamagedError,
+  checkpointFolder,
+  checkpointName,
   type CheckpointState,
   type LocalCheckpoint,
   readCheckpointState,
@@ -27,6 +30,8 @@ export interface BestScoreContext {
   readonly runFolder: RunFolder;
   readonly log: RunLogger;
   readonly signal: AbortSignal;
+  /** Whether the job has trained, and so has verified or written its best checkpoint. Default: false. */
+  readonly isRunning?: boolean;
 }
 
 /** Tells whether an error is about a checkpoint's contents. Any other is a failure to read it, which may pass. */
@@ -78,27 +83,29 @@ export async function resumedBest(
   return { ...restarted, sparedSteps: [...sparedSteps, best.step] };
 }
 
-async function stateOfBest({ runFolder, signal }: BestScoreContext, best: Best): Promise<SavedState> {
-  await using checkpoint = await openBestCheckpoint(runFolder, best, { signal });
-  return await readCheckpointState(checkpoint.path);
+async function stateOfBest({ runFolder, signal, isRunning }: BestScoreContext, best: Best): Promise<SavedState> {
+  const state = await runFolder.checkpointState(best.step, /* verifies */ isRunning !== true, signal);
+  assertEarned(best, state, join(checkpointFolder(runFolder.path), checkpointName(best.step)));
+  return state;
 }
 
-/**
- * Opens the checkpoint that earned the best score. A run that went back to an earlier checkpoint trains steps again, so
- * the step's number alone does not identify it.
- *
- * @throws CheckpointError
- */
+/** A run that went back to an earlier checkpoint trains steps again, so the step's number alone does not identify the best one. */
+function assertEarned({ step, score }: Best, { metadata }: CheckpointState, path: string): void {
+  const { best: own } = decodeProgress(metadata['progress'], step);
+  if (own?.step !== step || own.score !== score)
+    throw new CheckpointDamagedError(path, `it holds other weights than were validated at step ${step}`);
+}
+
+/** Opens the checkpoint that earned the best score. @throws CheckpointError */
 export async function openBestCheckpoint(
   runFolder: RunFolder,
-  { step, score }: Best,
+  best: Best,
   options: DownloadOptions,
 ): Promise<LocalCheckpoint> {
-  const checkpoint = await runFolder.openCheckpoint(step, options);
+  const checkpoint = await runFolder.openCheckpoint(best.step, options);
   try {
-    const { best: own } = decodeProgress((await readCheckpointState(checkpoint.path)).metadata['progress'], step);
-    if (own?.step === step && own.score === score) return checkpoint;
-    throw new CheckpointDamagedError(checkpoint.path, `it holds other weights than were validated at step ${step}`);
+    assertEarned(best, await readCheckpointState(checkpoint.path), checkpoint.path);
+    return checkpoint;
   } catch (error) {
     await checkpoint[Symbol.asyncDispose]();
     throw error;

@@ -6,7 +6,8 @@ import { unlessAborted } from '@circlet/common/internal/waiting';
 import { type ImageDataset, type PlannedSampler, samplerState } from '@circlet/data';
 import { type CheckpointsRecipe, formatRecipe, type Recipe } from '@circlet/recipe';
 import { isPermanentCheckpoint } from '@circlet/recipe/internal';
-import { beginCheckpoint, type Trainer } from '@circlet/training';
+import type { Trainer } from '@circlet/training';
+import { startCheckpoint } from '@circlet/training/internal';
 import type { ControlLink } from '../control/control-link.ts';
 import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import { encodeProgress, type Progress, scheduleStep } from '../loop/progress.ts';
@@ -15,8 +16,8 @@ import type { WorkerMetrics } from '../telemetry/metrics.ts';
 import { type BackgroundSaves, backgroundSaves, PATIENCE_MS } from './background-saves.ts';
 import type { SavedRun } from './resume.ts';
 
-/** Why a checkpoint is saved: the recipe's interval, a new best validation, a request, a change of workers, or the run's end. */
-export type SaveReason = 'due' | 'best' | 'asked' | 'regroup' | 'complete' | 'stopped';
+/** Why a checkpoint is saved: the recipe's interval, a new best validation, a request, or the run's end. */
+export type SaveReason = 'due' | 'best' | 'asked' | 'complete' | 'stopped';
 
 export interface Checkpoints {
   isDue(step: number): boolean;
@@ -30,6 +31,8 @@ export interface Checkpoints {
   save(saveReason: SaveReason): Promise<void>;
   /** Waits until no checkpoint is being written. */
   finish(): Promise<void>;
+  /** Lets the process group end, although a checkpoint may be fetching rows from it. With `isWanted`, the next group saves one. */
+  giveWay(isWanted: boolean): Promise<void>;
 }
 
 export interface CheckpointDependencies {
@@ -51,6 +54,8 @@ export interface CheckpointDependencies {
   readonly saves: BackgroundSaves;
   /** Resolves when the ledger lists the first `batches` batches. */
   readonly flushLedger: (batches: number) => Promise<void>;
+  /** Is called while training waits for a write that advances, which is no hang. */
+  readonly onProgress?: () => void;
 }
 
 export interface SavesDependencies {
@@ -136,12 +141,27 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
 
 /** Creates the training loop's `Checkpoints` for one generation, which lasts until a worker joins or leaves. */
 export function generationCheckpoints(dependencies: CheckpointDependencies): Checkpoints {
-  const { recipe, sampler, progress, ended, saves } = dependencies;
+  const { recipe, sampler, progress, group, ended, saves } = dependencies;
   const { isDue, isKept } = checkpointSchedule(recipe.checkpoints, sampler.stepsPerEpoch, progress);
+  let isWaiting = false;
+  const waitFor = async (work: Promise<unknown>): Promise<void> => {
+    isWaiting = true;
+    await work.finally(() => (isWaiting = false));
+  };
+  const onProgress = (): void => (isWaiting ? dependencies.onProgress?.() : undefined);
   return {
     isDue,
-    save: (saveReason) => saveCheckpoint(dependencies, saveReason, isKept),
-    finish: async () => void (await unlessAborted(saves.settled(), ended)),
+    save: (saveReason) => waitFor(saveCheckpoint({ ...dependencies, onProgress }, saveReason, isKept)),
+    finish: () => waitFor(unlessAborted(saves.settled(), ended)),
+    giveWay(isWanted) {
+      if (isWanted && group.rank === 0) saves.owe();
+      return waitFor(
+        unlessAborted(
+          saves.drop('group').then(() => saves.untilFetched()),
+          ended,
+        ),
+      );
+    },
   };
 }
 
@@ -150,7 +170,7 @@ async function saveCheckpoint(
   saveReason: SaveReason,
   isKept: (step: number) => boolean,
 ): Promise<void> {
-  const { trainer, progress, group, ended, runFolder, saves } = dependencies;
+  const { trainer, progress, group, ended, runFolder, saves, onProgress } = dependencies;
   const folder = checkpointFolder(runFolder.path);
   const { step } = trainer;
   const isLast = saveReason === 'complete' || saveReason === 'stopped';
@@ -163,27 +183,25 @@ async function saveCheckpoint(
   }
 
   // Rank 0 decides for all whether to save, because only it knows whether the previous checkpoint is done. The last checkpoint
-  // of a run or a group does not wait for the previous one's copy to S3, which could outlast a preemption's grace period.
+  // of a run does not wait for the previous one's copy to S3, which could outlast a preemption's grace period.
   let mayBegin = false;
   if (group.rank === 0) {
-    const decision =
-      isLast || saveReason === 'regroup' ? saves.untilOnDisk().then(() => true) : saves.mayBegin(step, isRequired);
+    if (saveReason === 'stopped') await unlessAborted(saves.drop('group'), ended);
+    const decision = isLast ? saves.untilOnDisk().then(() => true) : saves.mayBegin(step, isRequired);
     mayBegin = await unlessAborted(decision, ended);
   }
   if (!(await broadcastFlag(group, 'checkpoint', mayBegin))) return;
 
-  // The run folder's `beginCheckpoint` only prepares a directory. The imported one below snapshots the state into it.
   const upload = group.rank === 0 ? await unlessAborted(runFolder.beginCheckpoint(step), ended) : null;
   // The ledger is flushed first, so that it covers the saved weights even after a kill between the two writes.
   const flushLedger = (): Promise<void> => dependencies.flushLedger(progress.position);
-  const snapshot = beginCheckpoint(
-    trainer,
-    group,
-    upload?.directory ?? folder,
-    checkpointInfo(dependencies),
-    flushLedger,
-  );
-  const { written } = await snapshot.catch(async (error: unknown) => {
+  const writing = new AbortController();
+  const snapshot = startCheckpoint(trainer, group, upload?.directory ?? folder, checkpointInfo(dependencies), {
+    afterDraftCreated: flushLedger,
+    signal: writing.signal,
+    onProgress,
+  });
+  const { written, rows } = await snapshot.catch(async (error: unknown) => {
     await upload?.discard();
     throw error;
   });
@@ -192,16 +210,18 @@ async function saveCheckpoint(
   // Rank 0 delivers the files in the background, and `saves` tracks that.
   let resolveOnDisk = (): void => undefined;
   const onDisk = new Promise<void>((resolve) => (resolveOnDisk = resolve));
-  const storedAndMirrored = upload.finish(written as Promise<CheckpointReference>, resolveOnDisk);
-  saves.begin(step, storedAndMirrored, isLast, onDisk);
+  const storedAndMirrored = upload.finish(written as Promise<CheckpointReference>, resolveOnDisk, writing.signal);
+  const isIrreplaceable = saveReason === 'best' || isKept(step);
+  const sharded = trainer.head && { rows, isIrreplaceable, cancel: () => writing.abort() };
+  saves.begin(step, storedAndMirrored, isLast, onDisk, sharded);
   if (!isLast) return;
   const failure = await unlessAborted(saves.settled(), ended);
   // A stopped run needs this checkpoint to resume, whereas a complete one goes on to save its model.
-  if (failure !== null && saveReason === 'stopped') throw failure;
+  if (failure !== null && saveReason === 'stopped') throw rows.failure ?? failure;
 }
 
 /** Returns what a checkpoint stores besides its tensors. */
-function checkpointInfo(dependencies: CheckpointDependencies): Parameters<typeof beginCheckpoint>[3] {
+function checkpointInfo(dependencies: CheckpointDependencies): Parameters<typeof startCheckpoint>[3] {
   const { recipe, train, content, sampler, arithmetic, progress } = dependencies;
   return {
     epoch: progress.position / sampler.stepsPerEpoch,
@@ -241,14 +261,4 @@ export async function sparedOnResume(
     return progress.sparedSteps;
   const { isKept } = checkpointSchedule(before, Math.round(progress.position / saved.epoch), progress);
   return [...new Set([...progress.sparedSteps, ...(await runFolder.checkpointSteps()).filter(isKept)])];
-}
-
-const DEFAULT_EVERY_MINUTES = 5;
-
-/** Tells rank 0 whether to request a checkpoint, because the last one is `checkpoints.everyMinutes` old. */
-export function isDueByTime(
-  { everyMinutes = DEFAULT_EVERY_MINUTES }: CheckpointsRecipe,
-  saves: BackgroundSaves,
-): boolean {
-  return everyMinutes > 0 && saves.isOverdue(60_000 * everyMinutes);
 }

@@ -1,8 +1,10 @@
-import type { LocalCheckpoint } from '@circlet/checkpoint';
+import type { LocalCheckpoint, RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { differingArithmetic } from '@circlet/protocol';
-import { type JsonValue, restoreCheckpoint, type Trainer } from '@circlet/training';
+import type { JsonValue, Trainer } from '@circlet/training';
+import { type RestoreOptions, restoreTensors } from '@circlet/training/internal';
 import { OtherArithmeticError } from '../errors.ts';
+import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 
 /** The parts of a checkpoint that are not tensors. */
 export interface RestoredState {
@@ -21,20 +23,64 @@ export interface RestoredState {
 /** Sends a line to the run's log. */
 export type RunLogger = (level: 'note' | 'warn', text: string) => void;
 
+interface NewestOptions {
+  readonly runFolder: RunFolder;
+  readonly log: RunLogger;
+  readonly signal: AbortSignal;
+  /** Is called on all ranks once there is a checkpoint. */
+  readonly onFound: () => void;
+  readonly onProgress: (fraction: number) => void;
+}
+
+/**
+ * Restores all ranks from the run's newest intact checkpoint, or returns null if it has none. Every rank must call it.
+ * The latest checkpoint is hashed only once, as it is read. If that fails, the coordinator searches for an intact one.
+ *
+ * @throws CheckpointError on rank 0
+ */
+export async function restoreNewest(
+  trainer: Trainer,
+  group: Group,
+  options: NewestOptions,
+): Promise<RestoredState | null> {
+  const { runFolder, log, signal, onFound, onProgress } = options;
+  let checkpoint: LocalCheckpoint | null = null;
+  await using _copy = { [Symbol.asyncDispose]: async () => await checkpoint?.[Symbol.asyncDispose]() };
+  /** The note that names the latest checkpoint says that its checksums match, so it waits until they have. */
+  let notes: string[] = [];
+  const logLater: RunLogger = (level, text) => (level === 'note' ? void notes.push(text) : log(level, text));
+  let hasSearched = false;
+  const search = async (error: unknown): Promise<LocalCheckpoint> => {
+    if (hasSearched || signal.aborted) throw error;
+    [hasSearched, notes] = [true, []];
+    await checkpoint?.[Symbol.asyncDispose]();
+    checkpoint = await runFolder.checkpointToResume(log, { signal, onProgress });
+    if (checkpoint === null) throw error;
+    return checkpoint;
+  };
+  if (group.rank === 0)
+    checkpoint = await runFolder.checkpointToResume(logLater, { signal, onProgress, trustsLatest: true }).catch(search);
+  if (!(await broadcastFlag(group, 'resume', checkpoint !== null))) return null;
+  onFound();
+  const fallBack = async (error: unknown): Promise<string> => (await search(error)).path;
+  const restored = await restoreAll(trainer, group, checkpoint, { onProgress, fallBack });
+  notes.forEach((text) => log('note', text));
+  return restored;
+}
+
 /**
  * Restores all ranks from a checkpoint, whatever world size wrote it. Every rank must call it.
  *
  * @param checkpoint - Only rank 0 has it, reads it and broadcasts it.
- * @param onProgress - Receives the restored fraction, from 0 to 1.
  * @throws CheckpointError on rank 0
  */
 export async function restoreAll(
   trainer: Trainer,
   group: Group,
   checkpoint: LocalCheckpoint | null,
-  onProgress?: (fraction: number) => void,
+  options: RestoreOptions = {},
 ): Promise<RestoredState> {
-  const restored = await restoreCheckpoint(trainer, group, checkpoint?.path ?? '', onProgress);
+  const restored = await restoreTensors(trainer, group, checkpoint?.path ?? '', options);
   const { recipe, epoch, sampler, metadata, hasNewMoments = false } = restored;
   const { progress = null, arithmetic = null } = metadata;
   return { recipe, epoch, hasNewMoments, sampler, progress, arithmetic };

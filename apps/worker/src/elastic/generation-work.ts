@@ -11,10 +11,9 @@ import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { adoptCheckpoints, resumedBest } from '../checkpoint/best-score.ts';
 import { sparedOnResume } from '../checkpoint/checkpoints.ts';
-import { assertSameArithmetic, restoreAll, type RestoredState, type RunLogger } from '../checkpoint/restore.ts';
+import { assertSameArithmetic, restoreNewest, type RestoredState, type RunLogger } from '../checkpoint/restore.ts';
 import { headLayoutNote, remainingStepsNote, resumedProgress } from '../checkpoint/resume.ts';
 import type { ControlLink } from '../control/control-link.ts';
-import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import type { EvaluationMemory } from '../loop/evaluation.ts';
 import { decodeProgress, encodeProgress } from '../loop/progress.ts';
 import { trainGeneration } from '../loop/train-generation.ts';
@@ -29,8 +28,9 @@ import { reportStepTiming } from '../telemetry/step-timing/report-step-timing.ts
 import type { GenerationWork } from './run-membership.ts';
 import { formGroup } from './generation.ts';
 import { initializeWeights } from './initial-weights.ts';
-import { type RankState, syncRankState } from './rank-state.ts';
+import { dropShard, type RankState, syncRankState } from './rank-state.ts';
 import { type ReplicaCheck, replicaCheck, replicaEvidence } from './replica-check.ts';
+import { hasSameData, reshard } from './reshard.ts';
 
 /** What a worker keeps from one generation to the next. */
 export interface Participant {
@@ -79,11 +79,13 @@ export function generationWork(
   const { metrics, data, recipe } = worker;
   flight.begin(prepare.generation, prepare.members.length);
   let group: Group | null = null;
-  let replicas: ReplicaCheck | null = null;
   return {
     async form() {
+      const { rank, holders = [], donors = [] } = prepare;
+      // A worker that is not named as a holder has no rows that count, whatever it had before.
+      if (recipe.head.sharded && !holders.includes(rank)) dropShard(self.rankState);
       link.setPhase(self.trainer.step, 'forming the group');
-      metrics.setRank(prepare.rank, prepare.generation);
+      metrics.setRank(rank, prepare.generation);
       group = await formGroup(
         sockets,
         prepare,
@@ -102,11 +104,13 @@ export function generationWork(
       const check = await data.hashContent({ group, checked: prepare.data, signal, onShare, warn });
       const generation = { prepare, group, signal };
       // The coordinator refuses the workers of a differing copy, so this generation will not train.
-      if (check.isSame) replicas = await synchronizeState(self, generation);
+      if (check.isSame && (holders.length === 0 || (await hasSameData(group, data.fingerprint)))) {
+        await synchronizeState(self, generation);
+        if (donors.length > 0) return null;
+      }
       return { ...readyMessage(self, generation), data: check };
     },
-    train: (readRequests) =>
-      train(self, { prepare, group: group as Group, signal }, replicas as ReplicaCheck, readRequests),
+    train: (readRequests) => train(self, { prepare, group: group as Group, signal }, readRequests),
     abort: (reason) => group?.abort(reason),
     async end(keepsGroup) {
       if (!keepsGroup) await group?.[Symbol.asyncDispose]();
@@ -114,37 +118,65 @@ export function generationWork(
   };
 }
 
-/**
- * Gives all ranks one training state: a peer's, else a checkpoint's, else the initial one. Returns the check that
- * compares the ranks' weights, whose `settle` repairs those that differ from the majority.
- */
-async function synchronizeState(self: Participant, generation: Generation): Promise<ReplicaCheck> {
-  const { worker, link, rankState, saves, runFolder, log } = self;
+/** Gives all ranks one training state: a peer's, else a checkpoint's, else the initial one. */
+async function synchronizeState(self: Participant, generation: Generation): Promise<void> {
+  const { worker, link, rankState, log } = self;
   const { prepare, group, signal } = generation;
-  const { rank, members } = prepare;
-  // `prepare.source` is the rank that passes its training state to `prepare.receivers`, or −1 if none has one.
-  const hasStateSource = prepare.source >= 0;
-  if (worker.recipe.head.sharded && !hasStateSource) {
-    // `trainerAt` may replace the trainer to re-shard its class weights, so background saves must finish first.
-    await unlessAborted(saves.settled(), signal);
-    rankState.hasState = false;
-  }
+  const { rank, members, holders = [], donors = [] } = prepare;
+  // The trainers of a sharded head's holders must stay as they are until their rows have moved.
+  const movesRows = holders.length > 0;
   worker.setShares(prepare.shares);
-  const trainer = await worker.trainerAt({ rank, size: members.length }, /* skipInit */ prepare.resumePath !== '');
-  self.trainer = trainer;
-  trainer.regroup(group);
-  try {
-    worker.checkShare(trainer, prepare);
-  } finally {
-    // Tracing a new share blocks the event loop. If one rank ended the generation meanwhile, the others would seem lost.
-    if (dividesAnew(prepare.shares, members.length)) await group.barrier({ name: 'shares', signal });
-  }
+  if (!movesRows) await takePlace(self, generation);
 
   if (prepare.receivers.length > 0) {
     const isReceiver = prepare.receivers.includes(rank);
-    link.setPhase(trainer.step, isReceiver ? 'receiving the state' : 'passing the state on');
+    link.setPhase(self.trainer.step, isReceiver ? 'receiving the state' : 'passing the state on');
   }
-  const check = replicaCheck({
+  // `source` is −1 if no rank has a state. Only a job that has trained has `prepare.data`, and it has shown these warnings.
+  if (rank === 0 && prepare.source < 0 && prepare.data == null)
+    worker.data.warnings.forEach((text) => log('warn', text));
+  await syncRankState(rankState, self.trainer, group, prepare, {
+    settle: checkReplicas(self, generation).settle,
+    restoreCheckpoint: () => restoreCheckpoint(self, generation),
+    initialize: () => startNewRun(self, generation),
+    onDraw() {
+      link.setPhase(/* step */ 0, 'drawing the initial weights');
+      link.sendHeartbeat();
+    },
+    onProgress: link.setProgress,
+  });
+  worker.setClock(rankState.progress.clock);
+
+  if (movesRows) {
+    link.setPhase(self.trainer.step, 'moving the class weights');
+    await reshard(self, group, prepare, { signal, onProgress: link.setProgress });
+    if (donors.length === 0) await takePlace(self, generation);
+  } else if (worker.recipe.head.sharded) {
+    rankState.shard = { rank, size: members.length };
+  }
+}
+
+/** Gets the trainer of this rank and world size, and checks that it can compute its share of the batch. */
+async function takePlace(self: Participant, { prepare, group, signal }: Generation): Promise<void> {
+  const { worker, link } = self;
+  const size = prepare.members.length;
+  link.setPhase(self.trainer.step, 'building');
+  self.trainer = await worker.trainerAt({ rank: prepare.rank, size }, /* skipInit */ prepare.resumePath !== '');
+  self.trainer.regroup(group);
+  try {
+    worker.checkShare(self.trainer, prepare);
+  } finally {
+    // Tracing a new share blocks the event loop. If one rank ended the generation meanwhile, the others would seem lost.
+    if (dividesAnew(prepare.shares, size)) await group.barrier({ name: 'shares', signal });
+  }
+}
+
+/** Returns the check that compares the ranks' weights, whose `settle` repairs those that differ from the majority. */
+function checkReplicas(
+  { worker, trainer, link, rankState, runFolder }: Participant,
+  { group, signal }: Generation,
+): ReplicaCheck {
+  return replicaCheck({
     trainer,
     group,
     rankState,
@@ -153,16 +185,6 @@ async function synchronizeState(self: Participant, generation: Generation): Prom
     onDifference: (difference) => link.send('replicasDiffered', difference),
     keepEvidence: replicaEvidence(runFolder),
   });
-  // Only a job that has trained has `prepare.data`, and it has shown these warnings.
-  if (rank === 0 && !hasStateSource && prepare.data == null) worker.data.warnings.forEach((text) => log('warn', text));
-  await syncRankState(rankState, trainer, group, prepare, {
-    settle: check.settle,
-    restoreCheckpoint: () => restoreCheckpoint(self, generation),
-    initialize: () => startNewRun(self, generation),
-    onProgress: link.setProgress,
-  });
-  worker.setClock(rankState.progress.clock);
-  return check;
 }
 
 /** Restores the newest checkpoint on all ranks. Returns null if there is none. */
@@ -172,16 +194,20 @@ async function restoreCheckpoint(self: Participant, generation: Generation): Pro
   const { prepare, group, signal } = generation;
   // A checkpoint that this rank is still writing is the newest one.
   await unlessAborted(saves.settled(), signal);
-  if (prepare.resumePath !== '') link.setPhase(trainer.step, 'restoring');
-  const download = { signal, onProgress: link.setProgress };
-  await using checkpoint = prepare.rank === 0 ? await runFolder.checkpointToResume(log, download) : null;
-  if (!(await broadcastFlag(group, 'resume', checkpoint !== null))) return null;
-  link.setPhase(trainer.step, 'restoring');
-  const restored = await restoreAll(trainer, group, checkpoint, link.setProgress);
+  const onFound = (): void => link.setPhase(trainer.step, 'restoring');
+  if (prepare.resumePath !== '') onFound();
+  const restored = await restoreNewest(trainer, group, {
+    runFolder,
+    log,
+    signal,
+    onFound,
+    onProgress: link.setProgress,
+  });
+  if (restored === null) return null;
   checkImages(self, prepare, restored.sampler);
   assertSameArithmetic(restored, worker.arithmetic, recipe.precision === 'bf16');
   const [{ step }, { stepsPerEpoch }] = [trainer, data.sampler];
-  const context = { recipe, data, runFolder, log, signal };
+  const context = { recipe, data, runFolder, log, signal, isRunning: prepare.data != null };
   const stored = decodeProgress(restored.progress, step);
   const savedRecipe = parseStoredRecipe(restored.recipe);
   const keptOnRankZero = prepare.rank === 0 && {
@@ -218,14 +244,9 @@ function checkImages({ worker: { data }, log }: Participant, prepare: Generation
   );
 }
 
-async function startNewRun(
-  self: Participant,
-  { prepare, group, signal }: Generation,
-): ReturnType<typeof initializeWeights> {
+async function startNewRun(self: Participant, { group, signal }: Generation): ReturnType<typeof initializeWeights> {
   const { trainer, link, runFolder, memory, log } = self;
   const { createEmbedder, data, recipe, verificationSets } = self.worker;
-  // A trainer that expected a checkpoint may have drawn no weights.
-  if (prepare.resumePath !== '') trainer.startOver();
   // The worker that was expected to be rank 0 does this earlier, unless the run has started without it.
   if (group.rank === 0 && self.welcome.rank !== 0)
     for (const text of await prepareRecord(data, verificationSets, self.welcome, link)) log('warn', text);
@@ -266,12 +287,13 @@ function readyMessage(self: Participant, { prepare, group }: Generation): Contro
 /** Runs the training loop and reports its speed. `readRequests` returns the requests to stop or save. */
 async function train(
   self: Participant,
-  { prepare, group, signal }: Generation,
-  replicas: ReplicaCheck,
+  generation: Generation,
   readRequests: () => StepRequests,
 ): Promise<ControlBodies['finished'] | null> {
   const { worker, trainer, welcome, link, rankState, memory, saves, runFolder, flight } = self;
+  const { prepare, group, signal } = generation;
   const { rank, members } = prepare;
+  const replicas = checkReplicas(self, generation);
   const nowMs = (): number => performance.now();
   const endpoints = members.toSorted((a, b) => a.rank - b.rank).map((member) => member.endpoints);
   using queues = watchSendQueues({ endpoints, rank, intervalMs: QUEUE_SAMPLE_MS });
@@ -288,7 +310,9 @@ async function train(
   });
   const observers = { metrics: worker.metrics, timeline: self.timeline ?? self.dashboardTimeline, flight, stepTiming };
   const parts = { worker, trainer, welcome, link, observers, rankState, memory, saves, runFolder };
-  return await trainGeneration({ ...parts, shares: prepare.shares, group, replicas, readRequests, signal });
+  const { shares, hasLargerShards, onlySaves } = prepare;
+  const head = { hasLargerShards, onlySaves };
+  return await trainGeneration({ ...parts, shares, head, group, replicas, readRequests, signal });
 }
 
 /** Returns log lines with the all-reduce algorithms, and a warning if local workers cannot share memory. */

@@ -89,6 +89,8 @@ export async function participate(
   link.ended.addEventListener('abort', saveFlightRecord, { once: true });
 
   link.setPhase(/* step */ 0, 'building');
+  // Building blocks the event loop, so the last heartbeat would otherwise name the phase before.
+  link.sendHeartbeat();
   const self: Participant = {
     ...{ worker, link, welcome, rankState, memory, runFolder, saves },
     ...{ allReduceTest, flight, timeline, dashboardTimeline, log },
@@ -114,7 +116,7 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
   /** Binds new sockets, and returns the message that tells the coordinator that this worker can join a generation. */
   async function prepareAvailable(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
     // A leaving worker first finishes writing its checkpoint, because another rank takes over the folder.
-    // When it drains a sharded head, the coordinator waits for that, and meanwhile lets the other leavers go.
+    // With a sharded head, it hands over its rows before that.
     if (leave.aborted && !worker.recipe.head.sharded) await saves.settled();
     // The coordinator must be the first to give up on a silent rank, and it waits longer for one that holds a shard.
     // That time counts twice, because TCP may take as long again to resume after an outage.

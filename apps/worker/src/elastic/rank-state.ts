@@ -11,6 +11,8 @@ import type { SkippedBatch } from '../loop/step-result.ts';
 export interface RankState {
   /** Whether the trainer holds the run's current weights and optimizer state, and so can pass them to other ranks. */
   hasState: boolean;
+  /** The rank and world size whose rows of a sharded head belong to that state. */
+  shard?: ControlBodies['available']['shard'];
   readonly progress: Progress;
   /** The step at which this rank's diverged weights were last overwritten with the majority's, or −∞. */
   healedAt: number;
@@ -25,6 +27,11 @@ export function initialRankState(): RankState {
   return { hasState: false, progress: initialProgress(), healedAt: -Infinity, refused: [] };
 }
 
+/** Gives up the state of a sharded head, which is worthless without its rows. */
+export function dropShard(rankState: RankState): void {
+  [rankState.hasState, rankState.shard] = [false, undefined];
+}
+
 /** Records a skipped batch. Every rank reports these when the generation ends, in case rank 0 is lost. */
 export function recordSkippedBatch(
   { refused: skippedBatches }: RankState,
@@ -35,10 +42,10 @@ export function recordSkippedBatch(
 
 /** Returns how far this worker has trained, which it reports between two generations. */
 export function trainingPosition(
-  { hasState, progress, refused }: RankState,
+  { hasState, shard, progress, refused }: RankState,
   { step }: Pick<Trainer, 'step'>,
 ): Omit<ControlBodies['available'], 'generation' | 'endpoints' | 'arithmetic' | 'metricsAddress'> {
-  return { hasState, step, batches: progress.position, refused };
+  return { hasState, step, batches: progress.position, refused, ...(hasState && shard && { shard }) };
 }
 
 /** The operations with which all ranks of a generation reach the same state. */
@@ -49,6 +56,8 @@ export interface SyncDependencies {
   readonly restoreCheckpoint: () => Promise<{ readonly progress: JsonValue } | null>;
   /** Gives all ranks the initial weights that do not follow from the seed, such as pretrained ones. */
   readonly initialize: () => Promise<Partial<Progress> | void>;
+  /** Is called before the initial weights are drawn, which blocks the event loop. */
+  readonly onDraw?: () => void;
   /** Receives the fraction of the state that has been copied, from 0 to 1. */
   readonly onProgress: (share: number) => void;
 }
@@ -64,8 +73,8 @@ export async function syncRankState(
   rankState: RankState,
   trainer: Trainer,
   group: Group,
-  { source, receivers }: ControlBodies['prepare'],
-  { settle: repairDivergedWeights, restoreCheckpoint, initialize, onProgress }: SyncDependencies,
+  { source, receivers, resumePath }: ControlBodies['prepare'],
+  { settle: repairDivergedWeights, restoreCheckpoint, initialize, onDraw, onProgress }: SyncDependencies,
 ): Promise<void> {
   // `source` is −1 if no rank has a state.
   if (source >= 0) {
@@ -83,8 +92,12 @@ export async function syncRankState(
         restoredStep: trainer.step,
       });
     } else {
-      // No checkpoint exists, so the steps so far are lost.
-      if (trainer.step > 0) trainer.startOver();
+      // No checkpoint exists, so the steps so far are lost. A trainer that expected one has drawn no weights, and neither
+      // has one that could not know its shard yet.
+      if (trainer.step > 0 || resumePath !== '' || trainer.head !== undefined) {
+        onDraw?.();
+        trainer.startOver();
+      }
       Object.assign(rankState.progress, initialProgress(), await initialize());
     }
   }

@@ -1,14 +1,14 @@
 import type { ControlBodies } from '@circlet/protocol';
 import type { StepRequests } from '@circlet/training';
 import type { ControlLink } from '../control/control-link.ts';
-import { AbandonedError, ShareTooLarge, ShareUnsupported } from '../errors.ts';
+import { AbandonedError, ShardTooLarge, ShareTooLarge, ShareUnsupported } from '../errors.ts';
 import { ReadsFailed } from '../loop/failed-reads.ts';
 import { initialMembership, type MembershipEffect, type MembershipEvent, step } from './state-machine.ts';
 
 /** A worker's tasks in one generation: one fixed set of workers, like a rendezvous round of torchelastic. */
 export interface GenerationWork {
-  /** Connects the process group and synchronizes the training state. Resolves to the `ready` message. */
-  form(): Promise<ControlBodies['ready']>;
+  /** Connects the process group and synchronizes the training state. Resolves to the `ready` message, or to null if the generation is not to train. */
+  form(): Promise<ControlBodies['ready'] | null>;
   /** Trains until the end (`finished`) or the next generation (null). `readRequests` returns the requests to stop or save. */
   train(readRequests: () => StepRequests): Promise<ControlBodies['finished'] | null>;
   /** Aborts the group's collective ops on all ranks. */
@@ -106,7 +106,10 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
     const controller = new AbortController();
     current = { controller, work: begin(prepare, controller.signal), runningTask: Promise.resolve() };
     wantsToRegroup = false;
-    startTask(async (work) => dispatch({ kind: 'formed', ready: await work.form() }));
+    startTask(async (work) => {
+      const ready = await work.form();
+      dispatch(ready === null ? { kind: 'handedOver' } : { kind: 'formed', ready });
+    });
   }
 
   async function train(work: GenerationWork): Promise<void> {
@@ -129,6 +132,8 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
       if (code.startsWith('CIRCLET_COLLECTIVE_')) dispatch({ kind: 'broken', rank: peer, reason: message });
       else if (error instanceof ShareTooLarge)
         dispatch({ kind: 'broken', rank: -1, reason: message, lacksMemory: true });
+      else if (error instanceof ShardTooLarge)
+        dispatch({ kind: 'broken', rank: -1, reason: message, shardTooLarge: true });
       else if (error instanceof ShareUnsupported)
         dispatch({ kind: 'broken', rank: -1, reason: message, needsPlannedSize: true });
       else endWorker(error);

@@ -5,7 +5,7 @@ import type { ControlBodies } from '@circlet/protocol';
  *
  *     building ─▶ waiting ─▶ forming ─▶ ready ─▶ training ─▶ finished
  *                    ▲          │         │         │
- *                    └──────────┴─── closing ◀──────┘       abandoned, broken or drained
+ *                    └──────────┴─── closing ◀──────┘       abandoned, broken, drained or handed over
  */
 export type Stage = 'building' | 'waiting' | 'forming' | 'ready' | 'training' | 'closing' | 'finished' | 'dismissed';
 
@@ -31,6 +31,8 @@ export type MembershipEvent =
   | { readonly kind: 'drain'; readonly generation: number }
   /** A collective op failed on this worker, or its share did not fit. `rank` is the suspected peer, or −1 if there is none. */
   | ({ readonly kind: 'broken' } & Omit<ControlBodies['suspect'], 'generation'>)
+  /** The generation has moved the rows of a sharded head, and was formed for nothing else. */
+  | { readonly kind: 'handedOver' }
   /** All ranks agreed to leave the generation after the step. */
   | { readonly kind: 'drained' }
   /** The worker has stopped its work for the generation, and has closed the process group. */
@@ -113,8 +115,9 @@ export function step(state: MembershipState, event: MembershipEvent): Membership
         ],
       };
     }
+    case 'handedOver':
     case 'drained':
-      if (stage !== 'training') return unchanged(state);
+      if (stage !== (event.kind === 'drained' ? 'training' : 'forming')) return unchanged(state);
       return { state: { ...state, stage: 'closing' }, effects: [{ kind: 'closeGroup' }] };
     case 'groupClosed':
       if (stage !== 'closing') return unchanged(state);

@@ -8,7 +8,6 @@ export interface StepFacts {
   readonly isIncomplete: boolean;
   /** Whether the loss and the gradients are finite. */
   readonly isFinite: boolean;
-  readonly hasShardedHead: boolean;
 }
 
 export interface StepVerdict {
@@ -26,11 +25,10 @@ export interface StepVerdict {
 }
 
 /** Decides what becomes of a step's gradients, and what follows. A rank repeats its request until it is met. */
-export function decideStep({ agreed, isIncomplete, isFinite, hasShardedHead }: StepFacts): StepVerdict {
+export function decideStep({ agreed, isIncomplete, isFinite }: StepFacts): StepVerdict {
   const { stop, save, regroup, differ } = agreed;
   if (isIncomplete) return { action: 'postpone', save: false, stop: true, regroup: false };
   if (differ) return { action: 'repeat', save: false, stop: false, regroup: false };
-  // A sharded head regroups only through a checkpoint, and a skipped batch saves none.
-  if (!isFinite) return { action: 'skip', save: false, stop, regroup: regroup && !hasShardedHead };
-  return { action: 'apply', save: save || (regroup && hasShardedHead), stop, regroup };
+  if (!isFinite) return { action: 'skip', save: false, stop, regroup };
+  return { action: 'apply', save, stop, regroup };
 }

@@ -5,6 +5,7 @@ import {
   describeOutOfMemory,
   NotFiniteError,
   ReplicasUnsteadyError,
+  ShardTooLarge,
   ShareTooLarge,
   ShareUnsupported,
 } from '../errors.ts';
@@ -66,15 +67,7 @@ export class Steps {
 
   /** Runs the forward and backward passes, which all-reduce the gradients but change no weight. @throws ReadsFailed, ShareTooLarge, ShareUnsupported */
   async computeAndAllReduce(batch: Batch): Promise<Gradients> {
-    const {
-      trainer,
-      data,
-      phases,
-      signal,
-      hasShardedHead = false,
-      canShrink = false,
-      dividesAnew = false,
-    } = this.#loop;
+    const { trainer, data, phases, signal, canShrink = false, dividesAnew = false } = this.#loop;
     const { pending, agreed } = await phases.run('gradients', batch.step, async () => {
       const commitFlags = await this.#loop.nextCommitFlags(/* mustStop */ batch.diskFault !== null);
       const computing = trainer.gradients(batch.microBatches, signal, commitFlags, data.peek?.(batch.index + 1));
@@ -82,13 +75,16 @@ export class Steps {
       const pending = await computing.catch((error: unknown) => {
         if (dividesAnew && (error as { status?: unknown }).status === INVALID_ARGUMENT)
           throw new ShareUnsupported(error);
-        throw canShrink && isOutOfMemory(error) ? new ShareTooLarge(describeOutOfMemory(error)) : error;
+        if (canShrink && isOutOfMemory(error)) throw new ShareTooLarge(describeOutOfMemory(error));
+        throw this.#loop.hasLargerShards === true && isOutOfMemory(error)
+          ? new ShardTooLarge(describeOutOfMemory(error))
+          : error;
       });
       return { pending, agreed: commitFlags.outcome() };
     });
     try {
       const isIncomplete = agreed.stop && (await this.#loop.shareInterruption(batch.diskFault));
-      return { batch, pending, facts: { agreed, isIncomplete, isFinite: pending.finite, hasShardedHead } };
+      return { batch, pending, facts: { agreed, isIncomplete, isFinite: pending.finite } };
     } catch (error) {
       trainer.discard(pending);
       throw error;

@@ -16,7 +16,8 @@ import { countRows, microBatchRows, type Rows } from '@circlet/training/internal
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { scoreFingerprint } from '../checkpoint/best-score.ts';
-import { type Checkpoints, generationCheckpoints, isDueByTime } from '../checkpoint/checkpoints.ts';
+import { type Checkpoints, generationCheckpoints } from '../checkpoint/checkpoints.ts';
+import { timedRequests } from '../checkpoint/timed-requests.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { announceCompiling } from '../control/heartbeat-status.ts';
 import { untilRecorded } from '../control/until-recorded.ts';
@@ -60,6 +61,8 @@ export interface GenerationOptions {
   readonly runFolder: RunFolder;
   readonly group: Group;
   readonly shares?: BatchDivision['shares'];
+  /** The coordinator's orders for a sharded head. */
+  readonly head?: Pick<TrainingLoop, 'hasLargerShards' | 'onlySaves'>;
   /** Checks that all ranks have equal weights and optimizer state. */
   readonly replicas: ReplicaCheck;
   /** Returns this rank's current requests to stop, to save a checkpoint or to leave for the next generation. */
@@ -153,11 +156,13 @@ function runLoop(
   const { worker, trainer, welcome, link, observers, rankState, group, replicas, signal } = options;
   const { data, recipe } = worker;
   const world = { size: group.size, numMicroBatches: welcome.numShards, hasShardedHead: recipe.head.sharded };
-  const readRequests = (): StepRequests => {
-    const requests = options.readRequests();
-    // Clocks differ, so rank 0 alone keeps the time, and its request reaches the others with the gradients.
-    return group.rank === 0 && isDueByTime(recipe.checkpoints, options.saves) ? { ...requests, save: true } : requests;
-  };
+  const readRequests = timedRequests({
+    recipe,
+    rank: group.rank,
+    saves: options.saves,
+    readRequests: options.readRequests,
+    hasLeaver: () => link.urgentlyDrained === group.generation,
+  });
   const withStop = (): StepRequests => ({ ...readRequests(), stop: true });
   const phases = stepPhases((step, phase) => reportPhase(options, step, phase), observers.timeline?.phase);
   return train({
@@ -166,6 +171,7 @@ function runLoop(
     data,
     progress: rankState.progress,
     hasShardedHead: recipe.head.sharded,
+    ...options.head,
     isHandOver: () => isHandOver(options),
     canShrink: canShrink(recipe, { numShards: welcome.numShards, shares: options.shares }, group.size),
     dividesAnew: dividesAnew(options.shares, group.size),
@@ -269,6 +275,7 @@ function createCheckpoints(options: GenerationOptions): Checkpoints {
     ended: signal,
     runFolder,
     saves,
+    onProgress: () => options.observers.flight.markProgress(),
     flushLedger: (batches) => untilRecorded(link, group.generation, batches, signal),
   });
 }

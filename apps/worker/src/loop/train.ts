@@ -14,7 +14,8 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
   const steps = new Steps(loop);
   try {
     // A change of workers may have interrupted the last step's validation or checkpoint.
-    let exit: LoopExit | null = await validateAndSave(loop, { stop: false, save: false });
+    const stop = loop.onlySaves === true && loop.trainer.step > 0 && loop.trainer.step < loop.data.totalSteps;
+    let exit: LoopExit | null = await validateAndSave(loop, { stop, save: false });
     while (exit === null) {
       const batch = await steps.loadBatch();
       const gradients = await steps.computeAndAllReduce(batch);

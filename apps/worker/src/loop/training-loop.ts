@@ -25,8 +25,12 @@ export interface TrainingLoop {
   readonly barrier: () => Promise<void>;
   readonly validation: Validation;
   readonly checkpoints: Checkpoints;
-  /** Whether the head is sharded. Its ranks can only be regrouped through a checkpoint, so they save before they leave. */
+  /** Whether the head is sharded. Its checkpoints need the process group while they are written. */
   readonly hasShardedHead?: boolean;
+  /** Whether the run would wait for more workers, if a step with these shards does not fit into memory. */
+  readonly hasLargerShards?: boolean | undefined;
+  /** Whether the run stops without a step, which its shards may be too large for. */
+  readonly onlySaves?: boolean | undefined;
   /** Tells whether a validation was interrupted only to regroup, and not to stop. All ranks must call it. */
   readonly isHandOver?: () => Promise<boolean>;
   /** Whether the next generation would have smaller micro-batches, if these do not fit into memory. */

@@ -14,7 +14,7 @@ export async function validateAndSave(
   const needsFollowUp = progress.lastFollowedUpStep < step;
   const needsValidation = needsFollowUp && validation.isDue(step) && progress.lastValidatedStep < step;
   // A job is killed soon after its request to stop, and so is a worker that must hand over its shard of the head. That
-  // leaves time only for the checkpoint.
+  // leaves no time for a validation.
   progress.isValidationPostponed = needsValidation && (stop || !(await validate(loop)));
   // A stalled validation score stops training early.
   const isDone = validation.hasStalled || step === data.totalSteps;
@@ -22,14 +22,17 @@ export async function validateAndSave(
   if (stop) exit = 'stopped';
   else if (progress.isValidationPostponed) exit = (await loop.isHandOver?.()) ? 'drained' : 'stopped';
   else if (isDone) exit = 'complete';
-  const mustSave = save || progress.isValidationPostponed;
+  if (exit === 'drained' && loop.hasShardedHead === true) {
+    // A checkpoint could not fetch its rows from a group that ends. The next group saves what is due at this step.
+    await phases.run('checkpoint', step - 1, () => checkpoints.giveWay(/* isWanted */ save));
+    return exit;
+  }
   const isBest = validation.isBestAt(step);
-  if (exit === 'stopped' || (needsFollowUp && (isDone || isBest || mustSave || checkpoints.isDue(step)))) {
+  if (exit === 'stopped' || (needsFollowUp && (isDone || isBest || save || checkpoints.isDue(step)))) {
     // The replicas are compared first, so that diverged weights are never saved.
     await phases.run('replica audit', step - 1, () => replicas.settle());
     let reason: SaveReason = 'due';
     if (exit === 'complete' || exit === 'stopped') reason = exit;
-    else if (exit === 'drained' && mustSave) reason = 'regroup';
     else if (isBest) reason = 'best';
     else if (save) reason = 'asked';
     await phases.run('checkpoint', step - 1, () => checkpoints.save(reason));

@@ -42,12 +42,13 @@ export interface Rank {
   readonly trainer: Trainer;
   readonly data: TrainingData;
   readonly metrics: ReturnType<typeof workerMetrics>;
-  readonly link: { expect?: () => Promise<unknown> };
+  readonly link: { expect?: () => Promise<unknown>; urgentlyDrained?: number };
   readonly stepTiming: Record<'step' | 'flush', Mock>;
   readonly verificationSets: unknown[];
   readonly clock: { nowMs: number };
   readonly rankState: GenerationOptions['rankState'];
   readonly memory: GenerationOptions['memory'];
+  saves?: GenerationOptions['saves'];
   /** The messages to the coordinator. */
   readonly sent: { kind: string; body: Record<string, unknown> }[];
   /** The weights after each step. */
@@ -62,14 +63,15 @@ let shared: { data: TrainingData; trainer: Trainer }[] = [];
  * Builds each rank's data and trainer once for the calling test file, because starting the decoders and tracing the graphs takes
  * seconds. A rank has two micro-batches, an epoch has six steps, and the 15 test images do not divide evenly.
  */
-export function useWorkers(): void {
+export function useWorkers(overrides: Record<string, unknown> = {}): void {
+  const recipe = applyOverrides(RECIPE, overrides);
   beforeAll(async () => {
     root = mkdtempSync(join(tmpdir(), 'circlet-generation-'));
     await writeSynthetic(join(root, 'images'), 'sop', { train: 16, unseen: 5, imagesPerClass: 3 });
     const build = async (rank: number) => {
       const data = await openTrainingData(RECIPE, join(root, 'images'), 4);
       const trainer = createTrainer({
-        ...{ engine: tensorflowEngine(testRuntime()), recipe: RECIPE, network: LINEAR },
+        ...{ engine: tensorflowEngine(testRuntime()), recipe, network: LINEAR },
         ...{ group: null, place: { rank, size: 2 }, numShards: 4, numClasses: 16, totalSteps: 6, stepsPerEpoch: 6 },
       });
       return { data, trainer };
@@ -86,10 +88,10 @@ export function useWorkers(): void {
 export const imageFolder = () => join(root, 'images');
 
 /** Prepares two workers for a new run. */
-export function twoWorkers(overrides: Record<string, unknown> = {}) {
+export function twoWorkers(overrides: Record<string, unknown> = {}, patienceMs = 600_000) {
   const recipe = applyOverrides(RECIPE, overrides);
   const runDirectory = mkdtempSync(join(root, 'run-'));
-  const workers = [0, 1].map((rank) => worker(rank, recipe, runDirectory));
+  const workers = [0, 1].map((rank) => worker(rank, recipe, runDirectory, patienceMs));
   let generation = 0;
   const messagesAtExit: string[][] = [];
   return {
@@ -99,10 +101,10 @@ export function twoWorkers(overrides: Record<string, unknown> = {}) {
     /** The kinds of messages that rank 0 had sent when each rank last left a generation. */
     messagesAtExit,
     /** Returns each rank's result or error. */
-    train: (shares?: GenerationOptions['shares']) =>
+    train: (shares?: GenerationOptions['shares'], head?: GenerationOptions['head']) =>
       Promise.all(
         memoryGroups(2, { generation: ++generation }).map((group) =>
-          workers[group.rank]!.train(group, shares)
+          workers[group.rank]!.train(group, shares, head)
             .catch((error: unknown) => error)
             .finally(() => (messagesAtExit[group.rank] = workers[0]!.self.sent.map(({ kind }) => kind))),
         ),
@@ -123,7 +125,7 @@ interface Saved {
   readonly metadata: { readonly progress: { readonly position: number } };
 }
 
-function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
+function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patienceMs: number) {
   // A test may replace the methods of these views.
   const data = Object.create(shared[rank]!.data) as TrainingData;
   const trainer = Object.create(shared[rank]!.trainer) as Trainer;
@@ -164,8 +166,9 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
   const events = checkpointEvents(link, metrics);
   const saves = checkpointSaves({
     ...{ recipe, stepsPerEpoch, progress: rankState.progress, runFolder, nowMs, events },
-    patienceMs: 600_000,
+    patienceMs,
   });
+  self.saves = saves;
   const runCache = { adopt: () => Promise.resolve() };
   const lasting = {
     worker: { recipe, data, engine: { description: '' }, runCache, verificationSets, arithmetic: [], metrics },
@@ -173,7 +176,11 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
     observers: { metrics, timeline: null, flight: flightRecord(nowMs), stepTiming },
     ...{ trainer, link, rankState, memory, saves, runFolder },
   } as unknown as GenerationOptions;
-  const train = async (group: GenerationOptions['group'], shares: GenerationOptions['shares']) => {
+  const train = async (
+    group: GenerationOptions['group'],
+    shares: GenerationOptions['shares'],
+    head: GenerationOptions['head'],
+  ) => {
     const { signal } = new AbortController();
     trainer.regroup(group);
     const replicas = replicaCheck({
@@ -184,7 +191,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string) {
     try {
       return await oneAtATime((slow) =>
         trainGeneration({
-          ...{ ...lasting, group, shares, replicas, readRequests, signal },
+          ...{ ...lasting, group, shares, head, replicas, readRequests, signal },
           worker: { ...lasting.worker, runCache: slow(lasting.worker.runCache, 'adopt') },
           trainer: slow(trainer, 'gradients', 'features', 'embed'),
           runFolder: slow(runFolder, 'saveFile'),

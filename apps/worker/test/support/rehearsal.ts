@@ -108,6 +108,7 @@ export function rehearse(script: Script): Rehearsal {
         occasions.push(occasion);
         return Promise.resolve();
       },
+      giveWay: (isWanted) => Promise.resolve(void occasions.push(isWanted ? 'owe' : 'give way')),
       finish: () => Promise.resolve(void occasions.push('finish')),
     },
     replicas: {

@@ -46,9 +46,9 @@ export interface ControlBodies {
   readonly join: Omit<FieldsWithOptional<circlet.control.Join, 'codeHash'>, 'hardware'> & {
     readonly hardware?: FieldsWithOptional<circlet.control.Hardware, 'gpu'>;
   };
-  readonly available: FieldsWithOptional<circlet.control.Available, 'shardedHead'>;
+  readonly available: FieldsWithOptional<circlet.control.Available, 'shardedHead' | 'shard'>;
   readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute' | 'offsets' | 'data'>;
-  readonly suspect: FieldsWithOptional<circlet.control.Suspect, 'lacksMemory' | 'needsPlannedSize'>;
+  readonly suspect: FieldsWithOptional<circlet.control.Suspect, 'lacksMemory' | 'needsPlannedSize' | 'shardTooLarge'>;
   readonly leaving: Fields<circlet.control.Leaving>;
   readonly progress: FieldsWithOptional<circlet.control.Progress, 'waitedSeconds' | 'meanBatchCosine'>;
   readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice' | 'fingerprints'>;
@@ -101,7 +101,12 @@ export interface ControlBodies {
       'memoryPlans' | 'isHeadOpen' | 'withoutXla' | 'xlaFailedOn' | 'resumePath' | 'portRange'
     >
   >;
-  readonly prepare: WithShares<FieldsWithOptional<circlet.control.Prepare, 'data' | 'allowsChangedImages'>>;
+  readonly prepare: WithShares<
+    FieldsWithOptional<
+      circlet.control.Prepare,
+      'data' | 'allowsChangedImages' | 'holders' | 'donors' | 'hasLargerShards' | 'onlySaves'
+    >
+  >;
   readonly commit: Fields<circlet.control.Commit>;
   readonly abandon: Fields<circlet.control.Abandon>;
   readonly drain: FieldsWithOptional<circlet.control.Drain, 'isUrgent'>;

@@ -18,19 +18,19 @@ const ALIGNMENT_OFFSET = 496;
  * @param fromDisk Bypasses the page cache where that is supported, which is on most Linux file systems.
  * @throws CheckpointDamagedError if the file is missing, and errors of the file system
  */
-export async function fileDigest(path: string, fromDisk: boolean): Promise<FileDigest> {
+export async function fileDigest(path: string, fromDisk: boolean, signal?: AbortSignal): Promise<FileDigest> {
   const direct = (constants as { O_DIRECT?: number }).O_DIRECT;
-  if (!fromDisk || direct === undefined) return await hashFile(path, constants.O_RDONLY);
+  if (!fromDisk || direct === undefined) return await hashFile(path, constants.O_RDONLY, signal);
   try {
-    return await hashFile(path, constants.O_RDONLY | direct);
+    return await hashFile(path, constants.O_RDONLY | direct, signal);
   } catch (error) {
     // The file system does not support O_DIRECT, or needs another alignment.
     if ((error as NodeJS.ErrnoException).code !== 'EINVAL') throw error;
-    return await hashFile(path, constants.O_RDONLY);
+    return await hashFile(path, constants.O_RDONLY, signal);
   }
 }
 
-async function hashFile(path: string, flags: number): Promise<FileDigest> {
+async function hashFile(path: string, flags: number, signal: AbortSignal | undefined): Promise<FileDigest> {
   await using file = await open(path, flags).catch((error: unknown) => {
     if (isMissing(error)) throw new CheckpointDamagedError(path, 'it is missing', { cause: error });
     throw error;
@@ -43,6 +43,7 @@ async function hashFile(path: string, flags: number): Promise<FileDigest> {
   for (;;) {
     const { bytesRead } = await reading;
     if (bytesRead === 0) return { bytes, sha256: hash.digest('hex') };
+    signal?.throwIfAborted();
     // The disk reads the next chunk while this one is hashed.
     reading = file.read(next, 0, CHUNK_BYTES);
     hash.update(chunk.subarray(0, bytesRead));

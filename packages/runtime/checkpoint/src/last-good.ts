@@ -26,14 +26,19 @@ export interface LastGood {
  *
  * @throws CheckpointMissingError if there is none, CheckpointNoneGoodError if all are damaged, CheckpointVersionError
  */
-export async function lastGoodCheckpoint(directory: string): Promise<LastGood> {
+export function lastGoodCheckpoint(directory: string): Promise<LastGood> {
+  return findLastGood(directory, /* trustsLatest */ false);
+}
+
+/** Works like {@link lastGoodCheckpoint}. With `trustsLatest`, only the sizes of the latest one's tensor files are checked. */
+export async function findLastGood(directory: string, trustsLatest: boolean): Promise<LastGood> {
   const latest = await latestCheckpoint(directory);
   const others = (await listCheckpoints(directory)).filter(({ name }) => name !== latest.name);
   const unfinished = await unfinishedCheckpoints(directory);
   const steppedOver: CheckpointError[] = [];
   for (const checkpoint of [latest, ...others.toReversed()]) {
     try {
-      await verifyCheckpoint(checkpoint.path, checkpoint.step);
+      await verifyCheckpoint(checkpoint.path, checkpoint.step, { onlySizes: trustsLatest && checkpoint === latest });
       const newer = unfinished.filter(({ step }) => step > checkpoint.step);
       steppedOver.unshift(...newer.map(({ path }) => new CheckpointIncompleteError(path)));
       return { checkpoint, steppedOver };

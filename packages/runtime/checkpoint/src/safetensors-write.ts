@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { numElements } from '@circlet/common';
 import { openToWrite, withRoom } from '@circlet/common/internal/files';
 import { isInstance } from '@circlet/common/internal/realms';
@@ -16,11 +17,11 @@ export interface FileDigest {
 
 /** A chunk of this size is efficient for the disk, and hashing it blocks the event loop for only about 3 ms. */
 const CHUNK_BYTES = 1024 * 1024;
-/** A file is flushed whenever this much more has been written. */
-const FLUSH_BYTES = 64 * CHUNK_BYTES;
+/** A file is written and flushed in batches of this size, while the next batch is hashed. */
+const BATCH_BYTES = 32 * CHUNK_BYTES;
 
 /**
- * Writes tensors to a new safetensors file without copying their values, and flushes it to disk.
+ * Writes tensors to a new safetensors file with little memory, and flushes it to disk.
  * @throws CheckpointContentError if a tensor's number of values does not match its shape. Tensors in memory are checked
  * before the file is created. Errors of the file system and of streamed tensors pass through.
  */
@@ -70,27 +71,44 @@ export async function writeChunks(
 ): Promise<number> {
   let bytes = 0;
   await using file = await withRoom(path, () => openToWrite(path, 'wx'));
-  // NFS reports a full quota late, and has then dropped any chunk since the last flush. So those are kept, by offset.
-  const unflushed = new Map<number, Uint8Array>();
-  const persist = (action: () => Promise<void>): Promise<void> => {
-    let numAttempts = 0;
-    return withRoom(path, async () => {
-      if (numAttempts++ > 0) for (const [offset, chunk] of unflushed) await writeFully(file, chunk, offset);
-      await action();
+  // The pieces are copied into blocks of CHUNK_BYTES, so their producer may reuse or free them at once.
+  const spare: Uint8Array[] = [];
+  // NFS reports a full quota late, and has then dropped any block since the last flush. So a retry writes them all again.
+  const persist = async (blocks: readonly Uint8Array[], begin: number, end: number): Promise<void> => {
+    await withRoom(path, async () => {
+      for (const [index, block] of blocks.entries()) {
+        const offset = begin + index * CHUNK_BYTES;
+        await writeFully(file, block.subarray(0, end - offset), offset);
+      }
+      await file.sync();
     });
+    spare.push(...blocks);
   };
-  const flush = (): Promise<void> => persist(() => file.sync()).then(() => unflushed.clear());
-  for await (const piece of pieces()) {
-    for (let start = 0; start < piece.length; start += CHUNK_BYTES) {
-      const chunk = piece.subarray(start, start + CHUNK_BYTES);
-      onChunk?.(chunk);
-      await persist(() => writeFully(file, chunk, bytes));
-      unflushed.set(bytes, chunk);
-      if ((bytes % FLUSH_BYTES) + chunk.length >= FLUSH_BYTES) await flush();
-      bytes += chunk.length;
+  let batch: Uint8Array[] = [];
+  let persisting = Promise.resolve();
+  try {
+    for await (const piece of pieces()) {
+      for (let start = 0; start < piece.length;) {
+        const inBlock = bytes % CHUNK_BYTES;
+        const chunk = piece.subarray(start, start + CHUNK_BYTES - inBlock);
+        if (inBlock === 0) batch.push(spare.pop() ?? Buffer.allocUnsafeSlow(CHUNK_BYTES));
+        batch.at(-1)?.set(chunk, inBlock);
+        onChunk?.(chunk);
+        start += chunk.length;
+        bytes += chunk.length;
+        if (bytes % CHUNK_BYTES === 0) await nextTurn();
+        if (bytes % BATCH_BYTES > 0) continue;
+        await persisting;
+        persisting = persist(batch, bytes - BATCH_BYTES, bytes);
+        // Its failure is thrown before the next batch.
+        persisting.catch(() => undefined);
+        batch = [];
+      }
     }
+  } finally {
+    await persisting;
   }
-  await flush();
+  await persist(batch, bytes - (bytes % BATCH_BYTES), bytes);
   return bytes;
 }
 

@@ -31,9 +31,10 @@ export interface CheckpointDraft {
   staged(name: string): AsyncIterable<Float32Array> | undefined;
   /**
    * Writes and flushes the files, verifies their checksums, and then gives the folder its final name.
+   * @param signal - Cancels the verification.
    * @throws CheckpointWriteError or CheckpointContentError, after removing the draft
    */
-  complete(content: CheckpointContent): Promise<CheckpointReference>;
+  complete(content: CheckpointContent, signal?: AbortSignal): Promise<CheckpointReference>;
   discard(): Promise<void>;
 }
 
@@ -87,20 +88,25 @@ export async function draftCheckpoint(directory: string, step: number): Promise<
     stage: (name, piece) => discardOnError(() => withRoom(draftPath, () => staged.add(name, piece))),
     staged: staged.pieces,
     discard,
-    complete: (content) =>
+    complete: (content, signal) =>
       discardOnError(async () => {
         await writeFiles(draftPath, content);
         await staged[Symbol.asyncDispose]();
-        await publishDraft(directory, draftPath, step);
+        await publishDraft(directory, draftPath, step, signal);
         return { name, step, path };
       }),
   };
 }
 
 /** Verifies a draft whose files are flushed, gives it its final name, and points `latest` at it. */
-export async function publishDraft(directory: string, draftPath: string, step: number): Promise<void> {
+export async function publishDraft(
+  directory: string,
+  draftPath: string,
+  step: number,
+  signal?: AbortSignal,
+): Promise<void> {
   const name = checkpointName(step);
-  await verifyCheckpoint(draftPath, step, { fromDisk: true });
+  await verifyCheckpoint(draftPath, step, { fromDisk: true, signal });
   await flushPath(draftPath);
   await moveIntoPlace(directory, draftPath, name);
   await pointLatestAt(directory, name);

@@ -28,7 +28,7 @@ export interface Model {
   /** The losses' buffers, which are also among the parameters that are not trainable. */
   readonly lossBuffers: readonly ParameterSpec[];
   /** Yields the initial parameters and buffers by name. Each call draws them again, so that the host keeps no copy of the model. */
-  initialValues(): Iterable<readonly [name: string, values: Float32Array]>;
+  initialValues(withHead?: boolean): Iterable<readonly [name: string, values: Float32Array]>;
 }
 
 /** Returns the total number of values in these tensors. */
@@ -77,24 +77,28 @@ export function buildModel(
     parameters,
     buffers: areStatisticsFrozen ? [] : statistics,
     lossBuffers: lossSpecs.filter(({ trainable }) => !trainable),
-    *initialValues() {
+    *initialValues(withHead = true) {
       yield* drawParameters({ parameters: specs }, seed);
       yield* initialBuffers(network);
-      if (head === null) return;
+      if (head === null || !withHead) return;
       const { totalRows: numClasses, firstRow: firstClass, numRows } = head;
       yield [HEAD, initialClassWeights({ dimension, seed, numClasses, firstClass, numRows })];
     },
   };
 }
 
-/** Returns the model with zeros for initial values, unless a loss has tensors of its own, which a checkpoint may lack. */
+/**
+ * Returns the model with zeros for initial values. If a loss has tensors of its own, which a checkpoint may lack, only
+ * the class weights are zeros.
+ */
 export function withBlankWeights(model: Model): Model {
-  if (model.parameters.some(({ name }) => name.startsWith(LOSS_PREFIX))) return model;
+  const hasLossTensors = model.parameters.some(({ name }) => name.startsWith(LOSS_PREFIX));
   return {
     ...model,
     *initialValues() {
+      if (hasLossTensors) yield* model.initialValues(/* withHead */ false);
       for (const { name, shape } of [...model.parameters, ...model.buffers])
-        yield [name, new Float32Array(numElements(shape))];
+        if (!hasLossTensors || name === HEAD) yield [name, new Float32Array(numElements(shape))];
     },
   };
 }

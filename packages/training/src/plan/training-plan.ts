@@ -3,7 +3,7 @@ import type { Network } from '@circlet/backbone';
 import type { Group } from '@circlet/collective';
 import { memoryOf, type MemoryRecipe, type Recipe, teacherLoss } from '@circlet/recipe';
 import { microBatchesAt, type Shares } from '@circlet/recipe/internal';
-import type { Engine, Program } from '@circlet/tensorflow';
+import type { Engine, HostBuffer, Program } from '@circlet/tensorflow';
 import { matrixStacks } from '../compression/matrix-stacks.ts';
 import type { Compression } from '../compression/power-sgd.ts';
 import { TrainingPlanError } from '../errors.ts';
@@ -32,6 +32,8 @@ export interface TrainerOptions {
   readonly network?: Network;
   /** Skips drawing the initial weights, which takes seconds in a large model. `restore` or `startOver` must follow. */
   readonly skipInit?: boolean;
+  /** With `skipInit`, a sharded head starts with these rows. The caller disposes of them afterwards. */
+  readonly rows?: ReadonlyMap<string, HostBuffer> | undefined;
   /** The number of classes in the training data. */
   readonly numClasses: number;
   /** The number of micro-batches in the global batch. It must divide the batch, or be a multiple of the world size. */

@@ -26,7 +26,7 @@ export async function copyState(
   const isSource = group.rank === source;
   const isReceiver = !isSource && receivers.includes(group.rank);
   // A receiver overwrites the snapshot's arrays. A rank that only forwards the pieces needs their lengths.
-  const { step, tensors } = await trainer.snapshot();
+  const { step, tensors } = await trainer.snapshot('replicated');
   const digest = createHash('sha256');
   const broadcastPiece = async (piece: Uint8Array | Float32Array): Promise<void> => {
     await group.broadcast(piece, source, { name: 'state' });
@@ -34,8 +34,7 @@ export async function copyState(
   };
   const steps = Float64Array.of(step);
   await broadcastPiece(new Uint8Array(steps.buffer));
-  // Only a tensor that is sharded over the ranks has a `part`.
-  const replicated = [...tensors.values()].filter(({ part }) => part === undefined);
+  const replicated = [...tensors.values()];
   const total = replicated.reduce((sum, { values }) => sum + values.length, 0);
   let done = 0;
   for (const { values } of replicated) {

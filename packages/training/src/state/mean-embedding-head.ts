@@ -1,8 +1,7 @@
 import type { Group } from '@circlet/collective';
 import type { ImageBatch } from '@circlet/data';
 import { HEAD } from '../plan/model.ts';
-import type { StateTensor, Trainer } from '../trainer.ts';
-import { averageName } from './variables.ts';
+import type { HeldTensor, StateTensor, Trainer } from '../trainer.ts';
 
 /** The images whose embeddings are averaged. They must be the same on all ranks. */
 export interface HeadImages {
@@ -39,8 +38,7 @@ export async function initializeHeadFromEmbeddings(
   { signal, onShare: onProgress }: Progress = {},
 ): Promise<void> {
   const { items, labels, numClasses } = images;
-  const { step, tensors } = await trainer.snapshot();
-  const head = tensors.get(HEAD) as StateTensor;
+  const head = await readHead(trainer);
   const [numRows, dimension] = head.shape as [number, number];
   // If the class weights are sharded over the ranks, `part` says which rows this rank holds.
   const { firstRow = 0, rowsPerClass = numRows / numClasses } = head.part ?? {};
@@ -72,12 +70,15 @@ export async function initializeHeadFromEmbeddings(
     const hasDirection = rescale(sum, RANDOM_STD * Math.sqrt(dimension));
     if (!hasDirection) sum.set(rowOf(head.values, row, dimension));
   }
-  const initialized = new Map(tensors);
   // The head's moving average (EMA), if there is one, starts from the same values.
-  for (const name of [HEAD, averageName(HEAD)]) {
-    if (tensors.has(name)) initialized.set(name, { ...head, values: sums_RD });
-  }
-  await trainer.restore({ step, tensors: initialized });
+  trainer.loadWeights(new Map([[HEAD, { ...head, values: sums_RD }]]));
+}
+
+/** Copies the class weights to the host, without their optimizer state. */
+async function readHead(trainer: Trainer): Promise<StateTensor> {
+  using held = trainer.hold();
+  const { shape, part, read } = held.tensors.get(HEAD) as HeldTensor;
+  return { shape, values: await read(), ...(part && { part }) };
 }
 
 /** Fills `output` with unit embeddings, or zeros for corrupt images. The first images pad the last batch. */

@@ -1,10 +1,12 @@
 import { type CheckpointState, fileOrder, numElements, PIECE_VALUES, scanCheckpoint } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
+import type { HostBuffer } from '@circlet/tensorflow';
 import { LOSS_PREFIX } from '../objective/loss-state.ts';
 import { broadcastJson } from '../replica/broadcast-json.ts';
 import { LOSS_SCALING } from '../step/loss-scaling.ts';
 import type { StateTensor, Trainer } from '../trainer.ts';
-import { copyLocalRows, fullShape } from './sharded-rows.ts';
+import { fullShape } from './shard.ts';
+import { exposeShard, type Holders, ownShards, writeRows } from './sharded-rows.ts';
 import { modelTensors } from './trainer-state.ts';
 import { averageName, isCorrectedMoment } from './variables.ts';
 
@@ -17,20 +19,26 @@ interface RestoredCheckpoint extends CheckpointState {
   readonly hasNewMoments?: true;
 }
 
-/** A tensor travels in pieces. This copies this rank's part of the piece that starts at the flat index `begin`. */
-type CopyPiece = (name: string, piece: Float32Array, begin: number) => void;
+export interface RestoreOptions {
+  /** Receives the fraction that is done. Rank 0 reports after each piece that it reads. */
+  readonly onProgress?: ((fraction: number) => void) | undefined;
+  /** Is called once on rank 0 if the checkpoint cannot be read. It returns the folder of one to restore instead, or throws. */
+  readonly fallBack?: (error: unknown) => Promise<string>;
+  /** Names the trainer's tensor that receives a stored one. Default: the one of the same name. */
+  readonly targetOf?: (storedName: string) => string;
+}
 
 /**
- * Restores a checkpoint on all ranks. Every rank must call it. Rank 0 reads and broadcasts, so that all have the same
- * bits, and each rank keeps its own rows of a sharded head. A rank changes nothing until it has received the whole
- * checkpoint.
+ * Restores a checkpoint on all ranks. Every rank must call it. Rank 0 reads and verifies the files in one pass. It sends
+ * each rank its own rows of a sharded head, and broadcasts the rest, so that all have the same bits. A rank changes
+ * nothing until it has received the whole checkpoint.
  *
  * Only the model's tensors must fit, so that the recipe may change as its resume rules allow. Other stored tensors are
  * skipped if the trainer lacks them. Of those that are not stored, an EMA starts as its weights, a loss's parameter or
  * buffer keeps its value, and the rest starts with zeros.
  *
  * @param path - The checkpoint's folder.
- * @param onProgress - Receives the fraction that has arrived, after each piece.
+ * @param onProgress - Receives the fraction that is done.
  * @returns the checkpoint's contents other than the tensors, on every rank
  * @throws CheckpointMissingError, CheckpointDamagedError, CheckpointArchitectureError or CheckpointVersionError on rank
  * 0. The other ranks then wait until the process group ends.
@@ -39,9 +47,9 @@ export function restoreCheckpoint(
   trainer: Trainer,
   group: Group | null,
   path: string,
-  onProgress: (fraction: number) => void = () => undefined,
+  onProgress?: (fraction: number) => void,
 ): Promise<RestoredCheckpoint> {
-  return restoreTensors(trainer, group, path, (name) => name, onProgress);
+  return restoreTensors(trainer, group, path, { onProgress });
 }
 
 /**
@@ -50,92 +58,124 @@ export function restoreCheckpoint(
  */
 export async function restoreEvaluatedModel(trainer: Trainer, group: Group | null, path: string): Promise<void> {
   // An EMA is read after its weights and overwrites them. The trainer's own EMA then counts as missing, and copies it.
-  const weightsName = (name: string): string => (name.startsWith(EMA_PREFIX) ? name.slice(EMA_PREFIX.length) : name);
-  await restoreTensors(trainer, group, path, weightsName, () => undefined);
+  const targetOf = (name: string): string => (name.startsWith(EMA_PREFIX) ? name.slice(EMA_PREFIX.length) : name);
+  await restoreTensors(trainer, group, path, { targetOf });
 }
 
-/** @param targetOf - Names the trainer's tensor that receives a stored one. */
-async function restoreTensors(
+/** Works like {@link restoreCheckpoint}, with more options. */
+export async function restoreTensors(
   trainer: Trainer,
   group: Group | null,
   path: string,
-  targetOf: (storedName: string) => string,
-  onProgress: (fraction: number) => void,
+  options: RestoreOptions,
 ): Promise<RestoredCheckpoint> {
-  // The snapshot's arrays are overwritten with the checkpoint's values.
-  const { tensors } = await trainer.snapshot();
-  const missing = new Set([...tensors.keys()].filter((name) => name !== LOSS_SCALING));
-  const sizeOf = (name: string): number => numElements(fullShape(tensors.get(name) as StateTensor));
-  const total = [...missing].reduce((sum, name) => sum + sizeOf(name), 0);
-  let done = 0;
-  const copyPiece: CopyPiece = (name, piece, begin) => {
-    missing.delete(name);
-    copyLocalRows(tensors.get(name) as StateTensor, piece, begin);
-    done += piece.length;
-    onProgress(done / total);
-  };
-  const state =
-    group === null || group.rank === 0
-      ? await readAndSend(tensors, group, path, targetOf, copyPiece)
-      : await receive(group, sizeOf, copyPiece);
-  // All layers share one bias correction, which is right only if all their moments start together.
-  const hasNewMoments = [...missing].some(isCorrectedMoment);
-  if (hasNewMoments) tensors.forEach(({ values }, name) => isCorrectedMoment(name) && values.fill(0));
-  for (const name of missing) {
-    const { values } = tensors.get(name) as StateTensor;
-    const weights = name.startsWith(EMA_PREFIX) ? tensors.get(name.slice(EMA_PREFIX.length)) : undefined;
-    if (weights !== undefined) values.set(weights.values);
-    else if (!name.startsWith(LOSS_PREFIX)) values.fill(0);
-    done += sizeOf(name);
-    onProgress(done / total);
+  const { head } = trainer;
+  // The snapshot's arrays and the new shard are overwritten with the checkpoint's values.
+  let { tensors } = await trainer.snapshot('replicated');
+  using shard = head?.allocate(head.place);
+  const holders = head && shard && ownShards(head, group, shard, 'restore');
+  using _exposed = holders && exposeShard(holders, 'write');
+  if (holders !== undefined) await group?.barrier({ name: 'restore' });
+
+  let contents: Contents | null = null;
+  if (group === null || group.rank === 0) {
+    contents = await readInto(tensors, holders, path, options).catch(async (error: unknown) => {
+      const isGroupFailure = String((error as { code?: unknown }).code).startsWith('CIRCLET_COLLECTIVE_');
+      if (options.fallBack === undefined || isGroupFailure) throw error;
+      ({ tensors } = await trainer.snapshot('replicated'));
+      return await readInto(tensors, holders, await options.fallBack(error), options);
+    });
   }
-  // The loss scale is broadcast separately, because a checkpoint of another precision has none.
-  const scaling = tensors.get(LOSS_SCALING);
-  if (scaling !== undefined) await group?.broadcast(scaling.values, 0, { name: 'restore' });
+  if (group !== null) contents = await broadcastJson(group, 0, contents, 'restore');
+  const { state, names } = contents as Contents;
+  // The loss scale counts as stored, because a checkpoint of another precision has none, and rank 0's then holds.
+  const stored = new Set([...names, LOSS_SCALING]);
+  for (const [name, { values }] of tensors) {
+    for (let begin = 0; stored.has(name) && begin < values.length; begin += PIECE_VALUES)
+      await group?.broadcast(values.subarray(begin, begin + PIECE_VALUES), 0, { name: 'restore' });
+  }
+
+  const buffers = new Map<string, Values>(shard?.buffers);
+  for (const [name, { shape, values }] of tensors) buffers.set(name, asBuffer(shape, values));
+  const hasNewMoments = fillMissing(buffers, stored);
   await trainer.restore({ step: state.step, tensors });
+  if (shard !== undefined) head?.load(shard);
+  options.onProgress?.(1);
   return hasNewMoments ? { ...state, hasNewMoments } : state;
 }
 
-/** Broadcasts each tensor's name and then its pieces, and at the end the rest of the checkpoint. */
-async function readAndSend(
-  tensors: Tensors,
-  group: Group | null,
-  path: string,
-  targetOf: (storedName: string) => string,
-  copyPiece: CopyPiece,
-): Promise<CheckpointState> {
-  const shapeOf = (name: string): readonly number[] => fullShape(tensors.get(name) as StateTensor);
-  const model = fileOrder(modelTensors({ tensors }).keys()).map((name) => ({ name, shape: shapeOf(name) }));
-  const state = await scanCheckpoint(path, { model }, async ({ name: storedName, shape, pieces }) => {
-    const name = targetOf(storedName);
-    const fits = tensors.has(name) && shapeOf(name).join() === shape.join();
-    if (name === LOSS_SCALING || !fits) {
-      // The loss scale is copied here and broadcast later.
-      for await (const piece of pieces) if (fits) tensors.get(name)?.values.set(piece);
-      return;
-    }
-    if (group !== null) await broadcastJson(group, 0, name, 'restore');
-    let begin = 0;
-    for await (const piece of pieces) {
-      await group?.broadcast(piece, 0, { name: 'restore' });
-      copyPiece(name, piece, begin);
-      begin += piece.length;
-    }
-  });
-  if (group !== null) await broadcastJson(group, 0, state, 'restore');
-  return state;
+interface Contents {
+  readonly state: CheckpointState;
+  /** These tensors of the trainer were found in the checkpoint. */
+  readonly names: readonly string[];
 }
 
-async function receive(group: Group, sizeOf: (name: string) => number, copyPiece: CopyPiece): Promise<CheckpointState> {
-  const room = new Float32Array(PIECE_VALUES);
-  for (;;) {
-    const nameOrState = await broadcastJson<string | CheckpointState>(group, 0, null, 'restore');
-    if (typeof nameOrState !== 'string') return nameOrState;
-    const length = sizeOf(nameOrState);
-    for (let begin = 0; begin < length; begin += PIECE_VALUES) {
-      const piece = room.subarray(0, Math.min(PIECE_VALUES, length - begin));
-      await group.broadcast(piece, 0, { name: 'restore' });
-      copyPiece(nameOrState, piece, begin);
+/** Reads a checkpoint into this rank's replicated tensors and into all ranks' shards. */
+async function readInto(
+  tensors: Tensors,
+  holders: Holders | undefined,
+  path: string,
+  { onProgress, targetOf = (name) => name }: RestoreOptions,
+): Promise<Contents> {
+  const shapes = new Map([...tensors].map(([name, { shape }]) => [name, shape]));
+  for (const name of holders?.own?.buffers.keys() ?? []) shapes.set(name, fullShape((holders as Holders).size));
+  const total = [...shapes.values()].reduce((sum, shape) => sum + numElements(shape), 0);
+  const model = fileOrder(modelTensors({ tensors: shapes }).keys()).map((name) => ({
+    name,
+    shape: shapes.get(name) as readonly number[],
+  }));
+  const names = new Set<string>();
+  let done = 0;
+  const state = await scanCheckpoint(path, { model }, async ({ name: storedName, shape, pieces }) => {
+    const name = targetOf(storedName);
+    const fits = shapes.get(name)?.join() === shape.join();
+    if (fits) names.add(name);
+    let begin = 0;
+    let sending = Promise.resolve();
+    try {
+      for await (const piece of pieces) {
+        if (!fits) continue;
+        // A piece travels while the next one is read.
+        await sending;
+        if (tensors.has(name)) tensors.get(name)?.values.set(piece, begin);
+        else sending = writeRows(holders as Holders, name, begin, piece);
+        sending.catch(() => undefined);
+        begin += piece.length;
+        done += piece.length;
+        onProgress?.(Math.min(1, done / total));
+      }
+    } finally {
+      await sending;
+    }
+  });
+  return { state, names: [...names] };
+}
+
+type Values = Pick<HostBuffer, 'spec' | 'read' | 'write'>;
+
+function asBuffer(shape: readonly number[], values: Float32Array): Values {
+  return {
+    spec: { shape, dtype: 'float32' },
+    read: (begin, into) => into.set(values.subarray(begin, begin + into.length)),
+    write: (begin, piece) => values.set(piece, begin),
+  };
+}
+
+/** Gives values to the tensors that the checkpoint lacks, and returns whether Adam's moments are among them. */
+function fillMissing(buffers: ReadonlyMap<string, Values>, stored: ReadonlySet<string>): boolean {
+  // All layers share one bias correction, which is right only if all their moments start together.
+  const hasNewMoments = [...buffers.keys()].some((name) => isCorrectedMoment(name) && !stored.has(name));
+  for (const [name, buffer] of buffers) {
+    const isKept = stored.has(name) ? !(hasNewMoments && isCorrectedMoment(name)) : name.startsWith(LOSS_PREFIX);
+    if (isKept) continue;
+    const weights = name.startsWith(EMA_PREFIX) ? buffers.get(name.slice(EMA_PREFIX.length)) : undefined;
+    const length = numElements(buffer.spec.shape);
+    const room = new Float32Array(Math.min(length, PIECE_VALUES));
+    for (let begin = 0; begin < length; begin += room.length) {
+      const piece = room.subarray(0, length - begin);
+      weights?.read(begin, piece);
+      buffer.write(begin, piece);
     }
   }
+  return hasNewMoments;
 }

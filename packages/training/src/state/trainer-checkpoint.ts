@@ -1,17 +1,17 @@
 import {
-  type CheckpointDraft,
   type CheckpointReference,
   type CheckpointState,
   CheckpointWriteError,
   draftCheckpoint,
-  fileOrder,
+  type TensorSource,
   type TensorSources,
   writeSafetensors,
 } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { replaceFile } from '@circlet/common';
+import { HEAD } from '../plan/model.ts';
 import type { HeldState, HeldTensor, Trainer } from '../trainer.ts';
-import { rowsOfAllRanks, fullShape } from './sharded-rows.ts';
+import { type Gathering, type GatherOptions, gatherRows } from './gather-rows.ts';
 import { modelTensors } from './trainer-state.ts';
 import { averageName } from './variables.ts';
 
@@ -25,18 +25,64 @@ export interface CheckpointWriting {
   readonly written: Promise<CheckpointReference | null>;
 }
 
+interface BackgroundOptions extends Omit<GatherOptions, 'names'> {
+  /**
+   * Every rank awaits it once rank 0 has created the empty draft folder. If rank 0 later seems lost, the worker that
+   * replaces it as the writer finds this folder and removes it.
+   */
+  readonly afterDraftCreated?: (() => Promise<void>) | undefined;
+}
+
 /**
  * Starts to save a checkpoint in the background. Every rank must call it at the same step, between two optimizer steps,
  * and rank 0 only after its previous checkpoint is written.
  *
- * Only rank 0 writes, so the hosts need no shared disk. `trainer.hold()` takes a snapshot of the variables, which is
- * written into a temporary folder, the draft, while training continues. In a sharded head, each rank has only some rows
- * (its `part`) of the class weights. They are gathered on rank 0 before this function resolves, so the checkpoint can
- * be resumed with any world size, sharded or not.
+ * Only rank 0 writes, so the hosts need no shared disk. It writes a snapshot of the variables into a temporary folder,
+ * the draft, while training continues. Each rank keeps a copy of its rows of a sharded head until the writer has fetched
+ * them, so the checkpoint can be resumed with any world size, sharded or not. The group must stay open until `rows` has
+ * ended. If it fails before, the draft is removed and `written` rejects with the CollectiveError.
  *
  * @param metadata - The checkpoint's contents other than the tensors and the step.
- * @param afterDraftCreated - Every rank awaits it once rank 0 has created the empty draft folder. If rank 0 later seems
- * lost, the worker that replaces it as the writer finds this folder and removes it.
+ */
+export async function startCheckpoint(
+  trainer: Trainer,
+  group: Group | null,
+  directory: string,
+  metadata: Omit<CheckpointState, 'step'>,
+  { afterDraftCreated, signal, onProgress }: BackgroundOptions = {},
+): Promise<CheckpointWriting & { readonly rows: Pick<Gathering, 'ended' | 'failure'> }> {
+  // A draft that cannot be created fails only `written`, because the other ranks must not be left waiting.
+  const drafting = isWriter(group) ? draftCheckpoint(directory, trainer.step) : null;
+  const draft = await drafting?.catch(() => null);
+  let rows: Gathering;
+  try {
+    await afterDraftCreated?.();
+    rows = await gatherRows(trainer.head, group, { signal, onProgress });
+  } catch (error) {
+    await draft?.discard();
+    throw error;
+  }
+  if (drafting === null) return { written: Promise.resolve(null), rows };
+  const write = async (): Promise<CheckpointReference> => {
+    using held = trainer.hold('replicated');
+    const sources = sourcesOf(held, rows);
+    const model = modelTensors({ tensors: sources });
+    const optimizer = new Map([...sources].filter(([name]) => !model.has(name)));
+    return await (await drafting).complete({ step: held.step, ...metadata, model, optimizer }, signal);
+  };
+  const written = withRows(rows, write());
+  // The caller need not await the write, so its failure must not be an unhandled rejection.
+  written.catch(() => undefined);
+  return { written, rows };
+}
+
+/**
+ * Starts to save a checkpoint in the background. Every rank must call it at the same step, between two optimizer steps,
+ * and rank 0 only after its previous checkpoint is written. It resolves when rank 0 has all rows of a sharded head, so
+ * the group may then be closed.
+ *
+ * @param metadata - The checkpoint's contents other than the tensors and the step.
+ * @param afterDraftCreated - Every rank awaits it once rank 0 has created the empty draft folder.
  * @throws CollectiveError if a rank is lost before its rows have arrived. The draft is then removed.
  */
 export async function beginCheckpoint(
@@ -44,28 +90,12 @@ export async function beginCheckpoint(
   group: Group | null,
   directory: string,
   metadata: Omit<CheckpointState, 'step'>,
-  afterDraftCreated: () => Promise<void> = () => Promise.resolve(),
+  afterDraftCreated?: () => Promise<void>,
 ): Promise<CheckpointWriting> {
-  const writer = isWriter(group) ? await startDraft(directory, trainer.step) : null;
-  try {
-    await afterDraftCreated();
-    const held = trainer.hold();
-    await stageShardedRows(held, group, writer).catch((error: unknown) => {
-      held[Symbol.dispose]();
-      throw error;
-    });
-    if (writer === null) {
-      held[Symbol.dispose]();
-      return { written: Promise.resolve(null) };
-    }
-    const written = writeHeld(held, metadata, writer);
-    // The caller need not await the write, so its failure must not be an unhandled rejection.
-    written.catch(() => undefined);
-    return { written };
-  } catch (error) {
-    await writer?.discard();
-    throw error;
-  }
+  const { written, rows } = await startCheckpoint(trainer, group, directory, metadata, { afterDraftCreated });
+  await rows.ended;
+  if (rows.failure !== null) await written;
+  return { written };
 }
 
 /**
@@ -83,127 +113,50 @@ export async function saveCheckpoint(
   await written;
 }
 
-/** Writes a draft and postpones any error: with a full disk rank 0 must keep receiving, or the others would hang. */
-interface DraftWriter {
-  /** Runs `write` unless an earlier write has failed. It never throws. */
-  unlessFailed(write: (draft: CheckpointDraft) => Promise<void>): Promise<void>;
-  /** @throws CheckpointWriteError, the first one that occurred */
-  result(): Promise<CheckpointDraft>;
-  discard(): Promise<void>;
-}
-
-/** Resolves when the draft's folder is created, or when that has failed. */
-async function startDraft(directory: string, step: number): Promise<DraftWriter> {
-  // Writes are chained onto this promise. Once it rejects, later writes are skipped and `result` has the error.
-  let draft = draftCheckpoint(directory, step);
-  await draft.catch(() => undefined);
-  return {
-    async unlessFailed(write) {
-      draft = draft.then(async (current) => {
-        await write(current);
-        return current;
-      });
-      await draft.catch(() => undefined);
-    },
-    result: () => draft,
-    discard: () => draft.then((current) => current.discard()).catch(() => undefined),
-  };
-}
-
-/** Gathers the sharded tensors on rank 0, which stages them on disk one by one. */
-async function stageShardedRows(held: HeldState, group: Group | null, writer: DraftWriter | null): Promise<void> {
-  const sharded = fileOrder(held.tensors.keys()).filter((name) => held.tensors.get(name)?.part !== undefined);
-  if (group === null || group.size === 1) return;
-  for (const name of sharded) {
-    for await (const piece of rowsOf(held.tensors.get(name) as HeldTensor, group, /* reusesMemory */ true)) {
-      await writer?.unlessFailed((draft) => draft.stage(name, piece));
-    }
-  }
-}
-
-async function writeHeld(
-  held: HeldState,
-  metadata: Omit<CheckpointState, 'step'>,
-  writer: DraftWriter,
-): Promise<CheckpointReference> {
-  using _held = held;
-  const draft = await writer.result();
-  const sources: TensorSources = new Map(
-    [...held.tensors].map(([name, tensor]) => [
-      name,
-      { shape: fullShape(tensor), values: draft.staged(name) ?? rowsOf(tensor, /* group */ null) },
-    ]),
-  );
-  const model = modelTensors({ tensors: sources });
-  const optimizer = new Map([...sources].filter(([name]) => !model.has(name)));
-  return await draft.complete({ step: held.step, ...metadata, model, optimizer });
-}
-
 /**
  * Writes the weights that evaluation uses, the EMA's if the recipe keeps one, as a model file. Every rank must call it.
  *
  * @throws CheckpointWriteError (`CIRCLET_CHECKPOINT_WRITE`) on rank 0. No partial file is left, so all can try again.
  */
 export async function saveModel(trainer: Trainer, group: Group | null, path: string): Promise<void> {
-  using held = trainer.hold();
-  const { step, tensors } = held;
-  const evaluated = [...modelTensors(held)].map(
-    ([name, tensor]) => [name, tensors.get(averageName(name)) ?? tensor] as const,
+  const evaluatedHead = trainer.head?.names.includes(averageName(HEAD)) === true ? averageName(HEAD) : HEAD;
+  const rows = await gatherRows(trainer.head, group, { names: [evaluatedHead] });
+  if (!isWriter(group)) return await rows.ended;
+  using held = trainer.hold('replicated');
+  const sources = sourcesOf(held, rows);
+  const names = new Set([...modelTensors(held).keys(), ...(trainer.head === undefined ? [] : [HEAD])]);
+  const model = new Map(
+    [...names].map((name) => [name, (sources.get(averageName(name)) ?? sources.get(name)) as TensorSource]),
   );
-  // The other ranks only send their rows of the sharded tensors to rank 0.
-  if (!isWriter(group)) {
-    await gatherAndDropShardedRows(new Map(evaluated), (_name, tensor) => rowsOf(tensor, group));
-    return;
-  }
-  const model: TensorSources = new Map(
-    evaluated.map(([name, tensor]) => [
-      name,
-      { shape: fullShape(tensor), values: keepOpenAcrossLoops(rowsOf(tensor, group)) },
-    ]),
-  );
-  try {
-    await replaceFile(path, (partial) => writeSafetensors(partial, model, { format: 'circlet', step: String(step) }));
-  } catch (cause) {
-    // The other ranks send their rows even though the write has failed.
-    await gatherAndDropShardedRows(
-      new Map(evaluated),
-      (name) => model.get(name)?.values as AsyncIterable<Float32Array>,
-    );
+  const metadata = { format: 'circlet', step: String(held.step) };
+  const writing = replaceFile(path, (partial) => writeSafetensors(partial, model, metadata)).catch((cause: unknown) => {
     throw new CheckpointWriteError(path, cause);
-  }
+  });
+  await withRows(rows, writing);
 }
 
 function isWriter(group: Group | null): boolean {
   return group === null || group.rank === 0;
 }
 
-/** Yields a tensor's rows, from all ranks if it is sharded. The first iteration reads it from the device. */
-async function* rowsOf(
-  { shape, part, read }: HeldTensor,
-  group: Group | null,
-  reusesMemory: boolean = false,
-): AsyncGenerator<Float32Array> {
-  yield* rowsOfAllRanks(
-    { shape, values: await read(), ...(part === undefined ? {} : { part }) },
-    group,
-    undefined,
-    reusesMemory,
-  );
-}
-
-/** Takes part in gathering all sharded tensors, in the file's order, and drops the rows. Iterating transfers them. */
-async function gatherAndDropShardedRows(
-  tensors: ReadonlyMap<string, HeldTensor>,
-  rows: (name: string, tensor: HeldTensor) => AsyncIterable<Float32Array>,
-): Promise<void> {
-  for (const name of fileOrder(tensors.keys())) {
-    const tensor = tensors.get(name) as HeldTensor;
-    if (tensor.part === undefined) continue;
-    for await (const _piece of rows(name, tensor));
+/** Returns all tensors. Each is read from its device or from the other ranks when the writer reaches it. */
+function sourcesOf(held: HeldState, rows: Gathering): TensorSources {
+  async function* valuesOf({ read }: HeldTensor): AsyncGenerator<Float32Array> {
+    yield await read();
   }
+  const replicated = [...held.tensors].map(
+    ([name, tensor]) => [name, { shape: tensor.shape, values: valuesOf(tensor) }] as const,
+  );
+  return new Map([...replicated, ...rows.tensors]);
 }
 
-/** Leaving a `for await` loop ends a generator. This wrapper lets a second loop continue where the first stopped. */
-function keepOpenAcrossLoops<T>(generator: AsyncGenerator<T>): AsyncIterable<T> {
-  return { [Symbol.asyncIterator]: () => ({ next: () => generator.next() }) };
+/** Ends the gathering after a write. Rows that did not arrive are reported as such, and not as a fault of the disk. */
+async function withRows<T>(rows: Gathering, writing: Promise<T>): Promise<T> {
+  try {
+    return await writing;
+  } catch (error) {
+    throw rows.failure ?? error;
+  } finally {
+    await rows.end();
+  }
 }

@@ -1,6 +1,6 @@
 import { memoryOf, type Recipe } from '@circlet/recipe';
 import { optimizerOf, OPTIMIZERS } from '@circlet/recipe/internal';
-import type { Engine, Variable } from '@circlet/tensorflow';
+import type { Engine, HostBuffer, Variable } from '@circlet/tensorflow';
 import { memorySpecs } from '../objective/cross-batch-memory.ts';
 import { type ParameterGroup, parameterGroups } from '../optimizer/parameter-groups.ts';
 import { type Model, numValues } from '../plan/model.ts';
@@ -56,8 +56,20 @@ export function isCorrectedMoment(name: string): boolean {
   );
 }
 
-/** Creates all variables with the initial values of `first`. A reset writes those of `model`. */
-export function createVariables(engine: Engine, model: Model, recipe: Recipe, first: Model = model): TrainingVariables {
+/**
+ * Creates all variables with the initial values of `first`. A reset writes those of `model`.
+ *
+ * @param isLarge - Selects variables that get their values from `buffers` instead. Without one, their values are
+ * undefined, so that a CPU gives them no memory yet.
+ */
+export function createVariables(
+  engine: Engine,
+  model: Model,
+  recipe: Recipe,
+  first: Model = model,
+  isLarge: (name: string) => boolean = () => false,
+  buffers?: ReadonlyMap<string, HostBuffer>,
+): TrainingVariables {
   const groups = parameterGroups(model, recipe.optimizer, engine);
   const flats = createFlatVariables(engine, model, recipe, groups);
   // `storage` has the variables that own memory, and `views` the ranges of flat ones. A checkpoint has both kinds.
@@ -70,7 +82,10 @@ export function createVariables(engine: Engine, model: Model, recipe: Recipe, fi
     for (const { name, shape, values } of initialValues(first, recipe)) {
       // A tensor that no flat vector holds gets its own variable. The views' values are uploaded together afterwards.
       const view = views.get(name);
-      if (view === undefined) storage.set(name, engine.createVariable(name, { shape, dtype: 'float32' }, values));
+      const spec = { shape, dtype: 'float32' } as const;
+      using blank = isLarge(name) && buffers === undefined ? engine.allocate(spec) : null;
+      if (view === undefined)
+        storage.set(name, engine.createVariable(name, spec, buffers?.get(name) ?? blank ?? values));
       else viewValues.push([view, values]);
       checkpointVariables.set(name, view ?? (storage.get(name) as Variable));
     }

@@ -49,6 +49,8 @@ export interface ClusterTally {
   checkpoints: number;
   /** The number of times that a sharded head has grown. */
   growths: number;
+  /** The number of times that leavers have begun to hand over their shards. */
+  handOvers: number;
   readonly outcomes: Record<string, number>;
 }
 
@@ -82,7 +84,15 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
   const recipe = { ...base, maxSteps: settings.totalSteps };
   const isFinite = (batch: number): boolean =>
     settings.notFiniteOneIn === 0 || randomOf(seed, 'batch', batch).below(settings.notFiniteOneIn) > 0;
-  const tally: ClusterTally = { runs: 0, steps: 0, generations: 0, checkpoints: 0, growths: 0, outcomes: {} };
+  const tally: ClusterTally = {
+    runs: 0,
+    steps: 0,
+    generations: 0,
+    checkpoints: 0,
+    growths: 0,
+    handOvers: 0,
+    outcomes: {},
+  };
   const messageListeners: ((kind: string) => void)[] = [];
   const spoilt = new Map<number, { soundness: Soundness; times: number }>();
   const unpoweredSlots = new Set<number>();
@@ -128,11 +138,11 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
       isFinite,
     },
     connect: (process, ends) => coordinator.connect(process, ends),
-    ringOf({ generation, members }: ControlBodies['prepare']) {
+    ringOf({ generation, members, donors = [] }: ControlBodies['prepare']) {
       let found = rings.get(generation);
       if (found === undefined) {
         const onMismatch = (problem: string): void => fail('same collectives', problem);
-        found = ring(members.length, { clock, network, random, onMismatch });
+        found = ring(members.length + donors.length, { clock, network, random, onMismatch });
         rings.set(generation, found);
       }
       return found;
@@ -149,7 +159,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
         liveness.progressed();
         tell(() => `process ${worker.process.pid} applied step ${replica.step} of generation ${replica.generation}`);
       },
-      trains: (worker, generation) => invariants.trains(worker, generation),
+      trains: (worker, record) => invariants.trains(worker, record),
       problem: fail,
     },
     plant,
@@ -220,6 +230,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
           if (after.generation > before.generation) tally.generations++;
           const hasGrown = (after.prepared?.members.length ?? 0) > (before.prepared?.members.length ?? Infinity);
           if (hasGrown && after.settings.hasShardedHead) tally.growths++;
+          if (after.prepared !== before.prepared && after.prepared?.donors !== undefined) tally.handOvers++;
           if (event.kind === 'tick') liveness.tick();
         },
         sent(who, id, kind, body) {

@@ -19,7 +19,7 @@ export interface Invariants {
   prepared(record: ControlBodies['prepare']): void;
   decided(event: MembershipEvent, before: MembershipState, after: MembershipState, numEffects: number): void;
   applied(worker: SimulatedWorker, replica: Replica, before: Replica): void;
-  trains(worker: SimulatedWorker, generation: number): void;
+  trains(worker: SimulatedWorker, record: ControlBodies['prepare']): void;
   /** Checks the ledger when the coordinator declares the job complete. */
   completed(ledger: string): void;
 }
@@ -90,16 +90,11 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
     hasGoneBack = false;
   };
 
-  /** Without a checkpoint, a sharded head can only go on with the same workers at the same ranks. */
-  const keepsShards = (before: MembershipState, { prepared, generation }: MembershipState): void => {
-    const pidsOf = (record: MembershipState['prepared']): string | undefined =>
-      record?.members.map(({ pid }) => pid).join();
-    if ((prepared?.source ?? -1) >= 0 && pidsOf(prepared) !== pidsOf(before.prepared)) {
-      fail(
-        'whole head',
-        `generation ${generation} moves shards from ${pidsOf(before.prepared)} to ${pidsOf(prepared)}`,
-      );
-    }
+  /** Every rank of a sharded head trains with its own rows of the weights that all have. */
+  const hasOwnRows = ({ trainer: { rows, held }, process }: SimulatedWorker, rank: number, size: number): void => {
+    if (rows?.replica === held && rows.rank === rank && rows.size === size) return;
+    const found = rows === null ? 'no rows' : `shard ${rows.rank} of ${rows.size} of ${describe(rows.replica)}`;
+    fail('whole head', `process ${process.pid} is rank ${rank} of ${size} with ${describe(held)}, and has ${found}`);
   };
 
   /** No generation may go back to a checkpoint while a quarantined worker has the weights. */
@@ -159,7 +154,6 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
       if (after.lastFailure !== before.lastFailure) [drainedAtStep, hasLostWorker] = [null, true];
       if (before.phase === 'draining' && after.phase === 'preparing' && after.cause === before.cause && !hasLostWorker)
         drainedAtStep = after.step;
-      if (after.settings.hasShardedHead && after.prepared !== before.prepared) keepsShards(before, after);
       if (after.prepared !== before.prepared) keepsLastCopy(after);
       if (hasCommitted(before, after)) onCommit(after);
     },
@@ -176,7 +170,8 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
       }
       replica.isWitnessed = true;
     },
-    trains(worker, generation) {
+    trains(worker, { generation, rank, members }) {
+      if (state().settings.hasShardedHead) hasOwnRows(worker, rank, members.length);
       if (memberOf(worker) !== undefined && !committed.has(generation)) {
         fail(
           'one generation',

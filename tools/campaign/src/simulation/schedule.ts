@@ -152,6 +152,34 @@ export function drawOutages(seed: number, size?: number): Schedule {
   return { seed, cluster, faults: faults.sort((a, b) => a.atMs - b.atMs) };
 }
 
+/** Draws a sharded head whose workers leave and join, alone or several at once. A fault strikes in every other change. */
+export function drawChanges(seed: number, size?: number): Schedule {
+  const random = randomOf(seed, 'changes', 0);
+  const numWorkers = size ?? 2 + random.below(7);
+  const cluster: ClusterSettings = {
+    ...drawSchedule(seed, numWorkers).cluster,
+    isSharded: true,
+    isLaunched: false,
+    minWorkers: 1,
+    maxWorkers: numWorkers + random.below(3),
+    totalSteps: 60,
+    computeMs: 1_500,
+  };
+  const faults = Array.from({ length: 2 + random.below(4) }, (_, index): Fault[] => {
+    const atMs = cluster.buildMs + 5_000 + 15_000 * index;
+    const changes = Array.from({ length: 1 + random.below(3) }, () => ({
+      ...drawFault(random, ['drain', 'join'], atMs, random.pick([1, 3_000])),
+      when: '',
+    }));
+    const death = { ...drawFault(random, ['kill', 'kill', 'cut off'], atMs, 3_000), when: random.pick(CHANGE_MOMENTS) };
+    return random.isTrue(0.5) ? [...changes, death] : changes;
+  });
+  return { seed, cluster, faults: faults.flat().sort((a, b) => a.atMs - b.atMs) };
+}
+
+/** Without a message to wait for, a fault strikes at any time of a change. */
+const CHANGE_MOMENTS = ['', '', 'drain', 'available', 'prepare', 'goodbye', 'ready', 'commit'];
+
 const LINK_KINDS = ['firewall', 'partition', 'kill', 'kill', 'join', 'join', 'drain', 'end the run'] as const;
 
 /** Draws links that work in only one direction for up to a quarter of an hour, and faults that make the group form again. */

@@ -3,7 +3,14 @@ import { basename, dirname, join } from 'node:path';
 import type { Campaign } from '../campaign.ts';
 import { watchCoverage } from '../coverage.ts';
 import type { ScheduleResult } from './run-schedule.ts';
-import { describeSchedule, drawOneWayLinks, drawOutages, drawSchedule, type Schedule } from './schedule.ts';
+import {
+  describeSchedule,
+  drawChanges,
+  drawOneWayLinks,
+  drawOutages,
+  drawSchedule,
+  type Schedule,
+} from './schedule.ts';
 import { simulationTally } from './tally.ts';
 
 /** A full campaign simulates this many schedules. */
@@ -42,7 +49,7 @@ export const simulation: Campaign = {
     const numSchedules = Math.max(1, Math.round(SCHEDULES * size));
     let numFailures = 0;
     for (let number = 0; number < numSchedules && numFailures < MAX_FAILURES; number++) {
-      const draw = [drawOutages, drawOneWayLinks][(seed + number) % OUTAGES_ONE_IN] ?? drawSchedule;
+      const draw = [drawOutages, drawOneWayLinks, drawChanges][(seed + number) % OUTAGES_ONE_IN] ?? drawSchedule;
       const schedule = draw(seed + number, workers);
       const result = await runSchedule(schedule);
       tally.add(schedule, result);

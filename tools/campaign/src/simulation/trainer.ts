@@ -11,6 +11,8 @@ export interface SimulatedTrainer extends Trainer {
   /** This rank's end of the ring, for the group that the next `regroup` sets. */
   end: RingEnd | null;
   put(replica: Replica): void;
+  /** With a sharded head, these are the rank and world size of its rows, and the replica that they belong to. */
+  rows: { readonly rank: number; readonly size: number; readonly replica: Replica } | null;
 }
 
 export interface SimulatedStep extends PendingStep {
@@ -40,6 +42,7 @@ export function simulatedTrainer(dependencies: TrainerDependencies): SimulatedTr
   let group: Group | null = null;
   const trainer: SimulatedTrainer = {
     end: null,
+    rows: null,
     get held() {
       return held;
     },
@@ -87,6 +90,7 @@ export function simulatedTrainer(dependencies: TrainerDependencies): SimulatedTr
       await process.sleep(APPLY_MS);
       const before = held;
       held = history.after(before, { batch, generation, run: run() });
+      if (trainer.rows?.replica === before) trainer.rows = { ...trainer.rows, replica: held };
       onApplied(held, before);
     },
     discard: () => undefined,

@@ -36,6 +36,8 @@ export interface SimulatedTraining {
 /** Tracks a simulated worker's checkpoint writes across generations. */
 export interface SimulatedSaves {
   writing: Promise<void> | null;
+  /** Keeps the running write from being published. */
+  drop: () => void;
 }
 
 /** Evaluating and saving the final model takes this long. */
@@ -115,6 +117,7 @@ const NO_SCORES = {
 function checkpointsOf(training: SimulatedTraining): Parameters<typeof train>[0]['checkpoints'] {
   const { process, trainer, group, link, rankState, signal, saves, disk, folder, checkpointEvery } = training;
   const written = (): Promise<void> => unlessAborted(saves.writing ?? Promise.resolve(), signal);
+  let isFetching = false;
   return {
     isDue: (step) => step > 0 && step % checkpointEvery === 0,
     async save(occasion) {
@@ -126,13 +129,24 @@ function checkpointsOf(training: SimulatedTraining): Parameters<typeof train>[0]
       const draft = group.rank === 0 ? disk.draft(folder, saved) : null;
       await untilRecorded({ send: link.send, expect: link.inbox.expect }, group.generation, position, signal);
       if (draft === null) return;
-      saves.writing = process.sleep(training.writeMs()).then(() => {
-        const path = draft.name();
+      let isDropped = false;
+      saves.drop = () => void (isDropped = true);
+      const writeMs = training.writeMs();
+      // A sharded head's rows arrive in the first half of the write, and only while the group lasts.
+      isFetching = training.isSharded;
+      const write = async (): Promise<void> => {
+        await process.sleep(writeMs / 2);
+        isDropped ||= isFetching && signal.aborted;
+        isFetching = false;
+        await process.sleep(isDropped ? 0 : writeMs / 2);
+        const path = isDropped ? null : draft.name();
         if (path !== null) link.send('checkpointSaved', { step: saved.step, path });
         saves.writing = null;
-      });
+      };
+      saves.writing = write();
       if (isLast) await written();
     },
     finish: written,
+    giveWay: () => Promise.resolve(isFetching ? saves.drop() : undefined),
   };
 }

@@ -3,6 +3,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import { broadcastJson, type JsonValue } from '@circlet/training';
 import {
   runMembership,
+  dropShard,
   encodeProgress,
   type GenerationWork,
   LeftBehindError,
@@ -17,6 +18,7 @@ import type { History } from './history.ts';
 import { simulatedLink, type SimulatedLink } from './link.ts';
 import type { SimulatedProcess } from './process.ts';
 import type { Ring } from './ring.ts';
+import { takeRows } from './sharded-head.ts';
 import { type SimulatedTrainer, simulatedTrainer, type TrainerDependencies } from './trainer.ts';
 import { type SimulatedSaves, trainSimulated } from './training.ts';
 
@@ -60,13 +62,19 @@ export interface WorkerFacts {
 export interface WorkerObserver {
   applied(worker: SimulatedWorker, replica: SimulatedTrainer['held'], before: SimulatedTrainer['held']): void;
   /** Is called when the worker starts to train in a generation. */
-  trains(worker: SimulatedWorker, generation: number): void;
+  trains(worker: SimulatedWorker, record: ControlBodies['prepare']): void;
   problem(invariant: string, text: string): void;
 }
 
 /** Bugs that can be planted in the protocol, to prove that the invariants detect each. */
 export type Plant =
-  'apply-alone' | 'no-fence' | 'commit-once-one-is-ready' | 'rejoin-without-state' | 'forget-survivors' | 'commit-once';
+  | 'apply-alone'
+  | 'no-fence'
+  | 'commit-once-one-is-ready'
+  | 'rejoin-without-state'
+  | 'forget-survivors'
+  | 'commit-once'
+  | 'keep-old-rows';
 
 export interface SimulatedWorker {
   readonly process: SimulatedProcess;
@@ -191,7 +199,7 @@ export function startWorker(
     const own = initialRankState();
     rankState = own;
     if (soundness === 'flapping') throw new OwnFailure('flaps');
-    const saves: SimulatedSaves = { writing: null };
+    const saves: SimulatedSaves = { writing: null, drop: () => undefined };
     let binding = 0;
     await runMembership({
       link: {
@@ -229,7 +237,7 @@ export function startWorker(
     record: ControlBodies['prepare'],
     signal: AbortSignal,
   ): GenerationWork {
-    const { rank, members, generation } = record;
+    const { rank, members, generation, holders = [], donors = [] } = record;
     const folder = `${welcome.runDirectory}/checkpoints`;
     /** This mirrors how the real worker picks the checkpoint to resume. */
     const newestOf = (resumePath: string): SavedCheckpoint | null => {
@@ -239,8 +247,9 @@ export function startWorker(
     let group: Group | null = null;
     return {
       async form() {
+        if (facts.isSharded && !holders.includes(rank)) dropShard(own);
         const end = await world.ringOf(record).connect(rank, process, signal);
-        const formed = simulatedGroup(end, members.length, generation);
+        const formed = simulatedGroup(end, members.length + donors.length, generation);
         group = formed;
         trainer.end = end;
         trainer.regroup(formed);
@@ -254,17 +263,31 @@ export function startWorker(
           return { progress: encodeProgress({ ...own.progress, position }) };
         };
         const told = isLying ? { ...record, receivers: [] } : record;
-        // The real worker drops its shard, and lets its checkpoint finish before it restores the newest one.
-        if (facts.isSharded && record.source < 0) {
-          await saves.writing;
-          own.hasState = false;
-        }
+        // The real worker lets its checkpoint finish before it restores the newest one.
+        if (facts.isSharded && record.source < 0) await saves.writing;
         await syncRankState(own, trainer, formed, told, {
           settle: () => Promise.resolve(),
           restoreCheckpoint: goBack,
           initialize: () => Promise.resolve(),
           onProgress: () => undefined,
         });
+        if (facts.isSharded) {
+          const moveMs = world.writeMs() / 4;
+          const onProblem = (text: string): void => observe.problem('whole head', text);
+          await takeRows({
+            process,
+            trainer,
+            end,
+            rankState: own,
+            saves,
+            record,
+            signal,
+            moveMs,
+            onProblem,
+            keepsOldRows: plant === 'keep-old-rows',
+          });
+          if (donors.length > 0) return null;
+        }
         return {
           ...{ generation, planHash: 'simulated', dataFingerprint: 'f', engine: '', metricsAddress: '', notes: [] },
           ...{ stepsPerEpoch: facts.stepsPerEpoch, totalSteps: facts.totalSteps },
@@ -274,7 +297,7 @@ export function startWorker(
         };
       },
       train(readRequests) {
-        observe.trains(worker, generation);
+        observe.trains(worker, record);
         if (soundness === 'failing') throw new OwnFailure('a broken device');
         const { disk } = world;
         const { totalSteps, stepsPerEpoch, checkpointEvery } = facts;

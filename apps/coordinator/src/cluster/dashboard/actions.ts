@@ -48,13 +48,11 @@ export function actionRoutes({ token, state, dispatch, send, log, nowMs }: Actio
     }),
     '/actions/drain': action((body) => {
       const { id = '' } = body as { readonly id?: unknown };
-      const { members, settings, stopping, phase, lastSave } = state();
+      const { members, settings, stopping, phase } = state();
       const member = members.find((one) => one.id === id);
       if (member === undefined) return refused('that worker has already left');
       if (member.isLeaving) return refused('that worker is already leaving');
       if (stopping || phase === 'ended') return refused('the run is stopping, with all of its workers');
-      if (settings.hasShardedHead && member.rank >= 0 && lastSave?.isSaved === false)
-        return refused('its class weights pass through a checkpoint, and the last one has failed; save one first');
       if (countRemaining(state(), member.id) < settings.minWorkers) {
         return refused(`the run needs ${workers(settings.minWorkers)}; stop it instead`);
       }

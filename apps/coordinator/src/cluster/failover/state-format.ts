@@ -1,8 +1,6 @@
 import { createHash } from 'node:crypto';
 import { readable } from '@circlet/protocol';
 import { StateDamagedError, StateVersionError } from '../../errors.ts';
-import { fullSize } from '../membership/settings.ts';
-import type { MembershipState } from '../membership/state.ts';
 import { tryParseJson } from '../run-folder/json-file.ts';
 import type { DurableState } from './durable-state.ts';
 
@@ -34,43 +32,7 @@ export function decodeState(path: string, bytes: Buffer, version: string): Durab
   }
   if (sha256(body) !== expected) throw new StateDamagedError(path, 'its checksum does not match its header');
   // The same release wrote it and the checksum matches, so it needs no schema.
-  const state = JSON.parse(withCurrentKeys(body.toString('utf8')), decodeNotFinite) as DurableState;
-  return { ...state, membership: withUserLimits(state.membership) };
-}
-
-/** A released coordinator of a sharded head stores its current size in all three counts of workers, and the limits here. */
-type PinnedState = MembershipState & {
-  readonly settings: { readonly minReshardWorkers?: number; readonly maxReshardWorkers?: number };
-  readonly growth?: { readonly setbacks: number; readonly checkpoint?: MembershipState['lastSave'] } | undefined;
-};
-
-function withUserLimits(state: PinnedState): MembershipState {
-  const { minReshardWorkers: minWorkers, maxReshardWorkers, ...settings } = state.settings;
-  if (minWorkers === undefined) return state;
-  const maxWorkers = maxReshardWorkers ?? fullSize(settings);
-  const numWorkers = maxWorkers - (settings.absentWorkers?.length ?? 0);
-  return {
-    ...state,
-    settings: { ...settings, numWorkers, minWorkers, maxWorkers },
-    lastSave: state.growth?.checkpoint,
-  };
-}
-
-/** Maps former key names to current ones, for states that an earlier build with the same version number wrote. */
-const KEY_ALIASES: Readonly<Record<string, string>> = {
-  standing: 'waitingReport',
-  isAway: 'isDisconnected',
-  isFixed: 'hasShardedHead',
-  hasFixedSize: 'hasShardedHead',
-  asideUntilMs: 'quarantinedUntilMs',
-  lastBeatMs: 'lastHeartbeatMs',
-  letGo: 'dismissedSlots',
-  mostFailures: 'maxFailures',
-};
-const ALIASED_KEY = new RegExp(`(?<=[{,]")(?:${Object.keys(KEY_ALIASES).join('|')})(?=":)`, 'g');
-
-function withCurrentKeys(json: string): string {
-  return json.replaceAll(ALIASED_KEY, (key) => KEY_ALIASES[key] as string);
+  return JSON.parse(body.toString('utf8'), decodeNotFinite) as DurableState;
 }
 
 function quoted(value: unknown): string {

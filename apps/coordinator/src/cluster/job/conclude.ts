@@ -8,7 +8,6 @@ import { parseStoredRecipe } from '@circlet/recipe';
 import { StorageError } from '@circlet/storage';
 import { isNodeFault, NodeFaultError, RunFailedError } from '../../errors.ts';
 import { withResumeHint } from '../membership/describe.ts';
-import { isStepSaved } from '../membership/sharded-head.ts';
 import type { Outcome } from '../membership/state.ts';
 import { buildReport } from '../output/report.ts';
 import { ifMeasured } from '../run-folder/step-time.ts';
@@ -69,9 +68,7 @@ function hasLostData({ resumesInPlace, resumePath }: Job['options'], code: strin
 
 async function recordStopWithoutWeights(job: Job): Promise<void> {
   const { state } = job.membership;
-  const text = isStepSaved(state)
-    ? `The run was stopped while its workers changed (${state.ended?.reason}). A checkpoint holds all of its ${state.step} steps, but it has written no new model file`
-    : `The run was stopped in step ${state.step}. It has saved no new checkpoint, because it had lost a worker whose weights no other has`;
+  const text = `The run was stopped in step ${state.step}. It has saved no new checkpoint, because it had lost a worker whose weights no other has`;
   job.reporter.warn(withResumeHint(text, state));
   job.directory.log('ended', { complete: false, steps: state.step });
   await Promise.all([uploadRunFolder(job), job.mlflow?.close('KILLED')]);

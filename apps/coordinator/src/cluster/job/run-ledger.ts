@@ -121,7 +121,7 @@ export function ledgerEventHandlers(keeper: LedgerKeeper, recipe: Recipe, runNam
     account: (report) => keeper.account(report),
     tick: () => keeper.tick(),
     record: () => keeper.record(),
-    end: ({ kind }) => keeper.end(kind === 'complete' || kind === 'stopped' ? kind : 'failed'),
+    end: ({ kind }) => keeper.end(kind === 'cancelled' ? 'stopped' : kind),
   };
 }
 

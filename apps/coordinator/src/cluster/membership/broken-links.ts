@@ -34,7 +34,8 @@ export function onSuspect(
   const peer = state.members.find((other) => isInGeneration(other) && other.rank === rank);
   const failedGroups = countFailure(state, nowMs);
   const counted = { ...state, failedGroups };
-  const isLasting = failedGroups.times >= MIN_FAILURES && nowMs - failedGroups.sinceMs >= patienceMs(state);
+  const isLasting =
+    failedGroups.times >= MIN_FAILURES && nowMs - failedGroups.sinceMs >= patienceMs(state, [reporter, peer]);
   const report = `${describe(reporter)} reports: ${reason}`;
   // A group that fails while it trains has most likely lost a worker, which is no reason to blame the network.
   const message = state.phase === 'preparing' ? withAdvice(report, state, reporter, peer) : report;
@@ -51,12 +52,18 @@ function countFailure({ failedGroups, phase, sinceMs }: MembershipState, nowMs: 
 }
 
 /** Returns how long the workers keep trying a link that fails. */
-function patienceMs({ hasTrained, stopping, settings, prepared, lastCheckpoint }: MembershipState): number {
+function patienceMs(
+  { hasTrained, stopping, settings, prepared, lastCheckpoint }: MembershipState,
+  ends: readonly (MemberState | undefined)[],
+): number {
   // The first step needs all workers, so the job fails after this time.
   if (!hasTrained) return joinTimeoutMs(settings);
   if (stopping) return 0;
   const { hasShardedHead, heartbeatTimeoutMs = 0, resumePath } = settings;
-  if (!hasShardedHead || prepared?.source === -1) return heartbeatTimeoutMs;
+  // A newcomer has no shard to lose, and a leaver cannot wait.
+  const canWait = (end?: MemberState): boolean =>
+    end === undefined || (!end.isLeaving && prepared?.holders?.includes(end.rank) === true);
+  if (!hasShardedHead || prepared?.source === -1 || !ends.every(canWait)) return heartbeatTimeoutMs;
   // Each end has a shard of the head. Without a checkpoint that is the only copy, so the run only raises its alert.
   return lastCheckpoint === null && resumePath === '' ? Infinity : Math.max(SHARD_PATIENCE_MS, heartbeatTimeoutMs);
 }
@@ -79,6 +86,7 @@ function quarantineOneEnd(
   // The first reason that holds for only one end decides. Otherwise the end that was not reached goes.
   const reasonsToStay: ((member: MemberState) => boolean)[] = [
     ({ rank }) => phase !== 'preparing' || prepared?.receivers.includes(rank) !== true,
+    ({ isLeaving }) => !isLeaving || !state.settings.hasShardedHead,
     ({ hasTrained, quarantinedUntilMs }) => hasTrained && quarantinedUntilMs === 0,
     // An end that fails again with another partner is the likelier cause.
     ({ id }) => !sparedBefore.includes(id),

@@ -1,4 +1,5 @@
 import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
+import { isShardNeeded } from './sharded-head.ts';
 import { isInGeneration, isTraining, type Loss, type MembershipState, type MemberState } from './state.ts';
 import { DEFAULT_TIMEOUTS, pingIntervalMs } from './timeouts.ts';
 
@@ -53,8 +54,8 @@ export function isShardAwaited(state: MembershipState, member: MemberState, nowM
   const { hasShardedHead, heartbeatTimeoutMs = DEFAULT_TIMEOUTS.heartbeatTimeoutMs } = state.settings;
   const { isDisconnected, connectionMs, lastHeartbeatMs } = member;
   const hasClosedItself = isDisconnected && connectionMs - lastHeartbeatMs < heartbeatTimeoutMs;
-  const holdsShard = hasShardedHead && isTraining(state) && isInGeneration(member);
-  return holdsShard && !hasClosedItself && nowMs - lastHeartbeatMs <= SHARD_PATIENCE_MS;
+  if (!hasShardedHead || hasClosedItself || nowMs - lastHeartbeatMs > SHARD_PATIENCE_MS) return false;
+  return isTraining(state) ? isInGeneration(member) : isDisconnected && isShardNeeded(state, member);
 }
 
 /** Returns whether this worker has current weights to copy. A generation is the process group that is training. */

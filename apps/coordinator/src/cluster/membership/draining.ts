@@ -9,7 +9,7 @@ import { agreedPlan, type Decision, isInGeneration, log, type MembershipState, s
  * lost.
  */
 export function drain(state: MembershipState, nowMs: number, reason: string): Decision {
-  const next: MembershipState = { ...state, phase: 'draining', sinceMs: nowMs, cause: reason, lastSave: undefined };
+  const next: MembershipState = { ...state, phase: 'draining', sinceMs: nowMs, cause: reason };
   const { generation } = state;
   return { state: next, effects: [...drainOrders(next), log('generation drained', { generation, reason })] };
 }

@@ -1,6 +1,6 @@
 import { withResumeHint } from './describe.ts';
 import { hasCurrentWeights } from './disconnected.ts';
-import { isRestoring } from './sharded-head.ts';
+import { mayHoldWholeHead } from './sharded-head.ts';
 import {
   type Decision,
   type Effect,
@@ -49,14 +49,10 @@ export function onStop(state: MembershipState, reason: string): Decision {
 
 /** Tells whether weights have gone with a worker, so that the run's last checkpoint is all that it has. */
 export function hasNothingToSave(state: MembershipState): boolean {
-  const { members, settings, givenUp, prepared } = state;
+  const { members, settings, givenUp } = state;
   if (isTraining(state) || givenUp !== null || members.some(({ finished }) => finished !== null)) return false;
-  const ranks = members.filter(({ rank }) => rank >= 0);
-  if (!settings.hasShardedHead) return ranks.length === 0 && !members.some(hasCurrentWeights);
-  const holders = ranks.filter(
-    (one) => hasCurrentWeights(one) && one.quarantinedUntilMs === 0 && !isRestoring(state, one),
-  );
-  return holders.length !== prepared?.members.length;
+  if (settings.hasShardedHead) return !mayHoldWholeHead(state);
+  return !members.some((member) => member.rank >= 0 || hasCurrentWeights(member));
 }
 
 export function stopMessages({ members, cause }: MembershipState): Effect[] {

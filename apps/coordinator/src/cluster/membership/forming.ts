@@ -5,11 +5,11 @@
 // worker that the coordinator started itself, and a rank or slot of −1 means none.
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
-import { concludeIfFinished, end, fail, failureWith, onStop } from './ending.ts';
+import { concludeIfFinished, fail, failureWith, onStop } from './ending.ts';
 import { awaitsReplacements, trackGrowth } from './growing.ts';
 import { quarantinedUntilMs, placeOf } from './quarantine.ts';
 import { hasWeightsOf } from './members.ts';
-import { holdWholeHead, isSaving, isStepSaved, keepRanks, workerRange } from './sharded-head.ts';
+import { arrange, findHolders, hasLargerShards, isHandOver, workerRange } from './sharded-head.ts';
 import {
   andThen,
   type Candidate,
@@ -26,7 +26,7 @@ const UNSAVED = 'the run has stopped without a new checkpoint, which needs all s
 
 /** Forms the next generation once all members have left the last one. It returns a state and effects. */
 export function formIfPossible(state: MembershipState, nowMs: number): Decision {
-  const isBetweenGenerations = state.phase === 'forming' || state.phase === 'draining';
+  const isBetweenGenerations = state.phase === 'forming' || state.phase === 'draining' || isHandOver(state);
   // A candidate that is disconnected could join as soon as it is back.
   const isAwaited = (member: MemberState): boolean =>
     isInGeneration(member) || (member.isDisconnected && isCandidate(member));
@@ -61,33 +61,32 @@ function formFromCandidates(state: MembershipState, nowMs: number): Decision {
   return onTooFewToContinue(state, nowMs, [...(mustSave ? [] : chosen), ...usableLeavers].filter(isCandidate));
 }
 
-/** Forms a generation of the `chosen` workers, once a checkpoint can give them their shards of the head. */
+/** Forms a generation of the `chosen` workers. A leaver that holds a shard takes part until they have its rows. */
 function formWithShards(
   state: MembershipState,
   nowMs: number,
   chosen: readonly Candidate[],
   leaving: readonly MemberState[],
 ): Decision {
-  const { stopping, phase, failedGroups } = state;
-  const ranks = state.members.filter(isCandidate).filter((one) => one.rank >= 0 && !isQuarantined(state, one, nowMs));
-  const isWhole = holdWholeHead(state, ranks);
-  const hasEnough = chosen.length >= workerRange(state).min;
-  const mustStop = stopping || (!hasEnough && leaving.length > 0);
-  const reason = stopping ? state.cause : TOO_FEW;
-  if (mustStop && isWhole) return prepare({ ...state, stopping: true, cause: reason }, nowMs, ranks);
-  // Rank 0 has gathered all shards by now, so no other leaver needs to wait for the disk.
-  const free = leaving.filter(({ rank }) => rank !== 0 && !mustStop);
-  if (isSaving(state, nowMs)) return release(state, free);
-  if (mustStop && isStepSaved(state)) return end(state, { kind: 'cancelled', reason }, reason);
+  const { stopping, prepared } = state;
+  const { min, max } = workerRange(state);
+  const holders = findHolders(state.members.filter(isCandidate).filter((one) => one.quarantinedUntilMs <= nowMs));
+  const free = leaving.filter((one) => !holders.includes(one as Candidate));
+  if (holders.length > 0 && (stopping || (chosen.length < min && free.length < leaving.length))) {
+    const stopped = { ...state, stopping: true, cause: stopping ? state.cause : TOO_FEW };
+    return andThen(release(stopped, free), (rest) => prepare(rest, nowMs, holders.slice(0, max), holders));
+  }
   if (stopping) return fail(state, failureWith(state, UNSAVED));
   // After the loss of all ranks, the first replacement would otherwise take the whole head.
-  if (!hasEnough || awaitsReplacements(state, chosen.length, nowMs))
-    return release({ ...state, phase: 'forming' }, leaving);
-  // Unsaved shards stay where they are. A leaver goes nonetheless once its checkpoint or its link has failed.
-  const mustGo = leaving.length > 0 && (phase === 'draining' || (failedGroups?.times ?? 0) > 0);
-  const [next, gone] = isWhole && !isStepSaved(state) && !mustGo ? [ranks, []] : [chosen, leaving];
-  const released = andThen(trackGrowth(state, next, nowMs), (tracked) => release(tracked, gone));
-  return andThen(released, (rest) => prepare(rest, nowMs, next));
+  if (chosen.length < min || (holders.length === 0 && awaitsReplacements(state, chosen.length, nowMs)))
+    return release({ ...state, phase: 'forming' }, free);
+  const byRank = new Map(chosen.map((one) => [one.rank, one]));
+  const next = arrange(
+    chosen,
+    holders.length > 0 ? holders : (prepared?.members ?? []).map(({ rank }) => byRank.get(rank)),
+  );
+  const released = andThen(trackGrowth(state, next, nowMs), (tracked) => release(tracked, free));
+  return andThen(released, (rest) => prepare(rest, nowMs, next, holders));
 }
 
 /** The first generation waits for all of the run's workers, and later ones only for the minimum. */
@@ -137,56 +136,87 @@ export function release(state: MembershipState, leaving: readonly MemberState[])
   const ids = leaving.map(({ id }) => id);
   const members = state.members.filter(({ id }) => !ids.includes(id));
   const reason = 'it was asked to leave';
+  // A donor is named by the rank that it has trained with.
+  const trainedRank = (rank: number): number =>
+    isHandOver(state) ? (state.prepared?.holders?.indexOf(rank) ?? rank) : rank;
   return {
     state: { ...state, members, dismissedSlots: [...state.dismissedSlots, ...leaving.map(({ join }) => join.slot)] },
     effects: leaving.flatMap(({ id, rank, join: { host, pid } }) => [
       send(id, 'goodbye', {}),
-      log('worker left', { rank, host, pid, joined: members.length, reason }),
+      log('worker left', { rank: trainedRank(rank), host, pid, joined: members.length, reason }),
     ]),
   };
 }
 
-/** Starts a generation: assigns the ranks, and tells each member who its peers are and where to get the weights. */
-function prepare(state: MembershipState, nowMs: number, candidates: readonly Candidate[]): Decision {
+/**
+ * Starts a generation: assigns the ranks, and tells each member who its peers are and where to get the weights.
+ *
+ * @param holders - The workers that have the shards of a sharded head. Those that are not among `ranks` are its donors.
+ */
+function prepare(
+  state: MembershipState,
+  nowMs: number,
+  ranks: readonly Candidate[],
+  holders: readonly Candidate[] = [],
+): Decision {
   const generation = state.generation + 1;
   const { hasShardedHead, shares, allowsChangedImages } = state.settings;
-  const [workers, before = workers] = [candidates.length, state.prepared?.members.length];
-  const chosen = hasShardedHead && workers === before ? keepRanks(candidates) : candidates;
+  const workers = ranks.length;
+  const chosen = [...new Set([...ranks, ...holders])];
+  const rankOf = new Map(chosen.map(({ id }, rank) => [id, rank]));
   const peers = chosen.map(({ join: { host, pid }, waitingReport: { endpoints } }, rank) => ({
     rank,
     host,
     pid,
     endpoints,
   }));
+  const hasDonors = chosen.length > workers;
   const prepared = {
     generation,
-    members: peers,
-    ...startingPoint(state, chosen),
+    members: peers.slice(0, workers),
+    ...startingPoint(state, chosen, hasShardedHead ? holders : chosen),
+    ...(holders.length > 0 && { holders: holders.map(({ id }) => rankOf.get(id) as number) }),
+    ...(holders.length > 0 && hasLargerShards(state, workers) && { hasLargerShards: true }),
+    ...(holders.length > 0 && state.stopping && { onlySaves: true }),
+    ...(hasDonors && { donors: peers.slice(workers) }),
     ...(state.data && { data: state.data }),
     ...(allowsChangedImages && { allowsChangedImages }),
     ...(shares && { shares }),
   };
-  const rankOf = new Map(chosen.map(({ id }, rank) => [id, rank]));
   const members = state.members.map((member) => {
     const rank = rankOf.get(member.id) ?? -1;
     if (rank < 0) return { ...member, rank };
-    return { ...member, rank, waitingReport: null, ready: null, hasSettled: false, activity: 'forming the group' };
+    // A worker drops an outdated shard as it enters a generation.
+    const isOutdated = member.isOutdated && !hasShardedHead;
+    return {
+      ...member,
+      rank,
+      isOutdated,
+      waitingReport: null,
+      ready: null,
+      hasSettled: false,
+      activity: 'forming the group',
+    };
   });
   // The ledger gets the source rank's steps and is flushed before this state is saved, because a coordinator that takes
   // over will not ask for these steps again.
   const waitingReport = chosen[prepared.source]?.waitingReport;
   const updateLedger: Decision['effects'] =
     waitingReport === undefined ? [] : [{ kind: 'account', waitingReport }, { kind: 'record' }];
-  const isResized = workers !== before || state.phase === 'draining';
-  const isResharded = hasShardedHead && state.hasTrained && prepared.source < 0 && isResized;
-  const resharding = { workers, before, reason: state.cause, isStepSaved: isStepSaved(state) };
+  const before = holders.length || (state.prepared?.members.length ?? workers);
+  const hasFailedHandOver = holders.length === 0 && state.prepared?.donors !== undefined;
+  const isResharded = hasShardedHead && state.hasTrained && (workers !== before || hasDonors || hasFailedHandOver);
+  // `isStepSaved` says that no step is lost.
+  const resharding = { workers, before, reason: state.cause, isStepSaved: holders.length > 0 };
   return {
     state: { ...state, phase: 'preparing', generation, prepared, members, sinceMs: nowMs },
     effects: [
       ...updateLedger,
       ...(isResharded ? [log('head resharded', resharding)] : []),
       ...chosen.map(({ id }, rank) => send(id, 'prepare', { ...prepared, rank })),
-      log('generation formed', { generation, workers, reason: formationReason(state, prepared) }),
+      ...(hasDonors
+        ? []
+        : [log('generation formed', { generation, workers, reason: formationReason(state, prepared) })]),
     ],
   };
 }
@@ -197,24 +227,32 @@ type StartingPoint = Pick<ControlBodies['prepare'], 'step' | 'batches' | 'source
  * Decides where training continues. The lagging ranks copy the weights of the furthest one. If they cannot, `source` is
  * −1 and all take the weights and step from the newest checkpoint at `resumePath`, if any. Unlike `step`, `batches` counts
  * skipped batches too.
+ *
+ * @param usable - The workers whose weights count. With a sharded head, only its holders' do.
  */
-function startingPoint(state: MembershipState, chosen: readonly Candidate[]): StartingPoint {
+function startingPoint(
+  state: MembershipState,
+  chosen: readonly Candidate[],
+  usable: readonly Candidate[],
+): StartingPoint {
   const { settings, lastCheckpoint } = state;
   const reports = chosen.map(({ waitingReport }) => waitingReport);
-  const [furthest] = reports.filter(({ hasState }) => hasState).sort((a, b) => b.batches - a.batches);
-  // With a sharded head, no rank has another's class weights to give.
-  if (furthest === undefined || (settings.hasShardedHead && !holdWholeHead(state, chosen))) {
+  const withWeights = new Set(usable.filter(hasWeights));
+  const [furthest] = [...withWeights].map(({ waitingReport }) => waitingReport).sort((a, b) => b.batches - a.batches);
+  if (furthest === undefined) {
     const resumePath = lastCheckpoint === null ? settings.resumePath : dirname(lastCheckpoint);
     return { step: 0, batches: 0, source: -1, receivers: [], resumePath };
   }
   const { step, batches } = furthest;
-  const receivers = chosen.flatMap((member, rank) => (hasWeightsOf(member, furthest) ? [] : [rank]));
+  const receivers = chosen.flatMap((member, rank) =>
+    withWeights.has(member) && hasWeightsOf(member, furthest) ? [] : [rank],
+  );
   return { step, batches, source: reports.indexOf(furthest), receivers, resumePath: '' };
 }
 
 function formationReason(state: MembershipState, { source, resumePath }: StartingPoint): string {
   const why = state.cause || 'all expected workers have joined';
-  if (!state.hasTrained || source >= 0 || (state.settings.hasShardedHead && isStepSaved(state))) return why;
+  if (!state.hasTrained || source >= 0) return why;
   const start = resumePath === '' ? 'the beginning' : 'the last checkpoint';
   return `${why}; weights were lost, so training restarts from ${start}`;
 }

@@ -1,7 +1,7 @@
 // These functions decide when a run admits the workers that wait. With a sharded head, a host that comes and goes costs
 // the steps since the last checkpoint each time. So each such setback doubles the time until the run tries again.
 import { backOffMs } from '@circlet/common/internal/waiting';
-import { isStepSaved, workerRange } from './sharded-head.ts';
+import { workerRange } from './sharded-head.ts';
 import { type Decision, isInGeneration, log, type MembershipState, type MemberState } from './state.ts';
 
 /** A loss within this time of a growth is a setback. */
@@ -47,7 +47,7 @@ function isStarting({ rank, waitingReport }: MemberState): boolean {
 
 /** Starts a trial or counts a setback, when the `next` workers of a sharded head are about to form a generation. */
 export function trackGrowth(state: MembershipState, next: readonly MemberState[], nowMs: number): Decision {
-  const { phase, growth, prepared, members, step } = state;
+  const { phase, growth, prepared, members } = state;
   const change = next.length - (prepared?.members.length ?? 0);
   const setbacks = countSetbacks(state, nowMs);
   const setBack = (reason: string): Decision => ({
@@ -57,7 +57,7 @@ export function trackGrowth(state: MembershipState, next: readonly MemberState[]
   if (change > 0)
     return { state: { ...state, growth: { setbacks, trial: { untilMs: nowMs + TRIAL_MS } } }, effects: [] };
   if (phase === 'draining' && change === 0 && next.every(({ rank }) => rank >= 0))
-    return setBack(isStepSaved(state) ? 'a worker has gone meanwhile' : `the checkpoint of step ${step} was not saved`);
+    return setBack('a worker has gone meanwhile');
   const isLoss = phase === 'forming' && change < 0 && !members.some(({ isLeaving }) => isLeaving);
   const isOnTrial = nowMs < (growth?.trial?.untilMs ?? 0);
   return isLoss && isOnTrial ? setBack('the run has lost a worker soon after it had grown') : { state, effects: [] };

@@ -6,7 +6,7 @@ import { candidatesOf, formIfPossible, release } from './forming.ts';
 import { placeOf } from './quarantine.ts';
 import { abandon, lose } from './losing.ts';
 import { fullSize } from './settings.ts';
-import { isRestoring, workerRange } from './sharded-head.ts';
+import { isHandOver, isRestoring, workerRange } from './sharded-head.ts';
 import { withMember, withoutMember } from './members.ts';
 import {
   andThen,
@@ -27,7 +27,7 @@ import { peerTimeoutMs } from './timeouts.ts';
 //   available   It can enter the next generation.
 //   leaving     It wants to exit, for example after SIGTERM.
 
-const ASKED = 'a worker was asked to leave';
+export const ASKED = 'a worker was asked to leave';
 
 /** Admits a worker to the run, or refuses it with an error code. */
 export function onJoin(state: MembershipState, id: string, nowMs: number, join: ControlBodies['join']): Decision {
@@ -182,7 +182,8 @@ function onCandidate(
   const step = waitingReport.hasState ? Math.max(state.step, waitingReport.step) : state.step;
   const updated = withMember({ ...state, step }, { ...member, waitingReport, ready: null, hasSettled: false });
   // A leaver with nothing to hand over does not wait for the other ranks.
-  if (member.isLeaving && state.hasTrained && state.phase === 'forming' && !waitingReport.hasState)
+  const isChanging = state.phase === 'forming' || isHandOver(state);
+  if (member.isLeaving && state.hasTrained && isChanging && !waitingReport.hasState)
     return andThen(release(updated, [member]), (next) => formIfPossible(next, nowMs));
   if (state.phase !== 'running') return formIfPossible(updated, nowMs);
   if (member.rank < 0) return drainForNewcomers(updated, nowMs);

@@ -5,6 +5,7 @@ import { concludeIfFinished, end, fail } from './ending.ts';
 import { countWorkers, formIfPossible } from './forming.ts';
 import { quarantinedUntilMs, DEFAULT_MAX_FAILURES, placeOf, restartMs, withFailure } from './quarantine.ts';
 import { memberOf, withMember, withoutMember } from './members.ts';
+import { isShardNeeded } from './sharded-head.ts';
 import {
   andThen,
   type Decision,
@@ -64,7 +65,7 @@ export function onExited(state: MembershipState, exit: Exit): Decision {
 export function onDisconnected(state: MembershipState, id: string, nowMs: number): Decision {
   const member = memberOf(state, id);
   if (member === undefined || member.finished !== null || member.isDisconnected) return { state, effects: [] };
-  return hasCurrentWeights(member) || isLocalWorker(state, member)
+  return hasCurrentWeights(member) || isLocalWorker(state, member) || isShardNeeded(state, member)
     ? { state: withMember(state, { ...member, isDisconnected: true, connectionMs: nowMs }), effects: [] }
     : lose(state, member, nowMs, CUT_OFF);
 }

@@ -4,7 +4,19 @@ import { describe, describePlace } from './describe.ts';
 import { abandon } from './losing.ts';
 import { withoutMember } from './members.ts';
 import type { MembershipSettings } from './settings.ts';
-import { andThen, type Decision, type Effect, log, type MembershipState, type MemberState, send } from './state.ts';
+import { hasLargerShards } from './sharded-head.ts';
+import {
+  andThen,
+  type Decision,
+  type Effect,
+  type Failure,
+  log,
+  type MembershipState,
+  type MemberState,
+  send,
+} from './state.ts';
+
+const OUT_OF_MEMORY = 'CIRCLET_WORKER_OUT_OF_MEMORY';
 
 /**
  * Moves the run to a memory plan that needs less GPU memory, if a worker runs short before the first optimizer step. A
@@ -66,9 +78,22 @@ export function onShareFailed(
   return formWith(reduced, 'micro-batches reduced', { reason }, 'the micro-batches were too large');
 }
 
+/** Makes the run wait for more workers, because a step with a shard of the head does not fit. The workers keep their rows. */
+export function onShardTooLarge(
+  state: MembershipState,
+  reporter: MemberState,
+  nowMs: number,
+  { generation }: ControlBodies['suspect'],
+): Decision {
+  const size = state.prepared?.members.length ?? Infinity;
+  if (generation !== state.generation || !hasLargerShards(state, size)) return { state, effects: [] };
+  const short = needingMoreThan(state, reporter, size);
+  return abandon(short, nowMs, short.lastFailure.message);
+}
+
 /**
- * Makes the run wait for more workers, if one runs out of memory with a larger shard of the head than any that has
- * trained. That worker joins again. It returns null for any other failure.
+ * Makes the run wait for more workers, if one has failed for lack of memory with a larger shard of the head than any
+ * that has trained. That worker has lost its rows, and joins again. It returns null for any other failure.
  */
 export function retryWithMoreWorkers(
   state: MembershipState,
@@ -76,17 +101,22 @@ export function retryWithMoreWorkers(
   nowMs: number,
   code: string,
 ): Decision | null {
-  const { settings, prepared, fewestTrained = settings.numWorkers } = state;
-  const size = prepared?.members.length ?? Infinity;
-  const hasLargerShard = settings.hasShardedHead && member.rank >= 0 && size < fewestTrained;
-  if (code !== 'CIRCLET_WORKER_OUT_OF_MEMORY' || !hasLargerShard) return null;
-  const reason = `${describe(member)} ran out of memory, so the sharded head needs more workers than ${size} (--min-workers=${size + 1} spares this attempt)`;
-  const short = { ...withoutMember(state, member.id), tooFewForHead: size, lastFailure: { code, message: reason } };
-  const dropped = {
-    state: { ...short, failedGroups: undefined },
-    effects: [send(member.id, 'leftBehind', { reason })],
-  };
+  const size = state.prepared?.members.length ?? Infinity;
+  if (code !== OUT_OF_MEMORY || member.rank < 0 || !hasLargerShards(state, size)) return null;
+  const short = needingMoreThan(withoutMember(state, member.id), member, size);
+  const reason = short.lastFailure.message;
+  const dropped = { state: short, effects: [send(member.id, 'leftBehind', { reason })] };
   return andThen(dropped, (next) => abandon(next, nowMs, reason));
+}
+
+function needingMoreThan(
+  state: MembershipState,
+  member: MemberState,
+  size: number,
+): MembershipState & { lastFailure: Failure } {
+  const message = `${describe(member)} ran out of memory, so the sharded head needs more workers than ${size} (--min-workers=${size + 1} spares this attempt)`;
+  // A peer may have reported the group as broken, which is no fault of the network.
+  return { ...state, tooFewForHead: size, lastFailure: { code: OUT_OF_MEMORY, message }, failedGroups: undefined };
 }
 
 /** Tells all workers to join again, so that they get these settings. They lose their weights. */

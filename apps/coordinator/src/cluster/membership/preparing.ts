@@ -1,9 +1,10 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { dataDisagreement, type Disagreement, withCheckedCopies } from './data-agreement.ts';
 import { end, stopMessages } from './ending.ts';
-import { drainForLeavers, refuse } from './joining.ts';
+import { ASKED, drainForLeavers, refuse } from './joining.ts';
 import { abandon } from './losing.ts';
 import { withMember, withoutMember } from './members.ts';
+import { isHandOver } from './sharded-head.ts';
 import { andThen, type Decision, isInGeneration, log, type MembershipState, type MemberState, send } from './state.ts';
 
 type ReadyMember = MemberState & { readonly ready: ControlBodies['ready'] };
@@ -30,13 +31,24 @@ export function onReady(
   const otherData = dataDisagreement(updated, groupMembers);
   if (otherData !== null) return onDisagreement(updated, nowMs, otherData);
   const [first, ...others] = groupMembers;
-  for (const other of others) {
+  // Workers with other data get no state, so their steps differ from those of all others.
+  const hasOtherData = ({ ready }: ReadyMember): number =>
+    Number(ready.dataFingerprint !== first.ready.dataFingerprint);
+  for (const other of others.sort((a, b) => hasOtherData(b) - hasOtherData(a))) {
     const difference = describeDisagreement(first.ready, other.ready);
     if (difference === null) continue;
     const message = `rank ${first.rank} on ${first.join.host} and rank ${other.rank} on ${other.join.host} ${difference}`;
     return onDisagreement(updated, nowMs, { members: [other.hasTrained ? first : other], message });
   }
-  return commit(updated, nowMs, groupMembers);
+  // The workers of a hand-over report that they are ready only if they have found that their data differs.
+  if (isHandOver(state)) return abandon(updated, nowMs, state.cause);
+  // The first step may compile for minutes, which a leaver with a shard of the head does not have.
+  const mustHandOver = state.prepared?.holders !== undefined && hasLeaver(state, groupMembers);
+  return mustHandOver ? abandon(updated, nowMs, ASKED, /* isPlanned */ true) : commit(updated, nowMs, groupMembers);
+}
+
+function hasLeaver({ stopping }: MembershipState, groupMembers: ReadyGroup): boolean {
+  return !stopping && groupMembers.some(({ isLeaving }) => isLeaving);
 }
 
 /** Starts training in the prepared process group, once all of its ranks are ready and agree. */
@@ -65,10 +77,7 @@ function commit(state: MembershipState, nowMs: number, groupMembers: ReadyGroup)
     ],
   };
   // If a member has asked to leave meanwhile, the group is drained: it ends after a step and forms again without it.
-  const hasLeaver = !state.stopping && groupMembers.some(({ isLeaving }) => isLeaving);
-  return hasLeaver
-    ? andThen(committed, (next) => drainForLeavers(next, nowMs, 'a worker was asked to leave'))
-    : committed;
+  return hasLeaver(state, groupMembers) ? andThen(committed, (next) => drainForLeavers(next, nowMs, ASKED)) : committed;
 }
 
 /** A worker outside the new group misses its steps. Its last report then stops offering its weights. */
@@ -86,7 +95,8 @@ function onDisagreement(state: MembershipState, nowMs: number, { members, messag
   }
   const refused = members.reduce<Decision>(
     (decision, { id, join }) => andThen(decision, (next) => refuse(withoutMember(next, id), id, join, code, message)),
-    { state, effects: [] },
+    // No rank counts as ready, because none may have taken its new shard of the head.
+    { state: { ...state, members: state.members.map((member) => ({ ...member, ready: null })) }, effects: [] },
   );
   return andThen(refused, (next) => abandon(next, nowMs, message));
 }

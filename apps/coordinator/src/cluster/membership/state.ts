@@ -51,6 +51,8 @@ export type Candidate = MemberState & { readonly waitingReport: NonNullable<Memb
  *     forming ──▶ preparing ──▶ running ──▶ draining
  *        ▲            │            │            │        a member is lost: the generation is abandoned
  *        └────────────┴────────────┴────────────┘        drained: its members go on in the next one
+ *
+ * A generation that only takes over a leaver's rows of a sharded head ends while it is preparing.
  */
 export type Phase = 'forming' | 'preparing' | 'running' | 'draining' | 'ended';
 
@@ -73,8 +75,6 @@ export interface MembershipState {
   /** The number of applied steps: the highest that a worker has reported since the last generation started. */
   readonly step: number;
   readonly lastCheckpoint: string | null;
-  /** What has become of the newest checkpoint. A drain clears it. */
-  readonly lastSave?: { readonly step: number; readonly isSaved: boolean } | undefined;
   /** The number of training classes, which is known once a generation has trained. */
   readonly numClasses?: number;
   /** The size of the smallest generation that has applied a step. */

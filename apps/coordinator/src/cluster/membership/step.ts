@@ -4,7 +4,13 @@ import { onSuspect } from './broken-links.ts';
 import { concludeIfFinished, onStop } from './ending.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
 import { onDisconnected, onExited, onFailed } from './losing.ts';
-import { onShareFailed, retryWithLessMemory, retryWithMoreWorkers, withFinalMemoryPlan } from './memory-plan.ts';
+import {
+  onShardTooLarge,
+  onShareFailed,
+  retryWithLessMemory,
+  retryWithMoreWorkers,
+  withFinalMemoryPlan,
+} from './memory-plan.ts';
 import { onReady } from './preparing.ts';
 import { onEventAfterEnd, onReconnected, onJoinedAgain, onTakenOver } from './reconnecting.ts';
 import { onStandstill } from './hangs.ts';
@@ -77,6 +83,7 @@ function onMessage(
     case 'ready':
       return onReady(updated, member, nowMs, message.body);
     case 'suspect': {
+      if (message.body.shardTooLarge === true) return onShardTooLarge(updated, member, nowMs, message.body);
       const isAboutShare = message.body.lacksMemory === true || message.body.needsPlannedSize === true;
       return (isAboutShare ? onShareFailed : onSuspect)(updated, member, nowMs, message.body);
     }
@@ -99,16 +106,13 @@ function onMessage(
       return onSettled(updated, member, message.body);
     case 'checkpointSaved':
       return {
-        state: { ...updated, lastSave: { step: message.body.step, isSaved: true }, lastCheckpoint: message.body.path },
+        state: { ...updated, lastCheckpoint: message.body.path },
         effects: [log('checkpoint saved', { step: message.body.step, path: message.body.path })],
       };
     case 'checkpointMissed': {
       const { step, hasFailed, reason } = message.body;
-      const cause = state.phase === 'draining' && {
-        lastFailure: { code: 'CIRCLET_CHECKPOINT_WRITE', message: `the checkpoint of step ${step} has failed` },
-      };
       return {
-        state: hasFailed ? { ...updated, ...cause, lastSave: { step, isSaved: false } } : updated,
+        state: updated,
         effects: [log(`checkpoint ${hasFailed ? 'failed' : 'left out'}`, { step, reason })],
       };
     }

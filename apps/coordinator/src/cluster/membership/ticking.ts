@@ -5,7 +5,7 @@ import { drainForNewcomers, keepSpares } from './draining.ts';
 import { fail, failureWith, onStop } from './ending.ts';
 import { candidatesOf, countWorkers, formIfPossible } from './forming.ts';
 import { lose } from './losing.ts';
-import { isRestoring, workerRange } from './sharded-head.ts';
+import { isRebuilding, mayHoldWholeHead, workerRange } from './sharded-head.ts';
 import {
   type Decision,
   isInGeneration,
@@ -39,17 +39,16 @@ function whyLost(state: MembershipState, member: MemberState, nowMs: number): Lo
   if (finished !== null || isShardAwaited(state, member, nowMs)) return null;
   if (isDisconnected) return lossOfDisconnected(state, member, nowMs);
   const code = 'CIRCLET_COORDINATOR_WORKER_SILENT';
-  const isRebuilding = isRestoring(state, member);
+  const isBlocked = isRebuilding(state, member);
   // Starting (rank −1), compiling and evaluating can block a worker's event loop, so they get the longer timeout.
-  const isBusy =
-    rank < 0 || isRebuilding || phase === 'preparing' || isEvaluating(activity) || activity === 'compiling';
+  const isBusy = rank < 0 || isBlocked || phase === 'preparing' || isEvaluating(activity) || activity === 'compiling';
   const silentMs = nowMs - lastHeartbeatMs;
   if (silentMs > (isBusy ? settings.buildingSilenceMs : settings.silenceMs)) {
     return { code, how: `has sent no heartbeat for ${(silentMs / 1000).toFixed(0)} s`, isGone: false };
   }
   // A worker leaves a failed process group at once during a step, but it finishes an evaluation or a save first.
   const isInOldGeneration = phase === 'forming' && isInGeneration(member);
-  const limitMs = isRebuilding ? settings.buildingSilenceMs : settings.silenceMs;
+  const limitMs = isBlocked ? settings.buildingSilenceMs : settings.silenceMs;
   if (isInOldGeneration && nowMs - phaseStartMs > limitMs) {
     return { code, how: `has not left generation ${generation} within ${limitMs / 1000} s`, isGone: false };
   }
@@ -95,8 +94,10 @@ function checkMinWorkers(state: MembershipState, nowMs: number, lostSlots: reado
 /** Fails the run for lack of workers, after a last checkpoint if the remaining ones can save it. */
 function giveUp(state: MembershipState, count: number, nowMs: number): Decision {
   const { hasShardedHead, waitMs } = state.settings;
-  // Saving needs a waiting worker that has the weights. A sharded head lacks those of the lost worker's classes.
-  const canSave = !hasShardedHead && candidatesOf(state, nowMs).some(({ waitingReport }) => waitingReport.hasState);
+  // Saving needs a waiting worker that has the weights, or else all shards of the head.
+  const canSave = hasShardedHead
+    ? mayHoldWholeHead(state)
+    : candidatesOf(state, nowMs).some(({ waitingReport }) => waitingReport.hasState);
   const hasGeneration = state.phase !== 'forming';
   const isSaveUnderWay = state.phase === 'draining' || (state.stopping && (canSave || hasGeneration));
   if (isSaveUnderWay) return { state, effects: [] };

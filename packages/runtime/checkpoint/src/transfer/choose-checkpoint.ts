@@ -5,7 +5,7 @@ import { messageOf } from '@circlet/common';
 import { rename } from '@circlet/common/system';
 import { becomeWriter, checkpointName, listCheckpoints, pointLatestAt } from '../checkpoint-folder.ts';
 import { CheckpointMissingError, CheckpointUnreadableError } from '../errors.ts';
-import { lastGoodCheckpoint } from '../last-good.ts';
+import { findLastGood } from '../last-good.ts';
 import { readCheckpointState } from '../read-checkpoint.ts';
 import type { FileAnswer } from './messages.ts';
 
@@ -16,10 +16,15 @@ interface Found {
   readonly path: string;
 }
 
-/** Chooses the checkpoint that training goes on from, which is null for a new run. The notes tell the user why. */
+/**
+ * Chooses the checkpoint that training goes on from, which is null for a new run. The notes tell the user why.
+ *
+ * @param trustsLatest - Takes the latest checkpoint without hashing it, if its files have the right sizes.
+ */
 export async function chooseCheckpoint(
   checkpoints: string,
   resumePath: string,
+  trustsLatest: boolean,
 ): Promise<{ readonly checkpoint: Found | null; readonly notes: Note[] }> {
   const skipped = ({ message }: Error): Note => ({ level: 'warn', text: `skipped a checkpoint: ${message}` });
   // This deletes the half-written checkpoints of earlier writers, and returns an error that describes each.
@@ -29,7 +34,7 @@ export async function chooseCheckpoint(
   // If `source` contains no checkpoints, it is itself the one that the user named, and there is no fallback.
   if ((await listCheckpoints(source)).length === 0)
     return { checkpoint: { path: source, step: (await readCheckpointState(source)).step }, notes };
-  const { checkpoint, steppedOver } = await lastGoodCheckpoint(source);
+  const { checkpoint, steppedOver } = await findLastGood(source, trustsLatest);
   notes.push(...steppedOver.map(skipped));
   if (source === checkpoints && steppedOver.length > 0) notes.push(...(await fallBackTo(checkpoint.path, steppedOver)));
   const reason =

@@ -10,6 +10,8 @@ export type FileOperation =
   | 'claim'
   /** Chooses the checkpoint to resume from, and cancels checkpoints that are still being written. */
   | 'resume'
+  /** Works like `resume`, but does not hash the latest checkpoint, because the worker does so as it reads. */
+  | 'latest'
   /** Finds and verifies the checkpoint of `step`. */
   | 'find'
   /** Copies the checkpoints of `steps` from the resumed run, in that order, unless the run folder has them. */

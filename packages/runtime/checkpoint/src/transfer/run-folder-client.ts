@@ -9,6 +9,7 @@ import {
   pruneCheckpoints,
   type RetentionOptions,
 } from '../checkpoint-folder.ts';
+import { type CheckpointState, decodeState } from '../checkpoint-state.ts';
 import {
   CheckpointDamagedError,
   CheckpointError,
@@ -89,7 +90,9 @@ export interface RunFolder {
    *
    * @returns Null if training starts from the beginning.
    */
-  checkpointToResume(log: Logger, options?: DownloadOptions): Promise<LocalCheckpoint | null>;
+  checkpointToResume(log: Logger, options?: ResumeOptions): Promise<LocalCheckpoint | null>;
+  /** Reads only state.json of a step's checkpoint. With `verifies`, the coordinator first hashes its files. @throws CheckpointError */
+  checkpointState(step: number, verifies: boolean, signal?: AbortSignal): Promise<CheckpointState>;
   /** Opens the checkpoint of a step, from this run or one that it resumed. @throws CheckpointError */
   openCheckpoint(step: number, options?: DownloadOptions): Promise<LocalCheckpoint>;
   /**
@@ -100,6 +103,11 @@ export interface RunFolder {
   adoptCheckpoints(steps: readonly number[], signal?: AbortSignal): Promise<void>;
 }
 
+interface ResumeOptions extends DownloadOptions {
+  /** Skips the latest checkpoint's checksums. A caller who finds it damaged asks again without this option. */
+  readonly trustsLatest?: boolean;
+}
+
 export interface CheckpointUpload {
   /** The folder of checkpoints that the worker writes into. */
   readonly directory: string;
@@ -107,9 +115,14 @@ export interface CheckpointUpload {
    * Waits for the write, then moves the checkpoint into the run folder.
    *
    * @param onDisk - Is called before the upload to object storage, if the run is kept there.
+   * @param signal - Cancels the upload.
    * @throws CheckpointWriteError
    */
-  finish(written: Promise<CheckpointReference>, onDisk?: () => void): Promise<CheckpointReference>;
+  finish(
+    written: Promise<CheckpointReference>,
+    onDisk?: () => void,
+    signal?: AbortSignal,
+  ): Promise<CheckpointReference>;
   discard(): Promise<void>;
 }
 
@@ -175,16 +188,16 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     claim,
     async beginCheckpoint(step) {
       const name = checkpointName(step);
-      const mirrorCheckpoint = async (onDisk?: () => void): Promise<CheckpointReference> => {
+      const mirrorCheckpoint = async (onDisk?: () => void, signal?: AbortSignal): Promise<CheckpointReference> => {
         if ((await storage()).url !== '') onDisk?.();
-        return { name, step, path: await mirror(`checkpoints/${name}`, { isCheckpoint: true, step }) };
+        return { name, step, path: await mirror(`checkpoints/${name}`, { isCheckpoint: true, step }, signal) };
       };
       const guard = await claim(/* isCheckpoint */ true);
       const release = (): void => guard[Symbol.dispose]();
       if ((await storage()).isShared) {
         return {
           directory: checkpoints,
-          finish: (written, onDisk) => written.finally(release).then(() => mirrorCheckpoint(onDisk)),
+          finish: (written, onDisk, signal) => written.finally(release).then(() => mirrorCheckpoint(onDisk, signal)),
           discard: () => Promise.resolve(release()),
         };
       }
@@ -200,15 +213,16 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       return {
         directory: staging.path,
         discard,
-        async finish(written, onDisk) {
+        async finish(written, onDisk, signal) {
+          const unlessCancelled = abortable(request, signal);
           try {
             const local = await written;
             await begun;
             for (const file of CHECKPOINT_FILES)
-              await uploadFile(join(local.path, file), { ...target, name: file }, request);
+              await uploadFile(join(local.path, file), { ...target, name: file }, unlessCancelled);
             // state.json holds the other files' checksums, so its hash identifies the whole checkpoint.
             const sha256 = await sha256Of(join(local.path, 'state.json'));
-            await request('commit', { ...target, sha256 });
+            await unlessCancelled('commit', { ...target, sha256 });
           } catch (error) {
             await discard();
             const isLocalCheckpointError =
@@ -216,7 +230,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
             throw isLocalCheckpointError ? error : new CheckpointWriteError(join(checkpoints, name), error);
           }
           await staging[Symbol.asyncDispose]();
-          return await mirrorCheckpoint(onDisk);
+          return await mirrorCheckpoint(onDisk, signal);
         },
       };
     },
@@ -283,9 +297,20 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     },
     async checkpointToResume(log, options = {}) {
       (await claim())[Symbol.dispose]();
-      const found = await abortable(request, options.signal)('resume').catch(throwUnreadable);
+      const found = await abortable(
+        request,
+        options.signal,
+      )(options.trustsLatest === true ? 'latest' : 'resume').catch(throwUnreadable);
       found.notes?.forEach(({ level, text }) => log(level === 'warn' ? 'warn' : 'note', text));
       return (found.path ?? '') === '' ? null : await localCopy(found, request, options).catch(throwUnreadable);
+    },
+    async checkpointState(step, verifies, signal) {
+      const ask = abortable(request, signal);
+      if (verifies) await ask('find', { step }).catch(throwUnreadable);
+      const text = await readWhole((offset) => ask('read', { step, name: 'state.json', offset })).catch(
+        throwUnreadable,
+      );
+      return decodeState(join(checkpoints, checkpointName(step), 'state.json'), text.toString()).state;
     },
     adoptCheckpoints: async (steps, signal) => void (await abortable(request, signal)('adopt', { steps })),
     openCheckpoint: (step, options = {}) =>

@@ -114,6 +114,11 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     return { path, step, sizes, sha256: (await fileDigest(join(path, 'state.json'), /* fromDisk */ false)).sha256 };
   }
 
+  async function resume(trustsLatest: boolean): Promise<FileAnswer> {
+    const { checkpoint, notes } = await chooseCheckpoint(checkpoints, resumePath, trustsLatest);
+    return checkpoint === null ? { notes } : { ...(await offer(checkpoint.path, checkpoint.step)), notes };
+  }
+
   const locate = (step: number): Promise<string> => locateCheckpoint(checkpoints, resumePath, step);
 
   const digestOf = async (name: string): Promise<string> =>
@@ -130,7 +135,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
   }
 
   // An upload is `begin` (for checkpoints only), a `write` for each chunk, and then `commit` or `discard`.
-  // A download is `resume` or `find`, and then a `read` for each chunk.
+  // A download is `resume`, `latest` or `find`, and then a `read` for each chunk.
   const operations: Readonly<Record<FileOperation, (request: FileRequest) => Promise<FileAnswer | void>>> = {
     // The worker has just created this folder. If it can be removed here, both see the same disk.
     async probe({ upload = 0 }) {
@@ -145,10 +150,8 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
       revokePermits(runDirectory);
       writeFileSync(permitPath(runDirectory, upload), '');
     },
-    async resume() {
-      const { checkpoint, notes } = await chooseCheckpoint(checkpoints, resumePath);
-      return checkpoint === null ? { notes } : { ...(await offer(checkpoint.path, checkpoint.step)), notes };
-    },
+    resume: () => resume(/* trustsLatest */ false),
+    latest: () => resume(/* trustsLatest */ true),
     async find({ step = 0 }) {
       const path = await locate(step);
       await verifyCheckpoint(path, step);

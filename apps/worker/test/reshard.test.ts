@@ -1,0 +1,184 @@
+// Forms generations of a sharded head as a worker does, over real sockets. The test plays the coordinator.
+import { bindLanes } from '@circlet/collective';
+import { applyOverrides, parseRecipe } from '@circlet/recipe';
+import { tensorflowEngine } from '@circlet/tensorflow';
+import { batchOf } from '@circlet/testing/images';
+import { testRuntime } from '@circlet/testing/runtime';
+import { createTrainer, type Trainer } from '@circlet/training';
+import fc from 'fast-check';
+import { expect, it, vi } from 'vitest';
+import { backgroundSaves } from '../src/checkpoint/background-saves.ts';
+import { generationWork, type Participant } from '../src/elastic/generation-work.ts';
+import { initialRankState, trainingPosition } from '../src/elastic/rank-state.ts';
+import { flightRecord } from '../src/telemetry/flight-record.ts';
+import { workerMetrics } from '../src/telemetry/metrics.ts';
+import { LINEAR } from './support/linear-network.ts';
+
+const NUM_CLASSES = 23;
+const BASE = parseRecipe(`
+name: linear
+model: { backbone: iresnet, inputShape: [16, 16, 1], embeddingDimension: 8 }
+losses: [{ kind: class-circle, gamma: 16, margin: 0.25 }]
+head: { sharded: true }
+batch: { global: 60 }
+optimizer: { kind: adamw, learningRate: 0.05 }
+movingAverage: { decay: 0.9 }
+collective: { algorithm: ring }
+precision: fp32
+epochs: 1
+`);
+let recipe = BASE;
+
+type Worker = Participant & { readonly onProgress: { current: () => void } };
+const nothing = () => undefined;
+
+function newWorker(fingerprint = 'classes'): Worker {
+  const engine = tensorflowEngine(testRuntime());
+  const options = { engine, recipe, network: LINEAR, numClasses: NUM_CLASSES, group: null, skipInit: true };
+  const build = (place: { rank: number; size: number }, rows?: never): Trainer => {
+    const trainer = createTrainer({ ...options, place, rows, numShards: place.size, totalSteps: 9, stepsPerEpoch: 9 });
+    // Tracing the graphs would take most of the test's time.
+    return Object.create(trainer, { planHash: { value: '' } }) as Trainer;
+  };
+  const onProgress = { current: nothing };
+  const train = { classes: [], items: [], notes: [], caveats: [] };
+  const self = {
+    worker: {
+      recipe,
+      metrics: workerMetrics(),
+      data: {
+        ...{ fingerprint, warnings: [], split: { train }, sampler: { notes: [] } },
+        hashContent: () => Promise.resolve({ isSame: true }),
+      },
+      ...{ engine, compute: {}, metricsServer: {}, notes: [] },
+      ...{ setShares: nothing, setClock: nothing, checkShare: nothing },
+      async trainerAt(place: { rank: number; size: number }, _skipInit: boolean, rows?: never) {
+        if (rows === undefined) return self.trainer;
+        await self.trainer[Symbol.asyncDispose]();
+        return build(place, rows);
+      },
+    },
+    link: { setPhase: nothing, setProgress: () => onProgress.current(), send: nothing, peerTimeoutMs: 60_000 },
+    welcome: { job: 'job' },
+    trainer: build({ rank: 0, size: 1 }),
+    rankState: initialRankState(),
+    saves: backgroundSaves({ nowMs: () => 0, patienceMs: 0, onSaved: vi.fn(), onMissed: vi.fn() }),
+    allReduceTest: { run: nothing },
+    flight: flightRecord(() => 0),
+    timeline: null,
+    onProgress,
+  };
+  return self as unknown as Worker;
+}
+
+/** Returns a worker that has all classes, each of whose values in every tensor is unique. */
+async function firstWorker(): Promise<Worker> {
+  const worker = newWorker();
+  const { trainer, rankState } = worker;
+  trainer.startOver();
+  // After a step of Partial FC, TensorFlow treats the variables as sparse ones.
+  const batch = batchOf({ size: 60, numClasses: NUM_CLASSES, pixels: 256 });
+  await trainer.apply(await trainer.gradients([{ ...batch, images: batch.images.slice(0, 60 * 256) }]));
+  const state = await trainer.snapshot();
+  let count = 0;
+  for (const { values } of state.tensors.values()) values.forEach((_, at) => (values[at] = Math.sin(++count)));
+  await trainer.restore(state);
+  Object.assign(rankState, { hasState: true, shard: { rank: 0, size: 1 } });
+  return worker;
+}
+
+/** Puts the state together from the holders' shards, and asserts that they agree on the rest. */
+async function wholeState(holders: readonly Worker[]) {
+  const states = await Promise.all(holders.map(({ trainer }) => trainer.snapshot()));
+  const whole = [...states[0]!.tensors].map(([name, { part }]) => {
+    const copies = states.map(({ tensors }) => [...tensors.get(name)!.values]);
+    if (part === undefined) expect(copies).toEqual(copies.map(() => copies[0]));
+    return [name, part === undefined ? copies[0] : copies.flat()];
+  });
+  return { steps: new Set(states.map(({ step }) => step)), whole };
+}
+
+let generation = 0;
+
+/** Forms a generation of `members`. With `fault`, that rank fails its group when it has made so much progress. */
+async function form(members: Worker[], holders: Worker[], fault?: { rank: number; after: number }) {
+  const all = [...new Set([...members, ...holders])];
+  const lanes = await Promise.all(all.map(() => bindLanes({ sharedMemory: false })));
+  const peers = lanes.map(({ endpoints }, rank) => ({ rank, host: 'here', pid: rank, endpoints }));
+  const prepare = {
+    ...{ generation: ++generation, step: 1, batches: 1, resumePath: '', source: all.indexOf(holders[0]!) },
+    ...{ members: peers.slice(0, members.length), donors: peers.slice(members.length) },
+    holders: holders.map((holder) => all.indexOf(holder)),
+    receivers: all.flatMap((worker, rank) => (holders.includes(worker) ? [] : [rank])),
+  };
+  const { signal } = new AbortController();
+  const works = all.map((worker, rank) => generationWork(worker, lanes[rank]!, { ...prepare, rank }, signal));
+  let count = 0;
+  for (const [rank, { onProgress }] of all.entries())
+    onProgress.current = () =>
+      rank === fault?.rank && count++ === fault.after ? works[rank]!.abort('killed') : undefined;
+  const outcomes = await Promise.allSettled(works.map((work) => work.form()));
+  await Promise.all(works.map((work) => work.end(false)));
+  return outcomes;
+}
+
+const shardsOf = (workers: Worker[]) => workers.map((one) => trainingPosition(one.rankState, one.trainer).shard);
+const inOrder = (workers: Worker[]) => workers.map((_, rank) => ({ rank, size: workers.length }));
+
+it.each([
+  ['Partial FC', { 'head.sampleRate': 0.5 }],
+  ['sub-centers', { losses: [{ kind: 'subcenter-arcface', centers: 3 }] }],
+])(
+  'keeps every bit of the weights, moments and EMA through changes that succeed or fail: %s',
+  async (_what, overrides) => {
+    recipe = applyOverrides(BASE, overrides);
+    const change = fc.record({
+      size: fc.integer({ min: 1, max: 5 }),
+      leavers: fc.subarray([0, 1, 2, 3, 4]),
+      fault: fc.option(fc.record({ rank: fc.nat(4), after: fc.nat(8) }), { nil: undefined, freq: 2 }),
+    });
+    const seen = new Set<string>();
+    const walk = fc.asyncProperty(fc.array(fc.noBias(change), { minLength: 4, maxLength: 4 }), async (changes) => {
+      let holders = [await firstWorker()];
+      const expected = await wholeState(holders);
+      for (const { size, leavers, fault } of [
+        { size: 3, leavers: [0], fault: { rank: 1, after: 5 } },
+        { size: 4, leavers: [] },
+        ...changes,
+      ]) {
+        const staying = holders.filter((_, rank) => !leavers.includes(rank));
+        const members = Array.from({ length: size }, (_, rank) => staying[rank] ?? newWorker());
+        const donors = holders.filter((holder) => !members.includes(holder));
+        const outcomes = await form(members, holders, fault);
+        const hasMoved = outcomes.every(({ status }) => status === 'fulfilled');
+        seen.add(hasMoved ? 'moved' : 'failed');
+        if (hasMoved) {
+          // Donors make the generation end without training.
+          expect(outcomes).toMatchObject(outcomes.map(() => ({ value: donors.length > 0 ? null : { firstStep: 1 } })));
+          expect(shardsOf(donors)).toEqual(donors.map(() => undefined));
+          holders = members;
+        }
+        expect(shardsOf(holders)).toEqual(inOrder(holders));
+        expect(await wholeState(holders)).toEqual(expected);
+      }
+    });
+    await fc.assert(walk, { numRuns: process.env['CIRCLET_TEST_ROWS'] === 'all' ? 5 : 1, endOnFailure: true });
+    expect(seen).toEqual(new Set(['moved', 'failed']));
+  },
+);
+
+it('gives no rows to a newcomer with other classes, and takes none from an outdated worker', async () => {
+  const [holder, outdated] = [await firstWorker(), await firstWorker()];
+  await form([holder, outdated, newWorker('other classes')], [holder]);
+  expect(shardsOf([holder, outdated])).toEqual([{ rank: 0, size: 1 }, undefined]);
+});
+
+it("drops a leaving rank 0's checkpoint, which the next rank 0 then owes", async () => {
+  const [leaver, successor] = [await firstWorker(), newWorker()];
+  let cancel = nothing as () => void;
+  const uploading = new Promise<never>((_, reject) => (cancel = () => reject(new Error('cancelled'))));
+  const rows = { ended: Promise.resolve(), failure: null };
+  leaver.saves.begin(1, uploading, false, uploading, { rows, isIrreplaceable: false, cancel });
+  await form([successor], [leaver]);
+  expect(successor.saves.isOwed()).toBe(true);
+});

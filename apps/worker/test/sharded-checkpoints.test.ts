@@ -1,0 +1,111 @@
+import { EventEmitter, once } from 'node:events';
+import { mkdirSync, rmdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { OperationError } from '@circlet/tensorflow';
+import { naming } from '@circlet/testing/matchers';
+import { expect, it, vi } from 'vitest';
+import { backgroundSaves } from '../src/checkpoint/background-saves.ts';
+import { ShardTooLarge } from '../src/errors.ts';
+import { type Rank, twoWorkers, useWorkers } from './support/generation.ts';
+
+const SHARDED = { 'head.sharded': true };
+useWorkers(SHARDED);
+
+/** Holds the writer up before it reaches the class weights, until the result is called. */
+function slowDisk({ trainer }: Rank): () => void {
+  const disk = new EventEmitter();
+  const ready = once(disk, 'ready');
+  const { hold } = trainer;
+  trainer.hold = (only) => {
+    const held = hold(only);
+    const slow = [...held.tensors].map(([name, one]) => [name, { ...one, read: () => ready.then(one.read) }] as const);
+    return { ...held, tensors: new Map(slow) };
+  };
+  return () => void disk.emit('ready');
+}
+
+const stepsOf = ({ sent }: Rank, wanted: string) =>
+  sent.filter(({ kind }) => kind === wanted).map(({ body }) => body['step']);
+
+it('trains on while a checkpoint fetches its rows, and lets a newcomer wait for that', async () => {
+  const run = twoWorkers({ ...SHARDED, 'checkpoints.everySteps': 1 }, /* patienceMs */ 0);
+  const [first] = run.ranks;
+  const finishWrite = slowDisk(first);
+  for (const rank of run.ranks) rank.requests = () => ({ regroup: rank.trainer.step >= 1 });
+  const { gradients } = first.trainer;
+  first.trainer.gradients = async (...args) => {
+    if (first.trainer.step === 3) {
+      finishWrite();
+      await expect.poll(() => stepsOf(first, 'checkpointSaved'), { timeout: 60_000 }).toEqual([1]);
+    }
+    return await gradients(...args);
+  };
+  expect(await run.train()).toEqual([null, null]);
+  expect([first.trainer.step, run.checkpoints()]).toEqual([4, [[1, 1]]]);
+});
+
+it.each([
+  ['drops a periodic checkpoint for a leaver, and the next group makes up for it', 0, [1], [3, 6]],
+  ['lets a leaver wait for a checkpoint that is kept for good', 1, [], [1, 2, 3, 4, 5, 6]],
+])('%s', async (_what, keepEverySteps, missed, saved) => {
+  const run = twoWorkers({ ...SHARDED, 'checkpoints.keepEverySteps': keepEverySteps }, /* patienceMs */ 0);
+  const [first] = run.ranks;
+  const finishWrite = slowDisk(first);
+  for (const rank of run.ranks) {
+    rank.link.urgentlyDrained = 1;
+    rank.requests = () => ({ save: rank.trainer.step === 0, regroup: rank.trainer.step === 1 });
+  }
+  const training = run.train();
+  // The write goes on only once the workers have reached the change.
+  await expect.poll(() => first.trainer.step, { timeout: 60_000 }).toBe(2);
+  if (missed.length > 0) await training;
+  finishWrite();
+  expect(await training).toEqual([null, null]);
+  await expect.poll(() => first.saves.settled()).toBeNull();
+  expect(await run.train()).toMatchObject([{ complete: true }, { complete: true }]);
+  expect([stepsOf(first, 'checkpointMissed'), stepsOf(first, 'checkpointSaved')]).toEqual([missed, saved]);
+});
+
+it('keeps shards that are too large for a step, and can save them without one', async () => {
+  const run = twoWorkers(SHARDED);
+  for (const rank of run.ranks) rank.requests = () => ({ regroup: true });
+  await run.train();
+  for (const { trainer } of run.ranks)
+    trainer.gradients = () => Promise.reject(new OperationError('MatMul', 8, 'OOM when allocating tensor'));
+  expect(await run.train(undefined, {})).toEqual(Array(2).fill(expect.any(OperationError)));
+  expect(await run.train(undefined, { hasLargerShards: true })).toEqual(Array(2).fill(expect.any(ShardTooLarge)));
+  expect(await run.train(undefined, { onlySaves: true })).toMatchObject(Array(2).fill({ complete: false, step: 1 }));
+  expect(run.checkpoints()).toEqual([[1, 1]]);
+});
+
+it('writes the model once the disk allows it, and each attempt gets the rows of all ranks', async () => {
+  const run = twoWorkers(SHARDED);
+  const obstacle = join(run.runDirectory, 'model.safetensors');
+  mkdirSync(obstacle);
+  const ending = run.train();
+  const warning = { kind: 'note', body: { level: 'warn', text: naming(obstacle) } };
+  await expect.poll(() => run.ranks[0].sent, { timeout: 60_000 }).toContainEqual(warning);
+  rmdirSync(obstacle);
+  expect(await ending).toMatchObject(Array(2).fill({ complete: true }));
+  expect(await run.model()).toEqual(run.ranks[0].weights.get(6));
+});
+
+it('drops at most two checkpoints in a row, whichever workers write them, and passes the time on', async () => {
+  const clock = { nowMs: 0 };
+  const newWriter = () =>
+    backgroundSaves({ nowMs: () => clock.nowMs, patienceMs: 0, onSaved: vi.fn(), onMissed: vi.fn() });
+  const never = new Promise<never>(() => undefined);
+  let writer = newWriter();
+  writer.isOverdue(1_000);
+  clock.nowMs = 1_000;
+  const cancel = vi.fn();
+  for (const numDropped of [1, 2, 2]) {
+    const next = newWriter();
+    next.backlog = writer.backlog;
+    writer = next;
+    expect(cancel.mock.calls.length === 0 ? writer.isOverdue(1_000) : writer.isOwed()).toBe(true);
+    writer.begin(1, never, false, never, { rows: { ended: never, failure: null }, isIrreplaceable: false, cancel });
+    await writer.drop('worker');
+    expect(cancel).toHaveBeenCalledTimes(numDropped);
+  }
+});

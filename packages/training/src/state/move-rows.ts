@@ -1,0 +1,49 @@
+import type { Group } from '@circlet/collective';
+import type { Place } from '../plan/training-plan.ts';
+import { rangeOf, type Shard, type ShardedHead } from './shard.ts';
+import { exposeShard, readRows } from './sharded-rows.ts';
+
+export interface Move {
+  /** The rank that holds each of the present shards, in the order of the classes. */
+  readonly holders: readonly number[];
+  /** The head is divided among this many ranks. Any higher ranks of the group only give their rows. */
+  readonly numShards: number;
+  /** Receives the fraction of this rank's new rows that has arrived. */
+  readonly onProgress?: (fraction: number) => void;
+}
+
+/**
+ * Divides a sharded head anew. Every rank must call it, and gets the rows that it lacks from those who hold them. No
+ * trainer changes, so a move that fails leaves the head as it was. A rank holds its old shard and its new one meanwhile.
+ *
+ * @returns This rank's new shard, once all ranks have theirs. It is null if the rank keeps its shard, or gets none.
+ * @throws CollectiveError
+ */
+export async function moveRows(head: ShardedHead, group: Group, move: Move): Promise<Shard | null> {
+  const { holders: ranks, numShards, onProgress } = move;
+  const { rank } = group;
+  const place: Place = { rank, size: numShards };
+  const keepsShard = ranks.length === numShards && ranks[rank] === rank;
+  using own = ranks.includes(rank) ? await head.hold() : null;
+  const holders = { size: head, group, ranks, own, label: 'move' };
+  using _exposed = exposeShard(holders, 'read');
+  const next = rank < numShards && !keepsShard ? head.allocate(place) : null;
+  try {
+    await group.barrier({ name: 'rows offered' });
+    for (const [index, [name, buffer]] of [...(next?.buffers ?? [])].entries()) {
+      const range = rangeOf(head, place);
+      for await (const { values, inRange, length } of readRows(holders, name, range)) {
+        buffer.write(inRange, values);
+        onProgress?.((index + (inRange + length) / (range.end - range.begin)) / (next as Shard).buffers.size);
+      }
+    }
+    await group.barrier({ name: 'rows received' });
+  } catch (error) {
+    next?.[Symbol.dispose]();
+    throw error;
+  }
+  // A rank that closed its sockets now could fail another one's last barrier, and only some would take their new rows.
+  // All have left that barrier once they are in this one, whose failure changes nothing.
+  await group.barrier({ name: 'rows moved' }).catch(() => undefined);
+  return next;
+}
