@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { listCheckpoints, readCheckpoint } from '@circlet/training';
 import { expect, it } from 'vitest';
 import { auditOf } from './support/audit.ts';
+import { walkChanges } from './support/head-walk.ts';
 import { writeImageFolder } from './support/images.ts';
 import { temporaryPlace } from './support/place.ts';
 import { circlet, type RunningProgram } from './support/program.ts';
@@ -35,10 +36,9 @@ async function classesAt(folder: string, step: number) {
 }
 
 /**
- * Asserts by SGD's formula that the step after a change began with the weights and the momentum that the step before had
- * left. It returns the number of classes that have kept all their bits, as Partial FC's unsampled ones do.
+ * Asserts by SGD's formula that a step began with the weights and the momentum that the step before had left.
  */
-async function expectOneSgdStep(folder: string, step: number): Promise<number> {
+async function expectOneSgdStep(folder: string, step: number): Promise<void> {
   const [before, after] = [await classesAt(folder, step), await classesAt(folder, step + 1)];
   const changed = before
     .map((old, row) => ({ old, next: after[row] as typeof old }))
@@ -52,58 +52,54 @@ async function expectOneSgdStep(folder: string, step: number): Promise<number> {
     const along = gradient.reduce((sum, value, at) => sum + value * Number(old.weights[at]), 0) / length;
     expect(Math.abs(along)).toBeLessThanOrEqual(1e-4 * speed);
   }
-  expect(changed.length).toBeGreaterThan(0);
-  return NUM_CLASSES - changed.length;
+  expect(changed.length).toBe(NUM_CLASSES);
 }
 
-it.each([1, 0.3])(
-  'takes a head with the sample rate %d through 3, 2, 5 and 4 workers, and loses nothing',
-  async (sampleRate) => {
-    using place = temporaryPlace();
-    const data = writeImageFolder(join(place.path, 'many'), { classes: NUM_CLASSES, imagesPerClass: 2 });
-    const recipe = place.recipe({ data, steps: ENDLESS, losses: '[{ kind: class-circle, gamma: 4, margin: 0.25 }]' });
-    const flags = ['--workers=3', '--max-workers=5', '--min-dwell=0', '--run-dir=run', '--skip-embeddings'];
-    await using coordinator = serve(place, [
-      `--recipe=${recipe}`,
-      ...flags,
-      ...SETTINGS,
-      `--set=head.sampleRate=${sampleRate}`,
-    ]);
-    const address = await coordinatorFlagOf(coordinator);
-    const workers: RunningProgram[] = [];
-    await using _workers = {
-      [Symbol.asyncDispose]: async () =>
-        void (await Promise.all(workers.map(async (one) => one[Symbol.asyncDispose]()))),
-    };
-    const joinThree = () =>
-      workers.push(...[1, 2, 3].map(() => circlet(['join', address, '--threads=1'], { cwd: place.path })));
-    const dismiss = async (worker?: RunningProgram) => {
-      worker?.child.kill('SIGTERM');
-      expect((await worker?.ended)?.code, worker?.output).toBe(0);
-    };
+it('keeps the rows of Partial FC with AdamW and an EMA through seeded joins, leaves and deaths', async () => {
+  using place = temporaryPlace();
+  const [losses, flags] = ['[{ kind: class-circle, gamma: 4, margin: 0.25 }]', ['--set=head.sampleRate=0.3']];
+  await walkChanges(place, { seed: 1, numChanges: 6, maxWorkers: 4, losses, flags });
+}, 900_000);
 
-    joinThree();
-    await coordinator.logged({ event: 'step' });
-    // The first to join is rank 0, which writes the checkpoint.
-    const first = await recorded(place, 'run', coordinator, { event: 'worker joined' });
-    await dismiss(workers.find((one) => one.processes().some(({ pid }) => pid === first['pid'])));
-    await trainsWith(coordinator, 2);
-    joinThree();
-    await trainsWith(coordinator, 5);
-    await dismiss(workers.at(-1));
-    await trainsWith(coordinator, 4);
-    await stop(coordinator);
+it('takes a head through 3, 2, 5 and 4 workers, and loses nothing', async () => {
+  using place = temporaryPlace();
+  const data = writeImageFolder(join(place.path, 'many'), { classes: NUM_CLASSES, imagesPerClass: 2 });
+  const recipe = place.recipe({ data, steps: ENDLESS, losses: '[{ kind: class-circle, gamma: 4, margin: 0.25 }]' });
+  const flags = ['--workers=3', '--max-workers=5', '--min-dwell=0', '--run-dir=run', '--skip-embeddings'];
+  await using coordinator = serve(place, [`--recipe=${recipe}`, ...flags, ...SETTINGS]);
+  const address = await coordinatorFlagOf(coordinator);
+  const workers: RunningProgram[] = [];
+  await using _workers = {
+    [Symbol.asyncDispose]: async () => void (await Promise.all(workers.map(async (one) => one[Symbol.asyncDispose]()))),
+  };
+  const joinThree = () =>
+    workers.push(...[1, 2, 3].map(() => circlet(['join', address, '--threads=1'], { cwd: place.path })));
+  const dismiss = async (worker?: RunningProgram) => {
+    worker?.child.kill('SIGTERM');
+    expect((await worker?.ended)?.code, worker?.output).toBe(0);
+  };
 
-    const { kinds, generations } = await auditOf(place, 'run');
-    expect(kinds).toEqual(['unfinished']);
-    // On a busy machine, one newcomer may be ready before another has connected.
-    expect(generations.map((generation) => generation.workers).join('')).toMatch(/^323?4?54$/);
-    expect(place.events('run').filter(({ event }) => /lost|abandoned|waiting for/.test(event))).toEqual([]);
-    for (const [index, { step }] of generations.slice(1).entries()) {
-      expect(generations[index]).toMatchObject({ endStep: step, abandoned: null });
-      const numKept = await expectOneSgdStep(join(place.path, 'run/checkpoints'), step);
-      expect(numKept > 0).toBe(sampleRate < 1);
-    }
-  },
-  900_000,
-);
+  joinThree();
+  await coordinator.logged({ event: 'step' });
+  // The first to join is rank 0, which writes the checkpoint.
+  const first = await recorded(place, 'run', coordinator, { event: 'worker joined' });
+  await dismiss(workers.find((one) => one.processes().some(({ pid }) => pid === first['pid'])));
+  await trainsWith(coordinator, 2);
+  joinThree();
+  await trainsWith(coordinator, 5);
+  await dismiss(workers.at(-1));
+  await trainsWith(coordinator, 4);
+  await stop(coordinator);
+
+  const { kinds, generations } = await auditOf(place, 'run');
+  expect(kinds).toEqual(['unfinished']);
+  // On a busy machine, one newcomer may be ready before another has connected.
+  expect(generations.map((generation) => generation.workers).join('')).toMatch(/^323?4?54$/);
+  expect(place.events('run').filter(({ event }) => /lost|abandoned|waiting for/.test(event))).toEqual([]);
+  for (const [index, { step }] of generations.slice(1).entries()) {
+    expect(generations[index]).toMatchObject({ endStep: step, abandoned: null });
+    // The new workers save the step of the change.
+    for (const from of [step - 1, step])
+      if (from > 0) await expectOneSgdStep(join(place.path, 'run/checkpoints'), from);
+  }
+}, 900_000);

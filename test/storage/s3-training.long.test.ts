@@ -7,6 +7,7 @@ import { standInDetector, standInPhoto } from '@circlet/testing/stand-in-detecto
 import { describe, expect, it, vi } from 'vitest';
 import { auditOf } from '../e2e/support/audit.ts';
 import { until } from '../e2e/support/deadline.ts';
+import { walkChanges } from '../e2e/support/head-walk.ts';
 import { temporaryPlace } from '../e2e/support/place.ts';
 import { circlet, kill } from '../e2e/support/program.ts';
 import { ENDLESS } from '../e2e/support/recipe.ts';
@@ -45,6 +46,20 @@ describe.skipIf(!hasWeed)(`training with S3${WITHOUT_WEED}`, () => {
     expect(readFileSync(join(place.path, 'a/detector.onnx'))).toEqual(readFileSync(join(place.path, 'yunet.onnx')));
     expect(readFileSync(join(place.path, 'a/recipe.yaml'), 'utf8')).toContain('faces: true');
   });
+
+  it('keeps the rows of sub-centers through joins, leaves and a death, in a run that is kept in the bucket', async () => {
+    vi.stubEnv('CIRCLET_TENSORFLOW_DIR', locateRuntime(undefined, { forCpu: true }).directory);
+    useOwnCache();
+    const runDirectory = url('runs/elastic');
+    const open = async (name: string): Promise<string> => {
+      mkdirSync(join(place.path, name), { recursive: true });
+      for (const file of ['model.safetensors', 'optimizer.safetensors', 'state.json'])
+        await s3Folder(runDirectory).download(`checkpoints/${name}/${file}`, join(place.path, name, file));
+      return join(place.path, name);
+    };
+    const losses = '[{ kind: subcenter-arcface, scale: 4, centers: 3 }]';
+    await walkChanges(place, { seed: 2, numChanges: 3, maxWorkers: 3, losses, runDirectory, open });
+  }, 900_000);
 
   it('trains from and into the bucket through an outage, and resumes on a machine with an empty disk', async () => {
     vi.stubEnv('CIRCLET_TENSORFLOW_DIR', locateRuntime(undefined, { forCpu: true }).directory);

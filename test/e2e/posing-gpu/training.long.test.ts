@@ -5,6 +5,7 @@ import { parseRecipe } from '@circlet/recipe';
 import { posingGpus } from '@circlet/testing/posing-gpu';
 import { buildNetwork, readSafetensors } from '@circlet/training';
 import { afterAll, expect, it } from 'vitest';
+import { walkChanges } from '../support/head-walk.ts';
 import { temporaryPlace } from '../support/place.ts';
 import { circlet, kill, type LiveProcess } from '../support/program.ts';
 import { launch, savedFrom, stop, succeeded, trainsWith, workersOf } from '../support/runs.ts';
@@ -101,3 +102,14 @@ it("trains the CPU's model when a worker is lost, and the other goes on with gra
   await program.logged(savedFrom(step + 12));
   await expectModelOfCpu('lost', [fixed, '--workers=1', `--steps=${await stop(program)}`]);
 });
+
+it('keeps the rows of Partial FC through joins, leaves and a death', async () => {
+  using own = temporaryPlace();
+  using many = posingGpus(8);
+  const envOf = (worker: number) => ({ ...many.env, CUDA_VISIBLE_DEVICES: String(worker) });
+  const [losses, flags] = [
+    '[{ kind: class-circle, gamma: 4, margin: 0.25 }]',
+    ['--device=gpu', '--set=head.sampleRate=0.3', '--set=xla=false'],
+  ];
+  await walkChanges(own, { seed: 3, numChanges: 3, maxWorkers: 3, losses, flags, envOf });
+}, 900_000);
