@@ -1,113 +1,137 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { installNullGpu, nullGpuEnvironment, peakBytes, readLog } from '@circlet/null-gpu';
+import { installNullGpu, nullGpuEnvironment } from '@circlet/null-gpu';
 import { readFlags, runBench } from '../command-line.ts';
 import { writeRecordIo } from '../large-run/made-up-faces.ts';
-import { type LineProcess, nextEvent, startLineProcess } from '../line-process.ts';
-import { COORDINATOR, kill } from '../run-circlet.ts';
+import { TimedRun } from './timed-run.ts';
 
-const USAGE = `Trains face-r100 with a sharded head on two null GPUs. A third worker joins and leaves again, and then rank 0 leaves.
-It prints the pause and the peak memory of each change.
+const USAGE = `Trains a tiny backbone with a large sharded head on two workers. It saves a checkpoint, a third worker joins, rank 0 leaves,
+and the run is stopped and resumed on three workers. It prints the time and the peak memory of each, beside one plain write of the head.
 
   npx nx run bench:resize
 
-  --classes=N     the number of classes (default 360000)
-  --no-xla        train without XLA, which takes most of the time to compile
-  --help          this text`;
+  --classes=N            the number of classes, with 512 dimensions and momentum (default 300000)
+  --peer-python=PYTHON   also time PyTorch's distributed checkpoint of the same head, with this Python
+  --null-gpu             train face-r100 on null GPUs instead, whose pauses include compiling
+  --no-xla               train without XLA, which takes most of the time to compile
+  --help                 this text`;
+
+const TINY_RECIPE = `name: many
+model: { backbone: iresnet, depth: 10, width: 0.0625, inputShape: [16, 16, 3], embeddingDimension: 512 }
+losses: [{ kind: class-circle, gamma: 256, margin: 0.25 }]
+head: { sampleRate: 0.01 }
+data: { unseenEvery: 0 }
+batch: { global: 24 }
+optimizer: { kind: sgd, learningRate: 0.01, momentum: 0.9 }
+checkpoints: { everySteps: 200 }
+epochs: 100
+precision: fp32
+`;
+const BYTES_PER_CLASS = 512 * 2 * Float32Array.BYTES_PER_ELEMENT;
+const PEER = join(import.meta.dirname, '../../peers/torch_dcp.py');
 
 interface Options {
   readonly classes: number;
+  readonly python: string | undefined;
+  readonly hasGpus: boolean;
   readonly hasXla: boolean;
 }
 
-interface Worker {
-  readonly pid: number;
-  /** Resolves to the time of the worker's exit. */
-  readonly exitMs: Promise<number>;
-}
-
 function parseOptions(args: readonly string[]): Options | null {
-  const flags = readFlags(args, { texts: ['classes'], switches: ['no-xla'], usage: USAGE });
+  const flags = readFlags(args, { texts: ['classes', 'peer-python'], switches: ['null-gpu', 'no-xla'], usage: USAGE });
   if (flags === null) return null;
-  const classes = flags.count('classes', 360_000);
+  const classes = flags.count('classes', 300_000);
   flags.mustBeRight();
-  return { classes, hasXla: !flags.isSet('no-xla') };
+  return {
+    classes,
+    python: flags.text('peer-python'),
+    hasGpus: flags.isSet('null-gpu'),
+    hasXla: !flags.isSet('no-xla'),
+  };
 }
 
-const seconds = (fromMs: number, toMs: number): string => `${((toMs - fromMs) / 1000).toFixed(1)} s`;
-const largestGib = (bytes: readonly number[]): string => `${(Math.max(...bytes) / 2 ** 30).toFixed(1)} GiB`;
-
-/** Returns a process's peak resident memory since the last call. */
-function takePeakBytes({ pid }: Worker): number {
-  const kib = Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]);
-  writeFileSync(`/proc/${pid}/clear_refs`, '5');
-  return 1024 * kib;
+/** Returns the seconds that it takes to write and flush this many bytes. */
+async function timePlainWrite(path: string, bytes: number): Promise<number> {
+  const [block, beginMs] = [randomBytes(2 ** 24), performance.now()];
+  await using file = await open(path, 'wx');
+  for (let written = 0; written < bytes; written += block.length) await file.write(block);
+  await file.sync();
+  const seconds = (performance.now() - beginMs) / 1000;
+  rmSync(path);
+  return seconds;
 }
 
-/** Follows the next change of workers, and describes its parts. `staying` are the workers that train after it. */
-async function timeChange(run: LineProcess, staying: readonly Worker[], logFolder: string): Promise<string> {
-  const timeOf = (event: string): Promise<number> => nextEvent(run, event).then(() => performance.now());
-  const peak = (): string => largestGib(staying.map(takePeakBytes));
-  const drained = await timeOf('generation drained');
-  peak();
-  const [saved, saving] = [await timeOf('head resharded'), peak()];
-  const [restored, restoring] = [await timeOf('generation committed'), peak()];
-  const [compiled, compiling] = [await timeOf('step'), peak()];
-  const [stepped, stepping] = [await timeOf('step'), peak()];
-  const onGpu = largestGib(staying.map(({ pid }) => peakBytes(readLog(logFolder, pid).events)));
-  return [
-    `  finishing the step and saving: ${seconds(drained, saved)}, ${saving} of RAM`,
-    `  rebuilding and restoring: ${seconds(saved, restored)}, ${restoring}`,
-    `  the first step, which compiles: ${seconds(restored, compiled)}, ${compiling}`,
-    `  the next step: ${seconds(compiled, stepped)}, ${stepping}`,
-    `  the GPU's peak since the start: ${onGpu}`,
-  ].join('\n');
+/** Runs the peer on this many ranks, and returns its times and the seconds that its processes have lived. */
+function runPeer(python: string, numRanks: number, args: readonly string[]): Record<string, number> {
+  const beginMs = performance.now();
+  const launch = [
+    '-m',
+    'torch.distributed.run',
+    '--standalone',
+    '--local-addr=127.0.0.1',
+    `--nproc-per-node=${numRanks}`,
+  ];
+  const printed = execFileSync(python, [...launch, PEER, ...args], { encoding: 'utf8', stdio: 'pipe' });
+  return { ...(JSON.parse(printed) as Record<string, number>), processes: (performance.now() - beginMs) / 1000 };
 }
 
-await runBench(parseOptions, USAGE, async ({ classes, hasXla }) => {
+await runBench(parseOptions, USAGE, async ({ classes, python, hasGpus, hasXla }) => {
   const folder = mkdtempSync(join(tmpdir(), 'circlet-bench-resize-'));
   using _folder = { [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }) };
-  const data = join(folder, 'faces');
+  const [data, tinyRecipe, first] = [join(folder, 'faces'), join(folder, 'tiny.yaml'), join(folder, 'first')];
   mkdirSync(data);
   await writeRecordIo(data, classes, 1);
-  Object.assign(process.env, nullGpuEnvironment(installNullGpu(), { gpus: 3, host: process.pid, logFolder: folder }));
-  await using run = startLineProcess('the run', process.execPath, [
-    COORDINATOR,
-    ...['serve', '--bind=tcp://127.0.0.1:*', '--workers=2', '--min-dwell=0', '--log-format=json'],
-    ...['--heartbeat-timeout=600', '--hang-timeout=1800', '--coordinator-wait=1', `--run-dir=${join(folder, 'run')}`],
-    ...['--recipe=face-r100', `--data=${data}`, '--batch-size=128', '--set=head.sharded=true', `--set=xla=${hasXla}`],
-    '--set=checkpoints.everyMinutes=0',
-  ]);
-  using _kill = { [Symbol.dispose]: () => run.kill() };
-  let address = '';
-  while (address === '') address = /--coordinator=tcp:[/\d.:]+\d/.exec(JSON.stringify(await run.next()))?.[0] ?? '';
-  const start = async (gpu: number): Promise<Worker> => {
-    const env = { ...process.env, CUDA_VISIBLE_DEVICES: String(gpu) };
-    const child = spawn(process.execPath, [COORDINATOR, 'join', address], {
-      env,
-      stdio: 'ignore',
-    });
-    const exitMs = once(child, 'exit').then(() => performance.now());
-    return { pid: Number((await nextEvent(run, 'worker joined'))['pid']), exitMs };
-  };
-  const dismiss = async (name: string, leaver: Worker, staying: readonly Worker[]): Promise<void> => {
-    const askedMs = performance.now();
-    kill(leaver.pid, 'SIGTERM');
-    const change = await timeChange(run, staying, folder);
-    console.log(`${name} leaves, and has exited after ${seconds(askedMs, await leaver.exitMs)}.\n${change}`);
-  };
+  writeFileSync(tinyRecipe, TINY_RECIPE);
+  if (hasGpus)
+    Object.assign(process.env, nullGpuEnvironment(installNullGpu(), { gpus: 3, host: process.pid, logFolder: folder }));
 
-  const [first, second] = [await start(0), await start(1)];
-  for (let step = 0; step < 2; step++) await nextEvent(run, 'step');
+  const plain = await timePlainWrite(join(folder, 'plain'), classes * BYTES_PER_CLASS);
   console.log(
-    `Two workers train, with a peak of ${largestGib([peakBytes(readLog(folder, first.pid).events)])} on a GPU.`,
+    `The head has ${((classes * BYTES_PER_CLASS) / 1e9).toFixed(1)} GB, and a plain write takes ${plain.toFixed(1)} s.`,
   );
-  const third = await start(2);
-  console.log(`A third worker joins.\n${await timeChange(run, [first, second, third], folder)}`);
-  await dismiss('The third worker', third, [first, second]);
-  await dismiss('Rank 0', first, [second]);
-  kill(second.pid, 'SIGKILL');
+  const print = (what: string, seconds = NaN, run?: TimedRun): void => {
+    const memory = run === undefined ? '' : `  ${(run.takePeakBytes() / 1e9).toFixed(1)} GB in the largest worker`;
+    console.log(
+      `${what.padEnd(46)}${seconds.toFixed(1).padStart(6)} s${(seconds / plain).toFixed(2).padStart(7)} writes${memory}`,
+    );
+  };
+  {
+    const model = hasGpus
+      ? ['--recipe=face-r100', '--batch-size=128', '--set=checkpoints.everySteps=10']
+      : [`--recipe=${tinyRecipe}`];
+    const settings = [
+      'head.sharded=true',
+      'checkpoints.everyMinutes=0',
+      'checkpoints.keep=1',
+      ...(hasXla ? [] : ['xla=false']),
+    ];
+    const flags = [...model, ...settings.map((setting) => `--set=${setting}`), `--data=${data}`, `--run-dir=${first}`];
+    using run = new TimedRun(2, flags, hasGpus);
+    print('The first step ends after', await run.start(), run);
+    print('A checkpoint stalls training for', await run.pauseUntil('checkpoint saved'), run);
+    await run.addWorker();
+    print('A join pauses for', await run.pauseUntil('generation committed'), run);
+    const leaving = run.dismissFirstWorker();
+    print('A leave of rank 0 pauses for', await run.pauseUntil('generation committed'), run);
+    print('Rank 0 has exited after', await leaving);
+    const { checkpoint, exit } = await run.stop();
+    print('A stop has saved its checkpoint after', checkpoint);
+    print('It has written the model and ended after', exit);
+  }
+  {
+    using run = new TimedRun(3, [`--resume=${first}`, `--run-dir=${join(folder, 'second')}`], hasGpus);
+    print('Three workers resume, and end a step after', await run.start(), run);
+    print('Of that, restoring takes', run.secondsBetween('generation formed', 'training started'));
+  }
+  if (python === undefined) return;
+  const { asyncStall, save } = runPeer(python, 2, ['save', join(folder, 'peer'), String(classes)]);
+  const { load, processes } = runPeer(python, 3, ['load', join(folder, 'peer'), String(classes)]);
+  print('PyTorch: a checkpoint stalls training for', asyncStall);
+  print('PyTorch: a join, as a save and new processes', Number(save) + Number(processes));
+  print('PyTorch: a checkpoint without training takes', save);
+  print('PyTorch: restoring takes', load);
 });
