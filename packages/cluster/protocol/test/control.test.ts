@@ -42,6 +42,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     arithmetic: texts,
     metricsAddress: text,
     shardedHead: fc.boolean(),
+    shard: fc.record({ rank: u32, size: u32 }),
   }),
   comeBack: fc.record({
     job: text,
@@ -57,6 +58,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     reason: text,
     lacksMemory: fc.boolean(),
     needsPlannedSize: fc.boolean(),
+    shardTooLarge: fc.boolean(),
   }),
   leaving: fc.record({ reason: text }),
   ready: fc.record({
@@ -265,6 +267,10 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     resumePath: text,
     data: fc.record({ hash: text, copies: texts }),
     allowsChangedImages: fc.boolean(),
+    holders: fc.array(u32, { maxLength: 3 }),
+    donors: fc.array(member, { maxLength: 3 }),
+    hasLargerShards: fc.boolean(),
+    onlySaves: fc.boolean(),
   }),
   commit: fc.record({ generation: u32 }),
   abandon: fc.record({ generation: u32, reason: text }),
@@ -395,6 +401,10 @@ describe('control messages', () => {
         ...body,
         rank,
         allowsChangedImages: false,
+        holders: [],
+        donors: [],
+        hasLargerShards: false,
+        onlySaves: false,
       });
     }
   });

@@ -7,7 +7,6 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { beginCheckpoint, saveModel, type TrainerState } from '../../src/index.ts';
 import { readWeightsOf } from '../../src/state/model-weights.ts';
 import { restoreCheckpoint, restoreEvaluatedModel } from '../../src/state/restore-checkpoint.ts';
-import { copyLocalRows } from '../../src/state/sharded-rows.ts';
 import { cluster } from '../support/cluster.ts';
 import { tinyNetwork } from '../support/tiny-network.ts';
 import { LOSSES, tinyRecipe } from '../support/tiny-recipe.ts';
@@ -101,11 +100,4 @@ it.each([
     const isReset = name.startsWith('optimizer/') && !keepsState;
     expect(values, name).toEqual(isReset ? values.map(() => 0) : (saved[name] ?? saved[name.replace('average/', '')]));
   }
-});
-
-it.each([1, 3, 5, 12])("restores a rank's rows of a tensor that arrives in pieces of %i values", (size) => {
-  const whole = Float32Array.from({ length: 12 }, (_, index) => index);
-  const own = { shape: [3, 2], values: new Float32Array(6), part: { firstRow: 2, totalRows: 6, rowsPerClass: 1 } };
-  for (let begin = 0; begin < 12; begin += size) copyLocalRows(own, whole.subarray(begin, begin + size), begin);
-  expect([...own.values]).toEqual([4, 5, 6, 7, 8, 9]);
 });

@@ -157,6 +157,7 @@ const BODIES: ControlBodies = {
     endpoints: member.endpoints,
     arithmetic: ['threads: 1'],
     metricsAddress: 'http://127.0.0.1:1/metrics',
+    shard: { rank: 1, size: 2 },
   },
   comeBack: {
     job: 'runs/1',
@@ -225,6 +226,8 @@ const BODIES: ControlBodies = {
     source: 0,
     receivers: [1],
     resumePath: '/runs/a/checkpoints',
+    holders: [0, 2],
+    donors: [{ ...member, rank: 2 }],
   },
   commit: { generation: 1 },
   abandon: { generation: 1, reason: 'rank 1 was killed' },
