@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { locateRuntime } from '@circlet/tensorflow';
+import { firstInTest } from '@circlet/testing/cases';
 import { type FakeNvidiaSmi, fakeNvidiaSmi, listing } from '@circlet/testing/fake-nvidia-smi';
 import { freePort } from '@circlet/testing/free-port';
 import { expect, it } from 'vitest';
@@ -32,13 +33,15 @@ interface Case {
 }
 
 // WSL's own nvidia-smi comes before the PATH.
-it.runIf(process.platform === 'linux' && !existsSync('/usr/lib/wsl/lib/nvidia-smi')).each<Case>([
-  { command: 'launch', visible: [undefined], second: 'sliced', expected: ['0:0', '1:4', '2:5', '3:2', '4:3'] },
-  { command: 'launch --workers=3', visible: ['2,1'], expected: ['0:2', '1:1', '2:2'] },
-  { command: 'launch --workers=2', visible: [undefined], second: 'dead', expected: ['0:0', '1:2'] },
-  { command: 'launch --nodes=2', visible: ['2', '3,1,0'], second: 'dead', expected: ['0:2', '1:3', '2:0'] },
-  { command: 'join', visible: ['3,1,2'], second: 'dead', expected: [':2', ':3'] },
-])('$command on the GPUs $visible gives $expected', async ({ command, visible, second, expected }) => {
+it.runIf(process.platform === 'linux' && !existsSync('/usr/lib/wsl/lib/nvidia-smi')).each(
+  firstInTest<Case>(3, [
+    { command: 'launch', visible: [undefined], second: 'sliced', expected: ['0:0', '1:4', '2:5', '3:2', '4:3'] },
+    { command: 'launch --nodes=2', visible: ['2', '3,1,0'], second: 'dead', expected: ['0:2', '1:3', '2:0'] },
+    { command: 'join', visible: ['3,1,2'], second: 'dead', expected: [':2', ':3'] },
+    { command: 'launch --workers=3', visible: ['2,1'], expected: ['0:2', '1:1', '2:2'] },
+    { command: 'launch --workers=2', visible: [undefined], second: 'dead', expected: ['0:0', '1:2'] },
+  ]),
+)('$command on the GPUs $visible gives $expected', async ({ command, visible, second, expected }) => {
   using place = temporaryPlace();
   // Workers claim their GPUs by UUID, for the whole host.
   const uuids = [0, 1, 2, 3].map(() => `GPU-${randomUUID()}`);

@@ -1,4 +1,5 @@
 import { microBatchCount, paperNames, presetNames } from '@circlet/recipe';
+import { firstInTest } from '@circlet/testing/cases';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { overriddenRecipe, readRecipe, recipeText } from '../src/cluster/settings/effective-recipe.ts';
@@ -62,32 +63,36 @@ it.each<[number, string[], RegExp | null]>([
   expect(rateNote(faces, recipeOf('face-r100', batchSize, set))).toEqual(note && expect.stringMatching(note));
 });
 
-it.each([...presetNames, ...paperNames()])('leaves nothing to warn of once %s follows its advice', async (name) => {
-  const original = readRecipe(name);
-  const check = (numWorkers: number, batchSize?: number, set: string[] = []) => {
-    const flags = { ...(batchSize !== undefined && { batchSize }), set: ['batch.spreadClasses=true', ...set] };
-    const recipe = overriddenRecipe(original, flags, 'fp32');
-    const division = { numWorkers, numShards: microBatchesFor(recipe, numWorkers) };
-    return batchWarnings(() => original, recipe, division, assumedNodes(numWorkers)).then((warnings) =>
-      [...warnings, rateNote(original, recipe) ?? ''].join(' ').trim(),
-    );
-  };
-  let numFollowed = 0;
-  for (const numGpus of [2, 3, 6, 7, 8, 12, 16, 24, 40, 60, 64, 96, 512]) {
-    // A command with more workers than micro-batches is refused.
-    if (numGpus > original.batch.global / (original.batch.shardSize ?? 1)) continue;
-    const advice = await check(numGpus);
-    const set = [...advice.matchAll(/(--lr|--set=[\w.]+)=([\d.e-]*\d)/g)].map(
-      ([, flag = '', value]) => `${flag === '--lr' ? 'optimizer.learningRate' : flag.slice('--set='.length)}=${value}`,
-    );
-    for (const [, flag, value] of advice.matchAll(/--(workers|batch-size)=(\d+)/g)) {
-      const again = flag === 'workers' ? check(Number(value)) : check(numGpus, Number(value), set);
-      expect(await again, advice).toBe('');
-      numFollowed += 1;
+it.each(firstInTest(3, [...new Set(['face-r100', 'emoji-quickstart', ...presetNames, ...paperNames()])]))(
+  'leaves nothing to warn of once %s follows its advice',
+  async (name) => {
+    const original = readRecipe(name);
+    const check = (numWorkers: number, batchSize?: number, set: string[] = []) => {
+      const flags = { ...(batchSize !== undefined && { batchSize }), set: ['batch.spreadClasses=true', ...set] };
+      const recipe = overriddenRecipe(original, flags, 'fp32');
+      const division = { numWorkers, numShards: microBatchesFor(recipe, numWorkers) };
+      return batchWarnings(() => original, recipe, division, assumedNodes(numWorkers)).then((warnings) =>
+        [...warnings, rateNote(original, recipe) ?? ''].join(' ').trim(),
+      );
+    };
+    let numFollowed = 0;
+    for (const numGpus of [2, 3, 6, 7, 8, 12, 16, 24, 40, 60, 64, 96, 512]) {
+      // A command with more workers than micro-batches is refused.
+      if (numGpus > original.batch.global / (original.batch.shardSize ?? 1)) continue;
+      const advice = await check(numGpus);
+      const set = [...advice.matchAll(/(--lr|--set=[\w.]+)=([\d.e-]*\d)/g)].map(
+        ([, flag = '', value]) =>
+          `${flag === '--lr' ? 'optimizer.learningRate' : flag.slice('--set='.length)}=${value}`,
+      );
+      for (const [, flag, value] of advice.matchAll(/--(workers|batch-size)=(\d+)/g)) {
+        const again = flag === 'workers' ? check(Number(value)) : check(numGpus, Number(value), set);
+        expect(await again, advice).toBe('');
+        numFollowed += 1;
+      }
     }
-  }
-  expect(numFollowed).toBeGreaterThan(0);
-});
+    expect(numFollowed).toBeGreaterThan(0);
+  },
+);
 
 it.each([
   ['optimizer.learningRate=0.2', '--lr=0.6 --set=schedule.warmupEpochs=4.'],

@@ -2,6 +2,7 @@ import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFile
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { composeReport } from '@circlet/report';
+import { numRunsInTest } from '@circlet/testing/cases';
 import fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
 import { initialState } from '../../src/cluster/membership/state.ts';
@@ -94,7 +95,7 @@ it('a run that is cut into jobs has the curves of the uncut run, and the sums of
         workerSeconds: expect.closeTo(2 * sums.seconds) as number,
       });
     }),
-    { numRuns: 25 },
+    { numRuns: numRunsInTest(25) },
   );
 });
 

@@ -1,5 +1,6 @@
 import { countTrainedClasses, createSampler, holdOut, type ImageDataset, splitDataset } from '@circlet/data';
 import { parseRecipe, totalSteps } from '@circlet/recipe';
+import { firstInTest } from '@circlet/testing/cases';
 import { describe, expect, it } from 'vitest';
 import { chooseRecipe } from '../../src/operations/auto-recipe/choose-recipe.ts';
 import { chooseSplit, unlabeledSplit } from '../../src/operations/auto-recipe/choose-split.ts';
@@ -58,19 +59,21 @@ describe.each<[string, Partial<Situation>, number, number]>([
   ['for a quick run', { fixed: { mode: 'quick' } }, 20, 4],
   ['on 3 GPUs', { numGpus: 3, fixed: { mode: 'fine-tune' } }, 200, 10],
 ])('a recipe that is chosen %s', (_, situation, minSteps, numValidations) => {
-  it.each([
-    ['2 classes of 4 images', even(2, 4)],
-    ['4 classes of 2 images', even(4, 2)],
-    ['5 classes of 3 images', even(5, 3)],
-    ['5 classes of 200 images', even(5, 200)],
-    ['20 classes of 10 images', even(20, 10)],
-    ['a long tail', Array.from({ length: 600 }, (_, rank) => Math.ceil(300 / (rank + 1)))],
-    [
-      'single images wherever one class in 4 is held out',
-      Array.from({ length: 40 }, (_, at) => (at % 4 === 3 ? 1 : 5)),
-    ],
-    ['10,000 classes', even(10_000, 2)],
-  ])('can be trained and evaluated with %s', (_name, sizes) => {
+  it.each(
+    firstInTest(7, [
+      ['2 classes of 4 images', even(2, 4)],
+      ['4 classes of 2 images', even(4, 2)],
+      ['5 classes of 3 images', even(5, 3)],
+      ['5 classes of 200 images', even(5, 200)],
+      ['20 classes of 10 images', even(20, 10)],
+      ['a long tail', Array.from({ length: 600 }, (_, rank) => Math.ceil(300 / (rank + 1)))],
+      [
+        'single images wherever one class in 4 is held out',
+        Array.from({ length: 40 }, (_, at) => (at % 4 === 3 ? 1 : 5)),
+      ],
+      ['10,000 classes', even(10_000, 2)],
+    ]),
+  )('can be trained and evaluated with %s', (_name, sizes) => {
     const { recipe, split, train, numWorkers } = choose(sizes, situation);
     const { P, K } = recipe.data.sampler as { P: number; K: number };
     const shardSize = recipe.batch.global / numWorkers;

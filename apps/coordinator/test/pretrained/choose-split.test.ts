@@ -1,4 +1,5 @@
 import { holdOut } from '@circlet/data';
+import { firstInTest } from '@circlet/testing/cases';
 import { expect, it } from 'vitest';
 import { chooseSplit, chooseValidation } from '../../src/operations/auto-recipe/choose-split.ts';
 import type { InheritedSides } from '../../src/operations/auto-recipe/hold-out-rules.ts';
@@ -27,16 +28,19 @@ function sidesOf(names: readonly string[], inherited?: InheritedSides) {
   };
 }
 
-it.each([numbered, words])('never holds out a class that it trained when there were fewer (%#)', (namesOf) => {
-  const trained = new Set<string>();
-  for (const count of [12, 13, 14, 16, 18, 25, 40, 100, 400, 3000]) {
-    const { seen, test } = sidesOf(namesOf(count));
-    expect(test.filter((name) => trained.has(name))).toEqual([]);
-    expect(test.length).toBeGreaterThanOrEqual(3);
-    expect(test.length).toBeLessThanOrEqual(count / 2);
-    for (const name of seen) trained.add(name);
-  }
-});
+it.each(firstInTest(1, [words, numbered]))(
+  'never holds out a class that it trained when there were fewer (%#)',
+  (namesOf) => {
+    const trained = new Set<string>();
+    for (const count of [12, 13, 14, 16, 18, 25, 40, 100, 400, 3000]) {
+      const { seen, test } = sidesOf(namesOf(count));
+      expect(test.filter((name) => trained.has(name))).toEqual([]);
+      expect(test.length).toBeGreaterThanOrEqual(3);
+      expect(test.length).toBeLessThanOrEqual(count / 2);
+      for (const name of seen) trained.add(name);
+    }
+  },
+);
 
 it('holds nothing out while most images are in unnamed groups', () => {
   const groups = Array.from({ length: 20 }, (_, index) => `group-${index + 1}`);

@@ -1,3 +1,4 @@
+import { numRunsInTest } from '@circlet/testing/cases';
 import { failure } from '@circlet/testing/matchers';
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, describe, expect, it, vi } from 'vitest';
@@ -125,7 +126,7 @@ describe('data()', () => {
   });
 });
 
-it('leaks no handle and reuses ids over 20,000 ops, including gradients', () => {
+it('leaks no handle and reuses ids over many ops, including gradients', () => {
   const numHandles = () => tfjs.eager.numTensors;
   const weights = tf.variable(tf.randomNormal([8, 8], 0, 1, 'float32', 1));
   const input = tf.randomNormal<tf.Rank.R2>([4, 8], 0, 1, 'float32', 2);
@@ -139,7 +140,7 @@ it('leaks no handle and reuses ids over 20,000 ops, including gradients', () => 
   const tidyStep = (): void => tf.tidy(step);
   tidyStep();
   const before = { handles: numHandles(), tensors: tf.memory().numTensors };
-  for (let index = 0; index < 1_000; index++) {
+  for (let index = 0; index < numRunsInTest(1_000); index++) {
     tidyStep();
   }
   expect({ handles: numHandles(), tensors: tf.memory().numTensors }).toEqual(before);

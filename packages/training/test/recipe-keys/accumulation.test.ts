@@ -1,5 +1,6 @@
 // However a batch is divided, a step must equal that of the whole batch, as long as batch norm sees the same statistics.
 import type { OverrideValue } from '@circlet/recipe';
+import { firstInTest } from '@circlet/testing/cases';
 import { batchOf, shardsOf } from '@circlet/testing/images';
 import { expect, it } from 'vitest';
 import { planTraining } from '../../src/plan/training-plan.ts';
@@ -40,14 +41,17 @@ function expectSameStep(actual: Awaited<ReturnType<typeof trained>>, expected: t
 const [CLASS_LEVEL, BOTH_LEVELS] = [{}, { losses: BOTH }];
 const wholeBatch = new Map<object, ReturnType<typeof trained>>();
 
-it.each([
-  ['a class-level loss', CLASS_LEVEL, {}, 5],
-  ['a deterministic run', CLASS_LEVEL, { deterministic: true, threads: 1, 'batch.microBatchSize': 4 }, 5],
-  ['gradient caching and an uneven deal', BOTH_LEVELS, {}, 5],
-  ['gradient caching and a sharded head', BOTH_LEVELS, { 'head.sharded': true }, 4],
-  ['kept activations', BOTH_LEVELS, { 'batch.keepActivations': true }, 4],
-  ['SyncBatchNorm', { 'model.batchNorm': 'synchronised' }, {}, 4],
-])('two workers with micro-batches take the step of the whole batch: %s', async (_what, keys, division, numShards) => {
+// `equal-shares.test.ts` has the features of the last two rows too.
+it.each(
+  firstInTest(4, [
+    ['a class-level loss', CLASS_LEVEL, {}, 5],
+    ['a deterministic run', CLASS_LEVEL, { deterministic: true, threads: 1, 'batch.microBatchSize': 4 }, 5],
+    ['kept activations', BOTH_LEVELS, { 'batch.keepActivations': true }, 4],
+    ['SyncBatchNorm', { 'model.batchNorm': 'synchronised' }, {}, 4],
+    ['gradient caching and an uneven deal', BOTH_LEVELS, {}, 5],
+    ['gradient caching and a sharded head', BOTH_LEVELS, { 'head.sharded': true }, 4],
+  ]),
+)('two workers with micro-batches take the step of the whole batch: %s', async (_what, keys, division, numShards) => {
   if (!wholeBatch.has(keys)) wholeBatch.set(keys, trained(keys));
   const expected = await wholeBatch.get(keys)!;
   const actual = await trained({ ...keys, ...division }, 2, numShards);
