@@ -77,7 +77,10 @@ it('looks for faces, copies and leaked classes again, but only after the disk ha
   const searchAgain = vi.fn(() => Promise.resolve(true));
   const findFaces = (dataset: ImageDataset) => {
     // Even root cannot open a link to itself.
-    for (const path of paths) (renameSync(path, `${path}.away`), symlinkSync(path, path));
+    for (const path of paths) {
+      renameSync(path, `${path}.away`);
+      symlinkSync(path, path);
+    }
     return Promise.resolve({ dataset, doubtful: [], warnings: [], searchAgain });
   };
   await using data = await openTrainingData(RECIPE, folder.path, 1, undefined, 1, undefined, findFaces);
