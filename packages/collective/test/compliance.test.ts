@@ -1,3 +1,4 @@
+import { numRunsInTest } from '@circlet/testing/cases';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ALGORITHMS } from '../src/all-reduce/algorithm.ts';
@@ -33,7 +34,7 @@ describe('any all-reduce', () => {
           }
         },
       ),
-      { numRuns: 120 },
+      { numRuns: numRunsInTest(120) },
     );
   });
 
@@ -64,7 +65,7 @@ describe('any all-reduce', () => {
           expect(new Set(bits).size).toBe(1);
         },
       ),
-      { numRuns: 60 },
+      { numRuns: numRunsInTest(60) },
     );
   });
 

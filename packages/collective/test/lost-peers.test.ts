@@ -1,3 +1,4 @@
+import { firstInTest } from '@circlet/testing/cases';
 import { failure, naming } from '@circlet/testing/matchers';
 import { Push } from 'zeromq';
 import { describe, expect, it, vi } from 'vitest';
@@ -9,7 +10,7 @@ import { inPairs, onAllRanks } from './support/groups.ts';
 import { expectLostRankNamed } from './support/rank-processes.ts';
 
 // lost-peers.long.test.ts has the other algorithms, and ranks that are stopped.
-it.each(['sockets', 'shared memory'])(
+it.each(firstInTest(1, ['sockets', 'shared memory']))(
   'ranks in separate processes report which one was killed, and in which bucket (%s)',
   (memory) => expectLostRankNamed('SIGKILL', { algorithm: 'auto', memory, hosts: 1 }),
 );

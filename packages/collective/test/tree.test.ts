@@ -1,3 +1,4 @@
+import { numRunsInTest } from '@circlet/testing/cases';
 import { failure } from '@circlet/testing/matchers';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -71,7 +72,7 @@ describe('an all-reduce along a tree', () => {
         const expected = bitsOf(treeSum(0, numLeaves, length));
         expect(new Set(await reducedBy(groups, leaves, length))).toEqual(new Set([expected]));
       }),
-      { numRuns: 60 },
+      { numRuns: numRunsInTest(60) },
     );
   });
 

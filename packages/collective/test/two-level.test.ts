@@ -1,3 +1,4 @@
+import { numRunsInTest } from '@circlet/testing/cases';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { countTraffic, type Group } from '../src/index.ts';
@@ -18,7 +19,7 @@ describe('ops in two levels', () => {
         const groups = await transports.memory(ranks.length, { algorithm: 'two-level', hosts, chunkBytes: 32 });
         await onAllRanks(groups, (group) => expectExactOps(group, counts, 'urgent'));
       }),
-      { numRuns: 30 },
+      { numRuns: numRunsInTest(30) },
     );
   });
 
