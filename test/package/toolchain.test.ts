@@ -24,10 +24,14 @@ describe.each(['Bun', 'Deno'])('under %s', (runtime) => {
   });
 });
 
-it('a command under Bun says that it needs Node', () => {
+it.each([
+  ['doctor', true], // It opens ZeroMQ's sockets.
+  ['compare a.jpg b.jpg --model=package.json', true], // It starts a worker process.
+  ['explain-env', false],
+])('circlet %s under Bun says that it needs Node: %s', (command, needsNode) => {
   const pose = '--import=data:text/javascript,process.versions.bun="1.0.0"';
-  const { status, stderr } = spawnSync(process.execPath, [pose, programPath('coordinator'), 'status'], {
+  const { status, stderr } = spawnSync(process.execPath, [pose, programPath('coordinator'), ...command.split(' ')], {
     encoding: 'utf8',
   });
-  expect([status, stderr]).toEqual([2, expect.stringContaining('CIRCLET_NEEDS_NODE')]);
+  expect([status, stderr.includes('CIRCLET_NEEDS_NODE')]).toEqual([needsNode ? 2 : 0, needsNode]);
 });

@@ -10,6 +10,8 @@ import { exitCodeOf } from './errors.ts';
 import { acceptCaches } from './cluster/processes/moved-caches.ts';
 
 const TRAINING_COMMANDS = ['train', 'launch', 'serve'];
+/** These commands open ZeroMQ's sockets. Those that run a model ask for Node when they get TensorFlow. */
+const SOCKET_COMMANDS = [...TRAINING_COMMANDS, 'join', 'take-over', 'doctor', 'chaos'];
 
 fitAddressSpace();
 resetSignals();
@@ -34,7 +36,7 @@ async function main([name = 'help', ...args]: readonly string[]): Promise<number
     await printHelp((name === 'help' ? args : [name]).filter((arg) => !arg.startsWith('-')));
     return EXIT.OK;
   }
-  assertNode(`circlet ${name}`);
+  if (SOCKET_COMMANDS.includes(name) && !has('--check')) assertNode(`circlet ${name}`);
   for (const note of acceptCaches(process.env)) process.stderr.write(`${note}\n`);
   const command = await loadCommand(name);
   const parser = parserOf(name, command);

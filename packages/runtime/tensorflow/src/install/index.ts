@@ -1,5 +1,5 @@
 import { errorText } from '@circlet/common';
-import { isPassingFault } from '@circlet/common/internal';
+import { assertNode, isPassingFault } from '@circlet/common/internal';
 import { PYTHON_PROGRAM } from '@circlet/common/system';
 import { DeviceError, TensorFlowError } from '../errors.ts';
 import { chooseGpus, isDeviceChoice } from '../hardware/gpus.ts';
@@ -80,6 +80,7 @@ async function installChoice(choice: InstallChoice, signal: AbortSignal): Promis
  * If the device is misspelt or unavailable, nothing is installed, and the command itself reports the fault.
  */
 export async function installForDevice(device: string, signal: AbortSignal): Promise<void> {
+  assertNode('Running a model');
   const download = downloadChoice();
   if (download === null || !isDeviceChoice(device) || isInstalled(installDirectory(download.flavour ?? 'gpu'))) return;
   const selection = await chooseGpus(device, process.env).catch((error: unknown) => {
