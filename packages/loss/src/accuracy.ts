@@ -81,8 +81,9 @@ export function layersAccuracy(
         loss.kind === 'class'
           ? tf.equal(tf.floorDiv(tf.argMax(outputs, 1), tf.scalar(loss.weightsPerClass, 'int32')), labels_B)
           : isNearestPositive(outputs as tf.Tensor2D, labels_B, inputsOnTape(labels_B.size));
-      // tfjs reads the result later, and would take a lost device's zeros for a score.
-      readValues('layersAccuracy', 'outputs', isRight_B);
+      // tfjs reads the result later, and would take a lost device's zeros for a score. WebGPU rejects that
+      // later read by itself, and its synchronous read is slow or missing.
+      if (tf.getBackend() !== 'webgpu') readValues('layersAccuracy', 'outputs', isRight_B);
       return tf.cast(isRight_B as tf.Tensor1D, 'float32');
     });
   return callable(accuracy, { name: 'acc' });

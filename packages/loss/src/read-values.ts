@@ -21,8 +21,8 @@ function isDeviceAnswering(): boolean {
   try {
     // GPU backends compute small elementwise ops on the host, but never a matrix product.
     return tf.tidy(() => tf.matMul([[1]], [[1]]).dataSync()[0] === 1);
-  } catch {
-    // A lost WebGL context compiles no shader.
-    return false;
+  } catch (error) {
+    // A lost WebGL context compiles no shader. Older WebGPU backends refuse this read although they are healthy.
+    return String(error).includes('only available for CPU-resident tensors');
   }
 }

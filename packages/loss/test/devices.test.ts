@@ -57,6 +57,26 @@ it('layersAccuracy notices a lost device when its labels are still on the host',
   expect(() => layersAccuracy(circleLoss())(onHost, perfect())).toThrow('outputs could not be read');
 });
 
+it('layersAccuracy reads only its labels on WebGPU, where a synchronous read warns or throws', async () => {
+  await useDevice('webgpu');
+  const onHost = targets();
+  const read = vi.spyOn(tf.backend(), 'readSync');
+  const hits = layersAccuracy(circleLoss())(onHost, perfect());
+  expect(read.mock.calls).toEqual([[onHost.dataId]]);
+  expect(await hits.array()).toEqual([1, 1, 1, 1]);
+});
+
+it('labels that are all 0 are no lost device on an older WebGPU, which reads only from the host synchronously', async () => {
+  await useDevice('webgpu');
+  const [backend, onHost] = [tf.backend(), tf.zeros([4, 1])];
+  const read = backend.readSync.bind(backend);
+  vi.spyOn(backend, 'readSync').mockImplementation((id) => {
+    if (id === onHost.dataId) return read(id);
+    throw new Error('WebGPU readSync is only available for CPU-resident tensors.');
+  });
+  expect(layersAccuracy(circleLoss())(onHost, perfect()).shape).toEqual([4]);
+});
+
 it('recallAt1 is NaN, and not a low score, if an embedding has overflowed', () => {
   expect(recallAt1(tf.tensor2d([1, 0, 1, 0.1, 0, Infinity, 0.1, 1], [4, 2]), LABELS)).toBeNaN();
 });

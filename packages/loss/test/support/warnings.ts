@@ -14,12 +14,12 @@ export function recordWarnings(): string[] {
 }
 
 /** Computes on the cpu backend under another name, as a stand-in for a device whose tensors must not be read. */
-export async function useDevice(): Promise<void> {
-  if (tf.findBackendFactory('device') === null) {
+export async function useDevice(name = 'device'): Promise<void> {
+  if (tf.findBackendFactory(name) === null) {
     const cpu = tf.backend();
-    tf.registerBackend('device', () => Object.assign(Object.create(cpu) as typeof cpu, { dispose: () => undefined }));
-    tf.copyRegisteredKernels('cpu', 'device');
+    tf.registerBackend(name, () => Object.assign(Object.create(cpu) as typeof cpu, { dispose: () => undefined }));
+    tf.copyRegisteredKernels('cpu', name);
   }
-  await tf.setBackend('device');
+  await tf.setBackend(name);
   onTestFinished(async () => void (await tf.setBackend('cpu')));
 }
