@@ -13,6 +13,9 @@ import { pageIn } from './support/page.ts';
 /** These are the values of each output of each golden case. */
 type Outputs = Record<string, Record<string, number[]>>;
 
+/** Nearly all the time goes into compiling shaders. With this flag, tensors of different shapes share them. */
+const SHARED_SHADERS = { WEBGL_USE_SHAPES_UNIFORMS: true };
+
 const chromium = findChromium();
 
 describe.skipIf(chromium === null)('in Chromium', { timeout: 1_500_000 }, () => {
@@ -50,7 +53,7 @@ describe.skipIf(chromium === null)('in Chromium', { timeout: 1_500_000 }, () => 
   const hasTinyLoss = ({ expected }: GoldenCase) => expected['loss']?.some((loss) => loss > 0 && loss < 1e-7);
 
   it.each(['wasm', 'webgl'])('every loss gives the golden numbers on %s', async (backend) => {
-    const { result, warnings } = await call('golden', backend);
+    const { result, warnings } = await call('golden', backend, SHARED_SHADERS);
     // WebGL's logarithm is exact only to 1e-7 near 1, so these losses may be off by their own size.
     const cases = GOLDEN_CASES.map((each) =>
       backend === 'webgl' && hasTinyLoss(each) ? { ...each, tolerance: { ...each.tolerance, loss: 1 } } : each,
@@ -62,7 +65,8 @@ describe.skipIf(chromium === null)('in Chromium', { timeout: 1_500_000 }, () => 
 
   it('every loss is within 1% on 16-bit textures, and one warning names them', async () => {
     const pattern = 'PyTorch|five points|through embeddings|a zero';
-    const { result, warnings } = await call('golden', 'webgl', { WEBGL_FORCE_F16_TEXTURES: true }, pattern);
+    const flags = { ...SHARED_SHADERS, WEBGL_FORCE_F16_TEXTURES: true };
+    const { result, warnings } = await call('golden', 'webgl', flags, pattern);
     const cases = GOLDEN_CASES.filter(({ name }) => name.match(pattern)).map((each) => withTolerance(each, 0.01));
     expect(problemsOf(cases, result)).toEqual([]);
     expect(warnings).toHaveLength(1);
