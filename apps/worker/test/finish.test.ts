@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readModelMetadata, runFolderClient, runFolderServer, writeCheckpoint } from '@circlet/checkpoint';
 import { naming } from '@circlet/testing/matchers';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { type FinishContext, finishTraining } from '../src/loop/finish.ts';
 import { initialProgress } from '../src/loop/progress.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
@@ -147,4 +147,11 @@ it('has written the model when the closing evaluation fails', async () => {
   } as unknown as FinishContext;
   await expect(finishTraining(finish)).rejects.toBe(fault);
   expect(readdirSync(root).toSorted()).toEqual([naming('.writer-'), 'model.safetensors']);
+});
+
+it("leaves an earlier job's training record alone, although the disk has withheld an image", async () => {
+  const trainingRecord = vi.fn();
+  const data = { ...dataWith(null), retrySkipped: () => Promise.resolve(true), trainingRecord };
+  await finishTraining({ ...finishing(root, vi.fn(), () => false), data } as unknown as FinishContext);
+  expect(trainingRecord).not.toHaveBeenCalled();
 });

@@ -100,15 +100,14 @@ async function finishComplete(context: FinishContext, best: Best | null): Promis
 /** Repeats or forgets all that may lack an image which the disk has withheld during training. @throws ValidationStopped */
 async function retrySkipped(context: FinishContext): Promise<void> {
   const { data, group, memory, signal, log } = context;
-  const hasSkipped = await interruptibly(context, async () => {
-    const isRepeated = await data
-      .retrySkipped({ signal, onShare: untilStopped(context) })
-      .catch(skipEvaluation(({ message }) => log('warn', `the skipped images were not read again: ${message}`)));
-    if (isRepeated === false) return false;
-    if (group.rank === 0) await saveTrainingRecord(context, /* hasChanged */ true);
-    return true;
-  });
-  if (!(await isSetOnAnyRank(group, 'skipped images', hasSkipped))) return;
+  // Any other record stays as it is stored, because an earlier job may have known more of the model's ancestors.
+  const saveRecord = group.rank === 0 ? () => saveTrainingRecord(context, /* hasChanged */ true) : undefined;
+  const isRepeated = await interruptibly(context, () =>
+    data
+      .retrySkipped({ signal, onShare: untilStopped(context) }, saveRecord)
+      .catch(skipEvaluation(({ message }) => log('warn', `the skipped images were not read again: ${message}`))),
+  );
+  if (!(await isSetOnAnyRank(group, 'skipped images', isRepeated !== false))) return;
   // The keys stay, because they show which steps this generation has validated.
   for (const key of memory.features.keys()) memory.features.set(key, {});
 }

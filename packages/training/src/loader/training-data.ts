@@ -72,9 +72,9 @@ export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingReco
   dropCachedFeatures(): void;
   /**
    * If the disk has withheld any image so far, repeats or forgets what may lack it: the faces, the copies, the leaked
-   * classes and the training record. It returns whether that was so.
+   * classes and the training record. It returns whether that was so, and calls `onNewRecord` if it has replaced the record.
    */
-  retrySkipped(options?: DecodingOptions): Promise<boolean>;
+  retrySkipped(options?: DecodingOptions, onNewRecord?: () => Promise<void>): Promise<boolean>;
   /** Makes all further batches hold this teacher's embeddings. It may be called once. */
   useTeacher(teacher: Teacher): void;
   /** Asserts that a checkpoint's sampler state belongs to this data. @throws DataChangedError */
@@ -193,12 +193,12 @@ export async function openTrainingData(
       return caches.fill([filledAhead, ...filledOnUse], extract, options);
     },
     dropCachedFeatures: () => caches.clear(),
-    async retrySkipped(options) {
+    async retrySkipped(options, onNewRecord) {
       if (readsOf(dataset).lastSkip() === undefined) return false;
       // The loaders and the caches have taken a photo without landmarks for a corrupt one.
       if (await sources.searchFacesAgain()) caches.clear();
       evaluated.startOver();
-      await lineage.readAgain(options);
+      if (await lineage.readAgain(options)) await onNewRecord?.();
       return true;
     },
     useTeacher: (model) => void (teacher = teacherCache(split.train, model, decoders)),

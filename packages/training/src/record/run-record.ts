@@ -17,8 +17,8 @@ export interface RunRecord {
   readonly warnings: readonly string[];
   /** Returns the record of this run and its ancestors. The first call reads the images that it samples. */
   readonly trainingRecord: (options?: RecordOptions) => Promise<TrainingRecord>;
-  /** Repeats the search for leaked classes and the record, if the disk has withheld an image from them. */
-  readonly readAgain: (options?: DecodingOptions) => Promise<void>;
+  /** Repeats the search for leaked classes and the record, if the disk has withheld an image. Returns whether the record is new. */
+  readonly readAgain: (options?: DecodingOptions) => Promise<boolean>;
 }
 
 interface RecordOptions extends DecodingOptions {
@@ -89,10 +89,11 @@ export async function runRecord(dataset: ImageDataset, split: DatasetSplit, opti
     trainingRecord,
     async readAgain(reading) {
       if (mayLackLeaks) await searchLeaks();
-      if (ownRecords === undefined || !mayLackImages) return;
+      if (ownRecords === undefined || !mayLackImages) return false;
       const again = await recordOwn(reading);
       // The disk may now withhold more than it did.
       if (digitsIn(again) >= digitsIn(ownRecords)) ownRecords = again;
+      return ownRecords === again;
     },
   };
 }

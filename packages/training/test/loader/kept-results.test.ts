@@ -96,7 +96,7 @@ it('looks for faces, copies and leaked classes again, but only after the disk ha
   };
   await data.cacheFeatures(() => expect.fail('the cache is gone'), options);
 
-  expect(await data.retrySkipped()).toBe(true);
+  expect(await data.retrySkipped({}, () => expect.fail('this job has made no record'))).toBe(true);
   expect.soft([numLeaksBefore < 3, leaks.size]).toEqual([true, 3]);
   expect.soft(searchAgain).toHaveBeenCalledOnce();
   expect.soft(await test.distinct()).not.toBe(copiesBefore);
