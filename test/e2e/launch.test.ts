@@ -142,7 +142,7 @@ describe('a run of two workers', () => {
   it.concurrent('gets the same score and all pictures from report', async () => {
     await run(place, ['report']);
     const summary = JSON.parse(read('summary.json')) as { images: number; scores: { cmc: number[] } };
-    expect(summary).toMatchObject({ images: NUM_IMAGES, lacksImages: false });
+    expect(summary).toMatchObject({ images: NUM_IMAGES, lacksImages: false, unreadFiles: [] });
     expect(summary.scores.cmc[0]).toBeCloseTo(report.scores.recallAt1, 5);
     for (const picture of ['loss', 'speed', 'roc', 'cmc', 'distributions', 'pca', 'umap', 'best']) {
       expect(existsSync(join(folder, `report/${picture}.png`)), picture).toBe(true);

@@ -7,6 +7,8 @@ export interface ModelSummary {
   readonly ofImages: number;
   /** This is true if the disk has withheld some of them, so that the next report computes the results again. */
   readonly lacksImages?: boolean | undefined;
+  /** The image files that could still not be read at the end. No report tries again until one of them is back. */
+  readonly unreadFiles?: readonly string[] | undefined;
   readonly classes: number;
   readonly scores: PairScores;
   /** The results of the same network before training, or null if they are unknown. */

@@ -143,7 +143,7 @@ describe('coordinator:report', () => {
     expect(JSON.stringify(write.mock.calls[0]?.[0][1])).toEqual(naming('Forked from', 'Code hash'));
   });
 
-  it('draws the plots on a GPU that has trained to the end, and again if they lack an image', async () => {
+  it('draws the plots on a GPU that has trained to the end, and again if they lack an image that may be back', async () => {
     using run = await trainedRun();
     run.write('model.safetensors', '');
     using _write = vi.spyOn(reportWriter, 'writeReport').mockResolvedValue('');
@@ -176,8 +176,10 @@ describe('coordinator:report', () => {
       map,
       gallery: null,
     };
-    for (const lacksImages of [undefined, true]) {
-      run.write('summary.json', JSON.stringify({ ...summary, lacksImages }));
+    const [gone, back] = [join(run.folder, 'gone.png'), join(run.folder, 'recipe.yaml')];
+    const numTasks = [];
+    for (const unreadFiles of [undefined, [gone], [gone, back], []]) {
+      run.write('summary.json', JSON.stringify({ ...summary, lacksImages: unreadFiles && true, unreadFiles }));
       await writeFinalReport(
         { steps: 1_000, complete: true, trainSeconds: 1 } as never,
         { recipe: { batch: { global: 8 } }, local: { threads: 2, numOwn: 0, gpus: ['5', '6'] } } as never,
@@ -189,8 +191,10 @@ describe('coordinator:report', () => {
           stop: new AbortController().signal,
         },
       );
+      numTasks.push(task.mock.calls.length);
     }
-    expect(task.mock.calls).toMatchObject([['summarise', { threads: 2 }, {}, { env: { CUDA_VISIBLE_DEVICES: '6' } }]]);
+    expect(numTasks).toEqual([0, 0, 1, 2]);
+    expect(task.mock.lastCall).toMatchObject(['summarise', { threads: 2 }, {}, { env: { CUDA_VISIBLE_DEVICES: '6' } }]);
   });
 
   it('leaves out a folder that it cannot read, with a warning', async () => {

@@ -1,4 +1,4 @@
-import { existsSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { GalleryRow, ModelSummary, PairScores } from '@circlet/report';
 import * as z from 'zod';
@@ -10,15 +10,24 @@ export const SUMMARY_FILE = 'summary.json';
 const MODEL_FILE = 'model.safetensors';
 
 /**
- * Returns whether a run has a model whose summary is missing, is older than the model, or lacks images that the disk
- * has withheld. The times are those of the last status change,
- * because a model that was moved here keeps its modification time.
+ * Returns whether a run has a model whose summary is missing, is older than the model, or lacks images that may now
+ * be readable. The times are those of the last status change, because a model that was moved here keeps its
+ * modification time.
  */
 export function lacksSummary(folder: string): boolean {
   const [model, summary] = [join(folder, MODEL_FILE), join(folder, SUMMARY_FILE)];
   if (!existsSync(model)) return false;
   if (!existsSync(summary) || statSync(summary).ctimeMs < statSync(model).ctimeMs) return true;
-  return readSummary(folder)?.lacksImages === true;
+  const { lacksImages = false, unreadFiles = [] } = readSummary(folder) ?? {};
+  return lacksImages && (unreadFiles.length === 0 || unreadFiles.some(isReadable));
+}
+
+function isReadable(path: string): boolean {
+  try {
+    return statSync(path).isFile() && readFileSync(path).length > 0;
+  } catch {
+    return false;
+  }
 }
 
 /** Reads a run's summary, or returns null if it has none. @throws UsageError when it is invalid */
@@ -58,6 +67,7 @@ const rows: z.ZodType<GalleryRow[]> = z.array(
 const schema: z.ZodType<ModelSummary> = z.object({
   format: z.literal(1),
   lacksImages: z.boolean().optional(),
+  unreadFiles: z.array(z.string()).optional(),
   // `images` were sampled out of `ofImages`. `untrained` and `rawPixels` are the scores of two baselines.
   ...{ images: count, ofImages: count, classes: count },
   ...{ scores, untrained: scores.nullable(), rawPixels: scores.nullable() },

@@ -1,7 +1,7 @@
 import { dirname } from 'node:path';
 import type { ModelSummary as ReportedSummary, PairScores } from '@circlet/common/internal';
 import { type ImageLoader, imageLoader, openDataset } from '@circlet/data';
-import { PATIENCE, readsOf } from '@circlet/data/internal';
+import { PATIENCE, readsOf, skipOf } from '@circlet/data/internal';
 import type { Recipe } from '@circlet/recipe';
 import { locateTensorflow, startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
@@ -108,6 +108,7 @@ export async function summarise(options: SummariseOptions): Promise<void> {
   const labels = labelsOf(dataset, embedded.items_N);
   const plotted = { embedded, dimension, dataset, data: { evaluation: load, shape }, seed };
   const scores = await scoresOf(embedded);
+  const unread = [...items].filter((item) => skipOf(dataset, item) !== undefined).map((item) => dataset.locate(item));
   const summary: ModelSummary = {
     format: 1,
     model: modelHash(recipe, tensors),
@@ -121,6 +122,7 @@ export async function summarise(options: SummariseOptions): Promise<void> {
     map: await imageMap(plotted),
     gallery: await gallery(plotted, labels, similarityBlock),
     lacksImages: readsOf(fullDataset).lastSkip() !== undefined,
+    unreadFiles: unread.filter(({ kind }) => kind === 'file').map(({ path }) => path),
     seconds: (performance.now() - begun) / 1000,
   };
   replaceOutput(out, `${JSON.stringify(summary)}\n`);
