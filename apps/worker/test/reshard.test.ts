@@ -1,5 +1,5 @@
 // Forms generations of a sharded head as a worker does, over real sockets. The test plays the coordinator.
-import { bindLanes } from '@circlet/collective';
+import { bindLanes, type Group } from '@circlet/collective';
 import { applyOverrides, parseRecipe } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import { batchOf } from '@circlet/testing/images';
@@ -101,13 +101,14 @@ async function wholeState(holders: readonly Worker[]) {
 let generation = 0;
 
 /** Forms a generation of `members`. With `fault`, that rank fails its group when it has made so much progress. */
-async function form(members: Worker[], holders: Worker[], fault?: { rank: number; after: number }) {
+async function form(members: Worker[], holders: Worker[], fault?: { rank: number; after: number }, shares?: object) {
   const all = [...new Set([...members, ...holders])];
   const lanes = await Promise.all(all.map(() => bindLanes({ sharedMemory: false })));
   const peers = lanes.map(({ endpoints }, rank) => ({ rank, host: 'here', pid: rank, endpoints }));
   const prepare = {
     ...{ generation: ++generation, step: 1, batches: 1, resumePath: '', source: all.indexOf(holders[0]!) },
     ...{ members: peers.slice(0, members.length), donors: peers.slice(members.length) },
+    shares: shares as never,
     holders: holders.map((holder) => all.indexOf(holder)),
     receivers: all.flatMap((worker, rank) => (holders.includes(worker) ? [] : [rank])),
   };
@@ -181,4 +182,26 @@ it("drops a leaving rank 0's checkpoint, which the next rank 0 then owes", async
   leaver.saves.begin(1, uploading, false, uploading, { rows, isIrreplaceable: false, cancel });
   await form([successor], [leaver]);
   expect(successor.saves.isOwed()).toBe(true);
+});
+
+it('tells a worker the shares, and lets one that cannot compute its own fail only after all have tried', async () => {
+  const [holder, newcomer] = [await firstWorker(), newWorker()];
+  const shares = { globalBatch: 60, plannedWorkers: 1, tooLarge: 0 };
+  const [tooLarge, events] = [new Error('too large'), [] as string[]];
+  for (const { worker } of [holder, newcomer]) {
+    const trainerAt = worker.trainerAt.bind(worker);
+    worker.trainerAt = async (...args) => {
+      const trainer = await trainerAt(...args);
+      const regroup = (group: Group) =>
+        vi.spyOn(group, 'barrier').mockImplementation(({ name }) => Promise.resolve(void events.push(name)));
+      return args[2] === undefined ? (Object.create(trainer, { regroup: { value: regroup } }) as Trainer) : trainer;
+    };
+  }
+  const setShares = vi.spyOn(newcomer.worker, 'setShares');
+  newcomer.worker.checkShare = () => {
+    throw tooLarge;
+  };
+  expect(await form([holder, newcomer], [holder], undefined, shares)).toMatchObject([{}, { reason: tooLarge }]);
+  expect(events).toEqual(['shares', 'shares']);
+  expect(setShares).toHaveBeenCalledWith(shares);
 });

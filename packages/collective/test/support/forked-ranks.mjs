@@ -5,6 +5,8 @@ const [size, fault] = process.argv.slice(2);
 const exitAt = (rank, moment) => fault === `${rank} ${moment}` && process.exit(7);
 
 exitAt(process.send === undefined ? 0 : 1, 'before');
+// Process managers await this message, and rank 0 must ignore it.
+process.send?.('ready');
 const group = await forkGroup(Number(size));
 if (fault === 'twice') await forkGroup(2);
 await group.barrier({ name: 'start' });
