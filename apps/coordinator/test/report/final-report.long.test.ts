@@ -25,10 +25,11 @@ async function endOf(run: TrainedRun, changed: Partial<typeof job> = {}, stop = 
   const reporter = { note: tell('note'), warn: tell('warn') } as Partial<Reporter> as Reporter;
   const report = JSON.parse(readFileSync(join(run.folder, 'report.json'), 'utf8')) as Report;
   const workersGone = (): Promise<void> => Promise.resolve(void said.push('workers gone'));
+  const members = [-1, 0].map((rank, slot) => ({ rank, join: { slot } })) as never;
   const page = await writeFinalReport(
     report,
     { ...job, ...changed },
-    { folder: run.folder, reporter, waitForWorkers: workersGone, finishedSlots: [1], stop },
+    { folder: run.folder, reporter, waitForWorkers: workersGone, members, stop },
   );
   expect(page).toBe(join(run.folder, 'report/index.html'));
   expect(existsSync(page ?? '')).toBe(true);
