@@ -4,6 +4,7 @@ import type { JsonValue, RunFolder } from '@circlet/checkpoint';
 import { type BoundLanes, describePlan, type Group } from '@circlet/collective';
 import { unlessAborted } from '@circlet/common/internal/waiting';
 import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
+import { IMAGE_CHECK_PHASE } from '@circlet/protocol/internal';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { dividesAnew } from '@circlet/recipe/internal';
 import { type AllReduceCheck, broadcastJson, type StepRequests, type Trainer } from '@circlet/training';
@@ -97,18 +98,20 @@ export function generationWork(
       );
       await self.allReduceTest.run(group, signal);
       const onShare = (share: number): void => {
-        link.setPhase(self.trainer.step, 'checking the images');
+        link.setPhase(self.trainer.step, IMAGE_CHECK_PHASE);
         link.setProgress(share);
       };
       const warn = (text: string): void => self.log('warn', text);
-      const check = await data.hashContent({ group, checked: prepare.data, signal, onShare, warn });
+      // A leaver or a stop must not wait for a newcomer's images, so only a generation that will train checks them.
+      const willTrain = donors.length === 0 && prepare.onlySaves !== true;
+      const check = willTrain ? await data.hashContent({ group, checked: prepare.data, signal, onShare, warn }) : null;
       const generation = { prepare, group, signal };
       // The coordinator refuses the workers of a differing copy, so this generation will not train.
-      if (check.isSame && (holders.length === 0 || (await hasSameData(group, data.fingerprint)))) {
+      if (check?.isSame !== false && (holders.length === 0 || (await hasSameData(group, data.fingerprint)))) {
         await synchronizeState(self, generation);
         if (donors.length > 0) return null;
       }
-      return { ...readyMessage(self, generation), data: check };
+      return { ...readyMessage(self, generation), ...(check && { data: check }) };
     },
     train: (readRequests) => train(self, { prepare, group: group as Group, signal }, readRequests),
     abort: (reason) => group?.abort(reason),

@@ -1,4 +1,5 @@
 // Helpers for Circlet's other packages. Nothing here is promised to users.
+export { IMAGE_CHECK_PHASE } from './phases.ts';
 export { SHARD_PATIENCE_MS } from './shard-patience.ts';
 export {
   TOTAL_METRICS,

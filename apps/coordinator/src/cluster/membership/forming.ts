@@ -139,12 +139,17 @@ export function release(state: MembershipState, leaving: readonly MemberState[])
   // A donor is named by the rank that it has trained with.
   const trainedRank = (rank: number): number =>
     isHandOver(state) ? (state.prepared?.holders?.indexOf(rank) ?? rank) : rank;
+  const slots = leaving.filter(({ refusal }) => refusal === undefined).map(({ join }) => join.slot);
   return {
-    state: { ...state, members, dismissedSlots: [...state.dismissedSlots, ...leaving.map(({ join }) => join.slot)] },
-    effects: leaving.flatMap(({ id, rank, join: { host, pid } }) => [
-      send(id, 'goodbye', {}),
-      log('worker left', { rank: trainedRank(rank), host, pid, joined: members.length, reason }),
-    ]),
+    state: { ...state, members, dismissedSlots: [...state.dismissedSlots, ...slots] },
+    effects: leaving.flatMap(({ id, rank, refusal, join: { host, pid } }) =>
+      refusal === undefined
+        ? [
+            send(id, 'goodbye', {}),
+            log('worker left', { rank: trainedRank(rank), host, pid, joined: members.length, reason }),
+          ]
+        : [send(id, 'refused', refusal)],
+    ),
   };
 }
 

@@ -1,4 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
+import { IMAGE_CHECK_PHASE } from '@circlet/protocol/internal';
 import { dataDisagreement, type Disagreement, withCheckedCopies } from './data-agreement.ts';
 import { end, stopMessages } from './ending.ts';
 import { ASKED, drainForLeavers, refuse } from './joining.ts';
@@ -28,6 +29,8 @@ export function onReady(
   const isAwaited = (other: MemberState): boolean => other.ready === null && isInGeneration(other);
   if (updated.members.some(isAwaited)) return { state: updated, effects: [] };
   const groupMembers = updated.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank) as ReadyGroup;
+  // A generation that only saves runs no step, so it also takes the shard of a worker that was refused.
+  if (state.prepared?.onlySaves === true && !isHandOver(state)) return commit(updated, nowMs, groupMembers);
   const otherData = dataDisagreement(updated, groupMembers);
   if (otherData !== null) return onDisagreement(updated, nowMs, otherData);
   const [first, ...others] = groupMembers;
@@ -42,13 +45,25 @@ export function onReady(
   }
   // The workers of a hand-over report that they are ready only if they have found that their data differs.
   if (isHandOver(state)) return abandon(updated, nowMs, state.cause);
-  // The first step may compile for minutes, which a leaver with a shard of the head does not have.
-  const mustHandOver = state.prepared?.holders !== undefined && hasLeaver(state, groupMembers);
-  return mustHandOver ? abandon(updated, nowMs, ASKED, /* isPlanned */ true) : commit(updated, nowMs, groupMembers);
+  // The first step may compile for minutes.
+  return abandonForShards(updated, nowMs) ?? commit(updated, nowMs, groupMembers);
 }
 
-function hasLeaver({ stopping }: MembershipState, groupMembers: ReadyGroup): boolean {
-  return !stopping && groupMembers.some(({ isLeaving }) => isLeaving);
+/** Handles a heartbeat. The check of a newcomer's images can take minutes, and no rows have moved before it ends. */
+export function onHeartbeat(state: MembershipState, { activity }: MemberState, nowMs: number): Decision {
+  const isChecking = state.phase === 'preparing' && activity === IMAGE_CHECK_PHASE;
+  return (isChecking ? abandonForShards(state, nowMs) : null) ?? { state, effects: [] };
+}
+
+/** Gives up a generation that was to train, if a leaver must hand over its shard of the head or a stop must save them all. */
+function abandonForShards(state: MembershipState, nowMs: number): Decision | null {
+  const { prepared, stopping, cause } = state;
+  if (prepared?.holders === undefined || prepared.onlySaves === true || isHandOver(state)) return null;
+  return stopping || hasLeaver(state) ? abandon(state, nowMs, stopping ? cause : ASKED, /* isPlanned */ true) : null;
+}
+
+function hasLeaver({ stopping, members }: MembershipState): boolean {
+  return !stopping && members.some((member) => member.isLeaving && isInGeneration(member));
 }
 
 /** Starts training in the prepared process group, once all of its ranks are ready and agree. */
@@ -77,7 +92,7 @@ function commit(state: MembershipState, nowMs: number, groupMembers: ReadyGroup)
     ],
   };
   // If a member has asked to leave meanwhile, the group is drained: it ends after a step and forms again without it.
-  return hasLeaver(state, groupMembers) ? andThen(committed, (next) => drainForLeavers(next, nowMs, ASKED)) : committed;
+  return hasLeaver(state) ? andThen(committed, (next) => drainForLeavers(next, nowMs, ASKED)) : committed;
 }
 
 /** A worker outside the new group misses its steps. Its last report then stops offering its weights. */
@@ -93,8 +108,17 @@ function onDisagreement(state: MembershipState, nowMs: number, { members, messag
   if (!state.hasTrained || members.some(({ hasTrained }) => hasTrained)) {
     return end(state, { kind: 'failed', code, userError: true, message }, message);
   }
+  const mayHaveRows = state.prepared?.holders !== undefined && !isHandOver(state);
+  const turnAway = (next: MembershipState, member: MemberState): Decision => {
+    const { id, join } = member;
+    if (!mayHaveRows) return refuse(withoutMember(next, id), id, join, code, message);
+    return {
+      state: withMember(next, { ...member, ready: null, isLeaving: true, refusal: { code, message } }),
+      effects: [log('worker refused', { host: join.host, pid: join.pid, code, reason: message })],
+    };
+  };
   const refused = members.reduce<Decision>(
-    (decision, { id, join }) => andThen(decision, (next) => refuse(withoutMember(next, id), id, join, code, message)),
+    (decision, member) => andThen(decision, (next) => turnAway(next, member)),
     // No rank counts as ready, because none may have taken its new shard of the head.
     { state: { ...state, members: state.members.map((member) => ({ ...member, ready: null })) }, effects: [] },
   );

@@ -28,6 +28,8 @@ export interface MemberState {
   readonly quarantinedUntilMs: number;
   /** Whether the worker was asked to leave. */
   readonly isLeaving: boolean;
+  /** The error of a worker that was refused when it may already have had a shard. It leaves once it has handed that back. */
+  readonly refusal?: ControlBodies['refused'];
   /** Whether the worker has reported all steps before a checkpoint, and waits for the ledger to be flushed. */
   readonly hasSettled: boolean;
   /** The worker's current phase, from its last heartbeat. */

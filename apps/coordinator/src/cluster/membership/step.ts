@@ -11,7 +11,7 @@ import {
   retryWithMoreWorkers,
   withFinalMemoryPlan,
 } from './memory-plan.ts';
-import { onReady } from './preparing.ts';
+import { onHeartbeat, onReady } from './preparing.ts';
 import { onEventAfterEnd, onReconnected, onJoinedAgain, onTakenOver } from './reconnecting.ts';
 import { onStandstill } from './hangs.ts';
 import { memberOf, withMember } from './members.ts';
@@ -132,6 +132,7 @@ function onMessage(
       return withGoodbye(id, concludeIfFinished(withMember(updated, finished)));
     }
     case 'heartbeat':
+      return onHeartbeat(updated, member, nowMs);
     case 'batchRefused':
     case 'imagesReplaced':
     case 'replicasDiffered':
