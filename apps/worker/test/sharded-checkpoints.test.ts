@@ -109,3 +109,14 @@ it('drops at most two checkpoints in a row, whichever workers write them, and pa
     expect(cancel).toHaveBeenCalledTimes(numDropped);
   }
 });
+
+it('names a permanent checkpoint that a broken connection has ended, and owes another', async () => {
+  const [clock, onMissed, failure] = [{ nowMs: 0 }, vi.fn(), new Error('the connection to rank 1 was lost')];
+  const saves = backgroundSaves({ nowMs: () => clock.nowMs, patienceMs: 0, onSaved: vi.fn(), onMissed });
+  const rows = { ended: Promise.resolve(), failure };
+  saves.begin(40, Promise.reject(failure), false, rows.ended, { rows, isIrreplaceable: true, cancel: vi.fn() });
+  await saves.settled();
+  expect(onMissed).toHaveBeenCalledWith(40, true, expect.stringMatching(/step 40, which was to be kept.*rank 1/));
+  clock.nowMs = 5_000;
+  expect(saves.isOwed()).toBe(true);
+});

@@ -103,12 +103,20 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
   let failure: Error | null = null;
   let idleSinceMs: number | undefined;
 
-  const recordFailure = (step: number, isLast: boolean, error: unknown): void => {
+  const recordFailure = ({ step, sharded }: Write, isLast: boolean, error: unknown): void => {
     failure = error instanceof Error ? error : new Error(String(error));
     const retryMs = backOffMs(failuresInRow++, FIRST_RETRY_MS, LONGEST_RETRY_MS);
     notBeforeMs = nowMs() + retryMs;
-    const next = `. Training continues, and the first checkpoint that is due after ${retryMs / 1000} s is attempted`;
-    onMissed(step, /* hasFailed */ true, `${failure.message}${isLast ? '' : next}`);
+    let reason = failure.message;
+    let next = `Training continues, and the first checkpoint that is due after ${retryMs / 1000} s is attempted`;
+    // The disk is not at fault if the group has failed, so the next group saves without waiting until that is due.
+    if (sharded?.rows.failure != null) {
+      isOwed = true;
+      const kind = sharded.isIrreplaceable ? ', which was to be kept,' : '';
+      reason = `the checkpoint of step ${step}${kind} did not get all class weights: ${reason}`;
+      next = `The next workers save their own step, ${retryMs / 1000} s from now at the earliest`;
+    }
+    onMissed(step, /* hasFailed */ true, isLast ? reason : `${reason}. ${next}`);
   };
   return {
     async mayBegin(step, isRequired) {
@@ -140,10 +148,7 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
           await onSaved(saved, (nowMs() - beganMs) / 1000);
         },
         (error: unknown) => {
-          if (write.isDropped) return;
-          // The disk is not at fault if the group has failed, so the next group saves without waiting until that is due.
-          isOwed ||= sharded?.rows.failure != null;
-          recordFailure(step, isLast, error);
+          if (!write.isDropped) recordFailure(write, isLast, error);
         },
       );
       const ended = reported.finally(() => {
