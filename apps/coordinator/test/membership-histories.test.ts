@@ -59,6 +59,10 @@ const STARTS = [
   '{"restartsWorkers":false}',
 ];
 
+const SECOND_GROWTH =
+  'workers 1 sharded dwell=0; started a; join b; available b; available a at=5; ready a at=5; ready b data=other; ' +
+  'available a at=5 {"shard":{"rank":0,"size":1}}; ready a at=5; join c; available c; wait 70000 a c; tick';
+
 /** Returns what a healthy worker says next. */
 function nextWords({ phase, step: at, prepared }: MembershipState, member: MemberState): string {
   const { id, rank, ready, waitingReport, isDisconnected, hasTrained, finished } = member;
@@ -83,6 +87,9 @@ it('keeps its invariants under every kind of event and message, and never waits 
       seen.add(effect.kind === 'send' ? `sends ${effect.message}` : `effect ${effect.kind}`);
     return decision;
   };
+  // Few histories reach a second attempt to grow a sharded head.
+  const twice = new ScenarioRun(checkedStep);
+  for (const command of SECOND_GROWTH.split('; ')) twice.play(command);
   const moves = fc.array(fc.noBias(fc.nat(1_000_000)), { maxLength: 80, size: 'max' });
   fc.assert(
     fc.property(fc.constantFrom(...STARTS), moves, fc.context(), (start, numbers, scenario) => {

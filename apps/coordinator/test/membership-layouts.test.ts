@@ -29,7 +29,8 @@ function whoTrains(file: string, hasShardedHead: boolean): string[] {
       const shares = { globalBatch: 250, plannedWorkers: settings.numWorkers, tooLarge: 0 };
       run.state = { ...run.state, settings: { shares, ...settings, hasShardedHead } };
     }
-    const ids = members.filter(isInGeneration).map(({ id }) => id);
+    // A refused worker stays only to hand back its shard.
+    const ids = members.filter((member) => isInGeneration(member) && member.refusal === undefined).map(({ id }) => id);
     return `${command}: ${phase} ${ids.join()}`;
   });
 }

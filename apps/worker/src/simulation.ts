@@ -16,3 +16,4 @@ export { train } from './loop/train.ts';
 export type { TrainingLoop } from './loop/training-loop.ts';
 export { unlessAborted } from '@circlet/common/internal/waiting';
 export { untilRecorded } from './control/until-recorded.ts';
+export { timedRequests } from './checkpoint/timed-requests.ts';

@@ -5,6 +5,7 @@ import { OperationError } from '@circlet/tensorflow';
 import { naming } from '@circlet/testing/matchers';
 import { expect, it, vi } from 'vitest';
 import { backgroundSaves } from '../src/checkpoint/background-saves.ts';
+import { timedRequests } from '../src/checkpoint/timed-requests.ts';
 import { ShardTooLarge } from '../src/errors.ts';
 import { type Rank, twoWorkers, useWorkers } from './support/generation.ts';
 
@@ -104,7 +105,11 @@ it('drops at most two checkpoints in a row, whichever workers write them, and pa
     next.backlog = writer.backlog;
     writer = next;
     expect(cancel.mock.calls.length === 0 ? writer.isOverdue(1_000) : writer.isOwed()).toBe(true);
-    writer.begin(1, never, false, never, { rows: { ended: never, failure: null }, isIrreplaceable: false, cancel });
+    writer.begin(1, never, false, never, {
+      rows: { ended: never, failure: null, fraction: 0 },
+      isIrreplaceable: false,
+      cancel,
+    });
     await writer.drop('worker');
     expect(cancel).toHaveBeenCalledTimes(numDropped);
   }
@@ -113,10 +118,39 @@ it('drops at most two checkpoints in a row, whichever workers write them, and pa
 it('names a permanent checkpoint that a broken connection has ended, and owes another', async () => {
   const [clock, onMissed, failure] = [{ nowMs: 0 }, vi.fn(), new Error('the connection to rank 1 was lost')];
   const saves = backgroundSaves({ nowMs: () => clock.nowMs, patienceMs: 0, onSaved: vi.fn(), onMissed });
-  const rows = { ended: Promise.resolve(), failure };
+  const rows = { ended: Promise.resolve(), failure, fraction: 0 };
   saves.begin(40, Promise.reject(failure), false, rows.ended, { rows, isIrreplaceable: true, cancel: vi.fn() });
   await saves.settled();
   expect(onMissed).toHaveBeenCalledWith(40, true, expect.stringMatching(/step 40, which was to be kept.*rank 1/));
   clock.nowMs = 5_000;
   expect(saves.isOwed()).toBe(true);
+});
+
+it.each([
+  [0.4, 1],
+  [0.6, 0],
+])('drops a checkpoint with %f of its rows %i times for a stop', async (fraction, numDropped) => {
+  const saves = backgroundSaves({ nowMs: () => 0, patienceMs: 0, onSaved: vi.fn(), onMissed: vi.fn() });
+  const [never, cancel] = [new Promise<never>(() => undefined), vi.fn()];
+  saves.begin(1, never, false, never, {
+    rows: { ended: never, failure: null, fraction },
+    isIrreplaceable: false,
+    cancel,
+  });
+  await saves.drop('group', 0.5);
+  expect(cancel).toHaveBeenCalledTimes(numDropped);
+});
+
+it('lets a newcomer wait for a checkpoint that was asked for with it', () => {
+  const saves = { isOverdue: () => false, isOwed: () => false, fetchingStep: null as number | null };
+  let save = true;
+  const read = timedRequests({
+    ...{ recipe: { checkpoints: {}, head: { sharded: true } } as never, rank: 0, saves, hasLeaver: () => false },
+    readRequests: () => ({ stop: false, regroup: true, save }),
+  });
+  expect(read()).toMatchObject({ save: true, regroup: false });
+  [save, saves.fetchingStep] = [false, 7];
+  expect(read().regroup).toBe(false);
+  saves.fetchingStep = null;
+  expect(read().regroup).toBe(true);
 });

@@ -35,9 +35,9 @@ export interface BackgroundSaves {
   readonly fetchingStep: number | null;
   /**
    * Drops the running write if it still needs the process group, or this worker, after a short wait. The checkpoint is then
-   * owed. One that must be kept goes on.
+   * owed. One that must be kept goes on, and so does one that has more than `maxFraction` of its rows.
    */
-  drop(needed: 'group' | 'worker'): Promise<void>;
+  drop(needed: 'group' | 'worker', maxFraction?: number): Promise<void>;
   /** Waits until no write needs the process group. */
   untilFetched(): Promise<void>;
   /** Makes the next step save a checkpoint. */
@@ -51,7 +51,7 @@ export interface BackgroundSaves {
 /** The write of a checkpoint with a sharded head. */
 export interface ShardedWrite {
   /** `ended` resolves when the rows have arrived, or cannot arrive because of `failure`. */
-  readonly rows: { readonly ended: Promise<void>; readonly failure: Error | null };
+  readonly rows: { readonly ended: Promise<void>; readonly failure: Error | null; readonly fraction: number };
   /** Whether no later checkpoint can replace this one, because it is the best or is kept for good. */
   readonly isIrreplaceable: boolean;
   cancel(): void;
@@ -172,12 +172,13 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
       return current?.isFetching === true ? current.step : null;
     },
     untilFetched: async () => void (current?.isDropped === false && (await current.sharded?.rows.ended)),
-    async drop(needed) {
+    async drop(needed, maxFraction = 1) {
       const write = current;
       if (write?.sharded === undefined || write.isDropped) return;
       const { rows, isIrreplaceable, cancel } = write.sharded;
       if (isIrreplaceable || numDropped >= MAX_DROPPED) return;
       if ((await within(needed === 'group' ? rows.ended : write.ended, patienceMs, 'late')) !== 'late') return;
+      if (rows.fraction > maxFraction) return;
       [write.isDropped, isOwed] = [true, true];
       numDropped++;
       cancel();

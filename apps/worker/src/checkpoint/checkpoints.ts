@@ -186,7 +186,8 @@ async function saveCheckpoint(
   // of a run does not wait for the previous one's copy to S3, which could outlast a preemption's grace period.
   let mayBegin = false;
   if (group.rank === 0) {
-    if (saveReason === 'stopped') await unlessAborted(saves.drop('group'), ended);
+    // A checkpoint that is mostly done is finished, in case the job is killed before a new one could be.
+    if (saveReason === 'stopped') await unlessAborted(saves.drop('group', /* maxFraction */ 0.5), ended);
     const decision = isLast ? saves.untilOnDisk().then(() => true) : saves.mayBegin(step, isRequired);
     mayBegin = await unlessAborted(decision, ended);
   }

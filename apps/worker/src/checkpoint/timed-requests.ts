@@ -34,7 +34,7 @@ export function timedRequests({ recipe, rank, saves, readRequests, hasLeaver }: 
   return () => {
     const { stop, regroup, save: isAsked } = readRequests();
     const isDue = rank === 0 && (saves.isOwed() || (everyMinutes > 0 && saves.isOverdue(60_000 * everyMinutes)));
-    const mayRegroup = (): boolean => !recipe.head.sharded || hasLeaver() || (rank === 0 && mayGrow(isDue));
+    const mayRegroup = (): boolean => !recipe.head.sharded || hasLeaver() || (rank === 0 && mayGrow(isAsked || isDue));
     return { stop, save: isAsked || isDue, regroup: regroup && mayRegroup() };
   };
 }

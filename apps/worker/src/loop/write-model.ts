@@ -21,9 +21,9 @@ const STOP_POLL_MS = 200;
  * @throws CheckpointWriteError on rank 0, if the run is stopped before the model could be written.
  */
 export async function writeModel(context: EvaluationContext): Promise<string> {
-  const { trainer, group, runFolder, signal } = context;
+  const { trainer, group, runFolder, signal, onProgress } = context;
   let modelPath = join(runFolder.path, MODEL_FILE);
-  const write = (path: string): Promise<void> => saveModel(trainer, group, path);
+  const write = (path: string): Promise<void> => saveModel(trainer, group, path, () => onProgress(0));
   for (let numRetries = 0; ; numRetries++) {
     // Only rank 0 writes a file. On the other ranks, `write` sends their rows of a sharded head.
     // Rank 0 takes the final path from `saveFile`, because the run's folder may be on another host.

@@ -12,6 +12,8 @@ export interface Gathering {
   readonly ended: Promise<void>;
   /** The reason why the rows did not arrive, if a rank was lost or the signal was aborted. */
   readonly failure: Error | null;
+  /** The fraction of the rows that rank 0 has read. */
+  readonly fraction: number;
   /** Gives up the rows that rank 0 has not read. */
   end(): Promise<void>;
 }
@@ -28,7 +30,13 @@ export interface GatherOptions {
 /** A rank may offer its rows for the model while rank 0 still reads those of a checkpoint, so a group numbers its gatherings. */
 const numGatherings = new WeakMap<Group, number>();
 
-const NOTHING: Gathering = { tensors: new Map(), ended: Promise.resolve(), failure: null, end: () => NOTHING.ended };
+const NOTHING: Gathering = {
+  tensors: new Map(),
+  ended: Promise.resolve(),
+  failure: null,
+  fraction: 0,
+  end: () => NOTHING.ended,
+};
 
 /**
  * Takes a copy of each rank's rows, after which training may go on. Every rank must call it.
@@ -73,6 +81,9 @@ function readAll(holders: Holders, own: Shard, { signal, onProgress }: GatherOpt
   const { size, group, label } = holders;
   const unread = new Set(own.buffers.keys());
   let failure: Error | null = null;
+  const whole = rangeOf(size, { rank: 0, size: 1 });
+  const numValues = unread.size * (whole.end - whole.begin);
+  let numRead = 0;
   let startEnding = (): void => undefined;
   const ended = new Promise<void>((resolve) => (startEnding = resolve)).then(async () => {
     own[Symbol.dispose]();
@@ -86,8 +97,9 @@ function readAll(holders: Holders, own: Shard, { signal, onProgress }: GatherOpt
   signal?.addEventListener('abort', startEnding);
   async function* valuesOf(name: string): AsyncGenerator<Float32Array> {
     try {
-      for await (const { values } of readRows(holders, name, rangeOf(size, { rank: 0, size: 1 }))) {
+      for await (const { values } of readRows(holders, name, whole)) {
         signal?.throwIfAborted();
+        numRead += values.length;
         onProgress?.();
         yield values;
       }
@@ -102,6 +114,9 @@ function readAll(holders: Holders, own: Shard, { signal, onProgress }: GatherOpt
     ended,
     get failure() {
       return failure;
+    },
+    get fraction() {
+      return numRead / numValues;
     },
     end: () => (startEnding(), ended),
   };

@@ -50,7 +50,7 @@ export async function startCheckpoint(
   directory: string,
   metadata: Omit<CheckpointState, 'step'>,
   { afterDraftCreated, signal, onProgress }: BackgroundOptions = {},
-): Promise<CheckpointWriting & { readonly rows: Pick<Gathering, 'ended' | 'failure'> }> {
+): Promise<CheckpointWriting & { readonly rows: Pick<Gathering, 'ended' | 'failure' | 'fraction'> }> {
   // A draft that cannot be created fails only `written`, because the other ranks must not be left waiting.
   const drafting = isWriter(group) ? draftCheckpoint(directory, trainer.step) : null;
   const draft = await drafting?.catch(() => null);
@@ -116,12 +116,20 @@ export async function saveCheckpoint(
 /**
  * Writes the weights that evaluation uses, the EMA's if the recipe keeps one, as a model file. Every rank must call it.
  *
+ * @param onProgress - Rank 0 calls it whenever rows of a sharded head have arrived.
  * @throws CheckpointWriteError (`CIRCLET_CHECKPOINT_WRITE`) on rank 0. No partial file is left, so all can try again.
  */
-export async function saveModel(trainer: Trainer, group: Group | null, path: string): Promise<void> {
+export async function saveModel(
+  trainer: Trainer,
+  group: Group | null,
+  path: string,
+  onProgress?: () => void,
+): Promise<void> {
   const evaluatedHead = trainer.head?.names.includes(averageName(HEAD)) === true ? averageName(HEAD) : HEAD;
-  const rows = await gatherRows(trainer.head, group, { names: [evaluatedHead] });
-  if (!isWriter(group)) return await rows.ended;
+  const rows = await gatherRows(trainer.head, group, { names: [evaluatedHead], onProgress });
+  // The other ranks wait in a collective op, so that a slow write is not taken for their hang.
+  const untilWritten = async (): Promise<void> => trainer.head && (await group?.barrier({ name: 'model written' }));
+  if (!isWriter(group)) return await untilWritten().finally(() => rows.end());
   using held = trainer.hold('replicated');
   const sources = sourcesOf(held, rows);
   const names = new Set([...modelTensors(held).keys(), ...(trainer.head === undefined ? [] : [HEAD])]);
@@ -132,7 +140,7 @@ export async function saveModel(trainer: Trainer, group: Group | null, path: str
   const writing = replaceFile(path, (partial) => writeSafetensors(partial, model, metadata)).catch((cause: unknown) => {
     throw new CheckpointWriteError(path, cause);
   });
-  await withRows(rows, writing);
+  await withRows(rows, writing).finally(untilWritten);
 }
 
 function isWriter(group: Group | null): boolean {

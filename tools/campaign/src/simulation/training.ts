@@ -5,6 +5,7 @@ import {
   recordSkippedBatch,
   broadcastScalar,
   type RankState,
+  timedRequests,
   train,
   unlessAborted,
   untilRecorded,
@@ -48,10 +49,17 @@ const EVALUATION_MS = 300;
  * and checkpoints.
  */
 export async function trainSimulated(training: SimulatedTraining): Promise<ControlBodies['finished'] | null> {
-  const { process, trainer, group, link, rankState, signal, readRequests, totalSteps } = training;
+  const { process, trainer, group, link, rankState, signal, totalSteps } = training;
   const { inbox } = link;
   const { progress } = rankState;
   const checkpoints = checkpointsOf(training);
+  const readRequests = timedRequests({
+    recipe: { checkpoints: { everyMinutes: 0 }, head: { sharded: training.isSharded } } as never,
+    rank: group.rank,
+    saves: checkpoints,
+    readRequests: training.readRequests,
+    hasLeaver: () => inbox.urgentlyDrained === group.generation,
+  });
   const ending = await train({
     trainer,
     data: { totalSteps, batches: (batch: number) => Promise.resolve([batch]) } as never,
@@ -79,7 +87,7 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
       return 'refused.jsonl';
     },
     precompileForResize: () => undefined,
-    onCheckpointAgreed: () => undefined,
+    onCheckpointAgreed: inbox.checkpointGranted,
     signal,
     phases: { run: (_phase, _step, body) => body(), take: () => ({}) },
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
@@ -114,11 +122,18 @@ const NO_SCORES = {
 /**
  * Models the worker's checkpoints: all ranks agree, the ledger is flushed first, and rank 0 writes in the background.
  */
-function checkpointsOf(training: SimulatedTraining): Parameters<typeof train>[0]['checkpoints'] {
+function checkpointsOf(
+  training: SimulatedTraining,
+): Parameters<typeof train>[0]['checkpoints'] & Parameters<typeof timedRequests>[0]['saves'] {
   const { process, trainer, group, link, rankState, signal, saves, disk, folder, checkpointEvery } = training;
   const written = (): Promise<void> => unlessAborted(saves.writing ?? Promise.resolve(), signal);
-  let isFetching = false;
+  let fetchingStep: number | null = null;
   return {
+    isOverdue: () => false,
+    isOwed: () => false,
+    get fetchingStep() {
+      return fetchingStep;
+    },
     isDue: (step) => step > 0 && step % checkpointEvery === 0,
     async save(occasion) {
       const isLast = occasion === 'complete' || occasion === 'stopped';
@@ -133,11 +148,11 @@ function checkpointsOf(training: SimulatedTraining): Parameters<typeof train>[0]
       saves.drop = () => void (isDropped = true);
       const writeMs = training.writeMs();
       // A sharded head's rows arrive in the first half of the write, and only while the group lasts.
-      isFetching = training.isSharded;
+      fetchingStep = training.isSharded ? saved.step : null;
       const write = async (): Promise<void> => {
         await process.sleep(writeMs / 2);
-        isDropped ||= isFetching && signal.aborted;
-        isFetching = false;
+        isDropped ||= fetchingStep !== null && signal.aborted;
+        fetchingStep = null;
         await process.sleep(isDropped ? 0 : writeMs / 2);
         const path = isDropped ? null : draft.name();
         if (path !== null) link.send('checkpointSaved', { step: saved.step, path });
@@ -147,6 +162,6 @@ function checkpointsOf(training: SimulatedTraining): Parameters<typeof train>[0]
       if (isLast) await written();
     },
     finish: written,
-    giveWay: () => Promise.resolve(isFetching ? saves.drop() : undefined),
+    giveWay: () => Promise.resolve(fetchingStep === null ? undefined : saves.drop()),
   };
 }

@@ -210,7 +210,9 @@ export function startWorker(
         get stopRequested() {
           return link.stopRequested;
         },
-        checkpointRequested: false,
+        get checkpointRequested() {
+          return link.inbox.checkpointRequested;
+        },
       },
       async prepareAvailable() {
         await (leaving.signal.aborted && !facts.isSharded ? saves.writing : null);

@@ -55,7 +55,9 @@ export function isShardAwaited(state: MembershipState, member: MemberState, nowM
   const { isDisconnected, connectionMs, lastHeartbeatMs } = member;
   const hasClosedItself = isDisconnected && connectionMs - lastHeartbeatMs < heartbeatTimeoutMs;
   if (!hasShardedHead || hasClosedItself || nowMs - lastHeartbeatMs > SHARD_PATIENCE_MS) return false;
-  return isTraining(state) ? isInGeneration(member) : isDisconnected && isShardNeeded(state, member);
+  if (isTraining(state)) return isInGeneration(member);
+  // A worker that its peers have lost too is not awaited.
+  return isDisconnected && state.failedGroups === undefined && isShardNeeded(state, member);
 }
 
 /** Returns whether this worker has current weights to copy. A generation is the process group that is training. */

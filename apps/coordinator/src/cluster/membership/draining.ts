@@ -1,6 +1,6 @@
 import { workers } from './describe.ts';
 import { candidatesOf } from './forming.ts';
-import { numToGrowBy } from './growing.ts';
+import { countSetbacks, numToGrowBy } from './growing.ts';
 import { workerRange } from './sharded-head.ts';
 import { agreedPlan, type Decision, isInGeneration, log, type MembershipState, send } from './state.ts';
 
@@ -28,7 +28,11 @@ export function drainForNewcomers(state: MembershipState, nowMs: number): Decisi
   // After the last step only evaluation and saving remain, so there is no step to drain after.
   if (state.step >= (agreedPlan(state)?.totalSteps ?? Infinity)) return unchanged;
   const numNew = numToGrowBy(state, candidatesOf(state, nowMs), nowMs);
-  return numNew > 0 ? drain(state, nowMs, `${workers(numNew)} more`) : unchanged;
+  if (numNew <= 0) return unchanged;
+  // A host that keeps dying with its shard would undo the same steps each time, so they are saved before it gets one.
+  const savers = countSetbacks(state, nowMs) > 0 ? state.members.filter(({ rank }) => rank === 0) : [];
+  const drained = drain(state, nowMs, `${workers(numNew)} more`);
+  return { ...drained, effects: [...savers.map(({ id }) => send(id, 'checkpointWanted', {})), ...drained.effects] };
 }
 
 /** Keeps workers beyond the maximum as spares, and logs each of them once. */

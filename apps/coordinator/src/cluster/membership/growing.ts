@@ -12,7 +12,7 @@ const MAX_PAUSE_MS = 1_800_000;
 const GATHER_MS = 300_000;
 
 /** A growth that has lasted clears the setbacks. */
-function countSetbacks({ growth }: MembershipState, nowMs: number): number {
+export function countSetbacks({ growth }: MembershipState, nowMs: number): number {
   return nowMs < (growth?.trial?.untilMs ?? Infinity) ? (growth?.setbacks ?? 0) : 0;
 }
 

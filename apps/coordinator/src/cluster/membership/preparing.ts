@@ -41,7 +41,8 @@ export function onReady(
     const difference = describeDisagreement(first.ready, other.ready);
     if (difference === null) continue;
     const message = `rank ${first.rank} on ${first.join.host} and rank ${other.rank} on ${other.join.host} ${difference}`;
-    return onDisagreement(updated, nowMs, { members: [other.hasTrained ? first : other], message });
+    const members = [other.hasTrained ? first : other];
+    return onDisagreement(updated, nowMs, { members, message }, /* hasMovedRows */ hasOtherData(other) === 0);
   }
   // The workers of a hand-over report that they are ready only if they have found that their data differs.
   if (isHandOver(state)) return abandon(updated, nowMs, state.cause);
@@ -102,16 +103,22 @@ function markOutdated(member: MemberState): MemberState {
 }
 
 /** Refuses new workers whose data, step or graphs differ. Before the first step, a difference ends the run. */
-function onDisagreement(state: MembershipState, nowMs: number, { members, message }: Disagreement): Decision {
+function onDisagreement(
+  state: MembershipState,
+  nowMs: number,
+  { members, message }: Disagreement,
+  hasMovedRows: boolean = false,
+): Decision {
   const code = 'CIRCLET_COORDINATOR_PLANS_DIFFER';
   // A member's `hasTrained` is about that worker, and the state's is about the whole run.
   if (!state.hasTrained || members.some(({ hasTrained }) => hasTrained)) {
     return end(state, { kind: 'failed', code, userError: true, message }, message);
   }
-  const mayHaveRows = state.prepared?.holders !== undefined && !isHandOver(state);
+  const holders = state.prepared?.holders;
   const turnAway = (next: MembershipState, member: MemberState): Decision => {
-    const { id, join } = member;
-    if (!mayHaveRows) return refuse(withoutMember(next, id), id, join, code, message);
+    const { id, join, rank } = member;
+    const hasRows = holders !== undefined && (hasMovedRows || holders.includes(rank));
+    if (!hasRows) return refuse(withoutMember(next, id), id, join, code, message);
     return {
       state: withMember(next, { ...member, ready: null, isLeaving: true, refusal: { code, message } }),
       effects: [log('worker refused', { host: join.host, pid: join.pid, code, reason: message })],

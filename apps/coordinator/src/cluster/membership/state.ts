@@ -234,6 +234,7 @@ type CoordinatorKind =
   | 'commit'
   | 'abandon'
   | 'drain'
+  | 'checkpointWanted'
   | 'leftBehind'
   | 'recorded'
   | 'abort'
