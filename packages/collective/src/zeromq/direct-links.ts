@@ -5,6 +5,7 @@ import { ConnectError } from '../errors.ts';
 import { Inbox } from '../inbox.ts';
 import { isPosted } from '../windows.ts';
 import type { ProtectFrame } from './frame-cipher.ts';
+import { sendBuffers } from './frame-memory.ts';
 import type { GroupGuard } from './lane-guard.ts';
 import { type BoundLanes, KEY_INDEX, type Lane, LANES } from './lane-sockets.ts';
 import type { Liveness } from './liveness.ts';
@@ -76,11 +77,13 @@ export function directLinks(bound: BoundLanes, options: DirectLinksOptions): Dir
     const endpointIndex = endpointIndexOf(lane);
     const protect = protectors.get(`${lane} ${peer}`) ?? groupGuard.sender(peer, endpointIndex);
     protectors.set(`${lane} ${peer}`, protect);
+    // The buffers belong to the connection, and go when it hangs up.
+    const buffers = sendBuffers();
     return pushLane({
       lingerMs: 0,
       peerTimeoutMs: bound.peerTimeoutMs,
       keys: bound.guard.pushOptions(endpoints[peer]?.[KEY_INDEX] ?? ''),
-      protect,
+      protect: (header, payload) => protect(header, payload, buffers),
       onQueued: () => liveness?.sent(peer, endpointIndex),
       // The probe is sent once when the connection falls idle, so that the receiver notices a lost last frame.
       probe: bound.guard.mode === 'authenticated' ? hello : undefined,

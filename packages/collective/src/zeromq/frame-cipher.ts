@@ -19,7 +19,11 @@ export type Parts = [envelope: Uint8Array, payload: Uint8Array];
  * Protects the frames of one connection in the order they leave. Small frames are returned at once. Each frame must be in the
  * socket's queue before the next call, because the memory of frames that have left is used again.
  */
-export type ProtectFrame = (header: Uint8Array, payload: Uint8Array) => Parts | Promise<Parts>;
+export type ProtectFrame = (
+  header: Uint8Array,
+  payload: Uint8Array,
+  nextBuffer?: (bytes: number) => Buffer,
+) => Parts | Promise<Parts>;
 
 /** Decrypts the frames of one connection in order, large ones in place. It returns null for anything but the sender's next frame. */
 export type DecryptFrame = (envelope: Uint8Array, payload: Uint8Array) => Promise<AeadResult | null>;
@@ -27,8 +31,8 @@ export type DecryptFrame = (envelope: Uint8Array, payload: Uint8Array) => Promis
 /** @param secret - It must belong to one direction of one connection, and must not be given to a second encryptor. */
 export function frameEncryptor(secret: Uint8Array, rank: number, cipher: Cipher = fastestCipher()): ProtectFrame {
   const nextKeyAndNonce = keySchedule(secret);
-  const nextBuffer = sendBuffers();
-  return (header, payload) => {
+  const ownBuffers = sendBuffers();
+  return (header, payload, nextBuffer = ownBuffers) => {
     const prefix = Buffer.alloc(PREFIX_BYTES);
     prefix.writeUInt32LE(rank, 0);
     prefix.writeUInt16LE(header.length, 4);
