@@ -7,11 +7,11 @@ import type { Plant } from '../src/simulation/worker.ts';
 /** Which invariants may see each. */
 const SEEN_BY: Readonly<Record<Plant, RegExp>> = {
   'apply-alone': /^(equal replicas|exactly once|same collectives|one history|ledger|one generation)$/,
-  'no-fence': /^(equal replicas|one generation|one history|fence|ledger|progress)$/,
+  'no-fence': /^(equal replicas|one generation|one history|fence|ledger|progress|every worker trains)$/,
   'commit-once-one-is-ready': /^(one generation|equal replicas)$/,
   'rejoin-without-state': /^(equal replicas|one history|same collectives)$/,
   'forget-survivors': /^ledger$/,
-  'commit-once': /^(progress|every worker trains|no needless end)$/,
+  'commit-once': /^(progress|every worker trains|no needless end|trains, ends or alerts)$/,
 };
 
 describe('the invariants', () => {
