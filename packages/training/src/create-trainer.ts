@@ -114,6 +114,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
     };
   };
 
+  const head = plan.head?.sharded === true ? shardedHead(engine, sharded, plan.head, place) : undefined;
   return {
     get step() {
       return step;
@@ -182,7 +183,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
     embedInTrainingMode: (images, count) => (plan.model.buffers.length === 0 ? embed : trainingMode).run(images, count),
     snapshot: (only) => readHeld(hold(only)),
     hold,
-    head: plan.head?.sharded === true ? shardedHead(engine, sharded, plan.head, place) : undefined,
+    head,
     restore(state) {
       embed.invalidate('all');
       writeVariables(sharded.some(({ name }) => state.tensors.has(name)) ? variables.all() : replicated, state.tensors);
@@ -210,8 +211,8 @@ export function createTrainer(options: TrainerOptions): Trainer {
     replica,
     weightsHash: async () => stateHash(await readHeld(hold('replicated'))),
     [Symbol.asyncDispose]() {
-      for (const part of [prefetcher, store, optimizer, embed, trainingMode, replica, compression, variables])
-        part[Symbol.dispose]();
+      for (const part of [prefetcher, store, optimizer, embed, trainingMode, replica, compression, variables, head])
+        part?.[Symbol.dispose]();
       return Promise.resolve();
     },
   };

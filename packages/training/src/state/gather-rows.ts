@@ -51,7 +51,7 @@ export async function gatherRows(
   if (head === undefined) return NOTHING;
   const number = (group && numGatherings.get(group)) ?? 0;
   if (group !== null) numGatherings.set(group, number + 1);
-  const own = await head.hold(options.names);
+  const own = await (options.names === undefined ? head.copy() : head.hold(options.names));
   const holders = ownShards(head, group, own, `gathering ${number}`);
   const gathering = group === null || group.rank === 0 ? readAll(holders, own, options) : offerOwn(holders, group, own);
   await group?.barrier({ name: 'rows offered' }).catch(async (error: unknown) => {

@@ -5,6 +5,7 @@ import { classRange } from '@circlet/loss';
 import type { Engine, HostBuffer, Variable } from '@circlet/tensorflow';
 import type { HeadPlan } from '../plan/head-plan.ts';
 import type { Place } from '../plan/training-plan.ts';
+import { CopyMemory } from './copy-memory.ts';
 
 /** The size of each of the head's tensors, over all ranks. */
 export interface HeadSize {
@@ -19,12 +20,16 @@ export interface Shard extends Disposable {
 }
 
 /** A trainer's access to its shard. */
-export interface ShardedHead extends HeadSize {
+export interface ShardedHead extends HeadSize, Disposable {
   /** The rank and world size whose rows the trainer has. */
   readonly place: Place;
   readonly names: readonly string[];
   /** Returns the present rows of these tensors, by default all. Later steps do not change them, which takes at most one copy. */
   hold(names?: readonly string[]): Promise<Shard>;
+  /** Works like `hold` of all tensors, for a caller that goes on training. It uses the reserved memory, if there is any. */
+  copy(): Promise<Shard>;
+  /** Reserves the memory for `copy`, until the next `allocate`. That helps only on a CPU. */
+  reserveCopy(): void;
   /** Returns a shard for any rank and world size, with undefined values. */
   allocate(place: Place): Shard;
   /** Replaces the trainer's rows, and disposes of the shard. */
@@ -41,7 +46,8 @@ export function shardedHead(engine: Engine, variables: readonly Variable[], plan
     buffers,
     [Symbol.dispose]: () => buffers.forEach((buffer) => buffer[Symbol.dispose]()),
   });
-  return {
+  let reserved: CopyMemory | null = null;
+  const head: ShardedHead = {
     ...size,
     place,
     names: variables.map(({ name }) => name),
@@ -56,7 +62,20 @@ export function shardedHead(engine: Engine, variables: readonly Variable[], plan
       }
       return shardOf(buffers);
     },
+    async copy() {
+      const held = await head.hold();
+      return reserved?.copyOf(held) ?? held;
+    },
+    reserveCopy() {
+      reserved ??= new CopyMemory(head.allocate(place));
+    },
+    [Symbol.dispose]() {
+      reserved?.[Symbol.dispose]();
+      reserved = null;
+    },
     allocate(other) {
+      // A worker holds at most two shards.
+      head[Symbol.dispose]();
       const { begin, end } = rangeOf(size, other);
       const spec = { shape: [(end - begin) / size.dimension, size.dimension], dtype: 'float32' } as const;
       return shardOf(new Map(variables.map(({ name }) => [name, engine.allocate(spec)])));
@@ -68,6 +87,7 @@ export function shardedHead(engine: Engine, variables: readonly Variable[], plan
       }
     },
   };
+  return head;
 }
 
 export interface Range {
