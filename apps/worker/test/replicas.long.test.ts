@@ -135,6 +135,7 @@ async function training(
               saved.push(`${trainer.step}: ${await trainer.weightsHash()}`);
             },
             finish: () => Promise.resolve(),
+            giveWay: () => Promise.resolve(),
           },
           signal: ended.signal,
           onStep: () => undefined,

@@ -174,11 +174,43 @@ it('gives no rows to a newcomer with other classes, and takes none from an outda
   expect(shardsOf([holder, outdated])).toEqual([{ rank: 0, size: 1 }, undefined]);
 });
 
+it('checks no images while a leaver hands over', async () => {
+  const [leaver, successor] = [await firstWorker(), newWorker()];
+  const hashContent = vi.spyOn(successor.worker.data, 'hashContent');
+  await form([successor], [leaver]);
+  expect(hashContent).not.toHaveBeenCalled();
+  await form([successor], [successor]);
+  expect(hashContent).toHaveBeenCalledOnce();
+});
+
+it('lends its reserved memory to one copy at a time, and frees it for a new shard', async () => {
+  const { trainer } = await firstWorker();
+  const [head, name] = [trainer.head!, 'head.weight'];
+  const valuesOf = ({ buffers }: Awaited<ReturnType<typeof head.copy>>) => {
+    const values = new Float32Array(buffers.get(name)!.spec.shape.reduce((a, b) => a * b));
+    return (buffers.get(name)!.read(0, values), values);
+  };
+  const before = (await trainer.snapshot()).tensors.get(name)!.values;
+  head.reserveCopy();
+  const first = await head.copy();
+  trainer.startOver();
+  using second = await head.copy();
+  expect(valuesOf(first)).toEqual(before);
+  expect(valuesOf(second)).not.toEqual(before);
+  first[Symbol.dispose]();
+  const third = await head.copy();
+  expect(third.buffers).toBe(first.buffers);
+  using _next = head.allocate({ rank: 0, size: 2 });
+  expect(valuesOf(third)).toEqual(valuesOf(second));
+  third[Symbol.dispose]();
+  expect(() => valuesOf(third)).toThrow('disposed');
+});
+
 it("drops a leaving rank 0's checkpoint, which the next rank 0 then owes", async () => {
   const [leaver, successor] = [await firstWorker(), newWorker()];
   let cancel = nothing as () => void;
   const uploading = new Promise<never>((_, reject) => (cancel = () => reject(new Error('cancelled'))));
-  const rows = { ended: Promise.resolve(), failure: null };
+  const rows = { ended: Promise.resolve(), failure: null, fraction: 1 };
   leaver.saves.begin(1, uploading, false, uploading, { rows, isIrreplaceable: false, cancel });
   await form([successor], [leaver]);
   expect(successor.saves.isOwed()).toBe(true);

@@ -33,6 +33,7 @@ it('trains on while a checkpoint fetches its rows, and lets a newcomer wait for 
   const [first] = run.ranks;
   const finishWrite = slowDisk(first);
   for (const rank of run.ranks) rank.requests = () => ({ regroup: rank.trainer.step >= 1 });
+  const reserveCopy = vi.spyOn(first.trainer.head!, 'reserveCopy');
   const { gradients } = first.trainer;
   first.trainer.gradients = async (...args) => {
     if (first.trainer.step === 3) {
@@ -43,6 +44,7 @@ it('trains on while a checkpoint fetches its rows, and lets a newcomer wait for 
   };
   expect(await run.train()).toEqual([null, null]);
   expect([first.trainer.step, run.checkpoints()]).toEqual([4, [[1, 1]]]);
+  expect(reserveCopy).toHaveBeenCalled();
 });
 
 it.each([

@@ -297,7 +297,6 @@ async function train(
   const { prepare, group, signal } = generation;
   const { rank, members } = prepare;
   const replicas = checkReplicas(self, generation);
-  if (worker.compute.device === 'cpu' && prepare.onlySaves !== true) trainer.head?.reserveCopy();
   const nowMs = (): number => performance.now();
   const endpoints = members.toSorted((a, b) => a.rank - b.rank).map((member) => member.endpoints);
   using queues = watchSendQueues({ endpoints, rank, intervalMs: QUEUE_SAMPLE_MS });

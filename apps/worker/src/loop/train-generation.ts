@@ -163,6 +163,8 @@ function runLoop(
     readRequests: options.readRequests,
     hasLeaver: () => link.urgentlyDrained === group.generation,
   });
+  if (options.head?.onlySaves !== true && trainer.head !== undefined && worker.compute.device === 'cpu')
+    trainer.head.reserveCopy();
   const withStop = (): StepRequests => ({ ...readRequests(), stop: true });
   const phases = stepPhases((step, phase) => reportPhase(options, step, phase), observers.timeline?.phase);
   return train({

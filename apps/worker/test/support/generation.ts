@@ -171,7 +171,16 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
   self.saves = saves;
   const runCache = { adopt: () => Promise.resolve() };
   const lasting = {
-    worker: { recipe, data, engine: { description: '' }, runCache, verificationSets, arithmetic: [], metrics },
+    worker: {
+      recipe,
+      data,
+      engine: { description: '' },
+      compute: { device: 'cpu' },
+      runCache,
+      verificationSets,
+      arithmetic: [],
+      metrics,
+    },
     welcome: { numShards: 4, runDirectory },
     observers: { metrics, timeline: null, flight: flightRecord(nowMs), stepTiming },
     ...{ trainer, link, rankState, memory, saves, runFolder },
