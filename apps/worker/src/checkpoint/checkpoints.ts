@@ -193,6 +193,8 @@ async function saveCheckpoint(
   }
   if (!(await broadcastFlag(group, 'checkpoint', mayBegin))) return;
 
+  // No step follows the last checkpoint, so it needs no copy of a sharded head.
+  if (isLast) trainer.head?.[Symbol.dispose]();
   const upload = group.rank === 0 ? await unlessAborted(runFolder.beginCheckpoint(step), ended) : null;
   // The ledger is flushed first, so that it covers the saved weights even after a kill between the two writes.
   const flushLedger = (): Promise<void> => dependencies.flushLedger(progress.position);

@@ -21,7 +21,7 @@ export function tensorflowEngine(runtime: Runtime): Engine {
     hasUnwantedTf32: runtime.hasUnwantedTf32 === true,
     createVariable: (name, spec, initial) =>
       new NativeVariable(runtime, name, `${prefix}/variable${numNames++}`, spec, initial),
-    allocate: (spec) => new NativeBuffer(runtime.api, spec),
+    allocate: (spec) => new NativeBuffer(runtime, spec),
     hold: (variable) => (variable as NativeVariable).hold(),
     upload: (spec, value) => placeTensor(runtime, spec, value),
     uploadAsync: (spec, value) => placeTensorAsync(runtime, spec, value),

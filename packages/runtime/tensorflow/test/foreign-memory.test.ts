@@ -1,6 +1,7 @@
 import koffi from 'koffi';
 import { describe, expect, it } from 'vitest';
 import { detachView, RecurringViews, viewMemory } from '../src/c-api/foreign-memory.ts';
+import { testEngine } from './support/engine.ts';
 
 /** This is native memory of the size of a gradient bucket. */
 const LENGTH = 6_000_000;
@@ -48,4 +49,20 @@ describe('a view of foreign memory', () => {
     expect(viewFloats(null, 0)).toHaveLength(0);
     detachView(viewFloats(null, 0));
   });
+});
+
+it.runIf(process.platform === 'linux')('frees the pages of a host buffer, unless a variable shares them', async () => {
+  const engine = testEngine();
+  const spec = { shape: [2 ** 24], dtype: 'float32' } as const;
+  const buffer = engine.allocate(spec);
+  buffer.write(0, new Float32Array(2 ** 24).fill(1));
+  const variable = engine.createVariable('rows', spec, buffer);
+  buffer[Symbol.dispose]();
+  const [held, middle] = [await engine.hold(variable), new Float32Array(1)];
+  held.read(2 ** 23, middle);
+  expect(middle[0]).toBe(1);
+  variable[Symbol.dispose]();
+  const before = process.memoryUsage.rss();
+  held[Symbol.dispose]();
+  expect(before - process.memoryUsage.rss()).toBeGreaterThan(2 ** 25);
 });

@@ -24,7 +24,9 @@ export async function moveRows(head: ShardedHead, group: Group, move: Move): Pro
   const { rank } = group;
   const place: Place = { rank, size: numShards };
   const keepsShard = ranks.length === numShards && ranks[rank] === rank;
-  using own = ranks.includes(rank) ? await head.hold() : null;
+  // A leaver's reserved memory may be needed by the workers on its host.
+  head[Symbol.dispose]();
+  const own = ranks.includes(rank) ? await head.hold() : null;
   const holders = { size: head, group, ranks, own, label: 'move' };
   using _exposed = exposeShard(holders, 'read');
   const next = rank < numShards && !keepsShard ? head.allocate(place) : null;
@@ -39,11 +41,16 @@ export async function moveRows(head: ShardedHead, group: Group, move: Move): Pro
     }
     await group.barrier({ name: 'rows received' });
   } catch (error) {
-    next?.[Symbol.dispose]();
+    for (const shard of [next, own]) shard?.[Symbol.dispose]();
     throw error;
   }
   // A rank that closed its sockets now could fail another one's last barrier, and only some would take their new rows.
   // All have left that barrier once they are in this one, whose failure changes nothing.
   await group.barrier({ name: 'rows moved' }).catch(() => undefined);
-  return next;
+  if (next === null) {
+    own?.[Symbol.dispose]();
+    return null;
+  }
+  // The old rows go back to the system only if they are disposed of after the trainer's variables.
+  return { buffers: next.buffers, [Symbol.dispose]: () => [next, own].forEach((shard) => shard?.[Symbol.dispose]()) };
 }

@@ -28,7 +28,7 @@ export interface ShardedHead extends HeadSize, Disposable {
   hold(names?: readonly string[]): Promise<Shard>;
   /** Works like `hold` of all tensors, for a caller that goes on training. It uses the reserved memory, if there is any. */
   copy(): Promise<Shard>;
-  /** Reserves the memory for `copy`, until the next `allocate`. That helps only on a CPU. */
+  /** Reserves the memory for `copy`, until `allocate` or disposal frees it. That helps only on a CPU. */
   reserveCopy(): void;
   /** Returns a shard for any rank and world size, with undefined values. */
   allocate(place: Place): Shard;

@@ -55,6 +55,7 @@ export interface CApi {
     Pointer | null
   >;
   TF_DeleteTensor: Call<[tensor: Pointer], void>;
+  TF_TensorMaybeMove: Call<[tensor: Pointer], Pointer | null>;
   TF_TensorType: Call<[tensor: Pointer], number>;
   TF_NumDims: Call<[tensor: Pointer], number>;
   TF_Dim: Call<[tensor: Pointer, index: number], number | bigint>;
@@ -241,6 +242,7 @@ export function declareCApi(declare: Declare): CApi {
     TF_AllocateTensor: [ptr, [int, dims, int, sizeT]],
     TF_NewTensor: [ptr, [int, dims, int, ptr, sizeT, ptr, ptr]],
     TF_DeleteTensor: ['void', [ptr]],
+    TF_TensorMaybeMove: [ptr, [ptr]],
     TF_TensorType: [int, [ptr]],
     TF_NumDims: [int, [ptr]],
     TF_Dim: [i64, [ptr, int]],

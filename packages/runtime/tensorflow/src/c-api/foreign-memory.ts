@@ -20,6 +20,20 @@ export function copyMemory(target: Memory, source: Memory, numBytes: number): vo
   memcpy(target, source, numBytes);
 }
 
+let madvise: NativeFunction | undefined;
+const MADV_DONTNEED = 4;
+/** This is a multiple of every page size. */
+const BLOCK_BYTES = 2n ** 21n;
+
+/** On Linux, gives the whole blocks of this memory back to the system. Their contents are lost. */
+export function discardMemory(address: Pointer, numBytes: number): void {
+  const begin = ((address + BLOCK_BYTES - 1n) / BLOCK_BYTES) * BLOCK_BYTES;
+  const end = ((address + BigInt(numBytes)) / BLOCK_BYTES) * BLOCK_BYTES;
+  if (process.platform !== 'linux' || end <= begin) return;
+  madvise ??= cLibrary().func('int madvise(void *address, size_t size, int advice)');
+  madvise(begin, end - begin, MADV_DONTNEED);
+}
+
 /** Returns a view of TensorFlow's memory. Call `flushView` after writing, and `detachView` before TensorFlow frees the memory. */
 export function viewMemory(address: Pointer | null, numBytes: number): ArrayBuffer {
   if (numBytes === 0 || address === null) return new ArrayBuffer(0);

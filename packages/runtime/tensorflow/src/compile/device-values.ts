@@ -119,7 +119,7 @@ export class NativeVariable implements Variable {
     const tensor = await checkedAsync<Pointer>(api, 'read', (status, done) =>
       api.TFE_TensorHandleResolve.async(value.handle, status, done),
     );
-    return new NativeBuffer(api, this.spec, tensor);
+    return new NativeBuffer(this.#runtime, this.spec, tensor);
   }
 
   write(value: HostArray | HostBuffer): void {

@@ -1,21 +1,26 @@
 import type { CApi, Pointer } from '../c-api/declarations.ts';
-import { copyMemory } from '../c-api/foreign-memory.ts';
+import { copyMemory, discardMemory } from '../c-api/foreign-memory.ts';
 import { DT, numElements, toDims } from '../dtypes.ts';
 import type { HostBuffer, TensorSpec } from '../engine.ts';
+import { gpusOf, type Runtime } from '../runtime.ts';
 import { checked } from '../status.ts';
 
 /** A host buffer that owns a TF_Tensor. */
 export class NativeBuffer implements HostBuffer {
   readonly spec: TensorSpec;
   readonly #api: CApi;
+  readonly #isPageable: boolean;
   #tensor: Pointer | null;
 
   /** @param tensor - Default: a new one, which is not initialized. */
-  constructor(api: CApi, spec: TensorSpec, tensor?: Pointer) {
+  constructor(runtime: Runtime, spec: TensorSpec, tensor?: Pointer) {
+    const { api } = runtime;
     const { shape } = spec;
     const numBytes = Float32Array.BYTES_PER_ELEMENT * numElements(shape);
     this.spec = spec;
     this.#api = api;
+    // With a GPU, host memory may be pinned for it.
+    this.#isPageable = gpusOf(runtime).length === 0;
     this.#tensor = tensor ?? api.TF_AllocateTensor(DT.FLOAT, toDims(shape), shape.length, numBytes);
   }
 
@@ -45,7 +50,12 @@ export class NativeBuffer implements HostBuffer {
   }
 
   [Symbol.dispose](): void {
-    if (this.#tensor !== null) this.#api.TF_DeleteTensor(this.#tensor);
+    const [api, tensor] = [this.#api, this.#tensor];
+    if (tensor === null) return;
+    // TensorFlow's pool would keep gigabytes for good. `TF_TensorMaybeMove` returns null if another tensor shares them.
+    const address = this.#isPageable && api.TF_TensorMaybeMove(tensor) !== null ? api.TF_TensorData(tensor) : null;
+    if (address !== null) discardMemory(address, Number(api.TF_TensorByteSize(tensor)));
+    api.TF_DeleteTensor(tensor);
     this.#tensor = null;
   }
 }
