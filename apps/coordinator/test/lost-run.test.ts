@@ -134,5 +134,6 @@ it('no writer of a run goes around the fence', () => {
     'run-lock.ts',
     'transfer/file-transfer.ts',
     'transfer/run-folder-client.ts',
+    'transfer/teacher-file.ts',
   ]);
 });

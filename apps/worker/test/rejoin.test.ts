@@ -1,6 +1,5 @@
 // Follows the coordinator's `welcome` through `joinRun` to the start of the generations, without a socket or a trainer.
 import { parseRecipe, presetText } from '@circlet/recipe';
-import * as training from '@circlet/training';
 import { afterEach, expect, it, vi } from 'vitest';
 import * as building from '../src/build-worker.ts';
 import * as controlLink from '../src/control/control-link.ts';
@@ -24,12 +23,12 @@ async function join(welcomes: object[], parts: { compileAhead: () => boolean; se
     recipe: parseRecipe(presetText('omniglot')),
     metrics: workerMetrics(),
     data: { sampler: { stepsPerEpoch: 1 } },
+    engine: { compile: () => stub({}) },
     compute: { gpuName: '' },
     xla: { rethrow: (error: Error) => Promise.reject(error) },
     trainerAt: () => Promise.resolve(parts),
   });
   const build = vi.spyOn(building, 'buildWorker').mockResolvedValue(worker as never);
-  vi.spyOn(training, 'allReduceCheck').mockReturnValue(stub({}) as never);
   let ended = new AbortController();
   vi.spyOn(controlLink, 'joinCoordinator').mockImplementation(() => {
     ended = new AbortController();

@@ -1,11 +1,10 @@
 import { dropout, fusible } from '@circlet/ops';
-import { testRuntime } from '@circlet/testing/runtime';
 import * as tf from '@tensorflow/tfjs-core';
 import { expect, it } from 'vitest';
-import { tensorflowEngine } from '../src/index.ts';
+import { testEngine } from './support/engine.ts';
 
 it('draws the same dropout mask with and without XLA', async () => {
-  const engine = tensorflowEngine(testRuntime());
+  const engine = testEngine();
   const maskWith = async (xla: boolean) => {
     using program = engine.compile({
       name: 'dropout',

@@ -5,6 +5,7 @@ import { MANIFEST, TENSOR_FILES } from '../src/cluster/storage/bucket-layout.ts'
 import * as checkpoints from '../src/cluster/storage/download-checkpoints.ts';
 import { withLocalRuns } from '../src/cluster/storage/download-run.ts';
 
+vi.mock(import('@circlet/storage'), async (original) => ({ ...(await original()) }));
 afterEach(() => void vi.restoreAllMocks());
 
 it.each([
