@@ -2,7 +2,11 @@
 // copy itself, so the memory is touched ahead, between the steps, and is kept for the next checkpoint.
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { HostBuffer } from '@circlet/tensorflow';
-import type { Shard } from './shard.ts';
+
+/** One rank's rows of the head's tensors, in host memory. */
+export interface Shard extends Disposable {
+  readonly buffers: ReadonlyMap<string, HostBuffer>;
+}
 
 /** One MiB is touched or copied at a time. */
 const CHUNK_VALUES = 2 ** 18;

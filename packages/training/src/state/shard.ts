@@ -5,7 +5,7 @@ import { classRange } from '@circlet/loss';
 import type { Engine, HostBuffer, Variable } from '@circlet/tensorflow';
 import type { HeadPlan } from '../plan/head-plan.ts';
 import type { Place } from '../plan/training-plan.ts';
-import { CopyMemory } from './copy-memory.ts';
+import { CopyMemory, type Shard } from './copy-memory.ts';
 
 /** The size of each of the head's tensors, over all ranks. */
 export interface HeadSize {
@@ -14,10 +14,7 @@ export interface HeadSize {
   readonly dimension: number;
 }
 
-/** One rank's rows of the head's tensors, in host memory. */
-export interface Shard extends Disposable {
-  readonly buffers: ReadonlyMap<string, HostBuffer>;
-}
+export type { Shard };
 
 /** A trainer's access to its shard. */
 export interface ShardedHead extends HeadSize, Disposable {
