@@ -138,7 +138,7 @@ export async function runVariant(flags: readonly string[], settings: RunSettings
   const run = { flags, steps: [...steps], startSeconds, warnings: [...warnings], failure };
   child.stdout?.destroy();
   child.kill('SIGKILL');
-  await killAll(`CIRCLET_DOCTOR_RUN=${Buffer.from(folder).toString('latin1')}\0`);
+  await killAll(`CIRCLET_DOCTOR_RUN=${folder}\0`);
   try {
     return { ...run, sketches: failure === null ? readSketches(folder) : [] };
   } finally {
