@@ -29,7 +29,7 @@ if (group.rank === 0) {
   const near = (at) => Array.from({ length: 16 }, (_, d) => Math.cos((at % 100) * (d + 1) ** 2) + Math.sin(at * d) / 50);
   const index = await openIndex('index', { model, onWarning() {} });
   await index.addAll(Array.from({ length: 600 }, (_, at) => ({ vector: near(at), label: 'thing-' + (at % 100) })));
-  console.log(sums.at(-1), images.length, (await index.identify(near(3))).label);
+  console.log([sums.at(-1), images.length, (await index.identify(near(3))).label].join(' '));
   await index.close();
 }`;
 
