@@ -1,12 +1,16 @@
 // Forms generations of a sharded head as a worker does, over real sockets. The test plays the coordinator.
-import { bindLanes, type Group } from '@circlet/collective';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { bindLanes, type Group, memoryGroups } from '@circlet/collective';
 import { applyOverrides, parseRecipe } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import { batchOf } from '@circlet/testing/images';
 import { testRuntime } from '@circlet/testing/runtime';
-import { createTrainer, type Trainer } from '@circlet/training';
+import { createTrainer, readCheckpoint, type Trainer } from '@circlet/training';
+import { startCheckpoint } from '@circlet/training/internal';
 import fc from 'fast-check';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { backgroundSaves } from '../src/checkpoint/background-saves.ts';
 import { generationWork, type Participant } from '../src/elastic/generation-work.ts';
 import { initialRankState, trainingPosition } from '../src/elastic/rank-state.ts';
@@ -100,8 +104,8 @@ async function wholeState(holders: readonly Worker[]) {
 
 let generation = 0;
 
-/** Forms a generation of `members`. With `fault`, that rank fails its group when it has made so much progress. */
-async function form(members: Worker[], holders: Worker[], fault?: { rank: number; after: number }, shares?: object) {
+/** Forms a generation of `members`, and closes it after `lasting`. With `fault`, that rank fails its group when it has made so much progress. */
+async function form(members: Worker[], holders: Worker[], fault?: { rank: number; after: number }, shares?: object, lasting?: Promise<void>) {
   const all = [...new Set([...members, ...holders])];
   const lanes = await Promise.all(all.map(() => bindLanes({ sharedMemory: false })));
   const peers = lanes.map(({ endpoints }, rank) => ({ rank, host: 'here', pid: rank, endpoints }));
@@ -119,6 +123,7 @@ async function form(members: Worker[], holders: Worker[], fault?: { rank: number
     onProgress.current = () =>
       rank === fault?.rank && count++ === fault.after ? works[rank]!.abort('killed') : undefined;
   const outcomes = await Promise.allSettled(works.map((work) => work.form()));
+  await lasting;
   await Promise.all(works.map((work) => work.end(false)));
   return outcomes;
 }
@@ -167,6 +172,57 @@ it.each([
     expect(seen).toEqual(new Set(['moved', 'failed']));
   },
 );
+
+/** Returns two holders whose group has failed after so many chunks of a checkpoint, and who have other weights since. */
+async function withInterruptedCheckpoint(numChunks: number, isIrreplaceable = true) {
+  const holders = [await firstWorker(), newWorker()];
+  await form(holders, holders.slice(0, 1));
+  const { whole } = await wholeState(holders);
+  const folder = mkdtempSync(join(tmpdir(), 'circlet-interrupted-'));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const [groups, writing, failed] = [memoryGroups(2, { generation: 9 }), new AbortController(), new AbortController()];
+  let count = 0;
+  const onProgress = () => ++count === numChunks && (groups[1]!.abort('reset'), failed.abort());
+  const options = { outlivesGroup: true, onProgress, signal: writing.signal };
+  const info = { epoch: 0, recipe: '', sampler: {}, random: {}, metadata: {} };
+  const [{ written, rows }, other] = await Promise.all(
+    groups.map((group) => startCheckpoint(holders[group.rank]!.trainer, group, folder, info, options)),
+  );
+  holders[0]!.saves.begin(1, written, false, rows.ended, { rows, isIrreplaceable, cancel: () => writing.abort() });
+  await expect.poll(() => failed.signal.aborted, { timeout: 60_000 }).toBe(true);
+  for (const { trainer } of holders) trainer.startOver();
+  return { holders, whole, written, writing, freed: other.rows.ended };
+}
+
+it.each([
+  ['the same workers', 1, (holders: Worker[]) => holders],
+  ['a newcomer', 2, (holders: Worker[]) => [...holders, newWorker()]],
+  ['a leaving rank 0', 3, (holders: Worker[]) => holders.slice(1)],
+])('finishes a checkpoint with the bits of its step after a reset, with %s', async (_what, numChunks, next) => {
+  const { holders, whole, written, freed } = await withInterruptedCheckpoint(numChunks);
+  const members = next(holders);
+  await form(members, holders, undefined, undefined, freed);
+  const { model, optimizer } = await readCheckpoint((await written)!.path);
+  const saved = [...model, ...optimizer].map(([name, { values }]) => [name, [...values]]);
+  expect(Object.fromEntries(saved)).toEqual(Object.fromEntries(whole));
+  expect(shardsOf(members)).toEqual(inOrder(members));
+});
+
+it('ends an interrupted checkpoint that is dropped, or whose shards are lost, and frees its copies', async () => {
+  const periodic = await withInterruptedCheckpoint(1, /* isIrreplaceable */ false);
+  const cancel = vi.spyOn(periodic.writing, 'abort');
+  await form(periodic.holders.slice(0, 1), periodic.holders);
+  expect(cancel).toHaveBeenCalled();
+
+  const cancelled = await withInterruptedCheckpoint(1);
+  cancelled.writing.abort();
+  await expect(cancelled.written).rejects.toThrow();
+  await form(cancelled.holders, cancelled.holders, undefined, undefined, cancelled.freed);
+
+  const [lost, holder] = [await withInterruptedCheckpoint(1), await firstWorker()];
+  await form([holder, ...lost.holders], [holder], undefined, undefined, lost.freed);
+  await expect(lost.written).rejects.toThrow('reset');
+});
 
 it('gives no rows to a newcomer with other classes, and takes none from an outdated worker', async () => {
   const [holder, outdated] = [await firstWorker(), await firstWorker()];

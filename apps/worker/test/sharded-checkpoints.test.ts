@@ -1,9 +1,11 @@
 import { EventEmitter, once } from 'node:events';
 import { mkdirSync, rmdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { type Group, memoryGroups } from '@circlet/collective';
 import { OperationError } from '@circlet/tensorflow';
 import { naming } from '@circlet/testing/matchers';
-import { expect, it, vi } from 'vitest';
+import { moveRows } from '@circlet/training/internal';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { backgroundSaves } from '../src/checkpoint/background-saves.ts';
 import { timedRequests } from '../src/checkpoint/timed-requests.ts';
 import { ShardTooLarge } from '../src/errors.ts';
@@ -67,6 +69,48 @@ it.each([
   await expect.poll(() => first.saves.settled()).toBeNull();
   expect(await run.train()).toMatchObject([{ complete: true }, { complete: true }]);
   expect([stepsOf(first, 'checkpointMissed'), stepsOf(first, 'checkpointSaved')]).toEqual([missed, saved]);
+});
+
+it('finishes a checkpoint in the next group if a connection breaks', async () => {
+  const run = twoWorkers({ ...SHARDED, 'checkpoints.keepEverySteps': 2 });
+  const [first] = run.ranks;
+  const [finishWrite, regroup] = [slowDisk(first), vi.spyOn(first.trainer, 'regroup')];
+  const { gradients } = first.trainer;
+  first.trainer.gradients = (...args) => {
+    if (first.trainer.step === 3) (regroup.mock.lastCall![0] as Group).abort('reset');
+    return gradients(...args);
+  };
+  expect(await run.train()).toEqual(Array(2).fill(expect.any(Error)));
+  finishWrite();
+  const move = { holders: [0, 1], numShards: 2 };
+  await Promise.all(memoryGroups(2, { generation: 9 }).map((group) => moveRows(run.ranks[group.rank]!.trainer.head!, group, move)));
+  expect([await first.saves!.settled(), run.checkpoints()]).toEqual([null, [[2, 2]]]);
+});
+
+it.each([
+  ['gives up a slow first step for a leaver', { urgentlyDrained: 2 }, { at: 1 }, 1],
+  ['gives it up for a stop', { stopRequested: true }, { at: 1 }, 1],
+  ['finishes it for a newcomer', {}, { at: 1 }, 3],
+  ['finishes it if a checkpoint has its weights', { urgentlyDrained: 2 }, { at: 1, restoredStep: 1 }, 3],
+  ['finishes it once a rank has sent its commit flags', { urgentlyDrained: 2 }, { at: 2 }, 3],
+])('%s', async (_what, link, { at, restoredStep = null }, lastStep) => {
+  const run = twoWorkers(SHARDED);
+  for (const rank of run.ranks) rank.requests = () => ({ regroup: rank.trainer.step !== 1 });
+  await run.train();
+  vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const [{ trainer }] = run.ranks;
+  for (const rank of run.ranks) {
+    Object.assign(rank.link, link);
+    rank.rankState.progress.restoredStep = restoredStep;
+  }
+  const { gradients } = trainer;
+  trainer.gradients = (...args) => {
+    if (trainer.step === at) vi.advanceTimersByTime(60_000);
+    return gradients(...args);
+  };
+  await run.train();
+  expect(run.ranks.map((rank) => rank.trainer.step)).toEqual([lastStep, lastStep]);
 });
 
 it('keeps shards that are too large for a step, and can save them without one', async () => {

@@ -211,7 +211,8 @@ export function createTrainer(options: TrainerOptions): Trainer {
     replica,
     weightsHash: async () => stateHash(await readHeld(hold('replicated'))),
     [Symbol.asyncDispose]() {
-      for (const part of [prefetcher, store, optimizer, embed, trainingMode, replica, compression, variables, head])
+      head?.freeReserve();
+      for (const part of [prefetcher, store, optimizer, embed, trainingMode, replica, compression, variables])
         part?.[Symbol.dispose]();
       return Promise.resolve();
     },

@@ -194,7 +194,7 @@ async function saveCheckpoint(
   if (!(await broadcastFlag(group, 'checkpoint', mayBegin))) return;
 
   // No step follows the last checkpoint, so it needs no copy of a sharded head.
-  if (isLast) trainer.head?.[Symbol.dispose]();
+  if (isLast) trainer.head?.freeReserve();
   const upload = group.rank === 0 ? await unlessAborted(runFolder.beginCheckpoint(step), ended) : null;
   // The ledger is flushed first, so that it covers the saved weights even after a kill between the two writes.
   const flushLedger = (): Promise<void> => dependencies.flushLedger(progress.position);
@@ -203,6 +203,8 @@ async function saveCheckpoint(
     afterDraftCreated: flushLedger,
     signal: writing.signal,
     onProgress,
+    // The next group would have to save the last checkpoint anyway.
+    outlivesGroup: !isLast,
   });
   const { written, rows } = await snapshot.catch(async (error: unknown) => {
     await upload?.discard();

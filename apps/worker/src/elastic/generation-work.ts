@@ -7,7 +7,8 @@ import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
 import { IMAGE_CHECK_PHASE } from '@circlet/protocol/internal';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { dividesAnew } from '@circlet/recipe/internal';
-import { type AllReduceCheck, broadcastJson, type StepRequests, type Trainer } from '@circlet/training';
+import { type AllReduceCheck, broadcastJson, type Trainer } from '@circlet/training';
+import { abandonGathering } from '@circlet/training/internal';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { adoptCheckpoints, resumedBest } from '../checkpoint/best-score.ts';
@@ -17,7 +18,7 @@ import { headLayoutNote, remainingStepsNote, resumedProgress } from '../checkpoi
 import type { ControlLink } from '../control/control-link.ts';
 import type { EvaluationMemory } from '../loop/evaluation.ts';
 import { decodeProgress, encodeProgress } from '../loop/progress.ts';
-import { trainGeneration } from '../loop/train-generation.ts';
+import { type GenerationOptions, trainGeneration } from '../loop/train-generation.ts';
 import { prepareRecord } from '../run-record.ts';
 import { resumedPretrained } from '../selection/pretrained-weights.ts';
 import type { FlightRecord } from '../telemetry/flight-record.ts';
@@ -84,7 +85,10 @@ export function generationWork(
     async form() {
       const { rank, holders = [], donors = [] } = prepare;
       // A worker that is not named as a holder has no rows that count, whatever it had before.
-      if (recipe.head.sharded && !holders.includes(rank)) dropShard(self.rankState);
+      if (recipe.head.sharded && !holders.includes(rank)) {
+        dropShard(self.rankState);
+        abandonGathering(self.trainer.head);
+      }
       link.setPhase(self.trainer.step, 'forming the group');
       metrics.setRank(rank, prepare.generation);
       group = await formGroup(
@@ -113,7 +117,7 @@ export function generationWork(
       }
       return { ...readyMessage(self, generation), ...(check && { data: check }) };
     },
-    train: (readRequests) => train(self, { prepare, group: group as Group, signal }, readRequests),
+    train: (readRequests, giveUp) => train(self, { prepare, group: group as Group, signal }, { readRequests, giveUp }),
     abort: (reason) => group?.abort(reason),
     async end(keepsGroup) {
       if (!keepsGroup) await group?.[Symbol.asyncDispose]();
@@ -287,11 +291,11 @@ function readyMessage(self: Participant, { prepare, group }: Generation): Contro
   };
 }
 
-/** Runs the training loop and reports its speed. `readRequests` returns the requests to stop or save. */
+/** Runs the training loop and reports its speed. */
 async function train(
   self: Participant,
   generation: Generation,
-  readRequests: () => StepRequests,
+  controls: Pick<GenerationOptions, 'readRequests' | 'giveUp'>,
 ): Promise<ControlBodies['finished'] | null> {
   const { worker, trainer, welcome, link, rankState, memory, saves, runFolder, flight } = self;
   const { prepare, group, signal } = generation;
@@ -315,7 +319,7 @@ async function train(
   const parts = { worker, trainer, welcome, link, observers, rankState, memory, saves, runFolder };
   const { shares, hasLargerShards, onlySaves } = prepare;
   const head = { hasLargerShards, onlySaves };
-  return await trainGeneration({ ...parts, shares, head, group, replicas, readRequests, signal });
+  return await trainGeneration({ ...parts, ...controls, shares, head, group, replicas, signal });
 }
 
 /** Returns log lines with the all-reduce algorithms, and a warning if local workers cannot share memory. */

@@ -8,6 +8,7 @@ import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import { dividesAnew } from '@circlet/recipe/internal';
 import type { SecurityMode } from '@circlet/security';
 import { allReduceCheck } from '@circlet/training';
+import { abandonGathering } from '@circlet/training/internal';
 import type { BuiltWorker } from '../build-worker.ts';
 import { checkpointEvents, checkpointSaves } from '../checkpoint/checkpoints.ts';
 import type { RunLogger } from '../checkpoint/restore.ts';
@@ -156,6 +157,7 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
   } finally {
     isOver = true;
     (nextSockets as BoundLanes | null)?.[Symbol.dispose]();
+    abandonGathering(self.trainer.head);
     await saves.settled();
   }
 }

@@ -45,7 +45,8 @@ export async function reshard(
     const backlog = await broadcastJson(group, writer, saves.backlog, 'backlog');
     if (rank === 0) saves.backlog = backlog;
   }
-  using shard = await moveRows(head, group, { holders, numShards: place.size, onProgress });
+  const makeWay = (): Promise<void> => saves.drop('group');
+  using shard = await moveRows(head, group, { holders, numShards: place.size, onProgress, makeWay });
   if (rank >= place.size) {
     dropShard(rankState);
     // The folder has one writer, so a checkpoint that must be kept is finished first. No step depends on this worker any more.

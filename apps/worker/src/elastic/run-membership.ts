@@ -9,8 +9,11 @@ import { initialMembership, type MembershipEffect, type MembershipEvent, step } 
 export interface GenerationWork {
   /** Connects the process group and synchronizes the training state. Resolves to the `ready` message, or to null if the generation is not to train. */
   form(): Promise<ControlBodies['ready'] | null>;
-  /** Trains until the end (`finished`) or the next generation (null). `readRequests` returns the requests to stop or save. */
-  train(readRequests: () => StepRequests): Promise<ControlBodies['finished'] | null>;
+  /**
+   * Trains until the end (`finished`) or the next generation (null). `readRequests` returns the requests to stop or save,
+   * and `giveUp` ends the generation at once, although nothing has failed.
+   */
+  train(readRequests: () => StepRequests, giveUp: () => void): Promise<ControlBodies['finished'] | null>;
   /** Aborts the group's collective ops on all ranks. */
   abort(reason: string): void;
   /** Releases the idle generation. With `keepsGroup` the sockets stay open, so that peers notice nothing yet. */
@@ -113,11 +116,10 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
   }
 
   async function train(work: GenerationWork): Promise<void> {
-    const finished = await work.train(() => ({
-      stop: link.stopRequested,
-      regroup: wantsToRegroup,
-      save: link.checkpointRequested,
-    }));
+    const finished = await work.train(
+      () => ({ stop: link.stopRequested, regroup: wantsToRegroup, save: link.checkpointRequested }),
+      () => dispatch({ kind: 'broken', rank: -1, reason: 'a leaver or a stop cannot wait for it', isPlanned: true }),
+    );
     dispatch(finished === null ? { kind: 'drained' } : { kind: 'finished', finished });
   }
 

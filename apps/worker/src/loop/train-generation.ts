@@ -40,6 +40,7 @@ import {
 } from './evaluation.ts';
 import { shareInterruption } from './failed-reads.ts';
 import { finishTraining } from './finish.ts';
+import { watchFirstStep } from './first-step.ts';
 import { stepPhases } from './phases.ts';
 import { train } from './train.ts';
 import type { LoopExit, TrainingLoop } from './training-loop.ts';
@@ -67,6 +68,8 @@ export interface GenerationOptions {
   readonly replicas: ReplicaCheck;
   /** Returns this rank's current requests to stop, to save a checkpoint or to leave for the next generation. */
   readonly readRequests: () => StepRequests;
+  /** Dissolves the generation without finishing the step. */
+  readonly giveUp: () => void;
   /** This signal is aborted when the generation is dissolved, as after the loss of a worker. */
   readonly signal: AbortSignal;
 }
@@ -147,7 +150,7 @@ function takeShare({ worker, welcome: { numShards }, shares, link, group }: Gene
 type PeriodicTasks = Pick<TrainingLoop, 'validation' | 'checkpoints'>;
 
 /** Runs the training loop, with its callbacks connected to the coordinator and the process group. */
-function runLoop(
+async function runLoop(
   options: GenerationOptions,
   reporting: StepReporting,
   tasks: PeriodicTasks,
@@ -167,7 +170,8 @@ function runLoop(
     trainer.head.reserveCopy();
   const withStop = (): StepRequests => ({ ...readRequests(), stop: true });
   const phases = stepPhases((step, phase) => reportPhase(options, step, phase), observers.timeline?.phase);
-  return train({
+  using firstStep = watchFirstStep(() => risksUnsavedSteps(options), options.giveUp);
+  return await train({
     ...tasks,
     trainer: withSketchForDoctor(trainer, recipe, group, signal),
     data,
@@ -198,10 +202,16 @@ function runLoop(
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
     // Each step all-reduces these flags, so that all ranks act on any rank's requests after the same step.
     nextCommitFlags: (mustStop) =>
-      Promise.resolve(deferredCommitFlags(group.size, trainer, mustStop ? withStop : readRequests)),
+      Promise.resolve(deferredCommitFlags(group.size, trainer, firstStep.begin(mustStop ? withStop : readRequests))),
     shareInterruption: (own) => shareInterruption({ group, signal, isStopped: () => link.stopRequested }, own),
     blankBatches: () => blankBatches(options, ownRows),
   }).finally(() => observers.stepTiming.flush(phases.take()));
+}
+
+/** Tells whether a worker is about to be killed, and would take a shard with it that no checkpoint has. */
+function risksUnsavedSteps({ trainer: { head, step }, rankState, link, group }: GenerationOptions): boolean {
+  const isUnsaved = head !== undefined && step > 0 && step !== rankState.progress.restoredStep;
+  return isUnsaved && (link.stopRequested || link.urgentlyDrained === group.generation);
 }
 
 /** Returns this rank's micro-batches with black images. Cached features and a teacher's embeddings have no such stand-in. */

@@ -42,7 +42,7 @@ export interface Rank {
   readonly trainer: Trainer;
   readonly data: TrainingData;
   readonly metrics: ReturnType<typeof workerMetrics>;
-  readonly link: { expect?: () => Promise<unknown>; urgentlyDrained?: number };
+  readonly link: { expect?: () => Promise<unknown>; urgentlyDrained?: number; stopRequested?: boolean };
   readonly stepTiming: Record<'step' | 'flush', Mock>;
   readonly verificationSets: unknown[];
   readonly clock: { nowMs: number };
@@ -201,6 +201,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
       return await oneAtATime((slow) =>
         trainGeneration({
           ...{ ...lasting, group, shares, head, replicas, readRequests, signal },
+          giveUp: () => group.abort('given up'),
           worker: { ...lasting.worker, runCache: slow(lasting.worker.runCache, 'adopt') },
           trainer: slow(trainer, 'gradients', 'features', 'embed'),
           runFolder: slow(runFolder, 'saveFile'),

@@ -59,6 +59,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     lacksMemory: fc.boolean(),
     needsPlannedSize: fc.boolean(),
     shardTooLarge: fc.boolean(),
+    isPlanned: fc.boolean(),
   }),
   leaving: fc.record({ reason: text }),
   ready: fc.record({

@@ -25,10 +25,22 @@ export interface GatherOptions {
   readonly signal?: AbortSignal | undefined;
   /** Is called whenever rows have arrived. */
   readonly onProgress?: (() => void) | undefined;
+  /** If the group fails, the ranks keep their copies until `continueGathering` or `abandonGathering` is called. */
+  readonly outlivesGroup?: boolean | undefined;
+}
+
+/** One rank's part in a gathering. */
+interface Part extends Gathering {
+  /** Goes on over another group. */
+  moveTo(route: Pick<Holders, 'group' | 'ranks' | 'label'>): void;
+  /** Makes the gathering end with its present group. */
+  abandon(): void;
 }
 
 /** A rank may offer its rows for the model while rank 0 still reads those of a checkpoint, so a group numbers its gatherings. */
 const numGatherings = new WeakMap<Group, number>();
+/** The unfinished gathering of each head that outlives its group. */
+const lasting = new WeakMap<ShardedHead, Part>();
 
 const NOTHING: Gathering = {
   tensors: new Map(),
@@ -53,64 +65,112 @@ export async function gatherRows(
   if (group !== null) numGatherings.set(group, number + 1);
   const own = await (options.names === undefined ? head.copy() : head.hold(options.names));
   const holders = ownShards(head, group, own, `gathering ${number}`);
-  const gathering = group === null || group.rank === 0 ? readAll(holders, own, options) : offerOwn(holders, group, own);
+  const isReader = group === null || group.rank === 0;
+  const part = isReader ? readAll(holders, own, options) : offerOwn(holders, own);
+  if (options.outlivesGroup === true) {
+    lasting.set(head, part);
+    void part.ended.then(() => lasting.get(head) === part && lasting.delete(head));
+  } else {
+    part.abandon();
+  }
   await group?.barrier({ name: 'rows offered' }).catch(async (error: unknown) => {
-    await gathering.end();
+    // Rank 0 may have passed the barrier, so the other ranks keep their copies.
+    if (isReader) await part.end();
     throw error;
   });
-  return gathering;
+  return part;
 }
 
-/** Rank 0 writes to the window with the bare label when it needs no more rows. */
-function offerOwn(holders: Holders, group: Group, own: Shard): Gathering {
-  const windows = windowsOf(group);
-  let release = (): void => undefined;
-  const ended = new Promise<void>((resolve) => {
-    release = () => {
-      windows.signal.removeEventListener('abort', release);
+/**
+ * Lets a gathering whose group has failed go on in this one. Every rank must call it.
+ *
+ * @param ranks - The rank that holds each shard, in the order of the classes. The first one reads.
+ * @returns This rank's gathering, which may have ended.
+ * @throws CollectiveError
+ */
+export async function continueGathering(head: ShardedHead, group: Group, ranks: readonly number[]): Promise<Gathering> {
+  const [part, route, [reader = 0]] = [lasting.get(head), { group, ranks, label: 'continued gathering' }, ranks];
+  if (group.rank !== reader) part?.moveTo(route);
+  const counts = new Array<number>(group.size).fill(1);
+  const haveCopies = await group.allGather(Int32Array.of(Number(part !== undefined)), counts, { name: 'copies' });
+  if (group.rank === reader) part?.moveTo(route);
+  else if (haveCopies[reader] === 0) await part?.end();
+  return part ?? NOTHING;
+}
+
+/** Says that no later group will continue the head's gathering. */
+export function abandonGathering(head: ShardedHead | undefined): void {
+  if (head !== undefined) lasting.get(head)?.abandon();
+}
+
+/** The reader writes to the window with the bare label when it needs no more rows. */
+function offerOwn(first: Holders, own: Shard): Part {
+  let [holders, exposed] = [first, [] as Disposable[]];
+  const released = new AbortController();
+  const release = (): void => released.abort();
+  const ended = new Promise<void>((resolve) =>
+    released.signal.addEventListener('abort', () => {
       for (const part of [...exposed, own]) part[Symbol.dispose]();
       resolve();
-    };
-  });
-  const exposed = [exposeShard(holders, 'read'), windows.expose(holders.label, { write: release })];
-  windows.signal.addEventListener('abort', release);
-  return { ...NOTHING, ended, end: () => (release(), ended) };
+    }),
+  );
+  const moveTo: Part['moveTo'] = (route) => {
+    holders = { ...first, ...route };
+    exposed = [exposeShard(holders, 'read'), windowsOf(route.group as Group).expose(route.label, { write: release })];
+  };
+  moveTo(first);
+  const abandon = (): void => {
+    const { signal } = windowsOf(holders.group as Group);
+    if (signal.aborted) release();
+    else signal.addEventListener('abort', release, { signal: released.signal });
+  };
+  return { ...NOTHING, ended, end: () => (release(), ended), moveTo, abandon };
 }
 
-function readAll(holders: Holders, own: Shard, { signal, onProgress }: GatherOptions): Gathering {
-  const { size, group, label } = holders;
+function readAll(first: Holders, own: Shard, { signal, onProgress }: GatherOptions): Part {
+  let holders = first;
   const unread = new Set(own.buffers.keys());
   let failure: Error | null = null;
-  const whole = rangeOf(size, { rank: 0, size: 1 });
-  const numValues = unread.size * (whole.end - whole.begin);
+  const { end } = rangeOf(first.size, { rank: 0, size: 1 });
+  const numValues = unread.size * end;
   let numRead = 0;
+  let [isAbandoned, isEnding] = [false, false];
+  const waiting: (() => void)[] = [];
+  const wake = (): void => waiting.splice(0).forEach((resolve) => resolve());
+  const abandon = (): void => ((isAbandoned = true), wake());
   let startEnding = (): void => undefined;
   const ended = new Promise<void>((resolve) => (startEnding = resolve)).then(async () => {
+    isEnding = true;
+    abandon();
     own[Symbol.dispose]();
-    if (group === null) return;
-    // If the group has failed, its ranks have freed their copies already.
-    for (const rank of holders.ranks.slice(1))
-      await windowsOf(group)
-        .put(rank, label, 0, new Float32Array(0))
-        .catch(() => undefined);
+    await releaseOthers(holders);
   });
   signal?.addEventListener('abort', startEnding);
+  /** Tells whether another group has replaced one that has failed, and waits for that if one may follow. */
+  async function isReplaced({ group }: Holders): Promise<boolean> {
+    if (group === null || !windowsOf(group).signal.aborted) return false;
+    if (group === holders.group && !isAbandoned) await new Promise<void>((resolve) => waiting.push(resolve));
+    return group !== holders.group && !isEnding;
+  }
   async function* valuesOf(name: string): AsyncGenerator<Float32Array> {
-    try {
-      for await (const { values } of readRows(holders, name, whole)) {
-        signal?.throwIfAborted();
-        numRead += values.length;
-        onProgress?.();
-        yield values;
+    for (let begin = 0; begin < end;) {
+      const asked = holders;
+      try {
+        for await (const { values } of readRows(asked, name, { begin, end })) {
+          signal?.throwIfAborted();
+          [begin, numRead] = [begin + values.length, numRead + values.length];
+          onProgress?.();
+          yield values;
+        }
+      } catch (error) {
+        if (!(await isReplaced(asked))) throw (failure = error as Error);
       }
-    } catch (error) {
-      throw (failure = error as Error);
     }
     unread.delete(name);
     if (unread.size === 0) startEnding();
   }
   return {
-    tensors: new Map([...unread].map((name) => [name, { shape: fullShape(size), values: valuesOf(name) }])),
+    tensors: new Map([...unread].map((name) => [name, { shape: fullShape(first.size), values: valuesOf(name) }])),
     ended,
     get failure() {
       return failure;
@@ -119,5 +179,20 @@ function readAll(holders: Holders, own: Shard, { signal, onProgress }: GatherOpt
       return numRead / numValues;
     },
     end: () => (startEnding(), ended),
+    moveTo(route) {
+      holders = { ...first, ...route };
+      if (isEnding) void releaseOthers(holders);
+      wake();
+    },
+    abandon,
   };
+}
+
+/** Lets the other ranks free their copies. If the group has failed, they do so without this message. */
+async function releaseOthers({ group, ranks, label }: Holders): Promise<void> {
+  if (group === null) return;
+  for (const rank of ranks.slice(1))
+    await windowsOf(group)
+      .put(rank, label, 0, new Float32Array(0))
+      .catch(() => undefined);
 }

@@ -1,5 +1,8 @@
 import type { Group } from '@circlet/collective';
+import { windowsOf } from '@circlet/collective/internal';
+import { unlessAborted } from '@circlet/common/internal/waiting';
 import type { Place } from '../plan/training-plan.ts';
+import { continueGathering } from './gather-rows.ts';
 import { rangeOf, type Shard, type ShardedHead } from './shard.ts';
 import { exposeShard, readRows } from './sharded-rows.ts';
 
@@ -10,6 +13,8 @@ export interface Move {
   readonly numShards: number;
   /** Receives the fraction of this rank's new rows that has arrived. */
   readonly onProgress?: (fraction: number) => void;
+  /** Is called if rows must move. It may cancel a checkpoint that is still fetching rows, which the move otherwise awaits. */
+  readonly makeWay?: () => Promise<void>;
 }
 
 /**
@@ -20,12 +25,17 @@ export interface Move {
  * @throws CollectiveError
  */
 export async function moveRows(head: ShardedHead, group: Group, move: Move): Promise<Shard | null> {
-  const { holders: ranks, numShards, onProgress } = move;
+  const { holders: ranks, numShards, onProgress, makeWay } = move;
   const { rank } = group;
   const place: Place = { rank, size: numShards };
   const keepsShard = ranks.length === numShards && ranks[rank] === rank;
-  // A leaver's reserved memory may be needed by the workers on its host.
-  head[Symbol.dispose]();
+  const gathering = await continueGathering(head, group, ranks);
+  if (ranks.length !== numShards || ranks.some((holder, shard) => holder !== shard)) {
+    await makeWay?.();
+    await unlessAborted(gathering.ended, windowsOf(group).signal);
+    // A leaver's reserved memory may be needed by the workers on its host.
+    head.freeReserve();
+  }
   const own = ranks.includes(rank) ? await head.hold() : null;
   const holders = { size: head, group, ranks, own, label: 'move' };
   using _exposed = exposeShard(holders, 'read');

@@ -17,7 +17,7 @@ export interface HeadSize {
 export type { Shard };
 
 /** A trainer's access to its shard. */
-export interface ShardedHead extends HeadSize, Disposable {
+export interface ShardedHead extends HeadSize {
   /** The rank and world size whose rows the trainer has. */
   readonly place: Place;
   readonly names: readonly string[];
@@ -25,8 +25,9 @@ export interface ShardedHead extends HeadSize, Disposable {
   hold(names?: readonly string[]): Promise<Shard>;
   /** Works like `hold` of all tensors, for a caller that goes on training. It uses the reserved memory, if there is any. */
   copy(): Promise<Shard>;
-  /** Reserves the memory for `copy`, until `allocate` or disposal frees it. That helps only on a CPU. */
+  /** Reserves the memory for `copy`, until `allocate` or `freeReserve` frees it. That helps only on a CPU. */
   reserveCopy(): void;
+  freeReserve(): void;
   /** Returns a shard for any rank and world size, with undefined values. */
   allocate(place: Place): Shard;
   /** Replaces the trainer's rows, and disposes of the shard. */
@@ -66,13 +67,13 @@ export function shardedHead(engine: Engine, variables: readonly Variable[], plan
     reserveCopy() {
       reserved ??= new CopyMemory(head.allocate(place));
     },
-    [Symbol.dispose]() {
+    freeReserve() {
       reserved?.[Symbol.dispose]();
       reserved = null;
     },
     allocate(other) {
       // A worker holds at most two shards.
-      head[Symbol.dispose]();
+      head.freeReserve();
       const { begin, end } = rangeOf(size, other);
       const spec = { shape: [(end - begin) / size.dimension, size.dimension], dtype: 'float32' } as const;
       return shardOf(new Map(variables.map(({ name }) => [name, engine.allocate(spec)])));

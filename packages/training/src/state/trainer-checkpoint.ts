@@ -40,7 +40,7 @@ interface BackgroundOptions extends Omit<GatherOptions, 'names'> {
  * Only rank 0 writes, so the hosts need no shared disk. It writes a snapshot of the variables into a temporary folder,
  * the draft, while training continues. Each rank keeps a copy of its rows of a sharded head until the writer has fetched
  * them, so the checkpoint can be resumed with any world size, sharded or not. The group must stay open until `rows` has
- * ended. If it fails before, the draft is removed and `written` rejects with the CollectiveError.
+ * ended. If it fails before and no other continues, the draft is removed and `written` rejects with the CollectiveError.
  *
  * @param metadata - The checkpoint's contents other than the tensors and the step.
  */
@@ -49,7 +49,7 @@ export async function startCheckpoint(
   group: Group | null,
   directory: string,
   metadata: Omit<CheckpointState, 'step'>,
-  { afterDraftCreated, signal, onProgress }: BackgroundOptions = {},
+  { afterDraftCreated, ...gathering }: BackgroundOptions = {},
 ): Promise<CheckpointWriting & { readonly rows: Pick<Gathering, 'ended' | 'failure' | 'fraction'> }> {
   // A draft that cannot be created fails only `written`, because the other ranks must not be left waiting.
   const drafting = isWriter(group) ? draftCheckpoint(directory, trainer.step) : null;
@@ -57,7 +57,7 @@ export async function startCheckpoint(
   let rows: Gathering;
   try {
     await afterDraftCreated?.();
-    rows = await gatherRows(trainer.head, group, { signal, onProgress });
+    rows = await gatherRows(trainer.head, group, gathering);
   } catch (error) {
     await draft?.discard();
     throw error;
@@ -68,7 +68,7 @@ export async function startCheckpoint(
     const sources = sourcesOf(held, rows);
     const model = modelTensors({ tensors: sources });
     const optimizer = new Map([...sources].filter(([name]) => !model.has(name)));
-    return await (await drafting).complete({ step: held.step, ...metadata, model, optimizer }, signal);
+    return await (await drafting).complete({ step: held.step, ...metadata, model, optimizer }, gathering.signal);
   };
   const written = withRows(rows, write());
   // The caller need not await the write, so its failure must not be an unhandled rejection.

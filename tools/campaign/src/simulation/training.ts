@@ -9,6 +9,7 @@ import {
   train,
   unlessAborted,
   untilRecorded,
+  watchFirstStep,
 } from '@circlet/worker/simulation';
 import type { Disk } from './disk.ts';
 import type { SimulatedLink } from './link.ts';
@@ -31,6 +32,7 @@ export interface SimulatedTraining {
   readonly checkpointEvery: number;
   readonly writeMs: () => number;
   readonly readRequests: () => StepRequests;
+  readonly giveUp: () => void;
   readonly onDiffer: (problem: string) => void;
 }
 
@@ -59,6 +61,14 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
     saves: checkpoints,
     readRequests: training.readRequests,
     hasLeaver: () => inbox.urgentlyDrained === group.generation,
+  });
+  const isUnsaved = training.isSharded && trainer.step > 0 && trainer.step !== progress.restoredStep;
+  const isInTheWay = (): boolean => isUnsaved && (link.stopRequested || inbox.urgentlyDrained === group.generation);
+  using firstStep = watchFirstStep(isInTheWay, training.giveUp, (intervalMs, tick) => {
+    const stop = new AbortController();
+    const repeat = (): Promise<void> => process.sleep(intervalMs, stop.signal).then(tick).then(repeat);
+    repeat().catch(() => undefined);
+    return () => stop.abort();
   });
   const ending = await train({
     trainer,
@@ -92,7 +102,7 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
     phases: { run: (_phase, _step, body) => body(), take: () => ({}) },
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
     async nextCommitFlags() {
-      const commitFlags = await createCommitFlags(group.size, trainer, readRequests);
+      const commitFlags = await createCommitFlags(group.size, trainer, firstStep.begin(readRequests));
       return {
         ...commitFlags,
         outcome() {

@@ -298,14 +298,14 @@ export function startWorker(
           firstBatch: own.progress.position,
         };
       },
-      train(readRequests) {
+      train(readRequests, giveUp) {
         observe.trains(worker, record);
         if (soundness === 'failing') throw new OwnFailure('a broken device');
         const { disk } = world;
         const { totalSteps, stepsPerEpoch, checkpointEvery } = facts;
         return trainSimulated({
           ...{ process, trainer, group: group as Group, link, rankState: own, signal, saves, disk, readRequests },
-          ...{ totalSteps, stepsPerEpoch, checkpointEvery, folder },
+          ...{ totalSteps, stepsPerEpoch, checkpointEvery, folder, giveUp },
           isSharded: facts.isSharded,
           writeMs: world.writeMs,
           onDiffer: (problem) => observe.problem('equal replicas', problem),

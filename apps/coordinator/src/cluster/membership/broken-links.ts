@@ -27,10 +27,11 @@ export function onSuspect(
   state: MembershipState,
   reporter: MemberState,
   nowMs: number,
-  { generation, rank, reason }: ControlBodies['suspect'],
+  { generation, rank, reason, isPlanned = false }: ControlBodies['suspect'],
 ): Decision {
   const isAboutCurrentGroup = generation === state.generation && isInGeneration(reporter);
   if (!isAboutCurrentGroup || state.phase === 'forming') return { state, effects: [] };
+  if (isPlanned) return abandon(state, nowMs, state.cause, isPlanned);
   const peer = state.members.find((other) => isInGeneration(other) && other.rank === rank);
   const failedGroups = countFailure(state, nowMs);
   const counted = { ...state, failedGroups };

@@ -142,7 +142,7 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
   }),
   'generation abandoned': ({ generation, reason }) => ({
     kind: 'warning',
-    text: `Generation ${asText(generation)} was abandoned, and its current step will be repeated.`,
+    text: `Generation ${asText(generation)} was abandoned in the middle of a step.`,
     reason: asText(reason),
   }),
   'generation drained': ({ generation, reason }) => ({
