@@ -1,8 +1,10 @@
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { styleFor } from '@circlet/common';
 import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { formatStatus } from '../src/cli/output/status-text.ts';
 import { type RemoteRuns, remoteRuns, UnreachableError } from '../src/cluster/launchers/ssh/remote-runs.ts';
 import type { JobStatus } from '../src/cluster/run-folder/status-file.ts';
 import { readRunFacts } from '../src/cluster/status/run-facts.ts';
@@ -85,6 +87,16 @@ describe('the state of a run', () => {
       checkpoint: { step: 20 },
       resume: ['silent', 'failed', 'stopped'].includes(state) ? `circlet launch --hosts=a,b --resume=${run}` : null,
     });
+  });
+
+  it.each([
+    ['stopped', true],
+    ['training', false],
+  ])('says on which nodes a run that is %s must be resumed: %s', (phase, isSaid) => {
+    const resumeCommand = { line: 'circlet launch --node-rank=0', isInPlace: false, how: 'on every node' };
+    const status = statusWith({ phase, resumeCommand });
+    const run = folderWith(() => ({ 'status.json': status, 'checkpoints/step-000020/state.json': '' }));
+    expect(formatStatus(summaryOf(run), styleFor({}, {})).includes('on every node')).toBe(isSaid);
   });
 
   it.each([

@@ -105,7 +105,13 @@ async function wholeState(holders: readonly Worker[]) {
 let generation = 0;
 
 /** Forms a generation of `members`, and closes it after `lasting`. With `fault`, that rank fails its group when it has made so much progress. */
-async function form(members: Worker[], holders: Worker[], fault?: { rank: number; after: number }, shares?: object, lasting?: Promise<void>) {
+async function form(
+  members: Worker[],
+  holders: Worker[],
+  fault?: { rank: number; after: number },
+  shares?: object,
+  lasting?: Promise<void>,
+) {
   const all = [...new Set([...members, ...holders])];
   const lanes = await Promise.all(all.map(() => bindLanes({ sharedMemory: false })));
   const peers = lanes.map(({ endpoints }, rank) => ({ rank, host: 'here', pid: rank, endpoints }));

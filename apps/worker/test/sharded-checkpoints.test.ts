@@ -83,7 +83,9 @@ it('finishes a checkpoint in the next group if a connection breaks', async () =>
   expect(await run.train()).toEqual(Array(2).fill(expect.any(Error)));
   finishWrite();
   const move = { holders: [0, 1], numShards: 2 };
-  await Promise.all(memoryGroups(2, { generation: 9 }).map((group) => moveRows(run.ranks[group.rank]!.trainer.head!, group, move)));
+  await Promise.all(
+    memoryGroups(2, { generation: 9 }).map((group) => moveRows(run.ranks[group.rank]!.trainer.head!, group, move)),
+  );
   expect([await first.saves!.settled(), run.checkpoints()]).toEqual([null, [[2, 2]]]);
 });
 

@@ -64,6 +64,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
   let state = initialMembership();
   let current: ActiveGeneration | null = null;
   let wantsToRegroup = false;
+  let wasStoppedBefore = false;
   let isExiting = false;
   let endWorker: (error?: unknown) => void = () => undefined;
   const workerEnded = new Promise<void>((resolve, reject) => {
@@ -109,6 +110,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
     const controller = new AbortController();
     current = { controller, work: begin(prepare, controller.signal), runningTask: Promise.resolve() };
     wantsToRegroup = false;
+    wasStoppedBefore = link.stopRequested;
     startTask(async (work) => {
       const ready = await work.form();
       dispatch(ready === null ? { kind: 'handedOver' } : { kind: 'formed', ready });
@@ -118,9 +120,15 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
   async function train(work: GenerationWork): Promise<void> {
     const finished = await work.train(
       () => ({ stop: link.stopRequested, regroup: wantsToRegroup, save: link.checkpointRequested }),
-      () => dispatch({ kind: 'broken', rank: -1, reason: 'a leaver or a stop cannot wait for it', isPlanned: true }),
+      giveUp,
     );
     dispatch(finished === null ? { kind: 'drained' } : { kind: 'finished', finished });
+  }
+
+  function giveUp(): void {
+    // A restarted coordinator may not know of the stop, and would ask for the same step again and again.
+    if (wasStoppedBefore) return;
+    dispatch({ kind: 'broken', rank: -1, reason: 'a leaver or a stop cannot wait for the step', isPlanned: true });
   }
 
   /** Starts a task of the generation. A failed collective op or an unusable share ends the generation, and any other error the worker. */

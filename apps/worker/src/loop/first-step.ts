@@ -23,7 +23,7 @@ interface FirstStep extends Disposable {
 
 /**
  * @param isInTheWay - Tells whether a worker that holds unsaved steps is about to be killed.
- * @param giveUp - Must end the generation before it returns.
+ * @param giveUp - If it ends the generation, it must do so before it returns.
  * @param every - The cluster simulation passes its own timer.
  */
 export function watchFirstStep(isInTheWay: () => boolean, giveUp: () => void, every: Timer = realTimer): FirstStep {

@@ -48,7 +48,10 @@ export interface ControlBodies {
   };
   readonly available: FieldsWithOptional<circlet.control.Available, 'shardedHead' | 'shard'>;
   readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute' | 'offsets' | 'data'>;
-  readonly suspect: FieldsWithOptional<circlet.control.Suspect, 'lacksMemory' | 'needsPlannedSize' | 'shardTooLarge' | 'isPlanned'>;
+  readonly suspect: FieldsWithOptional<
+    circlet.control.Suspect,
+    'lacksMemory' | 'needsPlannedSize' | 'shardTooLarge' | 'isPlanned'
+  >;
   readonly leaving: Fields<circlet.control.Leaving>;
   readonly progress: FieldsWithOptional<circlet.control.Progress, 'waitedSeconds' | 'meanBatchCosine'>;
   readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice' | 'fingerprints'>;

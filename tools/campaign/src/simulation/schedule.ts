@@ -162,8 +162,8 @@ export function drawChanges(seed: number, size?: number): Schedule {
     isLaunched: false,
     minWorkers: 1,
     maxWorkers: numWorkers + random.below(3),
-    totalSteps: 60,
-    computeMs: 1_500,
+    // A leaver or a stop does not wait for a slow first step.
+    ...(seed % 2 === 0 ? { totalSteps: 30, computeMs: 5_000 } : { totalSteps: 60, computeMs: 1_500 }),
   };
   const faults = Array.from({ length: 2 + random.below(4) }, (_, index): Fault[] => {
     const atMs = cluster.buildMs + 5_000 + 15_000 * index;

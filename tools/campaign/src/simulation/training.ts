@@ -33,6 +33,7 @@ export interface SimulatedTraining {
   readonly writeMs: () => number;
   readonly readRequests: () => StepRequests;
   readonly giveUp: () => void;
+  readonly onlySaves: boolean | undefined;
   readonly onDiffer: (problem: string) => void;
 }
 
@@ -75,6 +76,7 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
     data: { totalSteps, batches: (batch: number) => Promise.resolve([batch]) } as never,
     progress,
     hasShardedHead: training.isSharded,
+    onlySaves: training.onlySaves,
     onLoaded: () => undefined,
     // No simulated disk fails.
     shareInterruption: () => Promise.resolve(false),

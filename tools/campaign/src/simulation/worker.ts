@@ -307,6 +307,7 @@ export function startWorker(
           ...{ process, trainer, group: group as Group, link, rankState: own, signal, saves, disk, readRequests },
           ...{ totalSteps, stepsPerEpoch, checkpointEvery, folder, giveUp },
           isSharded: facts.isSharded,
+          onlySaves: record.onlySaves,
           writeMs: world.writeMs,
           onDiffer: (problem) => observe.problem('equal replicas', problem),
         });

@@ -32,6 +32,7 @@ export function formatStatus(summary: RunSummary, style: Style): string {
     ['Follow it', summary.follow],
     ['Stop it', isActive ? `${commandLine('stop')} ${quotedPath(name)}` : null],
     ['Resume it', summary.resume],
+    ['', summary.resumeHow && `Run that command ${summary.resumeHow}.`],
   ];
   return [
     style.bold(`${name} ${state === 'failed' ? 'has' : 'is'} ${state}.`),

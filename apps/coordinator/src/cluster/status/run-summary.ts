@@ -58,6 +58,8 @@ export interface RunSummary extends Pick<JobStatus, 'step' | 'totalSteps' | 'los
   /** The command that follows the run's log, and the one that resumes the run. */
   readonly follow: string | null;
   readonly resume: string | null;
+  /** Says where to run `resume`, if once on this machine is not enough. */
+  readonly resumeHow: string | null;
 }
 
 type Verdict = readonly [state: RunCondition, detail: string];
@@ -96,6 +98,7 @@ export function summarize(view: RunView): RunSummary {
   const isHearsay = view.unreachable !== undefined && facts !== null;
   const saveFailure = isActive && isLive(facts) ? (status?.saveFailure ?? null) : null;
   const saving = saveFailure === null ? '' : ` Saving fails: ${saveFailure.replace(/\.$/, '')}.`;
+  const resume = canResume && checkpoint !== null ? (status?.resumeCommand ?? defaultResume()) : null;
   return {
     run,
     state,
@@ -119,7 +122,8 @@ export function summarize(view: RunView): RunSummary {
     updatedAt: status?.updatedAt ?? null,
     dashboard: isActive && isLive(facts) && !isHearsay ? (status?.dashboard ?? null) : null,
     follow: isActive || state === 'silent' ? followCommand(view) : null,
-    resume: canResume && checkpoint !== null ? resumeLine(run, status?.resumeCommand ?? defaultResume()) : null,
+    resume: resume && resumeLine(run, resume),
+    resumeHow: resume?.how ?? null,
   };
 }
 

@@ -1,0 +1,43 @@
+import { once } from 'node:events';
+import { expect, it, vi } from 'vitest';
+import { type GenerationWork, runMembership } from '../src/elastic/run-membership.ts';
+
+it.each([
+  ['ends the generation', 'during', [{ generation: 1, isPlanned: true }]],
+  ['goes on if the coordinator has asked for the step despite the stop', 'before', []],
+])('a worker that gives up a step %s', async (_what, stopMoment, suspects) => {
+  let receive: (message: object) => void = () => undefined;
+  const ended = new AbortController();
+  const link = {
+    send: vi.fn(),
+    onMembership: (listener: typeof receive) => (receive = listener),
+    onComeBack: vi.fn(),
+    ended: ended.signal,
+    stopRequested: stopMoment === 'before',
+  };
+  const abort = vi.fn();
+  const begin = (_prepare: unknown, signal: AbortSignal): GenerationWork => ({
+    form: () => Promise.resolve({} as never),
+    async train(_readRequests, giveUp) {
+      const aborted = once(signal, 'abort');
+      link.stopRequested = true;
+      giveUp();
+      await aborted;
+      throw signal.reason;
+    },
+    abort,
+    end: () => Promise.resolve(),
+  });
+  const prepareAvailable = () => Promise.resolve(null);
+  const running = runMembership({ link, begin, prepareAvailable, leave: new AbortController().signal } as never);
+  const sent = (kind: string) => link.send.mock.calls.filter(([own]) => own === kind).map(([, body]) => body as object);
+
+  receive({ kind: 'prepare', body: { generation: 1 } });
+  await expect.poll(() => sent('ready'), { timeout: 60_000 }).toHaveLength(1);
+  receive({ kind: 'commit', body: { generation: 1 } });
+  expect(sent('suspect')).toMatchObject(suspects);
+  expect(abort).toHaveBeenCalledTimes(suspects.length);
+
+  ended.abort(new Error('over'));
+  await expect(running).rejects.toThrow('over');
+});
