@@ -7,6 +7,7 @@ import { naming } from '@circlet/testing/matchers';
 import { moveRows } from '@circlet/training/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { backgroundSaves } from '../src/checkpoint/background-saves.ts';
+import { generationCheckpoints } from '../src/checkpoint/checkpoints.ts';
 import { timedRequests } from '../src/checkpoint/timed-requests.ts';
 import { ShardTooLarge } from '../src/errors.ts';
 import { type Rank, twoWorkers, useWorkers } from './support/generation.ts';
@@ -81,12 +82,18 @@ it('finishes a checkpoint in the next group if a connection breaks', async () =>
     return gradients(...args);
   };
   expect(await run.train()).toEqual(Array(2).fill(expect.any(Error)));
+  const markProgress = vi.spyOn(first.flight, 'markProgress');
+  const next = { recipe: { checkpoints: {} }, sampler: {}, saves: first.saves, ended: new AbortController().signal };
+  const waiting = generationCheckpoints(next as never).finish();
   finishWrite();
   const move = { holders: [0, 1], numShards: 2 };
   await Promise.all(
     memoryGroups(2, { generation: 9 }).map((group) => moveRows(run.ranks[group.rank]!.trainer.head!, group, move)),
   );
+  await waiting;
   expect([await first.saves!.settled(), run.checkpoints()]).toEqual([null, [[2, 2]]]);
+  // The coordinator would otherwise take the next generation's wait for a hang.
+  expect(markProgress).toHaveBeenCalled();
 });
 
 it.each([

@@ -46,6 +46,8 @@ export interface BackgroundSaves {
   isOwed(): boolean;
   /** Another worker may become the writer, and adopts this, so that no change of workers puts off the next checkpoint. */
   backlog: Backlog;
+  /** Whether training waits for a write, which may be that of an earlier generation. Only then is its progress the worker's. */
+  isAwaited: boolean;
 }
 
 /** The write of a checkpoint with a sharded head. */
@@ -119,6 +121,7 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
     onMissed(step, /* hasFailed */ true, isLast ? reason : `${reason}. ${next}`);
   };
   return {
+    isAwaited: false,
     async mayBegin(step, isRequired) {
       if (isRequired) await current?.ended;
       else if (current !== null) await within(current.ended, patienceMs, undefined);

@@ -143,12 +143,11 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
 export function generationCheckpoints(dependencies: CheckpointDependencies): Checkpoints {
   const { recipe, sampler, progress, group, ended, saves } = dependencies;
   const { isDue, isKept } = checkpointSchedule(recipe.checkpoints, sampler.stepsPerEpoch, progress);
-  let isWaiting = false;
   const waitFor = async (work: Promise<unknown>): Promise<void> => {
-    isWaiting = true;
-    await work.finally(() => (isWaiting = false));
+    saves.isAwaited = true;
+    await work.finally(() => (saves.isAwaited = false));
   };
-  const onProgress = (): void => (isWaiting ? dependencies.onProgress?.() : undefined);
+  const onProgress = (): void => (saves.isAwaited ? dependencies.onProgress?.() : undefined);
   return {
     isDue,
     save: (saveReason) => waitFor(saveCheckpoint({ ...dependencies, onProgress }, saveReason, isKept)),

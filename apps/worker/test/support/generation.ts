@@ -43,6 +43,7 @@ export interface Rank {
   readonly data: TrainingData;
   readonly metrics: ReturnType<typeof workerMetrics>;
   readonly link: { expect?: () => Promise<unknown>; urgentlyDrained?: number; stopRequested?: boolean };
+  readonly flight: ReturnType<typeof flightRecord>;
   readonly stepTiming: Record<'step' | 'flush', Mock>;
   readonly verificationSets: unknown[];
   readonly clock: { nowMs: number };
@@ -131,15 +132,17 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
   const trainer = Object.create(shared[rank]!.trainer) as Trainer;
   const { stepsPerEpoch } = data.sampler;
   trainer.startOver();
+  const clock = { nowMs: 0 };
   const self: Rank = {
     rank,
     trainer,
     data,
     metrics: workerMetrics(),
     link: {},
+    flight: flightRecord(() => clock.nowMs),
     stepTiming: { step: vi.fn(), flush: vi.fn() },
     verificationSets: [],
-    clock: { nowMs: 0 },
+    clock,
     rankState: { ...initialRankState(), hasState: true },
     memory: { features: new Map(), testScores: new Map() },
     sent: [],
@@ -161,7 +164,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
     onPhaseWanted: () => undefined,
     sendHeartbeat: () => undefined,
   }) as unknown as ControlLink;
-  const { rankState, memory, clock, verificationSets, metrics, stepTiming } = self;
+  const { rankState, memory, verificationSets, metrics, stepTiming } = self;
   const [runFolder, nowMs] = [sharedRunFolder(runDirectory), () => clock.nowMs];
   const events = checkpointEvents(link, metrics);
   const saves = checkpointSaves({
@@ -182,7 +185,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
       metrics,
     },
     welcome: { numShards: 4, runDirectory },
-    observers: { metrics, timeline: null, flight: flightRecord(nowMs), stepTiming },
+    observers: { metrics, timeline: null, flight: self.flight, stepTiming },
     ...{ trainer, link, rankState, memory, saves, runFolder },
   } as unknown as GenerationOptions;
   const train = async (
