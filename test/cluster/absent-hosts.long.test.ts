@@ -18,7 +18,7 @@ it('trains on a shared disk without the coordinator’s host, after a shutdown a
   const { a, b } = nodes;
   const ssh = await startSshd(place, nodes);
   const losses = '[{ kind: class-circle, gamma: 32, margin: 0.25 }]';
-  const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: ENDLESS, losses, more: 'head: { sharded: true }' });
+  const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: 25, losses, more: 'head: { sharded: true }' });
   const flags = [`--recipe=${recipe}`, '--run-dir=shared', '--log-format=json', '--skip-embeddings', '--threads=1'];
   const launcher = a.start(['circlet', 'launch', ...flags, '--hosts=hosta,hostb', '--worker-wait=2', '--min-dwell=0']);
   const trainsWith = async (workers: number): Promise<void> => {
@@ -34,6 +34,8 @@ it('trains on a shared disk without the coordinator’s host, after a shutdown a
   await untilStatus(shellOn(a), 'shared', 'training', ({ detail }) => detail.includes('1 of the run’s 2 workers'));
   await ssh.boot(a);
   await trainsWith(2);
+  // A join writes no checkpoint, so only a periodic one outlasts the power loss.
+  await launcher.logged({ event: 'checkpoint saved' });
 
   const loggedIn = b.processes(/./).filter(({ pid }) => environmentOf(pid).includes('TEST_SSH_LOGIN'));
   [...b.processes(/^\S*sshd\b/), ...loggedIn].forEach(({ pid }) => kill(pid));
