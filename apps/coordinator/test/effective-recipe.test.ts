@@ -125,6 +125,15 @@ describe('resumePoint', () => {
     );
   });
 
+  it.each([
+    ['link', (path: string) => symlinkSync('one', path)],
+    ['file', (path: string) => writeFileSync(path, 'one\n')],
+  ])('finds the latest checkpoint of the latest run, which a %s names', (_kind, create) => {
+    create(join(runs, 'latest'));
+    writeFileSync(join(runs, 'one/checkpoints/latest'), 'step-000004\n');
+    expect(resumePoint('latest/checkpoints/latest', runs).checkpoint).toBe(join(runs, 'one/checkpoints/step-000004'));
+  });
+
   it.each(['{"workers": 1e300, "shards": -1}', '{"workers": "3"}', 'null', '{'])(
     'ignores invalid counts in %s',
     (text) => {

@@ -35,7 +35,7 @@ export interface ResumePoint {
  * @throws UsageError if there is no checkpoint
  */
 export function resumePoint(text: string, runs: string): ResumePoint {
-  for (const path of [resolve(text), resolve(runs, text)].map(followPointer).map(followLatest)) {
+  for (const path of [resolve(text), resolve(runs, text)].map(followLatest).map(followPointer)) {
     const isCheckpoint = pathExists(join(path, 'state.json'));
     const folder = isCheckpoint ? dirname(dirname(path)) : path;
     if (existsSync(join(folder, 'recipe.yaml')) && (isCheckpoint || holdsCheckpoints(join(folder, 'checkpoints')))) {
