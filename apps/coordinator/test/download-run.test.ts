@@ -1,0 +1,23 @@
+import { startMockS3 } from '@circlet/testing/mock-s3';
+import { expect, it, vi } from 'vitest';
+import { MANIFEST, TENSOR_FILES } from '../src/cluster/storage/bucket-layout.ts';
+import * as checkpoints from '../src/cluster/storage/download-checkpoints.ts';
+import { withLocalRuns } from '../src/cluster/storage/download-run.ts';
+
+it.each([
+  ['', false],
+  ['/checkpoints/step-000001', true],
+  ['/checkpoints/step-000002', false],
+])('tells a resume from s3://runs/parent%s whether there is a later complete checkpoint', async (end, hasLaterStep) => {
+  using s3 = await startMockS3();
+  using _download = vi.spyOn(checkpoints, 'downloadCheckpoints').mockResolvedValue();
+  const filesOf = (step: number) => [...TENSOR_FILES, MANIFEST].map((file) => `checkpoints/step-00000${step}/${file}`);
+  const names = ['recipe.yaml', ...filesOf(1), ...filesOf(2), filesOf(3)[0]];
+  const contents = names.map((name) => `<Contents><Key>parent/${name}</Key></Contents>`);
+  // The store cannot list its objects, so the listing is stored as the bucket's own path.
+  s3.objects.set('/runs/', `<ListBucketResult>${contents.join('')}</ListBucketResult>`);
+  s3.objects.set('/runs/parent/recipe.yaml', 'name: parent');
+  const url = 's3://runs/parent';
+  const { resumedBucket } = await withLocalRuns({ runs: s3.folder, resume: url + end }, vi.fn());
+  expect(resumedBucket).toEqual({ url, hasLaterStep });
+});
