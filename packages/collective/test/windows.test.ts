@@ -1,11 +1,13 @@
-import { createServer } from 'node:net';
+import { connect, createServer, type Socket } from 'node:net';
 import { once } from 'node:events';
 import { failure } from '@circlet/testing/matchers';
-import { expect, it, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { bindLanes, connectGroup, type Group, memoryGroups } from '../src/index.ts';
 import { directPeers, oneHost } from '../src/topology.ts';
 import { createWindows, MAX_WINDOW_VALUES, windowsOf } from '../src/windows.ts';
 import { memoryTransports } from '../src/memory-transport.ts';
+import * as frameMemory from '../src/zeromq/frame-memory.ts';
+import * as pushLanes from '../src/zeromq/push-lane.ts';
 import { zeromqTransport } from '../src/zeromq/transport.ts';
 import { connected, onAllRanks } from './support/groups.ts';
 
@@ -77,6 +79,64 @@ it('keeps few connections open on a rank that visits 63 others in turn', async (
   }
 });
 
+it('hangs up on no rank that still owes an answer, or that has asked for something itself', async () => {
+  const [own, ...others] = memoryTransports(20);
+  const hangUp = vi.fn();
+  const windows = createWindows({ ...own!, hangUp }, 1);
+  windows.expose('array', { read: () => undefined });
+  // Rank 1 never answers.
+  void windows.get(1, 'array', 0, 1);
+  for (const other of others.slice(1)) {
+    const theirs = createWindows(other, 1);
+    theirs.expose('array', { read: () => undefined });
+    if (other.rank === 2) await theirs.get(0, 'array', 0, 1);
+    await windows.get(other.rank, 'array', 0, 1);
+  }
+  expect(Math.min(...hangUp.mock.calls.flat())).toBe(3);
+});
+
+it('frees the socket, the send buffers and the timer of each connection that it has opened on demand', async () => {
+  const bound = await Promise.all(
+    [0, 1, 2, 3].map(() => bindLanes({ security: { mode: 'encrypted', onStranger: expect.unreachable } })),
+  );
+  const values = new Float32Array(MAX_WINDOW_VALUES);
+  const [{ sendBuffers }, { pushLane }, pools, open] = [{ ...frameMemory }, { ...pushLanes }, new Set(), new Set()];
+  using _buffers = vi.spyOn(frameMemory, 'sendBuffers').mockImplementation(() => {
+    const next = sendBuffers();
+    return (bytes) => (bytes === values.byteLength && pools.add(next), next(bytes));
+  });
+  const options = {
+    job: 'job',
+    generation: 1,
+    endpoints: bound.map(({ endpoints }) => endpoints),
+    connectTimeoutMs: 60_000,
+  };
+  const transports = await Promise.all(
+    bound.map((lanes, rank) => zeromqTransport(lanes, { ...options, rank, peers: directPeers(oneHost(4), rank) })),
+  );
+  using _lanes = vi.spyOn(pushLanes, 'pushLane').mockImplementation((laneOptions) => {
+    const lane = pushLane(laneOptions);
+    open.add(lane);
+    return { ...lane, [Symbol.dispose]: () => (open.delete(lane), lane[Symbol.dispose]()) };
+  });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const [first, , , last] = transports.map((transport) => createWindows(transport, 1));
+  last!.expose('array', { write: () => undefined });
+  for (let turn = 0; turn < 3; turn++) {
+    await first!.put(3, 'array', 0, values);
+    transports[0]!.hangUp(3);
+  }
+  vi.advanceTimersByTime(options.connectTimeoutMs);
+  vi.useRealTimers();
+  // Only rank 3's connection for its answers is left.
+  expect([open.size, first!.signal.reason]).toEqual([1, undefined]);
+  // A Node that does not export its OpenSSL uses no send buffers.
+  expect([0, 3]).toContain(pools.size);
+  for (const transport of transports) await transport[Symbol.asyncDispose]();
+  expect(open.size).toBe(0);
+});
+
 it.each(['authenticated', 'encrypted'] as const)(
   'connects again after it has hung up, in the mode %s',
   async (mode) => {
@@ -96,16 +156,18 @@ it.each(['authenticated', 'encrypted'] as const)(
   },
 );
 
-it('fails the group, and names the rank, if that accepts no connection', async () => {
-  const silent = createServer().listen(0, '127.0.0.1');
-  await once(silent, 'listening');
+const CONNECT_TIMEOUT_MS = 60_000;
+
+/** Connects four ranks in a ring. Rank 0 reaches the windows of rank 3 through a server, which gets each socket and that rank's port. */
+async function throughServer(onConnection: (socket: Socket, port: number) => void): Promise<Group[]> {
   const bound = await Promise.all([0, 1, 2, 3].map(() => bindLanes({ host: '127.0.0.1', sharedMemory: false })));
   const endpoints = bound.map((lanes) => lanes.endpoints);
-  const blocked = endpoints.with(
+  const server = createServer((socket) => onConnection(socket, Number(new URL(endpoints[3]![2]!).port)));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const diverted = endpoints.with(
     3,
-    endpoints[3]!.with(2, `tcp://127.0.0.1:${(silent.address() as { port: number }).port}`),
+    endpoints[3]!.with(2, `tcp://127.0.0.1:${(server.address() as { port: number }).port}`),
   );
-  const timeouts = { connectTimeoutMs: 60_000 };
   const groups = await Promise.all(
     bound.map((lanes, rank) =>
       connectGroup(lanes, {
@@ -113,16 +175,38 @@ it('fails the group, and names the rank, if that accepts no connection', async (
         generation: 1,
         rank,
         algorithm: 'ring',
-        endpoints: rank === 0 ? blocked : endpoints,
-        ...timeouts,
+        endpoints: rank === 0 ? diverted : endpoints,
+        connectTimeoutMs: CONNECT_TIMEOUT_MS,
       }),
     ),
   );
+  onTestFinished(async () => {
+    await Promise.all(groups.map((group) => group[Symbol.asyncDispose]()));
+    server.close();
+  });
+  return groups;
+}
+
+it('fails the group, and names the rank, if that accepts no connection', async () => {
+  const groups = await throughServer(() => undefined);
   vi.useFakeTimers({ toFake: ['setTimeout'] });
   const reading = windowsOf(groups[0]!).get(3, 'array', 0, 1);
-  vi.advanceTimersByTime(timeouts.connectTimeoutMs);
+  vi.advanceTimersByTime(CONNECT_TIMEOUT_MS);
   vi.useRealTimers();
   await expect(reading).rejects.toMatchObject({ code: 'CIRCLET_COLLECTIVE_CONNECT', peer: 3 });
-  await Promise.all(groups.map((group) => group[Symbol.asyncDispose]()));
-  silent.close();
+});
+
+it('fails the group, and names the rank, if only the connection to its windows breaks', async () => {
+  const sockets: Socket[] = [];
+  const groups = await throughServer((socket, port) => {
+    const onward = connect(port, '127.0.0.1');
+    sockets.push(...[socket, onward].map((end) => end.on('error', () => undefined)));
+    socket.pipe(onward).pipe(socket);
+  });
+  exposeArray(groups[3]!, 1);
+  await windowsOf(groups[0]!).get(3, 'array', 0, 1);
+  for (const socket of sockets) socket.destroy();
+  await expect
+    .poll(() => windowsOf(groups[0]!).signal.reason as unknown)
+    .toMatchObject({ code: 'CIRCLET_COLLECTIVE_PEER_LOST', peer: 3 });
 });
