@@ -1,5 +1,5 @@
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { checkpointFolder, checkpointName, readCheckpointState, writeCheckpoint } from '@circlet/checkpoint';
 import { applyOverrides, formatRecipe, type OverrideValue, parseRecipe, type Recipe } from '@circlet/recipe';
 import { temporaryFolder } from '@circlet/testing/folders';
@@ -30,6 +30,14 @@ const data = { validation: null, test, content: 'bytes' };
 const FAULTS = {
   deleted: (path: string) => rmSync(path, { recursive: true }),
   damaged: (path: string) => writeFileSync(join(path, 'model.safetensors'), 'damaged'),
+  async retrained(path: string) {
+    await writeCheckpoint(dirname(path), {
+      ...(await readCheckpointState(path)),
+      metadata: { progress: {} },
+      model: new Map(),
+      optimizer: new Map(),
+    });
+  },
   // Even root cannot open a link to itself.
   unreadable(path: string) {
     rmSync(join(path, 'state.json'));
@@ -47,6 +55,7 @@ interface Situation {
   readonly wasHashed?: boolean;
   /** What has happened to the best checkpoint. */
   readonly fault?: keyof typeof FAULTS;
+  readonly isRunning?: boolean;
 }
 
 async function resume({
@@ -56,6 +65,7 @@ async function resume({
   hasFingerprint,
   wasHashed = true,
   fault,
+  isRunning = false,
 }: Situation) {
   await using folder = await temporaryFolder();
   const checkpoints = checkpointFolder(folder.path);
@@ -81,11 +91,12 @@ async function resume({
     });
   await save(2, FIRST);
   const state = await readCheckpointState((await save(4, applyOverrides(FIRST, second))).path);
-  if (fault !== undefined) FAULTS[fault](join(checkpoints, checkpointName(2)));
+  if (fault !== undefined) await FAULTS[fault](join(checkpoints, checkpointName(2)));
   const logged: string[] = [];
   const context = {
     recipe: applyOverrides(FIRST, { ...second, ...third }),
     data: { ...data, content },
+    isRunning,
     runFolder: sharedRunFolder(folder.path),
     log: (level: string, text: string) => void logged.push(`${level}: ${text}`),
     signal: new AbortController().signal,
@@ -116,6 +127,9 @@ it.each<[Omit<Situation, 'hasFingerprint'>, object]>([
   [{ second: { seed: 3 }, third: { seed: 1 } }, KEPT],
   [{ fault: 'deleted' }, { ...dropped('warn', 'step 2'), sparedSteps: [2] }],
   [{ fault: 'damaged' }, { ...dropped('warn', 'step 2'), sparedSteps: [2] }],
+  [{ fault: 'retrained' }, { ...dropped('warn', 'step 2'), sparedSteps: [2] }],
+  // A job that has trained does not read the weights of its best checkpoint again.
+  [{ fault: 'damaged', isRunning: true }, KEPT],
   [{ fault: 'unreadable' }, { ...KEPT, logged: [naming('warn', 'step 2', 'ELOOP')] }],
   [{ fault: 'deleted', third: { 'validation.bestCheckpoint': false } }, KEPT],
 ])('treats a best score with or without a fingerprint alike after %j', async (situation, expected) => {

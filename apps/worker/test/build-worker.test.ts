@@ -1,16 +1,17 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { formatRecipe, parseRecipe } from '@circlet/recipe';
+import { applyOverrides, formatRecipe, parseRecipe, type Recipe } from '@circlet/recipe';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { naming } from '@circlet/testing/matchers';
 import { testRuntime } from '@circlet/testing/runtime';
-import { expect, it, vi } from 'vitest';
+import type { Trainer } from '@circlet/training';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { buildWorker } from '../src/build-worker.ts';
 import { CpuMemory } from '../src/cpu-memory.ts';
 import { ShareTooLarge, ShareUnsupported } from '../src/errors.ts';
 import * as peakFlops from '../src/telemetry/peak-flops.ts';
 
-// No trainer is built, so the head may be large.
+// No trainer is built for this recipe, so the head may be large.
 const RECIPE = parseRecipe(`
 name: wide
 model: { backbone: iresnet, inputShape: [16, 16, 1], embeddingDimension: 65536 }
@@ -22,28 +23,45 @@ precision: fp32
 epochs: 1
 `);
 
-it("shards a large head, and checks a CPU worker's larger share against its part of the host", async () => {
-  await using folder = await temporaryFolder();
-  for (let at = 0; at < 256; at++) {
+async function build(recipe: Recipe, numClasses: number) {
+  const folder = await temporaryFolder();
+  onTestFinished(() => folder[Symbol.asyncDispose]());
+  for (let at = 0; at < numClasses; at++) {
     mkdirSync(join(folder.path, `c${at}`));
     writeFileSync(join(folder.path, `c${at}`, '1.pgm'), 'P5\n1 1\n255\nA');
   }
   testRuntime();
   using _flops = vi.spyOn(peakFlops, 'measurePeakFlops').mockResolvedValue(1);
-  using enter = vi.spyOn(CpuMemory.prototype, 'enter');
   const welcome = {
     rank: 1,
     worldSize: 3,
     numShards: 3,
     isHeadOpen: true,
     runDirectory: folder.path,
-    recipe: formatRecipe(RECIPE),
+    recipe: formatRecipe(recipe),
   };
-  await using worker = await buildWorker(
+  return await buildWorker(
     { threads: 1, data: folder.path, metrics: { host: '127.0.0.1', port: 0, token: null, tls: null } },
     welcome as never,
     { setPhase: vi.fn(), setProgress: vi.fn() } as never,
   );
+}
+
+it('draws no weights for a sharded head, and builds the trainer of a new shard with the rows that it is given', async () => {
+  const model = { 'model.depth': 10, 'model.width': 0.0625, 'model.embeddingDimension': 4 };
+  await using worker = await build(applyOverrides(RECIPE, { ...model, 'head.sharded': true, 'batch.global': 6 }), 6);
+  const rowsOf = async (trainer: Trainer) => [...(await trainer.snapshot()).tensors.get('head.weight')!.values];
+  const first = await worker.trainerAt({ rank: 1, size: 3 });
+  expect((await first.snapshot('replicated')).tensors.get('conv1.weight')!.values.some(Boolean)).toBe(false);
+  const [place, values] = [{ rank: 0, size: 2 }, Array.from({ length: 12 }, (_, at) => at)];
+  using shard = first.head!.allocate(place);
+  shard.buffers.get('head.weight')!.write(0, Float32Array.from(values));
+  expect(await rowsOf(await worker.trainerAt(place, /* skipInit */ true, shard.buffers))).toEqual(values);
+});
+
+it("shards a large head, and checks a CPU worker's larger share against its part of the host", async () => {
+  using enter = vi.spyOn(CpuMemory.prototype, 'enter');
+  await using worker = await build(RECIPE, 256);
   expect([worker.recipe.head.sharded, worker.notes]).toEqual([true, [naming('The head is sharded')]]);
 
   worker.setShares({ globalBatch: 96, plannedWorkers: 3, tooLarge: 0 });

@@ -120,6 +120,11 @@ describe("the worker's membership state machine", () => {
     expect(effects.slice(-5)).toEqual(['send leaving', 'askToRegroup', 'closeGroup', 'reportAvailable 1', 'exit']);
   });
 
+  it('reports itself available once it has handed over its rows, without training', () => {
+    const { effects } = told([{ kind: 'built' }, record(1), { kind: 'handedOver' }, { kind: 'groupClosed' }]);
+    expect(effects.slice(-3)).toEqual(['form', 'closeGroup', 'reportAvailable 1']);
+  });
+
   it('never reports itself available twice for a generation, and never returns to an earlier one', () => {
     const generation = fc.nat(4);
     const events: fc.Arbitrary<MembershipEvent> = fc.oneof(

@@ -6,6 +6,7 @@ import { expect, it } from 'vitest';
 import { defineLoss } from '../../src/objective/define-loss.ts';
 import { cluster, largestDifference } from '../support/cluster.ts';
 import { pluginRecipe } from '../support/plugin-recipe.ts';
+import { trainerOf, valuesOf } from '../support/tiny-trainer.ts';
 
 const LOSSES = (['pair', 'class'] as const).map((level) =>
   defineLoss({
@@ -36,4 +37,10 @@ it('trains them as the whole batch does, with gradient caching and with kept act
   }
   for (const keys of [{}, { 'batch.keepActivations': true }])
     expect(largestDifference(expected, await stateWith(2, 4, keys))).toBeLessThan(1e-3);
+});
+
+it('gives them their initial values even with skipInit, because a checkpoint may lack them', async () => {
+  const recipe = await pluginRecipe(LOSSES, { losses: LOSSES.map(({ name }) => ({ kind: name })) });
+  await using trainer = trainerOf(recipe, { skipInit: true });
+  expect([...valuesOf(await trainer.snapshot(), 'loss/0.gain')]).toEqual([0.5]);
 });

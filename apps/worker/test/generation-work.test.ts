@@ -1,0 +1,125 @@
+// Follows the coordinator's `prepare` through a single worker's generation. Its trainer is real, and traces no graph.
+import { join } from 'node:path';
+import { bindLanes } from '@circlet/collective';
+import type { ControlBodies } from '@circlet/protocol';
+import { IMAGE_CHECK_PHASE } from '@circlet/protocol/internal';
+import { applyOverrides, formatRecipe, parseRecipe } from '@circlet/recipe';
+import { tensorflowEngine } from '@circlet/tensorflow';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { testRuntime } from '@circlet/testing/runtime';
+import { createTrainer, saveCheckpoint, type Trainer } from '@circlet/training';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import * as bestScore from '../src/checkpoint/best-score.ts';
+import { generationWork, type Participant } from '../src/elastic/generation-work.ts';
+import { initialRankState, trainingPosition } from '../src/elastic/rank-state.ts';
+import { encodeProgress, initialProgress } from '../src/loop/progress.ts';
+import * as training from '../src/loop/train-generation.ts';
+import { flightRecord } from '../src/telemetry/flight-record.ts';
+import { workerMetrics } from '../src/telemetry/metrics.ts';
+import { LINEAR, WEIGHT } from './support/linear-network.ts';
+import { sharedRunFolder } from './support/run-folder.ts';
+
+const RECIPE = parseRecipe(`
+name: linear
+model: { backbone: iresnet, inputShape: [16, 16, 1], embeddingDimension: 8 }
+losses: [{ kind: class-circle, gamma: 16, margin: 0.25 }]
+batch: { global: 8 }
+optimizer: { kind: sgd, learningRate: 0.05 }
+precision: fp32
+epochs: 1
+`);
+
+async function newWorker(isSharded = true) {
+  const folder = await temporaryFolder();
+  onTestFinished(() => folder[Symbol.asyncDispose]());
+  const [recipe, engine] = [applyOverrides(RECIPE, { 'head.sharded': isSharded }), tensorflowEngine(testRuntime())];
+  const blank = createTrainer({
+    ...{ engine, recipe, network: LINEAR, group: null, skipInit: true },
+    ...{ numShards: 1, numClasses: 4, totalSteps: 9, stepsPerEpoch: 9 },
+  });
+  onTestFinished(() => blank[Symbol.asyncDispose]());
+  const trainer = Object.create(blank, { planHash: { value: '' } }) as Trainer;
+  const data = {
+    ...{ fingerprint: 'classes', warnings: [], sampler: { notes: [], stepsPerEpoch: 9 }, mustBeThatOf: vi.fn() },
+    split: { train: { classes: [], items: [], notes: [], caveats: [] } },
+    hashContent: vi.fn(
+      ({ onShare }: { onShare(share: number): void }) => (onShare(0), Promise.resolve({ isSame: true })),
+    ),
+  };
+  const worker = {
+    ...{ recipe, data, engine, metrics: workerMetrics(), compute: {}, metricsServer: {}, notes: [], arithmetic: [] },
+    ...{ setShares: vi.fn(), setClock: vi.fn(), checkShare: vi.fn(), trainerAt: vi.fn(() => Promise.resolve(trainer)) },
+  };
+  const link = { setPhase: vi.fn(), setProgress: vi.fn(), sendHeartbeat: vi.fn(), peerTimeoutMs: 60_000 };
+  const self = {
+    ...{ worker, link, trainer, log: vi.fn(), timeline: null, flight: flightRecord(() => 0) },
+    welcome: { job: 'job', rank: 0, recipe: formatRecipe(recipe) },
+    rankState: initialRankState(),
+    runFolder: sharedRunFolder(folder.path),
+    saves: { settled: () => Promise.resolve(null) },
+    allReduceTest: { run: vi.fn() },
+  };
+  async function form(orders: Partial<ControlBodies['prepare']> = {}) {
+    const lanes = await bindLanes({ sharedMemory: false });
+    const members = [{ rank: 0, host: 'here', pid: 1, endpoints: lanes.endpoints }];
+    const start = { step: 0, batches: 0, source: -1, receivers: [], resumePath: '' };
+    const prepare = { generation: 1, rank: 0, members, ...start, ...orders };
+    const work = generationWork(self as unknown as Participant, lanes, prepare, new AbortController().signal);
+    onTestFinished(() => work.end(/* keepsGroup */ false));
+    await work.form();
+    return work;
+  }
+  const phases = () => link.setPhase.mock.calls.map(([, phase]) => phase as string);
+  return { ...self, form, phases, checkpoints: join(folder.path, 'checkpoints') };
+}
+
+it.each([
+  ['has a sharded head', true, ''],
+  ['has expected a checkpoint', false, 'gone'],
+])(
+  'draws the initial weights of a worker that %s, and tells the coordinator first',
+  async (_what, isSharded, resumePath) => {
+    const { form, trainer, link, worker, rankState } = await newWorker(isSharded);
+    await form({ resumePath });
+    expect((await trainer.snapshot()).tensors.get(WEIGHT)!.values.some(Boolean)).toBe(true);
+    expect(link.sendHeartbeat).toHaveBeenCalled();
+    expect(worker.trainerAt).toHaveBeenCalledWith({ rank: 0, size: 1 }, /* skipInit */ resumePath !== '');
+    expect(trainingPosition(rankState, trainer).shard).toEqual(isSharded ? { rank: 0, size: 1 } : undefined);
+  },
+);
+
+it.each([undefined, { hash: 'h' }])(
+  'restores a checkpoint and its clock, in a job whose checked data is %o',
+  async (data) => {
+    const { form, trainer, worker, phases, checkpoints } = await newWorker();
+    await trainer.restore({ ...(await trainer.snapshot()), step: 2 });
+    const metadata = { progress: encodeProgress({ ...initialProgress(), position: 2 }) };
+    // Two steps with twice the batch count as four of this job's.
+    const recipe = formatRecipe(applyOverrides(worker.recipe, { 'batch.global': 16 }));
+    await saveCheckpoint(trainer, null, checkpoints, { epoch: 4 / 9, recipe, sampler: {}, random: null, metadata });
+    using resumedBest = vi.spyOn(bestScore, 'resumedBest');
+    await form({ data: data as never });
+    expect(phases()).toContain('restoring');
+    expect(worker.setClock).toHaveBeenCalledWith(expect.objectContaining({ stepOffset: 2 }));
+    expect(resumedBest.mock.lastCall![0].isRunning).toBe(data !== undefined);
+  },
+);
+
+it('announces the check of its images, and takes no state if they differ', async () => {
+  const { form, worker, rankState, phases } = await newWorker();
+  await form();
+  expect(phases()).toContain(IMAGE_CHECK_PHASE);
+  worker.data.hashContent.mockResolvedValue({ isSame: false });
+  await form();
+  expect(rankState.hasState).toBe(false);
+});
+
+it("checks no images only to save, and gives the training loop the coordinator's orders", async () => {
+  const { form, worker } = await newWorker();
+  using trainGeneration = vi.spyOn(training, 'trainGeneration').mockResolvedValue(null);
+  const head = { onlySaves: true, hasLargerShards: true };
+  const [shares, readRequests, giveUp] = [{ globalBatch: 8, plannedWorkers: 1, tooLarge: 0 }, vi.fn(), vi.fn()];
+  await (await form({ ...head, shares })).train(readRequests, giveUp);
+  expect(worker.data.hashContent).not.toHaveBeenCalled();
+  expect(trainGeneration).toHaveBeenCalledWith(expect.objectContaining({ head, shares, readRequests, giveUp }));
+});
