@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { type Group, memoryGroups } from '@circlet/collective';
 import { failure, naming } from '@circlet/testing/matchers';
 import { beginCheckpoint, saveCheckpoint } from '@circlet/training';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { assertSameArithmetic, restoreAll, restoreNewest } from '../src/checkpoint/restore.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
@@ -102,6 +102,21 @@ describe('restoreNewest', () => {
       step: 4,
       told: [naming(/^note: /, at(4))],
     });
+  });
+
+  it('deletes the copy of a checkpoint that it has downloaded', async () => {
+    const [remove, { signal }] = [vi.fn(), new AbortController()];
+    const runFolder = {
+      checkpointToResume: () => Promise.resolve({ path: at(4), [Symbol.asyncDispose]: remove }),
+    } as never;
+    await restoreNewest(fakeTrainer(), group, {
+      runFolder,
+      signal,
+      log: vi.fn(),
+      onFound: vi.fn(),
+      onProgress: vi.fn(),
+    });
+    expect(remove).toHaveBeenCalledOnce();
   });
 
   it('skips a corrupt checkpoint with a warning and restores an older one', async () => {

@@ -81,7 +81,7 @@ it('keeps few connections open on a rank that visits 63 others in turn', async (
 
 it('hangs up on no rank that still owes an answer, or that has asked for something itself', async () => {
   const [own, ...others] = memoryTransports(20);
-  const hangUp = vi.fn();
+  const hangUp = vi.fn<(peer: number) => void>();
   const windows = createWindows({ ...own!, hangUp }, 1);
   windows.expose('array', { read: () => undefined });
   // Rank 1 never answers.
