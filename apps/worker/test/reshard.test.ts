@@ -214,6 +214,18 @@ it.each([
   expect(shardsOf(members)).toEqual(inOrder(members));
 });
 
+it.each([
+  ['finishes', 'all its copies are there', (holders: Worker[]) => [...holders, newWorker()]],
+  ['ends', 'a copy is gone', (holders: Worker[]) => [holders[0]!, newWorker()]],
+  ['ends', 'another worker is the writer', (holders: Worker[]) => holders.toReversed()],
+])('%s an interrupted checkpoint before a restore, if %s', async (outcome, _when, next) => {
+  const { holders, written } = await withInterruptedCheckpoint(1);
+  const members = next(holders);
+  for (const { worker } of members) worker.trainerAt = () => Promise.reject(new Error('the restore begins'));
+  await form(members, []);
+  expect(await written.then(Boolean, () => false)).toBe(outcome === 'finishes');
+});
+
 it('ends an interrupted checkpoint that is dropped, or whose shards are lost, and frees its copies', async () => {
   const periodic = await withInterruptedCheckpoint(1, /* isIrreplaceable */ false);
   const cancel = vi.spyOn(periodic.writing, 'abort');
@@ -236,13 +248,13 @@ it('gives no rows to a newcomer with other classes, and takes none from an outda
   expect(shardsOf([holder, outdated])).toEqual([{ rank: 0, size: 1 }, undefined]);
 });
 
-it('checks no images while a leaver hands over', async () => {
+it('checks neither the images nor the all-reduce while a leaver hands over', async () => {
   const [leaver, successor] = [await firstWorker(), newWorker()];
-  const hashContent = vi.spyOn(successor.worker.data, 'hashContent');
+  const checks = [vi.spyOn(successor.worker.data, 'hashContent'), vi.spyOn(successor.allReduceTest, 'run')];
   await form([successor], [leaver]);
-  expect(hashContent).not.toHaveBeenCalled();
+  for (const check of checks) expect(check).not.toHaveBeenCalled();
   await form([successor], [successor]);
-  expect(hashContent).toHaveBeenCalledOnce();
+  for (const check of checks) expect(check).toHaveBeenCalledOnce();
 });
 
 it('lends its reserved memory to one copy at a time, and frees it for a new shard', async () => {

@@ -174,7 +174,8 @@ it('names a permanent checkpoint that a broken connection has ended, and owes an
   const [clock, onMissed, failure] = [{ nowMs: 0 }, vi.fn(), new Error('the connection to rank 1 was lost')];
   const saves = backgroundSaves({ nowMs: () => clock.nowMs, patienceMs: 0, onSaved: vi.fn(), onMissed });
   const rows = { ended: Promise.resolve(), failure, fraction: 0 };
-  saves.begin(40, Promise.reject(failure), false, rows.ended, { rows, isIrreplaceable: true, cancel: vi.fn() });
+  const written = Promise.reject(new Error('cannot write to the folder'));
+  saves.begin(40, written, false, rows.ended, { rows, isIrreplaceable: true, cancel: vi.fn() });
   await saves.settled();
   expect(onMissed).toHaveBeenCalledWith(40, true, expect.stringMatching(/step 40, which was to be kept.*rank 1/));
   clock.nowMs = 5_000;

@@ -115,7 +115,7 @@ export function backgroundSaves(dependencies: BackgroundSavesDependencies): Back
     if (sharded?.rows.failure != null) {
       isOwed = true;
       const kind = sharded.isIrreplaceable ? ', which was to be kept,' : '';
-      reason = `the checkpoint of step ${step}${kind} did not get all class weights: ${reason}`;
+      reason = `the checkpoint of step ${step}${kind} did not get all class weights: ${sharded.rows.failure.message}`;
       next = `The next workers save their own step, ${retryMs / 1000} s from now at the earliest`;
     }
     onMissed(step, /* hasFailed */ true, isLast ? reason : `${reason}. ${next}`);

@@ -8,7 +8,6 @@ import { IMAGE_CHECK_PHASE } from '@circlet/protocol/internal';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { dividesAnew } from '@circlet/recipe/internal';
 import { type AllReduceCheck, broadcastJson, type Trainer } from '@circlet/training';
-import { abandonGathering } from '@circlet/training/internal';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { adoptCheckpoints, resumedBest } from '../checkpoint/best-score.ts';
@@ -32,7 +31,7 @@ import { formGroup } from './generation.ts';
 import { initializeWeights } from './initial-weights.ts';
 import { dropShard, type RankState, syncRankState } from './rank-state.ts';
 import { type ReplicaCheck, replicaCheck, replicaEvidence } from './replica-check.ts';
-import { hasSameData, reshard } from './reshard.ts';
+import { finishInterruptedCheckpoint, hasSameData, reshard } from './reshard.ts';
 
 /** What a worker keeps from one generation to the next. */
 export interface Participant {
@@ -85,10 +84,7 @@ export function generationWork(
     async form() {
       const { rank, holders = [], donors = [] } = prepare;
       // A worker that is not named as a holder has no rows that count, whatever it had before.
-      if (recipe.head.sharded && !holders.includes(rank)) {
-        dropShard(self.rankState);
-        abandonGathering(self.trainer.head);
-      }
+      if (recipe.head.sharded && !holders.includes(rank)) dropShard(self.rankState);
       link.setPhase(self.trainer.step, 'forming the group');
       metrics.setRank(rank, prepare.generation);
       group = await formGroup(
@@ -100,14 +96,14 @@ export function generationWork(
         signal,
         link.peerTimeoutMs,
       );
-      await self.allReduceTest.run(group, signal);
       const onShare = (share: number): void => {
         link.setPhase(self.trainer.step, IMAGE_CHECK_PHASE);
         link.setProgress(share);
       };
       const warn = (text: string): void => self.log('warn', text);
-      // A leaver or a stop must not wait for a newcomer's images, so only a generation that will train checks them.
+      // A leaver or a stop must not wait for a newcomer's images, or for the threads in which abandoned steps still compile.
       const willTrain = donors.length === 0 && prepare.onlySaves !== true;
+      if (willTrain) await self.allReduceTest.run(group, signal);
       const check = willTrain ? await data.hashContent({ group, checked: prepare.data, signal, onShare, warn }) : null;
       const generation = { prepare, group, signal };
       // The coordinator refuses the workers of a differing copy, so this generation will not train.
@@ -133,7 +129,10 @@ async function synchronizeState(self: Participant, generation: Generation): Prom
   // The trainers of a sharded head's holders must stay as they are until their rows have moved.
   const movesRows = holders.length > 0;
   worker.setShares(prepare.shares);
-  if (!movesRows) await takePlace(self, generation);
+  if (!movesRows) {
+    await finishInterruptedCheckpoint(self, group, signal);
+    await takePlace(self, generation);
+  }
 
   if (prepare.receivers.length > 0) {
     const isReceiver = prepare.receivers.includes(rank);

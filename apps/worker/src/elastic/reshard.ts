@@ -4,7 +4,7 @@ import type { Group } from '@circlet/collective';
 import { unlessAborted } from '@circlet/common/internal/waiting';
 import type { ControlBodies } from '@circlet/protocol';
 import { broadcastJson, type Trainer } from '@circlet/training';
-import { moveRows } from '@circlet/training/internal';
+import { continueGathering, moveRows } from '@circlet/training/internal';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { dropShard, type RankState } from './rank-state.ts';
@@ -24,6 +24,15 @@ export async function hasSameData(group: Group, fingerprint: string): Promise<bo
   const own = new Int32Array(new Uint8Array(createHash('sha256').update(fingerprint).digest()).buffer, 0, 1);
   const all = await group.allGather(own, new Array<number>(group.size).fill(1), { name: 'data fingerprints' });
   return all.every((hash) => hash === own[0]);
+}
+
+/** The ranks' shards may be a step apart after a broken connection, and their copies still complete the checkpoint to restore. */
+export async function finishInterruptedCheckpoint(
+  { trainer: { head } }: ShardHolder,
+  group: Group,
+  signal: AbortSignal,
+): Promise<void> {
+  if (head !== undefined) await unlessAborted((await continueGathering(head, group, /* writer */ 0)).ended, signal);
 }
 
 /**

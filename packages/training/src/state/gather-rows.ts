@@ -32,15 +32,18 @@ export interface GatherOptions {
 /** One rank's part in a gathering. */
 interface Part extends Gathering {
   /** Goes on over another group. */
-  moveTo(route: Pick<Holders, 'group' | 'ranks' | 'label'>): void;
+  moveTo(route: Pick<Holders, 'group' | 'label'> & Partial<Holders>): void;
   /** Makes the gathering end with its present group. */
   abandon(): void;
 }
 
+/** Names a copy by the group in which it was taken. */
+type Origin = [generation: number, rank: number, size: number];
+
 /** A rank may offer its rows for the model while rank 0 still reads those of a checkpoint, so a group numbers its gatherings. */
 const numGatherings = new WeakMap<Group, number>();
 /** The unfinished gathering of each head that outlives its group. */
-const lasting = new WeakMap<ShardedHead, Part>();
+const lasting = new WeakMap<ShardedHead, { readonly part: Part; readonly origin: Origin }>();
 
 const NOTHING: Gathering = {
   tensors: new Map(),
@@ -67,9 +70,9 @@ export async function gatherRows(
   const holders = ownShards(head, group, own, `gathering ${number}`);
   const isReader = group === null || group.rank === 0;
   const part = isReader ? readAll(holders, own, options) : offerOwn(holders, own);
-  if (options.outlivesGroup === true) {
-    lasting.set(head, part);
-    void part.ended.then(() => lasting.get(head) === part && lasting.delete(head));
+  if (options.outlivesGroup === true && group !== null) {
+    lasting.set(head, { part, origin: [group.generation, group.rank, group.size] });
+    void part.ended.then(() => lasting.get(head)?.part === part && lasting.delete(head));
   } else {
     part.abandon();
   }
@@ -82,25 +85,33 @@ export async function gatherRows(
 }
 
 /**
- * Lets a gathering whose group has failed go on in this one. Every rank must call it.
+ * Lets a gathering whose group has failed go on in this one, if all its copies are here, and ends it otherwise. Every rank
+ * must call it.
  *
- * @param ranks - The rank that holds each shard, in the order of the classes. The first one reads.
+ * @param writer - Only this rank may go on reading.
  * @returns This rank's gathering, which may have ended.
  * @throws CollectiveError
  */
-export async function continueGathering(head: ShardedHead, group: Group, ranks: readonly number[]): Promise<Gathering> {
-  const [part, route, [reader = 0]] = [lasting.get(head), { group, ranks, label: 'continued gathering' }, ranks];
-  if (group.rank !== reader) part?.moveTo(route);
-  const counts = new Array<number>(group.size).fill(1);
-  const haveCopies = await group.allGather(Int32Array.of(Number(part !== undefined)), counts, { name: 'copies' });
-  if (group.rank === reader) part?.moveTo(route);
-  else if (haveCopies[reader] === 0) await part?.end();
+export async function continueGathering(head: ShardedHead, group: Group, writer: number): Promise<Gathering> {
+  const { part, origin = [-1, -1, 0] } = lasting.get(head) ?? {};
+  const [route, isReader] = [{ group, label: 'continued gathering' }, origin[1] === 0];
+  if (!isReader) part?.moveTo(route);
+  const all = await group.allGather(Int32Array.from(origin), new Array<number>(group.size).fill(3), { name: 'copies' });
+  const origins = Array.from({ length: group.size }, (_, rank) => [...all.subarray(3 * rank, 3 * rank + 3)]);
+  const [generation, , size] = origins[writer] as Origin;
+  const ranks = Array.from({ length: size }, (_, shard) =>
+    origins.findIndex((other) => other[0] === generation && other[1] === shard),
+  );
+  const goesOn = ranks[0] === writer && !ranks.includes(-1) && ranks.includes(group.rank);
+  if (goesOn && isReader) part?.moveTo({ ...route, ranks });
+  else if (isReader) part?.abandon();
+  else if (!goesOn) await part?.end();
   return part ?? NOTHING;
 }
 
 /** Says that no later group will continue the head's gathering. */
 export function abandonGathering(head: ShardedHead | undefined): void {
-  if (head !== undefined) lasting.get(head)?.abandon();
+  if (head !== undefined) lasting.get(head)?.part.abandon();
 }
 
 /** The reader writes to the window with the bare label when it needs no more rows. */

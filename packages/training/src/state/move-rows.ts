@@ -29,7 +29,7 @@ export async function moveRows(head: ShardedHead, group: Group, move: Move): Pro
   const { rank } = group;
   const place: Place = { rank, size: numShards };
   const keepsShard = ranks.length === numShards && ranks[rank] === rank;
-  const gathering = await continueGathering(head, group, ranks);
+  const gathering = await continueGathering(head, group, ranks[0] as number);
   if (ranks.length !== numShards || ranks.some((holder, shard) => holder !== shard)) {
     await makeWay?.();
     await unlessAborted(gathering.ended, windowsOf(group).signal);
