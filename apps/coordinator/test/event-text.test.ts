@@ -38,6 +38,11 @@ describe('describeEvent', () => {
     if (words?.kind === 'failure') expect(words.advice).not.toBe('');
   });
 
+  it.each([true, false])('says that training continues unless the generation only saves: %s', (onlySaves) => {
+    const words = describeEvent('generation committed', { generation: 2, workers: 1, step: 3, onlySaves });
+    expect(words?.text.includes('continues')).toBe(!onlySaves);
+  });
+
   it('returns null for other events', () => {
     for (const event of [...TOLD_ELSEWHERE, 'constructor', '__proto__']) expect(describeEvent(event, {})).toBeNull();
   });

@@ -82,12 +82,13 @@ function commit(state: MembershipState, nowMs: number, groupMembers: ReadyGroup)
     data: withCheckedCopies(state, groupMembers),
   };
   const reason = 'all workers are ready and agree';
+  const purpose = state.prepared?.onlySaves === true && { onlySaves: true };
   const committed: Decision = {
     state: running,
     effects: [
       ...groupMembers.map(({ id }) => send(id, 'commit', { generation })),
       hasRunTrainedBefore
-        ? log('generation committed', { generation, workers: groupMembers.length, step, reason })
+        ? log('generation committed', { generation, workers: groupMembers.length, step, reason, ...purpose })
         : log('training started', { workers: groupMembers.length, reason }),
       ...(state.stopping ? stopMessages(running) : []),
     ],

@@ -149,9 +149,12 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
     text: `Generation ${asText(generation)} ends after this step; nothing is lost.`,
     reason: asText(reason),
   }),
-  'generation committed': ({ generation, workers, step, isHealed }) => ({
+  'generation committed': ({ generation, workers, step, isHealed, onlySaves }) => ({
     kind: 'good',
-    text: `${isHealed === true ? 'The run has recovered. Training' : 'Training'} continues${typeof step === 'number' ? ` from step ${step}` : ''} as generation ${asText(generation)}${withWorkers(workers)}.`,
+    text:
+      onlySaves === true
+        ? `Generation ${asText(generation)} saves step ${asText(step)}, and then the job ends.`
+        : `${isHealed === true ? 'The run has recovered. Training' : 'Training'} continues${typeof step === 'number' ? ` from step ${step}` : ''} as generation ${asText(generation)}${withWorkers(workers)}.`,
   }),
   'coordinator took over': ({ generation }) => ({
     kind: 'warning',
