@@ -191,9 +191,8 @@ async function withInterruptedCheckpoint(numChunks: number, isIrreplaceable = tr
   const onProgress = () => ++count === numChunks && (groups[1]!.abort('reset'), failed.abort());
   const options = { outlivesGroup: true, onProgress, signal: writing.signal };
   const info = { epoch: 0, recipe: '', sampler: {}, random: {}, metadata: {} };
-  const [{ written, rows }, other] = await Promise.all(
-    groups.map((group) => startCheckpoint(holders[group.rank]!.trainer, group, folder, info, options)),
-  );
+  const start = (rank: number) => startCheckpoint(holders[rank]!.trainer, groups[rank]!, folder, info, options);
+  const [{ written, rows }, other] = await Promise.all([start(0), start(1)]);
   holders[0]!.saves.begin(1, written, false, rows.ended, { rows, isIrreplaceable, cancel: () => writing.abort() });
   await expect.poll(() => failed.signal.aborted, { timeout: 60_000 }).toBe(true);
   for (const { trainer } of holders) trainer.startOver();

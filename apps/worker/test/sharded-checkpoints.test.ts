@@ -96,7 +96,7 @@ it('finishes a checkpoint in the next group if a connection breaks', async () =>
   expect(markProgress).toHaveBeenCalled();
 });
 
-it.each([
+it.each<[string, object, { at: number; restoredStep?: number }, number]>([
   ['gives up a slow first step for a leaver', { urgentlyDrained: 2 }, { at: 1 }, 1],
   ['gives it up for a stop', { stopRequested: true }, { at: 1 }, 1],
   ['finishes it for a newcomer', {}, { at: 1 }, 3],
