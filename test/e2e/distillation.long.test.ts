@@ -1,4 +1,4 @@
-import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, renameSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
@@ -61,6 +61,7 @@ it('distils a teacher into a smaller student, without labels and with them', asy
   await using moved = circlet([...resume, '--teacher=moved'], { cwd: place.path });
   expect(await moved.ended).toMatchObject({ code: 0, stdout: naming('moved'), stderr: naming('teacher.model') });
   renameSync(at('moved'), at('teacher'));
-  appendFileSync(at('teacher/model.safetensors'), ' ');
+  const weights = readFileSync(at('teacher/model.safetensors'));
+  writeFileSync(at('teacher/model.safetensors'), weights.fill(1, weights.length - 4));
   expect(await failed(resume)).toEqual(naming('has changed', '--teacher='));
 });

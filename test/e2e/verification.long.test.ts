@@ -1,14 +1,13 @@
 import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readCheckpoint } from '@circlet/training';
 import { naming } from '@circlet/testing/matchers';
 import { expect, it } from 'vitest';
 import { writeImageFolder } from './support/images.ts';
 import { temporaryPlace } from './support/place.ts';
 import { circlet, kill } from './support/program.ts';
 import { ENDLESS } from './support/recipe.ts';
-import { lastJson, launch, recorded, reportOf, run, stop, succeeded, workersOf } from './support/runs.ts';
+import { lastJson, launch, reportOf, run, stop, succeeded, workersOf } from './support/runs.ts';
 
 function writePairs(folder: string): void {
   const pairs = Array.from({ length: 30 }, (_, pair) => {
@@ -70,8 +69,9 @@ it('lets a worker hand over its class weights before a validation ends, and lose
   ]);
   await program.logged({ event: 'step', step: 2 });
   kill(Number(workersOf(program)[1]?.pid), 'SIGTERM');
-  const { path, step } = await recorded(place, 'run', program, { event: 'checkpoint saved' });
-  expect((await readCheckpoint(String(path))).metadata).toMatchObject({ progress: { isValidationPostponed: true } });
+  const { step } = await program.logged({ event: 'generation committed', workers: 1 });
+  // The step before the change gets its score only after it.
+  expect(await program.logged({ event: 'evaluation', what: 'verification' })).toMatchObject({ step });
   await program.logged({ event: 'evaluation', what: 'verification', step: Number(step) + 1 });
   await stop(program);
   for (const isVerification of [true, false]) {
