@@ -436,12 +436,11 @@ describe.skipIf(chromium === null)('in a browser', () => {
       await status(page, `${open}/items?label=cors`, authorised);
       await status(page, `${open}/items?label=kept`, `{ method: 'DELETE' }`);
       // A form needs no preflight, and a sandboxed frame has the origin "null".
-      const form = `<form method=post enctype=multipart/form-data action=${open}/items><input name=label value=form><input name=vector value=[1,0,0,0,0,0,0,0]></form><script>document.forms[0].submit()</script>`;
-      for (const html of [`<iframe sandbox="allow-forms allow-scripts" srcdoc="${form}"></iframe>`, form]) {
-        const [response] = await Promise.all([
-          page.waitForResponse(`${open}/items`),
-          page.setContent(html, { waitUntil: 'commit' }),
-        ]);
+      const form = `<form method=post enctype=multipart/form-data action=${open}/items><input name=label value=form><input name=vector value=[1,0,0,0,0,0,0,0]><button>Send</button></form>`;
+      await page.setContent(`<iframe sandbox="allow-forms allow-scripts" srcdoc="${form}"></iframe>${form}`);
+      // A form that submitted itself could do so before Playwright listens to its frame's requests.
+      for (const frame of [page.frameLocator('iframe'), page]) {
+        const [response] = await Promise.all([page.waitForResponse(`${open}/items`), frame.locator('button').click()]);
         expect(response.status()).toBe(403);
       }
       await page.close();
