@@ -122,7 +122,7 @@ it("resumes each trial of the manual's sweep after a preemption", async ({ skip 
 });
 
 describe.for(TRACKINGS)('with proctrack/%s', (tracking) => {
-  it("saves on scancel under the README's line, Nx and the script, and warns and ends under npx", async ({ skip }) => {
+  it("saves on scancel under the guide's line, Nx and the script, and warns and ends under npx", async ({ skip }) => {
     skip(whyNoSlurm(tracking) !== '', whyNoSlurm(tracking));
     using place = temporaryPlace();
     await using nodes = await twoNodes(place);
@@ -139,10 +139,9 @@ describe.for(TRACKINGS)('with proctrack/%s', (tracking) => {
       await untilIdle(nodes);
     };
 
+    const guide = readFileSync(join(workspace, 'docs/scale/other-launchers.md'), 'utf8');
     const [, secret, srun] =
-      /^(export CIRCLET_SECRET.*)\n(srun .* circlet launch) /m.exec(
-        readFileSync(join(workspace, 'README.md'), 'utf8'),
-      ) ?? [];
+      /^(export CIRCLET_SECRET.*)\n[^`]*^(srun .* circlet launch) /m.exec(guide) ?? expect.unreachable();
     const line = `cd "$0"\n${secret}\n${srun} "$@"`;
     const throughNx = line.replace('circlet launch', 'nx run coordinator:launch');
     const first = slurm.start(['bash', '-c', throughNx, workspace, ...args], withoutOuterNx());
