@@ -229,5 +229,5 @@ it.each(CASES)('fails GPUs with $what', async ({ part, remedy, trial, numGpus, .
   expect(code).toBe(1);
   const { text } = findings.at(-1) ?? {};
   expect(text).toContain(`wrong ${part}`);
-  expect(text).toContain(remedy ?? ((numGpus ?? 1) > 1 ? 'CUDA_VISIBLE_DEVICES' : 'report the block'));
+  expect(text).toContain(remedy ?? 'report the block');
 });
