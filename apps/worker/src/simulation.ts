@@ -12,7 +12,7 @@ export {
   syncRankState,
   trainingPosition,
 } from './elastic/rank-state.ts';
-export { watchFirstStep } from './loop/first-step.ts';
+export { risksUnsavedSteps, watchFirstStep } from './loop/first-step.ts';
 export { train } from './loop/train.ts';
 export type { TrainingLoop } from './loop/training-loop.ts';
 export { unlessAborted } from '@circlet/common/internal/waiting';

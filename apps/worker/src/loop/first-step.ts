@@ -21,6 +21,19 @@ interface FirstStep extends Disposable {
   begin(readRequests: () => StepRequests): () => StepRequests;
 }
 
+interface ShardFacts {
+  readonly isSharded: boolean;
+  readonly step: number;
+  readonly restoredStep: number | null;
+  /** Whether a worker has been asked to leave, or the run to stop. */
+  readonly isEnding: boolean;
+}
+
+/** Tells whether a worker is about to be killed, and would take a shard with it that no checkpoint has. */
+export function risksUnsavedSteps({ isSharded, step, restoredStep, isEnding }: ShardFacts): boolean {
+  return isSharded && step > 0 && step !== restoredStep && isEnding;
+}
+
 /**
  * @param isInTheWay - Tells whether a worker that holds unsaved steps is about to be killed.
  * @param giveUp - If it ends the generation, it must do so before it returns.

@@ -40,7 +40,7 @@ import {
 } from './evaluation.ts';
 import { shareInterruption } from './failed-reads.ts';
 import { finishTraining } from './finish.ts';
-import { watchFirstStep } from './first-step.ts';
+import { risksUnsavedSteps, watchFirstStep } from './first-step.ts';
 import { stepPhases } from './phases.ts';
 import { train } from './train.ts';
 import type { LoopExit, TrainingLoop } from './training-loop.ts';
@@ -159,18 +159,26 @@ async function runLoop(
   const { worker, trainer, welcome, link, observers, rankState, group, replicas, signal } = options;
   const { data, recipe } = worker;
   const world = { size: group.size, numMicroBatches: welcome.numShards, hasShardedHead: recipe.head.sharded };
+  const hasLeaver = (): boolean => link.urgentlyDrained === group.generation;
   const readRequests = timedRequests({
     recipe,
     rank: group.rank,
     saves: options.saves,
     readRequests: options.readRequests,
-    hasLeaver: () => link.urgentlyDrained === group.generation,
+    hasLeaver,
   });
   if (options.head?.onlySaves !== true && trainer.head !== undefined && worker.compute.device === 'cpu')
     trainer.head.reserveCopy();
   const withStop = (): StepRequests => ({ ...readRequests(), stop: true });
   const phases = stepPhases((step, phase) => reportPhase(options, step, phase), observers.timeline?.phase);
-  using firstStep = watchFirstStep(() => risksUnsavedSteps(options), options.giveUp);
+  const isInTheWay = (): boolean =>
+    risksUnsavedSteps({
+      isSharded: trainer.head !== undefined,
+      step: trainer.step,
+      restoredStep: rankState.progress.restoredStep,
+      isEnding: link.stopRequested || hasLeaver(),
+    });
+  using firstStep = watchFirstStep(isInTheWay, options.giveUp);
   return await train({
     ...tasks,
     trainer: withSketchForDoctor(trainer, recipe, group, signal),
@@ -206,12 +214,6 @@ async function runLoop(
     shareInterruption: (own) => shareInterruption({ group, signal, isStopped: () => link.stopRequested }, own),
     blankBatches: () => blankBatches(options, ownRows),
   }).finally(() => observers.stepTiming.flush(phases.take()));
-}
-
-/** Tells whether a worker is about to be killed, and would take a shard with it that no checkpoint has. */
-function risksUnsavedSteps({ trainer: { head, step }, rankState, link, group }: GenerationOptions): boolean {
-  const isUnsaved = head !== undefined && step > 0 && step !== rankState.progress.restoredStep;
-  return isUnsaved && (link.stopRequested || link.urgentlyDrained === group.generation);
 }
 
 /** Returns this rank's micro-batches with black images. Cached features and a teacher's embeddings have no such stand-in. */

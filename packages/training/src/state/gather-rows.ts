@@ -199,7 +199,7 @@ function readAll(first: Holders, own: Shard, { signal, onProgress }: GatherOptio
   };
 }
 
-/** Lets the other ranks free their copies. If the group has failed, they do so without this message. */
+/** Lets the other ranks free their copies. If the group has failed, they do so in the next one, or when they abandon the gathering. */
 async function releaseOthers({ group, ranks, label }: Holders): Promise<void> {
   if (group === null) return;
   for (const rank of ranks.slice(1))

@@ -6,6 +6,7 @@ import {
   broadcastScalar,
   type RankState,
   timedRequests,
+  risksUnsavedSteps,
   train,
   unlessAborted,
   untilRecorded,
@@ -56,15 +57,21 @@ export async function trainSimulated(training: SimulatedTraining): Promise<Contr
   const { inbox } = link;
   const { progress } = rankState;
   const checkpoints = checkpointsOf(training);
+  const hasLeaver = (): boolean => inbox.urgentlyDrained === group.generation;
   const readRequests = timedRequests({
     recipe: { checkpoints: { everyMinutes: 0 }, head: { sharded: training.isSharded } } as never,
     rank: group.rank,
     saves: checkpoints,
     readRequests: training.readRequests,
-    hasLeaver: () => inbox.urgentlyDrained === group.generation,
+    hasLeaver,
   });
-  const isUnsaved = training.isSharded && trainer.step > 0 && trainer.step !== progress.restoredStep;
-  const isInTheWay = (): boolean => isUnsaved && (link.stopRequested || inbox.urgentlyDrained === group.generation);
+  const isInTheWay = (): boolean =>
+    risksUnsavedSteps({
+      isSharded: training.isSharded,
+      step: trainer.step,
+      restoredStep: progress.restoredStep,
+      isEnding: link.stopRequested || hasLeaver(),
+    });
   using firstStep = watchFirstStep(isInTheWay, training.giveUp, (intervalMs, tick) => {
     const stop = new AbortController();
     const repeat = (): Promise<void> => process.sleep(intervalMs, stop.signal).then(tick).then(repeat);
