@@ -227,7 +227,9 @@ export class Scheduler {
   /** Reports a wait that ends now, without the time that other waits of its kind account for. */
   #reportWait({ name, lane }: CollectiveActivity, kind: WaitKind, peer: number | null, wait: OpenWait): void {
     const endMs = performance.now();
-    this.#options.onWait?.({ name, lane, kind, peer, beginMs: endMs - this.#waits[kind].end(wait, endMs), endMs });
+    // The wait must end even if nobody listens, and an optional call would skip its arguments.
+    const ownMs = this.#waits[kind].end(wait, endMs);
+    this.#options.onWait?.({ name, lane, kind, peer, beginMs: endMs - ownMs, endMs });
   }
 
   /**

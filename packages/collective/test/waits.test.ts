@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { CollectiveReport, Wait } from '../src/index.ts';
 import { WaitClock } from '../src/wait-clock.ts';
 import { type MakeGroups, onAllRanks, transports } from './support/groups.ts';
@@ -68,4 +68,12 @@ it('reports no more waiting than the time that has passed, while both lanes wait
   expect(received.length).toBeGreaterThan(1);
   for (const [at, { beginMs }] of received.entries())
     expect(beginMs + 1e-6).toBeGreaterThanOrEqual(received[at - 1]?.endMs ?? 0);
+});
+
+it('ends every wait in a group without `onWait`, so that its memory does not grow with its messages', async () => {
+  using begin = vi.spyOn(WaitClock.prototype, 'begin');
+  using end = vi.spyOn(WaitClock.prototype, 'end');
+  await onAllRanks(await transports.memory(2), (group) => group.allReduce(new Float32Array(9), { name: 'bucket0' }));
+  expect(begin).toHaveBeenCalled();
+  expect(end).toHaveBeenCalledTimes(begin.mock.calls.length);
 });
