@@ -1,23 +1,19 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { batchOf } from '@circlet/testing/images';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it } from 'vitest';
 import type { PendingStep } from '../src/index.ts';
 import { cluster, testRuntime } from './support/cluster.ts';
+import { bytesInUse } from './support/memory-in-use.ts';
 import { countingRuntime } from './support/native-objects.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
-
-setFlagsFromString('--expose-gc');
-const collectGarbage = runInNewContext('gc') as () => void;
 
 const WARM_UP_STEPS = 200;
 
 /** A batch's images are 24 kB: what stays of them in every step would be 24 MB after a thousand. */
 const SIZE = 128;
 
-/** Of a thousand steps and more. What allocators keep for themselves after the warm-up was 1.3 MB. */
-const MAX_GROWTH_BYTES = 16 * 2 ** 20;
+/** These limits leave room for V8's compiler, whose code is in the heap and whose working memory comes from `malloc`. */
+const MAX_GROWTH_BYTES = { heap: 2 * 2 ** 20, native: 16 * 2 ** 20 };
 
 const { runtime, alive } = countingRuntime(testRuntime());
 
@@ -43,12 +39,13 @@ describe('over thousands of steps', () => {
           await workers.step(batch);
         }
       }
-      collectGarbage();
     };
     await steps(WARM_UP_STEPS);
-    const before = { objects: objects(), bytes: process.memoryUsage.rss() };
+    const before = { objects: objects(), bytes: bytesInUse() };
     await steps(numSteps);
     expect(objects()).toEqual(before.objects);
-    expect(process.memoryUsage.rss() - before.bytes).toBeLessThan(MAX_GROWTH_BYTES);
+    const { heap, native } = bytesInUse();
+    expect(heap - before.bytes.heap).toBeLessThan(MAX_GROWTH_BYTES.heap);
+    expect(native - before.bytes.native).toBeLessThan(MAX_GROWTH_BYTES.native);
   });
 });
