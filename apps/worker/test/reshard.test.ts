@@ -111,6 +111,7 @@ async function form(
   fault?: { rank: number; after: number },
   shares?: object,
   lasting?: Promise<void>,
+  onlySaves = false,
 ) {
   const all = [...new Set([...members, ...holders])];
   const lanes = await Promise.all(all.map(() => bindLanes({ sharedMemory: false })));
@@ -119,6 +120,7 @@ async function form(
     ...{ generation: ++generation, step: 1, batches: 1, resumePath: '', source: all.indexOf(holders[0]!) },
     ...{ members: peers.slice(0, members.length), donors: peers.slice(members.length) },
     shares: shares as never,
+    onlySaves,
     holders: holders.map((holder) => all.indexOf(holder)),
     receivers: all.flatMap((worker, rank) => (holders.includes(worker) ? [] : [rank])),
   };
@@ -223,6 +225,20 @@ it.each([
   for (const { worker } of members) worker.trainerAt = () => Promise.reject(new Error('the restore begins'));
   await form(members, []);
   expect(await written.then(Boolean, () => false)).toBe(outcome === 'finishes');
+});
+
+it('offers the copies of an interrupted checkpoint, and has written it when a generation that only saves ends', async () => {
+  const { holders } = await withInterruptedCheckpoint(1);
+  const copies = () => holders.map((one) => trainingPosition(one.rankState, one.trainer).unsavedShard);
+  expect(copies()).toEqual(inOrder(holders));
+  // The rows arrive long before the files are written.
+  const settled = vi.spyOn(holders[0]!.saves, 'settled');
+  expect(await form(holders, [], undefined, undefined, undefined, true)).toMatchObject([
+    { value: null },
+    { value: null },
+  ]);
+  expect(settled).toHaveResolvedWith(null);
+  expect(copies()).toEqual([undefined, undefined]);
 });
 
 it('ends an interrupted checkpoint that is dropped, or whose shards are lost, and frees its copies', async () => {

@@ -1,6 +1,6 @@
 // Helpers for Circlet's other packages. Nothing here is promised to users.
 export { type StepClock, UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';
-export { abandonGathering, continueGathering } from './state/gather-rows.ts';
+export { abandonGathering, continueGathering, unsavedShardOf } from './state/gather-rows.ts';
 export { moveRows } from './state/move-rows.ts';
 export { restoreEvaluatedModel, type RestoreOptions, restoreTensors } from './state/restore-checkpoint.ts';
 export { startCheckpoint } from './state/trainer-checkpoint.ts';

@@ -96,6 +96,13 @@ export function generationWork(
         signal,
         link.peerTimeoutMs,
       );
+      if (prepare.onlySaves === true && holders.length === 0) {
+        await finishInterruptedCheckpoint(self, group, signal);
+        await group.barrier({ name: 'checkpoint finished', signal });
+        // The coordinator may end the run once all have reported, so the checkpoint must be written by then.
+        await unlessAborted(self.saves.settled(), signal);
+        return null;
+      }
       const onShare = (share: number): void => {
         link.setPhase(self.trainer.step, IMAGE_CHECK_PHASE);
         link.setProgress(share);

@@ -1,6 +1,7 @@
 import type { Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
 import { broadcastJson, copyState, type JsonValue, type Trainer } from '@circlet/training';
+import { unsavedShardOf } from '@circlet/training/internal';
 import { decodeProgress, initialProgress, type Progress } from '../loop/progress.ts';
 import type { SkippedBatch } from '../loop/step-result.ts';
 
@@ -43,9 +44,11 @@ export function recordSkippedBatch(
 /** Returns how far this worker has trained, which it reports between two generations. */
 export function trainingPosition(
   { hasState, shard, progress, refused }: RankState,
-  { step }: Pick<Trainer, 'step'>,
+  { step, head }: Pick<Trainer, 'step' | 'head'>,
 ): Omit<ControlBodies['available'], 'generation' | 'endpoints' | 'arithmetic' | 'metricsAddress'> {
-  return { hasState, step, batches: progress.position, refused, ...(hasState && shard && { shard }) };
+  const unsavedShard = unsavedShardOf(head);
+  const shards = { ...(hasState && shard && { shard }), ...(unsavedShard && { unsavedShard }) };
+  return { hasState, step, batches: progress.position, refused, ...shards };
 }
 
 /** The operations with which all ranks of a generation reach the same state. */

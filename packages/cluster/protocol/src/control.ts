@@ -46,7 +46,7 @@ export interface ControlBodies {
   readonly join: Omit<FieldsWithOptional<circlet.control.Join, 'codeHash'>, 'hardware'> & {
     readonly hardware?: FieldsWithOptional<circlet.control.Hardware, 'gpu'>;
   };
-  readonly available: FieldsWithOptional<circlet.control.Available, 'shardedHead' | 'shard'>;
+  readonly available: FieldsWithOptional<circlet.control.Available, 'shardedHead' | 'shard' | 'unsavedShard'>;
   readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute' | 'offsets' | 'data'>;
   readonly suspect: FieldsWithOptional<
     circlet.control.Suspect,

@@ -43,6 +43,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     metricsAddress: text,
     shardedHead: fc.boolean(),
     shard: fc.record({ rank: u32, size: u32 }),
+    unsavedShard: fc.record({ rank: u32, size: u32 }),
   }),
   comeBack: fc.record({
     job: text,

@@ -109,6 +109,12 @@ export async function continueGathering(head: ShardedHead, group: Group, writer:
   return part ?? NOTHING;
 }
 
+/** Returns the place of the copy that this rank keeps for an unfinished gathering, if it has one. */
+export function unsavedShardOf(head: ShardedHead | undefined): ShardedHead['place'] | undefined {
+  const origin = head && lasting.get(head)?.origin;
+  return origin && { rank: origin[1], size: origin[2] };
+}
+
 /** Says that no later group will continue the head's gathering. */
 export function abandonGathering(head: ShardedHead | undefined): void {
   if (head !== undefined) lasting.get(head)?.part.abandon();

@@ -68,7 +68,7 @@ function hasLostData({ resumesInPlace, resumePath }: Job['options'], code: strin
 
 async function recordStopWithoutWeights(job: Job): Promise<void> {
   const { state } = job.membership;
-  const text = `The run was stopped in step ${state.step}. It has saved no new checkpoint, because it had lost a worker whose weights no other has`;
+  const text = `The run was stopped in step ${state.step}. It could not save that step, because it had lost some of its weights with a worker or a connection`;
   job.reporter.warn(withResumeHint(text, state));
   job.directory.log('ended', { complete: false, steps: state.step });
   await Promise.all([uploadRunFolder(job), job.mlflow?.close('KILLED')]);

@@ -1,6 +1,6 @@
 import { withResumeHint } from './describe.ts';
 import { hasCurrentWeights } from './disconnected.ts';
-import { mayHoldWholeHead } from './sharded-head.ts';
+import { finishesCheckpoint, mayHoldWholeHead } from './sharded-head.ts';
 import {
   type Decision,
   type Effect,
@@ -51,6 +51,7 @@ export function onStop(state: MembershipState, reason: string): Decision {
 export function hasNothingToSave(state: MembershipState): boolean {
   const { members, settings, givenUp } = state;
   if (isTraining(state) || givenUp !== null || members.some(({ finished }) => finished !== null)) return false;
+  if (finishesCheckpoint(state) && members.some(isInGeneration)) return false;
   if (settings.hasShardedHead) return !mayHoldWholeHead(state);
   return !members.some((member) => member.rank >= 0 || hasCurrentWeights(member));
 }

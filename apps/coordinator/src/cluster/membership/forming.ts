@@ -5,11 +5,19 @@
 // worker that the coordinator started itself, and a rank or slot of −1 means none.
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
-import { concludeIfFinished, fail, failureWith, onStop } from './ending.ts';
+import { concludeIfFinished, end, fail, failureWith, onStop } from './ending.ts';
 import { awaitsReplacements, trackGrowth } from './growing.ts';
 import { quarantinedUntilMs, placeOf } from './quarantine.ts';
 import { hasWeightsOf } from './members.ts';
-import { arrange, findHolders, hasLargerShards, isHandOver, workerRange } from './sharded-head.ts';
+import {
+  arrange,
+  findHolders,
+  findUnsavedShards,
+  finishesCheckpoint,
+  hasLargerShards,
+  isHandOver,
+  workerRange,
+} from './sharded-head.ts';
 import {
   andThen,
   type Candidate,
@@ -70,12 +78,18 @@ function formWithShards(
 ): Decision {
   const { stopping, prepared } = state;
   const { min, max } = workerRange(state);
-  const holders = findHolders(state.members.filter(isCandidate).filter((one) => one.quarantinedUntilMs <= nowMs));
+  const usable = state.members.filter(isCandidate).filter((one) => one.quarantinedUntilMs <= nowMs);
+  const holders = findHolders(usable);
+  // No later checkpoint can replace an interrupted one if the shards are a step apart, so leavers and a stop wait for it.
+  const unsaved = holders.length === 0 ? findUnsavedShards(usable) : [];
+  if (unsaved.length > 0) return prepare(state, nowMs, unsaved, [], /* onlySaves */ true);
   const free = leaving.filter((one) => !holders.includes(one as Candidate));
   if (holders.length > 0 && (stopping || (chosen.length < min && free.length < leaving.length))) {
     const stopped = { ...state, stopping: true, cause: stopping ? state.cause : TOO_FEW };
     return andThen(release(stopped, free), (rest) => prepare(rest, nowMs, holders.slice(0, max), holders));
   }
+  if (stopping && finishesCheckpoint(state) && state.givenUp === null)
+    return end(state, { kind: 'cancelled', reason: state.cause }, state.cause);
   if (stopping) return fail(state, failureWith(state, UNSAVED));
   // After the loss of all ranks, the first replacement would otherwise take the whole head.
   if (chosen.length < min || (holders.length === 0 && awaitsReplacements(state, chosen.length, nowMs)))
@@ -163,6 +177,7 @@ function prepare(
   nowMs: number,
   ranks: readonly Candidate[],
   holders: readonly Candidate[] = [],
+  onlySaves: boolean = holders.length > 0 && state.stopping,
 ): Decision {
   const generation = state.generation + 1;
   const { hasShardedHead, shares, allowsChangedImages } = state.settings;
@@ -182,7 +197,7 @@ function prepare(
     ...startingPoint(state, chosen, hasShardedHead ? holders : chosen),
     ...(holders.length > 0 && { holders: holders.map(({ id }) => rankOf.get(id) as number) }),
     ...(holders.length > 0 && hasLargerShards(state, workers) && { hasLargerShards: true }),
-    ...(holders.length > 0 && state.stopping && { onlySaves: true }),
+    ...(onlySaves && { onlySaves }),
     ...(hasDonors && { donors: peers.slice(workers) }),
     ...(state.data && { data: state.data }),
     ...(allowsChangedImages && { allowsChangedImages }),
@@ -255,9 +270,11 @@ function startingPoint(
   return { step, batches, source: reports.indexOf(furthest), receivers, resumePath: '' };
 }
 
-function formationReason(state: MembershipState, { source, resumePath }: StartingPoint): string {
+function formationReason(state: MembershipState, prepared: StartingPoint & { onlySaves?: boolean }): string {
+  const { source, resumePath, onlySaves } = prepared;
   const why = state.cause || 'all expected workers have joined';
   if (!state.hasTrained || source >= 0) return why;
+  if (onlySaves === true) return `${why}; the workers first finish the interrupted checkpoint`;
   const start = resumePath === '' ? 'the beginning' : 'the last checkpoint';
   return `${why}; weights were lost, so training restarts from ${start}`;
 }

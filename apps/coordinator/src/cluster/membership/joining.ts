@@ -183,12 +183,16 @@ function onCandidate(
   const updated = withMember({ ...state, step }, { ...member, waitingReport, ready: null, hasSettled: false });
   // A leaver with nothing to hand over does not wait for the other ranks.
   const isChanging = state.phase === 'forming' || isHandOver(state);
-  if (member.isLeaving && state.hasTrained && isChanging && !waitingReport.hasState)
+  if (member.isLeaving && state.hasTrained && isChanging && !holdsWeights(waitingReport))
     return andThen(release(updated, [member]), (next) => formIfPossible(next, nowMs));
   if (state.phase !== 'running') return formIfPossible(updated, nowMs);
   if (member.rank < 0) return drainForNewcomers(updated, nowMs);
   // A member leaves a running generation only if the process group has failed for all.
   return abandon(updated, nowMs, `rank ${member.rank} has left the generation`);
+}
+
+function holdsWeights(report: MemberState['waitingReport']): boolean {
+  return report?.hasState === true || report?.unsavedShard != null;
 }
 
 /** Lets a worker leave without a rollback if the others can continue. Otherwise the run stops with a checkpoint. */
@@ -205,8 +209,7 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
     if (state.phase === 'preparing')
       return andThen(marked, (next) => abandon({ ...next, growth: undefined }, nowMs, ASKED, /* isPlanned */ true));
   }
-  const holdsWeights = isInGeneration(member) || member.waitingReport?.hasState === true;
-  if (!holdsWeights) {
+  if (!isInGeneration(member) && !holdsWeights(member.waitingReport)) {
     // If the coordinator starts the workers, the first generation cannot form without all of them.
     const isNeededToStart = !state.hasTrained && state.settings.restartsWorkers && join.slot >= 0;
     return andThen(marked, (next) => (isNeededToStart ? stopForTooFew(next, reason) : release(next, [member])));

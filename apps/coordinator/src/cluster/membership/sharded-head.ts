@@ -31,6 +31,16 @@ export function findHolders(workers: readonly Candidate[]): Candidate[] {
   return coverHead(current, ({ waitingReport: { shard } }) => (shard == null ? [] : [shard]));
 }
 
+/** Returns the workers that keep the rows of an interrupted checkpoint, in the order of the classes. It is empty if one is missing. */
+export function findUnsavedShards(workers: readonly Candidate[]): Candidate[] {
+  return coverHead(workers, ({ waitingReport: { unsavedShard } }) => (unsavedShard == null ? [] : [unsavedShard]));
+}
+
+/** Tells whether the latest generation was formed only to finish an interrupted checkpoint. */
+export function finishesCheckpoint({ prepared }: MembershipState): boolean {
+  return prepared?.onlySaves === true && prepared.holders === undefined;
+}
+
 /** Returns one worker for each shard of some division of the head, or none. Earlier workers are preferred. */
 function coverHead<T>(workers: readonly T[], shardsOf: (worker: T) => readonly Shard[]): T[] {
   const divisions = new Map<number, Map<number, T>>();
@@ -75,9 +85,9 @@ export function isRestoring(state: MembershipState, member: MemberState): boolea
   return state.prepared?.source === -1 && isRebuilding(state, member);
 }
 
-/** Tells whether the generation that is being prepared only takes over the rows of donors, and will not train. */
-export function isHandOver({ phase, prepared }: MembershipState): boolean {
-  return phase === 'preparing' && prepared?.donors !== undefined;
+/** Tells whether the generation that is being prepared only takes over the rows of donors or of a checkpoint, and will not train. */
+export function isHandOver(state: MembershipState): boolean {
+  return state.phase === 'preparing' && (state.prepared?.donors !== undefined || finishesCheckpoint(state));
 }
 
 /**

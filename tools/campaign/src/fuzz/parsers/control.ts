@@ -158,6 +158,7 @@ const BODIES: ControlBodies = {
     arithmetic: ['threads: 1'],
     metricsAddress: 'http://127.0.0.1:1/metrics',
     shard: { rank: 1, size: 2 },
+    unsavedShard: { rank: 1, size: 2 },
   },
   comeBack: {
     job: 'runs/1',
