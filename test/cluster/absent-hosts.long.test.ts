@@ -87,5 +87,5 @@ it('stops in order while a sharded head waits for a lost host', async ({ skip })
     stdout: naming('is stopped'),
   });
   expect((await leader.ended).code, leader.output).toBe(0);
-  expect(leader.output).toMatch(/no new checkpoint.*--resume/);
+  expect(leader.output).toMatch(/could not save that step.*--resume/);
 }, 600_000);

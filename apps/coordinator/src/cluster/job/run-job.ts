@@ -7,7 +7,7 @@ import type { Caller } from '../../caller.ts';
 import { pageToken } from '../dashboard/page-token.ts';
 import { exitCodeOf, SupersededError } from '../../errors.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
-import { hasNothingToSave } from '../membership/ending.ts';
+import { describeStop } from '../membership/ending.ts';
 import type { Reporter } from '../output/reporter.ts';
 import { makeRoomIn } from '../run-folder/make-room.ts';
 import { seizeLock } from '../run-folder/run-lock.ts';
@@ -178,10 +178,7 @@ function beginStop(job: Job, reporting: AbortController, reason: string, hint = 
   const { membership, reporter } = job;
   if (membership.state.phase === 'ended') return reporting.abort(reason);
   if (isHangup(reason) && !membership.state.stopping) countUnaskedStopAs(job, 'failed');
-  let what = 'The run finishes this step and saves a checkpoint.';
-  if (!membership.state.hasTrained) what = 'Nothing is trained yet.';
-  else if (hasNothingToSave(membership.state)) what = 'The run has nothing to save.';
-  reporter.note(`Stopping (${reason}). ${what}${hint}`);
+  reporter.note(`Stopping (${reason}). ${describeStop(membership.state)}${hint}`);
   membership.dispatch({ kind: 'stop', reason, nowMs: job.timeMs() });
 }
 

@@ -47,6 +47,14 @@ export function onStop(state: MembershipState, reason: string): Decision {
   };
 }
 
+/** Tells the user what a stop in this state will save. */
+export function describeStop(state: MembershipState): string {
+  if (!state.hasTrained) return 'Nothing is trained yet.';
+  if (hasNothingToSave(state)) return 'The run has nothing to save.';
+  if (finishesCheckpoint(state)) return 'The run finishes its interrupted checkpoint.';
+  return 'The run finishes this step and saves a checkpoint.';
+}
+
 /** Tells whether weights have gone with a worker, so that the run's last checkpoint is all that it has. */
 export function hasNothingToSave(state: MembershipState): boolean {
   const { members, settings, givenUp } = state;
