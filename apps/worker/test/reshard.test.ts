@@ -14,6 +14,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { backgroundSaves } from '../src/checkpoint/background-saves.ts';
 import { generationWork, type Participant } from '../src/elastic/generation-work.ts';
 import { initialRankState, trainingPosition } from '../src/elastic/rank-state.ts';
+import { finishInterruptedCheckpoint } from '../src/elastic/reshard.ts';
 import { flightRecord } from '../src/telemetry/flight-record.ts';
 import { workerMetrics } from '../src/telemetry/metrics.ts';
 import { LINEAR } from './support/linear-network.ts';
@@ -239,6 +240,23 @@ it('offers the copies of an interrupted checkpoint, and has written it when a ge
   ]);
   expect(settled).toHaveResolvedWith(null);
   expect(copies()).toEqual([undefined, undefined]);
+});
+
+it('leaves a generation that only saves when its group fails too, and finishes the checkpoint in the next', async () => {
+  const { holders, written } = await withInterruptedCheckpoint(1);
+  const groups = memoryGroups(2, { generation: 10 });
+  // The group fails when the copies have been found, and before any row has arrived.
+  const allGather = groups[0]!.allGather.bind(groups[0]);
+  vi.spyOn(groups[0]!, 'allGather').mockImplementation(async (...args) => {
+    const all = await allGather(...args);
+    for (const group of groups) group.abort('reset again');
+    return all;
+  });
+  const { signal } = new AbortController();
+  const finishing = holders.map((holder, rank) => finishInterruptedCheckpoint(holder, groups[rank]!, signal));
+  expect(await Promise.allSettled(finishing)).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }]);
+  await form(holders, [], undefined, undefined, undefined, true);
+  expect(await written).toMatchObject({ step: 1 });
 });
 
 it('ends an interrupted checkpoint that is dropped, or whose shards are lost, and frees its copies', async () => {

@@ -1,6 +1,7 @@
 // With a sharded head, a change of workers moves each class's rows from the rank that has them to the rank that needs them.
 import { createHash } from 'node:crypto';
 import type { Group } from '@circlet/collective';
+import { windowsOf } from '@circlet/collective/internal';
 import { unlessAborted } from '@circlet/common/internal/waiting';
 import type { ControlBodies } from '@circlet/protocol';
 import { broadcastJson, type Trainer } from '@circlet/training';
@@ -32,7 +33,10 @@ export async function finishInterruptedCheckpoint(
   group: Group,
   signal: AbortSignal,
 ): Promise<void> {
-  if (head !== undefined) await unlessAborted((await continueGathering(head, group, /* writer */ 0)).ended, signal);
+  if (head === undefined) return;
+  const { ended } = await continueGathering(head, group, /* writer */ 0);
+  // The gathering outlives this group too, so its end does not tell of a second break.
+  await unlessAborted(ended, AbortSignal.any([signal, windowsOf(group).signal]));
 }
 
 /**

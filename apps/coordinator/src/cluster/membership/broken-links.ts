@@ -4,9 +4,10 @@ import { FIREWALL_ADVICE, isLocalEndpoint } from '@circlet/common/internal';
 import type { ControlBodies } from '@circlet/protocol';
 import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import { describe, withNetworkTest } from './describe.ts';
-import { fail } from './ending.ts';
+import { endStopWithoutShards, fail } from './ending.ts';
 import { abandon } from './losing.ts';
 import { QUARANTINE_MS } from './quarantine.ts';
+import { finishesCheckpoint } from './sharded-head.ts';
 import {
   andThen,
   type Decision,
@@ -42,6 +43,7 @@ export function onSuspect(
   const message = state.phase === 'preparing' ? withAdvice(report, state, reporter, peer) : report;
   if (!isLasting) return abandon(counted, nowMs, message);
   if (!state.hasTrained) return fail(state, { code: CODE, message });
+  if (state.stopping && finishesCheckpoint(state)) return endStopWithoutShards(state);
   if (peer === undefined || peer.id === reporter.id) return abandon(counted, nowMs, message);
   return andThen(quarantineOneEnd(counted, reporter, peer, nowMs, message), (next) => abandon(next, nowMs, message));
 }

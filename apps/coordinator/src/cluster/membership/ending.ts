@@ -47,6 +47,14 @@ export function onStop(state: MembershipState, reason: string): Decision {
   };
 }
 
+/** Ends a stop that cannot save its step. That is a failure, unless the stop has only waited for an interrupted checkpoint. */
+export function endStopWithoutShards(state: MembershipState): Decision {
+  const { cause: reason, givenUp } = state;
+  if (finishesCheckpoint(state) && givenUp === null) return end(state, { kind: 'cancelled', reason }, reason);
+  const unsaved = 'the run has stopped without a new checkpoint, which needs all shards of the head';
+  return fail(state, failureWith(state, unsaved));
+}
+
 /** Tells the user what a stop in this state will save. */
 export function describeStop(state: MembershipState): string {
   if (!state.hasTrained) return 'Nothing is trained yet.';

@@ -5,19 +5,11 @@
 // worker that the coordinator started itself, and a rank or slot of −1 means none.
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
-import { concludeIfFinished, end, fail, failureWith, onStop } from './ending.ts';
+import { concludeIfFinished, endStopWithoutShards, onStop } from './ending.ts';
 import { awaitsReplacements, trackGrowth } from './growing.ts';
 import { quarantinedUntilMs, placeOf } from './quarantine.ts';
 import { hasWeightsOf } from './members.ts';
-import {
-  arrange,
-  findHolders,
-  findUnsavedShards,
-  finishesCheckpoint,
-  hasLargerShards,
-  isHandOver,
-  workerRange,
-} from './sharded-head.ts';
+import { arrange, findHolders, findUnsavedShards, hasLargerShards, isHandOver, workerRange } from './sharded-head.ts';
 import {
   andThen,
   type Candidate,
@@ -30,7 +22,6 @@ import {
 } from './state.ts';
 
 const TOO_FEW = 'too few workers would stay';
-const UNSAVED = 'the run has stopped without a new checkpoint, which needs all shards of the head';
 
 /** Forms the next generation once all members have left the last one. It returns a state and effects. */
 export function formIfPossible(state: MembershipState, nowMs: number): Decision {
@@ -88,9 +79,7 @@ function formWithShards(
     const stopped = { ...state, stopping: true, cause: stopping ? state.cause : TOO_FEW };
     return andThen(release(stopped, free), (rest) => prepare(rest, nowMs, holders.slice(0, max), holders));
   }
-  if (stopping && finishesCheckpoint(state) && state.givenUp === null)
-    return end(state, { kind: 'cancelled', reason: state.cause }, state.cause);
-  if (stopping) return fail(state, failureWith(state, UNSAVED));
+  if (stopping) return endStopWithoutShards(state);
   // After the loss of all ranks, the first replacement would otherwise take the whole head.
   if (chosen.length < min || (holders.length === 0 && awaitsReplacements(state, chosen.length, nowMs)))
     return release({ ...state, phase: 'forming' }, free);
@@ -205,7 +194,7 @@ function prepare(
   };
   const members = state.members.map((member) => {
     const rank = rankOf.get(member.id) ?? -1;
-    if (rank < 0) return { ...member, rank };
+    if (rank < 0) return { ...withoutUnsavedShard(member), rank };
     // A worker drops an outdated shard as it enters a generation.
     const isOutdated = member.isOutdated && !hasShardedHead;
     return {
@@ -239,6 +228,13 @@ function prepare(
         : [log('generation formed', { generation, workers, reason: formationReason(state, prepared) })]),
     ],
   };
+}
+
+/** An interrupted checkpoint ends in a generation that lacks one of its copies, so that copy is of no more use. */
+function withoutUnsavedShard(member: MemberState): MemberState {
+  if (member.waitingReport === null) return member;
+  const { unsavedShard: _unused, ...waitingReport } = member.waitingReport;
+  return { ...member, waitingReport };
 }
 
 type StartingPoint = Pick<ControlBodies['prepare'], 'step' | 'batches' | 'source' | 'receivers' | 'resumePath'>;

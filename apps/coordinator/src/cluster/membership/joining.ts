@@ -6,7 +6,7 @@ import { candidatesOf, formIfPossible, release } from './forming.ts';
 import { placeOf } from './quarantine.ts';
 import { abandon, lose } from './losing.ts';
 import { fullSize } from './settings.ts';
-import { isHandOver, isRestoring, workerRange } from './sharded-head.ts';
+import { finishesCheckpoint, isHandOver, isRestoring, workerRange } from './sharded-head.ts';
 import { withMember, withoutMember } from './members.ts';
 import {
   andThen,
@@ -202,11 +202,11 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
     state: withMember(state, { ...member, isLeaving: true }),
     effects: [log('worker asked to leave', { rank, host: join.host, pid: join.pid, reason })],
   };
-  if (state.hasTrained && rank >= 0 && !state.stopping && hasNothingToSave(state)) {
+  if (state.hasTrained && rank >= 0 && !state.stopping && (hasNothingToSave(state) || finishesCheckpoint(state))) {
     const isNeeded = countRemaining(state, member.id) < state.settings.minWorkers;
     if (isNeeded) return andThen(marked, (next) => stopForTooFew(next, reason));
     // A group that is still restoring its shards forms again without this worker, so that a host leaves in one change.
-    if (state.phase === 'preparing')
+    if (state.phase === 'preparing' && !finishesCheckpoint(state))
       return andThen(marked, (next) => abandon({ ...next, growth: undefined }, nowMs, ASKED, /* isPlanned */ true));
   }
   if (!isInGeneration(member) && !holdsWeights(member.waitingReport)) {

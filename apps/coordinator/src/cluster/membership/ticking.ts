@@ -5,7 +5,7 @@ import { drainForNewcomers, keepSpares } from './draining.ts';
 import { fail, failureWith, onStop } from './ending.ts';
 import { candidatesOf, countWorkers, formIfPossible } from './forming.ts';
 import { lose } from './losing.ts';
-import { isRebuilding, mayHoldWholeHead, workerRange } from './sharded-head.ts';
+import { finishesCheckpoint, isRebuilding, mayHoldWholeHead, workerRange } from './sharded-head.ts';
 import {
   type Decision,
   isInGeneration,
@@ -100,7 +100,7 @@ function giveUp(state: MembershipState, count: number, nowMs: number): Decision 
     : candidatesOf(state, nowMs).some(({ waitingReport }) => waitingReport.hasState);
   const hasGeneration = state.phase !== 'forming';
   const isSaveUnderWay = state.phase === 'draining' || (state.stopping && (canSave || hasGeneration));
-  if (isSaveUnderWay) return { state, effects: [] };
+  if (isSaveUnderWay || (hasGeneration && finishesCheckpoint(state))) return { state, effects: [] };
 
   const reason = `the run has had only ${workers(count)} of at least ${workerRange(state).min} for ${Math.round(waitMs / 1000)} s`;
   const failure = failureWith(state, reason);
