@@ -73,12 +73,12 @@ function formWithShards(
   const holders = findHolders(usable);
   // No later checkpoint can replace an interrupted one if the shards are a step apart, so leavers and a stop wait for it.
   const unsaved = holders.length === 0 ? findUnsavedShards(usable) : [];
-  const free = leaving.filter((one) => ![...holders, ...unsaved].includes(one as Candidate));
-  const mustStop = stopping || (chosen.length < min && free.length < leaving.length);
-  const stopped = { ...state, stopping: true, cause: stopping ? state.cause : TOO_FEW };
-  if (unsaved.length > 0) return prepare(mustStop ? stopped : state, nowMs, unsaved, [], /* onlySaves */ true);
-  if (holders.length > 0 && mustStop)
+  if (unsaved.length > 0) return prepare(state, nowMs, unsaved, [], /* onlySaves */ true);
+  const free = leaving.filter((one) => !holders.includes(one as Candidate));
+  if (holders.length > 0 && (stopping || (chosen.length < min && free.length < leaving.length))) {
+    const stopped = { ...state, stopping: true, cause: stopping ? state.cause : TOO_FEW };
     return andThen(release(stopped, free), (rest) => prepare(rest, nowMs, holders.slice(0, max), holders));
+  }
   if (stopping) return endStopWithoutShards(state);
   // After the loss of all ranks, the first replacement would otherwise take the whole head.
   if (chosen.length < min || (holders.length === 0 && awaitsReplacements(state, chosen.length, nowMs)))
