@@ -144,10 +144,10 @@ function onNonMemberExited(state: MembershipState, { slot, how, lastLines, nowMs
   if (state.dismissedSlots.includes(slot)) {
     return { state: { ...state, dismissedSlots: state.dismissedSlots.filter((other) => other !== slot) }, effects: [] };
   }
-  const reason = `worker ${slot}, before it joined, ${how}${describeStep(state)}`;
-  // The failure was already counted when the worker stopped responding.
-  const isCounted = state.restarts.some((restart) => restart.slot === slot && !restart.isStarted);
-  if (!isCounted && wasLostAtStart(state, slot)) {
+  // The failure was already counted when the worker failed or stopped responding, and its cause stands.
+  const counted = state.restarts.find((restart) => restart.slot === slot && !restart.isStarted);
+  const reason = counted?.reason ?? `worker ${slot}, before it joined, ${how}${describeStep(state)}`;
+  if (counted === undefined && wasLostAtStart(state, slot)) {
     // A worker that has not joined can report its error only by printing it.
     const printed = lastLines?.findLast((line) => line.startsWith('error '));
     const message = `${reason}${AGAIN}${printed === undefined ? '' : `, after this ${printed}`}`;
@@ -155,11 +155,11 @@ function onNonMemberExited(state: MembershipState, { slot, how, lastLines, nowMs
   }
   if (state.stopping || !state.settings.restartsWorkers) return { state, effects: [] };
   const place = placeOf({ slot, host: '' });
-  const next = isCounted ? state : countFailure(state, { slot, host: '' }, nowMs);
+  const next = counted === undefined ? countFailure(state, { slot, host: '' }, nowMs) : state;
   return {
     state: { ...next, restarts: withRestart(next, { slot, atMs: restartMs(next.health, place, nowMs), reason }) },
     effects: [
-      ...(isCounted ? [] : [log('worker lost', { rank: -1, slot, reason })]),
+      ...(counted === undefined ? [log('worker lost', { rank: -1, slot, reason })] : []),
       ...logQuarantine(state, next, place, nowMs),
     ],
   };
