@@ -24,12 +24,17 @@ describe('the crash record', () => {
       ...{ signal: 'SIGKILL', phase: 'gradients', step: 7 },
       ...{ lastCall: 'run(a much longer name)', runningCalls: ['run(graph)'] },
     });
-    expect(describeCrash(crash as Crash)).toEqual(naming('SIGKILL', 'gradients', 'run(graph)'));
+    expect(describeCrash(crash as Crash)).toEqual(naming('SIGKILL', 'gradients'));
+    // A call can be at fault for a crash, but not for a signal from outside.
+    expect(describeCrash(crash as Crash)).not.toContain('run(');
+    expect(describeCrash({ ...(crash as Crash), signal: 'SIGSEGV' })).toEqual(naming('gradients', 'run(graph)'));
   });
 
   it('names the last call if all have returned', async () => {
     const crash = await crashOf("recordCall('run(MatMul)')()", 'SIGKILL');
-    expect(describeCrash(crash as Crash)).toEqual(naming('starting', 'run(MatMul)', 'returned'));
+    expect(describeCrash({ ...(crash as Crash), signal: 'SIGSEGV' })).toEqual(
+      naming('starting', 'run(MatMul)', 'returned'),
+    );
   });
 
   it.each([

@@ -150,9 +150,9 @@ function describeCalls({ lastCall, runningCalls }: Activity): string {
   return lastCall === '' ? 'before any call to TensorFlow' : `after ${lastCall} had returned`;
 }
 
-/** Completes a sentence such as "rank 1 …" with the signal, the phase and the native calls. */
+/** Completes a sentence such as "rank 1 …" with the signal and the phase, and with the native calls if they may be at fault. */
 export function describeCrash(crash: Crash): string {
   const { signal, phase } = crash;
-  const call = describeCalls(crash);
-  return `${isNativeFault(crash) ? 'crashed with' : 'was killed by'} ${signal} (in the phase '${phase}', ${call})`;
+  if (!isNativeFault(crash)) return `was killed by ${signal} in the phase '${phase}'`;
+  return `crashed with ${signal} (in the phase '${phase}', ${describeCalls(crash)})`;
 }

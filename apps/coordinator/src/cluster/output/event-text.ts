@@ -14,7 +14,7 @@ export const NO_GRADIENT_ADVICE: string =
 export const XLA_TURNED_OFF = 'XLA failed, so all workers continue with xla=false, which may be slower.';
 
 export type EventDescription = Omit<RunEvent, 'id' | 'timeMs'>;
-type Fields = Readonly<Record<string, unknown>>;
+export type Fields = Readonly<Record<string, unknown>>;
 
 /**
  * Describes an event of events.jsonl in a sentence, with its reason and advice, or returns null if it is not shown. A

@@ -2,10 +2,11 @@ import { duration, progressBar, progressDisplay, type ProgressStream, type Style
 import { formatScore, formatSpeed } from '@circlet/common/format';
 import type { WorkerFacts } from '@circlet/dashboard';
 import { type ControlBodies, hasTrainedClasses } from '@circlet/protocol';
-import { describeEvent } from './event-text.ts';
+import { describeEvent, type Fields } from './event-text.ts';
 import { type Rate, rateMeter } from './rate-meter.ts';
 import { formatReport } from './report-text.ts';
 import type { Progress, Reporter, RunShape } from './reporter.ts';
+import { type ToldCauses, toldCauses } from './told-causes.ts';
 import { isInLongPhase, phaseSummary, workerLines } from './worker-lines.ts';
 
 export interface TextReporterOptions {
@@ -40,6 +41,7 @@ export function textReporter(options: TextReporterOptions): Reporter {
   const display = progressDisplay(stream, nowMs);
   const isLive = display.isTerminal && !quiet;
   const rateOf = rateMeter();
+  const causes = toldCauses(nowMs);
   let latest: { readonly progress: Progress; readonly run: RunShape; readonly rate: Rate } | null = null;
   let workers: readonly WorkerFacts[] = [];
   let silentSinceMs: number | null = null;
@@ -70,10 +72,13 @@ export function textReporter(options: TextReporterOptions): Reporter {
 
   return {
     event(event, fields = {}) {
-      if (!UNPRINTED_EVENTS.has(event)) info(eventLine(event, fields, style));
+      if (!UNPRINTED_EVENTS.has(event)) info(eventLine(event, withCauseOnce(event, fields, causes), style));
     },
     note: info,
-    warn: (text) => display.print(`${style.warning('warning:')} ${text}`),
+    warn(text) {
+      causes.warned(text);
+      display.print(`${style.warning('warning:')} ${text}`);
+    },
     progress(progress, run) {
       const rate = rateOf(progress, run, nowMs());
       latest = { progress, run, rate };
@@ -109,8 +114,14 @@ export function textReporter(options: TextReporterOptions): Reporter {
   };
 }
 
+function withCauseOnce(event: string, fields: Fields, causes: ToldCauses): Fields {
+  const { reason } = fields;
+  if (typeof reason !== 'string') return fields;
+  return { ...fields, reason: causes.tell(event, describeEvent(event, fields)?.text ?? event, reason) };
+}
+
 /** Formats a milestone as the dashboard's sentence, followed by its reason, error code and path if it has them. */
-function eventLine(event: string, fields: Readonly<Record<string, unknown>>, style: Style): string {
+function eventLine(event: string, fields: Fields, style: Style): string {
   const description = describeEvent(event, fields);
   const details =
     description === null
