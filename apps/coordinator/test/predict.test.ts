@@ -124,7 +124,16 @@ describe('circlet predict', () => {
     expect(text).toMatch(/^ +1 .* 100 % .* computation$/m);
     expect(text).toMatch(/^ +8 .* link bandwidth$/m);
     expect(text).toMatch(/^ +1 +nothing: the step is compute-bound$/m);
-    expect(text).toMatch(/^ +8 +(.*, )?(bf16 on the wire|accumulating \d+ micro-batches) ×\d/m);
+    expect(text).toMatch(/^ +workers +speedup +efficiency +change$/m);
+    expect(text).toMatch(/^ +8 +×\d+\.\d\d +[\d.]+ % +(bf16 on the wire|accumulating \d+ micro-batches)$/m);
+  });
+
+  it('prints a high speed as a whole number', () => {
+    const { scenarios } = scenariosOf({ ...flags, workers: '4096' });
+    const predictions = scenarios.map(predictStep);
+    const speed = Math.round(predictions[0]?.imagesPerSecond ?? 0);
+    expect(speed).toBeGreaterThan(1_000);
+    expect(formatPredictions(scenarios, predictions, styleFor({}, {}))).toContain(` ${speed} `);
   });
 
   it('simulates the algorithm that a run would choose for each number of workers', () => {

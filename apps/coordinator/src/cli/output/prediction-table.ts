@@ -1,4 +1,5 @@
 import type { Style } from '@circlet/common';
+import { formatSpeed } from '@circlet/common/format';
 import { percent } from '@circlet/common/internal/rounded';
 import type { Help, Prediction, Scenario } from '@circlet/prediction';
 
@@ -22,7 +23,8 @@ export function formatPredictions(
     ...predictions.map((prediction) => style.accent(predictionRow(prediction))),
     '',
     style.bold('What would help'),
-    ...predictions.map(({ workers, helps: tips }) => `${String(workers).padStart(9)}  ${formatSuggestions(tips)}`),
+    style.dim(row(['workers', 'speedup', 'efficiency'], 'change')),
+    ...predictions.flatMap(suggestionRows),
   ].join('\n');
 }
 
@@ -38,7 +40,8 @@ function introduction({ profile, cluster, strategy, spread }: Scenario, algorith
   return [
     `profile     ${profile.name}`,
     `measured    ${measured.when.slice(0, 10)}, ${measured.workers} workers, ${measured.machine}, ${measured.steps} steps`,
-    `link        ${perSecond(link.bytesPerSecond)} of payload, ${seconds(link.latencySeconds)}${local}`,
+    `batch       ${Math.round(profile.images * strategy.accumulation)} images for each worker, so the global batch grows with the workers`,
+    `link        ${perSecond(link.bytesPerSecond)} of payload, ${seconds(link.latencySeconds)} of latency${local}`,
     `all-reduce  ${algorithms}, ${strategy.wire}, ${strategy.lanes} lane${strategy.lanes === 1 ? '' : 's'}${lane}${accumulationText}; compute time varies by ${percent(spread, 1)}`,
     ...(strategy.powerSGDRank === undefined
       ? []
@@ -58,7 +61,7 @@ function algorithmsOf(scenarios: readonly Scenario[]): string {
 
 function predictionRow(prediction: Prediction): string {
   const { workers, stepSeconds, imagesPerSecond, efficiency, reduceSeconds, hiddenShare, bottleneck } = prediction;
-  const speed = [seconds(stepSeconds), imagesPerSecond.toPrecision(3), percent(efficiency, 1)];
+  const speed = [seconds(stepSeconds), formatSpeed(imagesPerSecond), percent(efficiency, 1)];
   return row([String(workers), ...speed, seconds(reduceSeconds), percent(hiddenShare, 1)], bottleneck.what);
 }
 
@@ -66,12 +69,11 @@ function row(cells: readonly string[], last: string): string {
   return `${cells.map((cell, index) => cell.padStart(index === 0 ? 9 : 12)).join('')}  ${last}`;
 }
 
-function formatSuggestions(tips: readonly Help[]): string {
-  if (tips.length === 0) return 'nothing: the step is compute-bound';
-  return tips
+function suggestionRows({ workers, helps }: Prediction): string[] {
+  if (helps.length === 0) return [row([String(workers), '', ''], 'nothing: the step is compute-bound')];
+  return helps
     .slice(0, MAX_SUGGESTIONS)
-    .map((help) => `${nameOf(help)} ×${help.speedUp.toFixed(2)} (${percent(help.efficiency, 1)})`)
-    .join(', ');
+    .map((help) => row([String(workers), `×${help.speedUp.toFixed(2)}`, percent(help.efficiency, 1)], nameOf(help)));
 }
 
 function nameOf({ strategy }: Help): string {
