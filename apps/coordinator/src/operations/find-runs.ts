@@ -39,7 +39,7 @@ export async function lookAtAllRuns(runs: string, remote: RemoteRuns): Promise<R
     throw new UsageError(`--runs: expected a local folder, got ${runs}. Name one run instead, as in ${runs}/NAME.`);
   }
   const records = recordsIn([resolve(runs)]);
-  const local = runFoldersIn(realPathOf(resolve(runs)), MAX_DEPTH);
+  const local = runFoldersIn(realPathOf(resolve(runs)));
   const launched = records.map(({ run, folder }) => realPathOf(run ?? folder));
   const look = (run: string): Promise<RunView | null> => foundRun(run, recordsOf(run, records), remote, true).look();
   const views = (await Promise.all([...new Set([...launched, ...local])].map(look))).flatMap((view) => view ?? []);
@@ -162,7 +162,7 @@ function ancestorsOf(path: string): string[] {
   return dirname(path) === path ? [] : [dirname(path), ...ancestorsOf(dirname(path))];
 }
 
-function runFoldersIn(folder: string, depth: number): string[] {
+export function runFoldersIn(folder: string, depth: number = MAX_DEPTH): string[] {
   if (holdsRun(folder)) return [folder];
   try {
     const entries = depth === 0 ? [] : readdirSync(folder, { withFileTypes: true });

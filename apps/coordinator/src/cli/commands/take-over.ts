@@ -10,6 +10,7 @@ import { deviceChoice } from '../../cluster/settings/parse-values.ts';
 import { DEVICE, OUTPUT_FLAGS, PLUGIN, TIMEOUT_FLAGS } from '../shared-flags.ts';
 import { parseTimeouts, type TimeoutFlags } from '../../operations/timeout-flags.ts';
 import { type Predecessor, readPredecessor } from '../../cluster/failover/predecessor.ts';
+import { hasState } from '../../cluster/failover/state-file.ts';
 import type { JobOptions } from '../../cluster/job/job-options.ts';
 import { runJob } from '../../cluster/job/run-job.ts';
 import { assertNotRunningElsewhere } from '../../cluster/run-folder/run-lock.ts';
@@ -18,6 +19,7 @@ import { DEFAULT_MAX_FAILURES } from '../../cluster/membership/quarantine.ts';
 import { fullSize } from '../../cluster/membership/settings.ts';
 import { mlflowTarget } from '../../cluster/telemetry/mlflow/client.ts';
 import { reporterOf } from '../../operations/launch.ts';
+import { assertNoOtherRunWaits } from '../../operations/waiting-runs.ts';
 
 /** The options of `take-over`. The run's own settings come from its stored state. */
 export interface TakeOverFlags extends PageFlags, TimeoutFlags {
@@ -49,7 +51,9 @@ export const command: Command<TakeOverFlags> = {
 const DEFAULT_RUN = 'runs/latest';
 
 /** Replaces a killed coordinator as its workers train. @throws UsageError, StateVersionError, StateDamagedError */
-export async function takeOver(flags: TakeOverFlags, run: string = followLatest(DEFAULT_RUN)): Promise<number> {
+export async function takeOver(flags: TakeOverFlags, named: string = DEFAULT_RUN): Promise<number> {
+  const run = followLatest(named);
+  if (!hasState(run)) assertNoOtherRunWaits(named);
   const predecessor = readPredecessor(resolve(run), CIRCLET_VERSION);
   // `numOwn` counts the workers that the coordinator's own task started, and is set only under a launcher like Slurm.
   if (predecessor.state.job.local?.numOwn !== undefined) {

@@ -69,6 +69,10 @@ export function stateFile(
   };
 }
 
+export function hasState(folder: string): boolean {
+  return incarnationsIn(folder).length > 0;
+}
+
 /** Reads the last coordinator's state. @throws UsageError if there is none; StateVersionError, StateDamagedError */
 export function readState(folder: string, circletVersion: string): { incarnation: number; state: DurableState } {
   const incarnation = Math.max(0, ...incarnationsIn(folder));
