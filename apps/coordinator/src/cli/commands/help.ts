@@ -1,6 +1,6 @@
 import { styleText } from 'node:util';
 import { commandLine } from '@circlet/common';
-import { Command as Parser, type HelpConfiguration, Option } from 'commander';
+import { Command as Parser, Help, type HelpConfiguration, Option } from 'commander';
 import { type Command, parserOf } from '../command.ts';
 import { COMMAND_NAMES, loadCommand } from '../commands.ts';
 
@@ -57,11 +57,15 @@ function print(parser: Parser, { description, examples }: Pick<Command, 'descrip
   const spelled = (example: string): string => example.replace(/^[\w-]+/, commandLine);
   // Nx would add its own lines to a file that the output is saved in.
   const withoutNx = (line: string): string => line.replace(/^npx nx run \w+:(?=.* > )/, 'npx circlet ');
-  const lines = examples.map((example) => `  ${withoutNx(spelled(example))}\n`);
+  const lines = examples.map((example) => `  ${withoutNx(spelled(example))}`);
+  // Commander can add text only before the usage or after the flags, and it would wrap examples in the description.
+  const formatHelp = (_parser: Parser, help: Help): string => {
+    const [usage, ...lists] = Help.prototype.formatHelp.call(help, parser, help).split('\n\n');
+    const exampleList = [help.styleTitle('Examples:'), ...lines].join('\n');
+    return [usage, help.boxWrap(description, help.helpWidth ?? 80), exampleList, ...lists].join('\n\n');
+  };
   parser
     .addHelpOption(new Option('-h, --help').hideHelp())
-    .description(description)
-    .addHelpText('after', `\n${lines.join('')}`)
-    .configureHelp(FORMAT)
+    .configureHelp({ ...FORMAT, formatHelp })
     .outputHelp();
 }

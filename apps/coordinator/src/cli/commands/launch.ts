@@ -21,6 +21,9 @@ import type { LaunchFlags } from '../../operations/resolve-launch.ts';
 import { launch } from '../../operations/launch.ts';
 import { MAX_WORKERS } from '../../cluster/settings/parse-values.ts';
 
+/** The first heading of the help, under which `train` and `serve` also list their own flags. */
+export const COMMON_FLAGS = 'Common flags';
+
 /** The help heading of the multi-node flags. It is exported so that `circlet serve` can leave these flags out. */
 export const MULTI_NODE = 'Multi-node (docs/scale/multi-node.md)';
 
@@ -40,7 +43,7 @@ export const command: Command<LaunchFlags> = {
 
 Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at once. Afterwards runs/latest holds report/index.html, report.json, recipe.yaml, model.safetensors and the checkpoints.`,
   flags: [
-    ...section('What to train (these override the recipe)', [
+    ...section(COMMON_FLAGS, [
       {
         name: 'recipe',
         value: 'NAME|FILE',
@@ -52,15 +55,59 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         help: 'Training images, such as a folder with a subfolder for each class (docs/train/data.md). Repeat it for several data sets, with PATH,weight=N for one that an epoch visits N times',
       },
       {
-        name: 'more-data',
+        name: 'validate-on',
         value: 'PATH',
-        help: 'A further data set, the same as a repeated --data',
+        help: 'Verification set to score during training, such as lfw.bin, FOLDER,pairs=pairs.txt or FOLDER,kind=cfp-fp; repeatable',
         isRepeatable: true,
       },
       {
         name: 'pretrained',
         value: 'PATH',
         help: 'Pretrained weights: a PyTorch or safetensors file, any network as ONNX, a run’s folder, or hf://OWNER/NAME',
+      },
+      {
+        name: 'workers',
+        value: 'N',
+        help: 'Number of worker processes on all nodes; default: one for each GPU, 2 on a CPU, or the resumed run’s',
+        parse: integer(1, MAX_WORKERS),
+      },
+      {
+        name: 'hosts',
+        value: 'A,B,…',
+        help: 'Start the run on these hosts over ssh; it continues when the terminal closes',
+      },
+      {
+        name: 'batch-size',
+        value: 'N',
+        help: 'Global batch size over all workers; a P×K sampler keeps its K, and the learning rate stays as it is',
+        parse: integer(1),
+      },
+      { name: 'lr', value: 'RATE', help: 'Peak learning rate', parse: recipeValue },
+      {
+        name: 'epochs',
+        value: 'N',
+        help: 'Number of epochs, which also sets the length of the learning-rate schedule',
+        parse: recipeValue,
+      },
+      SET,
+      { name: 'check', help: 'Check the flags and print the resulting recipe, without training' },
+      {
+        name: 'run-dir',
+        value: 'FOLDER',
+        help: 'Folder or s3:// URL of this run; a multi-node job resumes a run that is there, and other runs refuse it; default: a new one, named after the time and the recipe',
+      },
+      {
+        name: 'resume',
+        value: 'RUN',
+        help: 'Resume from the last checkpoint of a run, such as runs/latest or s3://bucket/run',
+      },
+    ]),
+    ...section('More overrides of the recipe', [
+      {
+        name: 'more-data',
+        value: 'PATH',
+        help: 'A further data set, the same as a repeated --data',
+        isRepeatable: true,
       },
       ...PRETRAINED_FLAGS,
       {
@@ -69,13 +116,6 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         help: 'Trained model whose embeddings this one learns (knowledge distillation): anything that --model takes',
       },
       { name: 'unlabeled', help: 'Learn from the teacher alone, so that the images need no labels' },
-      { name: 'lr', value: 'RATE', help: 'Peak learning rate', parse: recipeValue },
-      {
-        name: 'batch-size',
-        value: 'N',
-        help: 'Global batch size over all workers; a P×K sampler keeps its K, and the learning rate stays as it is',
-        parse: integer(1),
-      },
       { name: 'optimizer', value: 'NAME', help: `Optimizer: ${Object.keys(OPTIMIZERS).join(', ')}` },
       { name: 'weight-decay', value: 'RATE', help: 'Weight decay of the optimizer', parse: recipeValue },
       { name: 'image-size', value: 'N|HxW', help: 'Size in pixels to which images are resized' },
@@ -84,12 +124,6 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         name: 'precision',
         value: 'TYPE',
         help: 'Compute in fp32, bf16 or fp16; auto is bf16 if every worker supports it. Losses stay in fp32',
-      },
-      {
-        name: 'epochs',
-        value: 'N',
-        help: 'Number of epochs, which also sets the length of the learning-rate schedule',
-        parse: recipeValue,
       },
       {
         name: 'steps',
@@ -104,31 +138,17 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
         parse: recipeValue,
       },
       {
-        name: 'validate-on',
-        value: 'PATH',
-        help: 'Verification set to score during training, such as lfw.bin, FOLDER,pairs=pairs.txt or FOLDER,kind=cfp-fp; repeatable',
-        isRepeatable: true,
-      },
-      {
         name: 'seed',
         value: 'N',
         help: 'Seed of the initial weights, the shuffling and the augmentation',
         parse: recipeValue,
       },
-      SET,
       PLUGIN,
-      { name: 'check', help: 'Check the flags and print the resulting recipe, without training' },
     ]),
     ...LABEL_FLAGS,
     ...section('Links', [OUTSIDE_LINKS]),
     ...section('Faces', FACE_FLAGS),
     ...section('Hardware', [
-      {
-        name: 'workers',
-        value: 'N',
-        help: 'Number of worker processes on all nodes; default: one for each GPU, 2 on a CPU, or the resumed run’s',
-        parse: integer(1, MAX_WORKERS),
-      },
       { ...THREADS, parse: recipeValue },
       DEVICE,
       {
@@ -140,11 +160,10 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
     ]),
     ...section(MULTI_NODE, [
       {
-        name: 'hosts',
-        value: 'A,B,…',
-        help: 'Start the run on these hosts over ssh; it continues when the terminal closes',
+        name: 'hostfile',
+        value: 'FILE',
+        help: 'Like --hosts, for the hosts in a file, one on each line as for mpirun',
       },
-      { name: 'hostfile', value: 'FILE', help: 'The same for the hosts in a file, one on each line as for mpirun' },
       {
         name: 'standalone',
         help: 'Train alone, as a job of one task, even if Slurm, MPI, torchrun or Kubernetes has started others',
@@ -234,20 +253,10 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
     ]),
     ...section('Runs', [
       {
-        name: 'resume',
-        value: 'RUN',
-        help: 'Resume from the last checkpoint of a run, such as runs/latest or s3://bucket/run',
-      },
-      {
         name: 'allow-changed-images',
         help: 'Resume although the images differ from those of the checkpoint; their names and sizes must be the same',
       },
       { name: 'runs', value: 'FOLDER', help: 'Folder in which runs are created', default: 'runs' },
-      {
-        name: 'run-dir',
-        value: 'FOLDER',
-        help: 'Folder or s3:// URL of this run; a multi-node job resumes a run that is there, and other runs refuse it; default: a new one, named after the time and the recipe',
-      },
     ]),
     ...section('Output', [
       ...OUTPUT_FLAGS,

@@ -1,8 +1,9 @@
+import { section } from '@circlet/common';
 import type { Command } from '../command.ts';
 import type { LaunchFlags } from '../../operations/resolve-launch.ts';
 import { launch } from '../../operations/launch.ts';
 import { PORT_RANGE } from '../shared-flags.ts';
-import { command as launchCommand, MULTI_NODE } from './launch.ts';
+import { command as launchCommand, COMMON_FLAGS, MULTI_NODE } from './launch.ts';
 
 /** These flags of `launch` mean something else here, because `serve` starts no workers and ignores its host's GPUs. */
 const OWN_HELP: Readonly<Record<string, string>> = {
@@ -17,20 +18,22 @@ export const command: Command<LaunchFlags> = {
   description:
     'Trains with workers that you start yourself, on any number of hosts. Each host runs the command join and needs the join token.',
   flags: [
-    {
-      name: 'bind',
-      value: 'tcp://HOST:PORT',
-      help: 'Address at which workers reach the coordinator; the port * picks a free one',
-      isRequired: true,
-    },
-    {
-      name: 'token-file',
-      value: 'FILE',
-      help: 'File that holds the join token during the run; default: a file in ~/.circlet',
-    },
-    PORT_RANGE,
+    ...section(COMMON_FLAGS, [
+      {
+        name: 'bind',
+        value: 'tcp://HOST:PORT',
+        help: 'Address at which workers reach the coordinator; the port * picks a free one',
+        isRequired: true,
+      },
+      {
+        name: 'token-file',
+        value: 'FILE',
+        help: 'File that holds the join token during the run; default: a file in ~/.circlet',
+      },
+      PORT_RANGE,
+    ]),
     ...launchCommand.flags
-      .filter(({ section }) => section !== MULTI_NODE)
+      .filter((flag) => flag.name !== 'hosts' && flag.section !== MULTI_NODE)
       .map((flag) => ({ ...flag, help: OWN_HELP[flag.name] ?? flag.help })),
   ],
   examples: [

@@ -1,11 +1,11 @@
-import { UsageError } from '@circlet/common';
+import { section, UsageError } from '@circlet/common';
 import { MODES } from '../../operations/auto-recipe/situation.ts';
 import type { Command } from '../command.ts';
 import { FACE_FLAGS } from '../face-flags.ts';
 import { integer, LABEL_FLAGS, OUTPUT_FLAGS, OUTSIDE_LINKS, PRETRAINED_FLAGS, TIMEOUT_FLAGS } from '../shared-flags.ts';
 import { DEFAULT_MINUTES, DEFAULT_MODEL, train, type TrainOptions } from '../../operations/train.ts';
 import { MAX_WORKERS } from '../../cluster/settings/parse-values.ts';
-import { command as launch } from './launch.ts';
+import { command as launch, COMMON_FLAGS } from './launch.ts';
 
 const FLAGS_OF_LAUNCH: readonly string[] = [
   ...['lr', 'weight-decay', 'image-size', 'precision', 'epochs', 'steps', 'seed', 'set', 'plugin'],
@@ -23,41 +23,43 @@ export const command: Command<TrainOptions> = {
 Afterwards runs/latest holds the model, its report and recipe.yaml, which you can edit and pass to launch --recipe.`,
   arguments: '[data]',
   flags: [
-    { name: 'data', value: 'PATH', help: 'Photos to train on, if they are not given as the argument' },
-    {
-      name: 'pretrained',
-      value: 'NAME|PATH',
-      help: `Model to start from: hf://OWNER/NAME, a folder with such a model’s files, any network as an ONNX file, or a run; default: ${DEFAULT_MODEL}, or SFace with --faces`,
-    },
-    {
-      name: 'mode',
-      value: MODES.join('|'),
-      help: 'Train a linear layer on the frozen backbone, fine-tune in few steps, or fine-tune the whole network in full; default: probe for few images, else quick on a CPU and fine-tune on a GPU',
-    },
-    {
-      name: 'minutes',
-      value: 'N',
-      help: `Time for the whole command, at the speed measured on this machine, without the time of --validate-on; default: ${DEFAULT_MINUTES}, but no limit with --mode=fine-tune, on a GPU unless --mode=quick, or with both --epochs and --image-size`,
-      parse(flag, value) {
-        const minutes = Number(value);
-        if (minutes > 0 && minutes < Infinity) return minutes;
-        throw new UsageError(`${flag}: expected a number of minutes above 0, got '${String(value)}'`);
+    ...section(COMMON_FLAGS, [
+      { name: 'data', value: 'PATH', help: 'Photos to train on, if they are not given as the argument' },
+      {
+        name: 'pretrained',
+        value: 'NAME|PATH',
+        help: `Model to start from: hf://OWNER/NAME, a folder with such a model’s files, any network as an ONNX file, or a run; default: ${DEFAULT_MODEL}, or SFace with --faces`,
       },
-    },
-    {
-      name: 'workers',
-      value: 'N',
-      help: 'Number of worker processes; default: one for each GPU when fine-tuning, else 1',
-      parse: integer(1, MAX_WORKERS),
-    },
-    {
-      name: 'batch-size',
-      value: 'N',
-      help: 'Global batch size over all workers; the learning rate is chosen to suit it, unless --lr sets one',
-      parse: integer(1),
-    },
-    OUTSIDE_LINKS,
-    { name: 'check', help: 'Print the chosen recipe, without training; it times this machine only with --minutes' },
+      {
+        name: 'mode',
+        value: MODES.join('|'),
+        help: 'Train a linear layer on the frozen backbone, fine-tune in few steps, or fine-tune the whole network in full; default: probe for few images, else quick on a CPU and fine-tune on a GPU',
+      },
+      {
+        name: 'minutes',
+        value: 'N',
+        help: `Time for the whole command, at the speed measured on this machine, without the time of --validate-on; default: ${DEFAULT_MINUTES}, but no limit with --mode=fine-tune, on a GPU unless --mode=quick, or with both --epochs and --image-size`,
+        parse(flag, value) {
+          const minutes = Number(value);
+          if (minutes > 0 && minutes < Infinity) return minutes;
+          throw new UsageError(`${flag}: expected a number of minutes above 0, got '${String(value)}'`);
+        },
+      },
+      {
+        name: 'workers',
+        value: 'N',
+        help: 'Number of worker processes; default: one for each GPU when fine-tuning, else 1',
+        parse: integer(1, MAX_WORKERS),
+      },
+      {
+        name: 'batch-size',
+        value: 'N',
+        help: 'Global batch size over all workers; the learning rate is chosen to suit it, unless --lr sets one',
+        parse: integer(1),
+      },
+      OUTSIDE_LINKS,
+      { name: 'check', help: 'Print the chosen recipe, without training; it times this machine only with --minutes' },
+    ]),
     ...launch.flags.filter(({ name }) => FLAGS_OF_LAUNCH.includes(name)),
   ],
   examples: [
