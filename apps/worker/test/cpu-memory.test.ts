@@ -50,6 +50,9 @@ it.each([
     },
     400,
   ],
+  ['v2 with a lower memory.high', '0::/', { 'memory.max': 1000, 'memory.high': 700, 'memory.current': 100 }, 600],
+  ['v2 with a higher memory.high', '0::/', { 'memory.max': 1000, 'memory.high': 2000, 'memory.current': 100 }, 900],
+  ["v2 with a parent's memory.high", '0::/job', { 'memory.high': 700, 'job/memory.high': 'max' }, 700],
   ['a container that hides its usage', '0::/docker/abc', { 'memory.max': 1000 }, 1000],
 ])('counts what its cgroups hold and cannot reclaim, in %s', async (_what, memberships, files, freeBytes) => {
   await using root = await temporaryFolder();

@@ -84,7 +84,10 @@ function limitsOfVersion2(folder: string): CgroupLimits {
   const [quota, period] = readOrEmpty(join(folder, 'cpu.max')).split(/\s+/).map(Number);
   return {
     cores: quotaInCores(quota, period),
-    memoryBytes: parseMemoryLimit(readOrEmpty(join(folder, 'memory.max'))),
+    // Above `memory.high`, the kernel throttles the processes until they all but stand still.
+    memoryBytes: minLimit(
+      ['memory.max', 'memory.high'].map((name) => parseMemoryLimit(readOrEmpty(join(folder, name)))),
+    ),
   };
 }
 
