@@ -72,10 +72,12 @@ export function createWindows(transport: Transport, generation: number): Windows
   const asked = new Set<number>();
   /** Nothing proves that these peers have received their answers, so their connections stay open. */
   const answered = new Set<number>();
-  let numRequests = 0;
+  /** New memory for each answer would keep V8 collecting. A peer reuses a request's number only once it has the answer. */
+  const answerBuffers = new Map<string, Buffer>();
 
   /** Carries out a request to this rank, and returns the answer's payload. */
-  function access({ operation, name, step, offset, total }: FrameHeader, payload: Uint8Array): Uint8Array {
+  function access(header: FrameHeader, payload: Uint8Array): Uint8Array {
+    const { operation, name, step, offset, total } = header;
     const window = windows.get(name);
     const begin = step * WORD + offset;
     if (operation === OPERATION.PUT && window?.write !== undefined) {
@@ -84,7 +86,10 @@ export function createWindows(transport: Transport, generation: number): Windows
     }
     if (operation !== OPERATION.GET || window?.read === undefined) throw new Error('there is no such window');
     if (total > MAX_WINDOW_VALUES) throw new Error(`${total} values do not fit into one message`);
-    const bytes = Buffer.allocUnsafeSlow(Float32Array.BYTES_PER_ELEMENT * total);
+    const key = `${header.rank} ${header.sequence}`;
+    const buffer = answerBuffers.get(key) ?? Buffer.allocUnsafeSlow(Float32Array.BYTES_PER_ELEMENT * MAX_WINDOW_VALUES);
+    answerBuffers.set(key, buffer);
+    const bytes = buffer.subarray(0, Float32Array.BYTES_PER_ELEMENT * total);
     window.read(begin, floatsOf(bytes));
     return bytes;
   }
@@ -139,7 +144,10 @@ export function createWindows(transport: Transport, generation: number): Windows
       typeof what === 'number'
         ? [OPERATION.GET, what, EMPTY]
         : [OPERATION.PUT, what.length, new Uint8Array(what.buffer, what.byteOffset, what.byteLength)];
-    const [sequence, step, offset] = [numRequests++ % WORD, Math.floor(begin / WORD), begin % WORD];
+    let sequence = 0;
+    while (pending.has(sequence)) sequence++;
+    const step = Math.floor(begin / WORD);
+    const offset = begin % WORD;
     const header = { kind: FRAME.DATA, generation, rank, sequence, operation, step, offset, total, name };
     const reply = await send(peer, header, payload);
     if (reply.header.operation === OPERATION.REFUSAL) throw new CollectiveArgumentError(reply.header.name);
@@ -152,7 +160,11 @@ export function createWindows(transport: Transport, generation: number): Windows
     signal,
     expose(name, window) {
       windows.set(name, window);
-      return { [Symbol.dispose]: () => void (windows.get(name) === window && windows.delete(name)) };
+      const withdraw = (): void => {
+        if (windows.get(name) === window) windows.delete(name);
+        answerBuffers.clear();
+      };
+      return { [Symbol.dispose]: withdraw };
     },
     async get(peer, name, begin, length) {
       const { payload, free } = await request(peer, name, begin, length);

@@ -2,6 +2,7 @@ import { connect, createServer, type Socket } from 'node:net';
 import { once } from 'node:events';
 import { failure } from '@circlet/testing/matchers';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import type { Transport } from '../src/edge.ts';
 import { bindLanes, connectGroup, type Group, memoryGroups } from '../src/index.ts';
 import { directPeers, oneHost } from '../src/topology.ts';
 import { createWindows, MAX_WINDOW_VALUES, windowsOf } from '../src/windows.ts';
@@ -59,6 +60,26 @@ it('passes on positions beyond 32 bits, refuses what is not exposed, and ends it
   const reading = first!.windows.get(1, 'far', 0, 1);
   second!.group.abort('killed');
   await expect(reading).rejects.toEqual(failure('CIRCLET_COLLECTIVE_ABORTED', 'killed'));
+});
+
+it('answers from a few buffers, and overwrites none whose answer is still on its way', async () => {
+  const [own, other] = memoryTransports(2);
+  const buffers = new Set<ArrayBufferLike>();
+  let numAnswers = 0;
+  const post: Transport['post'] = (peer, header, payload) => {
+    buffers.add(payload.buffer);
+    // Like ZeroMQ, this reads the payload some time after the call has resolved. Answers overtake each other.
+    setTimeout(() => void other!.post(peer, header, payload), numAnswers++ % 5);
+    return Promise.resolve();
+  };
+  createWindows({ ...other!, post }, 1).expose('positions', { read: (begin, into) => into.fill(begin) });
+  const windows = createWindows(own!, 1);
+  const readInTurn = async (first: number): Promise<void> => {
+    for (let begin = first; begin < first + 20; begin++)
+      expect([...(await windows.get(1, 'positions', begin, 2)).values]).toEqual([begin, begin]);
+  };
+  await Promise.all([100, 200, 300].map(readInTurn));
+  expect(buffers.size).toBe(3);
 });
 
 it('keeps few connections open on a rank that visits 63 others in turn', async () => {
