@@ -2,6 +2,7 @@ import { linkSync, mkdtempSync, readdirSync, renameSync, rmSync, truncateSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { checkpointName, type JsonValue, writeCheckpoint } from '@circlet/checkpoint';
+import { UNVERIFIED_FILE } from '@circlet/checkpoint/internal';
 import { makeRoomAt } from '@circlet/common/internal/files';
 import { naming } from '@circlet/testing/matchers';
 import { parseStoredRecipe } from '@circlet/recipe';
@@ -67,6 +68,11 @@ it.each<[string, Saved, number[]]>([
     'no best that the recipe does not keep',
     { more: 'validation: { bestCheckpoint: false }', progress: bestOf([3]) },
     [6],
+  ],
+  [
+    'the one before a checkpoint that has not been read back',
+    { spoil: () => writeFileSync(join(run, 'checkpoints', UNVERIFIED_FILE), '') },
+    [5, 6],
   ],
   ['the newest complete one', { spoil: () => truncateSync(pathOf(6, 'model.safetensors'), 1) }, [5]],
   ['the newest with all its files', { spoil: () => rmSync(pathOf(6, 'model.safetensors')) }, [5]],

@@ -116,6 +116,26 @@ describe('generationCheckpoints', () => {
     },
   );
 
+  it.each([
+    ['intact', 'stopped', ['step-000003', 'step-000004']],
+    ['damaged', 'CIRCLET_CHECKPOINT_WRITE', ['step-000002', 'step-000003', 'step-000004']],
+  ])("reports a stop's checkpoint before it reads it back, and prunes only after: %s", async (state, outcome, kept) => {
+    const saved = (step: number, path: string): void => {
+      if (step === 4 && state === 'damaged') writeFileSync(join(path, 'model.safetensors'), 'x', { flag: 'r+' });
+    };
+    const { checkpoints, advance } = writer({ events: { saved, missed: () => undefined, warn: () => undefined } });
+    for (let step = 1; step < 4; step++) {
+      await advance(1);
+      await checkpoints.save('asked');
+    }
+    await advance(1);
+    const ended = await checkpoints.save('stopped').then(
+      () => 'stopped',
+      ({ code }: NodeJS.ErrnoException) => code,
+    );
+    expect([ended, names().toSorted()]).toEqual([outcome, kept]);
+  });
+
   it("keeps the newest and the best checkpoint, each with the loop's progress", async () => {
     const { progress, checkpoints, saved, advance } = writer();
     for (let i = 1; i <= 4; i++) {

@@ -125,9 +125,11 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
   return backgroundSaves({
     nowMs,
     patienceMs,
-    async onSaved({ step, path }, seconds) {
+    async onSaved({ step, path, readBack }, seconds) {
       failedSteps.delete(step);
       events.saved(step, path, seconds);
+      // A stop's checkpoint counts before it is read back. If it is damaged, the stop fails, and the older ones stay.
+      await readBack?.();
       await removeOld(step).catch((error: Error) => {
         events.warn(`cannot remove old checkpoints from ${folder}: ${error.message}; check its permissions`);
       });
@@ -204,6 +206,7 @@ async function saveCheckpoint(
     onProgress,
     // The next group would have to save the last checkpoint anyway.
     outlivesGroup: !isLast,
+    readsBackLater: saveReason === 'stopped',
   });
   const { written, rows } = await snapshot.catch(async (error: unknown) => {
     await upload?.discard();

@@ -1,6 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { rm } from '@circlet/common/internal/files';
+import { mkdir, rm } from '@circlet/common/internal/files';
 import { flushPath, rename } from '@circlet/common/system';
 import { CheckpointDamagedError, CheckpointIncompleteError, CheckpointMissingError } from './errors.ts';
 import { MAX_POINTER_BYTES } from './limits.ts';
@@ -14,9 +14,16 @@ export interface CheckpointReference {
   readonly name: string;
   readonly step: number;
   readonly path: string;
+  /**
+   * This is set if the files that were just written have not been read back yet. Call it before older checkpoints are removed.
+   * @throws CheckpointWriteError
+   */
+  readonly readBack?: () => Promise<void>;
 }
 
 const LATEST = 'latest';
+/** This empty file says that the latest checkpoint has not been read back, so the one before it must stay. */
+export const UNVERIFIED_FILE = '.unverified';
 
 /** Returns the folder in which a run keeps its checkpoints. */
 export function checkpointFolder(runDirectory: string): string {
@@ -97,7 +104,8 @@ export async function pruneCheckpoints(directory: string, options: RetentionOpti
   const checkpoints = await listCheckpoints(directory);
   if (checkpoints.length === 0) return [];
   const latest = await latestCheckpoint(directory);
-  const keepLast = Math.max(1, options.keepLast);
+  const isUnverified = (await namesIn(directory)).includes(UNVERIFIED_FILE);
+  const keepLast = Math.max(isUnverified ? 2 : 1, options.keepLast);
   const removed = checkpoints
     .slice(0, Math.max(0, checkpoints.length - keepLast))
     .filter(({ name, step }) => name !== latest.name && options.isKept?.(step) !== true);
@@ -114,7 +122,7 @@ export async function pruneCheckpoints(directory: string, options: RetentionOpti
  * never came. Only the one process that now writes checkpoints here may call this. A worker that was dropped from the
  * run but is still writing then loses its temporary folder, and cannot finish its checkpoint.
  */
-export async function removeLeftovers(directory: string): Promise<void> {
+async function removeLeftovers(directory: string): Promise<void> {
   for (const { name, path } of await listCheckpoints(directory)) {
     if (path !== join(directory, name)) await rename(path, join(directory, name));
   }
@@ -133,6 +141,13 @@ export async function removeLeftovers(directory: string): Promise<void> {
     });
     await rm(hidden, { recursive: true, force: true });
   }
+}
+
+/** Prepares a folder for the next checkpoint. Its writer has read the latest one back, or has verified it to restore it. */
+export async function prepareForDraft(directory: string): Promise<void> {
+  await mkdir(directory, { recursive: true });
+  await removeLeftovers(directory);
+  await rm(join(directory, UNVERIFIED_FILE), { force: true });
 }
 
 /** Makes the caller the only writer of a folder. Returns an error for each unfinished checkpoint that it removed. */

@@ -1,16 +1,12 @@
-import { createHash } from 'node:crypto';
+/// <reference lib="es2024.arraybuffer" />
 import { constants, open } from 'node:fs/promises';
 import { CheckpointDamagedError } from './errors.ts';
 import { isMissing } from './safetensors-read.ts';
 import type { FileDigest } from './safetensors-write.ts';
+import { type Block, startSha256 } from './sha256.ts';
 
 /** Hashing a chunk of this size blocks the event loop for about 3 ms. */
 const CHUNK_BYTES = 2 ** 20;
-/**
- * O_DIRECT needs a buffer that is aligned to 512 bytes. Large buffers begin 16 bytes after a page boundary, behind the
- * allocator's header, so this offset aligns them.
- */
-const ALIGNMENT_OFFSET = 496;
 
 /**
  * Reads a file, and returns its size and SHA-256.
@@ -35,19 +31,22 @@ async function hashFile(path: string, flags: number, signal: AbortSignal | undef
     if (isMissing(error)) throw new CheckpointDamagedError(path, 'it is missing', { cause: error });
     throw error;
   });
-  const hash = createHash('sha256');
-  const newChunk = (): Uint8Array => new Uint8Array(new ArrayBuffer(ALIGNMENT_OFFSET + CHUNK_BYTES), ALIGNMENT_OFFSET);
-  let [chunk, next] = [newChunk(), newChunk()];
-  let reading = file.read(chunk, 0, CHUNK_BYTES);
+  using hash = await startSha256((await file.stat()).size);
+  let chunk = alignedChunk();
+  let hashing = Promise.resolve(alignedChunk());
   let bytes = 0;
   for (;;) {
-    const { bytesRead } = await reading;
-    if (bytesRead === 0) return { bytes, sha256: hash.digest('hex') };
+    // The disk reads this chunk while the previous one is hashed.
+    const [{ bytesRead }, hashed] = await Promise.all([file.read(chunk, 0, CHUNK_BYTES), hashing]);
+    if (bytesRead === 0) return { bytes, sha256: await hash.digest() };
     signal?.throwIfAborted();
-    // The disk reads the next chunk while this one is hashed.
-    reading = file.read(next, 0, CHUNK_BYTES);
-    hash.update(chunk.subarray(0, bytesRead));
+    hashing = hash.update(chunk.subarray(0, bytesRead));
     bytes += bytesRead;
-    [chunk, next] = [next, chunk];
+    chunk = new Uint8Array(hashed.buffer);
   }
+}
+
+/** O_DIRECT needs aligned memory. V8 gives a resizable buffer whole pages, whereas `malloc` may return any address. */
+function alignedChunk(): Block {
+  return new Uint8Array(new ArrayBuffer(CHUNK_BYTES, { maxByteLength: CHUNK_BYTES }));
 }

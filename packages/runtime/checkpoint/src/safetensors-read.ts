@@ -1,4 +1,3 @@
-import { createHash, type Hash } from 'node:crypto';
 import { type FileHandle, open } from 'node:fs/promises';
 import { numElements } from '@circlet/common';
 import { isInstance } from '@circlet/common/internal/realms';
@@ -7,6 +6,7 @@ import { CheckpointDamagedError, CheckpointMissingError } from './errors.ts';
 import { MAX_HEADER_BYTES } from './limits.ts';
 import { decodeHeader, type NamedTensor, type SafetensorsHeader, type TensorEntry } from './safetensors-header.ts';
 import type { FileDigest } from './safetensors-write.ts';
+import { type Block, type Sha256, startSha256 } from './sha256.ts';
 import { decodeValues } from './tensor-values.ts';
 
 export interface SafetensorsFile {
@@ -21,10 +21,15 @@ export interface StoredTensor {
   readonly shape: readonly number[];
   /** Yields the values in new arrays of up to `PIECE_VALUES`. The caller must iterate it once, to the end. */
   readonly pieces: AsyncIterable<Float32Array>;
+  /** A caller may give back a piece that it no longer uses, which spares page faults and garbage collections. */
+  readonly recycle: (piece: Float32Array) => void;
 }
 
 /** Tensors are read in pieces of this many values. 4 MiB suits the disk, and blocks the event loop only briefly. */
 export const PIECE_VALUES: number = 2 ** 20;
+const PIECE_BYTES = Float32Array.BYTES_PER_ELEMENT * PIECE_VALUES;
+/** This many pieces are read and hashed while the caller works on an earlier one. */
+const PIECES_AHEAD = 4;
 
 export interface ScanOptions {
   /** The file counts as damaged unless it has this size and checksum. */
@@ -72,18 +77,19 @@ export async function scanSafetensors(
   { expected, isWanted = () => true, inspect }: ScanOptions = {},
 ): Promise<Readonly<Record<string, string>>> {
   await using file = await openFile(path, expected);
-  const hash = expected === undefined ? null : createHash('sha256');
-  const { entries, metadata, read } = await readHeader(file, path, hash, expected?.bytes);
+  using hash = expected === undefined ? null : await startSha256(expected.bytes);
+  const { entries, metadata, reader } = await readHeader(file, path, hash, expected?.bytes);
   const wanted = new Set(entries.filter(({ name }) => isWanted(name, metadata)));
   inspect?.([...wanted]);
   const needsClassWeights = [...wanted].some(({ name }) => isClassWeights(name));
   const networkSha256 = needsClassWeights ? undefined : expected?.networkSha256;
   const isHashed = (name: string): boolean => hash !== null && !(networkSha256 !== undefined && isClassWeights(name));
   for (const entry of entries) {
-    if (wanted.has(entry)) await onTensor({ ...entry, pieces: readPieces(entry, read) });
-    else if (isHashed(entry.name)) await readToHash(entry, read);
+    if (wanted.has(entry)) await onTensor({ ...entry, pieces: readPieces(entry, reader), recycle: reader.recycle });
+    else if (isHashed(entry.name)) await readToHash(entry, reader);
   }
-  const [sha256, expectedSha256] = [hash?.digest('hex'), networkSha256 ?? expected?.sha256];
+  const sha256 = await hash?.digest();
+  const expectedSha256 = networkSha256 ?? expected?.sha256;
   if (sha256 !== expectedSha256) {
     const scope = networkSha256 === undefined ? '' : ' without the class weights';
     throw new CheckpointDamagedError(path, `its SHA-256${scope} should be ${expectedSha256}, it is ${sha256}`);
@@ -98,11 +104,11 @@ export async function scanSafetensors(
  */
 export async function networkSha256Of(path: string): Promise<string | undefined> {
   await using file = await openFile(path);
-  const hash = createHash('sha256');
-  const { entries, read } = await readHeader(file, path, hash);
+  using hash = await startSha256((await file.stat()).size);
+  const { entries, reader } = await readHeader(file, path, hash);
   if (!isMostlyClassWeights(entries)) return undefined;
-  for (const entry of entries) if (!isClassWeights(entry.name)) await readToHash(entry, read);
-  return hash.digest('hex');
+  for (const entry of entries) if (!isClassWeights(entry.name)) await readToHash(entry, reader);
+  return await hash.digest();
 }
 
 function openFile(path: string, expected?: FileDigest): Promise<FileHandle> {
@@ -113,16 +119,19 @@ function openFile(path: string, expected?: FileDigest): Promise<FileHandle> {
   });
 }
 
-/** Fills an array with the bytes at an offset from the end of the header, and adds them to the file's hash. */
-type Read = (into: Uint8Array, offset: number) => Promise<void>;
+interface Reader {
+  /** Reads bytes at an offset from the end of the header. They are added to the file's hash in the order of the calls. */
+  readonly read: (offset: number, numBytes: number) => Promise<Block>;
+  readonly recycle: (piece: Float32Array | Block) => void;
+}
 
 /** The file begins with the header's length as a little-endian u64. */
 async function readHeader(
   file: FileHandle,
   path: string,
-  hash: Hash | null,
+  hash: Sha256 | null,
   expectedBytes?: number,
-): Promise<SafetensorsHeader & { readonly read: Read }> {
+): Promise<SafetensorsHeader & { readonly reader: Reader }> {
   const stats = await file.stat();
   if (!stats.isFile()) throw new CheckpointDamagedError(path, 'it is not a file');
   const { size } = stats;
@@ -130,17 +139,24 @@ async function readHeader(
     throw new CheckpointDamagedError(path, `it should have ${expectedBytes} bytes, it has ${size}`);
   }
   if (size < 8) throw new CheckpointDamagedError(path, `a safetensors file has at least 8 bytes, it has ${size}`);
-  const readAt = async (into: Uint8Array, position: number): Promise<void> => {
-    for (let done = 0; done < into.length;) {
-      const { bytesRead } = await file.read(into, done, into.length - done, position + done);
+  const spare: ArrayBuffer[] = [];
+  const fill = async (position: number, numBytes: number): Promise<Block> => {
+    // A buffer of its own is aligned for every dtype.
+    const block = new Uint8Array((numBytes === PIECE_BYTES ? spare.pop() : undefined) ?? new ArrayBuffer(numBytes));
+    for (let done = 0; done < numBytes;) {
+      const { bytesRead } = await file.read(block, done, numBytes - done, position + done);
       if (bytesRead === 0) throw new CheckpointDamagedError(path, 'it became shorter while it was read');
-      hash?.update(into.subarray(done, done + bytesRead)); // Hashing between reads keeps each block of the event loop short.
       done += bytesRead;
     }
+    return block;
   };
-  const prefix = new Uint8Array(8);
-  await readAt(prefix, 0);
-  const length = Number(new DataView(prefix.buffer).getBigUint64(0, true));
+  let filling: Promise<unknown> = Promise.resolve();
+  const readAt = (position: number, numBytes: number): Promise<Block> => {
+    const filled = filling.then(() => fill(position, numBytes));
+    filling = filled;
+    return filled.then((block) => hash?.update(block) ?? block);
+  };
+  const length = Number(new DataView((await readAt(0, 8)).buffer).getBigUint64(0, true));
   if (length > Math.min(MAX_HEADER_BYTES, size - 8)) {
     const limit = length > MAX_HEADER_BYTES ? `, and a header has at most ${MAX_HEADER_BYTES}` : '';
     throw new CheckpointDamagedError(
@@ -148,25 +164,32 @@ async function readHeader(
       `its header should have ${length} bytes, the whole file has ${size}${limit}`,
     );
   }
-  const json = new Uint8Array(length);
-  await readAt(json, 8);
-  return { ...decodeHeader(path, json, size - 8 - length), read: (into, offset) => readAt(into, 8 + length + offset) };
+  const reader: Reader = {
+    read: (offset, numBytes) => readAt(8 + length + offset, numBytes),
+    recycle: ({ buffer }) => void (buffer.byteLength === PIECE_BYTES && spare.push(buffer as ArrayBuffer)),
+  };
+  return { ...decodeHeader(path, await readAt(8, length), size - 8 - length), reader };
 }
 
-async function* readPieces({ dtype, shape, begin, end }: TensorEntry, read: Read): AsyncGenerator<Float32Array> {
-  const count = numElements(shape);
-  const bytesPerValue = count === 0 ? 0 : (end - begin) / count;
-  for (let offset = 0; offset < count; offset += PIECE_VALUES) {
-    // A new buffer is aligned for every dtype.
-    const bytes = new Uint8Array(Math.min(PIECE_VALUES, count - offset) * bytesPerValue);
-    await read(bytes, begin + offset * bytesPerValue);
-    yield decodeValues(dtype, bytes);
+async function* readPieces(entry: TensorEntry, reader: Reader): AsyncGenerator<Float32Array> {
+  const bytesPerValue = (entry.end - entry.begin) / numElements(entry.shape);
+  for await (const block of readBlocks(entry, PIECE_VALUES * bytesPerValue, reader))
+    yield decodeValues(entry.dtype, block);
+}
+
+async function readToHash(entry: TensorEntry, reader: Reader): Promise<void> {
+  for await (const block of readBlocks(entry, PIECE_BYTES, reader)) reader.recycle(block);
+}
+
+async function* readBlocks({ begin, end }: TensorEntry, blockBytes: number, { read }: Reader): AsyncGenerator<Block> {
+  const ahead: Promise<Block>[] = [];
+  for (let offset = begin; offset < end; offset += blockBytes) {
+    const reading = read(offset, Math.min(blockBytes, end - offset));
+    // Only the first failure is thrown.
+    reading.catch(() => undefined);
+    if (ahead.push(reading) > PIECES_AHEAD) yield ahead.shift() as Promise<Block>;
   }
-}
-
-async function readToHash({ begin, end }: TensorEntry, read: Read): Promise<void> {
-  const bytes = new Uint8Array(Math.min(PIECE_VALUES * Float32Array.BYTES_PER_ELEMENT, end - begin));
-  for (let offset = begin; offset < end; offset += bytes.length) await read(bytes.subarray(0, end - offset), offset);
+  yield* ahead;
 }
 
 /** Returns whether an error means that a file, or a folder on its path, does not exist. */

@@ -1,11 +1,12 @@
-import { createHash } from 'node:crypto';
 import type { FileHandle } from 'node:fs/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { numElements } from '@circlet/common';
 import { openToWrite, withRoom } from '@circlet/common/internal/files';
 import { isInstance } from '@circlet/common/internal/realms';
+import { bytePieces } from './byte-pieces.ts';
 import { CheckpointContentError } from './errors.ts';
 import { encodeHeader, type TensorSource, type TensorSources } from './safetensors-header.ts';
+import { type Block, type Sha256, startSha256 } from './sha256.ts';
 
 /** A file's size and checksum are stored to verify it later. */
 export interface FileDigest {
@@ -15,10 +16,12 @@ export interface FileDigest {
   readonly networkSha256?: string | undefined;
 }
 
-/** A chunk of this size is efficient for the disk, and hashing it blocks the event loop for only about 3 ms. */
+/** A chunk of this size is efficient for the disk, and copying or hashing it blocks the event loop for at most 3 ms. */
 const CHUNK_BYTES = 1024 * 1024;
 /** A file is written and flushed in batches of this size, while the next batch is hashed. */
-const BATCH_BYTES = 32 * CHUNK_BYTES;
+const BATCH_BYTES = 16 * CHUNK_BYTES;
+/** V8 takes the blocks that come back from the hashing thread for new memory, so a long queue would start garbage collections. */
+const MAX_BLOCKS_HASHING = 4;
 
 /**
  * Writes tensors to a new safetensors file with little memory, and flushes it to disk.
@@ -29,23 +32,27 @@ export async function writeSafetensors(
   path: string,
   tensors: TensorSources,
   metadata: Readonly<Record<string, string>> = {},
+  signal?: AbortSignal,
 ): Promise<FileDigest> {
   for (const [name, { shape, values }] of tensors) {
     if (isInstance(values, Float32Array)) assertFitsShape(path, name, shape, values.length);
   }
   const { bytes: header, order } = encodeHeader(path, tensors, metadata);
-  return await writeFlushed(path, async function* () {
+  async function* pieces(): AsyncGenerator<Uint8Array> {
     yield header;
     for (const name of order) {
       const { shape, values } = tensors.get(name) as TensorSource;
       let written = 0;
       for await (const piece of isInstance(values, Float32Array) ? [values] : values) {
-        yield new Uint8Array(piece.buffer, piece.byteOffset, piece.byteLength);
+        signal?.throwIfAborted();
+        yield* bytePieces(piece);
         written += piece.length;
       }
       assertFitsShape(path, name, shape, written);
     }
-  });
+  }
+  const numValues = [...tensors.values()].reduce((sum, { shape }) => sum + numElements(shape), 0);
+  return await writeFlushed(path, pieces, Float32Array.BYTES_PER_ELEMENT * numValues);
 }
 
 function assertFitsShape(path: string, name: string, shape: readonly number[], numValues: number): void {
@@ -57,49 +64,55 @@ function assertFitsShape(path: string, name: string, shape: readonly number[], n
 export async function writeFlushed(
   path: string,
   pieces: () => Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  expectedBytes = 0,
 ): Promise<FileDigest> {
-  const hash = createHash('sha256');
-  const bytes = await writeChunks(path, pieces, (chunk) => hash.update(chunk));
-  return { bytes, sha256: hash.digest('hex') };
+  using hash = await startSha256(expectedBytes);
+  const bytes = await writeChunks(path, pieces, hash);
+  return { bytes, sha256: await hash.digest() };
 }
 
-/** Works like {@link writeFlushed} without a checksum, and returns the file's size. */
+/** Works like {@link writeFlushed}, and returns the file's size. The checksum is optional. */
 export async function writeChunks(
   path: string,
   pieces: () => Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-  onChunk?: (chunk: Uint8Array) => void,
+  hash?: Sha256,
 ): Promise<number> {
   let bytes = 0;
   await using file = await withRoom(path, () => openToWrite(path, 'wx'));
   // The pieces are copied into blocks of CHUNK_BYTES, so their producer may reuse or free them at once.
-  const spare: Uint8Array[] = [];
+  const spare: Block[] = [];
   // NFS reports a full quota late, and has then dropped any block since the last flush. So a retry writes them all again.
-  const persist = async (blocks: readonly Uint8Array[], begin: number, end: number): Promise<void> => {
+  const persist = async (blocks: readonly Promise<Block>[], begin: number): Promise<void> => {
     await withRoom(path, async () => {
-      for (const [index, block] of blocks.entries()) {
-        const offset = begin + index * CHUNK_BYTES;
-        await writeFully(file, block.subarray(0, end - offset), offset);
-      }
+      for (const [index, block] of blocks.entries()) await writeFully(file, await block, begin + index * CHUNK_BYTES);
       await file.sync();
     });
-    spare.push(...blocks);
+    spare.push(...(await Promise.all(blocks)));
   };
-  let batch: Uint8Array[] = [];
+  let batch: Promise<Block>[] = [];
+  const addToBatch = (filled: Block): void => {
+    const hashed = hash?.update(filled) ?? Promise.resolve(filled);
+    // `persist` throws its failure.
+    hashed.catch(() => undefined);
+    batch.push(hashed);
+  };
+  let block = new Uint8Array(CHUNK_BYTES);
   let persisting = Promise.resolve();
   try {
     for await (const piece of pieces()) {
       for (let start = 0; start < piece.length;) {
         const inBlock = bytes % CHUNK_BYTES;
         const chunk = piece.subarray(start, start + CHUNK_BYTES - inBlock);
-        if (inBlock === 0) batch.push(spare.pop() ?? Buffer.allocUnsafeSlow(CHUNK_BYTES));
-        batch.at(-1)?.set(chunk, inBlock);
-        onChunk?.(chunk);
+        block.set(chunk, inBlock);
         start += chunk.length;
         bytes += chunk.length;
-        if (bytes % CHUNK_BYTES === 0) await nextTurn();
+        if (bytes % CHUNK_BYTES > 0) continue;
+        addToBatch(block);
+        block = spare.pop() ?? new Uint8Array(CHUNK_BYTES);
+        await Promise.all([batch.at(-MAX_BLOCKS_HASHING), nextTurn()]);
         if (bytes % BATCH_BYTES > 0) continue;
         await persisting;
-        persisting = persist(batch, bytes - BATCH_BYTES, bytes);
+        persisting = persist(batch, bytes - BATCH_BYTES);
         // Its failure is thrown before the next batch.
         persisting.catch(() => undefined);
         batch = [];
@@ -108,7 +121,8 @@ export async function writeChunks(
   } finally {
     await persisting;
   }
-  await persist(batch, bytes - (bytes % BATCH_BYTES), bytes);
+  addToBatch(block.subarray(0, bytes % CHUNK_BYTES));
+  await persist(batch, bytes - (bytes % BATCH_BYTES));
   return bytes;
 }
 

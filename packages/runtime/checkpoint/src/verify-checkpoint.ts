@@ -30,9 +30,9 @@ export async function verifyCheckpoint(
     const manifest = join(path, 'state.json');
     throw new CheckpointDamagedError(manifest, `${basename(path)} should be of step ${step}, it says ${state.step}`);
   }
-  for (const name of ['model.safetensors', 'optimizer.safetensors'] as const) {
-    await verifyFile(join(path, name), files[name], options);
-  }
+  const names = ['model.safetensors', 'optimizer.safetensors'] as const;
+  const outcomes = await Promise.allSettled(names.map((name) => verifyFile(join(path, name), files[name], options)));
+  for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
   return state;
 }
 

@@ -1,12 +1,13 @@
 import { join } from 'node:path';
-import { mkdir, rm, withRoom } from '@circlet/common/internal/files';
+import { mkdir, openToWrite, rm, withRoom } from '@circlet/common/internal/files';
 import { flushPath, rename } from '@circlet/common/system';
 import {
   checkpointName,
   type CheckpointReference,
   listCheckpoints,
   pointLatestAt,
-  removeLeftovers,
+  prepareForDraft,
+  UNVERIFIED_FILE,
 } from './checkpoint-folder.ts';
 import { type CheckpointState, encodeState } from './checkpoint-state.ts';
 import { CheckpointContentError, CheckpointError, CheckpointWriteError } from './errors.ts';
@@ -52,8 +53,20 @@ export async function writeCheckpoint(directory: string, content: CheckpointCont
   return await draft.complete(content);
 }
 
+export interface DraftOptions {
+  /**
+   * Gives the checkpoint its name as soon as it is flushed, for a process that may be killed at any moment. The caller must
+   * call the `readBack` of the result. A checkpoint that replaces one of the same step is still verified first.
+   */
+  readonly readsBackLater?: boolean | undefined;
+}
+
 /** Starts a checkpoint, after removing the leftovers of killed writers. @throws CheckpointWriteError, CheckpointContentError */
-export async function draftCheckpoint(directory: string, step: number): Promise<CheckpointDraft> {
+export async function draftCheckpoint(
+  directory: string,
+  step: number,
+  options: DraftOptions = {},
+): Promise<CheckpointDraft> {
   const name = checkpointName(step);
   const path = join(directory, name);
   if (!Number.isSafeInteger(step) || step < 0) {
@@ -80,10 +93,14 @@ export async function draftCheckpoint(directory: string, step: number): Promise<
     }
   };
   await discardOnError(async () => {
-    await mkdir(directory, { recursive: true });
-    await removeLeftovers(directory);
+    await prepareForDraft(directory);
     await withRoom(draftPath, () => mkdir(draftPath));
   });
+  const mark = join(directory, UNVERIFIED_FILE);
+  const readBack = async (): Promise<void> => {
+    await verifyCheckpoint(path, step, { fromDisk: true });
+    await rm(mark, { force: true });
+  };
   return {
     stage: (name, piece) => discardOnError(() => withRoom(draftPath, () => staged.add(name, piece))),
     staged: staged.pieces,
@@ -92,8 +109,13 @@ export async function draftCheckpoint(directory: string, step: number): Promise<
       discardOnError(async () => {
         await writeFiles(draftPath, content);
         await staged[Symbol.asyncDispose]();
-        await publishDraft(directory, draftPath, step, signal);
-        return { name, step, path };
+        if (options.readsBackLater !== true || (await hasCheckpoint(directory, name))) {
+          await publishDraft(directory, draftPath, step, signal);
+          return { name, step, path };
+        }
+        await withRoom(mark, async () => (await openToWrite(mark, 'w')).close());
+        await moveIntoPlace(directory, draftPath, name);
+        return { name, step, path, readBack: () => discardOnError(readBack) };
       }),
   };
 }
@@ -105,30 +127,45 @@ export async function publishDraft(
   step: number,
   signal?: AbortSignal,
 ): Promise<void> {
-  const name = checkpointName(step);
   await verifyCheckpoint(draftPath, step, { fromDisk: true, signal });
-  await flushPath(draftPath);
-  await moveIntoPlace(directory, draftPath, name);
-  await pointLatestAt(directory, name);
+  await moveIntoPlace(directory, draftPath, checkpointName(step));
 }
 
+/** The two files are written at the same time, so that two threads hash, and one file fills while the other is flushed. */
 async function writeFiles(draftPath: string, content: CheckpointContent): Promise<void> {
   const metadata = { format: 'circlet', step: String(content.step) };
+  const failed = new AbortController();
   const write = async (path: string, tensors: TensorSources): Promise<FileDigest> => {
-    const digest = await writeSafetensors(path, tensors, metadata);
+    const digest = await writeSafetensors(path, tensors, metadata, failed.signal);
     return { ...digest, networkSha256: await networkSha256Of(path) };
   };
-  const model = await write(join(draftPath, 'model.safetensors'), content.model);
-  const optimizer = await write(join(draftPath, 'optimizer.safetensors'), content.optimizer);
+  const writing = [
+    write(join(draftPath, 'model.safetensors'), content.model),
+    write(join(draftPath, 'optimizer.safetensors'), content.optimizer),
+  ] as const;
+  // After a failure, the caller frees the tensors and removes the folder, so neither write may still be running.
+  const [model, optimizer] = await Promise.all(writing).catch(async (error: unknown) => {
+    failed.abort(error);
+    await Promise.allSettled(writing);
+    throw error;
+  });
   const files = { 'model.safetensors': model, 'optimizer.safetensors': optimizer };
   await writeFlushed(join(draftPath, 'state.json'), () => [Buffer.from(encodeState(content, files))]);
 }
 
-/** Renames a draft to its final name. An older checkpoint of this step is moved away first, because rename cannot replace a full folder. */
+async function hasCheckpoint(directory: string, name: string): Promise<boolean> {
+  return (await listCheckpoints(directory)).some((other) => other.name === name);
+}
+
+/**
+ * Renames a draft to its final name, and points `latest` at it. An older checkpoint of this step is moved away first,
+ * because rename cannot replace a full folder.
+ */
 async function moveIntoPlace(directory: string, draftPath: string, name: string): Promise<void> {
   const path = join(directory, name);
   const replaced = join(directory, `.${name}.replaced-${process.pid}`);
-  const hasOlder = (await listCheckpoints(directory)).some((other) => other.name === name);
+  await flushPath(draftPath);
+  const hasOlder = await hasCheckpoint(directory, name);
   if (hasOlder) await rename(path, replaced);
   try {
     await rename(draftPath, path);
@@ -138,4 +175,5 @@ async function moveIntoPlace(directory: string, draftPath: string, name: string)
   }
   await flushPath(directory);
   await rm(replaced, { recursive: true, force: true });
+  await pointLatestAt(directory, name);
 }

@@ -162,7 +162,7 @@ describe('a checkpoint that lacks room', () => {
     using _room = guardFolder(run, { makeRoom });
     const { folder, save } = worker({ makeRoom, isShared: false });
     await fillDisk('write');
-    for (const step of [1, 2]) await expect(save(step)).rejects.toEqual(failure('CIRCLET_CHECKPOINT_WRITE'));
+    await expect(save(1)).rejects.toEqual(failure('CIRCLET_CHECKPOINT_WRITE'));
     expect(makeRoom).not.toHaveBeenCalled();
     vi.restoreAllMocks();
     const upload = await folder.beginCheckpoint(3);

@@ -126,7 +126,7 @@ async function readInto(
   }));
   const names = new Set<string>();
   let done = 0;
-  const state = await scanCheckpoint(path, { model }, async ({ name: storedName, shape, pieces }) => {
+  const state = await scanCheckpoint(path, { model }, async ({ name: storedName, shape, pieces, recycle }) => {
     const name = targetOf(storedName);
     const fits = shapes.get(name)?.join() === shape.join();
     if (fits) names.add(name);
@@ -135,10 +135,10 @@ async function readInto(
     try {
       for await (const piece of pieces) {
         if (!fits) continue;
-        // A piece travels while the next one is read.
+        // A piece travels while the next ones are read and hashed.
         await sending;
         if (tensors.has(name)) tensors.get(name)?.values.set(piece, begin);
-        else sending = writeRows(holders as Holders, name, begin, piece);
+        else sending = writeRows(holders as Holders, name, begin, piece).then(() => recycle(piece));
         sending.catch(() => undefined);
         begin += piece.length;
         done += piece.length;

@@ -3,6 +3,7 @@ import {
   type CheckpointState,
   CheckpointWriteError,
   draftCheckpoint,
+  type DraftOptions,
   type TensorSource,
   type TensorSources,
   writeSafetensors,
@@ -25,7 +26,7 @@ export interface CheckpointWriting {
   readonly written: Promise<CheckpointReference | null>;
 }
 
-interface BackgroundOptions extends Omit<GatherOptions, 'names'> {
+interface BackgroundOptions extends Omit<GatherOptions, 'names'>, DraftOptions {
   /**
    * Every rank awaits it once rank 0 has created the empty draft folder. If rank 0 later seems lost, the worker that
    * replaces it as the writer finds this folder and removes it.
@@ -49,10 +50,10 @@ export async function startCheckpoint(
   group: Group | null,
   directory: string,
   metadata: Omit<CheckpointState, 'step'>,
-  { afterDraftCreated, ...gathering }: BackgroundOptions = {},
+  { afterDraftCreated, readsBackLater, ...gathering }: BackgroundOptions = {},
 ): Promise<CheckpointWriting & { readonly rows: Pick<Gathering, 'ended' | 'failure' | 'fraction'> }> {
   // A draft that cannot be created fails only `written`, because the other ranks must not be left waiting.
-  const drafting = isWriter(group) ? draftCheckpoint(directory, trainer.step) : null;
+  const drafting = isWriter(group) ? draftCheckpoint(directory, trainer.step, { readsBackLater }) : null;
   const draft = await drafting?.catch(() => null);
   let rows: Gathering;
   try {

@@ -1,10 +1,10 @@
 // A full disk costs old checkpoints before it costs new steps. No write is much larger than a checkpoint, so one is
 // removed at a time, and the next only after the run's own files have filled its room. That bounds the loss where a file
 // server frees the blocks late, a snapshot keeps them, or somebody else takes them. `statfs` would not show a quota.
-import { readdirSync, readFileSync, type Stats, statfsSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, type Stats, statfsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { checkpointFolder, checkpointName, type CheckpointState } from '@circlet/checkpoint';
-import { decodeState } from '@circlet/checkpoint/internal';
+import { decodeState, UNVERIFIED_FILE } from '@circlet/checkpoint/internal';
 import { guardFolder, rmSync, type Writer } from '@circlet/common/internal/files';
 import { parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { isPermanentCheckpoint } from '@circlet/recipe/internal';
@@ -113,6 +113,8 @@ function spareCheckpoints(folder: string, recipe: Recipe | undefined): { newestS
   const kept = [
     newest.step,
     highest,
+    // A stop's checkpoint that has not been read back may be damaged.
+    ...(existsSync(join(folder, UNVERIFIED_FILE)) ? [steps.findLast((step) => step < newest.step)] : []),
     ...sparedSteps,
     ...(validation.bestCheckpoint ? [best?.step, steps.findLast(isBest)] : []),
   ];

@@ -197,7 +197,18 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       if ((await storage()).isShared) {
         return {
           directory: checkpoints,
-          finish: (written, onDisk, signal) => written.finally(release).then(() => mirrorCheckpoint(onDisk, signal)),
+          async finish(written, onDisk, signal) {
+            const { readBack } = await written.finally(release);
+            if (readBack === undefined) return await mirrorCheckpoint(onDisk, signal);
+            const readBackAsWriter = async (): Promise<void> => {
+              using _guard = await claim();
+              await readBack();
+            };
+            if ((await storage()).url === '') return { ...(await mirrorCheckpoint()), readBack: readBackAsWriter };
+            // The copy in object storage is made from the same files, and may replace a good one.
+            await readBackAsWriter();
+            return await mirrorCheckpoint(onDisk, signal);
+          },
           discard: () => Promise.resolve(release()),
         };
       }
@@ -216,6 +227,7 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
         async finish(written, onDisk, signal) {
           const unlessCancelled = abortable(request, signal);
           try {
+            // The coordinator reads its own copy back, so this one needs no `readBack`.
             const local = await written;
             await begun;
             for (const file of CHECKPOINT_FILES)

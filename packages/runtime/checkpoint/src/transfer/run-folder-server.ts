@@ -11,8 +11,8 @@ import {
   checkpointName,
   listCheckpoints,
   pointLatestAt,
+  prepareForDraft,
   pruneCheckpoints,
-  removeLeftovers,
   type RetentionOptions,
 } from '../checkpoint-folder.ts';
 import { CheckpointDamagedError } from '../errors.ts';
@@ -199,8 +199,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
     },
     restoreFirstModel: ({ sha256 = '' }) => copy(FIRST_MODEL_FILE, MODEL_FILE, sha256),
     async begin(request) {
-      await mkdir(checkpoints, { recursive: true });
-      await removeLeftovers(checkpoints);
+      await prepareForDraft(checkpoints);
       await mkdir(draftOf({ ...request, isCheckpoint: true }));
     },
     async write(request) {

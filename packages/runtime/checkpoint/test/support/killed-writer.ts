@@ -77,8 +77,9 @@ const PROGRAM = `
     }
     const given = Uint8Array.from(data);
     if (bytes <= plan.flipped && plan.flipped < bytes + length) given[offset + plan.flipped - bytes] ^= 1;
+    // Two files are written at once, so a write is counted when it begins.
+    bytes += length;
     const result = await write.call(this, given, offset, length, ...rest);
-    bytes += result.bytesWritten;
     done('write ' + names.get(this));
     return result;
   };

@@ -1,0 +1,112 @@
+import { createHash, Hash } from 'node:crypto';
+import { readdirSync, readFileSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Worker } from 'node:worker_threads';
+import { startThread } from '@circlet/common/internal';
+import { contentOf } from '@circlet/testing/checkpoint-content';
+import { temporaryFolder } from '@circlet/testing/folders';
+import { failure } from '@circlet/testing/matchers';
+import { afterEach, expect, it, vi } from 'vitest';
+import { fileDigest, PIECE_VALUES, scanSafetensors, writeCheckpoint, writeSafetensors } from '../src/index.ts';
+import { startSha256 } from '../src/sha256.ts';
+
+vi.mock('@circlet/common/internal', async (original) => {
+  const real = await original<{ startThread: typeof startThread }>();
+  return { ...real, startThread: vi.fn(real.startThread) };
+});
+
+afterEach(() => {
+  vi.restoreAllMocks();
+  vi.mocked(startThread).mockReset();
+});
+
+/** These 38 MB fill more than one batch of the writer, and end within a block. No two values are equal. */
+const large = new Float32Array(Uint32Array.from({ length: 9 * PIECE_VALUES + 5 }, (_, index) => index).buffer);
+const tensors = new Map([
+  ['large', { shape: [large.length], values: large }],
+  ['small', { shape: [2], values: Float32Array.of(1, 2) }],
+]);
+const sha256Of = (path: string): string => createHash('sha256').update(readFileSync(path)).digest('hex');
+
+it('writes, verifies and reads a large file without hashing on the main thread', async () => {
+  await using folder = await temporaryFolder();
+  const path = join(folder.path, 'large.safetensors');
+  const update = vi.spyOn(Hash.prototype, 'update');
+  const expected = await writeSafetensors(path, tensors);
+  expect(await fileDigest(path, /* fromDisk */ true)).toEqual(expected);
+  const read = new Float32Array(large.length);
+  let numRead = 0;
+  await scanSafetensors(
+    path,
+    async ({ pieces, recycle }) => {
+      for await (const piece of pieces) {
+        await nextTurn();
+        read.set(piece, numRead);
+        numRead += piece.length;
+        recycle(piece);
+      }
+    },
+    { expected, isWanted: (name) => name === 'large' },
+  );
+  expect(update).not.toHaveBeenCalled();
+  expect(Buffer.from(read.buffer).equals(Buffer.from(large.buffer))).toBe(true);
+  expect(expected.sha256).toBe(sha256Of(path));
+
+  await using file = await open(path, 'r+');
+  await file.write(Uint8Array.of(0xff), 0, 1, expected.bytes - 1_000);
+  const reading = scanSafetensors(path, () => Promise.resolve(), { expected, isWanted: () => false });
+  await expect(reading).rejects.toEqual(failure('CIRCLET_CHECKPOINT_DAMAGED', 'SHA-256'));
+});
+
+it('starts no thread for a small checkpoint', async () => {
+  await using folder = await temporaryFolder();
+  await writeCheckpoint(folder.path, contentOf(1));
+  expect(startThread).not.toHaveBeenCalled();
+});
+
+it('hashes on the main thread if no other can start', async () => {
+  await using folder = await temporaryFolder();
+  const path = join(folder.path, 'large.safetensors');
+  vi.mocked(startThread).mockImplementationOnce(() => startThread(new URL('data:text/javascript,throw 1'), {}));
+  expect((await writeSafetensors(path, tensors)).sha256).toBe(sha256Of(path));
+  expect(startThread).toHaveBeenCalled();
+});
+
+it('fails, and does not wait, once its thread has failed', async () => {
+  using hash = await startSha256(Infinity);
+  const thread = vi.mocked(startThread).mock.results[0]?.value as Worker;
+  thread.postMessage(1);
+  await expect(hash.update(new Uint8Array(8))).rejects.toThrow(/checksum/);
+  await expect(hash.digest()).rejects.toThrow(/checksum/);
+});
+
+it('reads from the disk into memory that O_DIRECT accepts', async () => {
+  await using folder = await temporaryFolder();
+  const { path } = await writeCheckpoint(folder.path, contentOf(1));
+  await using any = await open(import.meta.filename);
+  const read = vi.spyOn(Object.getPrototypeOf(any) as FileHandle, 'read');
+  for (let turn = 0; turn < 8; turn++) await fileDigest(join(path, 'model.safetensors'), /* fromDisk */ true);
+  expect(new Set(read.mock.settledResults.map(({ type }) => type))).toEqual(new Set(['fulfilled']));
+});
+
+it('writes both files at once, and gives up one when the other fails', async () => {
+  await using folder = await temporaryFolder();
+  let numYielded = 0;
+  let hasEnded = false;
+  async function* endless(): AsyncGenerator<Float32Array> {
+    using _end = { [Symbol.dispose]: () => (hasEnded = true) };
+    for (; ; numYielded++) yield await nextTurn(Float32Array.of(1));
+  }
+  async function* failing(): AsyncGenerator<Float32Array> {
+    await expect.poll(() => numYielded, { timeout: 30_000 }).toBeGreaterThan(0);
+    yield Float32Array.of(1);
+    throw new Error('a rank was lost');
+  }
+  const model = new Map([['weight', { shape: [2], values: endless() }]]);
+  const optimizer = new Map([['momentum', { shape: [2], values: failing() }]]);
+  const writing = writeCheckpoint(folder.path, { ...contentOf(1), model, optimizer });
+  await expect(writing).rejects.toEqual(failure('CIRCLET_CHECKPOINT_WRITE', 'a rank was lost'));
+  expect([hasEnded, readdirSync(folder.path)]).toEqual([true, []]);
+});
