@@ -1,3 +1,4 @@
+import { constants } from 'node:buffer';
 import { classRange } from '@circlet/loss';
 import type { Recipe } from '@circlet/recipe';
 import { TrainingPlanError } from '../errors.ts';
@@ -51,6 +52,29 @@ export function planHead(
   const rowsInStep = ranges.map(({ numRows }) => sampleSize(numRows, sampleRate, recipe.batch.global));
   const localRange = ranges[rank] as (typeof ranges)[number];
   return { ...common, ...localRange, rowsInStep, sampled: sampleRate < 1 };
+}
+
+/** A GPU's kernels index a tensor with int32, and so do the ops that flatten a replicated one to all-reduce and hash it. */
+const MAX_INDEXED_VALUES = 2 ** 31 - 1;
+
+/** @throws TrainingPlanError if a rank would hold more class weights than one tensor can have */
+export function assertHeadFitsTensor(head: HeadPlan, dimension: number, usesGpu: boolean): void {
+  const { numClasses, sharded, weightsPerClass, rowsInStep } = head;
+  // A CPU's shard is limited only by the typed array of its initial values, which has up to 2³² of them under Node 20.
+  const maxShardValues = usesGpu ? MAX_INDEXED_VALUES : constants.MAX_LENGTH;
+  const maxValues = sharded ? maxShardValues : MAX_INDEXED_VALUES;
+  const valuesPerClass = weightsPerClass * dimension;
+  // `rowsInStep` has an entry for each shard. All ranks judge the largest one, so that they agree.
+  const numValues = Math.ceil(numClasses / rowsInStep.length) * valuesPerClass;
+  if (numValues <= maxValues) return;
+  const minWorkers = Math.ceil(numClasses / Math.floor(maxShardValues / valuesPerClass));
+  const remedies = [
+    ...(sharded ? [] : ['set head.sharded to true']),
+    ...(minWorkers > 1 ? [`use at least ${minWorkers} workers (--workers and --min-workers)`] : []),
+  ];
+  throw new TrainingPlanError(
+    `a worker's class weights would have ${numValues} values, but a tensor can have at most ${maxValues}; ${remedies.join(', and ')}`,
+  );
 }
 
 /** Returns how many rows a rank samples. Shapes are static, so there must be room for all classes of a batch. */

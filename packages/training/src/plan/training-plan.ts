@@ -11,7 +11,7 @@ import { buildLosses, type Losses, type LossInput, specsOf } from '../objective/
 import { type AnchorShard, shardsAnchors } from '../objective/sharded-anchors.ts';
 import { buildNetwork } from './build-network.ts';
 import type { StepClock } from '../optimizer/step-clock.ts';
-import { type HeadPlan, planHead } from './head-plan.ts';
+import { assertHeadFitsTensor, type HeadPlan, planHead } from './head-plan.ts';
 import { assignMicroBatches, countRows, type MicroBatchRange, microBatchRows } from './micro-batch-plan.ts';
 import { buildModel, HEAD, type Model } from './model.ts';
 
@@ -173,6 +173,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
   const memory = checkedMemory(recipe, numClasses);
   const weightsPerClass = losses.classLevel[0]?.loss.weightsPerClass ?? 1;
   const head = losses.classLevel.length === 0 ? null : planHead(recipe, numClasses, rank, size, weightsPerClass);
+  if (head !== null) assertHeadFitsTensor(head, embeddingDimension, options.engine.usesGpu === true);
   const teacher = planDistillation(recipe);
   const gathering =
     batchLossInputs({ losses, head, teacher }).length === 0 ? 'none' : accumulation.accumulates ? 'cached' : 'direct';

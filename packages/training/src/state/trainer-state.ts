@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { bytePieces } from '@circlet/checkpoint/internal';
 import type { Group } from '@circlet/collective';
 import type { DeviceTensor, Variable } from '@circlet/tensorflow';
 import { ReplicasDifferError, TrainingStateError } from '../errors.ts';
@@ -71,7 +72,8 @@ export function writeVariables(variables: readonly Variable[], tensors: Tensors)
 export function stateHash({ step, tensors }: TrainerState): string {
   const hash = createHash('sha256').update(String(step));
   for (const [name, { values }] of [...tensors].sort(([a], [b]) => (a < b ? -1 : 1))) {
-    hash.update(name).update(new Uint8Array(values.buffer, values.byteOffset, values.byteLength));
+    hash.update(name);
+    for (const bytes of bytePieces(values)) hash.update(bytes);
   }
   return hash.digest('hex');
 }

@@ -1,4 +1,5 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { createReadStream, existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 export interface BitComparison {
@@ -10,17 +11,22 @@ export interface BitComparison {
   readonly unmatched: readonly string[];
 }
 
-/** Compares the final weights and optimizer state of two run folders, byte by byte. */
-export function compareBits(one: string, other: string): BitComparison {
-  const names = [...new Set([...resultFiles(one), ...resultFiles(other)])];
-  const pairs = names.map((name) => ({ name, contents: [one, other].map((run) => readIfExists(join(run, name))) }));
-  return {
-    bits: 8 * pairs.reduce((sum, { contents }) => sum + Math.min(...contents.map((bytes) => bytes?.length ?? 0)), 0),
-    differing: pairs
-      .filter(({ contents: [first, second] }) => first != null && second != null && !first.equals(second))
-      .map(({ name }) => name),
-    unmatched: pairs.filter(({ contents }) => contents.includes(null)).map(({ name }) => name),
-  };
+/** Compares the final weights and optimizer state of two run folders, by the SHA-256 of their files. */
+export async function compareBits(one: string, other: string): Promise<BitComparison> {
+  let bits = 0;
+  const differing: string[] = [];
+  const unmatched: string[] = [];
+  for (const name of new Set([...resultFiles(one), ...resultFiles(other)])) {
+    const paths = [join(one, name), join(other, name)];
+    if (!paths.every((path) => existsSync(path))) {
+      unmatched.push(name);
+      continue;
+    }
+    bits += 8 * Math.min(...paths.map((path) => statSync(path).size));
+    const [first, second] = await Promise.all(paths.map(sha256Of));
+    if (first !== second) differing.push(name);
+  }
+  return { bits, differing, unmatched };
 }
 
 /** Lists a run's model file and the tensor files of its last checkpoint. */
@@ -36,6 +42,9 @@ function resultFiles(run: string): string[] {
   ];
 }
 
-function readIfExists(path: string): Buffer | null {
-  return existsSync(path) ? readFileSync(path) : null;
+/** Streams the file, because Node reads at most 2 GiB at once. */
+async function sha256Of(path: string): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const chunk of createReadStream(path, { highWaterMark: 2 ** 20 })) hash.update(chunk as Buffer);
+  return hash.digest('hex');
 }

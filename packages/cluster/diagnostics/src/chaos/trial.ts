@@ -138,7 +138,7 @@ export async function holdTrial(options: TrialOptions): Promise<TrialResult | nu
     seconds,
     failure: code === 0 ? null : errors || (signal === null ? `exit code ${code}` : `killed by ${signal}`),
     audit: auditOf(runFolder),
-    bits: referenceFolder === null ? null : compareBits(referenceFolder, runFolder),
+    bits: referenceFolder === null ? null : await compareBits(referenceFolder, runFolder),
     growth: growthOf(vitals),
     series: { first: seriesCounts[0] ?? NaN, last: seriesCounts.at(-1) ?? NaN },
     leftovers,

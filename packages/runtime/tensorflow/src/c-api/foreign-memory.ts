@@ -13,7 +13,7 @@ const ARE_VIEWS_COPIES = 'electron' in process.versions;
 
 let memcpy: NativeFunction | undefined;
 
-type Memory = Pointer | ArrayBufferLike | Float32Array;
+type Memory = Pointer | ArrayBufferLike | ArrayBufferView;
 
 export function copyMemory(target: Memory, source: Memory, numBytes: number): void {
   memcpy ??= cLibrary().func('void memcpy(void *target, const void *source, size_t size)');

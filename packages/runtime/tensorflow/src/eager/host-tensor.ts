@@ -1,24 +1,11 @@
 import { isInstance } from '@circlet/common/internal/realms';
 import type { CApi, Pointer } from '../c-api/declarations.ts';
-import { detachView, flushView, viewMemory } from '../c-api/foreign-memory.ts';
+import { copyMemory, viewMemory } from '../c-api/foreign-memory.ts';
 import { bytesPerElement, DT, numElements, toDims } from '../dtypes.ts';
 import type { TensorValues } from '../native-binding.ts';
 
 /** sizeof(TF_TString), tensorflow/c/tf_tstring.h. */
 const STRING_BYTES = 24;
-
-/** V8 counts a view of native memory toward garbage collection until it is detached. Smaller views do not matter. */
-const MIN_DETACHED_VIEW_BYTES = 65_536;
-
-/** Calls `use` with a view of a TF_Tensor's memory, which is valid only during that call. */
-function withTensorBytes<T>(api: CApi, tensor: Pointer, use: (bytes: Uint8Array) => T): T {
-  const length = Number(api.TF_TensorByteSize(tensor));
-  const data = api.TF_TensorData(tensor);
-  const bytes = new Uint8Array(viewMemory(data, length));
-  const result = use(bytes);
-  if (length >= MIN_DETACHED_VIEW_BYTES) detachView(bytes);
-  return result;
-}
 
 function tensorShape(api: CApi, tensor: Pointer): number[] {
   return Array.from({ length: api.TF_NumDims(tensor) }, (_, index) => Number(api.TF_Dim(tensor, index)));
@@ -34,11 +21,14 @@ export function newHostTensor(api: CApi, shape: readonly number[], dtype: number
   const tensor = api.TF_AllocateTensor(dtype, toDims(shape), shape.length, length);
   if (length > 0) {
     const source = toElementArray(dtype, values, count);
-    withTensorBytes(api, tensor, (bytes) => {
-      bytes.set(new Uint8Array(source.buffer, source.byteOffset, length));
-      // Electron forbids views of native memory, so there `bytes` is a copy, which this writes back.
-      flushView(api.TF_TensorData(tensor), bytes);
-    });
+    const address = api.TF_TensorData(tensor);
+    // A view of the tensor would check this, but Node 20 has none above 4 GiB.
+    if (address === null || source.byteLength < length) {
+      api.TF_DeleteTensor(tensor);
+      const fault = address === null ? 'could not be allocated' : `got only ${source.length} values`;
+      throw new RangeError(`a tensor of shape [${shape.join(', ')}] ${fault}`);
+    }
+    copyMemory(address, source, length);
   }
   return tensor;
 }
@@ -89,17 +79,18 @@ export function readHostTensor(
   if (dtype === DT.STRING) {
     return readStrings(api, tensor);
   }
-  const copy = withTensorBytes(api, tensor, (bytes) => bytes.slice());
+  const copy = new ArrayBuffer(Number(api.TF_TensorByteSize(tensor)));
+  if (copy.byteLength > 0) copyMemory(copy, api.TF_TensorData(tensor) as Pointer, copy.byteLength);
   switch (dtype) {
     case DT.FLOAT:
     case DT.COMPLEX64:
-      return new Float32Array(copy.buffer);
+      return new Float32Array(copy);
     case DT.INT32:
-      return new Int32Array(copy.buffer);
+      return new Int32Array(copy);
     case DT.INT64:
-      return new BigInt64Array(copy.buffer);
+      return new BigInt64Array(copy);
     default:
-      return copy;
+      return new Uint8Array(copy);
   }
 }
 
