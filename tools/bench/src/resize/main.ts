@@ -1,16 +1,18 @@
 import { execFileSync } from 'node:child_process';
-import { randomBytes } from 'node:crypto';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createHash, randomBytes } from 'node:crypto';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { PERMIT_NAME } from '@circlet/checkpoint/internal';
 import { installNullGpu, nullGpuEnvironment } from '@circlet/null-gpu';
 import { readFlags, runBench } from '../command-line.ts';
 import { writeRecordIo } from '../large-run/made-up-faces.ts';
 import { TimedRun } from './timed-run.ts';
 
 const USAGE = `Trains a tiny backbone with a large sharded head on two workers. It saves a checkpoint, a third worker joins, rank 0 leaves,
-and the run is stopped and resumed on three workers. It prints the time and the peak memory of each, beside one plain write of the head.
+and the run is stopped and resumed on three workers. It prints the time and the peak memory of each, beside one plain write of the head
+and one pass of SHA-256 over it.
 
   npx nx run bench:resize
 
@@ -65,6 +67,23 @@ async function timePlainWrite(path: string, bytes: number): Promise<number> {
   return seconds;
 }
 
+/** Returns the seconds that one thread takes to compute the SHA-256 of this many bytes in memory. */
+function timeSha256(bytes: number): number {
+  const block = randomBytes(2 ** 20);
+  const hash = createHash('sha256');
+  const beginMs = performance.now();
+  for (let hashed = 0; hashed < bytes; hashed += block.length) hash.update(block);
+  hash.digest();
+  return (performance.now() - beginMs) / 1000;
+}
+
+/** Returns when a resumed run began to restore, in seconds since 1970. Rank 0 first claims the run's folder. */
+function restoreBeganAt(runDirectory: string): number {
+  const permit = readdirSync(runDirectory).find((name) => PERMIT_NAME.test(name));
+  if (permit === undefined) throw new Error(`no worker has claimed ${runDirectory}`);
+  return statSync(join(runDirectory, permit)).mtimeMs / 1000;
+}
+
 /** Runs the peer on this many ranks, and returns its times and the seconds that its processes have lived. */
 function runPeer(python: string, numRanks: number, args: readonly string[]): Record<string, number> {
   const beginMs = performance.now();
@@ -96,9 +115,13 @@ await runBench(parseOptions, USAGE, async ({ classes, python, hasGpus, hasXla })
   const print = (what: string, seconds = NaN, run?: TimedRun): void => {
     const memory = run === undefined ? '' : `  ${(run.takePeakBytes() / 1e9).toFixed(1)} GB in the largest worker`;
     console.log(
-      `${what.padEnd(46)}${seconds.toFixed(1).padStart(6)} s${(seconds / plain).toFixed(2).padStart(7)} writes${memory}`,
+      `${what.padEnd(56)}${seconds.toFixed(1).padStart(6)} s${(seconds / plain).toFixed(2).padStart(7)} writes${memory}`,
     );
   };
+  const hashing = timeSha256(classes * BYTES_PER_CLASS);
+  print('One pass of SHA-256 takes', hashing);
+  let stopping: number;
+  let restoring: number;
   {
     const model = hasGpus
       ? ['--recipe=face-r100', '--batch-size=128', '--set=checkpoints.everySteps=10']
@@ -119,13 +142,18 @@ await runBench(parseOptions, USAGE, async ({ classes, python, hasGpus, hasXla })
     print('A leave of rank 0 pauses for', await run.pauseUntil('generation committed'), run);
     print('Rank 0 has exited after', await leaving);
     const { checkpoint, exit } = await run.stop();
-    print('A stop has saved its checkpoint after', checkpoint);
-    print('It has written the model and ended after', exit);
+    stopping = checkpoint;
+    print('A stop has saved its checkpoint after', stopping);
+    print('It has read it back, written the model and ended after', exit);
   }
   {
-    using run = new TimedRun(3, [`--resume=${first}`, `--run-dir=${join(folder, 'second')}`], hasGpus);
+    const second = join(folder, 'second');
+    using run = new TimedRun(3, [`--resume=${first}`, `--run-dir=${second}`], hasGpus);
     print('Three workers resume, and end a step after', await run.start(), run);
-    print('Of that, restoring takes', run.secondsBetween('generation formed', 'training started'));
+    const restoreBegan = restoreBeganAt(second);
+    print('Of that, connecting and checking the images take', restoreBegan - run.timeOf('generation formed'));
+    restoring = run.timeOf('training started') - restoreBegan;
+    print('Of that, restoring takes', restoring);
   }
   if (python === undefined) return;
   const { asyncStall, save } = runPeer(python, 2, ['save', join(folder, 'peer'), String(classes)]);
@@ -134,4 +162,8 @@ await runBench(parseOptions, USAGE, async ({ classes, python, hasGpus, hasXla })
   print('PyTorch: a join, as a save and new processes', Number(save) + Number(processes));
   print('PyTorch: a checkpoint without training takes', save);
   print('PyTorch: restoring takes', load);
+  const ratio = (seconds: number, peer = NaN): string => (seconds / (peer + hashing)).toFixed(2);
+  console.log(
+    `A stop takes ${ratio(stopping, save)} times, and a restore ${ratio(restoring, load)} times, PyTorch's time plus one pass of SHA-256.`,
+  );
 });

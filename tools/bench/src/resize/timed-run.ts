@@ -79,9 +79,9 @@ export class TimedRun implements Disposable {
     return { checkpoint: secondsOf(saved) - begin, exit: now() - begin };
   }
 
-  secondsBetween(...events: readonly [string, string]): number {
-    const [from, to] = events.map((event) => secondsOf(this.#log.find((line) => line.event === event)));
-    return Number(to) - Number(from);
+  /** Returns when the first such event was logged, in seconds since 1970. */
+  timeOf(event: string): number {
+    return secondsOf(this.#log.find((line) => line.event === event));
   }
 
   /** Returns the largest peak of a worker's resident memory since the last call. */
