@@ -100,9 +100,9 @@ spec:
             allowPrivilegeEscalation: false
             capabilities: { drop: [ALL] }
           resources:
-            # Each GPU gets 4 cores and 16 GiB here. Raise them if the GPUs wait for images.
+            # Each GPU gets 8 hardware threads and 16 GiB here. Raise them if the GPUs wait for images.
             requests:
-              cpu: 32
+              cpu: 64
               memory: 128Gi
             limits:
               memory: 128Gi
@@ -125,6 +125,6 @@ spec:
             secretName: circlet
             defaultMode: 0440
             items: [{ key: metrics-token, path: metrics-token }]
-        # The workers of a pod all-reduce through shared memory, of which a container has only 64 MB by default.
+        # The decoders pass images to their workers through /dev/shm, of which a container has only 64 MB by default.
         - name: shm
           emptyDir: { medium: Memory }
