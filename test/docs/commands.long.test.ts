@@ -68,6 +68,8 @@ afterAll(() => place[Symbol.dispose]());
 it.each(commands)('$guide: circlet $line', async ({ args, line }) => {
   if (args[0] !== 'launch') return run(args);
   const recipe = /--recipe|--resume/.test(line) ? [] : [tiny];
+  // The tiny recipe's own batch is smaller than such a micro-batch.
+  const batch = line.includes('microBatchSize=16') ? ['--batch-size=32'] : [];
   // Another folder for the runs keeps runs/latest as it is.
-  return run([...args, ...recipe, '--workers=1', '--runs=other-runs']);
+  return run([...args, ...recipe, ...batch, '--workers=1', '--runs=other-runs']);
 });

@@ -46,8 +46,9 @@ export interface ChaosFlags extends TimeoutFlags {
 export const command: Command<ChaosFlags> = {
   group: 'Prepare and examine',
   summary: 'Inject faults into a run and check that nothing is lost',
-  description:
-    'Trains while it injects the faults of a schedule (killed or stopped processes, corrupt frames, dropped links, a full disk), and checks that the result equals that of an undisturbed run.',
+  description: `Trains while it injects the faults of a schedule, and checks that the result equals that of an undisturbed run.
+
+The faults are "kill W", "stop W" with "for T s" or a later "continue W", "slow W to P % for T s", "corrupt a frame of W", "drop a link of W", "kill the coordinator" and "fill the disk for T s", which needs mount namespaces. W is a worker’s number or "any", and # starts a comment. A list of random faults names each by its first word, or as "coordinator". Repeated and random faults wait for the previous recovery, so allow enough steps.`,
   flags: [
     { name: 'schedule', value: 'FILE', help: 'Schedule of faults (docs/scale/fault-tolerance.md)', isRequired: true },
     { name: 'seed', value: 'N', help: 'Seed of the schedule’s random choices', default: '1' },
