@@ -24,7 +24,7 @@ export const ENVIRONMENT_VARIABLES: Readonly<Record<string, string | null>> = {
   CIRCLET_OVER_SSH: null,
   CIRCLET_OFFERED_CACHES: null,
   CIRCLET_S3_CACHE_GB: 'The size limit of the local cache of `s3://` datasets, in GB. The default is 10.',
-  CIRCLET_S3_RETRY_SECONDS: 'How long a failing S3 request is retried. The default is 60.',
+  CIRCLET_S3_RETRY_SECONDS: 'How long S3 is retried without any progress. The default is 60.',
   CIRCLET_SECRET: 'The shared secret with which the tasks of a multi-node job authenticate each other.',
   CIRCLET_SSH_TASK: null,
   CIRCLET_TENSORFLOW_DIR: "A folder with TensorFlow's libraries, to use instead of those that `circlet install` chose.",

@@ -24,6 +24,16 @@ export interface Sdk {
   readonly virtualHosted?: Sdk;
 }
 
+/** Makes one attempt. A long operation tells of its progress, from which the time for retries counts. */
+export type Operation<T> = (
+  sdk: Sdk,
+  retries: {
+    readonly onProgress: () => void;
+    /** Retries one request by itself. Its success is progress for the others that run beside it. @throws StorageError */
+    readonly retry: <Part>(request: Operation<Part>) => Promise<Part>;
+  },
+) => Promise<T>;
+
 /**
  * Runs an operation with the SDK, and retries it through an outage.
  *
@@ -31,7 +41,7 @@ export interface Sdk {
  * @param signal - Ends the retries.
  * @throws StorageError
  */
-export type S3Request = <T>(action: string, operation: (sdk: Sdk) => Promise<T>, signal?: AbortSignal) => Promise<T>;
+export type S3Request = <T>(action: string, operation: Operation<T>, signal?: AbortSignal) => Promise<T>;
 
 const FIRST_RETRY_MS = 250;
 const MAX_RETRY_MS = 5_000;
@@ -54,25 +64,39 @@ export function s3Client(fence?: () => Promise<void>): S3Request {
   let numRunning = 0;
   const waiting: (() => void)[] = [];
 
-  const runWithRetries: S3Request = async (action, operation, signal) => {
-    let deadlineMs: number | undefined;
+  /** @param outage - It begins with the first failure after any progress. The requests of one attempt share theirs. */
+  const runWithRetries = async <T>(
+    action: string,
+    operation: Operation<T>,
+    signal: AbortSignal | undefined,
+    outage: { sinceMs?: number | undefined } = {},
+  ): Promise<T> => {
+    const onProgress = (): void => {
+      hasAnswered = true;
+      outage.sinceMs = undefined;
+    };
     for (let numRetries = 0; ; numRetries++) {
+      const outageOfParts = {};
       sdk ??= loadSdk(fence);
       const loaded: Sdk = await sdk;
       try {
-        const result = await operation(loaded);
-        hasAnswered = true;
+        const result = await operation(loaded, {
+          onProgress,
+          retry: (part) => runWithRetries(action, part, signal, outageOfParts),
+        });
+        onProgress();
         return result;
       } catch (cause) {
         if (loaded.virtualHosted !== undefined && PATH_STYLE_REFUSAL.test(String(cause))) {
           sdk = Promise.resolve(loaded.virtualHosted);
           continue;
         }
-        // The fence has had its own retries.
+        // The fence and the parts of an upload have had their own retries.
         if (cause instanceof StorageError) throw cause;
         const error = toStorageError(action, cause);
-        deadlineMs ??= performance.now() + retryTimeoutMs;
-        const isOver = performance.now() >= deadlineMs || signal?.aborted === true;
+        if (outage.sinceMs === undefined) numRetries = 0;
+        outage.sinceMs ??= performance.now();
+        const isOver = performance.now() - outage.sinceMs >= retryTimeoutMs || signal?.aborted === true;
         if (!(error instanceof StorageUnavailableError) || !hasAnswered || isOver) throw error;
         await sleep(backOffMs(numRetries, FIRST_RETRY_MS, MAX_RETRY_MS));
       }

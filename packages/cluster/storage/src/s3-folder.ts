@@ -1,14 +1,13 @@
 import { randomBytes } from 'node:crypto';
-import { createWriteStream } from 'node:fs';
-import { open, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
-import { pipeline } from 'node:stream/promises';
 import { rename } from '@circlet/common/system';
 import { makeFolder } from '@circlet/common/internal/folders';
 import type { PrefixLock } from './prefix-lock.ts';
 import { s3Client, type S3Request } from './s3-client.ts';
+import { downloadTo, uploadFrom } from './s3-transfer.ts';
 import { isPlainName, parseS3Url } from './s3-url.ts';
 
 export interface S3Object {
@@ -41,11 +40,6 @@ export interface S3Folder {
   write(name: string, text: string): Promise<void>;
   remove(name: string): Promise<void>;
 }
-
-/** An upload holds `PARTS_IN_FLIGHT` parts in memory. Parts grow beyond this size only to stay within S3's limit of 10,000. */
-const PART_BYTES = 8 * 2 ** 20;
-const PARTS_IN_FLIGHT = 4;
-const MAX_PARTS = 10_000;
 
 /**
  * @param signal - Ends all retries, and cancels the requests of `list`, `read` and `write`.
@@ -89,33 +83,20 @@ export function s3Folder(text: string, signal?: AbortSignal, lock?: Pick<PrefixL
         if (range === undefined || bytes.length === range.bytes) return bytes;
         throw new Error(`the server sent ${bytes.length} bytes for a range of ${range.bytes}`);
       }),
-    download: (name, path) =>
-      request(`download ${url}/${name}`, async ({ client, commands }) => {
-        const partial = `${path}.${randomBytes(4).readUInt32LE()}.partial`;
-        makeFolder(dirname(path));
-        try {
-          const { Body } = await client.send(new commands.GetObjectCommand({ Bucket, Key: root + name }));
-          await pipeline(Body as Readable, createWriteStream(partial, { flush: true }));
+    async download(name, path) {
+      const partial = `${path}.${randomBytes(4).readUInt32LE()}.partial`;
+      const attempt = downloadTo(partial, { Bucket, Key: root + name });
+      try {
+        await request(`download ${url}/${name}`, async (...parts) => {
+          makeFolder(dirname(path));
+          await attempt(...parts);
           await rename(partial, path);
-        } finally {
-          await rm(partial, { force: true });
-        }
-      }),
-    upload: (path, name) =>
-      request(`upload ${url}/${name}`, async ({ client, Upload }) => {
-        const file = await open(path, 'r');
-        let stream: Readable | null = null;
-        try {
-          const { size } = await file.stat();
-          if (size > 0) stream = file.createReadStream({ end: size - 1, autoClose: false, highWaterMark: 2 ** 20 });
-          const params = { Bucket, Key: root + name, Body: stream ?? Buffer.alloc(0), ContentLength: size };
-          const partSize = Math.max(PART_BYTES, Math.ceil(size / MAX_PARTS));
-          await new Upload({ client, params, partSize, queueSize: PARTS_IN_FLIGHT }).done();
-        } finally {
-          stream?.destroy();
-          await file.close();
-        }
-      }),
+        });
+      } finally {
+        await rm(partial, { force: true }).catch(() => undefined);
+      }
+    },
+    upload: (path, name) => request(`upload ${url}/${name}`, uploadFrom(path, { Bucket, Key: root + name })),
     write: (name, Body) =>
       request(`write ${url}/${name}`, async ({ client, commands }) => {
         await client.send(new commands.PutObjectCommand({ Bucket, Key: root + name, Body }), cancel);
