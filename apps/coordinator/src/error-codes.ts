@@ -141,8 +141,8 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     remedy: 'Give all nodes the same files and the same release.',
   },
   CIRCLET_COORDINATOR_PORT_IN_USE: {
-    cause: 'Another program is listening on the address.',
-    remedy: 'Choose another port, widen `--port-range`, or stop that program.',
+    cause: 'Another program is listening on the address, or this host does not have it.',
+    remedy: 'Choose another port, widen `--port-range`, or stop that program. In Docker, use `--network=host`.',
   },
   CIRCLET_COORDINATOR_RENDEZVOUS: {
     cause: 'The tasks of a multi-node job did not find each other within `--rendezvous-timeout`.',

@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
-import { hostForOthers } from '@circlet/common';
-import { networkTest } from '@circlet/common/internal';
-import { hostAndPort, MAX_CONTROL_BYTES, routeTo } from '@circlet/protocol';
+import { machineId, networkTest } from '@circlet/common/internal';
+import { hostAndPort, MAX_CONTROL_BYTES } from '@circlet/protocol';
+import { addressHint, listeningAddress } from '@circlet/protocol/internal';
 import { decodeJoinToken, isLoopback, type JoinToken, registryText } from '@circlet/security';
 import { type BuildOptions, buildWorker, type BuiltWorker } from './build-worker.ts';
 import { type ControlLink, joinCoordinator } from './control/control-link.ts';
@@ -17,7 +17,6 @@ import { metricsSummary } from './telemetry/metrics-summary.ts';
 import { sendTotals } from './telemetry/send-totals.ts';
 
 export interface JoinOptions extends Omit<ParticipateOptions, keyof PeerSecurity>, BuildOptions {
-  readonly coordinator: string;
   readonly device: OwnDevice;
   /** This host's own `--port-range`, which replaces the run's. */
   readonly portRange?: string | undefined;
@@ -61,6 +60,10 @@ export async function joinRun(options: JoinOptions): Promise<number> {
   /** This identifies the process, because containers may share both the host name and the pid. */
   const instance = randomUUID();
   const security: PeerSecurity = { rejections: rejectionLog(), mode: token?.mode ?? 'plain' };
+  // A `--host` at which this worker cannot listen is refused before the run waits for it.
+  const { host } = options;
+  if (host !== undefined && isLoopback(await listeningAddress('a worker (--host)', host)) && !isLoopback(host))
+    options.printWarning(`Other hosts cannot reach --host=${host}.${addressHint(host)}`);
   try {
     for (;;) {
       options.print(`joining ${options.coordinator}`);
@@ -121,9 +124,8 @@ async function buildAndTrain(
   options.print('joined');
   const { gpuId, gpuName } = worker.compute;
   if (gpuName !== '') options.print(`computing on GPU ${gpuId} (${gpuName})`);
-  const host = options.host ?? (await hostForPeers(options.coordinator));
   const timeline = welcome.trace ? session.startTimeline() : null;
-  await participate(worker, link, welcome, timeline, { ...options, host, mode, rejections }).catch(worker.xla.rethrow);
+  await participate(worker, link, welcome, timeline, { ...options, mode, rejections }).catch(worker.xla.rethrow);
 }
 
 /** Lets the parent process report a crash of this worker to the coordinator. */
@@ -140,19 +142,6 @@ function relayMetrics({ metrics }: BuiltWorker, link: ControlLink): void {
       })
       .catch(() => undefined);
   });
-}
-
-/**
- * Returns the default address at which other workers reach this host: that of its route to the coordinator. It is
- * undefined if the coordinator has a loopback address, because all workers are then on this host.
- */
-async function hostForPeers(coordinator: string): Promise<string | undefined> {
-  const { host, port } = hostAndPort(coordinator);
-  const localAddress = await routeTo(host, port);
-  if (!isLoopback(localAddress)) return localAddress;
-  // Debian and Ubuntu resolve a host's own name to 127.0.1.1, while workers on other hosts reach it by the same name.
-  // `hostForOthers('*')` returns this host's first external address.
-  return isLoopback(host) ? undefined : hostForOthers('*');
 }
 
 /** Connects to the coordinator. Returns null if the user asks the worker to leave before the answer arrives. */
@@ -177,13 +166,21 @@ async function join(
   try {
     const { hardware } = device;
     const self = { circletVersion, codeHash, host: hostname(), pid: process.pid, slot, instance, hardware };
-    return await joinCoordinator(coordinator, self, patienceMs, token, peerTimeoutMs, cancel);
+    return await joinCoordinator(
+      coordinator,
+      { ...self, machine: machineId() },
+      patienceMs,
+      token,
+      peerTimeoutMs,
+      cancel,
+    );
   } catch (error) {
     if (cancel?.aborted === true) return null;
     if (!(error instanceof CoordinatorUnreachableError)) throw error;
     // The coordinator has answered before, so the address is right and the coordinator is gone.
     if (isRejoining) throw new CoordinatorGoneError(patienceMs / 1000, coordinator, portRange);
-    error.message += networkTest(hostAndPort(coordinator).host, portRange);
+    const { host } = hostAndPort(coordinator);
+    error.message += addressHint(host) || networkTest(host, portRange);
     throw error;
   }
 }

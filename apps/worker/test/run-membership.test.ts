@@ -41,3 +41,21 @@ it.each([
   ended.abort(new Error('over'));
   await expect(running).rejects.toThrow('over');
 });
+
+it('a worker whose sockets have a former address ends the generation at once', async () => {
+  const ended = new AbortController();
+  const onMembership = (receive: (message: object) => void): void =>
+    queueMicrotask(() => receive({ kind: 'prepare', body: { generation: 1 } }));
+  const link = { send: vi.fn(), onMembership, onComeBack: vi.fn(), ended: ended.signal };
+  const begin = (_prepare: unknown, signal: AbortSignal, onBroken: (reason: string) => void): object => {
+    setImmediate(onBroken, 'moved');
+    return { form: () => once(signal, 'abort'), abort: vi.fn(), end: vi.fn() };
+  };
+  const prepareAvailable = () => Promise.resolve(null);
+  const running = runMembership({ link, begin, prepareAvailable, leave: new AbortController().signal } as never);
+  await expect
+    .poll(() => link.send.mock.calls, { timeout: 60_000 })
+    .toEqual([['suspect', { generation: 1, rank: -1, reason: 'moved' }]]);
+  ended.abort(new Error('over'));
+  await expect(running).rejects.toThrow('over');
+});

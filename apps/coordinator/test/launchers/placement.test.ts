@@ -76,3 +76,11 @@ it('elects a task whose GPUs work, unless another holds a newer checkpoint', () 
   ];
   expect(jobs.map((offers) => electLeader(offers).rank)).toEqual([1, 0, 0]);
 });
+
+it.each([
+  ['second', 16],
+  ['first', 8],
+])('shares cores by the machine and not by its name: the other task is on the %s', (machine, threads) => {
+  const offers = ['first', machine].map((id) => task('ubuntu', [], { machine: id, cores: 16 }));
+  expect(placeWorkers(offers).map((placement) => placement.threads)).toEqual([threads, threads]);
+});

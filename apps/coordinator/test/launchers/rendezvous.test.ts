@@ -1,8 +1,9 @@
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { FIREWALL_ADVICE } from '@circlet/common/internal';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connectToTask } from '../../src/cluster/launchers/channel.ts';
@@ -14,11 +15,13 @@ import { watchForStop } from '../../src/cluster/launchers/task-stop.ts';
 import { exitCodeOf } from '../../src/errors.ts';
 import type { Absence } from '../../src/cluster/launchers/placement.ts';
 import { eventReporter } from '../../src/cluster/output/json-reporter.ts';
+import * as workerProcesses from '../../src/cluster/processes/worker-processes.ts';
 import { offerOf } from '../support/offer.ts';
 
 const SECRET = 'the secret of this job';
 /** It only ends a test that hangs. */
 const PATIENCE_MS = 120_000;
+const WAIT = { timeout: PATIENCE_MS / 2, interval: 5 };
 const END = { kind: 'end', code: 0, error: null, report: null } as const;
 
 const refusal = (reason: string) => failure('CIRCLET_COORDINATOR_RENDEZVOUS', reason);
@@ -292,6 +295,126 @@ describe('the rendezvous', () => {
     expect(await follower(await freePort(), {}, { secret, timeoutMs: 0 })).toEqual(
       failure('CIRCLET_COORDINATOR_RENDEZVOUS', 'CIRCLET_SECRET'),
     );
+  });
+});
+
+// Only Linux has further loopback addresses.
+describe.runIf(process.platform === 'linux')('a task whose connection goes through a proxy', () => {
+  const PROXY = '127.0.0.2';
+
+  /** Forwards a port of another address to the leader. While it `swallows`, it loses all bytes without a word. */
+  async function proxyFor(port: number) {
+    const sockets = new Set<Socket>();
+    const proxy = {
+      swallows: false,
+      cut(how: 'resetAndDestroy' | 'destroy') {
+        sockets.forEach((socket) => socket[how]());
+        sockets.clear();
+        proxy.swallows = false;
+      },
+      close: () => void server.close(),
+    };
+    const server = createServer((near) => {
+      const far = connect(port, '127.0.0.1');
+      for (const [from, to] of [
+        [near, far],
+        [far, near],
+      ] as const) {
+        sockets.add(from);
+        from.on('error', () => undefined).on('end', () => to.end());
+        from.on('data', (bytes) => proxy.swallows || to.write(bytes));
+      }
+    });
+    await once(server.listen(port, PROXY), 'listening');
+    onTestFinished(proxy.close);
+    return proxy;
+  }
+
+  /** Starts a job of two tasks whose workers are stand-ins. */
+  async function startJob(coordinatorAddress = 'tcp://127.0.0.1:1') {
+    const port = await freePort();
+    const proxy = await proxyFor(port);
+    const remote = { restart: vi.fn(), kill: vi.fn(), ended: () => Promise.resolve(), started: [], placeOf: vi.fn() };
+    const start = vi
+      .spyOn(workerProcesses, 'startWorkers')
+      .mockImplementation(({ firstSlot }) => (firstSlot === 0 ? { ...remote, kill: vi.fn() } : remote));
+    onTestFinished(() => start.mockRestore());
+    const followers = await leader(port);
+    const exit = follower(port, {}, {}, PROXY);
+    const warnings: string[] = [];
+    await followers.gather(PATIENCE_MS, (text) => text.includes('not joined') || warnings.push(text));
+    const handlers = { exited: vi.fn(), line: vi.fn() };
+    const run = { threads: 1, token: null, hasTrained: () => true, taskTimeoutMs: () => PATIENCE_MS, release: vi.fn() };
+    const options = { numWorkers: 2, verbose: true, coordinatorAddress };
+    const workers = followers.group(undefined).startWorkers(options as never, handlers, run);
+    await vi.waitUntil(() => start.mock.calls.length === 2, WAIT);
+    return {
+      port,
+      proxy,
+      followers,
+      exit,
+      warnings,
+      handlers,
+      workers,
+      remote,
+      remoteHandlers: start.mock.calls[1]![1],
+    };
+  }
+
+  it.each(['resetAndDestroy', 'destroy'] as const)('keeps its workers and each message through %s', async (how) => {
+    const { proxy, followers, exit, handlers, workers, remote, remoteHandlers } = await startJob();
+    const lines: [number, string][] = [];
+    for (let round = 1; round <= 3; round++) {
+      proxy.swallows = round !== 2;
+      for (let count = 0; count < 50; count++) lines.push([1, `line ${lines.length}`]);
+      lines.slice(-50).forEach((line) => remoteHandlers.line(...line));
+      workers.restart(1);
+      proxy.cut(how);
+      await expect.poll(() => handlers.line.mock.calls, WAIT).toEqual(lines);
+      await expect.poll(() => remote.restart.mock.calls.length, WAIT).toBe(round);
+    }
+    expect([handlers.exited.mock.calls, remote.kill.mock.calls]).toEqual([[], []]);
+    // The job's last word arrives too.
+    proxy.cut(how);
+    await followers.close({ ...END, code: 7 });
+    expect(await exit).toBe(7);
+    expect([handlers.line.mock.calls, remote.restart.mock.calls.length]).toEqual([lines, 3]);
+  });
+
+  it('and its leader give each other up long before the timeout if the other seems to have exited', async () => {
+    const { proxy, exit, handlers, remote } = await startJob();
+    proxy.close();
+    proxy.cut('destroy');
+    expect(await exit).toBe(75);
+    expect(remote.kill).toHaveBeenCalled();
+    await expect.poll(() => handlers.exited.mock.calls, WAIT).toMatchObject([[1, naming('lost'), true, []]]);
+  });
+
+  it('gives up on a leader that refuses it after a reset, and a new task takes its place at once', async () => {
+    const { port, proxy, exit, handlers, workers } = await startJob();
+    proxy.close();
+    proxy.cut('resetAndDestroy');
+    expect(await exit).toBe(75);
+    expect(handlers.exited).not.toHaveBeenCalled();
+    void follower(port, { host: 'new' });
+    await expect.poll(() => workers.placeOf(1), WAIT).toEqual({ host: 'new', isLost: false });
+    expect(handlers.exited).toHaveBeenCalledOnce();
+  });
+
+  it('names NAT if the coordinator’s own address does not answer, also in the last words of its workers', async () => {
+    const { warnings, handlers, remoteHandlers } = await startJob('tcp://127.0.0.3:1');
+    await expect.poll(() => warnings, WAIT).toEqual([naming('NAT', PROXY, '127.0.0.3', '--network=host')]);
+    remoteHandlers.exited(1, 'exited', false, [`error: no coordinator. ${FIREWALL_ADVICE}.`]);
+    await expect.poll(() => handlers.exited.mock.calls[0]?.[3] as unknown, WAIT).toEqual([naming('NAT')]);
+  });
+
+  it('says nothing of NAT if that address answers too', async () => {
+    const { proxy, warnings, handlers, remoteHandlers } = await startJob();
+    // A new connection takes as long as the test of the address.
+    proxy.cut('destroy');
+    remoteHandlers.line(1, 'later');
+    await expect.poll(() => handlers.line.mock.calls.length, WAIT).toBe(1);
+    expect(warnings).toEqual([]);
   });
 });
 

@@ -1,5 +1,7 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { WorkerUsageError } from '@circlet/common';
-import { isIPv6Address, MAX_CONTROL_BYTES } from '@circlet/protocol';
+import { hostAndPort, isIPv6Address, MAX_CONTROL_BYTES, tcpAddress } from '@circlet/protocol';
+import { addressesOf, markReached, RECONNECT_MS, refreshAddresses, untilMoved } from '@circlet/protocol/internal';
 import { heartbeat, type JoinToken } from '@circlet/security';
 import { surviveOutages } from '@circlet/security/internal';
 import { Dealer, type EventType } from 'zeromq';
@@ -13,12 +15,12 @@ export interface ControlConnection extends AsyncDisposable {
 }
 
 export interface ConnectionHandlers {
-  /** The handshake has succeeded. */
-  opened(): void;
-  /** The peer has refused the handshake, and ZeroMQ will retry. `wasAnswered` means that a coordinator rejected the token. */
+  /** The handshake has succeeded, on a connection from this local address. */
+  opened(localAddress: string): void;
+  /** The peer has refused the handshake, and it will be tried again. `wasAnswered` means that a coordinator rejected the token. */
   rejected(wasAnswered: boolean): void;
   message(bytes: Buffer): void;
-  /** A connection that was open has closed. */
+  /** A connection that was open has closed, or this host no longer has its address. */
   closed(): void;
   failed(error: unknown): void;
 }
@@ -27,9 +29,13 @@ export interface ConnectionHandlers {
 const MAX_REFUSAL_MS = 5_000;
 /** An attempt to connect starts over after this time, because TCP's own retries soon lie a minute apart. */
 const CONNECT_MS = 4_000;
+/** The addresses of a name share that time, but each gets this much. A name without any is looked up at this interval. */
+const MIN_CONNECT_MS = 1_000;
+/** ZeroMQ reports a failed attempt only if it plans another. That must never come, because `dialNext` makes it. */
+const DAY_MS = 86_400_000;
 
 /**
- * Connects to the coordinator, and retries until it answers.
+ * Connects to the coordinator, and tries its addresses in turn until it answers.
  *
  * @param id - The routing ID, by which the coordinator recognizes this worker after a reconnection.
  * @param peerTimeoutMs - The connection is closed when the coordinator's host answers no heartbeat for this long.
@@ -42,29 +48,57 @@ export function connectToCoordinator(
   peerTimeoutMs: number,
   handlers: ConnectionHandlers,
 ): ControlConnection {
-  const limits = { linger: 1_000, immediate: true, maxMessageSize: MAX_CONTROL_BYTES, connectTimeout: CONNECT_MS };
+  const { host, port } = parseAddress(address);
+  const limits = { linger: 1_000, immediate: true, maxMessageSize: MAX_CONTROL_BYTES, reconnectInterval: DAY_MS };
   // ZeroMQ's own heartbeats are answered by its I/O thread, however busy the coordinator is.
   const socket = new Dealer({ routingId: id, ...limits, ...heartbeat(1_000, peerTimeoutMs), ...joinKeys(token) });
   surviveOutages(socket);
   let isOpen = false;
-  let isClosed = false;
+  const closing = new AbortController();
+  const { signal: closed } = closing;
   let connectedMs = Infinity;
+  /** The address that ZeroMQ dials. */
+  let remote = '';
   /** ZeroMQ allows one send at a time, so each is chained to the previous one. */
   let lastSend: Promise<void> = Promise.resolve();
   const closeSocket = (): void => {
-    isClosed = true;
+    closing.abort();
     socket.close();
   };
   const on = (event: EventType, handler: () => void): void => {
     socket.events.on(event, () => {
-      if (!isClosed) handler();
+      if (!closed.aborted) handler();
     });
   };
-  on('connect', () => (connectedMs = performance.now()));
-  on('handshake', () => {
+  const fail = (error: unknown): void => {
+    if (!closed.aborted) handlers.failed(error);
+  };
+  // ZeroMQ would try only the first address of one family, and would need the name server for each attempt.
+  const dialNext = async (): Promise<void> => {
+    const addresses = await addressesOf(host).catch(() => sleep<string[]>(MIN_CONNECT_MS, []));
+    const next = addresses[(addresses.indexOf(remote) + 1) % addresses.length];
+    if (closed.aborted || isOpen) return;
+    if (next === undefined) return await dialNext();
+    if (remote !== '') socket.disconnect(tcpAddress(remote, port));
+    remote = next;
+    socket.ipv6 = isIPv6Address(tcpAddress(remote, port));
+    socket.connectTimeout = Math.max(MIN_CONNECT_MS, Math.round(CONNECT_MS / addresses.length));
+    socket.connect(tcpAddress(remote, port));
+  };
+  const open = async (): Promise<void> => {
     isOpen = true;
-    handlers.opened();
+    const local = await markReached(host, remote);
+    if (closed.aborted) return;
+    handlers.opened(local);
+    await untilMoved(local, remote, closed);
+    handlers.closed();
+  };
+  on('connect:retry', () => {
+    refreshAddresses(host);
+    sleep(RECONNECT_MS).then(dialNext).catch(fail);
   });
+  on('connect', () => (connectedMs = performance.now()));
+  on('handshake', () => void open().catch(fail));
   on('handshake:error:auth', () => handlers.rejected(true));
   on('handshake:error:protocol', () => handlers.rejected(false));
   // ZeroMQ reports a timeout like a peer that hangs up. An overloaded coordinator may still answer the next attempt.
@@ -73,44 +107,30 @@ export function connectToCoordinator(
   });
   on('disconnect', () => isOpen && handlers.closed());
   const listen = async (): Promise<void> => {
-    for await (const [bytes] of socket) if (!isClosed) handlers.message(bytes as Buffer);
+    for await (const [bytes] of socket) if (!closed.aborted) handlers.message(bytes as Buffer);
   };
-  try {
-    connect(socket, address);
-  } catch (error) {
-    closeSocket();
-    throw error;
-  }
-  listen().catch((error: unknown) => {
-    if (!isClosed) handlers.failed(error);
-  });
+  dialNext().catch(fail);
+  listen().catch(fail);
   return {
     // A send fails only when the coordinator is gone, which `closed` already reports.
     send(bytes) {
       lastSend = lastSend.then(() => socket.send(bytes)).catch(() => undefined);
     },
     close() {
-      if (isClosed) return;
+      if (closed.aborted) return;
       socket.linger = 0;
       closeSocket();
     },
     async [Symbol.asyncDispose]() {
       await lastSend;
-      if (!isClosed) closeSocket();
+      if (!closed.aborted) closeSocket();
     },
   };
 }
 
-function connect(socket: Dealer, address: string): void {
-  const badAddress = (cause?: unknown): Error =>
-    new WorkerUsageError(`--coordinator: expected an address as tcp://10.0.0.1:7000, got '${address}'`, { cause });
+function parseAddress(address: string): ReturnType<typeof hostAndPort> {
+  const { host, port } = hostAndPort(address);
   // ZeroMQ would wrap port 99999 around to 34463.
-  const [, port] = /^tcp:\/\/.+:(\d+)$/.exec(address) ?? [];
-  if (port === undefined || Number(port) > 65_535) throw badAddress();
-  try {
-    socket.ipv6 = isIPv6Address(address);
-    socket.connect(address);
-  } catch (cause) {
-    throw badAddress(cause);
-  }
+  if (/^[\w.:%-]+$/.test(host) && port <= 65_535) return { host, port };
+  throw new WorkerUsageError(`--coordinator: expected an address as tcp://10.0.0.1:7000, got '${address}'`);
 }

@@ -9,18 +9,15 @@
 // If messages 7 to 9 are unacknowledged and `welcomeBack` names 7, the channel resends 8 and 9, and is open again.
 import { randomBytes } from 'node:crypto';
 import { type ControlBodies, type ControlKind, decodeEnvelope, encodeControl } from '@circlet/protocol';
-import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
+import { outbox, type PendingMessage, RECONNECT_MS, SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import { decodeJoinToken, type JoinToken } from '@circlet/security';
 import { CoordinatorGoneError, CoordinatorUnreachableError, TurnedAwayError } from '../errors.ts';
 import { type ControlConnection, connectToCoordinator } from './control-connection.ts';
 import { controlInbox, type WritableInbox } from './control-inbox.ts';
 import { explainRejection } from './join-keys.ts';
-import { type PendingMessage, outbox } from './outbox.ts';
 
 /** Twice this still fits ZeroMQ's options and Node's timers. */
 const MAX_PEER_TIMEOUT_MS = 2 ** 30 - 1;
-/** The worker waits this long before it reconnects. */
-const RECONNECT_MS = 100;
 
 /** These messages must arrive exactly once. Others may be lost, because a later message supersedes them. */
 const RELIABLE_KINDS: readonly ControlKind[] = [
@@ -128,7 +125,7 @@ export class ReliableChannel {
   #connect(): void {
     const token = this.admission?.token ?? this.#joinToken;
     this.#connection = connectToCoordinator(this.#address, this.#routingId, token, this.peerTimeoutMs, {
-      opened: () => this.#onOpened(),
+      opened: (localAddress) => this.#onOpened(localAddress),
       rejected: (wasAnswered) => {
         // If the token was accepted once, another program has taken the port, so the worker keeps trying.
         if (this.#hasEverConnected) return;
@@ -141,11 +138,11 @@ export class ReliableChannel {
   }
 
   /** The give-up timer keeps running, because a peer may complete the handshake and never answer. */
-  #onOpened(): void {
+  #onOpened(address: string): void {
     this.#closeOldConnection();
     this.#hasEverConnected = true;
     if (this.admission === null) {
-      this.#connection?.send(this.#encode('join', this.#join));
+      this.#connection?.send(this.#encode('join', { ...this.#join, address }));
       return;
     }
     this.#stage = 'returning';

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
 import { runFolderClient } from '@circlet/checkpoint';
-import { bindLanes, type BoundLanes } from '@circlet/collective';
 import { portsFor } from '@circlet/common/internal';
 import { homeFolder } from '@circlet/common/system';
 import { type ClockReading, clockReading, type ControlBodies } from '@circlet/protocol';
@@ -15,6 +14,7 @@ import type { RunLogger } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { fileRequests } from '../control/file-requests.ts';
 import { announceCompiling, sendHeartbeatStatus } from '../control/heartbeat-status.ts';
+import { bindPeerSockets, type PeerSockets } from '../control/peer-sockets.ts';
 import type { RejectionLog } from '../control/unauthorized-peers.ts';
 import { CoordinatorGoneError } from '../errors.ts';
 import type { EvaluationMemory } from '../loop/evaluation.ts';
@@ -27,7 +27,8 @@ import { tryCompileAhead } from './precompile.ts';
 import { initialRankState, trainingPosition } from './rank-state.ts';
 
 export interface ParticipateOptions {
-  /** The address at which peers reach this host, or undefined if all peers are on this host. */
+  readonly coordinator: string;
+  /** The value of `--host`. By default, peers reach this worker at the address from which it reaches its coordinator. */
   readonly host: string | undefined;
   /** How the members of a process group authenticate each other. */
   readonly mode: SecurityMode;
@@ -107,11 +108,12 @@ export async function participate(
 }
 
 /** Follows the coordinator's orders. For each generation, `prepareAvailable` binds sockets and `begin` takes them. */
-async function runGenerations(self: Participant, { host, mode, rejections, leave }: ParticipateOptions): Promise<void> {
+async function runGenerations(self: Participant, options: ParticipateOptions): Promise<void> {
+  const { mode, rejections, leave } = options;
   const { worker, link, rankState, saves, flight } = self;
   const security = { mode, onStranger: rejections.onStranger };
   /** The sockets that are bound for the next generation's process group. */
-  let nextSockets: BoundLanes | null = null;
+  let nextSockets: PeerSockets | null = null;
   let isOver = false;
 
   /** Binds new sockets, and returns the message that tells the coordinator that this worker can join a generation. */
@@ -123,7 +125,7 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
     // That time counts twice, because TCP may take as long again to resume after an outage.
     const peerTimeoutMs = link.peerTimeoutMs + (worker.recipe.head.sharded ? 2 * SHARD_PATIENCE_MS : 0);
     const ports = portsFor('worker', self.welcome.portRange);
-    const bound = await bindLanes({ ...(host !== undefined && { host }), ports, security, peerTimeoutMs });
+    const bound = await bindPeerSockets(options, { ports, security, peerTimeoutMs }, link.ended);
     if (isOver) {
       // The control connection ended during the bind, so no generation will close these sockets.
       bound[Symbol.dispose]();
@@ -146,8 +148,12 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
       link,
       prepareAvailable,
       dataPosition: () => ({ batches: rankState.progress.position, refused: rankState.refused }),
-      begin(prepare, signal) {
-        const work = generationWork(self, nextSockets as BoundLanes, prepare, signal);
+      begin(prepare, signal, onBroken) {
+        nextSockets?.untilStale().then(
+          () => onBroken('its host has a new address'),
+          () => undefined,
+        );
+        const work = generationWork(self, nextSockets as PeerSockets, prepare, signal);
         nextSockets = null;
         return work;
       },
@@ -156,7 +162,7 @@ async function runGenerations(self: Participant, { host, mode, rejections, leave
     });
   } finally {
     isOver = true;
-    (nextSockets as BoundLanes | null)?.[Symbol.dispose]();
+    (nextSockets as PeerSockets | null)?.[Symbol.dispose]();
     abandonGathering(self.trainer.head);
     await saves.settled();
   }

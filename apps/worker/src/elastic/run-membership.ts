@@ -31,7 +31,11 @@ export interface MembershipDependencies {
   /** Returns the number of batches consumed and the skipped ones, to report after a reconnection. */
   readonly dataPosition: () => Pick<ControlBodies['comeBack'], 'batches' | 'refused'>;
   /** Creates the tasks of a generation. The signal is aborted when the generation is abandoned or the worker ends. */
-  readonly begin: (prepare: ControlBodies['prepare'], signal: AbortSignal) => GenerationWork;
+  readonly begin: (
+    prepare: ControlBodies['prepare'],
+    signal: AbortSignal,
+    onBroken: (reason: string) => void,
+  ) => GenerationWork;
   /** A SIGTERM or Ctrl-C aborts this signal, with its name in the reason. */
   readonly leave: AbortSignal;
   /** Is called when this worker fails, before it exits. */
@@ -108,7 +112,8 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
 
   function form(prepare: ControlBodies['prepare']): void {
     const controller = new AbortController();
-    current = { controller, work: begin(prepare, controller.signal), runningTask: Promise.resolve() };
+    const onBroken = (reason: string): void => dispatch({ kind: 'broken', rank: -1, reason });
+    current = { controller, work: begin(prepare, controller.signal, onBroken), runningTask: Promise.resolve() };
     wantsToRegroup = false;
     wasStoppedBefore = link.stopRequested;
     startTask(async (work) => {

@@ -2,7 +2,8 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { connectionKey, watchSendQueues } from '../../src/telemetry/step-timing/send-queues.ts';
+import { connectionKey } from '@circlet/common/internal';
+import { watchSendQueues } from '../../src/telemetry/step-timing/send-queues.ts';
 
 describe('send queues', () => {
   it("are matched by the kernel's form of an address", () => {

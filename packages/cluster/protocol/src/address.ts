@@ -1,5 +1,3 @@
-import { createSocket } from 'node:dgram';
-import { once } from 'node:events';
 import { isIPv6 } from 'node:net';
 import { hostAndPort } from '@circlet/common/internal';
 
@@ -16,22 +14,4 @@ export function tcpAddress(host: string, port: number | '*'): string {
  */
 export function isIPv6Address(address: string): boolean {
   return isIPv6(hostAndPort(address).host);
-}
-
-/**
- * Returns the local address that the kernel's routes choose for packets to another host. Neither the host name nor the
- * first interface reliably gives it. No packet is sent.
- *
- * @throws Error with a `code` if the name or the route does not exist
- */
-export async function routeTo(host: string, port: number): Promise<string> {
-  const socket = createSocket(isIPv6(host) ? 'udp6' : 'udp4');
-  try {
-    const connected = once(socket, 'connect');
-    socket.connect(port, host);
-    await connected;
-    return socket.address().address;
-  } finally {
-    socket.close();
-  }
 }

@@ -43,7 +43,9 @@ type WithShares<T> = Omit<T, 'shares'> & {
 
 /** The body of each control message between a worker and the coordinator. proto/control.proto explains them. */
 export interface ControlBodies {
-  readonly join: Omit<FieldsWithOptional<circlet.control.Join, 'codeHash'>, 'hardware'> & {
+  readonly join: Omit<FieldsWithOptional<circlet.control.Join, 'codeHash' | 'machine' | 'address'>, 'hardware'> & {
+    /** This is not sent. The coordinator adds it. */
+    readonly isBehindNat?: boolean;
     readonly hardware?: FieldsWithOptional<circlet.control.Hardware, 'gpu'>;
   };
   readonly available: FieldsWithOptional<circlet.control.Available, 'shardedHead' | 'shard' | 'unsavedShard'>;

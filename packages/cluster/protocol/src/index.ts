@@ -1,4 +1,4 @@
-export { hostAndPort, isIPv6Address, routeTo, tcpAddress } from './address.ts';
+export { hostAndPort, isIPv6Address, tcpAddress } from './address.ts';
 export { differingArithmetic } from './arithmetic.ts';
 export { clockReading, type ClockReading } from './clock-reading.ts';
 export {
@@ -20,6 +20,7 @@ export {
   type WorkerFlight,
 } from './flight-record-file.ts';
 export { decodeFrame, encodeFrame, FRAME, FRAME_VERSION, type FrameHeader } from './frame.ts';
+export { routeTo } from './host-addresses.ts';
 export { MAX_CONTROL_BYTES } from './limits.ts';
 export {
   hasTrainedClasses,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { hostAndPort, isIPv6Address, routeTo, tcpAddress } from '../src/address.ts';
+import { hostAndPort, isIPv6Address, tcpAddress } from '../src/address.ts';
+import { routeTo } from '../src/host-addresses.ts';
 
 describe('addresses', () => {
   it('are written with brackets for IPv6', () => {

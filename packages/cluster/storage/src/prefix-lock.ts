@@ -1,7 +1,7 @@
 // An S3 prefix is locked by a lease, which its holder renews by rewriting an object. It uses no conditional writes, which
 // several stores refuse or silently ignore. A holder that finds another's name there stops writing.
 import { hostname } from 'node:os';
-import { holderOf, type LockStore, takeLock, Tenure } from '@circlet/common/internal';
+import { holderOf, leaseClockMs, type LockStore, takeLock, Tenure } from '@circlet/common/internal';
 import { hasOwnerEnded, ownerTag } from '@circlet/common/shared-cache';
 import { StorageLockedError } from './errors.ts';
 import { s3Client, type Sdk } from './s3-client.ts';
@@ -55,11 +55,11 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
     request(
       `lock ${url}`,
       async (sdk) => {
-        const atMs = Date.now();
+        const atMs = leaseClockMs();
         const found = await readText(sdk, lockObject, signal);
         if (!isFree(found)) return { found, atMs: null };
         // A process that was suspended meanwhile would overwrite the lock of its successor.
-        if (Date.now() - atMs > staleMs / 2) throw new Error('the answer has come too late');
+        if (leaseClockMs() - atMs > staleMs / 2) throw new Error('the answer has come too late');
         // The counter makes every heartbeat change the text.
         const put = new sdk.commands.PutObjectCommand({ ...lockObject, Body: `${owner}${numWrites++}\n` });
         await sdk.client.send(put, { abortSignal: AbortSignal.any([signal, AbortSignal.timeout(staleMs / 2)]) });
@@ -115,7 +115,8 @@ export function lockPrefix(prefix: string, note: (text: string) => void, beatMs:
   return {
     whenLost: tenure.whenLost,
     async confirm() {
-      const isFresh = (): boolean => tenure.lost === null && isTaken && Date.now() - tenure.renewedAtMs <= staleMs / 2;
+      const isFresh = (): boolean =>
+        tenure.lost === null && isTaken && leaseClockMs() - tenure.renewedAtMs <= staleMs / 2;
       // A pending heartbeat may have few retries left, so its failure is ignored, and a new attempt follows.
       if (isTaken && !isFresh()) await pendingAttempt?.catch(() => undefined);
       if (!isFresh()) await acquireOrRenew();

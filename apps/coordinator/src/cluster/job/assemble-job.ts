@@ -1,6 +1,6 @@
 import { basename, join } from 'node:path';
 import { type RunFolderServer, runFolderServer } from '@circlet/checkpoint';
-import { networkTest } from '@circlet/common/internal';
+import { monotonicMs, networkTest } from '@circlet/common/internal';
 import { makeRoomAt } from '@circlet/common/internal/files';
 import { hostAndPort } from '@circlet/protocol';
 import { parseStoredRecipe } from '@circlet/recipe';
@@ -15,7 +15,7 @@ import { watchStepTime } from '../health/step-time/watch-step-time.ts';
 import { healthMonitor } from '../health/health-monitor.ts';
 import type { MembershipSettings } from '../membership/settings.ts';
 import { initialState, type MembershipState } from '../membership/state.ts';
-import { pingIntervalMs, silenceTimeouts } from '../membership/timeouts.ts';
+import { pingIntervalMs, RECONNECT_WAIT_MS, silenceTimeouts } from '../membership/timeouts.ts';
 import { runMirror } from '../storage/run-mirror.ts';
 import { keepHistory } from '../telemetry/history/keep-history.ts';
 import { trackRun } from '../telemetry/mlflow/track-run.ts';
@@ -86,7 +86,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3Fold
   metrics.run.began(membership.state, options.recipe, resumedFrom === basename(folder) ? '' : resumedFrom);
 
   const live = startDashboard(context, endpoints, recorders, membership);
-  const plots = plotSaver({ folder, currentPlots: () => live.plots, nowMs: Date.now, warn });
+  const plots = plotSaver({ folder, currentPlots: () => live.plots, nowMs: monotonicMs, warn });
   const health = watchForHangs(context, endpoints, directory, membership);
   // If the run is stored on S3, the mirror uploads the folder's files.
   const { runUrl } = membership.state.settings;
@@ -98,7 +98,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3Fold
     ...parts,
     ...endpoints,
     workers: null,
-    receive: messageRouter({ ...parts, files, send: endpoints.control.send }),
+    receive: messageRouter({ ...parts, files, send: endpoints.control.send, address: endpoints.control.address }),
     [Symbol.dispose]: () => [live, ledger].forEach((part) => part[Symbol.dispose]()),
   };
   return context.job;
@@ -132,9 +132,10 @@ function openRecorders(context: JobContext, { origin }: JobEndpoints): Recorders
   const observer = observeRun(reporter, metrics, directory, `${origin}/metrics`, predecessor?.state ?? null);
   const stragglers = observeStragglers(reporter, metrics, directory.log);
   const onPosition = metrics.cluster.ledger;
-  const ledger = runLedger({ recipe, folder, resumed, warn, takenOver, nowMs: () => performance.now(), onPosition });
+  const nowMs = (): number => performance.now();
+  const ledger = runLedger({ recipe, folder, resumed, warn, takenOver, nowMs, onPosition });
   const { resumedRun, lineage, mlflow: target } = options;
-  const history = keepHistory({ folder, resumedRun, before: takenOver, totals: metrics.totals, nowMs: Date.now, warn });
+  const history = keepHistory({ folder, resumedRun, before: takenOver, totals: metrics.totals, nowMs, warn });
   const stepTime = watchStepTime({
     reporter,
     log: directory.log,
@@ -198,7 +199,7 @@ function startDashboard(
     recipe: options.recipe,
     folder: directory.path,
     state: () => membership.state,
-    nowMs: Date.now,
+    nowMs: monotonicMs,
     earlier,
     metrics: `${origin}/metrics`,
     tokenFile: pageTokenFile,
@@ -257,6 +258,7 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     ...options.timeouts,
     ...silenceTimeouts(options.timeouts),
     pingIntervalMs: pingIntervalMs(options.membership.maxWorkers),
+    reconnectMs: RECONNECT_WAIT_MS,
   };
   if (predecessor !== null) {
     const { membership: inherited } = predecessor.state;

@@ -1,8 +1,9 @@
 // The coordinator's two servers and their keys. They open before the job exists, so their callbacks look it up with
 // `jobOf`. They report unauthorized peers to `onStranger`.
 import { hostname } from 'node:os';
-import { listenOnFreePort, portsFor } from '@circlet/common/internal';
+import { listenOnFreePort, monotonicMs, portsFor } from '@circlet/common/internal';
 import { hostAndPort, reportIntervalMs, tcpAddress } from '@circlet/protocol';
+import { addressHint, listeningAddress } from '@circlet/protocol/internal';
 import { isLoopback, type Page, type PageAccess, type PageRoutes, SecurityError, servePage } from '@circlet/security';
 import { PortInUseError } from '@circlet/common';
 import { actionRoutes } from '../dashboard/actions.ts';
@@ -22,7 +23,7 @@ export function openSecurity(context: JobContext): Promise<JobSecurity> {
   const { mode, tokenMs } = options.access;
   const inheritedKeys = predecessor?.kept;
   return jobSecurity({
-    ...{ mode, tokenMs, nowMs: Date.now, onStranger, ...inheritedKeys },
+    ...{ mode, tokenMs, nowMs: monotonicMs, onStranger, ...inheritedKeys },
     onMint(keys, minted) {
       try {
         writeKeys(jobOf(context).directory.path, { keys, minted });
@@ -81,7 +82,7 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
  *
  * @throws PortInUseError while another coordinator holds the address
  */
-export function openControl(context: JobContext, { socketOptions }: JobSecurity): Promise<ControlServer> {
+export async function openControl(context: JobContext, { socketOptions }: JobSecurity): Promise<ControlServer> {
   const { options, incarnation, onStranger, timeMs } = context;
   const pingMs = pingIntervalMs(options.membership.maxWorkers);
   const tickDelayMs = outageWindowMs({ pingIntervalMs: pingMs });
@@ -102,8 +103,11 @@ export function openControl(context: JobContext, { socketOptions }: JobSecurity)
   const { host, port } = hostAndPort(bind);
   const timeoutMs = isLoopback(host) ? timeouts.heartbeatTimeoutMs : linkTimeoutMs(timeouts);
   const ports = port > 0 ? undefined : portsFor('coordinator', membership.portRange);
-  return listenOnFreePort('the coordinator', ports, (free) =>
-    controlServer(free === 0 ? bind : tcpAddress(host, free), socketOptions, handlers, incarnation, timeoutMs, pingMs),
+  const address = await listeningAddress('the coordinator', host);
+  if (isLoopback(address) && !isLoopback(host))
+    context.warn(`No other host can join at --bind=${bind}.${addressHint(host)}`);
+  return await listenOnFreePort('the coordinator', ports, (free) =>
+    controlServer(tcpAddress(address, free || port || '*'), socketOptions, handlers, incarnation, timeoutMs, pingMs),
   );
 }
 

@@ -15,6 +15,8 @@ export interface Offer {
   readonly rank: number;
   readonly size: number;
   readonly host: string;
+  /** It differs between machines that have the same host name. */
+  readonly machine?: string;
   /** The CPUs that the task may run on, as Linux lists them. Tasks of one host with the same list share `cores`. */
   readonly cpuSet: string;
   readonly cores: number;

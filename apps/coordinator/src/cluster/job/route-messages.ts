@@ -1,4 +1,5 @@
 import type { RunFolderServer } from '@circlet/checkpoint';
+import type { ControlMessage } from '@circlet/protocol';
 import type { OnStranger } from '@circlet/security';
 import type { LiveRun } from '../dashboard/live-run.ts';
 import { SupersededError } from '../../errors.ts';
@@ -15,6 +16,7 @@ import type { TensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts
 import type { RunTimeline } from '../telemetry/timeline/run-timeline.ts';
 import type { WorkerRelay } from '../telemetry/worker-relay.ts';
 import type { ControlHandlers, ControlServer } from './control-server.ts';
+import { identifyHost } from './identify-host.ts';
 import type { MembershipDriver } from './membership-driver.ts';
 import type { RunObserver } from './observe-run.ts';
 import type { RunLedger } from './run-ledger.ts';
@@ -42,6 +44,8 @@ export interface MessageReceivers {
   readonly timeline: RunTimeline | null;
   readonly health: HealthMonitor;
   readonly files: RunFolderServer;
+  /** The address of the control socket. */
+  readonly address: string;
   readonly send: ControlServer['send'];
   /** The clock by which workers time out, in ms. */
   readonly timeMs: () => number;
@@ -55,7 +59,11 @@ export interface MessageReceivers {
 export function messageRouter(receivers: MessageReceivers): ControlHandlers['message'] {
   const { incarnation, superseded, onStranger, membership, ledger, observer, history, live } = receivers;
   const { metrics, targets, stragglers, timeline, health, send, timeMs } = receivers;
-  return (from, message, header) => {
+  return (from, received, header) => {
+    const message: ControlMessage =
+      received.kind === 'join'
+        ? { kind: 'join', body: identifyHost(received.body, membership.state.members, receivers.address) }
+        : received;
     if (header.incarnation > incarnation) return superseded(new SupersededError(`coordinator ${header.incarnation}`));
     // The sender is no member, but the parent process of one. Like any peer, it has passed the socket's authentication.
     if (message.kind === 'crashed') {

@@ -1,13 +1,16 @@
-import { hkdfSync } from 'node:crypto';
+import { hkdfSync, randomUUID } from 'node:crypto';
+import type { LookupAddress } from 'node:dns';
 import { once } from 'node:events';
-import type { Socket } from 'node:net';
-import { createInterface } from 'node:readline';
+import { isIP, type LookupFunction, type Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, createServer } from 'node:tls';
 import { PortInUseError } from '@circlet/common';
-import { closeAfterSilence, listenOnFreePort } from '@circlet/common/internal';
+import { listenOnFreePort } from '@circlet/common/internal';
 import type { ControlBodies } from '@circlet/protocol';
+import { addressesOf, markReached, RECONNECT_MS, refreshAddresses, untilMoved } from '@circlet/protocol/internal';
 import type { WorkerProcessesOptions } from '../processes/worker-processes.ts';
 import type { Offer } from '../job/offer.ts';
+import { EXIT_GRACE_MS, readLines, ResumableChannel } from './resumable-channel.ts';
 import { LOOPBACK, type Task } from './task.ts';
 
 /**
@@ -40,6 +43,8 @@ export type TaskMessage =
       readonly workers: RemoteWorkers;
       readonly token: string | null;
       readonly isUncounted?: boolean;
+      /** The leader's end of the connection. Behind NAT, the follower has dialed another address. */
+      readonly leaderHost?: string;
     }
   | { readonly kind: 'timeout'; readonly timeoutMs: number }
   | { readonly kind: 'warning'; readonly text: string }
@@ -48,16 +53,8 @@ export type TaskMessage =
 
 export type RemoteWorkers = Omit<WorkerProcessesOptions, 'environment' | 'joinToken' | 'tree' | 'adopted'>;
 
-/** An encrypted connection between two tasks that know the job's secret. It carries one JSON object in each line. */
-export interface Channel extends AsyncIterable<TaskMessage> {
-  readonly localHost: string;
-  readonly remoteHost: string;
-  send(message: TaskMessage): void;
-  /** Sets how long the peer's host may be out of reach before the connection ends. */
-  setTimeout(timeoutMs: number): void;
-  /** Sends what is still queued and closes the connection, which then no longer keeps the process alive. */
-  close(): Promise<void>;
-}
+/** An encrypted channel between two tasks that know the job's secret. */
+export type Channel = ResumableChannel<TaskMessage>;
 
 type OnChannel = (channel: Channel) => void;
 
@@ -65,9 +62,6 @@ type OnChannel = (channel: Channel) => void;
 const TLS = { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' } as const;
 const HANDSHAKE_TIMEOUT_MS = 30_000;
 const CONNECT_TIMEOUT_MS = 10_000;
-/** A connection has this timeout until the run sets its own. */
-const FIRST_TIMEOUT_MS = 600_000;
-const CLOSE_TIMEOUT_MS = 2_000;
 
 /** Accepts a job's tasks at the first of its ports that is free. Returns a function that stops it. @throws PortInUseError */
 export function listenForTasks(task: Task, secret: string, onChannel: OnChannel): Promise<() => void> {
@@ -78,7 +72,24 @@ export function listenForTasks(task: Task, secret: string, onChannel: OnChannel)
 
 async function listenAt(host: string, port: number, psk: Buffer, onChannel: OnChannel): Promise<() => void> {
   const server = createServer({ ...TLS, pskCallback: () => psk, handshakeTimeout: HANDSHAKE_TIMEOUT_MS });
-  server.on('secureConnection', (socket) => onChannel(channelOf(socket)));
+  const sessions = new Map<string | undefined, Channel>();
+  server.on('secureConnection', (socket) => {
+    let channel: Channel | undefined;
+    socket.on('error', () => undefined);
+    readLines(socket, (line) => {
+      if (channel !== undefined) return channel.receive(line);
+      const { session } = line;
+      channel = sessions.get(session) ?? new ResumableChannel(session);
+      channel.attach(socket);
+      if (sessions.has(session)) return channel.receive(line);
+      // The peer wants to resume a channel that this process has given up, or has never had.
+      if (line.kind === 'heard') return void socket.end(`${JSON.stringify({ kind: 'bye' })}\n`, () => channel?.end());
+      if (session !== undefined) sessions.set(session, channel);
+      channel.ended.addEventListener('abort', () => sessions.delete(session));
+      channel.receive(line);
+      onChannel(channel);
+    });
+  });
   server.on('tlsClientError', (_error, socket) => socket.destroy());
   // A peer that never finishes its handshake must not delay this process's exit.
   server.on('connection', (socket: Socket) => socket.unref());
@@ -90,20 +101,61 @@ async function listenAt(host: string, port: number, psk: Buffer, onChannel: OnCh
   return () => void server.close();
 }
 
-/** Makes one attempt to connect. The handshake fails when the peer does not have the same secret. */
+/** Makes one attempt to open a channel, which then reconnects by itself. It fails if the peer has another secret. */
 export async function connectToTask(host: string, port: number, secret: string, signal: AbortSignal): Promise<Channel> {
+  const channel: Channel = new ResumableChannel(randomUUID());
+  const attach = (socket: Socket): void => {
+    channel.attach(socket);
+    readLines(socket, (line) => channel.receive(line));
+    void markReached(host, channel.remoteHost);
+    const closing = new AbortController();
+    socket.once('close', () => closing.abort());
+    untilMoved(channel.localHost, channel.remoteHost, closing.signal).then(
+      () => socket.destroy(new Error('this host has a new address')),
+      () => undefined,
+    );
+  };
+  const reconnect = async (): Promise<void> => {
+    const startMs = performance.now();
+    for (; channel.isAway; await sleep(RECONNECT_MS)) {
+      try {
+        return attach(await dial(host, port, secret, channel.ended));
+      } catch (error) {
+        const isRefused = (error as NodeJS.ErrnoException).code === 'ECONNREFUSED' || isWrongSecret(error as Error);
+        if (isRefused && performance.now() - startMs > EXIT_GRACE_MS) channel.end();
+      }
+    }
+  };
+  channel.onBreak = () => void reconnect();
+  attach(await dial(host, port, secret, signal));
+  return channel;
+}
+
+/** Node tries all the addresses that this function returns. */
+const lookup: LookupFunction = (host, _options, done) => {
+  const withFamily = (address: string): LookupAddress => ({ address, family: isIP(address) });
+  addressesOf(host).then(
+    (all) => done(null, all.map(withFamily)),
+    (error: Error) => done(error, []),
+  );
+};
+
+/** Makes one attempt to open an encrypted connection to a task. */
+export async function dial(host: string, port: number, secret: string, signal: AbortSignal): Promise<Socket> {
   const psk = keyOf(secret, port);
   const pskCallback = () => ({ psk, identity: 'circlet' });
-  const socket = connect({ ...TLS, host, port, pskCallback, checkServerIdentity: () => undefined });
+  const target = { host, port, lookup, autoSelectFamily: true };
+  const socket = connect({ ...TLS, ...target, pskCallback, checkServerIdentity: () => undefined });
   socket.setTimeout(CONNECT_TIMEOUT_MS, () => socket.destroy(new Error('the connection timed out')));
   socket.once('connect', () => socket.setTimeout(HANDSHAKE_TIMEOUT_MS));
   try {
     await once(socket, 'secureConnect', { signal });
   } catch (error) {
     socket.on('error', () => undefined).destroy();
+    refreshAddresses(host);
     throw error;
   }
-  return channelOf(socket.setTimeout(0));
+  return socket.setTimeout(0);
 }
 
 /** A handshake fails in this way if the peer has another secret. Other failures mean that it is another program. */
@@ -111,41 +163,6 @@ export function isWrongSecret({ code = '' }: NodeJS.ErrnoException): boolean {
   return /^ERR_SSL_.*(?:BAD_RECORD_MAC|DECRYPT)/.test(code);
 }
 
-function withoutIPv6Prefix(address = ''): string {
-  return address.replace(/^::ffff:(?=\d+\.)/, '');
-}
-
 function keyOf(secret: string, port: number): Buffer {
   return Buffer.from(hkdfSync('sha256', secret, '', `circlet rendezvous ${port}`, 32));
-}
-
-function channelOf(socket: Socket): Channel {
-  closeAfterSilence(socket.setNoDelay(true), FIRST_TIMEOUT_MS);
-  const lines = createInterface({ input: socket });
-  // The iterator is created at once, so that it buffers the lines that arrive before anyone reads.
-  const received = lines[Symbol.asyncIterator]();
-  const closed = new Promise<void>((resolve) => socket.once('close', () => resolve()));
-  void closed.then(() => lines.close());
-  // Any connection error ends the iteration, and readers need no more detail.
-  [socket, lines].forEach((emitter) => emitter.on('error', () => undefined));
-  return {
-    localHost: withoutIPv6Prefix(socket.localAddress),
-    remoteHost: withoutIPv6Prefix(socket.remoteAddress),
-    send: (message) => void (socket.writable && socket.write(`${JSON.stringify(message)}\n`)),
-    setTimeout: (timeoutMs) => closeAfterSilence(socket, timeoutMs),
-    async close() {
-      const timer = setTimeout(() => socket.destroy(), CLOSE_TIMEOUT_MS);
-      // The socket closes only after its remaining input has been read.
-      socket.end().resume();
-      await closed;
-      clearTimeout(timer);
-    },
-    async *[Symbol.asyncIterator]() {
-      try {
-        for await (const line of received) yield JSON.parse(line) as TaskMessage;
-      } catch {
-        socket.destroy();
-      }
-    },
-  };
 }

@@ -1,13 +1,14 @@
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT, UsageError } from '@circlet/common';
-import { FIREWALL_ADVICE, networkTest } from '@circlet/common/internal';
+import { FIREWALL_ADVICE, hostAndPort, NAT_ADVICE, networkTest } from '@circlet/common/internal';
+import { addressHint } from '@circlet/protocol/internal';
 import { RendezvousError, RunFailedError } from '../../errors.ts';
 import { waitForExit } from '../job/local-workers.ts';
 import { hostProcessTree } from '../processes/process-tree.ts';
 import { startWorkers, type WorkerProcesses } from '../processes/worker-processes.ts';
 import type { Reporter } from '../output/reporter.ts';
-import { type Channel, connectToTask, isWrongSecret, type TaskMessage } from './channel.ts';
+import { type Channel, connectToTask, dial, isWrongSecret, type TaskMessage } from './channel.ts';
 import type { Offer } from '../job/offer.ts';
 import { type JobSecret, SECRET_VARIABLE } from './secret.ts';
 import { describePorts } from './task.ts';
@@ -57,7 +58,7 @@ export async function follow(leader: Leader, options: FollowOptions): Promise<nu
   const obstacles: string[] = [];
   const where = `task ${leader.rank} at ${describePorts(ports)} of ${leader.host}`;
   const advice = `Check that it has started, or name its host with --rendezvous=HOST. ${FIREWALL_ADVICE}.${networkTest(leader.host, offer.options?.portRange)}`;
-  const explain = (): string => `${[...new Set(obstacles)].join('; ')}. ${advice}`;
+  const explain = (): string => `${[...new Set(obstacles)].join('; ')}.${addressHint(leader.host)} ${advice}`;
   let hasWarned = false;
   for (let index = 0; !stop.aborted; index = (index + 1) % ports.length) {
     const attempt = await tryToFollow(leader, ports[index] as number, options);
@@ -95,7 +96,9 @@ async function tryToFollow(
     const otherSecret = `port ${port} has another secret. If that is this job, set the same ${SECRET_VARIABLE} on all nodes`;
     return { obstacle: isWrongSecret(error as Error) ? otherSecret : (code ?? message) };
   }
-  const result = await serveLeader(leader, channel, options).finally(() => channel.close());
+  const tryHost = (host: string): Promise<unknown> =>
+    dial(host, port, secretText, channel.ended).then((socket) => socket.destroy());
+  const result = await serveLeader(leader, channel, tryHost, options).finally(() => channel.close());
   return typeof result === 'string' ? { obstacle: result } : { result };
 }
 
@@ -103,6 +106,7 @@ async function tryToFollow(
 async function serveLeader(
   leader: Leader,
   channel: Channel,
+  tryHost: (host: string) => Promise<unknown>,
   { offer, offerAgain, stop, reporter, onReport, plugins, overSsh }: FollowOptions,
 ): Promise<number | Leader | string> {
   const self = `task ${offer.rank} of ${offer.size} on ${hostname()}`;
@@ -113,6 +117,15 @@ async function serveLeader(
     else channel.send({ kind: 'leave', rank, reason: `${reason} on ${hostname()}` });
   };
   let workers: WorkerProcesses | null = null;
+  let advice = FIREWALL_ADVICE;
+  // A translated address does no harm where the real one is reached too, as behind a Kubernetes Service.
+  const warnOfNat = (host: string): void => {
+    if (channel.ended.aborted) return;
+    advice = `Task ${leader.rank} is behind NAT: it answers at ${channel.remoteHost}, but not at its own address ${host}. ${NAT_ADVICE}`;
+    const text = `The workers of ${self} cannot reach the coordinator. ${advice}.`;
+    reporter.warn(text);
+    channel.send({ kind: 'warning', text });
+  };
   channel.send({ kind: 'offer', offer });
   if (stop.aborted) forwardStop();
   stop.addEventListener('abort', forwardStop);
@@ -124,8 +137,10 @@ async function serveLeader(
       if (message.kind === 'warning') reporter.warn(message.text);
       if (message.kind === 'restart') workers?.restart(message.slot);
       if (message.kind === 'start') {
-        workers = startTaskWorkers(message, channel, plugins, offerAgain);
-        const { numWorkers } = message.workers;
+        workers = startTaskWorkers(message, channel, plugins, offerAgain, () => advice);
+        const { numWorkers, coordinatorAddress } = message.workers;
+        const { host } = hostAndPort(coordinatorAddress);
+        if (message.leaderHost !== channel.remoteHost) tryHost(host).catch(() => warnOfNat(host));
         if (message.isUncounted === true) reporter.warn(`${self} waits for its GPUs. ${offer.problem ?? ''}`);
         else if (numWorkers > 0)
           reporter.note(`${self} runs ${numWorkers} of the workers; task ${leader.rank} prints the log`);
@@ -146,8 +161,8 @@ async function serveLeader(
       }
     }
     if (workers === null) return 'it closed the connection before the job began. Read its output';
-    const advice = overSsh === undefined ? ' The job resumes when it is started again with the same --run-dir.' : '';
-    reporter.warn(`${self} has lost the coordinator.${advice}${networkTest(leader.host, offer.options?.portRange)}`);
+    const resume = overSsh === undefined ? ' The job resumes when it is started again with the same --run-dir.' : '';
+    reporter.warn(`${self} has lost the coordinator.${resume}${networkTest(leader.host, offer.options?.portRange)}`);
     return EXIT.PREEMPTED;
   } finally {
     stop.removeEventListener('abort', forwardStop);
@@ -155,11 +170,13 @@ async function serveLeader(
   }
 }
 
+/** `advice` returns the remedy for a worker that does not reach the coordinator, of which this task knows more than it. */
 function startTaskWorkers(
   { workers, token, isUncounted }: TaskMessage & { readonly kind: 'start' },
   channel: Channel,
   plugins: FollowOptions['plugins'],
   offerAgain: OfferAgain | undefined,
+  advice: () => string,
 ): WorkerProcesses {
   const start =
     isUncounted === true
@@ -168,7 +185,10 @@ function startTaskWorkers(
   return start(
     { ...workers, plugins, environment: process.env, joinToken: () => token, tree: hostProcessTree() },
     {
-      exited: (slot, how, bySignal, lastLines) => channel.send({ kind: 'exited', slot, how, bySignal, lastLines }),
+      exited(slot, how, bySignal, lines) {
+        const lastLines = lines.map((line) => line.replace(FIREWALL_ADVICE, advice()));
+        channel.send({ kind: 'exited', slot, how, bySignal, lastLines });
+      },
       crashed: (crash) => channel.send({ kind: 'crashed', crash }),
       line: (slot, text) => workers.verbose && channel.send({ kind: 'line', slot, text }),
     },

@@ -1,6 +1,7 @@
 import { hostname } from 'node:os';
-import { UsageError } from '@circlet/common';
+import { hostForOthers, UsageError } from '@circlet/common';
 import { FIREWALL_ADVICE, networkTest } from '@circlet/common/internal';
+import { addressHint } from '@circlet/protocol/internal';
 import { isLoopback } from '@circlet/security';
 import { exitCodeOf, NodeFaultError, RendezvousError } from '../../errors.ts';
 import type { TaskGroup } from '../job/job-options.ts';
@@ -22,7 +23,7 @@ export interface Followers {
   /**
    * Waits for all tasks, and returns their offers with the leader's first. Returns null when the job is stopped before that.
    *
-   * @param warn - It is told which tasks are missing whenever none has arrived for a while.
+   * @param warn - It is told which tasks are missing whenever none has arrived for a while, and later their warnings.
    * @throws RendezvousError, and NodeFaultError or UsageError for a task that cannot train.
    */
   gather(timeoutMs: number, warn?: (text: string) => void): Promise<Offer[] | null>;
@@ -63,9 +64,11 @@ export async function acceptFollowers(
     group: (totalWorkers, offerAgain) => taskGroup(rendezvous, { totalWorkers, offerAgain }),
     async close(last) {
       rendezvous.isClosed = true;
-      stopListening();
+      // A new leader on this node needs the port. Otherwise it stays open for a task whose connection has just broken.
+      if (last.kind === 'redirect') stopListening();
       present.forEach(({ channel }) => channel.send(last));
       await Promise.all([...present.values()].map(({ channel }) => channel.close()));
+      stopListening();
     },
   };
 }
@@ -85,6 +88,7 @@ class Rendezvous implements ConnectedTasks {
   #hasGathered = false;
   /** `gather` sets this callback, to learn of each new follower. */
   #onArrival: (() => void) | null = null;
+  #warn: ((text: string) => void) | undefined;
   readonly #stop: TaskStop;
 
   constructor(leaderOffer: Offer, absence: Absence | undefined, stop: TaskStop) {
@@ -93,7 +97,7 @@ class Rendezvous implements ConnectedTasks {
     this.#stop = stop;
   }
 
-  /** Handles the messages of one connection until it ends. */
+  /** Handles the messages of one channel until it ends. */
   async serve(channel: Channel): Promise<void> {
     let follower: Follower | null = null;
     for await (const message of channel) {
@@ -103,13 +107,19 @@ class Rendezvous implements ConnectedTasks {
         if (follower === null) return await channel.close();
         continue;
       }
+      if (message.kind === 'warning') this.#warn?.(message.text);
       if (message.kind === 'stop' && message.isAsked === true) this.#stop.isAsked = true;
       // Until the workers have started, the job cannot do without any task.
       const endsJob = message.kind === 'stop' || (message.kind === 'leave' && this.listeners === null);
       if (endsJob) this.#stop.request(message.reason);
       else this.listeners?.message(message);
     }
-    if (follower === null) return;
+    if (follower !== null) this.#drop(follower);
+  }
+
+  #drop(follower: Follower | undefined): void {
+    if (follower === undefined || this.present.get(follower.offer.rank) !== follower) return;
+    follower.channel.end();
     this.present.delete(follower.offer.rank);
     if (!this.isClosed) this.listeners?.lost(follower);
   }
@@ -122,6 +132,7 @@ class Rendezvous implements ConnectedTasks {
       channel.send(refusal);
       return null;
     }
+    this.#drop(this.present.get(offer.rank));
     this.present.set(offer.rank, follower);
     this.listeners?.arrived(follower);
     this.#onArrival?.();
@@ -136,9 +147,9 @@ class Rendezvous implements ConnectedTasks {
     // A task that was restarted early retries, and joins the next job.
     if (this.isClosed || this.#stop.signal.aborted) return { kind: 'refused', reason: 'the job there is ending' };
     // The connection of a task that has died closes by itself, so a live one is never replaced.
-    const rival = this.present.get(offer.rank)?.offer;
-    if (rival !== undefined)
-      return { kind: 'refused', reason: `it already has a task ${rival.rank}, on ${rival.host}` };
+    const rival = this.present.get(offer.rank);
+    if (rival?.channel.isAway === false)
+      return { kind: 'refused', reason: `it already has a task ${offer.rank}, on ${rival.offer.host}` };
     // `gather` checks the first tasks together. A latecomer is compared with the leader, and fails alone.
     const problem = this.#hasGathered ? problemOf(offer, this.leaderOffer, [this.leaderOffer]) : null;
     return problem && { kind: 'end', code: exitCodeOf(problem), error: problem.message, report: null };
@@ -148,6 +159,7 @@ class Rendezvous implements ConnectedTasks {
   gather(task: Task, timeoutMs: number, lastCallMs: number, warn?: (text: string) => void): Promise<Offer[] | null> {
     const { leaderOffer, present } = this;
     const { signal } = this.#stop;
+    this.#warn = warn;
     const numExpected = task.size - (this.absence?.offers.length ?? 0);
     return new Promise((resolve, reject) => {
       let lastCall: NodeJS.Timeout | undefined;
@@ -251,9 +263,13 @@ function missingTasks({ rank, size, host, ports }: Task, rendezvous: Rendezvous,
   const isAwaited = (other: number): boolean => absence?.offers.some((offer) => offer.rank === other) !== true;
   const missing = [...Array(size).keys()].filter((other) => other !== rank && !present.has(other) && isAwaited(other));
   const test = networkTest(rank === 0 ? host : hostname(), leaderOffer.options?.portRange);
+  const hint =
+    host === LOOPBACK
+      ? ' It listens on the loopback only, so on several hosts pass --rendezvous=HOST.'
+      : addressHint(hostForOthers('*'));
   const turnedAway =
     stranger !== null && missing.includes(stranger.rank)
       ? ` A task ${stranger.rank} on ${stranger.host} has connected with another job id, --run-dir or flags. If it belongs to this job, give it the same.`
       : '';
-  return `Of ${size} tasks, these have not joined at ${describePorts(ports)} of ${hostname()} ${when}: ${missing.join(', ')}.${turnedAway} Read their output. If they start late, raise --rendezvous-timeout. ${FIREWALL_ADVICE}.${test} To train in this process alone, pass --standalone.`;
+  return `Of ${size} tasks, these have not joined at ${describePorts(ports)} of ${hostname()} ${when}: ${missing.join(', ')}.${turnedAway}${hint} Read their output. If they start late, raise --rendezvous-timeout. ${FIREWALL_ADVICE}.${test} To train in this process alone, pass --standalone.`;
 }

@@ -19,6 +19,11 @@ export interface Absence {
   readonly ownAddress: string | undefined;
 }
 
+/** A task of an earlier release, or its stored offer, has only a name. */
+export function machineOf({ host, machine = host }: Offer): string {
+  return machine;
+}
+
 /** Returns the task that runs the coordinator: the first with the newest checkpoint, and if possible with working GPUs. */
 export function electLeader(offers: readonly Offer[]): Offer {
   const hasSaved = offers.some(({ savedStep }) => savedStep >= 0);
@@ -34,7 +39,7 @@ export function electLeader(offers: readonly Offer[]): Offer {
  */
 export function isUncounted(offer: Offer, offers: readonly Offer[]): boolean {
   if (offer.hasDeadDriver !== true) return false;
-  const namesOf = ({ host, gpus }: Offer): string => JSON.stringify([host, gpus]);
+  const namesOf = (task: Offer): string => JSON.stringify([machineOf(task), task.gpus]);
   return offer.gpus.length === 0 || offers.some((other) => other !== offer && namesOf(other) === namesOf(offer));
 }
 
@@ -86,7 +91,7 @@ export function placeWorkers(
   const sumWorkers = (some: typeof assignments): number => some.reduce((sum, { numWorkers }) => sum + numWorkers, 0);
   return assignments.map(({ offer, numWorkers, gpus }, index) => {
     const onSameCores = assignments.filter(
-      ({ offer: other }) => other.host === offer.host && other.cpuSet === offer.cpuSet,
+      ({ offer: other }) => machineOf(other) === machineOf(offer) && other.cpuSet === offer.cpuSet,
     );
     const coresPerWorker =
       numWorkers === 0 ? 1 : Math.min(offer.cores / sumWorkers(onSameCores), (offer.maxCores ?? Infinity) / numWorkers);

@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { CIRCLET_VERSION, commandLine, EXIT, expandHome, IGNORES_HANGUP, messageOf, UsageError } from '@circlet/common';
+import { machineId } from '@circlet/common/internal';
 import { chooseGpus, DeviceError } from '@circlet/tensorflow/hardware';
 import { installForDevice } from '@circlet/tensorflow/install';
 import { namedGpus } from '@circlet/tensorflow/internal';
@@ -221,6 +222,7 @@ async function offerOf(
   const status = existsSync('/proc/self/status') ? readFileSync('/proc/self/status', 'utf8') : '';
   const offer: Offer = {
     ...{ version: CIRCLET_VERSION, codeHash: codeHash(), rank, size, host: hostname(), gpus: [], problem: null },
+    machine: machineId(),
     job,
     jobByFolder,
     options: { ...flags },

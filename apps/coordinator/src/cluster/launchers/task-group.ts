@@ -12,7 +12,7 @@ import {
 import type { Channel, RemoteWorkers, TaskMessage } from './channel.ts';
 import { overruledFlagsWarning } from './overruled-flags.ts';
 import type { Offer } from '../job/offer.ts';
-import { type Absence, isUncounted, type Placement, placeWorkers } from './placement.ts';
+import { type Absence, isUncounted, machineOf, type Placement, placeWorkers } from './placement.ts';
 import { hasWorkingGpus, type OfferAgain, placeCounted, placeUncounted, startUntilCounted } from './uncounted-gpus.ts';
 
 const LEAVE_POLL_MS = 250;
@@ -60,7 +60,7 @@ export function taskGroup(tasks: ConnectedTasks, groupOptions: GroupOptions): Ta
   return {
     address: tasks.leaderAddress(),
     numTasks: offers.length,
-    numNodes: new Set(offers.map(({ host }) => host)).size,
+    numNodes: new Set(offers.map(machineOf)).size,
     numWorkers: countWorkers(placements),
     numGpus: placements.reduce((sum, { gpus }) => sum + gpus.length, 0),
     // A task's flags may hold credentials, and the shares are written to a file.
@@ -139,7 +139,13 @@ function startOnAllTasks(
     const warning = overruledFlagsWarning(offer, leaderOffer);
     if (warning !== null) channel.send({ kind: 'warning', text: warning });
     shareTimeout(channel);
-    channel.send({ kind: 'start', workers, token: run.token, isUncounted: uncountedRanks.has(offer.rank) });
+    channel.send({
+      kind: 'start',
+      workers,
+      token: run.token,
+      isUncounted: uncountedRanks.has(offer.rank),
+      leaderHost: channel.localHost,
+    });
   };
   const slotsOf = (rank: number): number[] => {
     const { firstSlot = 0, numWorkers = 0 } = placements.find((placement) => placement.rank === rank) ?? {};

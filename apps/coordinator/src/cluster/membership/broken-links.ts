@@ -1,6 +1,6 @@
 // Workers may all reach the coordinator and still not reach each other, as behind a firewall. Both ends of a broken link
 // report it, and neither knows whose fault it is. So what the run can spare decides which end is quarantined.
-import { FIREWALL_ADVICE, isLocalEndpoint } from '@circlet/common/internal';
+import { FIREWALL_ADVICE, isLocalEndpoint, NAT_ADVICE } from '@circlet/common/internal';
 import type { ControlBodies } from '@circlet/protocol';
 import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import { describe, withNetworkTest } from './describe.ts';
@@ -42,7 +42,8 @@ export function onSuspect(
   // A group that fails while it trains has most likely lost a worker, which is no reason to blame the network.
   const message = state.phase === 'preparing' ? withAdvice(report, state, reporter, peer) : report;
   if (!isLasting) return abandon(counted, nowMs, message);
-  if (!state.hasTrained) return fail(state, { code: CODE, message });
+  // Under `serve`, another worker may join in place of one that cannot be reached.
+  if (!state.hasTrained && state.settings.restartsWorkers) return fail(state, { code: CODE, message });
   if (state.stopping && finishesCheckpoint(state)) return endStopWithoutShards(state);
   if (peer === undefined || peer.id === reporter.id) return abandon(counted, nowMs, message);
   return andThen(quarantineOneEnd(counted, reporter, peer, nowMs, message), (next) => abandon(next, nowMs, message));
@@ -116,8 +117,10 @@ function quarantineOneEnd(
 /** Adds the likely cause to the report of a worker that cannot connect to one on another host. */
 function withAdvice(report: string, state: MembershipState, reporter: MemberState, peer?: MemberState): string {
   if (peer === undefined || peer.join.host === reporter.join.host) return withNetworkTest(report, state);
+  const hidden = [peer, reporter].find(({ join }) => join.isBehindNat === true);
+  const nat = hidden === undefined ? '' : `${hidden.join.host} (${hidden.join.address}) is behind NAT. ${NAT_ADVICE}. `;
   const [endpoint = ''] = state.prepared?.members[peer.rank]?.endpoints ?? [];
   return isLocalEndpoint(endpoint)
     ? `${report}. The other end is ${describe(peer)}, which listens on its own host only, because it reached the coordinator through the loopback. Start that worker with --host=ADDRESS`
-    : withNetworkTest(`${report}. The other end is ${describe(peer)}. ${FIREWALL_ADVICE}`, state);
+    : withNetworkTest(`${report}. The other end is ${describe(peer)}. ${nat}${FIREWALL_ADVICE}`, state);
 }

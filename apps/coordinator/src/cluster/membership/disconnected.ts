@@ -34,7 +34,7 @@ export function lossOfDisconnected(
   const firstConnectedMs = Math.min(...connected.map((other) => other.connectionMs));
   const hasOtherStayed = firstConnectedMs < disconnectedAtMs;
   // The short wait shows whether the other connections are about to end too.
-  if (hasOtherStayed) return nowMs - disconnectedAtMs >= outageWindowMs(settings) ? CUT_OFF : null;
+  if (hasOtherStayed) return nowMs - disconnectedAtMs >= reconnectWaitMs(settings, member) ? CUT_OFF : null;
   // All were cut off. While none is back, wait as long as workers retry. Once one is back, the rest get `silenceMs`.
   const noneHasReturned = connected.length === 0;
   const awayMs = nowMs - (noneHasReturned ? disconnectedAtMs : firstConnectedMs);
@@ -51,13 +51,28 @@ export function lossOfDisconnected(
  * dies closes its connection before the heartbeat timeout, and so gets no such time.
  */
 export function isShardAwaited(state: MembershipState, member: MemberState, nowMs: number): boolean {
-  const { hasShardedHead, heartbeatTimeoutMs = DEFAULT_TIMEOUTS.heartbeatTimeoutMs } = state.settings;
-  const { isDisconnected, connectionMs, lastHeartbeatMs } = member;
-  const hasClosedItself = isDisconnected && connectionMs - lastHeartbeatMs < heartbeatTimeoutMs;
-  if (!hasShardedHead || hasClosedItself || nowMs - lastHeartbeatMs > SHARD_PATIENCE_MS) return false;
+  const { settings } = state;
+  const { isDisconnected, lastHeartbeatMs } = member;
+  if (!settings.hasShardedHead || hasClosedItself(settings, member) || nowMs - lastHeartbeatMs > SHARD_PATIENCE_MS)
+    return false;
   if (isTraining(state)) return isInGeneration(member);
   // A worker that its peers have lost too is not awaited.
   return isDisconnected && state.failedGroups === undefined && isShardNeeded(state, member);
+}
+
+/** A reset looks like a death, but a local worker's parent reports its exit anyway. After a silence, TCP may take as long again. */
+function reconnectWaitMs(settings: MembershipState['settings'], member: MemberState): number {
+  const { reconnectMs, heartbeatTimeoutMs = 0 } = settings;
+  if (reconnectMs === undefined || !hasClosedItself(settings, member)) return outageWindowMs(settings);
+  return Math.max(
+    reconnectMs,
+    member.join.slot >= 0 ? heartbeatTimeoutMs : member.connectionMs - member.lastHeartbeatMs,
+  );
+}
+
+function hasClosedItself({ heartbeatTimeoutMs }: MembershipState['settings'], member: MemberState): boolean {
+  const silentMs = member.connectionMs - member.lastHeartbeatMs;
+  return member.isDisconnected && silentMs < (heartbeatTimeoutMs ?? DEFAULT_TIMEOUTS.heartbeatTimeoutMs);
 }
 
 /** Returns whether this worker has current weights to copy. A generation is the process group that is training. */

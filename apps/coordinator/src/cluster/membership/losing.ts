@@ -175,8 +175,8 @@ export function onFailed(
   const others = state.members.filter((other) => other.id !== member.id && hasCurrentWeights(other));
   // If the last worker with weights fails, the fault is not that of one machine.
   const isLastWithWeights = member.hasTrained && others.length === 0;
-  // A worker that joined by hand may have been given a wrong data path. The run keeps waiting for another one.
-  const isHostSpecific = !isLocalWorker(state, member) && code.startsWith('CIRCLET_DATA_');
+  // A worker that joined by hand may have been given a wrong data path or network. The run keeps waiting for another one.
+  const isHostSpecific = !isLocalWorker(state, member) && /^CIRCLET_DATA_|_(PORT_IN_USE|UNAVAILABLE)$/.test(code);
   const preventsStart = !state.hasTrained && !isHostSpecific;
   // The error of a worker that has only just joined a running job says nothing about the others.
   const willHitAllRanks = member.hasTrained && affectsAllWorkers(code, userError);

@@ -69,6 +69,8 @@ export interface MembershipSettings {
   readonly hangTimeoutMs?: number;
   /** The time between ZeroMQ's heartbeats on each connection. When it is absent, that of a small run applies. */
   readonly pingIntervalMs?: number;
+  /** A worker whose connection closes while it answers has this long to reconnect, because a firewall may have reset it. */
+  readonly reconnectMs?: number;
   /** A training member that sends nothing for this long is lost. */
   readonly silenceMs: number;
   /** The same limit while a worker opens its data, compiles or evaluates, which blocks its event loop. */

@@ -31,6 +31,9 @@ export function peerTimeoutMs(timeouts: Partial<Timeouts>): number {
   return linkTimeoutMs(timeouts) + 3_000;
 }
 
+/** A worker notices a reset by its next heartbeat, within a second, and then needs a handshake. */
+export const RECONNECT_WAIT_MS = 3_000;
+
 /** A worker that counts as lost has this much longer to return, if its process may still exist. It is then replaced. */
 export const RETURN_MS = 30_000;
 

@@ -3,6 +3,7 @@
 import { readFileSync, readlinkSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { ageOfMs, readOrEmpty } from '@circlet/common/internal';
 import { processInfo } from '@circlet/common/system';
 import { z } from 'zod';
 import type { ResumeCommand } from '../membership/settings.ts';
@@ -150,10 +151,10 @@ export function thisProcess(): HostProcess {
   };
 }
 
-/** Returns undefined on systems other than Linux. */
+/** The first namespace has the same name on all machines, so the system's ID is added. Returns undefined outside Linux. */
 export function ownPidNamespace(): string | undefined {
   try {
-    return readlinkSync('/proc/self/ns/pid');
+    return readlinkSync('/proc/self/ns/pid') + readOrEmpty('/etc/machine-id').slice(0, 8);
   } catch {
     return undefined;
   }
@@ -182,7 +183,7 @@ export const SILENCE_MS = 30_000;
 /** Returns the time since a file was last modified, or null if it cannot be found. */
 export function ageOfFileMs(file: string): number | null {
   try {
-    return Date.now() - statSync(file).mtimeMs;
+    return ageOfMs(statSync(file).mtimeMs);
   } catch {
     return null;
   }

@@ -1,6 +1,4 @@
-import { isIPv4 } from 'node:net';
-import { endianness } from 'node:os';
-import { readOrEmpty } from '@circlet/common/internal';
+import { connectionKey, readOrEmpty } from '@circlet/common/internal';
 
 /** TCP delays the acknowledgement of a packet or two, so fewer bytes than this also wait before an idle link. */
 const MIN_BACKLOG_BYTES = 32_768;
@@ -65,17 +63,6 @@ function queuedBytes(table: string, rankAt: ReadonlyMap<string, number>): Map<nu
     if (to !== undefined && queue !== '00000000') ranks.set(to, Math.max(ranks.get(to) ?? 0, parseInt(queue, 16)));
   }
   return ranks;
-}
-
-/** Formats `tcp://10.0.0.2:50000` as the kernel's table does, `0200000A:C350`. Other endpoints give ''. */
-export function connectionKey(endpoint: string): string {
-  const [, host = '', port = ''] = /^tcp:\/\/(.+):(\d+)$/.exec(endpoint) ?? [];
-  if (!isIPv4(host)) return '';
-  const bytes = host.split('.').map(Number);
-  // The kernel prints the address as one word in the host's byte order.
-  const word = endianness() === 'LE' ? bytes.toReversed() : bytes;
-  const hex = (value: number, digits: number): string => value.toString(16).toUpperCase().padStart(digits, '0');
-  return `${word.map((byte) => hex(byte, 2)).join('')}:${hex(Number(port), 4)}`;
 }
 
 function readTcpTable(): string {

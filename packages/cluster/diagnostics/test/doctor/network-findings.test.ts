@@ -167,3 +167,10 @@ describe('messages', () => {
     '\u0000',
   ])('decode to null if they are malformed: %j', (text) => expect(decodeMessage(Buffer.from(text))).toBeNull());
 });
+
+it.each([true, false])('names NAT instead of --host only for a host that is behind it: %s', (isBehindNat) => {
+  const refused: Attempt = { outcome: 'unreachable', why: 'refused' };
+  const found = wrong(lines([card(1), card(2, { isBehindNat })], ({ to }) => (to === 1 ? refused : measured)));
+  const nat = naming('h2', 'NAT', '--network=host');
+  expect(found).toEqual(isBehindNat ? [nat, nat] : [naming('h2', 'firewall', '--host')]);
+});

@@ -1,26 +1,28 @@
 import { listSome } from '@circlet/common';
+import { NAT_ADVICE } from '@circlet/common/internal';
 import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
+import type { HostCard } from './messages.ts';
 import type { Attempt, Edge, Obstacle } from './try-edge.ts';
 
 const reach = check('reachability');
 
 /** Why the connection from one host to another (an edge) failed, or which size of test messages (frames) it lost. */
-type Failure = Obstacle | 'small frames' | 'large frames';
+type Failure = Obstacle | 'nat' | 'small frames' | 'large frames';
 
 /**
  * Returns the findings of `circlet doctor` for the failed connections. Failures of one kind toward one host are merged,
  * because its firewall is the usual cause. A host that stopped answering (`attempt` is null) gets one finding too. The
  * output thus grows with the hosts, not with their pairs.
  */
-export function edgeFindings(edges: readonly Edge[], names: readonly string[]): Finding[] {
+export function edgeFindings(edges: readonly Edge[], names: readonly string[], cards: readonly HostCard[]): Finding[] {
   const nameOf = (host: number): string => names[host] as string;
   const untestedBySource = grouped(
     edges.flatMap(({ from, to, attempt }) => (attempt === null ? [[from, nameOf(to)] as const] : [])),
   );
   const failuresByTarget = grouped(
     edges.flatMap(({ from, to, attempt }) => {
-      const failure = attempt === null ? null : failureOf(attempt);
+      const failure = attempt === null ? null : failureOf(attempt, cards[to]?.isBehindNat === true);
       return failure === null ? [] : [[to, { from: nameOf(from), failure }] as const];
     }),
   );
@@ -38,10 +40,10 @@ export function edgeFindings(edges: readonly Edge[], names: readonly string[]): 
   ];
 }
 
-function failureOf(attempt: Attempt): Failure | null {
+function failureOf(attempt: Attempt, isBehindNat: boolean): Failure | null {
   switch (attempt.outcome) {
     case 'unreachable':
-      return attempt.why;
+      return isBehindNat ? 'nat' : attempt.why;
     case 'lost':
       return attempt.what;
     case 'measured':
@@ -61,6 +63,7 @@ const FINDINGS: Readonly<Record<Failure, (from: string, to: string) => Finding>>
   refused: unreachable(
     'the connection is refused; let the firewall accept TCP between the hosts, or give an address that is reached with --host',
   ),
+  nat: unreachable(`it is behind NAT. ${NAT_ADVICE}`),
   'no route': unreachable('there is no route; correct the routes, or give an address that is reached with --host'),
   'no name': unreachable('the name is not known there; give an address instead'),
   stranger: unreachable(

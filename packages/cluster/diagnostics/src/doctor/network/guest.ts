@@ -1,6 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { within } from '@circlet/common/internal/waiting';
-import { hostAndPort, isIPv6Address, routeTo } from '@circlet/protocol';
+import { timestampMs } from '@circlet/common/internal/clocks';
+import { hostAndPort, isIPv6Address, routeTo, tcpAddress } from '@circlet/protocol';
+import { addressesOf, addressHint, listeningAddress } from '@circlet/protocol/internal';
 import { heartbeat } from '@circlet/security';
 import { Dealer } from 'zeromq';
 import { PeerUnreachableError } from '../errors.ts';
@@ -25,8 +27,10 @@ export interface GuestOptions {
   readonly card: Omit<HostCard, keyof OwnAddress | 'isGiven'>;
 }
 
-/** A failed DNS lookup is retried at this interval, because a container's name may not be registered yet. */
+/** A failed DNS lookup is retried at this interval. */
 const RESOLVE_AGAIN_MS = 1_000;
+/** Each of a name's addresses has this long to answer. */
+const TURN_MS = 2_000;
 
 /**
  * Runs the network checks on any host but the first (a guest). It registers with the leader, the doctor on the first
@@ -37,16 +41,13 @@ const RESOLVE_AGAIN_MS = 1_000;
  */
 export async function beGuest({ peer, host, patienceMs, portRange, card }: GuestOptions): Promise<readonly Finding[]> {
   const deadlineMs = performance.now() + patienceMs;
-  const { host: dialled, port } = hostAndPort(peer);
-  const address = host ?? (await retryLookup(() => routeTo(dialled, port), peer, deadlineMs));
-  using echo = await startEcho(address, () => Date.now(), portRange);
-  using range = await listenOnRange(address, portRange);
+  const given = host === undefined ? undefined : await listeningAddress('the doctor (--host)', host);
   // ZeroMQ's I/O threads answer heartbeats, so a lost leader is noticed while this host waits for its turn.
   const heartbeatOptions = heartbeat(1_000, 5_000);
   const limits = { linger: 1_000, immediate: true, maxMessageSize: MAX_VERDICT_BYTES };
-  const socket = new Dealer({ ipv6: isIPv6Address(peer), ...limits, ...heartbeatOptions });
+  const socket = new Dealer({ ...limits, ...heartbeatOptions });
   try {
-    await waitForHandshake(socket, peer, deadlineMs);
+    const dialled = await connect(socket, peer, deadlineMs);
     const leaderLost = new Promise<never>((_, reject) => {
       const remedy = 'read its output, and restart the doctor on all hosts';
       socket.events.on('disconnect', () =>
@@ -54,8 +55,11 @@ export async function beGuest({ peer, host, patienceMs, portRange, card }: Guest
       );
     });
     leaderLost.catch(() => undefined); // A disconnect outside the race below must not be an unhandled rejection.
+    const address = given ?? (await routeTo(dialled));
+    using echo = await startEcho(address, timestampMs, portRange);
+    using range = await listenOnRange(address, portRange);
     const send = (message: DoctorMessage): Promise<void> => socket.send(encodeMessage(message));
-    // `isGiven` says whether the user chose the address. `dialled` is the name by which this host reached the leader.
+    // `isGiven` says whether the user chose the address. `dialled` is the address by which this host reached the leader.
     const hostCard = { ...card, ...ownAddress(address), isGiven: host !== undefined, ports: range.ports };
     await send({ kind: 'hello', card: hostCard, echoPort: echo.port, dialled });
     for (;;) {
@@ -73,29 +77,28 @@ export async function beGuest({ peer, host, patienceMs, portRange, card }: Guest
   }
 }
 
-async function waitForHandshake(socket: Dealer, peer: string, deadlineMs: number): Promise<void> {
+/** Tries all addresses of the leader until one answers, and returns that. A container's name may not be registered yet. */
+async function connect(socket: Dealer, peer: string, deadlineMs: number): Promise<string> {
+  const { host, port } = hostAndPort(peer);
   const handshake = new Promise<true>((resolve) => socket.events.on('handshake', () => resolve(true)));
-  socket.connect(peer);
-  const isConnected = await within(handshake, deadlineMs - performance.now(), false);
-  if (!isConnected) throw unreachable(peer, await reasonOf(peer));
-}
-
-async function retryLookup<T>(attempt: () => Promise<T>, peer: string, deadlineMs: number): Promise<T> {
-  for (;;) {
-    try {
-      return await attempt();
-    } catch (error) {
-      const isDnsFailure = /^(ENOTFOUND|EAI_AGAIN)$/.test((error as NodeJS.ErrnoException).code ?? '');
-      if (!isDnsFailure || performance.now() + RESOLVE_AGAIN_MS > deadlineMs)
-        throw unreachable(peer, isDnsFailure ? 'no name' : 'no route');
-      await sleep(RESOLVE_AGAIN_MS);
+  do {
+    const addresses = await addressesOf(host).catch(() => sleep<string[]>(RESOLVE_AGAIN_MS, []));
+    for (const address of addresses) {
+      const endpoint = tcpAddress(address, port);
+      socket.ipv6 = isIPv6Address(endpoint);
+      socket.connect(endpoint);
+      const leftMs = deadlineMs - performance.now();
+      if (await within(handshake, addresses.length === 1 ? leftMs : Math.min(TURN_MS, leftMs), false)) return address;
+      socket.disconnect(endpoint);
     }
-  }
+  } while (performance.now() < deadlineMs);
+  throw unreachable(peer, await reasonOf(peer));
 }
 
 function unreachable(peer: string, why: Obstacle): PeerUnreachableError {
   const [symptom, remedy] = REASONS[why];
-  return new PeerUnreachableError(peer, symptom, remedy);
+  const hint = why === 'no name' ? '' : addressHint(hostAndPort(peer).host);
+  return new PeerUnreachableError(peer, symptom, hint === '' ? remedy : `${remedy}.${hint.slice(0, -1)}`);
 }
 
 /** The symptom and the remedy for each reason why the leader is unreachable. */

@@ -1,7 +1,8 @@
 import { commandLine, hostForOthers, PortInUseError } from '@circlet/common';
-import { listenOnFreePort, portsFor } from '@circlet/common/internal';
+import { isBehindNat, isLoopback, listenOnFreePort, portsFor, timestampMs } from '@circlet/common/internal';
 import { within } from '@circlet/common/internal/waiting';
 import { hostAndPort, isIPv6Address, readable, tcpAddress } from '@circlet/protocol';
+import { addressHint, isOwnAddress, listeningAddress } from '@circlet/protocol/internal';
 import { Router } from 'zeromq';
 import type { Finding } from '../finding.ts';
 import { MAX_GUEST_BYTES } from '../limits.ts';
@@ -41,11 +42,14 @@ const ACKNOWLEDGE_MS = 5_000;
 export async function leadExamination(options: LeadOptions): Promise<readonly Finding[]> {
   const { bind, numHosts, patienceMs, card, say } = options;
   const ports = bind.endsWith('*') ? portsFor('coordinator', options.portRange) : undefined;
+  const named = hostAndPort(bind);
+  const own = await listeningAddress('the doctor', named.host);
+  if (isLoopback(own) && !isLoopback(named.host)) say(`no other host can reach ${bind}.${addressHint(named.host)}`);
   const socket = await listenOnFreePort('the doctor', ports, (free) =>
-    listen(bind.replace(/\*$/, String(free || '*'))),
+    listen(tcpAddress(own, free || named.port || '*')),
   );
   const { host, port } = hostAndPort(socket.lastEndpoint ?? bind);
-  using echo = await startEcho(host, () => Date.now(), options.portRange);
+  using echo = await startEcho(host, timestampMs, options.portRange);
   using range = await listenOnRange(host, options.portRange);
   const advertisedHost = hostForOthers(host);
   const self = leaderAsHost({ ...card, ports: range.ports }, host, advertisedHost, echo.port);
@@ -59,7 +63,9 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
       const id = (identity as Buffer).toString('hex');
       const message = decodeMessage(bytes);
       if (message?.kind === 'hello' && !guests.has(id) && guests.size < numHosts - 1) {
-        const guest = guestOf(id, message, (address, ports) => send(id, { kind: 'try', address, ports }));
+        const isTranslated = !message.card.isGiven && isBehindNat(message.card.address, port);
+        const hello = { ...message, card: { ...message.card, isBehindNat: isTranslated } };
+        const guest = guestOf(id, hello, (address, ports) => send(id, { kind: 'try', address, ports }));
         guests.set(id, guest);
         const who = readable(`${message.card.name} (${message.card.address})`, 300);
         say(`${who} has joined, ${guests.size + 1} of ${numHosts} hosts`);
@@ -82,7 +88,11 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
     // Sorting makes the output independent of the order of arrival.
     const inOrder = [...guests.values()].toSorted((one, other) => (one.card.address < other.card.address ? -1 : 1));
     const hosts: Host[] = [self, ...inOrder];
-    const cards = hosts.map((member) => member.card);
+    const isDialledDirectly = await Promise.all(inOrder.map(({ dialled }) => isOwnAddress(dialled)));
+    const cards = [
+      { ...self.card, isBehindNat: isDialledDirectly.includes(false) },
+      ...inOrder.map(({ card }) => card),
+    ];
     const findings = networkFindings(cards, await testAllPairs(hosts), numHosts);
     for (const id of guests.keys()) void send(id, { kind: 'verdict', findings });
     const allAcknowledged = Promise.all([...guests.values()].map((guest) => guest.heard));

@@ -15,6 +15,8 @@ export interface HostCard extends OwnAddress {
   readonly name: string;
   /** This is true if the address was given on the command line, and false if a guest detected it. */
   readonly isGiven: boolean;
+  /** The leader sets this for a host whose address is not the one at which the other end of a connection sees it. */
+  readonly isBehindNat?: boolean;
   /** The versions of Circlet and Node. */
   readonly circlet: string;
   readonly node: string;

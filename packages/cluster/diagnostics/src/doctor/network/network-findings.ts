@@ -1,4 +1,5 @@
 import { commandLine, isVirtual, listSome } from '@circlet/common';
+import { NAT_ADVICE } from '@circlet/common/internal';
 import { check, type Finding } from '../finding.ts';
 import { grouped } from '../grouped.ts';
 import { edgeFindings } from './edge-findings.ts';
@@ -26,7 +27,7 @@ export function networkFindings(cards: readonly HostCard[], edges: readonly Edge
     ...versionFindings(cards, names),
     ...sharedGpuFindings(cards, names),
     ...mtuFindings(cards, names),
-    ...edgeFindings(edges, names),
+    ...edgeFindings(edges, names, cards),
     ...portFindings(cards, edges, names),
     ...measuredFindings(edges, names),
   ];
@@ -42,8 +43,10 @@ function attendanceFinding(names: readonly string[], numExpected: number): Findi
     : hosts.ok(`all ${numExpected} hosts joined: ${listSome(names)}`);
 }
 
-function addressFinding({ address, interfaceName, virtual, isGiven }: HostCard, name: string): Finding {
+function addressFinding({ address, interfaceName, virtual, isGiven, isBehindNat }: HostCard, name: string): Finding {
   const addresses = check('address');
+  if (isBehindNat === true)
+    return addresses.warning(`${name} is behind NAT, so another host sees it at another address. ${NAT_ADVICE}`);
   const how = isGiven ? 'as given on the command line' : 'following its route to the first host';
   const unusedInterfaces = virtual.length === 0 ? '' : `, not ${listSome(virtual)}`;
   return isVirtual(interfaceName)

@@ -1,0 +1,110 @@
+// The sockets are real. Only the name server and the list of this host's addresses are replaced.
+import dgram from 'node:dgram';
+import dns from 'node:dns/promises';
+import { syncBuiltinESMExports } from 'node:module';
+import { hostAndPort } from '@circlet/protocol';
+import { addressHint, listeningAddress } from '@circlet/protocol/internal';
+import { failure, naming } from '@circlet/testing/matchers';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { Router } from 'zeromq';
+import { connectToCoordinator } from '../src/control/control-connection.ts';
+import { bindPeerSockets } from '../src/control/peer-sockets.ts';
+
+const WAIT = { timeout: 60_000, interval: 5 };
+/** No host has this address, which is reserved for documentation. It is only ever bound, so nothing is sent to it. */
+const FOREIGN = '192.0.2.1';
+const network = { lost: '', source: '' };
+const lookup = vi.fn<typeof dns.lookup>();
+
+function answerWith(...addresses: string[]): void {
+  lookup.mockResolvedValue(addresses.map((address) => ({ address, family: address.includes(':') ? 6 : 4 })) as never);
+}
+
+const SILENCE = Object.assign(new Error('getaddrinfo EAI_AGAIN'), { code: 'EAI_AGAIN' });
+
+async function coordinatorAt(host: string, port: number | '*' = '*'): Promise<{ router: Router; port: number }> {
+  const router = new Router({ linger: 0 });
+  onTestFinished(() => router.close());
+  await router.bind(`tcp://${host}:${port}`);
+  return { router, port: hostAndPort(router.lastEndpoint ?? '').port };
+}
+
+/** Resolves once the connection has opened. */
+async function connected(address: string) {
+  const handlers = { opened: vi.fn(), rejected: vi.fn(), message: vi.fn(), closed: vi.fn(), failed: vi.fn() };
+  const connection = connectToCoordinator(address, crypto.randomUUID(), null, 600_000, handlers);
+  onTestFinished(() => connection.close());
+  await vi.waitUntil(() => handlers.opened.mock.calls.length + handlers.failed.mock.calls.length > 0, WAIT);
+  expect(handlers.failed.mock.calls).toEqual([]);
+  return handlers;
+}
+
+beforeEach(() => {
+  Object.assign(network, { lost: '', source: '' });
+  vi.spyOn(dns, 'lookup').mockImplementation(lookup.mockReset());
+  const { createSocket } = dgram;
+  vi.spyOn(dgram, 'createSocket').mockImplementation((type) => {
+    const socket = createSocket(type);
+    const { bind, address } = socket;
+    return Object.assign(socket, {
+      bind: (port: unknown, host: unknown) =>
+        Reflect.apply(bind, socket, [port, host === network.lost ? FOREIGN : host]) as unknown,
+      address: () => (network.source === '' ? address.call(socket) : { address: network.source }),
+    });
+  });
+  syncBuiltinESMExports();
+  return () => {
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
+  };
+});
+
+// Only Linux has further loopback addresses.
+describe.runIf(process.platform === 'linux')('a worker', () => {
+  it('tries all addresses of a name, and needs no name server once one has answered', async () => {
+    const { port } = await coordinatorAt('127.0.0.3');
+    answerWith('::1', '127.0.0.2', '127.0.0.3');
+    lookup.mockRejectedValueOnce(SILENCE);
+    await connected(`tcp://many.test:${port}`);
+    lookup.mockReset().mockRejectedValue(SILENCE);
+    await connected(`tcp://many.test:${port}`);
+    expect(lookup).not.toHaveBeenCalled();
+  });
+
+  it('follows a name to its new address', async () => {
+    const { router, port } = await coordinatorAt('127.0.0.2');
+    answerWith('127.0.0.2');
+    const { closed } = await connected(`tcp://moving.test:${port}`);
+    router.close();
+    await vi.waitUntil(() => closed.mock.calls.length > 0, WAIT);
+    await coordinatorAt('127.0.0.3', port);
+    answerWith('127.0.0.3');
+    await connected(`tcp://moving.test:${port}`);
+  });
+
+  it('gives up its connection and its peers’ sockets when its address is replaced, but not those at --host', async () => {
+    const coordinator = `tcp://127.0.0.1:${(await coordinatorAt('127.0.0.1')).port}`;
+    const { closed } = await connected(coordinator);
+    answerWith('127.0.0.1');
+    const { signal } = new AbortController();
+    using named = await bindPeerSockets({ coordinator, host: 'own.test' }, {}, signal);
+    using fixed = await bindPeerSockets({ coordinator, host: '127.0.0.5' }, {}, signal);
+    const staleness = [fixed.untilStale().then(() => 'fixed'), named.untilStale().then(() => 'named')];
+    Object.assign(network, { lost: '127.0.0.1', source: '127.0.0.4' });
+    answerWith('127.0.0.4');
+    expect(await Promise.race(staleness)).toBe('named');
+    await vi.waitUntil(() => closed.mock.calls.length > 0, WAIT);
+    using next = await bindPeerSockets({ coordinator, host: 'own.test' }, {}, signal);
+    expect(next.endpoints[0]).toContain('127.0.0.4');
+  });
+
+  it('waits for the name server to listen at a name, and explains the loopback and NAT', async () => {
+    answerWith('127.0.1.1');
+    lookup.mockRejectedValueOnce(SILENCE);
+    expect(await listeningAddress('a worker', 'debian.test')).toBe('127.0.1.1');
+    expect([addressHint('debian.test'), addressHint('127.0.0.1')]).toEqual([naming('loopback', '127.0.1.1'), '']);
+    await expect(listeningAddress('a worker', FOREIGN)).rejects.toEqual(
+      failure('CIRCLET_COORDINATOR_PORT_IN_USE', FOREIGN, 'NAT', '--network=host'),
+    );
+  });
+});
