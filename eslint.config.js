@@ -1,6 +1,7 @@
 import nx from '@nx/eslint-plugin';
 import tseslint from 'typescript-eslint';
 import { acrossRealms, nodeChildren } from './tools/eslint/built-in-rules.mjs';
+import { monotonicClock } from './tools/eslint/clock-rule.mjs';
 import { folderOrder, noCycle } from './tools/eslint/import-rules.mjs';
 import generateProtobuf from './tools/nx-plugin/generate-protobuf.mjs';
 
@@ -181,8 +182,16 @@ export default tseslint.config(
   },
   {
     files: ['{packages,packages/*,apps,tools}/*/src/**/*.ts'],
-    plugins: { circlet: { rules: { 'no-cycle': noCycle, 'folder-order': folderOrder } } },
+    plugins: {
+      circlet: { rules: { 'no-cycle': noCycle, 'folder-order': folderOrder, 'monotonic-clock': monotonicClock } },
+    },
     rules: { 'circlet/no-cycle': 'error' },
+  },
+  {
+    files: ['{packages,packages/*,apps}/*/src/**/*.ts'],
+    // The doctor's clock watch looks for the wall clock's jumps.
+    ignores: ['packages/common/src/clocks.ts', 'packages/cluster/diagnostics/src/doctor/machine/clock-watch.ts'],
+    rules: { 'circlet/monotonic-clock': 'error' },
   },
   { files: ['apps/coordinator/src/**/*.ts'], rules: { 'circlet/folder-order': ['error', coordinatorFolders] } },
   {

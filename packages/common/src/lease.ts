@@ -1,6 +1,7 @@
 // A lease is a lock that its holder keeps renewing. It gives a run one writer, in a folder and in object storage alike.
 // Others watch it for a change, so the hosts' clocks need not agree. The first line of its text names the holder.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { leaseClockMs } from './clocks.ts';
 import { readable } from './readable.ts';
 
 export interface LockRecord {
@@ -74,7 +75,7 @@ export class Tenure<Loss extends Error> {
   /** Rejects with the error of the loss. */
   readonly whenLost: Promise<never>;
   lost: Loss | null = null;
-  renewedAtMs: number = Date.now();
+  renewedAtMs: number = leaseClockMs();
   readonly #store: Pick<LockStore, 'isOwn' | 'staleMs'>;
   #reject: (error: Loss) => void = () => undefined;
 
@@ -87,7 +88,7 @@ export class Tenure<Loss extends Error> {
 
   /** A user may remove a lock. But after a long silence, a missing one may mean that another job has come and gone. */
   holds(found: string | null): boolean {
-    return found === null ? Date.now() - this.renewedAtMs < this.#store.staleMs : this.#store.isOwn(found);
+    return found === null ? leaseClockMs() - this.renewedAtMs < this.#store.staleMs : this.#store.isOwn(found);
   }
 
   lose(error: Loss): Loss {

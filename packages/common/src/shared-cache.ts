@@ -7,6 +7,7 @@ import { readdir, readFile, rm, stat, utimes, writeFile } from 'node:fs/promises
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { ageOfMs } from './clocks.ts';
 import { isAlive } from './programs.ts';
 import { makeFolder, tryRemove } from './writable-folders.ts';
 
@@ -131,5 +132,5 @@ async function createFile(path: string, text: string): Promise<boolean> {
 async function isAbandoned(path: string, owner: string, busyMs = STALE_MS): Promise<boolean> {
   const limitMs = OWNER_TAG.exec(owner)?.[1] === pidNamespace() ? busyMs : STALE_MS;
   const stats = await stat(path).catch(() => null);
-  return stats !== null && (Date.now() - stats.mtimeMs > limitMs || hasOwnerEnded(owner));
+  return stats !== null && (ageOfMs(stats.mtimeMs) > limitMs || hasOwnerEnded(owner));
 }

@@ -2,6 +2,7 @@ import { existsSync, lstatSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { commandLine, UsageError } from '@circlet/common';
 import { followLatest } from '@circlet/common/system';
+import { ageOfMs } from '@circlet/common/internal/clocks';
 import { type FoundRecord, readRecord, recordsIn } from '../cluster/launchers/ssh/launcher-record.ts';
 import { type RemoteRuns, UnreachableError } from '../cluster/launchers/ssh/remote-runs.ts';
 import { accessOf, runNamed } from '../cluster/status/run-access.ts';
@@ -98,7 +99,7 @@ function foundRun(name: string, known: readonly FoundRecord[], remote: RemoteRun
 }
 
 function isRecent({ heard }: Pick<FoundRecord, 'heard'>): boolean {
-  return Date.now() - (heard?.atMs ?? 0) < RECENT_MS;
+  return ageOfMs(heard?.atMs ?? 0) < RECENT_MS;
 }
 
 /** Returns whether a folder on this machine is the one that a launcher's job writes, or that of a later job. */
@@ -127,7 +128,7 @@ async function remoteView(
   remote: RemoteRuns,
 ): Promise<RunView> {
   const remoteHost = host?.target;
-  const heardMs = Date.now() - (heard?.atMs ?? 0);
+  const heardMs = ageOfMs(heard?.atMs ?? 0);
   const lastFacts = heard?.facts == null ? null : aged(heard.facts, heardMs);
   if (host === null || (isRecent({ heard }) && (isActive || exit !== null)))
     return { run, remoteHost, facts: lastFacts };

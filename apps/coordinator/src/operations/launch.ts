@@ -1,4 +1,5 @@
 import { commandLine, IGNORES_HANGUP, messageOf, styleFor, UsageError } from '@circlet/common';
+import { monotonicMs } from '@circlet/common/internal/clocks';
 import type { Caller } from '../caller.ts';
 import type { ScheduledJob } from '../cluster/job/job-options.ts';
 import { runTask, type RunTaskFlags } from '../cluster/launchers/run-task.ts';
@@ -77,13 +78,13 @@ function shownReporter(
   { logFormat, quiet = false }: Pick<LaunchFlags, 'logFormat' | 'quiet'>,
   caller?: Caller,
 ): Reporter {
-  if (caller !== undefined) return eventReporter(caller.emit, Date.now);
+  if (caller !== undefined) return eventReporter(caller.emit, monotonicMs);
   if (logFormat !== 'text' && logFormat !== 'json') {
     throw new UsageError(`--log-format: expected text or json, got '${logFormat}'`);
   }
-  if (logFormat === 'json') return jsonReporter(Date.now);
+  if (logFormat === 'json') return jsonReporter(monotonicMs);
   // mpirun gives its tasks a terminal but stops reading it while it ends a job, so a live progress line would block the last checkpoint.
   const isUnderMpirun = process.env['OMPI_COMM_WORLD_RANK'] !== undefined;
   const stream = isUnderMpirun ? { isTTY: false, write: (text: string) => process.stdout.write(text) } : process.stdout;
-  return textReporter({ stream, style: styleFor(stream, process.env), quiet, nowMs: Date.now });
+  return textReporter({ stream, style: styleFor(stream, process.env), quiet, nowMs: monotonicMs });
 }

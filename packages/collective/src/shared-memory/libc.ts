@@ -49,6 +49,7 @@ function open(): LibC | null {
       semInit: (address) => void semInit(address, 1, 0),
       semPost: (address) => void semPost(address),
       semWait(address, ms) {
+        // eslint-disable-next-line circlet/monotonic-clock -- The call takes no other clock before glibc 2.30.
         const untilMs = Date.now() + ms;
         deadline[0] = BigInt(Math.floor(untilMs / 1000));
         deadline[1] = BigInt((untilMs % 1000) * 1_000_000);

@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { homedir } from 'node:os';
+import { timestampMs } from '../clocks.ts';
 import { assertMayWrite, confirmMayWrite } from '../guarded-files.ts';
 import { isWindows } from './features.ts';
 
@@ -94,7 +95,7 @@ export function linkFolder(folder: string, link: string): void {
     // Two things would block the final rename. On Windows an old link does, so it is removed. A real folder, which a
     // copy between systems may have made of the link, is moved aside.
     if (isWindows && isLink(link)) fs.unlinkSync(link);
-    else if (!isLink(link) && isFolder(link)) renameSync(link, `${link}-copy-${Date.now()}`);
+    else if (!isLink(link) && isFolder(link)) renameSync(link, `${link}-copy-${timestampMs()}`);
     renameSync(temporaryLink, link);
   } finally {
     fs.rmSync(temporaryLink, { force: true, recursive: true });

@@ -8,6 +8,7 @@ import { replaceFile } from '@circlet/common';
 import { isInstance } from '@circlet/common/internal/realms';
 import { acquireLock, tryLock } from '@circlet/common/shared-cache';
 import { makeFolder, warnOfCache } from '@circlet/common/internal/folders';
+import { ageOfMs } from '@circlet/common/internal/clocks';
 
 const MAX_UNUSED_MS = 30 * 24 * 3_600_000;
 /** Sorting or hashing millions of entries blocks the builder's event loop, and with it the heartbeat of its lock. */
@@ -60,7 +61,7 @@ function ignore(): void {}
 async function removeUnused(folder: string): Promise<void> {
   for (const name of await readdir(folder)) {
     const path = join(folder, name);
-    if (/\.index(?:\.runs)?$/.test(name) && Date.now() - (await stat(path)).mtimeMs > MAX_UNUSED_MS) await rm(path);
+    if (/\.index(?:\.runs)?$/.test(name) && ageOfMs((await stat(path)).mtimeMs) > MAX_UNUSED_MS) await rm(path);
   }
 }
 

@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import { type Stats, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { timestampMs } from '@circlet/common/internal/clocks';
 import { cachedValue } from './cache-entry.ts';
 import { readOr } from './disk-faults.ts';
 import { systemPath } from './file-names.ts';
@@ -36,7 +37,7 @@ export async function cachedIndex<Index>({
 }: CachedIndex<Index>): Promise<Index> {
   const paths = files.map((file) => resolve(file));
   const stamp = await stampOf(paths);
-  if (!isSettled(stamp, Date.now())) return await build();
+  if (!isSettled(stamp, timestampMs())) return await build();
   const path = entryPath(cacheDir, format, [paths, stamp.digest]);
   return await cachedValue({ path, build, isWorthKeeping: (index) => isLarge(countImages(index), stamp) });
 }

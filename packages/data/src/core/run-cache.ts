@@ -5,6 +5,7 @@ import { appendFile, readFile, utimes } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { sep } from 'node:path';
 import { CIRCLET_VERSION } from '@circlet/common';
+import { timestampMs } from '@circlet/common/internal/clocks';
 import { defaultCacheDir } from './cache-dir.ts';
 import { cachedValue } from './cache-entry.ts';
 import { entryPath } from './index-cache.ts';
@@ -60,7 +61,7 @@ export class RunCache {
       path,
       build: async () => {
         const built = await build();
-        return { value: built, checksum: checksumOf(built), builtMs: Date.now() };
+        return { value: built, checksum: checksumOf(built), builtMs: timestampMs() };
       },
       isWorthKeeping: (entry) => isKept(entry.value),
       isUsable: async (entry) => {

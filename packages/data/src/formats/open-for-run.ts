@@ -1,5 +1,6 @@
 import { statSync } from 'node:fs';
 import { dirname, resolve, sep } from 'node:path';
+import { timestampMs } from '@circlet/common/internal/clocks';
 import { isS3Url } from '@circlet/storage';
 import { readOr } from '../core/disk-faults.ts';
 import { imageDataset, type ImageDataset } from '../core/image-dataset.ts';
@@ -36,7 +37,7 @@ export async function openForRun(source: string, options: OpenDatasetOptions, ca
   const inode = await retryRead(root, () => readOr(() => statSync(root).ino, null));
   let unstored: ImageDataset | undefined;
   const build = async (): Promise<StoredDataset | null> => {
-    const beginMs = Date.now();
+    const beginMs = timestampMs();
     const dataset = await openDataset(source, options);
     const stored = await maybeStored(dataset, root, beginMs);
     if (stored === null) unstored = dataset;

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { cacheFolder } from '@circlet/common';
 import { HAS_UTF8_ENVIRONMENT } from '@circlet/common/system';
 import { makeFolder, probeFolder, warnOfCache } from '@circlet/common/internal/folders';
+import { ageOfMs } from '@circlet/common/internal/clocks';
 import protobuf from 'protobufjs/minimal.js';
 import { processorFlags } from './hardware/cpu-flags.ts';
 import type { Gpu } from './hardware/nvidia-smi.ts';
@@ -84,7 +85,7 @@ function prune(directory: string): boolean {
     });
     const written = entries.filter(({ isWritten }) => isWritten).sort((a, b) => b.modifiedMs - a.modifiedMs);
     const stale = [
-      ...entries.filter(({ isWritten, modifiedMs }) => !isWritten && Date.now() - modifiedMs > ABANDONED_MS),
+      ...entries.filter(({ isWritten, modifiedMs }) => !isWritten && ageOfMs(modifiedMs) > ABANDONED_MS),
       ...written.slice(MAX_ENTRIES),
       ...written.slice(0, MAX_ENTRIES).filter(({ file }) => !isCompleteMessage(readFileSync(file))),
     ];

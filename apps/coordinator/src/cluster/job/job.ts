@@ -1,3 +1,4 @@
+import { monotonicMs } from '@circlet/common/internal/clocks';
 import { ledgerOf } from '@circlet/ledger';
 import { countStrangers, type OnStranger } from '@circlet/security';
 import type { PlotSaver } from '../dashboard/plot-saver.ts';
@@ -123,7 +124,7 @@ export function createJobContext(options: JobOptions, reporter: Reporter, predec
     }),
     stop: options.scheduled?.stop ?? { isAsked: false },
     warn: (text) => reporter.warn(text),
-    timeMs: membershipClock(Date.now(), () => performance.now()),
+    timeMs: membershipClock(monotonicMs(), () => performance.now()),
     job: null,
   };
   return context;

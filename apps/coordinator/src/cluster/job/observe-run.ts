@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { describeCrash, readTextFile } from '@circlet/common';
 import { parameterCount } from '@circlet/common/internal/rounded';
 import { repeatsFolderWarning } from '@circlet/common/internal/folders';
+import { monotonicMs } from '@circlet/common/internal/clocks';
 import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, type ControlMessage, REFUSED_FILE } from '@circlet/protocol';
 import { type StrangerReason, strangerSentence } from '@circlet/security';
@@ -146,7 +147,7 @@ export function observeRun(
     const { totalSteps, stepsPerEpoch, firstStep, notes, engine, numParameters } = agreed;
     firstPlan = agreed;
     const stepOffset = agreed.offsets?.steps;
-    runOutline = { totalSteps, stepsPerEpoch, stepOffset, firstStep, worldSize, startedAtMs: Date.now() };
+    runOutline = { totalSteps, stepsPerEpoch, stepOffset, firstStep, worldSize, startedAtMs: monotonicMs() };
     notes.forEach((note) => reporter.note(note));
     const from = firstStep === 0 ? '' : ` (from step ${firstStep})`;
     reporter.note(
@@ -221,7 +222,7 @@ export function observeRun(
       switch (message.kind) {
         case 'progress':
           lastProgress = message.body;
-          lastMs = Date.now();
+          lastMs = monotonicMs();
           metrics.progress(message.body);
           metrics.cluster.applied(performance.now());
           if (runOutline !== null) {

@@ -1,5 +1,6 @@
 import { errorText, styleFor } from '@circlet/common';
 import { appendRecord } from '@circlet/common/internal/files';
+import { monotonicMs } from '@circlet/common/internal/clocks';
 import type { Reporter } from './reporter.ts';
 import { textReporter } from './text-reporter.ts';
 
@@ -22,7 +23,7 @@ export function withRunLog(shown: Reporter): Reporter {
     }
   };
   const stream = { write: (text: string) => append(text.replaceAll(/^(?=.)/gm, `${new Date().toISOString()} `)) };
-  const logged = textReporter({ stream, style: styleFor({ isTTY: false }, {}), quiet: false, nowMs: Date.now });
+  const logged = textReporter({ stream, style: styleFor({ isTTY: false }, {}), quiet: false, nowMs: monotonicMs });
   const both = [shown, logged];
   return {
     event: (...args) => both.forEach((reporter) => reporter.event(...args)),

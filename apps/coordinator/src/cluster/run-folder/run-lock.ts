@@ -20,6 +20,7 @@ import { messageOf, UsageError } from '@circlet/common';
 import {
   holderOf,
   isPassingFault,
+  leaseClockMs,
   type LockRecord,
   type LockStore,
   takeLock,
@@ -178,7 +179,7 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
       throw tenure.lose(new SupersededError(holderOf(found)));
     // This gives a blank lock its text once there is room. Until then it renews the lock, even during a blocking wait.
     if (found !== null && found !== text) writeLock(file, text);
-    if (found === text && Date.now() - tenure.renewedAtMs > 2 * beatMs) renewLate();
+    if (found === text && leaseClockMs() - tenure.renewedAtMs > 2 * beatMs) renewLate();
   };
   const lostError = (): SupersededError | null => {
     try {
@@ -193,7 +194,7 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
     try {
       assertMayWrite();
     } finally {
-      tenure.renewedAtMs = Date.now();
+      tenure.renewedAtMs = leaseClockMs();
     }
     await utimes(file, new Date(), new Date());
   };

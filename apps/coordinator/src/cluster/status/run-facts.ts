@@ -2,6 +2,7 @@ import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isRecord, messageOf, replaceFileSync, UsageError } from '@circlet/common';
+import { ageOfMs } from '@circlet/common/internal';
 import { processInfo } from '@circlet/common/system';
 import { LOCK_FILE, RENDEZVOUS_FILE, STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
 import { tryParseJson } from '../run-folder/json-file.ts';
@@ -146,7 +147,7 @@ export function processName(named: HostProcess | undefined): string {
 }
 
 export function ageOfStatusMs(status: JobStatus | null): number {
-  return status === null ? 0 : Date.now() - Date.parse(status.updatedAt);
+  return status === null ? 0 : ageOfMs(Date.parse(status.updatedAt));
 }
 
 /** A job that is killed while it writes its report has finished the run, although its status does not say so. */

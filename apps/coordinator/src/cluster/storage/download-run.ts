@@ -7,6 +7,7 @@ import { UsageError, writeWhole } from '@circlet/common';
 import { abandonedDrafts, keepAlive, ownerTag } from '@circlet/common/shared-cache';
 import { followLatest, rename } from '@circlet/common/system';
 import { inWritableCache } from '@circlet/common/internal/folders';
+import { timestampMs } from '@circlet/common/internal/clocks';
 import { LEDGER_FILE } from '@circlet/ledger';
 import { isS3Url, parseS3Url, PREFIX_LOCK, s3CacheFolder, s3Folder, type S3Folder } from '@circlet/storage';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
@@ -190,7 +191,7 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
     // The local folder is behind or has diverged, so it is replaced. Steps that only it has are moved aside first.
     const hasLocalOnlySteps = local.ledger.length > 0 && !beginsWith(remote.ledger, local.ledger);
     if (hasLocalOnlySteps) {
-      const aside = `${folder}.superseded-${Date.now()}`;
+      const aside = `${folder}.superseded-${timestampMs()}`;
       await rename(folder, aside);
       warn(
         `${folder} has steps that are not in ${bucket.url}, so it was moved to ${aside}; delete it if you do not need them`,

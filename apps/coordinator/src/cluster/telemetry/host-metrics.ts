@@ -1,3 +1,4 @@
+import { timestampMs } from '@circlet/common/internal/clocks';
 import { Gauge, type Registry } from 'prom-client';
 import { removedMembers } from '../membership/members.ts';
 import type { MembershipState, MemberState } from '../membership/state.ts';
@@ -43,7 +44,7 @@ export function hostMetrics(registry: Registry): (before: MembershipState, after
     for (const { join, isLeaving, hasTrained } of removedMembers(before, after)) {
       const count = numWanted.get(join.host);
       if (hasTrained && !isLeaving) {
-        lostAt.set({ host: join.host }, Date.now() / 1000);
+        lostAt.set({ host: join.host }, timestampMs() / 1000);
         numWanted.set(
           join.host,
           Math.max(count ?? 0, countByHost(before, (member) => member.hasTrained).get(join.host) ?? 0),

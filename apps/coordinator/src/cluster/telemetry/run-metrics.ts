@@ -1,5 +1,6 @@
 import type { Recipe } from '@circlet/recipe';
 import { hostname } from 'node:os';
+import { timestampMs } from '@circlet/common/internal/clocks';
 import { Gauge, type Registry } from 'prom-client';
 import { fullSize } from '../membership/settings.ts';
 import { removedMembers } from '../membership/members.ts';
@@ -53,7 +54,7 @@ export function runMetrics(registry: Registry, isHung: () => boolean): RunMetric
       const state = currentState();
       if (state === null) return;
       this.reset();
-      this.set({ state, host: hostname() }, Date.now() / 1000);
+      this.set({ state, host: hostname() }, timestampMs() / 1000);
     },
   });
   new Gauge({

@@ -3,7 +3,7 @@ import { rm, stat } from 'node:fs/promises';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CIRCLET_VERSION } from '@circlet/common';
-import { proxySettingsFor } from '@circlet/common/internal';
+import { ageOfMs, proxySettingsFor } from '@circlet/common/internal';
 import type { Dispatcher } from 'undici';
 import { RequestFailure } from './errors.ts';
 import { isCommitHash } from './name.ts';
@@ -208,7 +208,7 @@ function retryAfterOf(response: Response): number | null {
   const resets = Array.from(quotas.matchAll(/;\s*r\s*=\s*0\s*;\s*t\s*=\s*(\d+)/g), ([, seconds]) => Number(seconds));
   if (response.statusCode === 429 && resets.length > 0) return Math.max(...resets);
   const text = header(response, 'retry-after')?.trim() ?? '';
-  const seconds = /^[\d.]+$/.test(text) ? Number(text) : (Date.parse(text) - Date.now()) / 1000;
+  const seconds = /^[\d.]+$/.test(text) ? Number(text) : -ageOfMs(Date.parse(text)) / 1000;
   return Number.isNaN(seconds) ? null : Math.max(0, Math.ceil(seconds));
 }
 

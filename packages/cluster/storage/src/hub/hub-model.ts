@@ -4,6 +4,7 @@ import { formatBytes } from '@circlet/common';
 import { isInstance } from '@circlet/common/internal/realms';
 import { isShardIndex, readShardIndex } from '@circlet/common/shard-index';
 import { inWritableCache } from '@circlet/common/internal/folders';
+import { monotonicMs } from '@circlet/common/internal/clocks';
 import { checksumOf, ModelCache } from './cache.ts';
 import {
   HubCacheError,
@@ -181,11 +182,11 @@ export class HubModel {
     const isAnnounced = this.#settings.showsProgress && size !== null && size >= MIN_ANNOUNCED_BYTES;
     const announce = (text: string): void => (isAnnounced ? this.#log('note', text) : undefined);
     const total = formatBytes(size ?? 0);
-    let [received, announcedAt] = [0, Date.now()];
+    let [received, announcedAt] = [0, monotonicMs()];
     const onProgress = (numBytes: number): void => {
       received = numBytes;
-      if (Date.now() - announcedAt < PROGRESS_INTERVAL_MS) return;
-      announcedAt = Date.now();
+      if (monotonicMs() - announcedAt < PROGRESS_INTERVAL_MS) return;
+      announcedAt = monotonicMs();
       announce(`Downloaded ${formatBytes(received)} of ${total} (${Math.floor((100 * received) / (size ?? 1))}%).`);
     };
     announce(`Downloading ${file} of ${this.#name.repo} (${total}) to ${cache}.`);

@@ -5,6 +5,7 @@
 // of five is new, the computed block {items: [2], next: 3} is filled up to [0, 1, 2], and a last block holds [3, 4].
 import { statSync } from 'node:fs';
 import { formatCount, progressDisplay, type ProgressStream } from '@circlet/common';
+import { timestampMs } from '@circlet/common/internal/clocks';
 import { contentDigest, type ImageDataset, imageDigests } from '@circlet/data';
 import type { DigestedImages, EarlierRows } from './earlier-rows.ts';
 import { type EmbeddedBlock, embeddedItem } from './embed-images.ts';
@@ -100,7 +101,7 @@ function changedMsOf(path: string): number {
 export async function readDigests(dataset: ImageDataset, stream: ProgressStream): Promise<ReadImages> {
   const numImages = dataset.items.length;
   const [digests, isReadable] = [Buffer.alloc(DIGEST_BYTES * numImages), new Uint8Array(numImages)];
-  const readMs = Date.now();
+  const readMs = timestampMs();
   using display = progressDisplay(stream);
   display.isDue(0); // This starts the throttle's interval, so that a short read shows no progress.
   const onProgress = (numDone: number): void => {

@@ -3,6 +3,7 @@
 import { basename, dirname, join } from 'node:path';
 import { messageOf } from '@circlet/common';
 import { rename } from '@circlet/common/system';
+import { timestampMs } from '@circlet/common/internal/clocks';
 import { becomeWriter, checkpointName, listCheckpoints, pointLatestAt } from '../checkpoint-folder.ts';
 import { CheckpointMissingError, CheckpointUnreadableError } from '../errors.ts';
 import { findLastGood } from '../last-good.ts';
@@ -64,7 +65,7 @@ async function fallBackTo(intact: string, problems: readonly Error[]): Promise<N
     (error: unknown) => [{ level: 'warn', text: `${intact} could not be marked as the latest: ${messageOf(error)}` }],
   );
   for (const { path } of problems.filter((problem) => problem instanceof CheckpointUnreadableError)) {
-    const aside = `${path}.unreadable-${Date.now()}`;
+    const aside = `${path}.unreadable-${timestampMs()}`;
     const text = await rename(path, aside).then(
       () => `${path} was moved to ${aside}; delete it if you do not need it`,
       (error: unknown) => `${path} may be replaced, because it could not be moved aside: ${messageOf(error)}`,

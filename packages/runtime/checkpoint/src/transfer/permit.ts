@@ -5,6 +5,7 @@ import { readdirSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { rmSync } from '@circlet/common/internal/files';
+import { leaseClockMs } from '@circlet/common/internal/clocks';
 
 export const PERMIT_NAME: RegExp = /^\.writer-\d+$/;
 
@@ -18,10 +19,10 @@ export function permitPath(runDirectory: string, id: number): string {
 /** Opens the permit, because NFS may answer a plain `stat` from its cache. @throws if it is gone or cannot be read */
 export async function confirmPermit(path: string): Promise<void> {
   try {
-    const beginMs = Date.now();
+    const beginMs = leaseClockMs();
     await readFile(path);
     // A read takes several turns of the event loop, between which the process may have been suspended and replaced.
-    if (Date.now() - beginMs > FRESH_MS) await readFile(path);
+    if (leaseClockMs() - beginMs > FRESH_MS) await readFile(path);
   } catch (cause) {
     const isRevoked = (cause as NodeJS.ErrnoException).code === 'ENOENT';
     throw isRevoked

@@ -2,6 +2,7 @@ import { appendFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { EXIT } from '@circlet/common';
+import { timestampMs } from '@circlet/common/internal/clocks';
 import { exitCodeOf } from '../../../errors.ts';
 import { membershipClock } from '../../job/job.ts';
 import type { Reporter } from '../../output/reporter.ts';
@@ -167,7 +168,7 @@ export async function driveLauncher(plan: LaunchPlan, reporter: Reporter): Promi
           settle.reject(error);
         },
         facts(facts) {
-          if (rank === state.run?.rank) update({ heard: { facts, atMs: Date.now() } });
+          if (rank === state.run?.rank) update({ heard: { facts, atMs: timestampMs() } });
           if (isInBucket || !isRunHostAway()) return;
           const seesIdleRun = isIdleRunOf(record.job, facts, record.heard?.facts?.checkpoint?.step);
           dispatch({ kind: 'looked', rank, seesIdleRun });

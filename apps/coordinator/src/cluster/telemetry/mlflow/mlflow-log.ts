@@ -1,4 +1,5 @@
 import { counted, messageOf } from '@circlet/common';
+import { timestampMs } from '@circlet/common/internal/clocks';
 import type { ControlMessage } from '@circlet/protocol';
 import { type FinalReport, finalScalars, scalarsOf, type StepScalars } from '../scalars.ts';
 import { mlflowClient, MlflowError, type MlflowTarget } from './client.ts';
@@ -51,7 +52,7 @@ export function mlflowLog({ target, describe, note, warn }: MlflowOptions): Mlfl
 
   function add(scalars: StepScalars | null): void {
     if (scalars === null) return;
-    if (waiting.push({ ...scalars, timestamp: Date.now() }) <= MAX_POINTS) return;
+    if (waiting.push({ ...scalars, timestamp: timestampMs() }) <= MAX_POINTS) return;
     waiting = waiting.filter(({ group }, index) => group !== 'train' || index % 2 === 0);
     warnOnce(`MLflow at ${target.url} is far behind, so its training curves will lack some steps.`);
   }
@@ -110,7 +111,7 @@ export function mlflowLog({ target, describe, note, warn }: MlflowOptions): Mlfl
         // The scores matter most, so they go first.
         waiting.sort((a, b) => Number(a.group === 'train') - Number(b.group === 'train'));
         while (waiting.length > 0) await sendWaiting();
-        if (status !== null) await call('runs/update', { run_id: runId, status, end_time: Date.now() });
+        if (status !== null) await call('runs/update', { run_id: runId, status, end_time: timestampMs() });
       } catch (error) {
         const reason = giveUp.signal.aborted ? 'it does not answer in time' : reasonOf(error);
         const numSteps = new Set(waiting.map(({ step }) => step)).size;

@@ -2,6 +2,7 @@ import { createHash, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { CIRCLET_VERSION, messageOf } from '@circlet/common';
+import { timestampMs } from '@circlet/common/internal/clocks';
 import * as z from 'zod';
 import type { Reporter } from '../../output/reporter.ts';
 import { MLFLOW_FILE } from '../../run-folder/file-names.ts';
@@ -75,7 +76,7 @@ export function trackRun(options: TrackingOptions): MlflowLog | null {
     );
     return null;
   }
-  const startedAtMs = Date.now();
+  const startedAtMs = timestampMs();
   const fork = (): RunDescription => {
     reporter.note('A job in another folder has continued this run in MLflow, so this job gets a run of its own.');
     tracking = save(begin(tracking));

@@ -1,3 +1,4 @@
+import { timestampMs } from '@circlet/common/internal/clocks';
 import { maskedCrc32c } from '@circlet/data/crc32c';
 import protobuf from 'protobufjs/minimal.js';
 import type { Hyperparameters } from '../scalars.ts';
@@ -54,7 +55,7 @@ export function hyperparametersRecord(hyperparameters: Hyperparameters): Buffer 
 function newEvent(step: number): protobuf.Writer {
   return protobuf.Writer.create()
     .uint32(EVENT.wallTime)
-    .double(Date.now() / 1000)
+    .double(timestampMs() / 1000)
     .uint32(EVENT.step)
     .uint32(step);
 }

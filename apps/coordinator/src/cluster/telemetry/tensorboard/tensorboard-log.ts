@@ -2,6 +2,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFileSync } from '@circlet/common';
 import { appendRecord, mkdirSync, writeFileSync } from '@circlet/common/internal/files';
+import { monotonicMs } from '@circlet/common/internal/clocks';
 import type { ControlMessage } from '@circlet/protocol';
 import { EVENT_FILE_NAME, TENSORBOARD_FOLDER } from '../../run-folder/file-names.ts';
 import { type FinalReport, finalScalars, type Hyperparameters, scalarsOf, type StepScalars } from '../scalars.ts';
@@ -65,7 +66,7 @@ export function tensorboardLog({ folder: run, resumedRun, hyperparameters, warn 
   function write(values: StepScalars | null): void {
     if (values === null) return;
     const { group, step, scalars } = values;
-    if (failedAtMs !== null && Date.now() - failedAtMs < RETRY_MS) return;
+    if (failedAtMs !== null && monotonicMs() - failedAtMs < RETRY_MS) return;
     try {
       // After a return to the checkpoint of step 100, step 101 comes again, and the stored steps from 101 on must go.
       const mayRepeatSteps = group === 'train' && (file === null || step <= (lastSteps.get(group) ?? 0));
@@ -86,7 +87,7 @@ export function tensorboardLog({ folder: run, resumedRun, hyperparameters, warn 
     } catch (error) {
       if (failedAtMs === null)
         warn(`Cannot write to ${folder}: ${(error as Error).message}. TensorBoard will lack some steps.`);
-      failedAtMs = Date.now();
+      failedAtMs = monotonicMs();
       // The file may end in half a record, so nothing more can be appended to it.
       file = null;
     }

@@ -1,4 +1,5 @@
 import { cacheFolder, CIRCLET_VERSION } from '@circlet/common';
+import { timestampMs } from '@circlet/common/internal/clocks';
 import { tcpAddress } from '@circlet/protocol';
 import { type DeviceError, listGpus } from '@circlet/tensorflow/hardware';
 import { replacedLibrariesNote } from '@circlet/tensorflow/internal';
@@ -67,7 +68,7 @@ export async function loopbackFinding(host = '127.0.0.1'): Promise<Finding> {
   const loopback = check('loopback');
   let attempt: Attempt;
   try {
-    using echo = await startEcho(host, () => Date.now());
+    using echo = await startEcho(host, timestampMs);
     attempt = await tryEdge(tcpAddress(host, echo.port));
   } catch (error) {
     // The process may be out of file descriptors, or the interface may lack this address.

@@ -1,5 +1,6 @@
 import { connect } from 'node:net';
 import { within } from '@circlet/common/internal/waiting';
+import { timestampMs } from '@circlet/common/internal/clocks';
 import { clockReading, hostAndPort, isIPv6Address, tcpAddress } from '@circlet/protocol';
 import { Dealer } from 'zeromq';
 import { MAX_ECHO_BYTES, MAX_GUEST_BYTES } from '../limits.ts';
@@ -85,7 +86,7 @@ async function measure(socket: Dealer): Promise<Attempt> {
   let best = { uncertaintyMs: Infinity, workerMs: 0, coordinatorMs: 0 };
   const queriesBeginMs = performance.now();
   for (let query = 0; query < NUM_CLOCK_QUERIES && performance.now() - queriesBeginMs < CLOCK_QUERIES_MS; query++) {
-    const [askedMs, begin] = [Date.now(), performance.now()];
+    const [askedMs, begin] = [timestampMs(), performance.now()];
     const remoteMs = await ask(ASK, new Uint8Array(0));
     if (remoteMs === null) return { outcome: 'lost', what: 'small frames' };
     const reading = clockReading(askedMs, remoteMs, askedMs + performance.now() - begin);
