@@ -26,6 +26,10 @@ const GROUPS = {
     tests: ['test/cluster/firewall.*'],
     code: ['apps/coordinator/src/cluster/launchers', 'apps/worker/src/control', 'packages/collective/src/zeromq'],
   },
+  networks: {
+    tests: ['test/cluster/changing-network.*'],
+    code: ['apps/coordinator/src/cluster/launchers', 'apps/worker/src/control', 'packages/cluster/protocol/src'],
+  },
   machines: {
     tests: ['test/e2e/large-machines.*', 'test/e2e/shares.long.*'],
     code: ['packages/collective/src', 'packages/runtime/tensorflow/src/compile', 'apps/worker/src/elastic'],

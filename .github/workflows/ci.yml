@@ -27,6 +27,7 @@ jobs:
           - schedulers
           - kubernetes
           - firewall
+          - networks
           - machines
           - night
           - absences

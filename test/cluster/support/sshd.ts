@@ -20,8 +20,12 @@ export interface SshServers {
   allowLogins(isAllowed: boolean): void;
 }
 
-/** Starts sshd in both nodes, and puts an `ssh` on their PATH that logs in with this test's key. `first` is an alias of node a. */
-export async function startSshd(place: Place, { a, b }: Nodes): Promise<SshServers> {
+/**
+ * Starts sshd in both nodes, and puts an `ssh` on their PATH that logs in with this test's key. `first` is an alias of node a.
+ *
+ * @param variables - Each login gets these, written as `NAME=VALUE`.
+ */
+export async function startSshd(place: Place, { a, b }: Nodes, variables: string = ''): Promise<SshServers> {
   const file = (name: string): string => join(place.path, name);
   for (const key of ['host-key', 'user-key'])
     execFileSync('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file(key)]);
@@ -35,7 +39,9 @@ export async function startSshd(place: Place, { a, b }: Nodes): Promise<SshServe
   const cache = process.env['XDG_CACHE_HOME'] ?? join(process.env['HOME'] ?? '', '.cache');
   writeFileSync(
     file('sshd_config'),
-    [...server, 'PasswordAuthentication no', `SetEnv XDG_CACHE_HOME=${cache} ${LOGIN_MARK}`, ''].join('\n'),
+    [...server, 'PasswordAuthentication no', `SetEnv XDG_CACHE_HOME=${cache} ${LOGIN_MARK} ${variables}`, ''].join(
+      '\n',
+    ),
   );
   const client = [
     `IdentityFile ${file('user-key')}`,
