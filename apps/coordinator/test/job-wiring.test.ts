@@ -1,8 +1,11 @@
 // Follows the flags of `launch` and `train` into a real job, in this process. Only the workers' processes are replaced.
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import dns from 'node:dns/promises';
+import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { writeCheckpoint } from '@circlet/checkpoint';
 import { CIRCLET_VERSION } from '@circlet/common';
+import { machineId } from '@circlet/common/internal';
 import { formatRecipe, parseRecipe } from '@circlet/recipe';
 import { locateRuntime } from '@circlet/tensorflow';
 import { fakeNvidiaSmi, listing } from '@circlet/testing/fake-nvidia-smi';
@@ -10,7 +13,7 @@ import { temporaryFolder } from '@circlet/testing/folders';
 import { freePort } from '@circlet/testing/free-port';
 import { naming, usageError } from '@circlet/testing/matchers';
 import { readPolicyOf } from '@circlet/testing/read-policy';
-import { beforeEach, expect, it, vi } from 'vitest';
+import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
 import { loadCommand } from '../src/cli/commands.ts';
 import { prepare } from '../src/cli/commands/prepare.ts';
@@ -159,6 +162,19 @@ it('refuses micro-batches of one image before it starts a worker', async () => {
   await expect(job.until(() => started.length > 0)).rejects.toThrow(usageError('single image'));
 });
 
+it('warns of a --bind whose name means the loopback, and gives its workers time to reconnect', async () => {
+  const lookup = vi.spyOn(dns, 'lookup').mockResolvedValue([{ address: '127.0.0.1', family: 4 }] as never);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    lookup.mockRestore();
+    syncBuiltinESMExports();
+  });
+  await using job = start({ recipe: at('tiny.yaml'), bind: 'tcp://own-name.test:*' });
+  await job.until(() => started.length > 0);
+  expect.soft(job.said).toContainEqual(naming('own-name.test', 'loopback', '127.0.0.1'));
+  expect.soft(readState(at('run'), CIRCLET_VERSION).state.membership.settings.reconnectMs).toBeGreaterThan(1_000);
+});
+
 /** Starts a job of two tasks. The driver of the second is dead. */
 async function withDeadDriver(flags: Partial<LaunchFlags>, visible?: string) {
   const job = { recipe: at('tiny.yaml'), nodes: 2, rendezvous: `127.0.0.1:${await freePort()}`, ...flags };
@@ -189,7 +205,9 @@ it('counts a task with a dead driver as missing, and gives its GPUs workers once
   expect.soft(settings).toMatchObject({ numWorkers: 2, absentWorkers: { length: 1 } });
   expect.soft(settings.maxWorkers).toBeGreaterThanOrEqual(5);
   // The leader can ask its own driver again too.
-  expect.soft(await taskGroup.mock.calls[0]![1].offerAgain?.()).toMatchObject({ rank: 0, gpus: { length: 3 } });
+  expect
+    .soft(await taskGroup.mock.calls[0]![1].offerAgain?.())
+    .toMatchObject({ rank: 0, gpus: { length: 3 }, machine: machineId() });
 });
 
 it("plans with the GPUs that a dead driver's task was given by name", async () => {

@@ -40,6 +40,7 @@ const DIFFERENT = [
   // After the loss of a shard, there is nothing to save, and the steps since the checkpoint are no progress.
   ...['back-off', 'too-few-workers', 'waits-for-workers', 'worker-wait-counts-once', 'hang-reports'],
   // The run waits longer before it gives a shard up.
+  'reset-connection',
   ...['broken-link-ends', 'disconnected', 'nothing-to-save'],
   // A leaver's shard must reach another worker, and the loss of all ranks waits for their replacements.
   ...['leaving-with-the-weights', 'while-others-start', 'all-stuck'],

@@ -51,7 +51,7 @@ export class PortInUseError extends CircletError {
     const reason =
       code === 'EADDRINUSE'
         ? 'the port is in use; choose another port or stop the program that uses it'
-        : `${message || code}; choose an address of this host, for example 127.0.0.1`;
+        : `${message || code}; choose an address of this host`;
     const nat = code === 'EADDRNOTAVAIL' ? `. Behind NAT, the outer address is not this host's. ${NAT_ADVICE}` : '';
     super(`${what} cannot listen on ${address}: ${options.reason ?? reason + nat}`, options);
     this.address = address;

@@ -81,7 +81,7 @@ describe('a job that starts', () => {
 });
 
 describe('the holder', () => {
-  beforeEach(() => void vi.useFakeTimers({ toFake: ['Date'] }));
+  beforeEach(() => void vi.useFakeTimers({ toFake: ['Date', 'performance'] }));
   afterEach(() => void vi.useRealTimers());
 
   it.each([

@@ -27,6 +27,8 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
   join: fc.record({
     circletVersion: text,
     codeHash: text,
+    machine: text,
+    address: text,
     host: text,
     pid: u32,
     slot: fc.integer({ min: -1 }),
