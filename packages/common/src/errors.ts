@@ -37,10 +37,6 @@ export class BackboneOptionsError extends BackboneError {
   }
 }
 
-/** The remedy for a host whose own address is not the one at which other hosts reach it. */
-export const NAT_ADVICE =
-  'Workers must reach each other at their own addresses, so start a container with --network=host, and join separate networks with a VPN';
-
 /** A server cannot listen on the requested address. */
 export class PortInUseError extends CircletError {
   readonly code = 'CIRCLET_COORDINATOR_PORT_IN_USE';
@@ -51,9 +47,8 @@ export class PortInUseError extends CircletError {
     const reason =
       code === 'EADDRINUSE'
         ? 'the port is in use; choose another port or stop the program that uses it'
-        : `${message || code}; choose an address of this host`;
-    const nat = code === 'EADDRNOTAVAIL' ? `. Behind NAT, the outer address is not this host's. ${NAT_ADVICE}` : '';
-    super(`${what} cannot listen on ${address}: ${options.reason ?? reason + nat}`, options);
+        : `${message || code}; choose an address of this host, for example 127.0.0.1`;
+    super(`${what} cannot listen on ${address}: ${options.reason ?? reason}`, options);
     this.address = address;
   }
 }

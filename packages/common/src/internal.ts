@@ -12,11 +12,10 @@ export { childEnvironment, runNode, spawnNode, startThread } from './node-childr
 export { holderOf, type LockRecord, type LockStore, takeLock, Tenure, watchLock, type WatchedLock } from './lease.ts';
 export { hostAndPort, isLocalEndpoint, isLoopback } from './advertised-host.ts';
 export { isPassingFault, pathExists } from './passing-faults.ts';
-export { checkPortRange, FIREWALL_ADVICE, listenOnFreePort, networkTest, portsFor } from './port-range.ts';
+export { checkPortRange, FIREWALL_ADVICE, listenOnFreePort, NAT_ADVICE, networkTest, portsFor } from './port-range.ts';
 export { HAS_TCP_TIMEOUTS } from './system/features.ts';
 export { machineId } from './machine-id.ts';
 export { ageOfMs, leaseClockMs, monotonicMs, timestampMs } from './clocks.ts';
-export { NAT_ADVICE } from './errors.ts';
 export { closeAfterSilence, connectionKey, isBehindNat } from './system/tcp.ts';
 export { withSourceStack } from './source-stack.ts';
 export { freeMemoryBytes } from './system/memory.ts';

@@ -22,6 +22,10 @@ const HOW_MANY = 'Allow 10 ports for each worker of a host, and 10 more';
 export const FIREWALL_ADVICE =
   'If a firewall blocks that port, have a range of TCP ports opened between all hosts, and name it with --port-range=FIRST-LAST';
 
+/** The remedy for a host whose own address is not the one at which other hosts reach it. */
+export const NAT_ADVICE =
+  'Workers must reach each other at their own addresses, so start a container with --network=host, and join separate networks with a VPN';
+
 /** Returns a space and the sentence that says how to test the connections to a server, or nothing for one on the loopback. */
 export function networkTest(address: string, portRange: string | undefined): string {
   const host = hostForOthers(address);

@@ -96,24 +96,22 @@ export async function isOwnAddress(address: string): Promise<boolean> {
  * @param what - Names the server in the error.
  * @throws PortInUseError if this host has no such address
  */
-export async function listeningAddress(
-  what: string,
-  host: string,
-  deadlineMs: number = performance.now() + OUTAGE_MS,
-): Promise<string> {
+export async function listeningAddress(what: string, host: string): Promise<string> {
   if (host === '*') return host;
-  try {
-    const ofInterface = networkInterfaces()[host]?.filter(({ family }) => family === 'IPv4');
-    const addresses = ofInterface?.map(({ address }) => address) ?? (await addressesOf(host));
-    for (const address of addresses.toSorted((a, b) => Number(isLoopback(a)) - Number(isLoopback(b))))
-      if (await isOwnAddress(address)) return address;
-    refreshAddresses(host);
-    throw Object.assign(new Error('this host has no such address'), { code: 'EADDRNOTAVAIL' });
-  } catch (cause) {
-    const isSilent = (cause as NodeJS.ErrnoException).code === 'EAI_AGAIN';
-    if (!isSilent || performance.now() > deadlineMs) throw new PortInUseError(what, host, { cause });
-    return await sleep(WATCH_MS).then(() => listeningAddress(what, host, deadlineMs));
+  const deadlineMs = performance.now() + OUTAGE_MS;
+  const ofInterface = networkInterfaces()[host]?.filter(({ family }) => family === 'IPv4');
+  let addresses = ofInterface?.map(({ address }) => address);
+  while (addresses === undefined) {
+    addresses = await addressesOf(host).catch((cause: NodeJS.ErrnoException) => {
+      if (cause.code === 'EAI_AGAIN' && performance.now() < deadlineMs) return sleep(WATCH_MS, undefined);
+      throw new PortInUseError(what, host, { cause });
+    });
   }
+  for (const address of addresses.toSorted((a, b) => Number(isLoopback(a)) - Number(isLoopback(b))))
+    if (await isOwnAddress(address)) return address;
+  refreshAddresses(host);
+  const reason = `choose an address of this host, such as ${hostForOthers('*')}. The outer address of a host behind NAT is not its own. ${NAT_ADVICE}`;
+  throw new PortInUseError(what, host, { reason, cause: { code: 'EADDRNOTAVAIL' } });
 }
 
 /**
