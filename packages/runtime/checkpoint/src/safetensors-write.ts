@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { numElements } from '@circlet/common';
 import { openToWrite, withRoom } from '@circlet/common/internal/files';
 import { isInstance } from '@circlet/common/internal/realms';
+import { allEnded } from './all-ended.ts';
 import { bytePieces } from './byte-pieces.ts';
 import { CheckpointContentError } from './errors.ts';
 import { encodeHeader, type TensorSource, type TensorSources } from './safetensors-header.ts';
@@ -18,7 +19,7 @@ export interface FileDigest {
 
 /** A chunk of this size is efficient for the disk, and copying or hashing it blocks the event loop for at most 3 ms. */
 const CHUNK_BYTES = 1024 * 1024;
-/** A file is written and flushed in batches of this size, while the next batch is hashed. */
+/** While a batch of this size is flushed, the next one is written, and a third one is hashed. */
 const BATCH_BYTES = 16 * CHUNK_BYTES;
 /** V8 takes the blocks that come back from the hashing thread for new memory, so a long queue would start garbage collections. */
 const MAX_BLOCKS_HASHING = 4;
@@ -71,6 +72,12 @@ export async function writeFlushed(
   return { bytes, sha256: await hash.digest() };
 }
 
+/** Consecutive blocks of a file from the offset `begin` on, each of which arrives once it is hashed. */
+interface Batch {
+  readonly begin: number;
+  readonly blocks: readonly Promise<Block>[];
+}
+
 /** Works like {@link writeFlushed}, and returns the file's size. The checksum is optional. */
 export async function writeChunks(
   path: string,
@@ -81,13 +88,20 @@ export async function writeChunks(
   await using file = await withRoom(path, () => openToWrite(path, 'wx'));
   // The pieces are copied into blocks of CHUNK_BYTES, so their producer may reuse or free them at once.
   const spare: Block[] = [];
-  // NFS reports a full quota late, and has then dropped any block since the last flush. So a retry writes them all again.
-  const persist = async (blocks: readonly Promise<Block>[], begin: number): Promise<void> => {
+  const write = async ({ begin, blocks }: Batch): Promise<void> => {
+    for (const [index, block] of blocks.entries()) await writeFully(file, await block, begin + index * CHUNK_BYTES);
+  };
+  let unflushed: Batch = { begin: 0, blocks: [] };
+  /** Writes a batch while the previous one is flushed. */
+  const persist = async (next: Batch): Promise<void> => {
+    let numAttempts = 0;
     await withRoom(path, async () => {
-      for (const [index, block] of blocks.entries()) await writeFully(file, await block, begin + index * CHUNK_BYTES);
-      await file.sync();
+      // NFS reports a full quota late, and has then dropped any block since the last flush. So a retry writes them all again.
+      if (numAttempts++ > 0) await write(unflushed);
+      await allEnded([write(next), unflushed.blocks.length > 0 && file.sync()]);
     });
-    spare.push(...(await Promise.all(blocks)));
+    spare.push(...(await Promise.all(unflushed.blocks)));
+    unflushed = next;
   };
   let batch: Promise<Block>[] = [];
   const addToBatch = (filled: Block): void => {
@@ -112,7 +126,7 @@ export async function writeChunks(
         await Promise.all([batch.at(-MAX_BLOCKS_HASHING), nextTurn()]);
         if (bytes % BATCH_BYTES > 0) continue;
         await persisting;
-        persisting = persist(batch, bytes - BATCH_BYTES);
+        persisting = persist({ begin: bytes - BATCH_BYTES, blocks: batch });
         // Its failure is thrown before the next batch.
         persisting.catch(() => undefined);
         batch = [];
@@ -122,7 +136,9 @@ export async function writeChunks(
     await persisting;
   }
   addToBatch(block.subarray(0, bytes % CHUNK_BYTES));
-  await persist(batch, bytes - (bytes % BATCH_BYTES));
+  await persist({ begin: bytes - (bytes % BATCH_BYTES), blocks: batch });
+  // This flushes the last batch.
+  await persist({ begin: bytes, blocks: [] });
   return bytes;
 }
 

@@ -1,5 +1,6 @@
 import { stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
+import { allEnded } from './all-ended.ts';
 import type { CheckpointState } from './checkpoint-state.ts';
 import { CheckpointDamagedError } from './errors.ts';
 import { fileDigest } from './file-digest.ts';
@@ -31,8 +32,7 @@ export async function verifyCheckpoint(
     throw new CheckpointDamagedError(manifest, `${basename(path)} should be of step ${step}, it says ${state.step}`);
   }
   const names = ['model.safetensors', 'optimizer.safetensors'] as const;
-  const outcomes = await Promise.allSettled(names.map((name) => verifyFile(join(path, name), files[name], options)));
-  for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+  await allEnded(names.map((name) => verifyFile(join(path, name), files[name], options)));
   return state;
 }
 

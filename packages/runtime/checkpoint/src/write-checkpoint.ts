@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import { mkdir, openToWrite, rm, withRoom } from '@circlet/common/internal/files';
 import { flushPath, rename } from '@circlet/common/system';
+import { allEnded } from './all-ended.ts';
 import {
   checkpointName,
   type CheckpointReference,
@@ -131,24 +132,21 @@ export async function publishDraft(
   await moveIntoPlace(directory, draftPath, checkpointName(step));
 }
 
-/** The two files are written at the same time, so that two threads hash, and one file fills while the other is flushed. */
+/** The two files are written at the same time, so that two threads hash. If one fails, the other gives up. */
 async function writeFiles(draftPath: string, content: CheckpointContent): Promise<void> {
   const metadata = { format: 'circlet', step: String(content.step) };
   const failed = new AbortController();
   const write = async (path: string, tensors: TensorSources): Promise<FileDigest> => {
-    const digest = await writeSafetensors(path, tensors, metadata, failed.signal);
+    const digest = await writeSafetensors(path, tensors, metadata, failed.signal).catch((error: unknown) => {
+      failed.abort(error);
+      throw error;
+    });
     return { ...digest, networkSha256: await networkSha256Of(path) };
   };
-  const writing = [
+  const [model, optimizer] = await allEnded([
     write(join(draftPath, 'model.safetensors'), content.model),
     write(join(draftPath, 'optimizer.safetensors'), content.optimizer),
-  ] as const;
-  // After a failure, the caller frees the tensors and removes the folder, so neither write may still be running.
-  const [model, optimizer] = await Promise.all(writing).catch(async (error: unknown) => {
-    failed.abort(error);
-    await Promise.allSettled(writing);
-    throw error;
-  });
+  ]);
   const files = { 'model.safetensors': model, 'optimizer.safetensors': optimizer };
   await writeFlushed(join(draftPath, 'state.json'), () => [Buffer.from(encodeState(content, files))]);
 }

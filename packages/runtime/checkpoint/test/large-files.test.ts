@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
 import { startThread } from '@circlet/common/internal';
+import { guardFolder } from '@circlet/common/internal/files';
 import { contentOf } from '@circlet/testing/checkpoint-content';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { failure } from '@circlet/testing/matchers';
@@ -22,7 +23,8 @@ afterEach(() => {
   vi.mocked(startThread).mockReset();
 });
 
-/** These 38 MB fill more than one batch of the writer, and end within a block. No two values are equal. */
+const BATCH_BYTES = 2 ** 24;
+/** These 38 MB fill more than two batches of the writer, and end within a block. No two values are equal. */
 const large = new Float32Array(Uint32Array.from({ length: 9 * PIECE_VALUES + 5 }, (_, index) => index).buffer);
 const tensors = new Map([
   ['large', { shape: [large.length], values: large }],
@@ -58,6 +60,22 @@ it('writes, verifies and reads a large file without hashing on the main thread',
   await file.write(Uint8Array.of(0xff), 0, 1, expected.bytes - 1_000);
   const reading = scanSafetensors(path, () => Promise.resolve(), { expected, isWanted: () => false });
   await expect(reading).rejects.toEqual(failure('CIRCLET_CHECKPOINT_DAMAGED', 'SHA-256'));
+});
+
+it.each([1, 2, 3])('writes again all that NFS drops when its flush number %d reports a full quota', async (failing) => {
+  await using folder = await temporaryFolder();
+  using _room = guardFolder(folder.path, { makeRoom: () => true });
+  const path = join(folder.path, 'large.safetensors');
+  await using any = await open(import.meta.filename);
+  let numFlushes = 0;
+  vi.spyOn(Object.getPrototypeOf(any) as FileHandle, 'sync').mockImplementation(async function (this: FileHandle) {
+    if (++numFlushes !== failing) return;
+    // The next batch is being written meanwhile, and may be dropped too.
+    await this.truncate((failing - 1) * BATCH_BYTES);
+    throw Object.assign(new Error('no room'), { code: 'EDQUOT' });
+  });
+  expect((await writeSafetensors(path, tensors)).sha256).toBe(sha256Of(path));
+  expect(numFlushes).toBe(4);
 });
 
 it('starts no thread for a small checkpoint', async () => {
