@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { latestCheckpoint } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { tensorflowEngine } from '@circlet/tensorflow';
+import { firstInTest } from '@circlet/testing/cases';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { batchOf } from '@circlet/testing/images';
 import { failure } from '@circlet/testing/matchers';
@@ -24,7 +25,9 @@ const DIMENSION = 512;
 /** One worker's tensor of these classes exceeds the limit by one row. */
 const NUM_CLASSES = LIMIT_BYTES / (Float32Array.BYTES_PER_ELEMENT * DIMENSION) + 1;
 
-const recipeOf = (sharded: boolean, more = {}) =>
+type Overrides = Parameters<typeof tinyRecipe>[0];
+
+const recipeOf = (sharded: boolean, more: Overrides = {}) =>
   tinyRecipe({ 'model.embeddingDimension': DIMENSION, 'model.width': 0.0625, 'head.sharded': sharded, ...more });
 
 afterEach(() => {
@@ -67,12 +70,19 @@ function onAllRanks<T>({ trainers, groups }: Cluster, work: (trainer: Trainer, g
   return Promise.all(trainers.map((trainer, rank) => work(trainer, groups[rank] as Group)));
 }
 
-it.each(['sharded', 'replicated'])('a %s head above the limit trains, saves, resumes and moves', async (layout) => {
+it.each(
+  firstInTest<[string, Overrides]>(2, [
+    ['sharded', { 'head.sampleRate': 0.01 }],
+    ['replicated', {}],
+    ['replicated', { deterministic: true, threads: 1, 'batch.microBatchSize': 8 }],
+    ['replicated', { 'collective.bf16Buckets': { megabytes: 25 } }],
+  ]),
+)('a %s head above the limit trains, saves, resumes and moves, with %j', async (layout, overrides) => {
   using _limits = await lowerLimits();
   await using folder = await temporaryFolder();
   const isSharded = layout === 'sharded';
   const numClasses = isSharded ? 2 * NUM_CLASSES : NUM_CLASSES;
-  const recipe = recipeOf(isSharded, { 'head.sampleRate': isSharded ? 0.01 : 1 });
+  const recipe = recipeOf(isSharded, overrides);
   const options = { recipe, network: null, numShards: 2, numClasses };
   await using two = cluster({ ...options, numWorkers: 2 });
   expect(await two.step(batchOf({ size: 16, numClasses: 4, pixels: 16 * 16 }))).toMatchObject([
