@@ -77,16 +77,20 @@ export async function scanSafetensors(
   { expected, isWanted = () => true, inspect }: ScanOptions = {},
 ): Promise<Readonly<Record<string, string>>> {
   await using file = await openFile(path, expected);
-  using hash = expected === undefined ? null : await startSha256(expected.bytes);
-  const { entries, metadata, reader } = await readHeader(file, path, hash, expected?.bytes);
+  const header = await readHeader(file, path, expected?.bytes);
+  const { entries, metadata } = header;
   const wanted = new Set(entries.filter(({ name }) => isWanted(name, metadata)));
   inspect?.([...wanted]);
   const needsClassWeights = [...wanted].some(({ name }) => isClassWeights(name));
   const networkSha256 = needsClassWeights ? undefined : expected?.networkSha256;
-  const isHashed = (name: string): boolean => hash !== null && !(networkSha256 !== undefined && isClassWeights(name));
+  const hashed = new Set(
+    expected && entries.filter(({ name }) => networkSha256 === undefined || !isClassWeights(name)),
+  );
+  using hash = expected === undefined ? null : await startSha256(bytesOf([...hashed]));
+  const reader = await tensorReader(file, path, header, hash);
   for (const entry of entries) {
     if (wanted.has(entry)) await onTensor({ ...entry, pieces: readPieces(entry, reader), recycle: reader.recycle });
-    else if (isHashed(entry.name)) await readToHash(entry, reader);
+    else if (hashed.has(entry)) await readToHash(entry, reader);
   }
   const sha256 = await hash?.digest();
   const expectedSha256 = networkSha256 ?? expected?.sha256;
@@ -104,11 +108,17 @@ export async function scanSafetensors(
  */
 export async function networkSha256Of(path: string): Promise<string | undefined> {
   await using file = await openFile(path);
-  using hash = await startSha256((await file.stat()).size);
-  const { entries, reader } = await readHeader(file, path, hash);
-  if (!isMostlyClassWeights(entries)) return undefined;
-  for (const entry of entries) if (!isClassWeights(entry.name)) await readToHash(entry, reader);
+  const header = await readHeader(file, path);
+  if (!isMostlyClassWeights(header.entries)) return undefined;
+  const network = header.entries.filter(({ name }) => !isClassWeights(name));
+  using hash = await startSha256(bytesOf(network));
+  const reader = await tensorReader(file, path, header, hash);
+  for (const entry of network) await readToHash(entry, reader);
   return await hash.digest();
+}
+
+function bytesOf(entries: readonly TensorEntry[]): number {
+  return entries.reduce((sum, { begin, end }) => sum + end - begin, 0);
 }
 
 function openFile(path: string, expected?: FileDigest): Promise<FileHandle> {
@@ -119,19 +129,11 @@ function openFile(path: string, expected?: FileDigest): Promise<FileHandle> {
   });
 }
 
-interface Reader {
-  /** Reads bytes at an offset from the end of the header. They are added to the file's hash in the order of the calls. */
-  readonly read: (offset: number, numBytes: number) => Promise<Block>;
-  readonly recycle: (piece: Float32Array | Block) => void;
-}
+/** `blocks` are the bytes of the file before its first tensor. */
+type Header = SafetensorsHeader & { readonly blocks: readonly Block[] };
 
 /** The file begins with the header's length as a little-endian u64. */
-async function readHeader(
-  file: FileHandle,
-  path: string,
-  hash: Sha256 | null,
-  expectedBytes?: number,
-): Promise<SafetensorsHeader & { readonly reader: Reader }> {
+async function readHeader(file: FileHandle, path: string, expectedBytes?: number): Promise<Header> {
   const stats = await file.stat();
   if (!stats.isFile()) throw new CheckpointDamagedError(path, 'it is not a file');
   const { size } = stats;
@@ -139,24 +141,8 @@ async function readHeader(
     throw new CheckpointDamagedError(path, `it should have ${expectedBytes} bytes, it has ${size}`);
   }
   if (size < 8) throw new CheckpointDamagedError(path, `a safetensors file has at least 8 bytes, it has ${size}`);
-  const spare: ArrayBuffer[] = [];
-  const fill = async (position: number, numBytes: number): Promise<Block> => {
-    // A buffer of its own is aligned for every dtype.
-    const block = new Uint8Array((numBytes === PIECE_BYTES ? spare.pop() : undefined) ?? new ArrayBuffer(numBytes));
-    for (let done = 0; done < numBytes;) {
-      const { bytesRead } = await file.read(block, done, numBytes - done, position + done);
-      if (bytesRead === 0) throw new CheckpointDamagedError(path, 'it became shorter while it was read');
-      done += bytesRead;
-    }
-    return block;
-  };
-  let filling: Promise<unknown> = Promise.resolve();
-  const readAt = (position: number, numBytes: number): Promise<Block> => {
-    const filled = filling.then(() => fill(position, numBytes));
-    filling = filled;
-    return filled.then((block) => hash?.update(block) ?? block);
-  };
-  const length = Number(new DataView((await readAt(0, 8)).buffer).getBigUint64(0, true));
+  const prefix = await fill(new Uint8Array(8), file, path, 0);
+  const length = Number(new DataView(prefix.buffer).getBigUint64(0, true));
   if (length > Math.min(MAX_HEADER_BYTES, size - 8)) {
     const limit = length > MAX_HEADER_BYTES ? `, and a header has at most ${MAX_HEADER_BYTES}` : '';
     throw new CheckpointDamagedError(
@@ -164,11 +150,40 @@ async function readHeader(
       `its header should have ${length} bytes, the whole file has ${size}${limit}`,
     );
   }
-  const reader: Reader = {
-    read: (offset, numBytes) => readAt(8 + length + offset, numBytes),
+  const json = await fill(new Uint8Array(length), file, path, 8);
+  return { ...decodeHeader(path, json, size - 8 - length), blocks: [prefix, json] };
+}
+
+async function fill(block: Block, file: FileHandle, path: string, position: number): Promise<Block> {
+  for (let done = 0; done < block.length;) {
+    const { bytesRead } = await file.read(block, done, block.length - done, position + done);
+    if (bytesRead === 0) throw new CheckpointDamagedError(path, 'it became shorter while it was read');
+    done += bytesRead;
+  }
+  return block;
+}
+
+interface Reader {
+  /** Reads bytes at an offset from the end of the header. They are hashed after it, in the order of the calls. */
+  readonly read: (offset: number, numBytes: number) => Promise<Block>;
+  readonly recycle: (piece: Float32Array | Block) => void;
+}
+
+async function tensorReader(file: FileHandle, path: string, { blocks }: Header, hash: Sha256 | null): Promise<Reader> {
+  const headerBytes = blocks.reduce((sum, { length }) => sum + length, 0);
+  for (const block of blocks) await hash?.update(block);
+  const spare: ArrayBuffer[] = [];
+  let previous: Promise<unknown> = Promise.resolve();
+  return {
+    read(offset, numBytes) {
+      // A buffer of its own is aligned for every dtype.
+      const buffer = (numBytes === PIECE_BYTES ? spare.pop() : undefined) ?? new ArrayBuffer(numBytes);
+      const filled = previous.then(() => fill(new Uint8Array(buffer), file, path, headerBytes + offset));
+      previous = filled;
+      return filled.then((block) => hash?.update(block) ?? block);
+    },
     recycle: ({ buffer }) => void (buffer.byteLength === PIECE_BYTES && spare.push(buffer as ArrayBuffer)),
   };
-  return { ...decodeHeader(path, await readAt(8, length), size - 8 - length), reader };
 }
 
 async function* readPieces(entry: TensorEntry, reader: Reader): AsyncGenerator<Float32Array> {

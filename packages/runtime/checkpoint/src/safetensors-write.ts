@@ -17,12 +17,10 @@ export interface FileDigest {
   readonly networkSha256?: string | undefined;
 }
 
-/** A chunk of this size is efficient for the disk, and copying or hashing it blocks the event loop for at most 3 ms. */
-const CHUNK_BYTES = 1024 * 1024;
+/** A chunk of this size is worth a message to another thread, and copying it blocks the event loop for a millisecond. */
+const CHUNK_BYTES = 4 * 2 ** 20;
 /** While a batch of this size is flushed, the next one is written, and a third one is hashed. */
-const BATCH_BYTES = 16 * CHUNK_BYTES;
-/** V8 takes the blocks that come back from the hashing thread for new memory, so a long queue would start garbage collections. */
-const MAX_BLOCKS_HASHING = 4;
+const BATCH_BYTES = 4 * CHUNK_BYTES;
 
 /**
  * Writes tensors to a new safetensors file with little memory, and flushes it to disk.
@@ -123,7 +121,7 @@ export async function writeChunks(
         if (bytes % CHUNK_BYTES > 0) continue;
         addToBatch(block);
         block = spare.pop() ?? new Uint8Array(CHUNK_BYTES);
-        await Promise.all([batch.at(-MAX_BLOCKS_HASHING), nextTurn()]);
+        await nextTurn();
         if (bytes % BATCH_BYTES > 0) continue;
         await persisting;
         persisting = persist({ begin: bytes - BATCH_BYTES, blocks: batch });
