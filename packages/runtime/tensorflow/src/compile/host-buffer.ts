@@ -1,5 +1,5 @@
 import type { CApi, Pointer } from '../c-api/declarations.ts';
-import { copyMemory, discardMemory } from '../c-api/foreign-memory.ts';
+import { copyMemory, discardMemory, populateMemory } from '../c-api/foreign-memory.ts';
 import { DT, numElements, toDims } from '../dtypes.ts';
 import type { HostBuffer, TensorSpec } from '../engine.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
@@ -29,7 +29,9 @@ export class NativeBuffer implements HostBuffer {
   }
 
   write(begin: number, values: Float32Array): void {
-    copyMemory(this.#addressOf(begin, values.length), values, values.byteLength);
+    const address = this.#addressOf(begin, values.length);
+    populateMemory(address, values.byteLength);
+    copyMemory(address, values, values.byteLength);
   }
 
   /** Returns a new handle of the same memory, which the caller owns. */
