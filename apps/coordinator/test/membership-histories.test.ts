@@ -63,6 +63,9 @@ const SECOND_GROWTH =
   'workers 1 sharded dwell=0; started a; join b; available b; available a at=5; ready a at=5; ready b data=other; ' +
   'available a at=5 {"shard":{"rank":0,"size":1}}; ready a at=5; join c; available c; wait 70000 a c; tick';
 
+const FORMER_WRITER =
+  'workers 2; started a b; leaving a SIGTERM; available a at=5 {"writingStep":4}; available b at=5; saved a 4; tick';
+
 /** Returns what a healthy worker says next. */
 function nextWords({ phase, step: at, prepared }: MembershipState, member: MemberState): string {
   const { id, rank, ready, waitingReport, isDisconnected, hasTrained, finished } = member;
@@ -87,9 +90,9 @@ it('keeps its invariants under every kind of event and message, and never waits 
       seen.add(effect.kind === 'send' ? `sends ${effect.message}` : `effect ${effect.kind}`);
     return decision;
   };
-  // Few histories reach a second attempt to grow a sharded head.
+  // Few histories reach a second attempt to grow a sharded head, or a leaver that finishes a checkpoint.
   const twice = new ScenarioRun(checkedStep);
-  for (const command of SECOND_GROWTH.split('; ')) twice.play(command);
+  for (const command of `${SECOND_GROWTH}; ${FORMER_WRITER}`.split('; ')) twice.play(command);
   const moves = fc.array(fc.noBias(fc.nat(1_000_000)), { maxLength: 80, size: 'max' });
   fc.assert(
     fc.property(fc.constantFrom(...STARTS), moves, fc.context(), (start, numbers, scenario) => {

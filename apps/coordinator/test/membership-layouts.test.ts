@@ -1,8 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { isHandOver } from '../src/cluster/membership/sharded-head.ts';
-import { isInGeneration } from '../src/cluster/membership/state.ts';
+import { isInGeneration, isPreparing } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
 import { checkInvariants } from './support/membership-invariants.ts';
 import { ScenarioRun } from './support/scenario.ts';
@@ -20,7 +19,7 @@ function whoTrains(file: string, hasShardedHead: boolean): string[] {
   const commands = blocks.flatMap((block) => block.split('\n----')[0]?.match(/^[^#].*/gm) ?? []);
   return commands.map((command) => {
     run.play(command);
-    if (isHandOver(run.state)) {
+    if (isPreparing(run.state, 'handOver')) {
       const ranks = run.state.members.filter(isInGeneration).map(({ id }) => id);
       for (const id of ranks) run.play(`available ${id} at=${run.state.prepared?.step}`);
     }
@@ -43,7 +42,7 @@ const DIFFERENT = [
   'reset-connection',
   ...['broken-link-ends', 'disconnected', 'nothing-to-save'],
   // A leaver's shard must reach another worker, and the loss of all ranks waits for their replacements.
-  ...['leaving-with-the-weights', 'while-others-start', 'all-stuck'],
+  ...['leaving-with-the-weights', 'while-others-start', 'all-stuck', 'precedence', 'former-writer'],
 ];
 
 it.each(readdirSync(folder))('%s follows the same rules in both layouts of the head', (file) => {

@@ -37,7 +37,7 @@ import { openTrainingData, type TrainingData } from '@circlet/training/loader';
 import { detectorFileOf, type FaceDataset, withFaces } from '@circlet/data/faces';
 import type { ControlLink } from './control/control-link.ts';
 import { fileRequests } from './control/file-requests.ts';
-import { CpuMemory } from './cpu-memory.ts';
+import { CpuMemory, roomInHost } from './cpu-memory.ts';
 import { ShareTooLarge, ShareUnsupported } from './errors.ts';
 import { assertPlanFits, assertShareFits, availableGpuBytes, avoidableGrowth } from './fit-memory.ts';
 import { prepareRecord } from './run-record.ts';
@@ -93,6 +93,10 @@ export interface BuiltWorker extends AsyncDisposable {
   setShares(shares: BatchDivision['shares']): void;
   /** Checks that a regrouped trainer can compute a share other than the planned one. @throws ShareTooLarge, ShareUnsupported */
   checkShare(trainer: Trainer, generation: Pick<ControlBodies['prepare'], 'rank' | 'members'>): void;
+  /** Returns the fewest workers among which a sharded head could be divided, if this one is to take its new rows. */
+  fewestShards(): number;
+  /** Tells whether the system may kill this worker for lack of memory in a step. A GPU reports that as an error instead. */
+  mayLackMemory(): boolean;
   /** Makes the trainer and the data follow the run's clock, which comes with its checkpoint or from a peer. */
   setClock(clock: StepClock | undefined): void;
   /**
@@ -255,6 +259,17 @@ export async function buildWorker(
         throw error instanceof ShareTooLarge ? error : new ShareUnsupported(error);
       }
     },
+    fewestShards() {
+      if (trainer?.head === undefined) return 1;
+      const wholeBytes = headBytes(trainer.head);
+      // The memory that is reserved for a checkpoint's copy is freed first.
+      const hostBytes = roomInHost() + (isGpu ? 0 : wholeBytes / trainer.head.place.size);
+      return Math.min(
+        trainerOptions.numClasses,
+        Math.ceil(wholeBytes / Math.min(hostBytes, availableBytes ?? Infinity)),
+      );
+    },
+    mayLackMemory: () => cpuMemory?.fits(trainer?.estimateBytes?.() ?? 0) === false,
     // Embedding uses neither classes nor micro-batches, so both counts are placeholders.
     createEmbedder: (other) =>
       createTrainer({ ...trainerOptions, recipe: other, numClasses: 1, group: null, numShards: 1 }),
@@ -284,6 +299,11 @@ export async function buildWorker(
       await metricsServer[Symbol.asyncDispose]();
     },
   };
+}
+
+/** Returns the size of all tensors of a sharded head, over all ranks. */
+function headBytes({ names, numClasses, rowsPerClass, dimension }: NonNullable<Trainer['head']>): number {
+  return Float32Array.BYTES_PER_ELEMENT * names.length * numClasses * rowsPerClass * dimension;
 }
 
 async function serveMetrics(

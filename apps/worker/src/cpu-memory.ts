@@ -27,6 +27,11 @@ export function readHostMemory(root = '/'): HostMemory {
   };
 }
 
+/** Returns the most that this process could still allocate, if no other program did. */
+export function roomInHost({ usableBytes, freeBytes, ownBytes }: HostMemory = readHostMemory()): number {
+  return Math.max(0, Math.min(freeBytes, usableBytes - ownBytes));
+}
+
 interface Generation {
   readonly rank: number;
   readonly members: readonly { readonly host: string }[];
@@ -55,14 +60,23 @@ export class CpuMemory {
     this.#numPlanned = Math.max(numTraining, this.#numWhenFull ?? inProportion);
   }
 
+  fits(tensorBytes: number): boolean {
+    return this.#shortage(tensorBytes) === null;
+  }
+
   /** @throws ShareTooLarge */
   assertFits(tensorBytes: number): void {
+    const shortage = this.#shortage(tensorBytes);
+    if (shortage !== null) throw new ShareTooLarge(shortage);
+  }
+
+  #shortage(tensorBytes: number): string | null {
     const { usableBytes, freeBytes, ownBytes } = this.#read();
     const neededBytes = this.#baseBytes + OVERHEAD * tensorBytes;
     // Other programs may hold a part of the host's or the container's memory.
     const budgetBytes = Math.min(usableBytes / this.#numPlanned, ownBytes + freeBytes / this.#numPlanned);
-    if (neededBytes <= budgetBytes) return;
+    if (neededBytes <= budgetBytes) return null;
     const [needed, budget] = [neededBytes, budgetBytes].map((bytes) => (bytes / 2 ** 30).toFixed(1));
-    throw new ShareTooLarge(`would need about ${needed} GiB of memory, and its part of the host has ${budget} GiB`);
+    return `would need about ${needed} GiB of memory, and its part of the host has ${budget} GiB`;
   }
 }

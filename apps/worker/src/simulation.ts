@@ -1,20 +1,7 @@
-// The cluster simulation in tools/campaign runs this worker logic without sockets or TensorFlow.
+// The cluster simulation in tools/campaign bundles this worker logic, and runs it without sockets, files or TensorFlow.
+export { shardedHead } from '@circlet/training/internal';
+export type { BuiltWorker } from './build-worker.ts';
 export { controlInbox, type WritableInbox } from './control/control-inbox.ts';
+export type { ControlLink } from './control/control-link.ts';
+export { participate } from './elastic/participate.ts';
 export { LeftBehindError } from './errors.ts';
-export { broadcastScalar } from './loop/broadcast-scalar.ts';
-export { runMembership, type GenerationWork } from './elastic/run-membership.ts';
-export { encodeProgress, type Progress } from './loop/progress.ts';
-export {
-  dropShard,
-  initialRankState,
-  recordSkippedBatch,
-  type RankState,
-  syncRankState,
-  trainingPosition,
-} from './elastic/rank-state.ts';
-export { risksUnsavedSteps, watchFirstStep } from './loop/first-step.ts';
-export { train } from './loop/train.ts';
-export type { TrainingLoop } from './loop/training-loop.ts';
-export { unlessAborted } from '@circlet/common/internal/waiting';
-export { untilRecorded } from './control/until-recorded.ts';
-export { timedRequests } from './checkpoint/timed-requests.ts';

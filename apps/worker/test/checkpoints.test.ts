@@ -51,6 +51,9 @@ function writer(changed: Partial<CheckpointDependencies & SavesDependencies> = {
     runFolder: sharedRunFolder(folder),
     nowMs: () => clock.nowMs,
     flushLedger: () => Promise.resolve(),
+    folder: () => ({ isBusy: false, savedStep: 0 }),
+    hasLeaver: () => false,
+    isStopped: () => false,
     events: {
       saved: (_step: number, path: string) => saved.push(path),
       missed: (step: number, hasFailed: boolean, reason: string) => missed.push({ step, hasFailed, reason }),
@@ -149,7 +152,7 @@ describe('generationCheckpoints', () => {
     expect(state).toMatchObject({ step: 4, epoch: 1, random: { seed: 3, position: 4 } });
     const best = { step: 1, score: 0.5 };
     expect(decodeProgress(state.metadata['progress'], 4)).toEqual({
-      ...{ ...initialProgress(), position: 4, best },
+      ...{ ...initialProgress(), position: 4, best, checkpointedBest: best },
       ...{ lastValidatedStep: 4, lastFollowedUpStep: 4 },
     });
   });

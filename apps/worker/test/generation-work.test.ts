@@ -2,7 +2,6 @@
 import { join } from 'node:path';
 import { bindLanes } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
-import { IMAGE_CHECK_PHASE } from '@circlet/protocol/internal';
 import { applyOverrides, formatRecipe, parseRecipe } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import { temporaryFolder } from '@circlet/testing/folders';
@@ -16,6 +15,7 @@ import { encodeProgress, initialProgress } from '../src/loop/progress.ts';
 import * as training from '../src/loop/train-generation.ts';
 import { flightRecord } from '../src/telemetry/flight-record.ts';
 import { workerMetrics } from '../src/telemetry/metrics.ts';
+import { idleSaves } from './support/idle-saves.ts';
 import { LINEAR, WEIGHT } from './support/linear-network.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 
@@ -56,14 +56,14 @@ async function newWorker(isSharded = true) {
     welcome: { job: 'job', rank: 0, recipe: formatRecipe(recipe) },
     rankState: initialRankState(),
     runFolder: sharedRunFolder(folder.path),
-    saves: { settled: () => Promise.resolve(null) },
+    saves: idleSaves(),
     allReduceTest: { run: vi.fn() },
   };
   async function form(orders: Partial<ControlBodies['prepare']> = {}) {
     const lanes = await bindLanes({ sharedMemory: false });
     const members = [{ rank: 0, host: 'here', pid: 1, endpoints: lanes.endpoints }];
     const start = { step: 0, batches: 0, source: -1, receivers: [], resumePath: '' };
-    const prepare = { generation: 1, rank: 0, members, ...start, ...orders };
+    const prepare = { generation: 1, purpose: 'start' as const, rank: 0, members, ...start, ...orders };
     const work = generationWork(self as unknown as Participant, lanes, prepare, new AbortController().signal);
     onTestFinished(() => work.end(/* keepsGroup */ false));
     await work.form();
@@ -108,7 +108,7 @@ it.each([undefined, { hash: 'h' }])(
 it('announces the check of its images, and takes no state if they differ', async () => {
   const { form, worker, rankState, phases } = await newWorker();
   await form();
-  expect(phases()).toContain(IMAGE_CHECK_PHASE);
+  expect(phases()).toContain('checking the images');
   worker.data.hashContent.mockResolvedValue({ isSame: false });
   await form();
   expect(rankState.hasState).toBe(false);
@@ -117,9 +117,10 @@ it('announces the check of its images, and takes no state if they differ', async
 it("checks no images only to save, and gives the training loop the coordinator's orders", async () => {
   const { form, worker } = await newWorker();
   using trainGeneration = vi.spyOn(training, 'trainGeneration').mockResolvedValue(null);
-  const head = { onlySaves: true, hasLargerShards: true };
+  const orders = { purpose: 'save', source: 0, hasLargerShards: true } as const;
   const [shares, readRequests, giveUp] = [{ globalBatch: 8, plannedWorkers: 1, tooLarge: 0 }, vi.fn(), vi.fn()];
-  await (await form({ ...head, shares })).train(readRequests, giveUp);
+  await (await form({ ...orders, shares })).train(readRequests, giveUp);
   expect(worker.data.hashContent).not.toHaveBeenCalled();
-  expect(trainGeneration).toHaveBeenCalledWith(expect.objectContaining({ head, shares, readRequests, giveUp }));
+  expect(worker.checkShare).not.toHaveBeenCalled();
+  expect(trainGeneration.mock.lastCall![0]).toMatchObject({ orders, shares, readRequests, giveUp });
 });

@@ -12,6 +12,7 @@ describe('decodeProgress', () => {
       pretrained: { source: '/weights.pth', sha256: 'a1' },
       firstModel: { sha256: 'b2', score: 0.25, promisingScore: 0.2, fingerprint: best.fingerprint },
       best,
+      checkpointedBest: best,
       validationsSinceBest: 2,
       lastValidatedStep: 8,
       lastFollowedUpStep: 8,
@@ -19,6 +20,11 @@ describe('decodeProgress', () => {
     };
     expect(decodeProgress(encodeProgress(progress), 8)).toEqual(progress);
     expect(decodeProgress(encodeProgress(initialProgress()), 0)).toEqual(initialProgress());
+  });
+
+  it('begins a resumed run with a validation that was owed at its stop', () => {
+    const stored = encodeProgress({ ...initialProgress(), isValidationOwed: true });
+    expect(decodeProgress(stored, 8)).toMatchObject({ isValidationOwed: true, lastValidatedStep: 7 });
   });
 
   it('leaves the best score of an earlier release without a fingerprint, so that it is migrated', () => {

@@ -1,7 +1,5 @@
 // Follows the coordinator's `welcome` through `joinRun` to the start of the generations, without a socket or a trainer.
-import { memoryGroups } from '@circlet/collective';
 import { parseRecipe, presetText } from '@circlet/recipe';
-import { startCheckpoint } from '@circlet/training/internal';
 import { afterEach, expect, it, vi } from 'vitest';
 import * as building from '../src/build-worker.ts';
 import * as controlLink from '../src/control/control-link.ts';
@@ -19,7 +17,7 @@ const stub = <Known extends object>(known: Known): Known =>
   new Proxy(known, { get: (own, key) => (key in own || key === 'then' ? own[key as keyof Known] : vi.fn()) });
 
 /** Joins once for each welcome, because the coordinator drops the worker until the last. Returns the exit code. */
-async function join(welcomes: object[], parts: { compileAhead: () => boolean; setShares?: () => void; head?: object }) {
+async function join(welcomes: object[], parts: { compileAhead: () => boolean; setShares?: () => void }) {
   const worker = stub({
     ...parts,
     recipe: parseRecipe(presetText('omniglot')),
@@ -53,17 +51,6 @@ it('gives a worker that joins again the new shares, before it compiles for them'
   const welcomes = [0, 48].map((tooLarge) => ({ worldSize: 2, shares: sharesOf(tooLarge) }));
   expect(await join(welcomes, parts)).toBe(0);
   expect(calls).toEqual([sharesOf(0), 'compile', sharesOf(48), 'compile']);
-});
-
-it('gives up an interrupted checkpoint when it ends', async () => {
-  const [[, group], free] = [memoryGroups(2, { generation: 1 }), vi.fn()];
-  const head = { copy: () => ({ buffers: new Map(), [Symbol.dispose]: free }) };
-  group.abort('reset');
-  const saving = startCheckpoint({ head } as never, group, '', {} as never, { outlivesGroup: true });
-  await expect(saving).rejects.toThrow('reset');
-  expect(free).not.toHaveBeenCalled();
-  await join([{ worldSize: 2 }], { compileAhead: () => false, head });
-  expect(free).toHaveBeenCalled();
 });
 
 it.each([

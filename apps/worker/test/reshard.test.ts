@@ -11,12 +11,11 @@ import { createTrainer, readCheckpoint, type Trainer } from '@circlet/training';
 import { startCheckpoint } from '@circlet/training/internal';
 import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { backgroundSaves } from '../src/checkpoint/background-saves.ts';
 import { generationWork, type Participant } from '../src/elastic/generation-work.ts';
 import { initialRankState, trainingPosition } from '../src/elastic/rank-state.ts';
-import { finishInterruptedCheckpoint } from '../src/elastic/reshard.ts';
 import { flightRecord } from '../src/telemetry/flight-record.ts';
 import { workerMetrics } from '../src/telemetry/metrics.ts';
+import { idleSaves } from './support/idle-saves.ts';
 import { LINEAR } from './support/linear-network.ts';
 
 const NUM_CLASSES = 23;
@@ -67,7 +66,7 @@ function newWorker(fingerprint = 'classes'): Worker {
     welcome: { job: 'job' },
     trainer: build({ rank: 0, size: 1 }),
     rankState: initialRankState(),
-    saves: backgroundSaves({ nowMs: () => 0, patienceMs: 0, onSaved: vi.fn(), onMissed: vi.fn() }),
+    saves: idleSaves(),
     allReduceTest: { run: nothing },
     flight: flightRecord(() => 0),
     timeline: null,
@@ -112,7 +111,6 @@ async function form(
   fault?: { rank: number; after: number },
   shares?: object,
   lasting?: Promise<void>,
-  onlySaves = false,
 ) {
   const all = [...new Set([...members, ...holders])];
   const lanes = await Promise.all(all.map(() => bindLanes({ sharedMemory: false })));
@@ -121,7 +119,12 @@ async function form(
     ...{ generation: ++generation, step: 1, batches: 1, resumePath: '', source: all.indexOf(holders[0]!) },
     ...{ members: peers.slice(0, members.length), donors: peers.slice(members.length) },
     shares: shares as never,
-    onlySaves,
+    purpose:
+      all.length > members.length
+        ? ('handOver' as const)
+        : holders.length > 0
+          ? ('continue' as const)
+          : ('start' as const),
     holders: holders.map((holder) => all.indexOf(holder)),
     receivers: all.flatMap((worker, rank) => (holders.includes(worker) ? [] : [rank])),
   };
@@ -183,7 +186,7 @@ it.each([
 );
 
 /** Returns two holders whose group has failed after so many chunks of a checkpoint, and who have other weights since. */
-async function withInterruptedCheckpoint(numChunks: number, isIrreplaceable = true) {
+async function withInterruptedCheckpoint(numChunks: number) {
   const holders = [await firstWorker(), newWorker()];
   await form(holders, holders.slice(0, 1));
   const { whole } = await wholeState(holders);
@@ -196,24 +199,20 @@ async function withInterruptedCheckpoint(numChunks: number, isIrreplaceable = tr
   const info = { epoch: 0, recipe: '', sampler: {}, random: {}, metadata: {} };
   const start = (rank: number) => startCheckpoint(holders[rank]!.trainer, groups[rank]!, folder, info, options);
   const [{ written, rows }, other] = await Promise.all([start(0), start(1)]);
-  holders[0]!.saves.begin(1, written, false, rows.ended, { rows, isIrreplaceable, cancel: () => writing.abort() });
+  const write = { step: 1, isLast: false, uploaded: written as never, onDisk: new Promise<void>(nothing) };
+  holders[0]!.saves.begin(rows, { ...write, cancel: () => writing.abort() });
+  holders[1]!.saves.begin(other.rows, null);
   await expect.poll(() => failed.signal.aborted, { timeout: 60_000 }).toBe(true);
   for (const { trainer } of holders) trainer.startOver();
-  return { holders, whole, written, writing, freed: other.rows.ended };
+  return { holders, whole, written, writing, freed: other.rows!.ended };
 }
 
-it.each([
-  ['the same workers', 1, (holders: Worker[]) => holders],
-  ['a newcomer', 2, (holders: Worker[]) => [...holders, newWorker()]],
-  ['a leaving rank 0', 3, (holders: Worker[]) => holders.slice(1)],
-])('finishes a checkpoint with the bits of its step after a reset, with %s', async (_what, numChunks, next) => {
+it.each([1, 2, 3])('finishes a checkpoint with the bits of its step after a reset at chunk %i', async (numChunks) => {
   const { holders, whole, written, freed } = await withInterruptedCheckpoint(numChunks);
-  const members = next(holders);
-  await form(members, holders, undefined, undefined, freed);
+  await form(holders, holders, undefined, undefined, freed);
   const { model, optimizer } = await readCheckpoint((await written)!.path);
   const saved = [...model, ...optimizer].map(([name, { values }]) => [name, [...values]]);
   expect(Object.fromEntries(saved)).toEqual(Object.fromEntries(whole));
-  expect(shardsOf(members)).toEqual(inOrder(members));
 });
 
 it.each([
@@ -228,51 +227,11 @@ it.each([
   expect(await written.then(Boolean, () => false)).toBe(outcome === 'finishes');
 });
 
-it('offers the copies of an interrupted checkpoint, and has written it when a generation that only saves ends', async () => {
-  const { holders } = await withInterruptedCheckpoint(1);
-  const copies = () => holders.map((one) => trainingPosition(one.rankState, one.trainer).unsavedShard);
-  expect(copies()).toEqual(inOrder(holders));
-  // The rows arrive long before the files are written.
-  const settled = vi.spyOn(holders[0]!.saves, 'settled');
-  expect(await form(holders, [], undefined, undefined, undefined, true)).toMatchObject([
-    { value: null },
-    { value: null },
-  ]);
-  expect(settled).toHaveResolvedWith(null);
-  expect(copies()).toEqual([undefined, undefined]);
-});
-
-it('leaves a generation that only saves when its group fails too, and finishes the checkpoint in the next', async () => {
-  const { holders, written } = await withInterruptedCheckpoint(1);
-  const groups = memoryGroups(2, { generation: 10 });
-  // The group fails when the copies have been found, and before any row has arrived.
-  const allGather = groups[0]!.allGather.bind(groups[0]);
-  vi.spyOn(groups[0]!, 'allGather').mockImplementation(async (...args) => {
-    const all = await allGather(...args);
-    for (const group of groups) group.abort('reset again');
-    return all;
-  });
-  const { signal } = new AbortController();
-  const finishing = holders.map((holder, rank) => finishInterruptedCheckpoint(holder, groups[rank]!, signal));
-  expect(await Promise.allSettled(finishing)).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }]);
-  await form(holders, [], undefined, undefined, undefined, true);
-  expect(await written).toMatchObject({ step: 1 });
-});
-
-it('ends an interrupted checkpoint that is dropped, or whose shards are lost, and frees its copies', async () => {
-  const periodic = await withInterruptedCheckpoint(1, /* isIrreplaceable */ false);
-  const cancel = vi.spyOn(periodic.writing, 'abort');
-  await form(periodic.holders.slice(0, 1), periodic.holders);
-  expect(cancel).toHaveBeenCalled();
-
-  const cancelled = await withInterruptedCheckpoint(1);
-  cancelled.writing.abort();
-  await expect(cancelled.written).rejects.toThrow();
-  await form(cancelled.holders, cancelled.holders, undefined, undefined, cancelled.freed);
-
-  const [lost, holder] = [await withInterruptedCheckpoint(1), await firstWorker()];
-  await form([holder, ...lost.holders], [holder], undefined, undefined, lost.freed);
-  await expect(lost.written).rejects.toThrow('reset');
+it('drops an interrupted checkpoint if rows must move, and frees its copies', async () => {
+  const { holders, written, writing, freed } = await withInterruptedCheckpoint(1);
+  await form(holders.slice(0, 1), holders, undefined, undefined, freed);
+  await expect(written).rejects.toThrow();
+  expect([writing.signal.aborted, holders[0]!.saves.isLost(1)]).toEqual([true, true]);
 });
 
 it('gives no rows to a newcomer with other classes, and takes none from an outdated worker', async () => {
@@ -311,16 +270,6 @@ it('lends its reserved memory to one copy at a time, and frees it for a new shar
   expect(valuesOf(third)).toEqual(valuesOf(second));
   third[Symbol.dispose]();
   expect(() => valuesOf(third)).toThrow('disposed');
-});
-
-it("drops a leaving rank 0's checkpoint, which the next rank 0 then owes", async () => {
-  const [leaver, successor] = [await firstWorker(), newWorker()];
-  let cancel = nothing as () => void;
-  const uploading = new Promise<never>((_, reject) => (cancel = () => reject(new Error('cancelled'))));
-  const rows = { ended: Promise.resolve(), failure: null, fraction: 1 };
-  leaver.saves.begin(1, uploading, false, uploading, { rows, isIrreplaceable: false, cancel });
-  await form([successor], [leaver]);
-  expect(successor.saves.isOwed()).toBe(true);
 });
 
 it('tells a worker the shares, and lets one that cannot compute its own fail only after all have tried', async () => {

@@ -3,7 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { type GenerationWork, runMembership } from '../src/elastic/run-membership.ts';
 
 it.each([
-  ['ends the generation', 'during', [{ generation: 1, isPlanned: true }]],
+  ['ends the generation', 'during', [{ generation: 1, rank: -1 }]],
   ['goes on if the coordinator has asked for the step despite the stop', 'before', []],
 ])('a worker that gives up a step %s', async (_what, stopMoment, suspects) => {
   let receive: (message: object) => void = () => undefined;

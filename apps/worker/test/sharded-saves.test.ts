@@ -29,9 +29,10 @@ precision: fp32
 epochs: 1
 `);
 
-/** A checkpoint writes these tensors when it has none, half and three quarters of the head's rows. */
-const [AT_START, AT_HALF, NEAR_END] = [WEIGHT, `optimizer/first/${WEIGHT}`, `optimizer/second/${WEIGHT}`];
+/** A checkpoint writes this tensor before the class weights. */
+const AT_START = WEIGHT;
 
+const FREE = { isBusy: false, savedStep: 0 };
 const ABOUT = { epoch: 0, recipe: '', sampler: null, random: null, metadata: {} };
 
 interface Storage {
@@ -50,6 +51,7 @@ async function twoRanks({ mirror, onRemoteRequest }: Storage = {}) {
   });
   const [groups, { signal }] = [memoryGroups(2, { generation: 1 }), new AbortController()];
   const [events, onProgress] = [{ saved: vi.fn(), missed: vi.fn(), warn: vi.fn() }, vi.fn()];
+  const signals = { hasLeaver: false };
   const ranks = groups.map((group) => {
     const trainer = createTrainer({
       ...{ engine: tensorflowEngine(testRuntime()), recipe, network: LINEAR, group },
@@ -58,7 +60,14 @@ async function twoRanks({ mirror, onRemoteRequest }: Storage = {}) {
     const dispose = vi.fn(() => trainer[Symbol.asyncDispose]());
     onTestFinished(() => (dispose.mock.calls.length === 0 ? dispose() : undefined));
     const shared = { recipe, runFolder, progress: initialProgress() };
-    const saves = checkpointSaves({ ...shared, stepsPerEpoch: 9, nowMs: () => 0, patienceMs: 0, events });
+    const saves = checkpointSaves({
+      ...shared,
+      stepsPerEpoch: 9,
+      nowMs: () => 0,
+      patienceMs: 0,
+      events,
+      folder: () => FREE,
+    });
     const checkpoints = generationCheckpoints({
       ...shared,
       trainer,
@@ -70,8 +79,10 @@ async function twoRanks({ mirror, onRemoteRequest }: Storage = {}) {
       arithmetic: [],
       ended: signal,
       flushLedger: () => Promise.resolve(),
+      hasLeaver: () => signals.hasLeaver,
+      isStopped: () => false,
     });
-    return { trainer, dispose, group, runFolder, signal, onProgress, saves, checkpoints };
+    return { ...shared, trainer, dispose, group, signal, onProgress, saves, checkpoints };
   });
   const saveAt = (step: number, reason: SaveReason) =>
     ranks.map(async ({ trainer, checkpoints }) => {
@@ -79,7 +90,7 @@ async function twoRanks({ mirror, onRemoteRequest }: Storage = {}) {
       await checkpoints.save(reason);
     });
   const stepsOf = (event: 'saved' | 'missed') => events[event].mock.calls.map(([step]) => step as number);
-  return { ranks, writer: ranks[0]!, saveAt, stepsOf, folder: folder.path };
+  return { ranks, writer: ranks[0]!, saveAt, stepsOf, signals, folder: folder.path };
 }
 
 /** Holds up the trainer's next write at a tensor. `reached` resolves when it has come that far. */
@@ -97,16 +108,20 @@ function stallAt(trainer: Trainer, name: string) {
 }
 
 it.each([
-  ['drops a checkpoint that has half of its rows', 'due', AT_HALF, [1], [2]],
-  ['finishes one that has most of them', 'due', NEAR_END, [], [1, 2]],
-  ['finishes the best one', 'best', AT_START, [], [1, 2]],
-] as const)('a stop %s', async (_what, reason, tensor, missed, saved) => {
+  ['drops a checkpoint that has half of its rows', 'due', 0.5, [1], [2]],
+  ['drops the best one too', 'best', 0.25, [1], [2]],
+  ['finishes one that has most of them', 'due', 0.75, [], [1, 2]],
+] as const)('a stop %s', async (_what, reason, fraction, missed, saved) => {
   const { writer, saveAt, stepsOf } = await twoRanks();
-  const disk = stallAt(writer.trainer, tensor);
+  const disk = stallAt(writer.trainer, AT_START);
   await Promise.all([...saveAt(1, reason), disk.reached]);
+  vi.spyOn(writer.saves.gathering!, 'fraction', 'get').mockReturnValue(fraction);
   // The disk goes on when the stop begins to wait for it.
-  const { untilOnDisk } = writer.saves;
-  writer.saves.untilOnDisk = () => (disk.resume(), untilOnDisk());
+  const waitUntil = writer.saves.waitUntil.bind(writer.saves);
+  writer.saves.waitUntil = (goal, ...rest) => {
+    if (goal === 'on disk') disk.resume();
+    return waitUntil(goal, ...rest);
+  };
   await Promise.all(saveAt(2, 'stopped'));
   expect([stepsOf('missed'), stepsOf('saved'), await writer.runFolder.checkpointSteps()]).toEqual([
     missed,
@@ -115,60 +130,53 @@ it.each([
   ]);
 });
 
-it('keeps the group until a checkpoint that must be kept has its rows, and only then counts their arrival as progress', async () => {
+it('keeps the group for a newcomer until a checkpoint has its rows, and only then counts their arrival as progress', async () => {
   const { writer, saveAt } = await twoRanks();
-  const disk = stallAt(writer.trainer, AT_HALF);
+  const disk = stallAt(writer.trainer, AT_START);
   await Promise.all([...saveAt(1, 'best'), disk.reached]);
   expect(writer.onProgress).not.toHaveBeenCalled();
   const givingWay = writer.checkpoints.giveWay(/* isWanted */ false);
+  await expect.poll(() => writer.saves.isAwaited).toBe(true);
   disk.resume();
   await givingWay;
-  expect(writer.saves.fetchingStep).toBeNull();
+  expect([writer.saves.isFetching, writer.progress.owedCheckpoint]).toEqual([false, null]);
   expect(writer.onProgress).toHaveBeenCalled();
   await writer.saves.settled();
-  expect(writer.saves.isOwed()).toBe(false);
 });
 
-it('owes the next group a checkpoint that was asked for at the last step of this one', async () => {
-  const { ranks } = await twoRanks();
+it('does not keep it for a leaver, and owes the next group a checkpoint that was wanted', async () => {
+  const { ranks, writer, saveAt, signals } = await twoRanks();
+  const disk = stallAt(writer.trainer, AT_START);
+  await Promise.all([...saveAt(1, 'best'), disk.reached]);
+  signals.hasLeaver = true;
   for (const { checkpoints } of ranks) await checkpoints.giveWay(/* isWanted */ true);
-  expect(ranks.map(({ saves }) => saves.isOwed())).toEqual([true, false]);
-});
-
-it('does not publish a checkpoint that is dropped after it has all rows', async () => {
-  const { writer, saveAt } = await twoRanks();
-  const begin = vi.spyOn(writer.saves, 'begin');
-  await Promise.all(saveAt(1, 'due'));
-  await writer.saves.untilFetched();
-  begin.mock.lastCall![4]!.cancel();
+  expect(writer.saves.isFetching).toBe(true);
+  // The write under way holds the owed one back.
+  const areOwed = () => Promise.all(ranks.map(({ checkpoints }) => checkpoints.isOwed()));
+  expect(await areOwed()).toEqual([false, false]);
+  disk.resume();
   await writer.saves.settled();
-  expect(await writer.runFolder.checkpointSteps()).toEqual([]);
+  expect(await areOwed()).toEqual([true, true]);
 });
 
-it.each(['S3', 'the coordinator'])('lets a leaving writer give up its upload to %s', async (target) => {
-  const stall = vi.fn(() => new Promise<never>(() => undefined));
-  const { writer, saveAt, stepsOf } = await twoRanks(
-    target === 'S3'
-      ? { mirror: { url: 's3://bucket/run', saveCheckpoint: stall } as never }
-      : { onRemoteRequest: ({ operation }) => operation === 'commit' && stall() },
-  );
-  await Promise.all(saveAt(1, 'due'));
-  await expect.poll(() => stall).toHaveBeenCalled();
-  await writer.saves.drop('worker');
-  expect([await writer.saves.settled(), stepsOf('missed')]).toEqual([null, [1]]);
-});
-
-it('may drop two more checkpoints after it has saved one', async () => {
-  const { writer, saveAt, stepsOf } = await twoRanks();
-  for (const step of [1, 2, 3, 4]) {
-    const disk = stallAt(writer.trainer, AT_START);
-    await Promise.all([...saveAt(step, 'due'), disk.reached]);
-    await writer.saves.drop('group');
-    disk.resume();
-    await writer.saves.settled();
-  }
-  expect([stepsOf('missed'), stepsOf('saved')]).toEqual([[1, 2, 4], [3]]);
-});
+it.each(['S3', 'the coordinator'])(
+  'finishes a checkpoint that has all its rows, and is on its way to %s',
+  async (target) => {
+    const upload = new EventEmitter();
+    const stall = vi.fn(() => once(upload, 'resumed'));
+    const { writer, saveAt, stepsOf } = await twoRanks(
+      target === 'S3'
+        ? { mirror: { url: 's3://bucket/run', saveCheckpoint: stall, steps: () => [], prune: vi.fn() } as never }
+        : { onRemoteRequest: ({ operation }) => operation === 'commit' && stall() },
+    );
+    await Promise.all(saveAt(1, 'due'));
+    await expect.poll(() => stall).toHaveBeenCalled();
+    writer.saves.drop();
+    expect(writer.saves.writingStep).toBe(1);
+    upload.emit('resumed');
+    expect([await writer.saves.settled(), stepsOf('saved'), writer.saves.writingStep]).toEqual([null, [1], 0]);
+  },
+);
 
 it("blames the group and not the disk if it fails during a stop's checkpoint, which has no reserved copy", async () => {
   const { ranks, writer, saveAt } = await twoRanks({ onRemoteRequest: vi.fn() });
@@ -181,7 +189,7 @@ it("blames the group and not the disk if it fails during a stop's checkpoint, wh
   disk.resume();
   await expect(saving).rejects.toMatchObject({ code: 'CIRCLET_COLLECTIVE_ABORTED' });
   // The next attempt waits for its pause.
-  expect(writer.saves.isOwed()).toBe(false);
+  expect([writer.saves.isLost(1), writer.saves.isReady]).toEqual([true, false]);
 });
 
 it("lets the library's beginCheckpoint wait for the rows, and fail with the group's error", async () => {

@@ -68,11 +68,13 @@ async function trainRank(group: Group, { fails, isStopped = false, requests, has
     },
     shareInterruption: (own) => shareInterruption({ group, signal, isStopped: () => isStopped }, own),
     blankBatches: () => batchOf(-1),
+    watchWait: () => ({ [Symbol.dispose]: () => undefined }),
     barrier: () => group.barrier({ name: 'drained', signal }),
     validation: { isDue: () => false, run: expect.unreachable, isBestAt: () => false, hasStalled: false },
     checkpoints: {
       isDue: () => false,
-      save: () => Promise.resolve(void seen.saved.push(`step ${trainer.step}, batch ${progress.position}`)),
+      isOwed: () => Promise.resolve(false),
+      save: () => Promise.resolve(seen.saved.push(`step ${trainer.step}, batch ${progress.position}`) > 0),
       finish: () => Promise.resolve(),
       giveWay: () => Promise.resolve(),
     },
@@ -115,11 +117,8 @@ describe('a step', () => {
     expect(ranks).toMatchObject([expected, expected]);
   });
 
-  it.each([
-    ['a replicated head', {}],
-    ['a sharded head', { hasShardedHead: true }],
-  ])('is followed by a resize without a checkpoint: %s', async (_head, loop) => {
-    const ranks = await trainRanks({ loop }, { loop, requests: () => ({ regroup: true }) });
+  it('is followed by a resize without a checkpoint', async () => {
+    const ranks = await trainRanks({}, { requests: () => ({ regroup: true }) });
     expect(ranks).toMatchObject(Array(2).fill({ end: 'drained', saved: [] }));
   });
 

@@ -18,7 +18,7 @@ const bodies = ({ sent }: Rank, wanted: string) => sent.filter(({ kind }) => kin
 it('trains every step once across a change of workers, and leaves the last weights as the model', async () => {
   const run = twoWorkers({ 'checkpoints.everySteps': 4 });
   const [first, second] = run.ranks;
-  second.requests = () => ({ regroup: second.trainer.step === 1 });
+  first.requests = () => ({ regroup: first.trainer.step === 1 });
   expect(await run.train()).toEqual([null, null]);
   expect(existsSync(join(run.runDirectory, 'model.safetensors'))).toBe(false);
 

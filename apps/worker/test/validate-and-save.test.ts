@@ -30,7 +30,7 @@ describe('the training loop', () => {
     expect(validated).toEqual([1, 2, 3, 4, 5].slice(0, script.totalSteps));
   });
 
-  it.each([2, 3])('hands a sharded head over during the validation of step %d, and counts that once', async (step) => {
+  it.each([2, 3])('lets a leaver go during the validation of step %d, and counts that once', async (step) => {
     const { trainer, loop, saved } = rehearse({ totalSteps: 3 });
     loop.validation.run = () => {
       const givesWay = trainer.step === step && !loop.progress.isValidationPostponed;
@@ -38,18 +38,38 @@ describe('the training loop', () => {
       loop.progress.validationsSinceBest++;
       return Promise.resolve();
     };
-    const sharded = { ...loop, hasShardedHead: true, isHandOver: () => Promise.resolve(true) };
-    expect([await train(sharded), saved]).toEqual(['drained', []]);
-    expect([await train(sharded), loop.progress.validationsSinceBest]).toEqual(['complete', 3]);
+    const leaving: TrainingLoop = { ...loop, interruption: () => Promise.resolve('drained') };
+    expect([await train(leaving), saved]).toEqual(['drained', []]);
+    expect([await train(leaving), loop.progress.validationsSinceBest]).toEqual(['complete', 3]);
   });
 
-  it("leaves a sharded head's best checkpoint to the next group, if the workers change at its step", async () => {
+  it('leaves the best checkpoint to the next group, if the workers change at its step', async () => {
     const { loop, saved, occasions } = rehearse({ totalSteps: 3, best: [1] });
-    const sharded = { ...loop, hasShardedHead: true };
     await loop.trainer.apply(await loop.trainer.gradients([]));
-    expect(await validateAndSave(sharded, { stop: false, save: true, regroup: true })).toBe('drained');
-    expect(await train(sharded)).toBe('complete');
+    expect(await validateAndSave(loop, { stop: false, save: null, regroup: true })).toBe('drained');
+    expect(await train(loop)).toBe('complete');
     expect({ saved, occasions }).toEqual({ saved: [1, 3], occasions: ['owe', 'best', 'complete'] });
+  });
+
+  it.each([
+    ['drained', ['best', 'owe']],
+    ['stopped', ['best', 'stopped']],
+  ] as const)('ends as %s if a checkpoint gives way to that', async (exit, expected) => {
+    const { loop, occasions } = rehearse({ totalSteps: 3, best: [1] });
+    const { save } = loop.checkpoints;
+    loop.checkpoints.save = (reason) => save(reason).then(() => reason === 'stopped');
+    expect([await train({ ...loop, interruption: () => Promise.resolve(exit) }), occasions]).toEqual([exit, expected]);
+  });
+
+  it.each([
+    ['what is owed', false, 'asked'],
+    ['as a precaution if a step may not fit', true, 'precaution'],
+  ])('saves %s before the first step of a generation', async (_what, mayLackMemory, reason) => {
+    const { loop, saved, occasions } = rehearse({ totalSteps: 2, regroupsAfter: 1 });
+    await train(loop);
+    loop.checkpoints.isOwed = () => Promise.resolve(true);
+    await train({ ...loop, mayLackMemory });
+    expect({ saved, occasions }).toEqual({ saved: [1, 2], occasions: ['give way', reason, 'complete'] });
   });
 
   it('saves and stops without a step in a generation that only saves', async () => {
@@ -104,6 +124,14 @@ describe('the training loop', () => {
       expect({ settled, occasions }).toEqual({ settled: [2], occasions: ['asked', 'finish'] });
       expect(loop.progress).toMatchObject({ lastValidatedStep: 1, isValidationPostponed: true });
       expect(announced.slice(-3)).toEqual(['1 validation', '1 replica audit', '1 checkpoint']);
+    });
+
+    it('saves that step even if its checkpoint gives way to a leaver', async () => {
+      const { loop, occasions } = failing(new ReadsFailed(outage));
+      const { save } = loop.checkpoints;
+      loop.checkpoints.save = (reason) => save(reason).then(() => reason === 'stopped');
+      await expect(train(loop)).rejects.toMatchObject({ fault: outage });
+      expect(occasions).toEqual(['asked', 'stopped', 'finish']);
     });
 
     it('saves nothing after any other error', async () => {

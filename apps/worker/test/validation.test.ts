@@ -105,7 +105,7 @@ describe('validation', () => {
     };
     const ranks = validations([0.5]).map(async ({ validation, progress }) => {
       const both = withVerification(validation, interrupted, context as never, progress, () =>
-        Promise.resolve(isHandOver),
+        Promise.resolve(isHandOver ? 'drained' : 'stopped'),
       );
       const error = await both.run().catch((thrown: unknown) => thrown);
       return [error instanceof ValidationStopped, progress.best];

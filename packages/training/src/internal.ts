@@ -1,8 +1,9 @@
 // Helpers for Circlet's other packages. Nothing here is promised to users.
 export { type StepClock, UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';
-export { abandonGathering, continueGathering, unsavedShardOf } from './state/gather-rows.ts';
-export { moveRows } from './state/move-rows.ts';
+export { Gathering } from './state/gather-rows.ts';
+export { type Move, moveRows } from './state/move-rows.ts';
 export { restoreEvaluatedModel, type RestoreOptions, restoreTensors } from './state/restore-checkpoint.ts';
+export { shardedHead } from './state/shard.ts';
 export { startCheckpoint } from './state/trainer-checkpoint.ts';
 export { usesXla } from './plan/fusion.ts';
 export { countRows, microBatchRows, type Rows } from './plan/micro-batch-plan.ts';

@@ -32,7 +32,7 @@ describe('a simulated cluster', () => {
       [numGrowths, numHandOvers] = [numGrowths + tally.growths, numHandOvers + tally.handOvers];
     }
     expect(Math.min(numGrowths, numHandOvers)).toBeGreaterThan(1);
-    const { problem } = await runSchedule(drawChanges(1), { plant: 'keep-old-rows' });
+    const { problem } = await runSchedule(drawChanges(1), { plant: 'drop-new-rows' });
     expect(problem).toMatchObject({ invariant: 'whole head' });
   });
 

@@ -31,7 +31,9 @@ export function checkInvariants(before: MembershipState, { state, effects }: Dec
     'Ranks know their peers.',
   );
   ok(
-    state.stopping || (state.prepared?.members.length ?? 0) >= state.settings.minWorkers,
+    state.stopping ||
+      state.prepared?.purpose === 'handOver' ||
+      (state.prepared?.members.length ?? 0) >= state.settings.minWorkers,
     'No fewer than --min-workers train.',
   );
   if (state.settings.hasShardedHead && state.prepared?.source !== -1) {

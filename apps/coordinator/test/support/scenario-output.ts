@@ -21,6 +21,8 @@ export function describeEffect(effect: Effect): string {
           receivers,
           resumePath,
           donors,
+          purpose,
+          folder,
           ...rest
         } = effect.body;
         const addresses = (peers: typeof members): string => peers.map(({ endpoints }) => endpoints.join()).join(' ');
@@ -28,7 +30,8 @@ export function describeEffect(effect: Effect): string {
         const from = resumePath === '' && source >= 0 ? '' : ` from=${resumePath || 'seed'}`;
         const copied = source < 0 && at + batches === 0 ? '' : ` source=${source} at=${at}/${batches}`;
         const copies = receivers.length > 0 ? ` receivers=${receivers.join()}` : '';
-        return `send ${to} prepare generation=${generation} rank=${rank} ring=[${ring}]${from}${copied}${copies}${describeFields(rest)}`;
+        const why = purpose === (source < 0 ? 'start' : 'continue') ? '' : ` purpose=${purpose}`;
+        return `send ${to} prepare generation=${generation} rank=${rank} ring=[${ring}]${from}${copied}${copies}${describeFields(rest)}${why}${folder?.isBusy === true ? ' folder=busy' : ''}`;
       }
       return `send ${to} ${message}${describeFields(body)}`;
     }

@@ -3,11 +3,11 @@ import type { MembershipSettings } from '../../src/cluster/membership/settings.t
 import {
   type Effect,
   initialState,
+  isPreparing,
   type MembershipEvent,
   type MembershipState,
   type WorkerMessage,
 } from '../../src/cluster/membership/state.ts';
-import { isHandOver } from '../../src/cluster/membership/sharded-head.ts';
 import { step } from '../../src/cluster/membership/step.ts';
 import { eventOf, namedWords, settingsOf, untilTraining } from './membership-events.ts';
 import { describeEffect, describeState } from './scenario-output.ts';
@@ -101,7 +101,7 @@ function withShard(state: MembershipState, event: MembershipEvent): MembershipEv
   const member = state.members.find(({ id }) => id === event.id);
   if (member === undefined || state.prepared === null || !body.hasState || 'shard' in body) return event;
   const { holders = [], members } = state.prepared;
-  const hasMoved = member.ready !== null || holders.length === 0 || isHandOver(state);
+  const hasMoved = member.ready !== null || holders.length === 0 || isPreparing(state, 'handOver');
   const [rank, size] = hasMoved ? [member.rank, members.length] : [holders.indexOf(member.rank), holders.length];
   return withFields(event, rank >= 0 && rank < size ? { shard: { rank, size } } : { hasState: false });
 }

@@ -1,76 +1,33 @@
 import { backOffMs, within } from '@circlet/common/internal/waiting';
+import type { ControlBodies } from '@circlet/protocol';
 import type { CheckpointReference } from '@circlet/training';
+import type { Gathering } from '@circlet/training/internal';
 
-/** Tracks the checkpoints that rank 0 writes while training continues: one at a time, with backoff after a failure. */
-export interface BackgroundSaves {
-  /**
-   * Returns whether a checkpoint may start now. A required one waits for the previous write. A periodic one waits only
-   * briefly, and is skipped if that write is still running or failed recently.
-   */
-  mayBegin(step: number, isRequired: boolean): Promise<boolean>;
-  /**
-   * Waits until the previous checkpoint is on the local disk, but not for its upload to object storage. The run's last
-   * checkpoint waits only for this, because an upload can take longer than the grace period of a preemption.
-   */
-  untilOnDisk(): Promise<void>;
-  /**
-   * Registers a checkpoint whose write has started.
-   *
-   * @param isLast - Whether this is the last checkpoint of the run.
-   * @param onDisk - Resolves when the checkpoint is in the run folder, which may be before its upload ends.
-   * @param sharded - This is set if the head is sharded, because the write then depends on the process group.
-   */
-  begin(
-    step: number,
-    uploaded: Promise<CheckpointReference>,
-    isLast: boolean,
-    onDisk: Promise<void>,
-    sharded?: ShardedWrite,
-  ): void;
-  /** Tells whether no checkpoint has been written for this long. The first call starts the clock if none has. */
-  isOverdue(intervalMs: number): boolean;
-  /** Waits until no write is running. Returns the error of the last write, or null if it succeeded. */
-  settled(): Promise<Error | null>;
-  /** The step of the checkpoint that is still fetching rows from the ranks, or null. */
-  readonly fetchingStep: number | null;
-  /**
-   * Drops the running write if it still needs the process group, or this worker, after a short wait. The checkpoint is then
-   * owed. One that must be kept goes on, and so does one that has more than `maxFraction` of its rows.
-   */
-  drop(needed: 'group' | 'worker', maxFraction?: number): Promise<void>;
-  /** Waits until no write needs the process group. */
-  untilFetched(): Promise<void>;
-  /** Makes the next step save a checkpoint. */
-  owe(): void;
-  /** Tells whether a checkpoint is owed, and may begin now. */
-  isOwed(): boolean;
-  /** Another worker may become the writer, and adopts this, so that no change of workers puts off the next checkpoint. */
-  backlog: Backlog;
-  /** Whether training waits for a write, which may be that of an earlier generation. Only then is its progress the worker's. */
-  isAwaited: boolean;
-}
-
-/** The write of a checkpoint with a sharded head. */
-export interface ShardedWrite {
-  /** `ended` resolves when the rows have arrived, or cannot arrive because of `failure`. */
-  readonly rows: { readonly ended: Promise<void>; readonly failure: Error | null; readonly fraction: number };
-  /** Whether no later checkpoint can replace this one, because it is the best or is kept for good. */
-  readonly isIrreplaceable: boolean;
+/** A checkpoint that rank 0 has begun to write. */
+export interface Write {
+  readonly step: number;
+  /** Whether this is the last checkpoint of the run. */
+  readonly isLast: boolean;
+  /** Resolves when the checkpoint is in the run folder, which may be before its upload to object storage ends. */
+  readonly onDisk: Promise<void>;
+  readonly uploaded: Promise<CheckpointReference>;
   cancel(): void;
 }
 
-interface Backlog {
-  /** The time since the last write ended. */
-  readonly idleMs: number;
-  readonly isOwed: boolean;
-  /** The number of checkpoints that were dropped since one was saved. */
-  readonly numDropped: number;
+interface RunningWrite extends Write {
+  readonly beganMs: number;
+  /** This resolves when the write and any upload have succeeded or failed, and that has been reported. */
+  readonly ended: Promise<unknown>;
+  stage: 'writing' | 'dropped' | 'reported';
+  isOnDisk: boolean;
 }
 
 export interface BackgroundSavesDependencies {
   readonly nowMs: () => number;
-  /** A periodic checkpoint waits this long for the previous one. */
+  /** A checkpoint that may be skipped or dropped is awaited this long. */
   readonly patienceMs: number;
+  /** Returns what the coordinator has said of the checkpoints that other workers have written as rank 0. */
+  readonly folder: () => ControlBodies['folderState'];
   /** Is called when a checkpoint is verified. The next one waits for it, so it can delete old checkpoints. */
   readonly onSaved: (saved: CheckpointReference, seconds: number) => Promise<void>;
   /** Is called when a checkpoint was skipped, or, with `hasFailed`, could not be written. */
@@ -82,128 +39,168 @@ export const PATIENCE_MS = 1_000;
 /** After a failure, periodic checkpoints pause this long. The pause doubles with each failure in a row. */
 const FIRST_RETRY_MS = 5_000;
 const LONGEST_RETRY_MS = 320_000;
-/** After this many dropped checkpoints in a row, a leaver waits for the next one. Frequent leavers would otherwise prevent all. */
-const MAX_DROPPED = 2;
+/** A wait looks this often whether it must give way. */
+const POLL_MS = 200;
 
-interface Write {
-  readonly step: number;
-  readonly beganMs: number;
-  readonly onDisk: Promise<void>;
-  /** This resolves when the write and any upload have succeeded or failed, and that has been reported. */
-  readonly ended: Promise<void>;
-  readonly sharded: ShardedWrite | undefined;
-  isFetching: boolean;
-  isDropped: boolean;
-}
+/** Owns this rank's part in the checkpoint that is written while training continues. It outlives each generation. */
+export class BackgroundSaves {
+  /** This rank's copy of a sharded head for the latest checkpoint. */
+  gathering: Gathering | null = null;
+  /** Whether training waits for a write, which may be that of an earlier generation. Only then is its progress the worker's. */
+  isAwaited = false;
+  readonly #dependencies: BackgroundSavesDependencies;
+  #write: RunningWrite | null = null;
+  /** The step of the last checkpoint that was saved here, or that failed through the disk's fault. */
+  #settledStep: number | null = null;
+  #failure: Error | null = null;
+  #failuresInRow = 0;
+  #notBeforeMs = -Infinity;
+  #unsavedSinceMs: number;
 
-export function backgroundSaves(dependencies: BackgroundSavesDependencies): BackgroundSaves {
-  const { nowMs, patienceMs, onSaved, onMissed } = dependencies;
-  let current: Write | null = null;
-  let [isOwed, numDropped] = [false, 0];
-  let failuresInRow = 0;
-  let notBeforeMs = -Infinity;
-  let failure: Error | null = null;
-  let idleSinceMs: number | undefined;
+  constructor(dependencies: BackgroundSavesDependencies) {
+    this.#dependencies = dependencies;
+    this.#unsavedSinceMs = dependencies.nowMs();
+  }
 
-  const recordFailure = ({ step, sharded }: Write, isLast: boolean, error: unknown): void => {
-    failure = error instanceof Error ? error : new Error(String(error));
-    const retryMs = backOffMs(failuresInRow++, FIRST_RETRY_MS, LONGEST_RETRY_MS);
-    notBeforeMs = nowMs() + retryMs;
-    let reason = failure.message;
+  /** The time since the step of the latest checkpoint that has not failed. All ranks keep it, as any may become rank 0. */
+  get ageMs(): number {
+    return this.#dependencies.nowMs() - this.#unsavedSinceMs;
+  }
+
+  set ageMs(ms: number) {
+    this.#unsavedSinceMs = this.#dependencies.nowMs() - ms;
+  }
+
+  /** Whether a checkpoint still needs the other ranks' rows. */
+  get isFetching(): boolean {
+    return this.gathering?.hasEnded === false;
+  }
+
+  /** The step of a checkpoint that needs only this worker to be finished, or 0. */
+  get writingStep(): number {
+    const write = this.#write;
+    const isWhole = (this.gathering?.fraction ?? 1) === 1;
+    return isWhole && write?.stage === 'writing' ? write.step : 0;
+  }
+
+  /** Whether a periodic checkpoint may begin, because none is being written and none has failed recently. */
+  get isReady(): boolean {
+    return this.#hasReached('idle') && this.#dependencies.nowMs() >= this.#notBeforeMs;
+  }
+
+  /** Tells on rank 0 whether the latest checkpoint, of this step, has given way or was lost with a worker or a connection. */
+  isLost(step: number): boolean {
+    const { isBusy, savedStep } = this.#dependencies.folder();
+    const isUnderWay = isBusy || (this.#write?.step === step && this.#write.stage !== 'dropped');
+    return !isUnderWay && step !== this.#settledStep && step !== savedStep;
+  }
+
+  /** Registers a checkpoint that has begun. Only rank 0 has a `write`, and only a sharded head a `gathering`. */
+  begin(gathering: Gathering | null, write: Write | null): void {
+    const formerSinceMs = this.#unsavedSinceMs;
+    void this.gathering?.end();
+    this.gathering = gathering;
+    this.ageMs = 0;
+    if (write === null) return;
+    const { nowMs, onSaved } = this.#dependencies;
+    // Outcomes are reported in order, even when the previous checkpoint is still being uploaded.
+    const inOrder = Promise.allSettled([this.#write?.ended, write.uploaded]).then(() => write.uploaded);
+    const reported = inOrder.then(
+      (saved) => {
+        running.stage = 'reported';
+        this.#settledStep = write.step;
+        this.#failure = null;
+        this.#failuresInRow = 0;
+        this.#notBeforeMs = -Infinity;
+        return onSaved(saved, (nowMs() - running.beganMs) / 1000).catch((error: Error) => (this.#failure = error));
+      },
+      (error: unknown) => {
+        this.#unsavedSinceMs = formerSinceMs;
+        if (running.stage === 'dropped') return;
+        running.stage = 'reported';
+        this.#reportFailure(write, gathering?.failure ?? null, error);
+      },
+    );
+    // The run's last checkpoint may have replaced this one.
+    const ended = reported.finally(() => this.#write === running && (this.#write = null));
+    const running: RunningWrite = { ...write, beganMs: nowMs(), ended, stage: 'writing', isOnDisk: false };
+    void write.onDisk.then(() => (running.isOnDisk = true));
+    this.#write = running;
+  }
+
+  /** Waits a moment for the previous write, and returns whether a periodic checkpoint may begin. */
+  async mayBegin(step: number): Promise<boolean> {
+    if (await this.waitBriefly('idle')) return this.isReady;
+    const { nowMs, onMissed } = this.#dependencies;
+    const write = this.#write;
+    const cause =
+      write === null
+        ? 'the former rank 0 is still writing one'
+        : `that of step ${write.step} is still being written after ${((nowMs() - write.beganMs) / 1000).toFixed(1)} s`;
+    const advice = 'Save less often (checkpoints.everySteps) or to a faster disk.';
+    onMissed(step, /* hasFailed */ false, `the checkpoint of step ${step} was skipped, because ${cause}. ${advice}`);
+    return false;
+  }
+
+  /** Waits until the latest checkpoint has come so far. Returns false if `mustGiveWay` has ended the wait. */
+  async waitUntil(goal: Goal, mustGiveWay: () => boolean, pollMs: number = POLL_MS): Promise<boolean> {
+    while (!this.#hasReached(goal)) {
+      if (mustGiveWay()) return false;
+      const write = this.#write;
+      const events = goal === 'fetched' ? [this.gathering?.ended] : [write?.ended];
+      if (goal === 'on disk' && write?.isOnDisk === false) events.push(write.onDisk);
+      await within(Promise.race(events.filter((event) => event !== undefined)), pollMs, undefined);
+    }
+    return true;
+  }
+
+  /** Waits for `patienceMs` at most, and returns whether the latest checkpoint has come so far. */
+  waitBriefly(goal: Goal): Promise<boolean> {
+    let numWaits = 0;
+    return this.waitUntil(goal, () => numWaits++ > 0, this.#dependencies.patienceMs);
+  }
+
+  /** Gives up a checkpoint that lacks some of its rows, and frees this rank's copy. */
+  drop(): void {
+    if (!this.isFetching) return;
+    void this.gathering?.end();
+    const write = this.#write;
+    if (write?.stage !== 'writing') return;
+    write.stage = 'dropped';
+    write.cancel();
+    const reason = `the checkpoint of step ${write.step} gives way to a later one, because the workers change or stop`;
+    this.#dependencies.onMissed(write.step, /* hasFailed */ false, reason);
+  }
+
+  /** Waits until this worker writes no checkpoint. Returns the error of the last write, or null if it succeeded. */
+  async settled(): Promise<Error | null> {
+    await this.#write?.ended;
+    return this.#failure;
+  }
+
+  #hasReached(goal: Goal): boolean {
+    if (goal === 'fetched') return !this.isFetching;
+    const isDone = this.#write === null || (goal === 'on disk' && this.#write.isOnDisk);
+    return isDone && !this.#dependencies.folder().isBusy;
+  }
+
+  /** @param lackOfRows - Why the rows did not arrive. The disk is then not at fault, and the checkpoint counts as lost. */
+  #reportFailure({ step, isLast }: Write, lackOfRows: Error | null, error: unknown): void {
+    const { nowMs, onMissed } = this.#dependencies;
+    const retryMs = backOffMs(this.#failuresInRow++, FIRST_RETRY_MS, LONGEST_RETRY_MS);
+    this.#notBeforeMs = nowMs() + retryMs;
+    this.#failure = lackOfRows ?? (error instanceof Error ? error : new Error(String(error)));
+    let reason = this.#failure.message;
     let next = `Training continues, and the first checkpoint that is due after ${retryMs / 1000} s is attempted`;
-    // The disk is not at fault if the group has failed, so the next group saves without waiting until that is due.
-    if (sharded?.rows.failure != null) {
-      isOwed = true;
-      const kind = sharded.isIrreplaceable ? ', which was to be kept,' : '';
-      reason = `the checkpoint of step ${step}${kind} did not get all class weights: ${sharded.rows.failure.message}`;
+    if (lackOfRows === null) {
+      this.#settledStep = step;
+    } else {
+      reason = `the checkpoint of step ${step} did not get all class weights: ${reason}`;
       next = `The next workers save their own step, ${retryMs / 1000} s from now at the earliest`;
     }
     onMissed(step, /* hasFailed */ true, isLast ? reason : `${reason}. ${next}`);
-  };
-  return {
-    isAwaited: false,
-    async mayBegin(step, isRequired) {
-      if (isRequired) await current?.ended;
-      else if (current !== null) await within(current.ended, patienceMs, undefined);
-      if (current !== null) {
-        const seconds = ((nowMs() - current.beganMs) / 1000).toFixed(1);
-        const reason =
-          `the checkpoint of step ${step} was skipped, ` +
-          `because that of step ${current.step} is still being written after ${seconds} s. ` +
-          'Save less often (checkpoints.everySteps) or to a faster disk.';
-        onMissed(step, /* hasFailed */ false, reason);
-        return false;
-      }
-      return isRequired || nowMs() >= notBeforeMs;
-    },
-    async untilOnDisk() {
-      if (current !== null) await Promise.race([current.onDisk, current.ended]);
-    },
-    begin(step, uploaded, isLast, onDisk, sharded) {
-      const beganMs = nowMs();
-      // Outcomes are reported in order, even when the previous checkpoint is still being uploaded.
-      const inOrder = current === null ? uploaded : Promise.allSettled([current.ended, uploaded]).then(() => uploaded);
-      const reported = inOrder.then(
-        async (saved) => {
-          [failuresInRow, numDropped] = [0, 0];
-          notBeforeMs = -Infinity;
-          failure = null;
-          await onSaved(saved, (nowMs() - beganMs) / 1000);
-        },
-        (error: unknown) => {
-          if (!write.isDropped) recordFailure(write, isLast, error);
-        },
-      );
-      const ended = reported.finally(() => {
-        // The run's last checkpoint may have replaced `current`.
-        if (current === write) current = null;
-        idleSinceMs = nowMs();
-      });
-      const write: Write = {
-        step,
-        beganMs,
-        onDisk,
-        ended,
-        sharded,
-        isFetching: sharded !== undefined,
-        isDropped: false,
-      };
-      void sharded?.rows.ended.then(() => (write.isFetching = false));
-      [current, isOwed] = [write, false];
-    },
-    get fetchingStep() {
-      return current?.isFetching === true ? current.step : null;
-    },
-    untilFetched: async () => void (current?.isDropped === false && (await current.sharded?.rows.ended)),
-    async drop(needed, maxFraction = 1) {
-      const write = current;
-      if (write?.sharded === undefined || write.isDropped) return;
-      const { rows, isIrreplaceable, cancel } = write.sharded;
-      if (isIrreplaceable || numDropped >= MAX_DROPPED) return;
-      if ((await within(needed === 'group' ? rows.ended : write.ended, patienceMs, 'late')) !== 'late') return;
-      if (rows.fraction > maxFraction) return;
-      [write.isDropped, isOwed] = [true, true];
-      numDropped++;
-      cancel();
-      const reason = `the checkpoint of step ${write.step} gives way to a later one, because the workers change or stop`;
-      onMissed(write.step, /* hasFailed */ false, reason);
-    },
-    owe: () => void (isOwed = true),
-    isOwed: () => isOwed && current === null && nowMs() >= notBeforeMs,
-    get backlog() {
-      return { idleMs: current === null ? nowMs() - (idleSinceMs ?? nowMs()) : 0, isOwed, numDropped };
-    },
-    set backlog(backlog) {
-      idleSinceMs = nowMs() - backlog.idleMs;
-      ({ isOwed, numDropped } = backlog);
-    },
-    isOverdue(intervalMs) {
-      idleSinceMs ??= nowMs();
-      return current === null && nowMs() >= Math.max(idleSinceMs + intervalMs, notBeforeMs);
-    },
-    async settled() {
-      await current?.ended;
-      return failure;
-    },
-  };
+  }
 }
+
+/** A checkpoint has `fetched` its rows, is then `on disk`, and the folder is `idle` once any upload has ended too. */
+type Goal = 'fetched' | 'on disk' | 'idle';

@@ -9,29 +9,34 @@ import { isPermanentCheckpoint } from '@circlet/recipe/internal';
 import type { Trainer } from '@circlet/training';
 import { startCheckpoint } from '@circlet/training/internal';
 import type { ControlLink } from '../control/control-link.ts';
-import { broadcastFlag } from '../loop/broadcast-scalar.ts';
+import { broadcastFlag, broadcastScalar } from '../loop/broadcast-scalar.ts';
 import { encodeProgress, type Progress, scheduleStep } from '../loop/progress.ts';
 import { isMultiple } from '../loop/validation.ts';
 import type { WorkerMetrics } from '../telemetry/metrics.ts';
-import { type BackgroundSaves, backgroundSaves, PATIENCE_MS } from './background-saves.ts';
+import { BackgroundSaves, type BackgroundSavesDependencies, PATIENCE_MS } from './background-saves.ts';
+import { noteBegun, noteLost } from './owed-checkpoints.ts';
 import type { SavedRun } from './resume.ts';
 
-/** Why a checkpoint is saved: the recipe's interval, a new best validation, a request, or the run's end. */
-export type SaveReason = 'due' | 'best' | 'asked' | 'complete' | 'stopped';
+/** Why a checkpoint is saved. A `precaution` precedes a step that may not fit into memory, and the last two end the run. */
+export type SaveReason = 'due' | 'best' | 'asked' | 'precaution' | 'complete' | 'stopped';
 
+/** Every rank must call each of these functions. */
 export interface Checkpoints {
   isDue(step: number): boolean;
+  /** Tells whether a checkpoint of an earlier generation has given way or was lost, and can be taken again now. */
+  isOwed(): Promise<boolean>;
   /**
-   * Starts a checkpoint of the current state. Every rank must call it, and rank 0 writes in the background. A periodic
-   * checkpoint may be skipped unless the recipe keeps it forever, and the last one of a run is awaited.
+   * Starts a checkpoint of the current state, which rank 0 writes in the background. A periodic one may be skipped unless
+   * the recipe keeps it forever. A precaution and the last checkpoint of a run are awaited.
    *
+   * @returns False if it has given way to a leaver or a stop.
    * @throws CheckpointWriteError on rank 0 if the last checkpoint of a stopped run fails, or the abort reason as soon
    * as the process group is dissolved.
    */
-  save(saveReason: SaveReason): Promise<void>;
+  save(saveReason: SaveReason): Promise<boolean>;
   /** Waits until no checkpoint is being written. */
   finish(): Promise<void>;
-  /** Lets the process group end, although a checkpoint may be fetching rows from it. With `isWanted`, the next group saves one. */
+  /** Waits until a checkpoint has its rows, but only briefly for a leaver or a stop. With `isWanted`, another is owed. */
   giveWay(isWanted: boolean): Promise<void>;
 }
 
@@ -52,18 +57,19 @@ export interface CheckpointDependencies {
   readonly runFolder: RunFolder;
   /** The tracker of rank 0's background writes. Unlike `Checkpoints`, it outlives the generation. */
   readonly saves: BackgroundSaves;
+  readonly hasLeaver: () => boolean;
+  readonly isStopped: () => boolean;
   /** Resolves when the ledger lists the first `batches` batches. */
   readonly flushLedger: (batches: number) => Promise<void>;
   /** Is called while training waits for a write that advances, which is no hang. */
   readonly onProgress?: () => void;
 }
 
-export interface SavesDependencies {
+export interface SavesDependencies extends Pick<BackgroundSavesDependencies, 'nowMs' | 'folder'> {
   readonly recipe: Recipe;
   readonly stepsPerEpoch: number;
   readonly progress: Progress;
   readonly runFolder: RunFolder;
-  readonly nowMs: () => number;
   /** A periodic checkpoint waits this long for the previous one. The default is a second. */
   readonly patienceMs?: number;
   readonly events: CheckpointEvents;
@@ -122,8 +128,9 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
       isKept: (step) => isKept(step) || mayBeBest(step) || progress.sparedSteps.includes(step),
     });
   };
-  return backgroundSaves({
+  return new BackgroundSaves({
     nowMs,
+    folder: dependencies.folder,
     patienceMs,
     async onSaved({ step, path, readBack }, seconds) {
       failedSteps.delete(step);
@@ -143,88 +150,114 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
 
 /** Creates the training loop's `Checkpoints` for one generation, which lasts until a worker joins or leaves. */
 export function generationCheckpoints(dependencies: CheckpointDependencies): Checkpoints {
-  const { recipe, sampler, progress, group, ended, saves } = dependencies;
+  const { recipe, sampler, progress, group, ended, saves, hasLeaver, isStopped } = dependencies;
   const { isDue, isKept } = checkpointSchedule(recipe.checkpoints, sampler.stepsPerEpoch, progress);
-  const waitFor = async (work: Promise<unknown>): Promise<void> => {
+  const waitFor = async <T>(work: Promise<T>): Promise<T> => {
     saves.isAwaited = true;
-    await work.finally(() => (saves.isAwaited = false));
+    return await work.finally(() => (saves.isAwaited = false));
   };
   const onProgress = (): void => (saves.isAwaited ? dependencies.onProgress?.() : undefined);
   return {
     isDue,
+    async isOwed() {
+      await noteIfLost(dependencies);
+      return progress.owedCheckpoint !== null && (await broadcastFlag(group, 'owed checkpoint', saves.isReady));
+    },
     save: (saveReason) => waitFor(saveCheckpoint({ ...dependencies, onProgress }, saveReason, isKept)),
-    finish: () => waitFor(unlessAborted(saves.settled(), ended)),
-    giveWay(isWanted) {
-      if (isWanted && group.rank === 0) saves.owe();
-      return waitFor(
-        unlessAborted(
-          saves.drop('group').then(() => saves.untilFetched()),
-          ended,
-        ),
-      );
+    finish: async () => void (await waitFor(unlessAborted(saves.settled(), ended))),
+    async giveWay(isWanted) {
+      if (isWanted) progress.owedCheckpoint ??= 'ordinary';
+      if (group.rank !== 0 || (await saves.waitBriefly('fetched'))) return;
+      await waitFor(saves.waitUntil('fetched', () => ended.aborted || hasLeaver() || isStopped()));
     },
   };
 }
+
+/** Lets all ranks know if the latest checkpoint is lost, which only rank 0 can tell. */
+async function noteIfLost({ trainer, recipe, progress, group, saves }: CheckpointDependencies): Promise<void> {
+  const begun = progress.begunCheckpoint;
+  if (begun !== null && (await broadcastFlag(group, 'lost checkpoint', saves.isLost(begun.step))))
+    noteLost(progress, trainer.step, recipe.validation.bestCheckpoint);
+}
+
+/** What rank 0 decides for all ranks, because only it knows whether the previous checkpoint is done. */
+const VERDICT = { begin: 0, skip: 1, giveWay: 2 } as const;
 
 async function saveCheckpoint(
   dependencies: CheckpointDependencies,
   saveReason: SaveReason,
   isKept: (step: number) => boolean,
-): Promise<void> {
-  const { trainer, progress, group, ended, runFolder, saves, onProgress } = dependencies;
-  const folder = checkpointFolder(runFolder.path);
+): Promise<boolean> {
+  const { trainer, progress, group, ended, runFolder, saves, hasLeaver, isStopped } = dependencies;
   const { step } = trainer;
   const isLast = saveReason === 'complete' || saveReason === 'stopped';
-  const isRequired = saveReason !== 'due' || isKept(step);
   // No step was applied since the restore, and a resume may have changed the recipe or the layers that the EMA covers.
   // Writing the checkpoint again would give it other contents than were trained and validated.
   if (step === progress.restoredStep) {
     if (saveReason === 'stopped' && group.rank === 0) await runFolder.adoptCheckpoints([step], ended);
-    return;
+    return true;
   }
+  // The last checkpoint is the one that a stop wants.
+  const mustGiveWay = (): boolean => {
+    ended.throwIfAborted();
+    return isStopped() ? !isLast : hasLeaver() && saveReason !== 'stopped';
+  };
+  const decide = async (): Promise<number> => {
+    if (mustGiveWay()) return VERDICT.giveWay;
+    if (saveReason === 'due' && !isKept(step)) return (await saves.mayBegin(step)) ? VERDICT.begin : VERDICT.skip;
+    // A stop may have time for only one checkpoint, so it finishes one that has most of its rows.
+    if (saveReason === 'stopped' && !(await saves.waitBriefly('fetched')) && (saves.gathering?.fraction ?? 1) <= 0.5)
+      saves.drop();
+    // The last checkpoint does not wait for the previous one's copy to S3, which could outlast a notice.
+    return (await saves.waitUntil(isLast ? 'on disk' : 'idle', mustGiveWay)) ? VERDICT.begin : VERDICT.giveWay;
+  };
+  const verdict = await broadcastScalar(
+    group,
+    'checkpoint',
+    group.rank === 0 ? await unlessAborted(decide(), ended) : 0,
+  );
+  if (verdict !== VERDICT.begin) return verdict === VERDICT.skip;
 
-  // Rank 0 decides for all whether to save, because only it knows whether the previous checkpoint is done. The last checkpoint
-  // of a run does not wait for the previous one's copy to S3, which could outlast a preemption's grace period.
-  let mayBegin = false;
-  if (group.rank === 0) {
-    // A checkpoint that is mostly done is finished, in case the job is killed before a new one could be.
-    if (saveReason === 'stopped') await unlessAborted(saves.drop('group', /* maxFraction */ 0.5), ended);
-    const decision = isLast ? saves.untilOnDisk().then(() => true) : saves.mayBegin(step, isRequired);
-    mayBegin = await unlessAborted(decision, ended);
-  }
-  if (!(await broadcastFlag(group, 'checkpoint', mayBegin))) return;
+  await noteIfLost(dependencies);
+  noteBegun(progress, step, isKept(step));
+  await beginWrite(dependencies, saveReason);
+  if (!isLast && saveReason !== 'precaution') return true;
+  const isWritten = group.rank !== 0 || (await unlessAborted(saves.waitUntil('idle', mustGiveWay), ended));
+  if (saveReason !== 'stopped') return await broadcastFlag(group, 'checkpoint written', isWritten);
+  // A stopped run needs this checkpoint to resume, whereas a complete one goes on to save its model.
+  const failure = group.rank === 0 ? await saves.settled() : null;
+  if (failure !== null) throw failure;
+  return true;
+}
 
+/** Takes the snapshot on all ranks. Rank 0 then writes and delivers the files in the background. */
+async function beginWrite(dependencies: CheckpointDependencies, saveReason: SaveReason): Promise<void> {
+  const { trainer, progress, group, ended, runFolder, saves, onProgress } = dependencies;
+  const { step } = trainer;
+  const isLast = saveReason === 'complete' || saveReason === 'stopped';
   // No step follows the last checkpoint, so it needs no copy of a sharded head.
   if (isLast) trainer.head?.freeReserve();
   const upload = group.rank === 0 ? await unlessAborted(runFolder.beginCheckpoint(step), ended) : null;
-  // The ledger is flushed first, so that it covers the saved weights even after a kill between the two writes.
-  const flushLedger = (): Promise<void> => dependencies.flushLedger(progress.position);
   const writing = new AbortController();
-  const snapshot = startCheckpoint(trainer, group, upload?.directory ?? folder, checkpointInfo(dependencies), {
-    afterDraftCreated: flushLedger,
+  const directory = upload?.directory ?? checkpointFolder(runFolder.path);
+  const snapshot = startCheckpoint(trainer, group, directory, checkpointInfo(dependencies), {
+    // The ledger is flushed first, so that it covers the saved weights even after a kill between the two writes.
+    afterDraftCreated: () => dependencies.flushLedger(progress.position),
     signal: writing.signal,
     onProgress,
-    // The next group would have to save the last checkpoint anyway.
-    outlivesGroup: !isLast,
+    // The next group would have to save a stop's checkpoint anyway.
+    outlivesGroup: saveReason !== 'stopped',
     readsBackLater: saveReason === 'stopped',
   });
   const { written, rows } = await snapshot.catch(async (error: unknown) => {
     await upload?.discard();
     throw error;
   });
-  if (upload === null) return;
-
-  // Rank 0 delivers the files in the background, and `saves` tracks that.
+  if (upload === null) return saves.begin(rows, /* write */ null);
   let resolveOnDisk = (): void => undefined;
   const onDisk = new Promise<void>((resolve) => (resolveOnDisk = resolve));
-  const storedAndMirrored = upload.finish(written as Promise<CheckpointReference>, resolveOnDisk, writing.signal);
-  const isIrreplaceable = saveReason === 'best' || isKept(step);
-  const sharded = trainer.head && { rows, isIrreplaceable, cancel: () => writing.abort() };
-  saves.begin(step, storedAndMirrored, isLast, onDisk, sharded);
-  if (!isLast) return;
-  const failure = await unlessAborted(saves.settled(), ended);
-  // A stopped run needs this checkpoint to resume, whereas a complete one goes on to save its model.
-  if (failure !== null && saveReason === 'stopped') throw rows.failure ?? failure;
+  const uploaded = upload.finish(written as Promise<CheckpointReference>, resolveOnDisk, writing.signal);
+  saves.begin(rows, { step, isLast, onDisk, uploaded, cancel: () => writing.abort() });
 }
 
 /** Returns what a checkpoint stores besides its tensors. */
@@ -262,7 +295,8 @@ export async function sparedOnResume(
   { recipe, runFolder }: Pick<SavesDependencies, 'recipe' | 'runFolder'>,
   saved: Pick<SavedRun, 'recipe' | 'epoch' | 'progress'>,
 ): Promise<readonly number[]> {
-  const [before, { progress }] = [saved.recipe.checkpoints, saved];
+  const { progress } = saved;
+  const before = saved.recipe.checkpoints;
   const { keepEverySteps, keepEveryEpochs } = recipe.checkpoints;
   if (keepEverySteps === before.keepEverySteps && keepEveryEpochs === before.keepEveryEpochs)
     return progress.sparedSteps;

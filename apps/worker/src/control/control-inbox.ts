@@ -21,8 +21,10 @@ export interface ControlInbox {
   /** Whether the coordinator has asked for a checkpoint. `checkpointGranted` clears the flag. */
   readonly checkpointRequested: boolean;
   checkpointGranted(): void;
-  /** The last generation that was drained for a rank which must hand over its shard of the head, or −1. */
+  /** The last generation that was drained for a leaver, or −1. */
   readonly urgentlyDrained: number;
+  /** What the coordinator has last said of the checkpoints that other workers have written as rank 0. */
+  readonly folderState: ControlBodies['folderState'];
   /** Sets the listener for the coordinator's replies with its time, from which this worker finds its clock's offset. */
   onClockAnswer(listener: (answer: ControlBodies['clockAnswer']) => void): void;
   /** Sets the listener for requests for this worker's flight record, the log of its last operations. */
@@ -46,6 +48,8 @@ export interface WritableInbox extends ControlInbox {
   end(reason: Error): void;
 }
 
+const EMPTY_FOLDER: ControlBodies['folderState'] = { isBusy: false, savedStep: 0 };
+
 /** Creates an inbox. It does no I/O, so a real connection and the cluster simulation can both feed it. */
 export function controlInbox(): WritableInbox {
   const ended = new AbortController();
@@ -53,6 +57,7 @@ export function controlInbox(): WritableInbox {
   let stopRequested = false;
   let checkpointRequested = false;
   let urgentlyDrained = -1;
+  let folderState = EMPTY_FOLDER;
   let membershipListener: (message: MembershipMessage) => void = () => undefined;
   let clockListener: (answer: ControlBodies['clockAnswer']) => void = () => undefined;
   let flightListener = (): void => undefined;
@@ -89,7 +94,11 @@ export function controlInbox(): WritableInbox {
         case 'abandon':
         case 'drain':
           if (message.kind === 'drain' && message.body.isUrgent === true) urgentlyDrained = message.body.generation;
+          if (message.kind === 'prepare') folderState = message.body.folder ?? EMPTY_FOLDER;
           membershipListener(message);
+          break;
+        case 'folderState':
+          folderState = message.body;
           break;
         case 'clockAnswer':
           clockListener(message.body);
@@ -130,6 +139,9 @@ export function controlInbox(): WritableInbox {
     },
     get urgentlyDrained() {
       return urgentlyDrained;
+    },
+    get folderState() {
+      return folderState;
     },
     checkpointGranted: () => void (checkpointRequested = false),
     onMembership: (listener) => (membershipListener = listener),

@@ -101,6 +101,9 @@ function startLink(channel: ReliableChannel): { link: ControlLink; heartbeatTime
     get urgentlyDrained() {
       return inbox.urgentlyDrained;
     },
+    get folderState() {
+      return inbox.folderState;
+    },
     checkpointGranted: inbox.checkpointGranted,
     setPhase(step, phase) {
       status = { step, phase, shareDone: 0 };

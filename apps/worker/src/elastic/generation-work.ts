@@ -2,12 +2,13 @@
 // others, gets the same training state as they have, reports that it is ready, and trains.
 import type { JsonValue, RunFolder } from '@circlet/checkpoint';
 import { type BoundLanes, describePlan, type Group } from '@circlet/collective';
-import { unlessAborted } from '@circlet/common/internal/waiting';
+import { windowsOf } from '@circlet/collective/internal';
+import { within } from '@circlet/common/internal/waiting';
 import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
-import { IMAGE_CHECK_PHASE } from '@circlet/protocol/internal';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { dividesAnew } from '@circlet/recipe/internal';
 import { type AllReduceCheck, broadcastJson, type Trainer } from '@circlet/training';
+import { Gathering, type Move } from '@circlet/training/internal';
 import type { BuiltWorker } from '../build-worker.ts';
 import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { adoptCheckpoints, resumedBest } from '../checkpoint/best-score.ts';
@@ -31,7 +32,7 @@ import { formGroup } from './generation.ts';
 import { initializeWeights } from './initial-weights.ts';
 import { dropShard, type RankState, syncRankState } from './rank-state.ts';
 import { type ReplicaCheck, replicaCheck, replicaEvidence } from './replica-check.ts';
-import { finishInterruptedCheckpoint, hasSameData, reshard } from './reshard.ts';
+import { hasSameData, reshard } from './reshard.ts';
 
 /** What a worker keeps from one generation to the next. */
 export interface Participant {
@@ -69,6 +70,9 @@ interface Generation {
  */
 const QUEUE_SAMPLE_MS = 100;
 
+/** An abort waits this long for the ranks to take their new rows, which they do in two barriers. */
+const COMMIT_MS = 2_000;
+
 /** Returns a worker's tasks in one generation. The caller runs `form`, and then `train` when all ranks are ready. */
 export function generationWork(
   self: Participant,
@@ -80,9 +84,15 @@ export function generationWork(
   const { metrics, data, recipe } = worker;
   flight.begin(prepare.generation, prepare.members.length);
   let group: Group | null = null;
+  let committing: Promise<void> | null = null;
+  const commit: Move['commit'] = (barriers) => {
+    signal.throwIfAborted();
+    committing = barriers().finally(() => (committing = null));
+    return committing;
+  };
   return {
     async form() {
-      const { rank, holders = [], donors = [] } = prepare;
+      const { rank, purpose, holders = [] } = prepare;
       // A worker that is not named as a holder has no rows that count, whatever it had before.
       if (recipe.head.sharded && !holders.includes(rank)) dropShard(self.rankState);
       link.setPhase(self.trainer.step, 'forming the group');
@@ -96,57 +106,57 @@ export function generationWork(
         signal,
         link.peerTimeoutMs,
       );
-      if (prepare.onlySaves === true && holders.length === 0) {
-        await finishInterruptedCheckpoint(self, group, signal);
-        await group.barrier({ name: 'checkpoint finished', signal });
-        // The coordinator may end the run once all have reported, so the checkpoint must be written by then.
-        await unlessAborted(self.saves.settled(), signal);
-        return null;
-      }
       const onShare = (share: number): void => {
-        link.setPhase(self.trainer.step, IMAGE_CHECK_PHASE);
+        link.setPhase(self.trainer.step, 'checking the images');
         link.setProgress(share);
       };
       const warn = (text: string): void => self.log('warn', text);
       // A leaver or a stop must not wait for a newcomer's images, or for the threads in which abandoned steps still compile.
-      const willTrain = donors.length === 0 && prepare.onlySaves !== true;
-      if (willTrain) await self.allReduceTest.run(group, signal);
-      const check = willTrain ? await data.hashContent({ group, checked: prepare.data, signal, onShare, warn }) : null;
+      if (willTrain(prepare)) await self.allReduceTest.run(group, signal);
+      const options = { group, checked: prepare.data, signal, onShare, warn };
+      const check = willTrain(prepare) ? await data.hashContent(options) : null;
       const generation = { prepare, group, signal };
+      const givesWeights = holders.length > 0 || purpose === 'handOver';
       // The coordinator refuses the workers of a differing copy, so this generation will not train.
-      if (check?.isSame !== false && (holders.length === 0 || (await hasSameData(group, data.fingerprint)))) {
-        await synchronizeState(self, generation);
-        if (donors.length > 0) return null;
+      if (check?.isSame !== false && (!givesWeights || (await hasSameData(group, data.fingerprint)))) {
+        await synchronizeState(self, generation, commit);
+        if (purpose === 'handOver') return null;
       }
       return { ...readyMessage(self, generation), ...(check && { data: check }) };
     },
     train: (readRequests, giveUp) => train(self, { prepare, group: group as Group, signal }, { readRequests, giveUp }),
-    abort: (reason) => group?.abort(reason),
+    abort(reason) {
+      const abort = (): void => group?.abort(reason);
+      if (committing === null) abort();
+      else within(committing, COMMIT_MS, undefined).then(abort, abort);
+    },
     async end(keepsGroup) {
       if (!keepsGroup) await group?.[Symbol.asyncDispose]();
     },
   };
 }
 
+function willTrain({ purpose }: Generation['prepare']): boolean {
+  return purpose === 'start' || purpose === 'continue';
+}
+
 /** Gives all ranks one training state: a peer's, else a checkpoint's, else the initial one. */
-async function synchronizeState(self: Participant, generation: Generation): Promise<void> {
-  const { worker, link, rankState, log } = self;
-  const { prepare, group, signal } = generation;
-  const { rank, members, holders = [], donors = [] } = prepare;
+async function synchronizeState(self: Participant, generation: Generation, commit: Move['commit']): Promise<void> {
+  const { worker, link, rankState, saves, log } = self;
+  const { prepare, group } = generation;
+  const { rank, purpose, members, source, holders = [] } = prepare;
   // The trainers of a sharded head's holders must stay as they are until their rows have moved.
   const movesRows = holders.length > 0;
   worker.setShares(prepare.shares);
-  if (!movesRows) {
-    await finishInterruptedCheckpoint(self, group, signal);
-    await takePlace(self, generation);
-  }
+  if (purpose === 'start') await finishCheckpoint(self, generation);
+  if (!movesRows) await takePlace(self, generation);
 
   if (prepare.receivers.length > 0) {
     const isReceiver = prepare.receivers.includes(rank);
     link.setPhase(self.trainer.step, isReceiver ? 'receiving the state' : 'passing the state on');
   }
-  // `source` is −1 if no rank has a state. Only a job that has trained has `prepare.data`, and it has shown these warnings.
-  if (rank === 0 && prepare.source < 0 && prepare.data == null)
+  // Only a job that has trained has `prepare.data`, and it has shown these warnings.
+  if (rank === 0 && purpose === 'start' && prepare.data == null)
     worker.data.warnings.forEach((text) => log('warn', text));
   await syncRankState(rankState, self.trainer, group, prepare, {
     settle: checkReplicas(self, generation).settle,
@@ -159,23 +169,35 @@ async function synchronizeState(self: Participant, generation: Generation): Prom
     onProgress: link.setProgress,
   });
   worker.setClock(rankState.progress.clock);
+  saves.ageMs = purpose === 'start' ? 0 : await broadcastJson(group, source, saves.ageMs, 'age of the checkpoint');
 
   if (movesRows) {
     link.setPhase(self.trainer.step, 'moving the class weights');
-    await reshard(self, group, prepare, { signal, onProgress: link.setProgress });
-    if (donors.length === 0) await takePlace(self, generation);
+    await reshard(self, group, prepare, { onProgress: link.setProgress, commit });
+    await takePlace(self, generation);
   } else if (worker.recipe.head.sharded) {
     rankState.shard = { rank, size: members.length };
   }
 }
 
+/** Waits for a checkpoint that is under way, because it is the one to restore. After a reset, all its copies may be here. */
+async function finishCheckpoint({ trainer, saves }: Participant, { group, signal }: Generation): Promise<void> {
+  if (trainer.head !== undefined) await Gathering.continueIn(group, saves.gathering);
+  // The gathering outlives this group too, so its end does not tell of a second break.
+  const broken = AbortSignal.any([signal, windowsOf(group).signal]);
+  await saves.waitUntil(group.rank === 0 ? 'idle' : 'fetched', () => broken.aborted);
+  broken.throwIfAborted();
+}
+
 /** Gets the trainer of this rank and world size, and checks that it can compute its share of the batch. */
 async function takePlace(self: Participant, { prepare, group, signal }: Generation): Promise<void> {
   const { worker, link } = self;
+  if (prepare.purpose === 'handOver') return;
   const size = prepare.members.length;
   link.setPhase(self.trainer.step, 'building');
   self.trainer = await worker.trainerAt({ rank: prepare.rank, size }, /* skipInit */ prepare.resumePath !== '');
   self.trainer.regroup(group);
+  if (!willTrain(prepare)) return;
   try {
     worker.checkShare(self.trainer, prepare);
   } finally {
@@ -202,11 +224,9 @@ function checkReplicas(
 
 /** Restores the newest checkpoint on all ranks. Returns null if there is none. */
 async function restoreCheckpoint(self: Participant, generation: Generation): Promise<RestoredState | null> {
-  const { worker, trainer, link, saves, runFolder, log } = self;
+  const { worker, trainer, link, runFolder, log } = self;
   const { data, recipe } = worker;
   const { prepare, group, signal } = generation;
-  // A checkpoint that this rank is still writing is the newest one.
-  await unlessAborted(saves.settled(), signal);
   const onFound = (): void => link.setPhase(trainer.step, 'restoring');
   if (prepare.resumePath !== '') onFound();
   const restored = await restoreNewest(trainer, group, {
@@ -214,12 +234,16 @@ async function restoreCheckpoint(self: Participant, generation: Generation): Pro
     log,
     signal,
     onFound,
-    onProgress: link.setProgress,
+    onProgress(fraction) {
+      signal.throwIfAborted();
+      link.setProgress(fraction);
+    },
   });
   if (restored === null) return null;
   checkImages(self, prepare, restored.sampler);
   assertSameArithmetic(restored, worker.arithmetic, recipe.precision === 'bf16');
-  const [{ step }, { stepsPerEpoch }] = [trainer, data.sampler];
+  const { step } = trainer;
+  const { stepsPerEpoch } = data.sampler;
   const context = { recipe, data, runFolder, log, signal, isRunning: prepare.data != null };
   const stored = decodeProgress(restored.progress, step);
   const savedRecipe = parseStoredRecipe(restored.recipe);
@@ -274,7 +298,8 @@ function readyMessage(self: Participant, { prepare, group }: Generation): Contro
   const { clock } = rankState.progress;
   return {
     generation,
-    planHash: trainer.planHash,
+    // The hash needs the step's graphs, which take long to trace.
+    planHash: willTrain(prepare) ? trainer.planHash : '',
     dataFingerprint: data.fingerprint,
     engine: worker.engine.description,
     compute: worker.compute,
@@ -323,9 +348,15 @@ async function train(
   });
   const observers = { metrics: worker.metrics, timeline: self.timeline ?? self.dashboardTimeline, flight, stepTiming };
   const parts = { worker, trainer, welcome, link, observers, rankState, memory, saves, runFolder };
-  const { shares, hasLargerShards, onlySaves } = prepare;
-  const head = { hasLargerShards, onlySaves };
-  return await trainGeneration({ ...parts, ...controls, shares, head, group, replicas, signal });
+  return await trainGeneration({
+    ...parts,
+    ...controls,
+    shares: prepare.shares,
+    orders: prepare,
+    group,
+    replicas,
+    signal,
+  });
 }
 
 /** Returns log lines with the all-reduce algorithms, and a warning if local workers cannot share memory. */

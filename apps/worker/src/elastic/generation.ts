@@ -16,7 +16,7 @@ export const MAX_CONNECT_MS = 40_000;
  */
 export async function formGroup(
   lanes: BoundLanes,
-  { generation, rank, members, donors = [] }: ControlBodies['prepare'],
+  { generation, rank, purpose, members, donors = [] }: ControlBodies['prepare'],
   job: string,
   recipe: Recipe,
   { metrics, timeline, flight }: Pick<StepObservers, 'metrics' | 'timeline' | 'flight'>,
@@ -29,8 +29,8 @@ export async function formGroup(
     generation,
     rank,
     endpoints: [...members, ...donors].sort((a, b) => a.rank - b.rank).map(({ endpoints }) => endpoints),
-    // A group that only moves rows need not measure its network.
-    algorithm: donors.length > 0 ? 'ring' : algorithm,
+    // A group that runs no step need not measure its network.
+    algorithm: purpose === 'handOver' || purpose === 'save' ? 'ring' : algorithm,
     chunkBytes: chunkKilobytes === null ? null : chunkKilobytes * 1024,
     streams,
     connectTimeoutMs: Math.min(MAX_CONNECT_MS, CONNECT_TIMEOUT_FACTOR * peerTimeoutMs),

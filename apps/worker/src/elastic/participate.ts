@@ -7,7 +7,6 @@ import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import { dividesAnew } from '@circlet/recipe/internal';
 import type { SecurityMode } from '@circlet/security';
 import { allReduceCheck } from '@circlet/training';
-import { abandonGathering } from '@circlet/training/internal';
 import type { BuiltWorker } from '../build-worker.ts';
 import { checkpointEvents, checkpointSaves } from '../checkpoint/checkpoints.ts';
 import type { RunLogger } from '../checkpoint/restore.ts';
@@ -70,6 +69,7 @@ export async function participate(
     progress: rankState.progress,
     runFolder,
     nowMs,
+    folder: () => link.folderState,
     events: checkpointEvents(link, metrics),
   });
   const log: RunLogger = (level, text) => link.send('note', { level, text });
@@ -94,8 +94,18 @@ export async function participate(
   // Building blocks the event loop, so the last heartbeat would otherwise name the phase before.
   link.sendHeartbeat();
   const self: Participant = {
-    ...{ worker, link, welcome, rankState, memory, runFolder, saves },
-    ...{ allReduceTest, flight, timeline, dashboardTimeline, log },
+    worker,
+    link,
+    welcome,
+    rankState,
+    memory,
+    runFolder,
+    saves,
+    allReduceTest,
+    flight,
+    timeline,
+    dashboardTimeline,
+    log,
     trainer: await worker.trainerAt({ rank: welcome.rank, size: welcome.worldSize }),
   };
   // A model that fails on the planned micro-batches is broken, which should show before the others wait for this worker.
@@ -118,9 +128,6 @@ async function runGenerations(self: Participant, options: ParticipateOptions): P
 
   /** Binds new sockets, and returns the message that tells the coordinator that this worker can join a generation. */
   async function prepareAvailable(): Promise<Omit<ControlBodies['available'], 'generation'> | null> {
-    // A leaving worker first finishes writing its checkpoint, because another rank takes over the folder.
-    // With a sharded head, it hands over its rows before that.
-    if (leave.aborted && !worker.recipe.head.sharded) await saves.settled();
     // The coordinator must be the first to give up on a silent rank, and it waits longer for one that holds a shard.
     // That time counts twice, because TCP may take as long again to resume after an outage.
     const peerTimeoutMs = link.peerTimeoutMs + (worker.recipe.head.sharded ? 2 * SHARD_PATIENCE_MS : 0);
@@ -135,6 +142,8 @@ async function runGenerations(self: Participant, options: ParticipateOptions): P
     link.setPhase(self.trainer.step, 'waiting for the next generation');
     return {
       ...trainingPosition(rankState, self.trainer),
+      writingStep: saves.writingStep,
+      fewestShards: worker.fewestShards(),
       endpoints: [...bound.endpoints],
       // These are the host's properties that affect rounding. A deterministic run needs them equal on all workers.
       arithmetic: [...worker.arithmetic],
@@ -163,7 +172,7 @@ async function runGenerations(self: Participant, options: ParticipateOptions): P
   } finally {
     isOver = true;
     (nextSockets as PeerSockets | null)?.[Symbol.dispose]();
-    abandonGathering(self.trainer.head);
+    saves.gathering?.abandon();
     await saves.settled();
   }
 }

@@ -1,7 +1,7 @@
 import type { Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
 import { broadcastJson, copyState, type JsonValue, type Trainer } from '@circlet/training';
-import { unsavedShardOf } from '@circlet/training/internal';
+import { dueStep } from '../checkpoint/owed-checkpoints.ts';
 import { decodeProgress, initialProgress, type Progress } from '../loop/progress.ts';
 import type { SkippedBatch } from '../loop/step-result.ts';
 
@@ -30,7 +30,8 @@ export function initialRankState(): RankState {
 
 /** Gives up the state of a sharded head, which is worthless without its rows. */
 export function dropShard(rankState: RankState): void {
-  [rankState.hasState, rankState.shard] = [false, undefined];
+  rankState.hasState = false;
+  rankState.shard = undefined;
 }
 
 /** Records a skipped batch. Every rank reports these when the generation ends, in case rank 0 is lost. */
@@ -44,11 +45,10 @@ export function recordSkippedBatch(
 /** Returns how far this worker has trained, which it reports between two generations. */
 export function trainingPosition(
   { hasState, shard, progress, refused }: RankState,
-  { step, head }: Pick<Trainer, 'step' | 'head'>,
+  { step }: Pick<Trainer, 'step'>,
 ): Omit<ControlBodies['available'], 'generation' | 'endpoints' | 'arithmetic' | 'metricsAddress'> {
-  const unsavedShard = unsavedShardOf(head);
-  const shards = { ...(hasState && shard && { shard }), ...(unsavedShard && { unsavedShard }) };
-  return { hasState, step, batches: progress.position, refused, ...shards };
+  const position = { hasState, step, batches: progress.position, refused, dueStep: dueStep(progress, step) };
+  return { ...position, ...(hasState && shard && { shard }) };
 }
 
 /** The operations with which all ranks of a generation reach the same state. */

@@ -133,7 +133,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
   function giveUp(): void {
     // A restarted coordinator may not know of the stop, and would ask for the same step again and again.
     if (wasStoppedBefore) return;
-    dispatch({ kind: 'broken', rank: -1, reason: 'a leaver or a stop cannot wait for the step', isPlanned: true });
+    dispatch({ kind: 'broken', rank: -1, reason: 'a leaver or a stop cannot wait for the step' });
   }
 
   /** Starts a task of the generation. A failed collective op or an unusable share ends the generation, and any other error the worker. */

@@ -31,7 +31,7 @@ export type MembershipEvent =
   | { readonly kind: 'drain'; readonly generation: number }
   /** A collective op failed on this worker, or its share did not fit. `rank` is the suspected peer, or −1 if there is none. */
   | ({ readonly kind: 'broken' } & Omit<ControlBodies['suspect'], 'generation'>)
-  /** The generation has moved the rows of a sharded head, and was formed for nothing else. */
+  /** The generation has taken over the weights of its donors, and was formed for nothing else. */
   | { readonly kind: 'handedOver' }
   /** All ranks agreed to leave the generation after the step. */
   | { readonly kind: 'drained' }

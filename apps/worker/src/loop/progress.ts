@@ -13,14 +13,26 @@ export interface Progress {
   best: { readonly step: number; readonly score: number; readonly fingerprint?: ScoreFingerprint } | null;
   /** The number of validations since the best one, for early stopping. */
   validationsSinceBest: number;
-  /** The steps of former best checkpoints that failed their verification. They are never deleted. */
+  /** These checkpoints are never deleted: former best ones that failed their verification, and stand-ins for permanent ones. */
   sparedSteps: readonly number[];
   /** The recipe's `initialWeights` when they were read, and the hash of their tensors. */
   pretrained: { readonly source: string; readonly sha256: string } | null;
   firstModel: FirstModel | null;
   /** Whether a stop has put off the validation of the present step. The resumed run begins with it. */
   isValidationPostponed: boolean;
-  /** The step of the checkpoint that the state was restored from. It is not stored. */
+  /** Whether a validation is due at once, because the checkpoint of the best one was lost. */
+  isValidationOwed: boolean;
+  /** The kind of checkpoint that has given way or was lost. Neither it nor the next three fields are stored. */
+  owedCheckpoint: 'ordinary' | 'permanent' | null;
+  /** The latest checkpoint, unless it is known to be lost. `formerBest` is the best validation of the one before it. */
+  begunCheckpoint: {
+    readonly step: number;
+    readonly isPermanent: boolean;
+    readonly formerBest: Progress['best'];
+  } | null;
+  /** The best validation that the latest checkpoint names. */
+  checkpointedBest: Progress['best'];
+  /** The step of the checkpoint that the state was restored from. */
   restoredStep: number | null;
   lastValidatedStep: number;
   /** The last step whose follow-up (any due validation and checkpoint) is done. An interrupted one is repeated. */
@@ -49,6 +61,10 @@ export function initialProgress(): Progress {
     pretrained: null,
     firstModel: null,
     isValidationPostponed: false,
+    isValidationOwed: false,
+    owedCheckpoint: null,
+    begunCheckpoint: null,
+    checkpointedBest: null,
     restoredStep: null,
     lastValidatedStep: 0,
     lastFollowedUpStep: 0,
@@ -65,6 +81,7 @@ export function encodeProgress(progress: Progress): JsonValue {
     ...(pretrained && { pretrained }),
     ...(firstModel && { firstModel: { ...firstModel } }),
     ...(progress.isValidationPostponed && { isValidationPostponed: true }),
+    ...(progress.isValidationOwed && { isValidationOwed: true }),
     ...(clock && { clock }),
   };
 }
@@ -77,7 +94,8 @@ export function encodeProgress(progress: Progress): JsonValue {
 export function decodeProgress(value: JsonValue | undefined, step: number): Progress {
   const { position, best, validationsSinceBest, sparedSteps, pretrained, firstModel, clock } = fieldsOf(value);
   const isValidationPostponed = fieldsOf(value)['isValidationPostponed'] === true;
-  const lastFollowedUpStep = isValidationPostponed ? step - 1 : step;
+  const isValidationOwed = fieldsOf(value)['isValidationOwed'] === true;
+  const lastFollowedUpStep = isValidationPostponed || isValidationOwed ? step - 1 : step;
   return {
     ...initialProgress(),
     position: isCount(position) ? position : 0,
@@ -87,6 +105,8 @@ export function decodeProgress(value: JsonValue | undefined, step: number): Prog
     pretrained: decodePretrained(pretrained),
     firstModel: decodeFirstModel(firstModel),
     isValidationPostponed,
+    isValidationOwed,
+    checkpointedBest: decodeBest(best),
     lastValidatedStep: lastFollowedUpStep,
     lastFollowedUpStep,
     ...decodeClock(clock),

@@ -49,7 +49,9 @@ export class Steps {
 
   async loadBatch(): Promise<Batch> {
     const { trainer, data, progress, phases, signal, blankBatches, onLoaded } = this.#loop;
-    const [step, index] = [trainer.step, progress.position];
+    const { step } = trainer;
+    const index = progress.position;
+    using _watch = this.#loop.watchWait();
     const loaded = await phases.run('waiting for data', step, () =>
       unlessAborted(data.batches(index), signal).catch(asInterruption),
     );

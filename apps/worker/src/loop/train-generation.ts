@@ -31,6 +31,7 @@ import { retrievals } from '../telemetry/dashboard/retrievals.ts';
 import { recordSteps, type StepRecord } from '../telemetry/record-steps.ts';
 import { totalsOf } from '../telemetry/send-totals.ts';
 import { type StepObservers, type StepReporting, stepReporting } from '../telemetry/step-reports.ts';
+import { isSetOnAnyRank } from './broadcast-scalar.ts';
 import {
   evaluateStep,
   type EvaluationContext,
@@ -40,11 +41,11 @@ import {
 } from './evaluation.ts';
 import { shareInterruption } from './failed-reads.ts';
 import { finishTraining } from './finish.ts';
-import { risksUnsavedSteps, watchFirstStep } from './first-step.ts';
 import { stepPhases } from './phases.ts';
+import { watchSlowSteps } from './slow-steps.ts';
 import { train } from './train.ts';
 import type { LoopExit, TrainingLoop } from './training-loop.ts';
-import { periodicValidation, type Validation, ValidationStopped } from './validation.ts';
+import { periodicValidation, type Validation } from './validation.ts';
 import { type Verifier, verifier, withVerification } from './verification.ts';
 
 /** `welcome` has the run's settings from the coordinator, which `link` connects to. `saves` writes checkpoints. */
@@ -62,8 +63,8 @@ export interface GenerationOptions {
   readonly runFolder: RunFolder;
   readonly group: Group;
   readonly shares?: BatchDivision['shares'];
-  /** The coordinator's orders for a sharded head. */
-  readonly head?: Pick<TrainingLoop, 'hasLargerShards' | 'onlySaves'>;
+  /** The coordinator's orders. */
+  readonly orders: Pick<ControlBodies['prepare'], 'purpose' | 'hasLargerShards'>;
   /** Checks that all ranks have equal weights and optimizer state. */
   readonly replicas: ReplicaCheck;
   /** Returns this rank's current requests to stop, to save a checkpoint or to leave for the next generation. */
@@ -159,34 +160,38 @@ async function runLoop(
   const { worker, trainer, welcome, link, observers, rankState, group, replicas, signal } = options;
   const { data, recipe } = worker;
   const world = { size: group.size, numMicroBatches: welcome.numShards, hasShardedHead: recipe.head.sharded };
-  const hasLeaver = (): boolean => link.urgentlyDrained === group.generation;
+  const { progress } = rankState;
   const readRequests = timedRequests({
     recipe,
     rank: group.rank,
+    trainer,
+    progress,
     saves: options.saves,
+    isScheduled: (step) => tasks.checkpoints.isDue(step) || tasks.validation.isDue(step),
     readRequests: options.readRequests,
-    hasLeaver,
+    hasLeaver: () => hasLeaver(options),
   });
-  if (options.head?.onlySaves !== true && trainer.head !== undefined && worker.compute.device === 'cpu')
-    trainer.head.reserveCopy();
+  const { purpose, hasLargerShards } = options.orders;
+  const mayLackMemory =
+    purpose === 'continue' &&
+    hasLargerShards === true &&
+    (await isSetOnAnyRank(group, 'memory', worker.mayLackMemory()));
+  if (purpose !== 'save' && !mayLackMemory && worker.compute.device === 'cpu') trainer.head?.reserveCopy();
   const withStop = (): StepRequests => ({ ...readRequests(), stop: true });
   const phases = stepPhases((step, phase) => reportPhase(options, step, phase), observers.timeline?.phase);
-  const isInTheWay = (): boolean =>
-    risksUnsavedSteps({
-      isSharded: trainer.head !== undefined,
-      step: trainer.step,
-      restoredStep: rankState.progress.restoredStep,
-      isEnding: link.stopRequested || hasLeaver(),
-    });
-  using firstStep = watchFirstStep(isInTheWay, options.giveUp);
+  const hasUnsavedShard = (): boolean =>
+    trainer.head !== undefined && trainer.step > 0 && trainer.step !== progress.restoredStep;
+  using slowSteps = watchSlowSteps(() => hasUnsavedShard() && isUrgent(options), options.giveUp);
   return await train({
     ...tasks,
     trainer: withSketchForDoctor(trainer, recipe, group, signal),
     data,
-    progress: rankState.progress,
-    hasShardedHead: recipe.head.sharded,
-    ...options.head,
-    isHandOver: () => isHandOver(options),
+    progress,
+    hasLargerShards,
+    onlySaves: purpose === 'save',
+    mayLackMemory,
+    interruption: () => interruption(options),
+    watchWait: slowSteps.watch,
     canShrink: canShrink(recipe, { numShards: welcome.numShards, shares: options.shares }, group.size),
     dividesAnew: dividesAnew(options.shares, group.size),
     replicas,
@@ -201,7 +206,7 @@ async function runLoop(
     maxSkipped: recipe.optimizer.maxRefused,
     precision: recipe.precision,
     async flushSkippedBatches() {
-      await untilRecorded(link, group.generation, rankState.progress.position, signal);
+      await untilRecorded(link, group.generation, progress.position, signal);
       return join(welcome.runDirectory, REFUSED_FILE);
     },
     precompileForResize: precompileForResize(trainer, world, signal, () => announceCompiling(link, observers.flight)),
@@ -210,7 +215,7 @@ async function runLoop(
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
     // Each step all-reduces these flags, so that all ranks act on any rank's requests after the same step.
     nextCommitFlags: (mustStop) =>
-      Promise.resolve(deferredCommitFlags(group.size, trainer, firstStep.begin(mustStop ? withStop : readRequests))),
+      Promise.resolve(deferredCommitFlags(group.size, trainer, slowSteps.begin(mustStop ? withStop : readRequests))),
     shareInterruption: (own) => shareInterruption({ group, signal, isStopped: () => link.stopRequested }, own),
     blankBatches: () => blankBatches(options, ownRows),
   }).finally(() => observers.stepTiming.flush(phases.take()));
@@ -289,6 +294,8 @@ function createCheckpoints(options: GenerationOptions): Checkpoints {
     ended: signal,
     runFolder,
     saves,
+    hasLeaver: () => hasLeaver(options),
+    isStopped: () => link.stopRequested,
     onProgress: () => options.observers.flight.markProgress(),
     flushLedger: (batches) => untilRecorded(link, group.generation, batches, signal),
   });
@@ -302,10 +309,7 @@ function createValidation(
   verification: Verifier,
 ): Validation {
   const { progress } = options.rankState;
-  // A validation gives way to a leaver, unless its step has just been restored. The leaver's death then costs nothing.
-  const givesWay = (): boolean =>
-    options.link.urgentlyDrained === context.group.generation && context.trainer.step !== progress.restoredStep;
-  const evaluation = { ...context, isStopped: () => options.link.stopRequested || givesWay() };
+  const evaluation = { ...context, isStopped: () => isUrgent(options) };
   const { trainer, data, recipe, group, memory: evaluationCache } = evaluation;
   const { testScores } = evaluationCache;
   const validate = async (): Promise<HeldOutScores | null> => {
@@ -331,12 +335,20 @@ function createValidation(
     promisingScore: progress.firstModel?.promisingScore,
     evaluate: async () => reporting.onValidated(trainer.step, await validate()),
   });
-  return withVerification(heldOutValidation, verification, evaluation, progress, () => isHandOver(options));
+  return withVerification(heldOutValidation, verification, evaluation, progress, () => interruption(options));
 }
 
-async function isHandOver({ worker, group, signal, link }: GenerationOptions): Promise<boolean> {
-  const ownStop = link.stopRequested ? new ValidationStopped() : null;
-  return worker.recipe.head.sharded && !(await shareInterruption({ group, signal }, ownStop));
+function hasLeaver({ link, group }: GenerationOptions): boolean {
+  return link.urgentlyDrained === group.generation;
+}
+
+/** Tells whether a worker is about to be killed, because it leaves or the run stops. All other work then gives way. */
+function isUrgent(options: GenerationOptions): boolean {
+  return options.link.stopRequested || hasLeaver(options);
+}
+
+async function interruption({ group, link }: GenerationOptions): Promise<'stopped' | 'drained'> {
+  return (await isSetOnAnyRank(group, 'stop', link.stopRequested)) ? 'stopped' : 'drained';
 }
 
 /** Shows nearest neighbors of test images on the dashboard. They are optional, so a failure only warns. */

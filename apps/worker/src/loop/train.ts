@@ -15,7 +15,8 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
   try {
     // A change of workers may have interrupted the last step's validation or checkpoint.
     const stop = loop.onlySaves === true && loop.trainer.step > 0 && loop.trainer.step < loop.data.totalSteps;
-    let exit: LoopExit | null = await validateAndSave(loop, { stop, save: false });
+    const owed = (await loop.checkpoints.isOwed()) ? 'asked' : null;
+    let exit = await validateAndSave(loop, { stop, save: loop.mayLackMemory === true ? 'precaution' : owed });
     while (exit === null) {
       const batch = await steps.loadBatch();
       const gradients = await steps.computeAndAllReduce(batch);
@@ -24,7 +25,7 @@ export async function train(loop: TrainingLoop): Promise<LoopExit> {
       if (action === 'apply') await steps.apply(gradients);
       else await steps.discard(gradients, action);
 
-      exit = await validateAndSave(loop, { save, stop, regroup });
+      exit = await validateAndSave(loop, { save: save ? 'asked' : null, stop, regroup });
     }
     // Leaving closes the process group. Without a barrier, a peer that still receives gradients would lose this step.
     if (exit === 'drained') await loop.barrier();

@@ -8,7 +8,7 @@ import type { Progress } from './progress.ts';
 import type { SkippedBatch, StepResult } from './step-result.ts';
 import type { Validation } from './validation.ts';
 
-/** The collaborators of the training loop. Tests and the cluster simulation pass their own. */
+/** The collaborators of the training loop. Tests pass their own. */
 export interface TrainingLoop {
   readonly trainer: Trainer;
   readonly data: TrainingData;
@@ -25,14 +25,16 @@ export interface TrainingLoop {
   readonly barrier: () => Promise<void>;
   readonly validation: Validation;
   readonly checkpoints: Checkpoints;
-  /** Whether the head is sharded. Its checkpoints need the process group while they are written. */
-  readonly hasShardedHead?: boolean;
   /** Whether the run would wait for more workers, if a step with these shards does not fit into memory. */
   readonly hasLargerShards?: boolean | undefined;
   /** Whether the run stops without a step, which its shards may be too large for. */
   readonly onlySaves?: boolean | undefined;
-  /** Tells whether a validation was interrupted only to regroup, and not to stop. All ranks must call it. */
-  readonly isHandOver?: () => Promise<boolean>;
+  /** Whether a rank may be killed for lack of memory in its first step, so that the weights are saved before it. */
+  readonly mayLackMemory?: boolean;
+  /** Tells all ranks whether a stop or only a leaver has interrupted their work. All must call it. */
+  readonly interruption: () => Promise<'stopped' | 'drained'>;
+  /** Lets a leaver or a stop end a long wait for the images, until the result is disposed of. */
+  readonly watchWait: () => Disposable;
   /** Whether the next generation would have smaller micro-batches, if these do not fit into memory. */
   readonly canShrink?: boolean;
   /** Whether the run can return to its planned micro-batches if the model fails on these. */

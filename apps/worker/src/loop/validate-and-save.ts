@@ -3,41 +3,47 @@ import { ReadsFailed } from './failed-reads.ts';
 import type { LoopExit, TrainingLoop } from './training-loop.ts';
 import { ValidationStopped } from './validation.ts';
 
-/** Runs the validation and saves the checkpoint if they are due at this step. Returns null if training goes on. */
-export async function validateAndSave(
-  loop: TrainingLoop,
-  { stop, save, regroup = false }: { readonly stop: boolean; readonly save: boolean; readonly regroup?: boolean },
-): Promise<LoopExit | null> {
+interface Requests {
+  readonly stop: boolean;
+  readonly regroup?: boolean;
+  /** The reason to save a checkpoint although none may be due. */
+  readonly save: Extract<SaveReason, 'asked' | 'precaution'> | null;
+}
+
+/**
+ * Runs the validation and saves the checkpoint if they are due at this step. Both give way to a leaver or a stop, and
+ * the next generation or the resumed run then begins with them. Returns null if training goes on.
+ */
+export async function validateAndSave(loop: TrainingLoop, { stop, save, regroup }: Requests): Promise<LoopExit | null> {
   const { trainer, data, progress, phases, validation, checkpoints, replicas } = loop;
   // `step` counts the applied steps, so the phases below belong to the step numbered `step - 1`.
   const { step } = trainer;
   const needsFollowUp = progress.lastFollowedUpStep < step;
   const needsValidation = needsFollowUp && validation.isDue(step) && progress.lastValidatedStep < step;
-  // A job is killed soon after its request to stop, and so is a worker that must hand over its shard of the head. That
-  // leaves no time for a validation.
   progress.isValidationPostponed = needsValidation && (stop || !(await validate(loop)));
   // A stalled validation score stops training early.
   const isDone = validation.hasStalled || step === data.totalSteps;
-  let exit: LoopExit | null = regroup ? 'drained' : null;
+  let exit: LoopExit | null = regroup === true ? 'drained' : null;
   if (stop) exit = 'stopped';
-  else if (progress.isValidationPostponed) exit = (await loop.isHandOver?.()) ? 'drained' : 'stopped';
+  else if (progress.isValidationPostponed) exit = await loop.interruption();
   else if (isDone) exit = 'complete';
-  if (exit === 'drained' && loop.hasShardedHead === true) {
-    // A checkpoint could not fetch its rows from a group that ends. The next group saves what is due at this step.
-    await phases.run('checkpoint', step - 1, () => checkpoints.giveWay(/* isWanted */ save));
-    return exit;
-  }
-  const isBest = validation.isBestAt(step);
-  if (exit === 'stopped' || (needsFollowUp && (isDone || isBest || save || checkpoints.isDue(step)))) {
+
+  let reason: SaveReason | null = save;
+  if (exit === 'stopped' || (exit === 'complete' && needsFollowUp)) reason = exit;
+  else if (needsFollowUp && validation.isBestAt(step)) reason ??= 'best';
+  else if (needsFollowUp && checkpoints.isDue(step)) reason ??= 'due';
+  const trySave = (why: SaveReason): Promise<boolean> =>
+    phases.run('checkpoint', step - 1, () => checkpoints.save(why));
+  if (reason !== null && exit !== 'drained') {
     // The replicas are compared first, so that diverged weights are never saved.
     await phases.run('replica audit', step - 1, () => replicas.settle());
-    let reason: SaveReason = 'due';
-    if (exit === 'complete' || exit === 'stopped') reason = exit;
-    else if (isBest) reason = 'best';
-    else if (save) reason = 'asked';
-    await phases.run('checkpoint', step - 1, () => checkpoints.save(reason));
+    if (!(await trySave(reason))) {
+      exit = await loop.interruption();
+      if (exit === 'stopped') await trySave(exit);
+    }
   }
-  if (!progress.isValidationPostponed) progress.lastFollowedUpStep = step;
+  if (exit === 'drained') await phases.run('checkpoint', step - 1, () => checkpoints.giveWay(reason !== null));
+  else if (!progress.isValidationPostponed) progress.lastFollowedUpStep = step;
   return exit;
 }
 
@@ -63,7 +69,8 @@ export async function saveAfterFailedReads(loop: TrainingLoop, { fault }: ReadsF
   try {
     await phases.run('replica audit', trainer.step - 1, () => replicas.settle());
     await phases.run('checkpoint', trainer.step - 1, async () => {
-      await checkpoints.save('asked');
+      // A rank is about to fail with its weights, so no later generation could make up for this checkpoint.
+      if (!(await checkpoints.save('asked'))) await checkpoints.save('stopped');
       await checkpoints.finish();
       await barrier();
     });

@@ -58,9 +58,12 @@ export function periodicValidation(dependencies: ValidationDependencies): Valida
   const { fingerprint, promisingScore = Infinity } = dependencies;
   const interval = validationInterval(settings, stepsPerEpoch);
   return {
-    isDue: (at) => isMultiple(settings.everySteps > 0 ? at : scheduleStep(progress, at), interval),
+    isDue: (at) =>
+      (progress.isValidationOwed && interval > 0) ||
+      isMultiple(settings.everySteps > 0 ? at : scheduleStep(progress, at), interval),
     async run() {
       const score = await broadcastScalar(group, 'validation', (await evaluate())?.[metricOf(settings)] ?? NaN);
+      progress.isValidationOwed = false;
       // An evaluation that was skipped counts neither as the best nor towards an early stop.
       if (Number.isNaN(score)) return;
       const scoreToBeat = progress.best?.score ?? (await broadcastScalar(group, 'starting score', startingScore));

@@ -53,7 +53,7 @@ export function withVerification(
   verification: Verifier,
   { trainer, data, recipe, link, isStopped }: EvaluationContext,
   progress: Progress,
-  isHandOver: () => Promise<boolean>,
+  interruption: () => Promise<'stopped' | 'drained'>,
 ): Validation {
   if (!verification.hasSets) return validation;
   const { stepsPerEpoch } = data.sampler;
@@ -63,7 +63,7 @@ export function withVerification(
     isDue: (step) => (hasInterval ? validation.isDue(step) : isEpochEnd(step)) || step === data.totalSteps,
     async run() {
       const accuracies = await verification.score(isStopped);
-      if (!verification.scored.has(trainer.step) && (await isHandOver())) throw new ValidationStopped();
+      if (!verification.scored.has(trainer.step) && (await interruption()) === 'drained') throw new ValidationStopped();
       // No score is reported until both parts are done, because an interrupted validation is repeated.
       if (validation.isDue(trainer.step)) await validation.run();
       if (accuracies !== null) link.send('evaluation', accuracies);

@@ -102,10 +102,10 @@ export function twoWorkers(overrides: Record<string, unknown> = {}, patienceMs =
     /** The kinds of messages that rank 0 had sent when each rank last left a generation. */
     messagesAtExit,
     /** Returns each rank's result or error. */
-    train: (shares?: GenerationOptions['shares'], head?: GenerationOptions['head']) =>
+    train: (shares?: GenerationOptions['shares'], orders: GenerationOptions['orders'] = { purpose: 'start' }) =>
       Promise.all(
         memoryGroups(2, { generation: ++generation }).map((group) =>
-          workers[group.rank]!.train(group, shares, head)
+          workers[group.rank]!.train(group, shares, orders)
             .catch((error: unknown) => error)
             .finally(() => (messagesAtExit[group.rank] = workers[0]!.self.sent.map(({ kind }) => kind))),
         ),
@@ -170,6 +170,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
   const saves = checkpointSaves({
     ...{ recipe, stepsPerEpoch, progress: rankState.progress, runFolder, nowMs, events },
     patienceMs,
+    folder: () => ({ isBusy: false, savedStep: 0 }),
   });
   self.saves = saves;
   const runCache = { adopt: () => Promise.resolve() };
@@ -191,7 +192,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
   const train = async (
     group: GenerationOptions['group'],
     shares: GenerationOptions['shares'],
-    head: GenerationOptions['head'],
+    orders: GenerationOptions['orders'],
   ) => {
     const { signal } = new AbortController();
     trainer.regroup(group);
@@ -203,7 +204,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
     try {
       return await oneAtATime((slow) =>
         trainGeneration({
-          ...{ ...lasting, group, shares, head, replicas, readRequests, signal },
+          ...{ ...lasting, group, shares, orders, replicas, readRequests, signal },
           giveUp: () => group.abort('given up'),
           worker: { ...lasting.worker, runCache: slow(lasting.worker.runCache, 'adopt') },
           trainer: slow(trainer, 'gradients', 'features', 'embed'),

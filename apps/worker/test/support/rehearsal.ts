@@ -80,6 +80,8 @@ export function rehearse(script: Script): Rehearsal {
     phases: stepPhases(() => undefined),
     shareInterruption: () => Promise.resolve(false),
     blankBatches: () => undefined,
+    interruption: () => Promise.resolve('stopped'),
+    watchWait: () => ({ [Symbol.dispose]: () => undefined }),
     nextCommitFlags: () =>
       Promise.resolve({
         marks: new Float32Array(),
@@ -103,10 +105,11 @@ export function rehearse(script: Script): Rehearsal {
     },
     checkpoints: {
       isDue: (step) => step % savesEvery === 0,
+      isOwed: () => Promise.resolve(false),
       save(occasion) {
         saved.push(trainer.step);
         occasions.push(occasion);
-        return Promise.resolve();
+        return Promise.resolve(true);
       },
       giveWay: (isWanted) => Promise.resolve(void occasions.push(isWanted ? 'owe' : 'give way')),
       finish: () => Promise.resolve(void occasions.push('finish')),

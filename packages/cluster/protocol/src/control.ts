@@ -5,7 +5,7 @@ import { numFields } from './control-fields.ts';
 import { MAX_CONTROL_BYTES, MAX_CONTROL_FIELDS } from './limits.ts';
 
 /** Increment this when an older peer would misunderstand a message. */
-export const PROTOCOL_VERSION = 6;
+export const PROTOCOL_VERSION = 7;
 
 /** The file in a run's folder that logs skipped batches, one JSON line for each batch and rank. */
 export const REFUSED_FILE = 'refused.jsonl';
@@ -48,12 +48,12 @@ export interface ControlBodies {
     readonly isBehindNat?: boolean;
     readonly hardware?: FieldsWithOptional<circlet.control.Hardware, 'gpu'>;
   };
-  readonly available: FieldsWithOptional<circlet.control.Available, 'shardedHead' | 'shard' | 'unsavedShard'>;
-  readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute' | 'offsets' | 'data'>;
-  readonly suspect: FieldsWithOptional<
-    circlet.control.Suspect,
-    'lacksMemory' | 'needsPlannedSize' | 'shardTooLarge' | 'isPlanned'
+  readonly available: FieldsWithOptional<
+    circlet.control.Available,
+    'shardedHead' | 'shard' | 'dueStep' | 'writingStep' | 'fewestShards'
   >;
+  readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute' | 'offsets' | 'data'>;
+  readonly suspect: FieldsWithOptional<circlet.control.Suspect, 'lacksMemory' | 'needsPlannedSize' | 'shardTooLarge'>;
   readonly leaving: Fields<circlet.control.Leaving>;
   readonly progress: FieldsWithOptional<circlet.control.Progress, 'waitedSeconds' | 'meanBatchCosine'>;
   readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice' | 'fingerprints'>;
@@ -109,9 +109,10 @@ export interface ControlBodies {
   readonly prepare: WithShares<
     FieldsWithOptional<
       circlet.control.Prepare,
-      'data' | 'allowsChangedImages' | 'holders' | 'donors' | 'hasLargerShards' | 'onlySaves'
+      'data' | 'allowsChangedImages' | 'holders' | 'donors' | 'hasLargerShards' | 'folder'
     >
-  >;
+  > & { readonly purpose: 'start' | 'continue' | 'handOver' | 'save' };
+  readonly folderState: Fields<circlet.control.FolderState>;
   readonly commit: Fields<circlet.control.Commit>;
   readonly abandon: Fields<circlet.control.Abandon>;
   readonly drain: FieldsWithOptional<circlet.control.Drain, 'isUrgent'>;

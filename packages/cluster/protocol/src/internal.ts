@@ -1,7 +1,6 @@
 // Helpers for Circlet's other packages. Nothing here is promised to users.
 export * from './host-addresses.ts';
 export { outbox, type PendingMessage, RECONNECT_MS } from './outbox.ts';
-export { IMAGE_CHECK_PHASE } from './phases.ts';
 export { SHARD_PATIENCE_MS } from './shard-patience.ts';
 export {
   TOTAL_METRICS,

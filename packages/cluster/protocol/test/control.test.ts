@@ -45,7 +45,9 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     metricsAddress: text,
     shardedHead: fc.boolean(),
     shard: fc.record({ rank: u32, size: u32 }),
-    unsavedShard: fc.record({ rank: u32, size: u32 }),
+    dueStep: u32,
+    writingStep: u32,
+    fewestShards: u32,
   }),
   comeBack: fc.record({
     job: text,
@@ -62,7 +64,6 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     lacksMemory: fc.boolean(),
     needsPlannedSize: fc.boolean(),
     shardTooLarge: fc.boolean(),
-    isPlanned: fc.boolean(),
   }),
   leaving: fc.record({ reason: text }),
   ready: fc.record({
@@ -274,7 +275,8 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     holders: fc.array(u32, { maxLength: 3 }),
     donors: fc.array(member, { maxLength: 3 }),
     hasLargerShards: fc.boolean(),
-    onlySaves: fc.boolean(),
+    purpose: fc.constantFrom('start', 'continue', 'handOver', 'save'),
+    folder: fc.record({ isBusy: fc.boolean(), savedStep: u32 }),
   }),
   commit: fc.record({ generation: u32 }),
   abandon: fc.record({ generation: u32, reason: text }),
@@ -292,6 +294,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
   }),
   flightWanted: fc.constant({}),
   checkpointWanted: fc.constant({}),
+  folderState: fc.record({ isBusy: fc.boolean(), savedStep: u32 }),
   fileRequest: fc.record({
     ...{ id: u32, operation: text, upload: u32, isCheckpoint: fc.boolean(), step: u32, name: text },
     ...{ offset: fc.maxSafeNat(), data: bytes, sha256: text, keepLast: u32, steps: fc.array(u32) },
@@ -401,14 +404,14 @@ describe('control messages', () => {
     const body = { generation: 1, rank: 0, members, step: 0, batches: 0, source: 0, receivers: [], resumePath: '' };
     // The second rank's message reuses the encoded members.
     for (const rank of [0, 7]) {
-      expect(decodeControl(encodeControl('prepare', { ...body, rank })).body).toEqual({
+      expect(decodeControl(encodeControl('prepare', { ...body, rank, purpose: 'start' })).body).toEqual({
         ...body,
         rank,
         allowsChangedImages: false,
         holders: [],
         donors: [],
         hasLargerShards: false,
-        onlySaves: false,
+        purpose: 'start',
       });
     }
   });

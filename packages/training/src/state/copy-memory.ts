@@ -37,7 +37,8 @@ export class CopyMemory implements Disposable {
     let isReturned = false;
     const giveBack = (): void => {
       if (isReturned) return;
-      [isReturned, this.#state] = [true, 'idle'];
+      isReturned = true;
+      this.#state = 'idle';
       if (this.#isDisposed) this.#shard[Symbol.dispose]();
     };
     return { buffers: this.#shard.buffers, [Symbol.dispose]: giveBack };

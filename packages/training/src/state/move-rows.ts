@@ -1,8 +1,5 @@
 import type { Group } from '@circlet/collective';
-import { windowsOf } from '@circlet/collective/internal';
-import { unlessAborted } from '@circlet/common/internal/waiting';
 import type { Place } from '../plan/training-plan.ts';
-import { continueGathering } from './gather-rows.ts';
 import { rangeOf, type Shard, type ShardedHead } from './shard.ts';
 import { exposeShard, readRows } from './sharded-rows.ts';
 
@@ -13,8 +10,11 @@ export interface Move {
   readonly numShards: number;
   /** Receives the fraction of this rank's new rows that has arrived. */
   readonly onProgress?: (fraction: number) => void;
-  /** Is called if rows must move. It may cancel a checkpoint that is still fetching rows, which the move otherwise awaits. */
-  readonly makeWay?: () => Promise<void>;
+  /**
+   * Runs the barriers at which all ranks take their new rows. If a rank aborted the group between them, only some ranks
+   * would. So a caller that wants to give the move up either throws here, or aborts the group only afterwards.
+   */
+  readonly commit: (barriers: () => Promise<void>) => Promise<void>;
 }
 
 /**
@@ -25,17 +25,12 @@ export interface Move {
  * @throws CollectiveError
  */
 export async function moveRows(head: ShardedHead, group: Group, move: Move): Promise<Shard | null> {
-  const { holders: ranks, numShards, onProgress, makeWay } = move;
+  const { holders: ranks, numShards, onProgress, commit } = move;
   const { rank } = group;
   const place: Place = { rank, size: numShards };
   const keepsShard = ranks.length === numShards && ranks[rank] === rank;
-  const gathering = await continueGathering(head, group, ranks[0] as number);
-  if (ranks.length !== numShards || ranks.some((holder, shard) => holder !== shard)) {
-    await makeWay?.();
-    await unlessAborted(gathering.ended, windowsOf(group).signal);
-    // A leaver's reserved memory may be needed by the workers on its host.
-    head.freeReserve();
-  }
+  // A leaver's reserved memory may be needed by the workers on its host.
+  head.freeReserve();
   const own = ranks.includes(rank) ? await head.hold() : null;
   const holders = { size: head, group, ranks, own, label: 'move' };
   using _exposed = exposeShard(holders, 'read');
@@ -50,13 +45,15 @@ export async function moveRows(head: ShardedHead, group: Group, move: Move): Pro
       }
     }
     await group.barrier({ name: 'rows received' });
+    await commit(async () => {
+      await group.barrier({ name: 'rows taken' });
+      // All ranks have left that barrier once they are in this one, whose failure changes nothing.
+      await group.barrier({ name: 'rows moved' }).catch(() => undefined);
+    });
   } catch (error) {
     for (const shard of [next, own]) shard?.[Symbol.dispose]();
     throw error;
   }
-  // A rank that closed its sockets now could fail another one's last barrier, and only some would take their new rows.
-  // All have left that barrier once they are in this one, whose failure changes nothing.
-  await group.barrier({ name: 'rows moved' }).catch(() => undefined);
   if (next === null) {
     own?.[Symbol.dispose]();
     return null;

@@ -12,7 +12,7 @@ import type { Group } from '@circlet/collective';
 import { replaceFile } from '@circlet/common';
 import { HEAD } from '../plan/model.ts';
 import type { HeldState, HeldTensor, Trainer } from '../trainer.ts';
-import { type Gathering, type GatherOptions, gatherRows } from './gather-rows.ts';
+import { Gathering, type GatherOptions } from './gather-rows.ts';
 import { modelTensors } from './trainer-state.ts';
 import { averageName } from './variables.ts';
 
@@ -32,6 +32,8 @@ interface BackgroundOptions extends Omit<GatherOptions, 'names'>, DraftOptions {
    * replaces it as the writer finds this folder and removes it.
    */
   readonly afterDraftCreated?: (() => Promise<void>) | undefined;
+  /** Cancels the verification. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /**
@@ -50,15 +52,15 @@ export async function startCheckpoint(
   group: Group | null,
   directory: string,
   metadata: Omit<CheckpointState, 'step'>,
-  { afterDraftCreated, readsBackLater, ...gathering }: BackgroundOptions = {},
-): Promise<CheckpointWriting & { readonly rows: Pick<Gathering, 'ended' | 'failure' | 'fraction'> }> {
+  { afterDraftCreated, readsBackLater, signal, ...gathering }: BackgroundOptions = {},
+): Promise<CheckpointWriting & { readonly rows: Gathering | null }> {
   // A draft that cannot be created fails only `written`, because the other ranks must not be left waiting.
   const drafting = isWriter(group) ? draftCheckpoint(directory, trainer.step, { readsBackLater }) : null;
   const draft = await drafting?.catch(() => null);
-  let rows: Gathering;
+  let rows: Gathering | null = null;
   try {
     await afterDraftCreated?.();
-    rows = await gatherRows(trainer.head, group, gathering);
+    if (trainer.head) rows = await Gathering.start(trainer.head, group, `checkpoint ${trainer.step}`, gathering);
   } catch (error) {
     await draft?.discard();
     throw error;
@@ -69,7 +71,7 @@ export async function startCheckpoint(
     const sources = sourcesOf(held, rows);
     const model = modelTensors({ tensors: sources });
     const optimizer = new Map([...sources].filter(([name]) => !model.has(name)));
-    return await (await drafting).complete({ step: held.step, ...metadata, model, optimizer }, gathering.signal);
+    return await (await drafting).complete({ step: held.step, ...metadata, model, optimizer }, signal);
   };
   const written = withRows(rows, write());
   // The caller need not await the write, so its failure must not be an unhandled rejection.
@@ -94,8 +96,8 @@ export async function beginCheckpoint(
   afterDraftCreated?: () => Promise<void>,
 ): Promise<CheckpointWriting> {
   const { written, rows } = await startCheckpoint(trainer, group, directory, metadata, { afterDraftCreated });
-  await rows.ended;
-  if (rows.failure !== null) await written;
+  await rows?.ended;
+  if (rows?.failure != null) await written;
   return { written };
 }
 
@@ -127,10 +129,12 @@ export async function saveModel(
   onProgress?: () => void,
 ): Promise<void> {
   const evaluatedHead = trainer.head?.names.includes(averageName(HEAD)) === true ? averageName(HEAD) : HEAD;
-  const rows = await gatherRows(trainer.head, group, { names: [evaluatedHead], onProgress });
+  const rows = trainer.head
+    ? await Gathering.start(trainer.head, group, 'model', { names: [evaluatedHead], onProgress })
+    : null;
   // The other ranks wait in a collective op, so that a slow write is not taken for their hang.
   const untilWritten = async (): Promise<void> => trainer.head && (await group?.barrier({ name: 'model written' }));
-  if (!isWriter(group)) return await untilWritten().finally(() => rows.end());
+  if (!isWriter(group)) return await untilWritten().finally(() => rows?.end());
   using held = trainer.hold('replicated');
   const sources = sourcesOf(held, rows);
   const names = new Set([...modelTensors(held).keys(), ...(trainer.head === undefined ? [] : [HEAD])]);
@@ -149,23 +153,23 @@ function isWriter(group: Group | null): boolean {
 }
 
 /** Returns all tensors. Each is read from its device or from the other ranks when the writer reaches it. */
-function sourcesOf(held: HeldState, rows: Gathering): TensorSources {
+function sourcesOf(held: HeldState, rows: Gathering | null): TensorSources {
   async function* valuesOf({ read }: HeldTensor): AsyncGenerator<Float32Array> {
     yield await read();
   }
   const replicated = [...held.tensors].map(
     ([name, tensor]) => [name, { shape: tensor.shape, values: valuesOf(tensor) }] as const,
   );
-  return new Map([...replicated, ...rows.tensors]);
+  return new Map([...replicated, ...(rows?.tensors ?? [])]);
 }
 
 /** Ends the gathering after a write. Rows that did not arrive are reported as such, and not as a fault of the disk. */
-async function withRows<T>(rows: Gathering, writing: Promise<T>): Promise<T> {
+async function withRows<T>(rows: Gathering | null, writing: Promise<T>): Promise<T> {
   try {
     return await writing;
   } catch (error) {
-    throw rows.failure ?? error;
+    throw rows?.failure ?? error;
   } finally {
-    await rows.end();
+    await rows?.end();
   }
 }

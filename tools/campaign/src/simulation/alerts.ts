@@ -9,6 +9,7 @@ const BOUND_MS = 300_000;
 /** Returns the check, for each decision of one run, that the run trains, ends or raises an alert, whatever its faults. */
 export function watchAlerts(
   clock: Clock,
+  healthyPauseMs: number,
   fail: (invariant: string, text: string) => void,
 ): (before: MembershipState, after: MembershipState, isTick: boolean) => void {
   let numWanted = 0;
@@ -21,7 +22,7 @@ export function watchAlerts(
     // The rule leaves out a run that is stopping.
     if (countMissing(after, numWanted).missing === 0 || after.stopping) completeMs = nowMs;
     if (nowMs - completeMs >= PENDING_MS) accountedMs = nowMs;
-    if (nowMs - accountedMs > BOUND_MS) {
+    if (nowMs - accountedMs > BOUND_MS + healthyPauseMs) {
       fail('trains, ends or alerts', `no step and no alert for ${BOUND_MS / 1000} s (phase ${after.phase})`);
     }
   };

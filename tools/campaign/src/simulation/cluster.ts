@@ -1,15 +1,18 @@
 import { type MembershipSettings, type Outcome, readLedger, replay } from '@circlet/coordinator/simulation';
 import type { ControlBodies } from '@circlet/protocol';
-import { parseRecipe, type Recipe } from '@circlet/recipe';
+import { applyOverrides, parseRecipe, type Recipe } from '@circlet/recipe';
 import { randomOf } from '../random.ts';
 import { watchAlerts } from './alerts.ts';
+import { type CheckpointWatch, watchCheckpoints } from './checkpoint-invariants.ts';
 import { type Clock, virtualClock } from './clock.ts';
 import { type SimulatedCoordinator, startCoordinator } from './coordinator.ts';
-import { simulatedDisk } from './disk.ts';
+import { Disk } from './disk.ts';
+import { BACKBONE, NUM_HEAD_VALUES } from './head.ts';
 import { trainingHistory } from './history.ts';
 import { watchInvariants } from './invariants.ts';
-import { watchLiveness } from './liveness.ts';
+import { longestPauseMs, watchLiveness } from './liveness.ts';
 import { type Network, simulatedNetwork } from './network.ts';
+import { type Notices, watchNotices } from './notices.ts';
 import { simulatedProcess } from './process.ts';
 import { type Ring, ring } from './ring.ts';
 import type { ClusterSettings } from './schedule.ts';
@@ -21,6 +24,7 @@ import {
   startWorker,
   type WorkerWorld,
 } from './worker.ts';
+import type { LinkWorker } from './worker-code.ts';
 
 /** A training job on a simulated cluster. It is resumed after each failed run, until it is complete. */
 export interface Cluster {
@@ -30,14 +34,16 @@ export interface Cluster {
   readonly workers: readonly SimulatedWorker[];
   readonly isComplete: boolean;
   readonly tally: ClusterTally;
+  readonly notices: Notices;
+  readonly checkpoints: CheckpointWatch;
   /** Starts one more worker, as a user would with `circlet join`. */
-  join(soundness: Soundness): void;
+  join(soundness: Soundness): SimulatedWorker;
   /** Gives the next `times` workers in this worker's slot a defect. */
   spoil(worker: SimulatedWorker, soundness: Soundness, times: number): void;
   /** Kills a worker, and keeps its host from starting another one for this long. */
   powerOff(worker: SimulatedWorker, forMs: number): void;
-  /** Records that a fault has hit a worker. */
-  disturbed(): void;
+  /** Records a fault. A harmful one, such as a death or a broken connection, may cost steps. */
+  disturbed(isHarmful: boolean): void;
   /** Adds a listener that receives the kind of every control message. */
   onMessage(listener: (kind: string) => void): void;
 }
@@ -51,6 +57,8 @@ export interface ClusterTally {
   growths: number;
   /** The number of times that leavers have begun to hand over their shards. */
   handOvers: number;
+  /** The number of leavers that were killed at their deadline. */
+  reclaimed: number;
   readonly outcomes: Record<string, number>;
 }
 
@@ -58,30 +66,42 @@ export interface ClusterOptions {
   readonly seed: number;
   readonly settings: ClusterSettings;
   readonly plant: Plant | null;
+  readonly linkWorker: LinkWorker;
   readonly tell: (text: () => string) => void;
   readonly fail: (invariant: string, text: string) => void;
 }
 
 /** After this time, the launcher kills the workers that have not left. */
 const LEAVE_MS = 4_000;
-const STEPS_PER_EPOCH = 10;
 
 const base: Recipe = parseRecipe(`name: simulated
 model: { backbone: iresnet, inputShape: [16, 16, 1] }
-losses: [{ kind: pair-circle, gamma: 80, margin: 0.4 }]
+losses: [{ kind: class-circle, gamma: 80, margin: 0.4 }]
 data: { sampler: { P: ${GLOBAL_BATCH / 2}, K: 2 } }
 batch: { global: ${GLOBAL_BATCH} }
 optimizer: { kind: sgd, learningRate: 0.1, momentum: 0.9 }
-epochs: 1000000
-maxSteps: 1`);
+epochs: 1000000`);
 
-export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptions): Cluster {
+function recipeOf(settings: ClusterSettings): Recipe {
+  const recipe = applyOverrides(base, {
+    maxSteps: settings.totalSteps,
+    'head.sharded': settings.isSharded === true,
+    'checkpoints.everySteps': settings.checkpointEvery,
+    'checkpoints.everyMinutes': settings.checkpointEveryMs / 60_000,
+    'checkpoints.keepEverySteps': settings.keepEvery,
+    'checkpoints.keep': 1,
+    'validation.everySteps': settings.validateEvery,
+    'validation.everyEpochs': 0,
+  });
+  return { ...recipe, model: { ...recipe.model, embeddingDimension: 1 } };
+}
+
+export function startCluster({ seed, settings, plant, linkWorker, tell, fail }: ClusterOptions): Cluster {
   const clock = virtualClock();
   const network = simulatedNetwork();
   const random = randomOf(seed, 'cluster', 0);
   const history = trainingHistory();
-  const disk = simulatedDisk();
-  const recipe = { ...base, maxSteps: settings.totalSteps };
+  const recipe = recipeOf(settings);
   const isFinite = (batch: number): boolean =>
     settings.notFiniteOneIn === 0 || randomOf(seed, 'batch', batch).below(settings.notFiniteOneIn) > 0;
   const tally: ClusterTally = {
@@ -91,6 +111,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     checkpoints: 0,
     growths: 0,
     handOvers: 0,
+    reclaimed: 0,
     outcomes: {},
   };
   const messageListeners: ((kind: string) => void)[] = [];
@@ -120,36 +141,46 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     settings,
     fail,
   });
+  let isHarmed = false;
+  const watched = {
+    clock,
+    settings,
+    state: () => coordinator.state,
+    workers: () => workers,
+    isHarmed: () => isHarmed,
+    fail,
+  };
+  const checkpoints = watchCheckpoints({ ...watched, history });
+  const disk = new Disk(settings.disk, checkpoints);
+  const notices = watchNotices({ ...watched, checkpoints, tally, harm: () => void (isHarmed = true) });
   /** The ledger numbers a job's runs from 1, and counts only those that formed a process group. */
   let ledgerRun = 0;
 
   const near = (ms: number): number => ms * (0.8 + random.below(40) / 100);
   const world: WorkerWorld = {
+    linkWorker,
+    recipe,
     history,
     disk,
-    facts: {
-      get run() {
-        return ledgerRun;
-      },
-      isSharded: settings.isSharded === true,
-      totalSteps: settings.totalSteps,
-      stepsPerEpoch: STEPS_PER_EPOCH,
-      checkpointEvery: settings.checkpointEvery,
-      isFinite,
-    },
+    run: () => ledgerRun,
+    resumePath: () => resumePath,
+    isFinite,
+    fewestWorkers: settings.fewestWorkers,
+    validationMs: settings.validationMs,
+    // Scores mostly rise, so that most validations need a checkpoint.
+    scoreOf: (id) => history.at(id).step + randomOf(seed, 'score', id).below(2 * settings.validateEvery),
     connect: (process, ends) => coordinator.connect(process, ends),
-    ringOf({ generation, members, donors = [] }: ControlBodies['prepare']) {
+    ringOf(generation, size) {
       let found = rings.get(generation);
       if (found === undefined) {
         const onMismatch = (problem: string): void => fail('same collectives', problem);
-        found = ring(members.length + donors.length, { clock, network, random, onMismatch });
+        found = ring(size, { clock, network, random, valueMs: settings.headMs / NUM_HEAD_VALUES, onMismatch });
         rings.set(generation, found);
       }
       return found;
     },
     buildMs: () => near(settings.buildMs),
     computeMs: () => near(settings.computeMs),
-    writeMs: () => near(settings.computeMs * 2 + 50),
     observe: {
       applied(worker, replica, before) {
         const wasWitnessed = replica.isWitnessed;
@@ -157,15 +188,17 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
         if (!replica.isWitnessed || wasWitnessed) return;
         tally.steps++;
         liveness.progressed();
+        notices.applied(replica);
+        checkpoints.applied();
         tell(() => `process ${worker.process.pid} applied step ${replica.step} of generation ${replica.generation}`);
       },
-      trains: (worker, record) => invariants.trains(worker, record),
+      trains: (worker) => invariants.trains(worker),
       problem: fail,
     },
     plant,
   };
 
-  function start(slot: number, soundness: Soundness): void {
+  function start(slot: number, soundness: Soundness): SimulatedWorker {
     const place = slot >= 0 ? `slot-${slot}` : `host-${numPids}`;
     const process = simulatedProcess(clock, numPids++, place);
     const worker = startWorker(process, slot, soundness, world);
@@ -180,6 +213,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
       const isCurrent = workers.findLast((other) => other.slot === slot)?.process === process;
       if (change === 'ended' && slot >= 0 && isCurrent && !run.isOver) coordinator.exited(slot, process);
     });
+    return worker;
   }
   function startSlot(slot: number): void {
     if (unpoweredSlots.has(slot)) return;
@@ -202,30 +236,46 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     unpoweredSlots.clear();
     const { isLaunched, numWorkers, minWorkers, maxWorkers, dwellMs, waitMs } = settings;
     const membership: MembershipSettings = {
-      ...{ numWorkers, minWorkers, maxWorkers, dwellMs, waitMs, restartsWorkers: isLaunched },
+      numWorkers,
+      minWorkers,
+      maxWorkers,
+      dwellMs,
+      waitMs,
+      restartsWorkers: isLaunched,
       hasShardedHead: settings.isSharded === true,
       shares: { globalBatch: GLOBAL_BATCH, plannedWorkers: numWorkers, tooLarge: 0 },
-      ...{ circletVersion: 'simulated', job: 'job', recipe: '', runDirectory: `run-${tally.runs}`, resumePath },
-      ...{
-        numShards: numWorkers,
-        trace: false,
-        silenceMs: 30_000,
-        buildingSilenceMs: 300_000,
-        coordinatorWaitMs: 0,
-      },
+      circletVersion: 'simulated',
+      job: 'job',
+      recipe: '',
+      runDirectory: `run-${tally.runs}`,
+      resumePath,
+      numShards: numWorkers,
+      trace: false,
+      silenceMs: 30_000,
+      buildingSilenceMs: 300_000,
+      coordinatorWaitMs: 0,
     };
     tell(() => `run ${tally.runs} begins${resumePath === '' ? '' : ` from ${resumePath}`}`);
-    const found = resumePath === '' ? null : disk.newest(resumePath);
-    invariants.begins(found?.replica ?? history.fresh);
-    const checkAlerts = watchAlerts(clock, fail);
+    invariants.begins(history.at(disk.list(resumePath).at(-1)?.tensors.get(BACKBONE)?.[0] ?? 0));
+    const checkAlerts = watchAlerts(clock, longestPauseMs(settings), fail);
     coordinator = startCoordinator({
-      ...{ clock, network, random, recipe, ledger, plant },
+      clock,
+      network,
+      random,
+      recipe,
+      ledger,
+      plant,
       settings: membership,
       restart: startSlot,
       observe: {
         decided(event, before, after, numEffects) {
           if (own.isOver) return;
           invariants.decided(event, before, after, numEffects);
+          // A hand-over that needs a spare behind a firewall has a broken connection.
+          const { purpose, members = [] } = after.prepared ?? {};
+          isHarmed ||= purpose === 'handOver' && members.some(({ host }) => network.isTouched(host));
+          checkpoints.decided(before, after);
+          notices.decided(before, after);
           checkAlerts(before, after, event.kind === 'tick');
           if (after.generation > before.generation) tally.generations++;
           const hasGrown = (after.prepared?.members.length ?? 0) > (before.prepared?.members.length ?? Infinity);
@@ -237,6 +287,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
           if (kind === 'heartbeat') return;
           if (kind === 'prepare') invariants.prepared(body as ControlBodies['prepare']);
           if (kind === 'checkpointSaved') tally.checkpoints++;
+          if (kind === 'note') checkpoints.noted(body as ControlBodies['note']);
           if (kind !== 'progress')
             tell(() => `${who === 'worker' ? `${id} says` : `${id} is told`} ${kind}${generationIn(body)}`);
           messageListeners.forEach((listener) => listener(kind));
@@ -271,7 +322,7 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
       workers = [];
       const { runDirectory } = coordinator.state.settings;
       const own = `${runDirectory}/checkpoints`;
-      if (disk.newest(own) !== null) resumePath = own;
+      if (disk.list(own).length > 0) resumePath = own;
       // Without a checkpoint, the job starts from the beginning.
       if (resumePath === '') ledger = '';
       begin();
@@ -294,6 +345,8 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
     clock,
     network,
     tally,
+    notices,
+    checkpoints,
     get coordinator() {
       return coordinator;
     },
@@ -316,7 +369,10 @@ export function startCluster({ seed, settings, plant, tell, fail }: ClusterOptio
         else startSlot(slot);
       });
     },
-    disturbed: () => liveness.disturbed(),
+    disturbed(isHarmful) {
+      isHarmed ||= isHarmful;
+      liveness.disturbed();
+    },
     onMessage: (listener) => void messageListeners.push(listener),
   };
 }

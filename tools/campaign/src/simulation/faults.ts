@@ -3,6 +3,15 @@ import { COORDINATOR } from './network.ts';
 import { type Fault, SOUNDNESS_OF } from './schedule.ts';
 import type { SimulatedWorker } from './worker.ts';
 
+/** These faults may cost no step. */
+const HARMLESS_KINDS: readonly Fault['kind'][] = [
+  'join',
+  'drain',
+  'end the run',
+  'cut-off spare',
+  'kill a rank after its rows',
+];
+
 /** Schedules the faults of a simulation. Returns the counts of those that were injected, by kind. */
 export function befall(
   cluster: Cluster,
@@ -14,7 +23,7 @@ export function befall(
   let waiting: Fault[] = [];
   const happen = (fault: Fault): void => {
     if (cluster.isComplete || !apply(cluster, fault, tell)) return;
-    cluster.disturbed();
+    cluster.disturbed(!HARMLESS_KINDS.includes(fault.kind));
     happened[fault.kind] = (happened[fault.kind] ?? 0) + 1;
   };
   cluster.onMessage((kind) => {
@@ -45,6 +54,8 @@ function apply(cluster: Cluster, fault: Fault, tell: (text: () => string) => voi
     cluster.join('sound');
     return true;
   }
+  if (kind === 'cut-off spare') return addCutOffSpare(cluster, fault, tell);
+  if (kind === 'kill a rank after its rows') return killAfterRows(cluster, tell);
   if (one === undefined) return false;
   const { process } = one;
   tell(() => `fault: ${kind} of process ${process.pid}`);
@@ -82,8 +93,11 @@ function apply(cluster: Cluster, fault: Fault, tell: (text: () => string) => voi
       network.setFirewall(process.place, fault.other % 3 === 0 ? 'outgoing' : 'incoming');
       clock.after(forMs, () => network.setFirewall(process.place, null));
       return true;
+    case 'reset':
+      network.reset(process.place);
+      return true;
     case 'drain':
-      one.leave();
+      cluster.notices.reclaim(one);
       return true;
     case 'end the run':
       cluster.coordinator.dispatch({ kind: 'stop', reason: 'a user asked', nowMs: clock.nowMs });
@@ -111,6 +125,33 @@ function apply(cluster: Cluster, fault: Fault, tell: (text: () => string) => voi
       network.heal(to, from);
     });
   }
+}
+
+/** Starts a worker that reaches the coordinator, and that no other worker can reach. A first generation would need it. */
+function addCutOffSpare(cluster: Cluster, { forMs }: Fault, tell: (text: () => string) => void): boolean {
+  const { clock, network, coordinator } = cluster;
+  if (!coordinator.state.hasTrained || coordinator.outcome !== null) return false;
+  tell(() => 'a worker joins from behind a firewall');
+  const { place } = cluster.join('sound').process;
+  network.setFirewall(place, 'incoming');
+  clock.after(forMs, () => network.setFirewall(place, null));
+  return true;
+}
+
+/** Kills a rank as soon as a stop's checkpoint has all its rows, and so no longer needs it. */
+function killAfterRows(cluster: Cluster, tell: (text: () => string) => void): boolean {
+  const { clock, coordinator } = cluster;
+  const look = (): void => {
+    const { stopping, phase, step } = coordinator.state;
+    const { draft } = cluster.checkpoints;
+    if (!stopping || phase === 'ended') return;
+    if (draft?.stage !== 'whole' || draft.step !== step) return void clock.after(100, look);
+    const victim = cluster.workers.find(({ process }) => process.isAlive && process !== draft.writer)?.process;
+    tell(() => `fault: kill of process ${victim?.pid}`);
+    victim?.end('was killed by SIGKILL', true);
+  };
+  look();
+  return coordinator.state.stopping;
 }
 
 /**

@@ -1,4 +1,5 @@
 import type { Group } from '@circlet/collective';
+import { WINDOWS } from '@circlet/collective/internal';
 import type { RingEnd } from './ring.ts';
 
 /** Implements the `Group` operations that membership, step commits and state transfers use, over a simulated ring. */
@@ -6,7 +7,7 @@ export function simulatedGroup(end: RingEnd, size: number, generation: number): 
   const unused = (): never => {
     throw new Error('no simulated worker sums gradients');
   };
-  return {
+  const group: Group = {
     rank: end.rank,
     size,
     generation,
@@ -40,6 +41,7 @@ export function simulatedGroup(end: RingEnd, size: number, generation: number): 
       return Promise.resolve();
     },
   };
+  return Object.assign(group, { [WINDOWS]: end.windows });
 }
 
 /** Memoizes a reduction, so that it is computed once for all ranks. */

@@ -1,3 +1,4 @@
+import type { Group } from '@circlet/collective';
 import {
   hasCommitted,
   isInGeneration,
@@ -19,7 +20,7 @@ export interface Invariants {
   prepared(record: ControlBodies['prepare']): void;
   decided(event: MembershipEvent, before: MembershipState, after: MembershipState, numEffects: number): void;
   applied(worker: SimulatedWorker, replica: Replica, before: Replica): void;
-  trains(worker: SimulatedWorker, record: ControlBodies['prepare']): void;
+  trains(worker: SimulatedWorker): void;
   /** Checks the ledger when the coordinator declares the job complete. */
   completed(ledger: string): void;
 }
@@ -48,6 +49,8 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
   /** The step at which a generation has ended as planned, until the next one trains or a worker is lost. */
   let drainedAtStep: number | null = null;
   let hasLostWorker = false;
+  /** The weights with which the members train. At the end, they may load the best ones instead. */
+  let final: Replica | null = null;
 
   const memberOf = (worker: SimulatedWorker) => state().members.find(({ id }) => id === worker.connection);
   const workersOf = (after: MembershipState): SimulatedWorker[] => {
@@ -64,12 +67,13 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
     if (drainedAtStep !== null && held.step !== drainedAtStep) {
       fail('no step lost', `the workers have changed at step ${drainedAtStep}, and begin with ${describe(held)}`);
     }
-    [drainedAtStep, hasLostWorker] = [null, false];
-    for (const { trainer, position, process } of members) {
-      if (trainer.held !== held || position !== first.position) {
+    drainedAtStep = null;
+    hasLostWorker = false;
+    for (const { trainer, process } of members) {
+      if (trainer.held !== held) {
         fail(
           'equal replicas',
-          `generation ${after.generation} begins with ${describe(held, first.position)} and, in process ${process.pid}, ${describe(trainer.held, position)}`,
+          `generation ${after.generation} begins with ${describe(held)} and, in process ${process.pid}, ${describe(trainer.held)}`,
         );
       }
     }
@@ -87,14 +91,8 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
       }
     }
     base = held;
+    final = held;
     hasGoneBack = false;
-  };
-
-  /** Every rank of a sharded head trains with its own rows of the weights that all have. */
-  const hasOwnRows = ({ trainer: { rows, held }, process }: SimulatedWorker, rank: number, size: number): void => {
-    if (rows?.replica === held && rows.rank === rank && rows.size === size) return;
-    const found = rows === null ? 'no rows' : `shard ${rows.rank} of ${rows.size} of ${describe(rows.replica)}`;
-    fail('whole head', `process ${process.pid} is rank ${rank} of ${size} with ${describe(held)}, and has ${found}`);
   };
 
   /** No generation may go back to a checkpoint while a quarantined worker has the weights. */
@@ -151,7 +149,10 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
         const ranks = after.members.filter(isInGeneration).map(({ rank }) => rank);
         if (new Set(ranks).size !== ranks.length) fail('one place for each', `ranks ${ranks.join()}`);
       }
-      if (after.lastFailure !== before.lastFailure) [drainedAtStep, hasLostWorker] = [null, true];
+      if (after.lastFailure !== before.lastFailure || after.failedGroups !== undefined) {
+        drainedAtStep = null;
+        hasLostWorker = true;
+      }
       if (before.phase === 'draining' && after.phase === 'preparing' && after.cause === before.cause && !hasLostWorker)
         drainedAtStep = after.step;
       if (after.prepared !== before.prepared) keepsLastCopy(after);
@@ -169,9 +170,13 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
         );
       }
       replica.isWitnessed = true;
+      final = replica;
     },
-    trains(worker, { generation, rank, members }) {
-      if (state().settings.hasShardedHead) hasOwnRows(worker, rank, members.length);
+    trains(worker) {
+      const { trainer, process } = worker;
+      const { generation, rank, size } = trainer.group as Group;
+      if (trainer.head !== undefined && !trainer.hasRowsOf({ rank, size }))
+        fail('whole head', `process ${process.pid} lacks shard ${rank} of ${size} of ${describe(trainer.held)}`);
       if (memberOf(worker) !== undefined && !committed.has(generation)) {
         fail(
           'one generation',
@@ -180,14 +185,7 @@ export function watchInvariants(dependencies: InvariantsDependencies): Invariant
       }
     },
     completed(text) {
-      const { members } = state();
-      const done = workers().filter(({ connection }) =>
-        members.some(({ id, finished }) => id === connection && finished !== null),
-      );
-      const final = done[0]?.trainer.held ?? null;
       if (final === null) return;
-      if (done.some(({ trainer }) => trainer.held !== final))
-        fail('equal replicas', 'at the end replicas are not all the same');
       if (final.step !== recipe.maxSteps)
         fail('exactly once', `the run is complete after ${final.step} of ${recipe.maxSteps} steps`);
       const stored = readLedger('ledger.jsonl', Buffer.from(text));
@@ -220,7 +218,6 @@ function isNext(before: number, batch: number, isFinite: (batch: number) => bool
   return true;
 }
 
-function describe({ step, batch, run, generation }: Replica, position?: number): string {
-  const where = position === undefined ? '' : ` at position ${position}`;
-  return `the replica after step ${step} (batch ${batch} in generation ${generation} of run ${run})${where}`;
+function describe({ step, batch, run, generation }: Replica): string {
+  return `the replica after step ${step} (batch ${batch} in generation ${generation} of run ${run})`;
 }

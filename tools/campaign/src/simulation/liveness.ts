@@ -26,6 +26,16 @@ const EACH_MS = 30_000;
 /** Apart from the pause after a setback, a healthy worker waits at most this long until it trains. */
 const GROWTH_MS = 120_000;
 
+/** Returns the time of a checkpoint, whose rows cross the network and are then written, flushed and verified. */
+export function checkpointMs({ isSharded, headMs, disk }: ClusterSettings): number {
+  return (isSharded === true ? headMs : 0) + disk.valuesMs + disk.flushMs;
+}
+
+/** Returns the longest that a healthy run pauses, which is at its end: for two checkpoints, the model and its scores. */
+export function longestPauseMs(settings: ClusterSettings): number {
+  return 5 * checkpointMs(settings) + 3 * settings.validationMs;
+}
+
 export function watchLiveness(dependencies: {
   readonly clock: Clock;
   readonly network: Network;
@@ -36,6 +46,7 @@ export function watchLiveness(dependencies: {
 }): Liveness {
   const { clock, network, state, workers, settings: cluster, fail } = dependencies;
   const { computeMs: stepMs } = cluster;
+  const pauseMs = longestPauseMs(cluster);
   /** Since when a healthy worker that the run wants has been idle, without a fault in between. */
   let idleSinceMs: number | null = null;
   let enoughSinceMs: number | null = null;
@@ -66,7 +77,7 @@ export function watchLiveness(dependencies: {
     const [numTraining, numWanted] = [now.members.filter(isInGeneration).length, Math.min(numWell, cluster.maxWorkers)];
     idleSinceMs =
       now.hasTrained && now.phase !== 'ended' && numTraining < numWanted ? (idleSinceMs ?? clock.nowMs) : null;
-    const allowedMs = GROWTH_MS + cluster.waitMs * 2 ** (now.growth?.setbacks ?? 0);
+    const allowedMs = GROWTH_MS + pauseMs + cluster.waitMs * 2 ** (now.growth?.setbacks ?? 0);
     if (idleSinceMs !== null && clock.nowMs - idleSinceMs > allowedMs) {
       fail(
         'every worker trains',
@@ -99,7 +110,7 @@ export function watchLiveness(dependencies: {
       const sinceMs = Math.max(enoughSinceMs, progressMs);
       // A sharded head waits for a silent rank before it gives its shard up.
       const waitMs = settings.hasShardedHead ? SHARD_PATIENCE_MS : 0;
-      const allowedMs = CALM_MS + waitMs + 10 * stepMs + numDisturbed * (EACH_MS + 4 * stepMs);
+      const allowedMs = CALM_MS + pauseMs + waitMs + 10 * stepMs + numDisturbed * (EACH_MS + 4 * stepMs);
       if (clock.nowMs - sinceMs > allowedMs) {
         fail(
           'progress',

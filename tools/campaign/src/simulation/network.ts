@@ -14,6 +14,9 @@ export interface Network {
   isBlocked(from: string, to: string): boolean;
   setFirewall(place: string, drops: 'incoming' | 'outgoing' | null): void;
   healAll(): void;
+  /** Breaks a host's connections to its peers, as a TCP reset does. New ones succeed. */
+  reset(place: string): void;
+  onReset(listener: (place: string) => void): void;
   /** Adds a listener for every change of the partitions. */
   onChange(listener: () => void): void;
 }
@@ -24,6 +27,7 @@ export function simulatedNetwork(): Network {
   const cuts = new Map<string, readonly [string, string]>();
   const firewalls = new Map<string, 'incoming' | 'outgoing' | null>();
   const listeners: (() => void)[] = [];
+  const resetListeners: ((place: string) => void)[] = [];
   const changed = (): void => listeners.forEach((listener) => listener());
   const isCut = (from: string, to: string): boolean => cuts.size > 0 && cuts.has(`${from} ${to}`);
   return {
@@ -47,6 +51,8 @@ export function simulatedNetwork(): Network {
       cuts.clear();
       changed();
     },
+    reset: (place) => resetListeners.forEach((listener) => listener(place)),
+    onReset: (listener) => void resetListeners.push(listener),
     onChange: (listener) => void listeners.push(listener),
   };
 }

@@ -4,6 +4,7 @@ import type { Clock } from './clock.ts';
 export interface SimulatedProcess {
   readonly pid: number;
   readonly place: string;
+  readonly nowMs: number;
   readonly isAlive: boolean;
   readonly isStopped: boolean;
   /** The virtual time at which it was last started or resumed. */
@@ -12,7 +13,8 @@ export interface SimulatedProcess {
   slowness: number;
   /** Runs an action now, or when the process resumes. */
   act(what: () => void): void;
-  after(delayMs: number, what: () => void): void;
+  /** Schedules an action, and returns a function that cancels it. */
+  after(delayMs: number, what: () => void): () => void;
   /** Sleeps in virtual time, and rejects if the signal is aborted. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>;
   stop(): void;
@@ -36,6 +38,9 @@ export function simulatedProcess(clock: Clock, pid: number, place: string): Simu
     pid,
     place,
     slowness: 1,
+    get nowMs() {
+      return clock.nowMs;
+    },
     get isAlive() {
       return ending === null;
     },
@@ -53,7 +58,15 @@ export function simulatedProcess(clock: Clock, pid: number, place: string): Simu
       if (isStopped) waiting.push(what);
       else what();
     },
-    after: (delayMs, what) => void clock.after(delayMs, () => process.act(what)),
+    after(delayMs, what) {
+      // An action that a suspension has deferred can still be cancelled.
+      let isCancelled = false;
+      const cancel = clock.after(delayMs, () => process.act(() => isCancelled || what()));
+      return () => {
+        isCancelled = true;
+        cancel();
+      };
+    },
     sleep(delayMs, signal) {
       if (signal?.aborted === true) return Promise.reject(signal.reason as Error);
       return new Promise((resolve, reject) => {

@@ -1,8 +1,10 @@
 import { ConnectError, GroupAbortedError, PeerLostError } from '@circlet/collective';
+import type { Windows } from '@circlet/collective/internal';
 import type { Random } from '../random.ts';
 import type { Clock } from './clock.ts';
 import { type Exchange, exchange } from './exchange.ts';
 import type { Network } from './network.ts';
+import { postOffice } from './posts.ts';
 import type { SimulatedProcess } from './process.ts';
 
 /** The simulated sockets between the ranks of one process group. */
@@ -15,6 +17,8 @@ export interface Ring {
 export interface RingEnd {
   readonly rank: number;
   readonly process: SimulatedProcess;
+  /** The real one-sided transfers, over simulated links. */
+  readonly windows: Windows;
   /** All-gathers one value from each rank. All ranks must call the same ops in the same order on each stream. */
   exchange<T>(name: string, lane: string, own: T, signal?: AbortSignal): Promise<readonly T[]>;
   /** Aborts this rank's collective ops and notifies the other ranks. */
@@ -26,6 +30,8 @@ export interface RingDependencies {
   readonly clock: Clock;
   readonly network: Network;
   readonly random: Random;
+  /** The time in which a host's link sends one value of the head. */
+  readonly valueMs: number;
   /** Is called if the ranks call different collective ops. */
   readonly onMismatch: (problem: string) => void;
 }
@@ -48,12 +54,13 @@ interface End extends RingEnd {
   aborted(origin: number, reason: string): void;
 }
 
-export function ring(size: number, { clock, network, random, onMismatch }: RingDependencies): Ring {
+export function ring(size: number, { clock, network, random, valueMs, onMismatch }: RingDependencies): Ring {
   const ends: (End | null)[] = new Array<End | null>(size).fill(null);
   const joining = new Map<number, { resolve(end: RingEnd): void; reject(error: Error): void }>();
   const exchanges = new Map<string, Exchange>();
   let isFormed = false;
   const soon = (): number => 0.1 + random.below(10 * SLOWEST_MS) / 10;
+  const posts = postOffice({ clock, network, soon, valueMs, silenceMs: SILENCE_MS });
   const successorOf = (rank: number): number => (rank + 1) % size;
   const isEdgeOpen = (from: End | null | undefined, to: End | null | undefined): boolean =>
     from != null && to != null && !network.isCut(from.process.place, to.process.place);
@@ -118,11 +125,21 @@ export function ring(size: number, { clock, network, random, onMismatch }: RingD
     });
   });
 
+  network.onReset((place) => {
+    const end = ends.find((one) => one?.process.place === place);
+    const next = end && ends[successorOf(end.rank)];
+    if (!isFormed || end == null || next == null || next === end) return;
+    end.process.after(soon(), () => end.fail(new PeerLostError(next.rank, { rank: end.rank } as never)));
+    next.process.after(soon(), () => next.fail(new PeerLostError(end.rank, { rank: next.rank } as never)));
+  });
+
   return {
     connect(rank, process, signal) {
+      const failed = new AbortController();
       const own: End = {
         rank,
         process,
+        windows: posts.windowsAt({ rank, process, signal: failed.signal, fail: (error) => own.fail(error) }),
         failure: null,
         exchanges: new Map(),
         exchange<T>(name: string, lane: string, value: T, until?: AbortSignal) {
@@ -148,6 +165,7 @@ export function ring(size: number, { clock, network, random, onMismatch }: RingD
         fail(error) {
           if (own.failure !== null) return;
           own.failure = error;
+          failed.abort(error);
           joining.get(rank)?.reject(error);
           exchanges.forEach((one) => one.fail(rank, error));
         },

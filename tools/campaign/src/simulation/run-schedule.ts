@@ -1,7 +1,9 @@
 import { type ClusterTally, startCluster } from './cluster.ts';
 import { befall } from './faults.ts';
+import { longestPauseMs } from './liveness.ts';
 import type { Schedule } from './schedule.ts';
 import type { Plant } from './worker.ts';
+import { loadWorkerCode } from './worker-code.ts';
 
 /** The result of one simulated fault schedule. */
 export interface ScheduleResult {
@@ -48,7 +50,7 @@ export async function runSchedule(
     tell(() => `FAILED ${invariant}: ${text}`);
     problem ??= { invariant, text, atMs: nowMs() };
   };
-  const cluster = startCluster({ seed, settings, plant, tell, fail });
+  const cluster = startCluster({ seed, settings, plant, tell, fail, linkWorker: await loadWorkerCode() });
   const { clock, network } = cluster;
   nowMs = () => clock.nowMs;
   const happened = befall(cluster, faults, tell);
@@ -69,7 +71,8 @@ export async function runSchedule(
     clock.after(20_000, topUp);
   };
   clock.after(calmMs, topUp);
-  const endMs = calmMs + END_MS + 4 * settings.totalSteps * settings.computeMs;
+  const stepMs = settings.computeMs + longestPauseMs(settings) / 4;
+  const endMs = calmMs + END_MS + 4 * settings.totalSteps * stepMs;
   while (problem === null && !cluster.isComplete && clock.advance()) {
     await new Promise((resolve) => setImmediate(resolve));
     if (clock.nowMs > endMs)

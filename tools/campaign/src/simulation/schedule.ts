@@ -1,4 +1,6 @@
 import { type Random, randomOf } from '../random.ts';
+import type { MemoryLimits } from './built-worker.ts';
+import type { DiskSpeed } from './disk.ts';
 import type { Soundness } from './worker.ts';
 
 /** A simulated cluster and its faults. The seed determines both, and also the messages' small delays. */
@@ -27,6 +29,15 @@ export interface ClusterSettings {
   readonly buildMs: number;
   /** One in this many batches has a loss that is not finite, or none if this is 0. */
   readonly notFiniteOneIn: number;
+  readonly disk: DiskSpeed;
+  /** The time in which a host's link sends the whole head. */
+  readonly headMs: number;
+  /** The recipe's intervals, of which 0 means never: of checkpoints by the clock, of permanent ones and of validations. */
+  readonly checkpointEveryMs: number;
+  readonly keepEvery: number;
+  readonly validateEvery: number;
+  readonly validationMs: number;
+  readonly fewestWorkers: MemoryLimits;
 }
 
 export const FAULT_KINDS = [
@@ -44,6 +55,9 @@ export const FAULT_KINDS = [
   'end the run',
   'power loss',
   'firewall',
+  'reset',
+  'cut-off spare',
+  'kill a rank after its rows',
 ] as const;
 
 export interface Fault {
@@ -89,7 +103,7 @@ export function drawSchedule(seed: number, size?: number): Schedule {
   const drawnSize = Math.min(64, Math.floor(2 ** (1 + 5.01 * (random.next() / 2 ** 32) ** 1.7)));
   const numWorkers = size ?? drawnSize;
   const isLaunched = random.isTrue(0.5);
-  const cluster: ClusterSettings = {
+  const cluster = {
     isLaunched,
     numWorkers,
     minWorkers: random.isTrue(0.5) ? 1 : 1 + random.below(numWorkers),
@@ -102,6 +116,13 @@ export function drawSchedule(seed: number, size?: number): Schedule {
     buildMs: random.pick([200, 2_000, 8_000]),
     notFiniteOneIn: random.isTrue(0.3) ? 7 + random.below(20) : 0,
   };
+  const sizes = {
+    disk: { valuesMs: cluster.computeMs + 25, flushMs: cluster.computeMs + 25 },
+    headMs: cluster.computeMs,
+    checkpointEveryMs: 0,
+    validationMs: 500,
+    fewestWorkers: { forRows: 1, forStep: 1 },
+  };
   // Most faults start after the first step, because losing a worker before it ends a launched run.
   const firstMs = random.isTrue(0.1) ? 0 : cluster.buildMs + 1_500;
   const numFaults = 1 + random.below(random.pick([4, 10, 24]));
@@ -110,7 +131,13 @@ export function drawSchedule(seed: number, size?: number): Schedule {
   const faults = Array.from({ length: numFaults }, () => drawFault(random, kinds, firstMs, withinMs));
   return {
     seed,
-    cluster: { ...cluster, isSharded: random.isTrue(0.5) },
+    cluster: {
+      ...cluster,
+      ...sizes,
+      isSharded: random.isTrue(0.5),
+      keepEvery: random.pick([0, 7]),
+      validateEvery: random.pick([0, 5]),
+    },
     faults: faults.sort((a, b) => a.atMs - b.atMs),
   };
 }
@@ -171,7 +198,10 @@ export function drawChanges(seed: number, size?: number): Schedule {
       ...drawFault(random, ['drain', 'join'], atMs, random.pick([1, 3_000])),
       when: '',
     }));
-    const death = { ...drawFault(random, ['kill', 'kill', 'cut off'], atMs, 3_000), when: random.pick(CHANGE_MOMENTS) };
+    const death = {
+      ...drawFault(random, ['kill', 'kill', 'cut off', 'reset'], atMs, 3_000),
+      when: random.pick(CHANGE_MOMENTS),
+    };
     return random.isTrue(0.5) ? [...changes, death] : changes;
   });
   return { seed, cluster, faults: faults.flat().sort((a, b) => a.atMs - b.atMs) };
@@ -179,6 +209,50 @@ export function drawChanges(seed: number, size?: number): Schedule {
 
 /** Without a message to wait for, a fault strikes at any time of a change. */
 const CHANGE_MOMENTS = ['', '', 'drain', 'available', 'prepare', 'goodbye', 'ready', 'commit'];
+
+const NOTICE_KINDS = ['drain', 'drain', 'drain', 'drain', 'join', 'join', 'cut-off spare', 'end the run'] as const;
+const NOTICE_MOMENTS = ['', '', 'prepare', 'ready', 'commit', 'drain', 'recorded', 'recorded', 'checkpointSaved'];
+
+/**
+ * Draws a large model, whose checkpoints, validations and joins take longer than a notice. Its workers leave and join,
+ * and it is stopped. In most of these schedules nothing else goes wrong, so that they may lose no step.
+ */
+export function drawNotices(seed: number, size?: number): Schedule {
+  const random = randomOf(seed, 'notices', 0);
+  const numWorkers = size ?? 1 + random.below(5);
+  const isSharded = random.isTrue(0.8);
+  const forStep = isSharded && random.isTrue(0.25) ? 1 + random.below(numWorkers) : 1;
+  const cluster: ClusterSettings = {
+    isLaunched: false,
+    isSharded,
+    numWorkers,
+    minWorkers: random.isTrue(0.8) ? 1 : 1 + random.below(numWorkers),
+    maxWorkers: numWorkers + random.below(2),
+    dwellMs: random.pick([0, 2_000]),
+    waitMs: 60_000,
+    totalSteps: 20 + random.below(20),
+    computeMs: random.pick([1_000, 3_000, 5_000]),
+    buildMs: 2_000,
+    notFiniteOneIn: 0,
+    disk: { valuesMs: random.pick([200, 10_000, 40_000]), flushMs: random.pick([200, 200, 20_000]) },
+    headMs: random.pick([200, 10_000, 60_000]),
+    checkpointEvery: random.pick([1, 6, 1_000, 1_000]),
+    checkpointEveryMs: random.pick([0, 30_000]),
+    keepEvery: random.pick([0, 9]),
+    validateEvery: random.pick([0, 7]),
+    validationMs: random.pick([500, 20_000]),
+    fewestWorkers: { forRows: Math.max(1, forStep - random.below(2)), forStep },
+  };
+  const withinMs = cluster.totalSteps * cluster.computeMs + cluster.disk.valuesMs;
+  const kinds = [...NOTICE_KINDS, ...(random.isTrue(0.2) ? (['reset', 'reset', 'kill'] as const) : [])];
+  const faults = Array.from({ length: 2 + random.below(6) }, (): Fault[] => {
+    const fault = { ...drawFault(random, kinds, 6_000, withinMs), when: random.pick(NOTICE_MOMENTS) };
+    if (random.isTrue(0.5)) return [fault];
+    const kind = fault.kind === 'end the run' ? 'kill a rank after its rows' : random.pick(kinds);
+    return [fault, { ...drawFault(random, [kind], fault.atMs, 5_000), when: '' }];
+  });
+  return { seed, cluster, faults: faults.flat().sort((a, b) => a.atMs - b.atMs) };
+}
 
 const LINK_KINDS = ['firewall', 'partition', 'kill', 'kill', 'join', 'join', 'drain', 'end the run'] as const;
 
@@ -200,12 +274,21 @@ export function drawOneWayLinks(seed: number, size?: number): Schedule {
   return { seed, cluster, faults: faults.sort((a, b) => a.atMs - b.atMs) };
 }
 
+const SPECIAL_KINDS: readonly Fault['kind'][] = [
+  'kill all',
+  'end the run',
+  'power loss',
+  'firewall',
+  'cut-off spare',
+  'kill a rank after its rows',
+];
+
 /**
  * Picks a weighted subset of the fault kinds, because mixing all kinds in every schedule would let some hide the
  * effects of others.
  */
 function kindsOf(random: Random, isLaunched: boolean): readonly Fault['kind'][] {
-  const common = FAULT_KINDS.filter((kind) => !['kill all', 'end the run', 'power loss', 'firewall'].includes(kind));
+  const common = FAULT_KINDS.filter((kind) => !SPECIAL_KINDS.includes(kind));
   const possible = common.filter((kind) => (isLaunched ? kind !== 'flap' : true));
   const favourites = Array.from({ length: 6 }, () => random.pick(possible));
   const rare = [
@@ -229,7 +312,7 @@ function drawFault(random: Random, kinds: readonly Fault['kind'][], firstMs: num
 
 /** Describes a schedule with one line for each fault, for the report of a failure. */
 export function describeSchedule({ seed, cluster, faults }: Schedule): string[] {
-  const settings = Object.entries(cluster).map(([name, value]) => `${name}=${String(value)}`);
+  const settings = Object.entries(cluster).map(([name, value]) => `${name}=${JSON.stringify(value)}`);
   return [
     `schedule ${seed}: ${settings.join(' ')}`,
     ...faults.map(({ kind, atMs, when, who, other, forMs, isOneWay }) => {

@@ -6,6 +6,7 @@ import type { ScheduleResult } from './run-schedule.ts';
 import {
   describeSchedule,
   drawChanges,
+  drawNotices,
   drawOneWayLinks,
   drawOutages,
   drawSchedule,
@@ -17,21 +18,21 @@ import { simulationTally } from './tally.ts';
 const SCHEDULES = 10_000;
 /** The campaign stops after this many failures, because more rarely add information. */
 const MAX_FAILURES = 10;
-/** One in this many schedules is a long one with power losses, and one has one-way links. */
-const OUTAGES_ONE_IN = 20;
+/** Of every 20 schedules, one has power losses, one has one-way links, one has faults in changes, and ten have notices. */
+const DRAWS = [
+  drawOutages,
+  drawOneWayLinks,
+  drawChanges,
+  ...new Array<typeof drawSchedule>(10).fill(drawNotices),
+  ...new Array<typeof drawSchedule>(7).fill(drawSchedule),
+];
 const PROGRESS_INTERVAL = 1_000;
 
-/** Coverage is reported for the membership logic of the coordinator and the workers, which the simulation tests. */
-const MEMBERSHIP =
-  'broken-links draining ending forming growing health joining losing preparing settling sharded-head step ticking'.split(
-    ' ',
-  );
-const SOURCES: readonly string[] = [
-  ...MEMBERSHIP.map((name) => `/coordinator/dist/cluster/membership/${name}.js`),
-  '/worker/dist/elastic/state-machine.js',
-  '/worker/dist/elastic/run-membership.js',
-  '/worker/dist/elastic/rank-state.js',
-];
+/** Coverage is reported for the coordinator's membership logic. */
+const SOURCES: readonly string[] =
+  'broken-links draining ending forming growing joining losing preparing sharded-head step ticking'
+    .split(' ')
+    .map((name) => `/coordinator/dist/cluster/membership/${name}.js`);
 
 export const simulation: Campaign = {
   name: 'simulation',
@@ -49,7 +50,7 @@ export const simulation: Campaign = {
     const numSchedules = Math.max(1, Math.round(SCHEDULES * size));
     let numFailures = 0;
     for (let number = 0; number < numSchedules && numFailures < MAX_FAILURES; number++) {
-      const draw = [drawOutages, drawOneWayLinks, drawChanges][(seed + number) % OUTAGES_ONE_IN] ?? drawSchedule;
+      const draw = DRAWS[(seed + number) % DRAWS.length] ?? drawSchedule;
       const schedule = draw(seed + number, workers);
       const result = await runSchedule(schedule);
       tally.add(schedule, result);

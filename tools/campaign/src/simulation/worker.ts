@@ -1,26 +1,15 @@
-import type { Group } from '@circlet/collective';
-import type { ControlBodies } from '@circlet/protocol';
-import { broadcastJson, type JsonValue } from '@circlet/training';
-import {
-  runMembership,
-  dropShard,
-  encodeProgress,
-  type GenerationWork,
-  LeftBehindError,
-  initialRankState,
-  syncRankState,
-  trainingPosition,
-} from '@circlet/worker/simulation';
+import type { ControlBodies, ControlMessage } from '@circlet/protocol';
+import type { ControlLink } from '@circlet/worker/simulation';
+import { type MemoryLimits, simulatedBuild } from './built-worker.ts';
 import type { Connection, ConnectionEnds } from './connection.ts';
-import type { Disk, SavedCheckpoint } from './disk.ts';
-import { simulatedGroup } from './group.ts';
-import type { History } from './history.ts';
-import { simulatedLink, type SimulatedLink } from './link.ts';
+import type { Disk } from './disk.ts';
+import { NUM_CLASSES } from './head.ts';
+import type { History, Replica } from './history.ts';
+import { simulatedLink } from './link.ts';
 import type { SimulatedProcess } from './process.ts';
-import type { Ring } from './ring.ts';
-import { takeRows } from './sharded-head.ts';
-import { type SimulatedTrainer, simulatedTrainer, type TrainerDependencies } from './trainer.ts';
-import { type SimulatedSaves, trainSimulated } from './training.ts';
+import { type StandInDependencies, standInsFor } from './stand-ins.ts';
+import type { SimulatedTrainer } from './trainer.ts';
+import { INERT, type LinkWorker } from './worker-code.ts';
 
 /** The defect of a simulated worker, if it has one. */
 export type Soundness =
@@ -32,37 +21,31 @@ export type Soundness =
   /** The worker drops its connection with an error as soon as it has compiled. */
   | 'flapping';
 
-export interface WorkerWorld {
+export interface WorkerWorld extends StandInDependencies {
+  readonly linkWorker: LinkWorker;
   readonly history: History;
   readonly disk: Disk;
-  readonly facts: WorkerFacts;
+  /** The number of the current run in the ledger, and the folder of checkpoints that it resumes from. */
+  readonly run: () => number;
+  readonly resumePath: () => string;
+  readonly isFinite: (batch: number) => boolean;
+  readonly fewestWorkers: MemoryLimits;
   /** Connects to the coordinator, or returns null if none is listening. */
   readonly connect: (
     process: SimulatedProcess,
     ends: Pick<ConnectionEnds, 'heard' | 'disconnected'>,
   ) => Connection | null;
-  readonly ringOf: (record: ControlBodies['prepare']) => Ring;
   readonly buildMs: () => number;
   readonly computeMs: () => number;
-  readonly writeMs: () => number;
   readonly observe: WorkerObserver;
   readonly plant: Plant | null;
 }
 
-export interface WorkerFacts {
-  readonly run: number;
-  readonly isSharded: boolean;
-  readonly totalSteps: number;
-  readonly stepsPerEpoch: number;
-  readonly checkpointEvery: number;
-  readonly isFinite: (batch: number) => boolean;
-}
-
 /** Receives a simulated worker's actions, for the invariants. */
 export interface WorkerObserver {
-  applied(worker: SimulatedWorker, replica: SimulatedTrainer['held'], before: SimulatedTrainer['held']): void;
+  applied(worker: SimulatedWorker, replica: Replica, before: Replica): void;
   /** Is called when the worker starts to train in a generation. */
-  trains(worker: SimulatedWorker, record: ControlBodies['prepare']): void;
+  trains(worker: SimulatedWorker): void;
   problem(invariant: string, text: string): void;
 }
 
@@ -74,16 +57,13 @@ export type Plant =
   | 'rejoin-without-state'
   | 'forget-survivors'
   | 'commit-once'
-  | 'keep-old-rows';
+  | 'drop-new-rows';
 
 export interface SimulatedWorker {
   readonly process: SimulatedProcess;
   readonly slot: number;
   readonly soundness: Soundness;
   readonly trainer: SimulatedTrainer;
-  /** The number of batches that the worker has drawn. */
-  readonly position: number;
-  readonly hasBuilt: boolean;
   /** The ID of its control connection, or an empty string. */
   readonly connection: string;
   readonly isLeaving: boolean;
@@ -94,8 +74,8 @@ export interface SimulatedWorker {
 const RETRY_MS = 500;
 
 /**
- * Starts a simulated worker. Like apps/worker/src/join.ts, it joins, compiles and trains, and joins again if it was
- * dropped.
+ * Starts a simulated worker. Like apps/worker/src/join.ts, it joins, compiles and calls the real `participate`, and it
+ * joins again if it was dropped.
  */
 export function startWorker(
   process: SimulatedProcess,
@@ -103,31 +83,37 @@ export function startWorker(
   soundness: Soundness,
   world: WorkerWorld,
 ): SimulatedWorker {
-  const { history, facts, observe, plant } = world;
+  const { recipe, fewestWorkers, observe, plant } = world;
+  const code = world.linkWorker(process, {
+    ...standInsFor(process, world),
+    '@circlet/checkpoint': world.disk.standInsFor(process, world.resumePath),
+  });
   const leaving = new AbortController();
   let hasBuilt = false;
   let connectionId = '';
-  let rankState = initialRankState();
-  const trainerDependencies: TrainerDependencies = {
+  const built = simulatedBuild({
+    ...world,
     process,
-    history,
-    run: () => facts.run,
-    computeMs: world.computeMs,
-    isFinite: (batch) => facts.isFinite(batch) || (plant === 'apply-alone' && trainer.end?.rank === 1),
+    shardedHead: recipe.head.sharded ? code.shardedHead : null,
+    isFinite: (batch) => world.isFinite(batch) || (plant === 'apply-alone' && built.trainer.group?.rank === 1),
+    needsMemory(use, numClasses) {
+      const fewest = use === 'step' ? fewestWorkers.forStep : fewestWorkers.forRows;
+      return numClasses > Math.ceil(NUM_CLASSES / fewest) ? killForMemory() : Promise.resolve();
+    },
     onMixed: (problem) => observe.problem('equal replicas', problem),
     onApplied: (replica, before) => observe.applied(worker, replica, before),
-  };
-  const trainer = simulatedTrainer(trainerDependencies);
+    onTraining() {
+      observe.trains(worker);
+      if (soundness === 'failing') throw new OwnFailure('a broken device');
+    },
+    dropsNewRows: plant === 'drop-new-rows',
+  });
   const worker: SimulatedWorker = {
     process,
     slot,
     soundness,
-    trainer,
-    get position() {
-      return rankState.progress.position;
-    },
-    get hasBuilt() {
-      return hasBuilt;
+    get trainer() {
+      return built.trainer;
     },
     get connection() {
       return connectionId;
@@ -141,30 +127,31 @@ export function startWorker(
   async function live(): Promise<void> {
     for (;;) {
       const link = await join();
-      const welcome = await link.inbox.expect('welcome').catch((error: Error) => error);
+      const welcome = await link.expect('welcome').catch((error: Error) => error);
       if (!(welcome instanceof Error)) {
         await build();
         const end = await takePart(link, welcome).catch((error: unknown) => error as Error);
         if (end === undefined) {
-          await link.close();
+          await link[Symbol.asyncDispose]();
           return process.end('ended with exit code 0', false);
         }
-        if (!link.inbox.ended.aborted) return await fail(link, end);
+        if (!link.ended.aborted) return await fail(link, end);
       }
-      await link.close();
-      const reason = link.inbox.ended.reason as Error;
-      if (!(reason instanceof LeftBehindError)) return process.end('ended with exit code 1', false);
+      await link[Symbol.asyncDispose]();
+      if (!(link.ended.reason instanceof code.LeftBehindError)) return process.end('ended with exit code 1', false);
       connectionId = '';
     }
   }
 
-  async function join(): Promise<SimulatedLink> {
+  async function join(): Promise<ControlLink> {
     for (;;) {
       let found: Connection | null = null;
-      const link = simulatedLink(process, (ends) => {
+      const connect = (ends: Parameters<WorkerWorld['connect']>[1]): Connection => {
         found = world.connect(process, ends);
         return found ?? NOWHERE;
-      });
+      };
+      const distort = plant === 'rejoin-without-state' ? skipsStateCopy() : (message: ControlMessage) => message;
+      const link = simulatedLink(process, code, connect, distort);
       if (found !== null) {
         connectionId = (found as Connection).id;
         const { place: host, pid } = process;
@@ -175,154 +162,51 @@ export function startWorker(
     }
   }
 
+  function killForMemory(): Promise<never> {
+    process.end('was killed by SIGKILL', true);
+    return new Promise(() => undefined);
+  }
+
   async function build(): Promise<void> {
     if (hasBuilt) return;
     await process.sleep(world.buildMs() / 2);
-    if (soundness === 'out of memory') {
-      process.end('was killed by SIGKILL', true);
-      return await new Promise<void>(() => undefined);
-    }
+    if (soundness === 'out of memory') await killForMemory();
     await process.sleep(world.buildMs() / 2);
     hasBuilt = true;
   }
 
-  async function fail(link: SimulatedLink, error: Error): Promise<void> {
-    const { code = 'CIRCLET_WORKER_BUG' } = error as Error & { code?: string };
-    if (!(error instanceof OwnFailure) && code === 'CIRCLET_WORKER_BUG')
-      observe.problem('no failure of its own', error.stack ?? error.message);
-    link.send('failed', { code, message: error.message, step: 0, userError: false });
-    await link.close();
+  async function fail(link: ControlLink, error: Error): Promise<void> {
+    const { code: errorCode = 'CIRCLET_WORKER_BUG' } = error as Error & { code?: string };
+    if (!(error instanceof OwnFailure)) observe.problem('no failure of its own', error.stack ?? error.message);
+    link.send('failed', { code: errorCode, message: error.message, step: 0, userError: false });
+    await link[Symbol.asyncDispose]();
     process.end('ended with exit code 1', false);
   }
 
-  async function takePart(link: SimulatedLink, welcome: ControlBodies['welcome']): Promise<void> {
-    const own = initialRankState();
-    rankState = own;
+  async function takePart(link: ControlLink, welcome: ControlBodies['welcome']): Promise<void> {
     if (soundness === 'flapping') throw new OwnFailure('flaps');
-    const saves: SimulatedSaves = { writing: null, drop: () => undefined };
-    let binding = 0;
-    await runMembership({
-      link: {
-        send: link.send,
-        onMembership: link.inbox.onMembership,
-        onComeBack: () => undefined,
-        ended: link.inbox.ended,
-        get stopRequested() {
-          return link.stopRequested;
-        },
-        get checkpointRequested() {
-          return link.inbox.checkpointRequested;
-        },
-      },
-      async prepareAvailable() {
-        await (leaving.signal.aborted && !facts.isSharded ? saves.writing : null);
-        await process.sleep(1);
-        return {
-          ...trainingPosition(own, trainer),
-          endpoints: [`${process.pid}:${++binding}`],
-          arithmetic: [],
-          metricsAddress: '',
-        };
-      },
-      dataPosition: () => ({ batches: own.progress.position, refused: own.refused }),
-      begin: (record, signal) => generationOf(link, welcome, own, saves, record, signal),
-      leave: leaving.signal,
-      onFailure: () => undefined,
-    }).finally(() => saves.writing);
-  }
-
-  function generationOf(
-    link: SimulatedLink,
-    welcome: ControlBodies['welcome'],
-    own: typeof rankState,
-    saves: SimulatedSaves,
-    record: ControlBodies['prepare'],
-    signal: AbortSignal,
-  ): GenerationWork {
-    const { rank, members, generation, holders = [], donors = [] } = record;
-    const folder = `${welcome.runDirectory}/checkpoints`;
-    /** This mirrors how the real worker picks the checkpoint to resume. */
-    const newestOf = (resumePath: string): SavedCheckpoint | null => {
-      world.disk.becomeWriter(folder);
-      return world.disk.newest(folder) ?? (resumePath === '' ? null : world.disk.newest(resumePath));
-    };
-    let group: Group | null = null;
-    return {
-      async form() {
-        if (facts.isSharded && !holders.includes(rank)) dropShard(own);
-        const end = await world.ringOf(record).connect(rank, process, signal);
-        const formed = simulatedGroup(end, members.length + donors.length, generation);
-        group = formed;
-        trainer.end = end;
-        trainer.regroup(formed);
-        const isLying = plant === 'rejoin-without-state' && record.receivers.length > 0;
-        const goBack = async (): Promise<{ readonly progress: JsonValue } | null> => {
-          const found = rank === 0 ? newestOf(record.resumePath) : null;
-          const all = { replica: found?.replica.id ?? -1, position: found?.progress.position ?? 0 };
-          const { replica, position } = await broadcastJson(formed, 0, all, 'checkpoint');
-          if (replica < 0) return null;
-          trainer.put(history.at(replica));
-          return { progress: encodeProgress({ ...own.progress, position }) };
-        };
-        const told = isLying ? { ...record, receivers: [] } : record;
-        // The real worker lets its checkpoint finish before it restores the newest one.
-        if (facts.isSharded && record.source < 0) await saves.writing;
-        await syncRankState(own, trainer, formed, told, {
-          settle: () => Promise.resolve(),
-          restoreCheckpoint: goBack,
-          initialize: () => Promise.resolve(),
-          onProgress: () => undefined,
-        });
-        if (facts.isSharded) {
-          const moveMs = world.writeMs() / 4;
-          const onProblem = (text: string): void => observe.problem('whole head', text);
-          await takeRows({
-            process,
-            trainer,
-            end,
-            rankState: own,
-            saves,
-            record,
-            signal,
-            moveMs,
-            onProblem,
-            keepsOldRows: plant === 'keep-old-rows',
-          });
-          if (donors.length > 0) return null;
-        }
-        return {
-          ...{ generation, planHash: 'simulated', dataFingerprint: 'f', engine: '', metricsAddress: '', notes: [] },
-          ...{ stepsPerEpoch: facts.stepsPerEpoch, totalSteps: facts.totalSteps },
-          firstStep: isLying ? record.step : trainer.step,
-          ...{ numClasses: GLOBAL_BATCH, numImages: facts.stepsPerEpoch * GLOBAL_BATCH, numParameters: 1 },
-          firstBatch: own.progress.position,
-        };
-      },
-      train(readRequests, giveUp) {
-        observe.trains(worker, record);
-        if (soundness === 'failing') throw new OwnFailure('a broken device');
-        const { disk } = world;
-        const { totalSteps, stepsPerEpoch, checkpointEvery } = facts;
-        return trainSimulated({
-          ...{ process, trainer, group: group as Group, link, rankState: own, signal, saves, disk, readRequests },
-          ...{ totalSteps, stepsPerEpoch, checkpointEvery, folder, giveUp },
-          isSharded: facts.isSharded,
-          onlySaves: record.onlySaves,
-          writeMs: world.writeMs,
-          onDiffer: (problem) => observe.problem('equal replicas', problem),
-        });
-      },
-      abort: (reason) => group?.abort(reason),
-      async end(keepsGroup) {
-        if (!keepsGroup) await group?.[Symbol.asyncDispose]();
-      },
-    };
+    const options = { host: undefined, mode: 'plain', rejections: INERT, printWarning: INERT } as const;
+    await code.participate(built.worker, link, welcome, /* timeline */ null, { ...options, leave: leaving.signal });
   }
 
   void live().catch((error: unknown) =>
     observe.problem('no failure of its own', (error as Error).stack ?? String(error)),
   );
   return worker;
+}
+
+/** Plants the bug that no rank gets the state, and that all claim to have it. */
+function skipsStateCopy(): (message: ControlMessage) => ControlMessage {
+  let firstStep: number | null = null;
+  return (message) => {
+    if (message.kind === 'prepare') {
+      firstStep = message.body.receivers.length > 0 ? message.body.step : null;
+      return { ...message, body: { ...message.body, receivers: [] } };
+    }
+    return message.kind === 'ready' && firstStep !== null
+      ? { ...message, body: { ...message.body, firstStep } }
+      : message;
+  };
 }
 
 /** The number of samples in a simulated step. Hardly any number of workers divides it. */

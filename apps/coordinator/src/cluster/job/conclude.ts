@@ -68,7 +68,10 @@ function hasLostData({ resumesInPlace, resumePath }: Job['options'], code: strin
 
 async function recordStopWithoutWeights(job: Job): Promise<void> {
   const { state } = job.membership;
-  const text = `The run was stopped in step ${state.step}. It could not save that step, because it had lost some of its weights with a worker or a connection`;
+  const text =
+    state.savedStep === state.step
+      ? `The run was stopped after step ${state.step}, and has saved its checkpoint. It could not write a model file, because it had lost a worker or a connection`
+      : `The run was stopped in step ${state.step}. It could not save that step, because it had lost some of its weights with a worker or a connection`;
   job.reporter.warn(withResumeHint(text, state));
   job.directory.log('ended', { complete: false, steps: state.step });
   await Promise.all([uploadRunFolder(job), job.mlflow?.close('KILLED')]);

@@ -4,15 +4,16 @@ import { FIREWALL_ADVICE, isLocalEndpoint, NAT_ADVICE } from '@circlet/common/in
 import type { ControlBodies } from '@circlet/protocol';
 import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import { describe, withNetworkTest } from './describe.ts';
-import { endStopWithoutShards, fail } from './ending.ts';
+import { fail } from './ending.ts';
 import { abandon } from './losing.ts';
 import { QUARANTINE_MS } from './quarantine.ts';
-import { finishesCheckpoint } from './sharded-head.ts';
 import {
   andThen,
   type Decision,
   type FailedGroups,
+  hasLeaver,
   isInGeneration,
+  isTraining,
   log,
   type MembershipState,
   type MemberState,
@@ -28,10 +29,12 @@ export function onSuspect(
   state: MembershipState,
   reporter: MemberState,
   nowMs: number,
-  { generation, rank, reason, isPlanned = false }: ControlBodies['suspect'],
+  { generation, rank, reason }: ControlBodies['suspect'],
 ): Decision {
   const isAboutCurrentGroup = generation === state.generation && isInGeneration(reporter);
   if (!isAboutCurrentGroup || state.phase === 'forming') return { state, effects: [] };
+  // A rank may give up a slow step for a leaver or a stop. Its peers see a failure, and may report that first.
+  const isPlanned = isTraining(state) && state.prepared?.purpose !== 'save' && (state.stopping || hasLeaver(state));
   if (isPlanned) return abandon(state, nowMs, state.cause, isPlanned);
   const peer = state.members.find((other) => isInGeneration(other) && other.rank === rank);
   const failedGroups = countFailure(state, nowMs);
@@ -44,7 +47,6 @@ export function onSuspect(
   if (!isLasting) return abandon(counted, nowMs, message);
   // Under `serve`, another worker may join in place of one that cannot be reached.
   if (!state.hasTrained && state.settings.restartsWorkers) return fail(state, { code: CODE, message });
-  if (state.stopping && finishesCheckpoint(state)) return endStopWithoutShards(state);
   if (peer === undefined || peer.id === reporter.id) return abandon(counted, nowMs, message);
   return andThen(quarantineOneEnd(counted, reporter, peer, nowMs, message), (next) => abandon(next, nowMs, message));
 }
@@ -67,7 +69,7 @@ function patienceMs(
   // A newcomer has no shard to lose, and a leaver cannot wait.
   const canWait = (end?: MemberState): boolean =>
     end === undefined || (!end.isLeaving && prepared?.holders?.includes(end.rank) === true);
-  if (!hasShardedHead || prepared?.source === -1 || !ends.every(canWait)) return heartbeatTimeoutMs;
+  if (!hasShardedHead || prepared?.purpose === 'start' || !ends.every(canWait)) return heartbeatTimeoutMs;
   // Each end has a shard of the head. Without a checkpoint that is the only copy, so the run only raises its alert.
   return lastCheckpoint === null && resumePath === '' ? Infinity : Math.max(SHARD_PATIENCE_MS, heartbeatTimeoutMs);
 }
@@ -85,7 +87,8 @@ function quarantineOneEnd(
     reporter.join.host === peer.join.host
       ? [member]
       : state.members.filter((other) => isInGeneration(other) && other.join.host === member.join.host);
-  const [near, far] = [endOf(reporter), endOf(peer)];
+  const near = endOf(reporter);
+  const far = endOf(peer);
   const sparedBefore = failedGroups?.spared ?? [];
   // The first reason that holds for only one end decides. Otherwise the end that was not reached goes.
   const reasonsToStay: ((member: MemberState) => boolean)[] = [

@@ -3,6 +3,8 @@ import { quotedPath } from '@circlet/common';
 import type { ResumeCommand } from './settings.ts';
 import type { MembershipState, MemberState } from './state.ts';
 
+export const ASKED = 'a worker was asked to leave';
+
 /** Names a worker in a message, such as `rank 1 (pid 512 on gpu-01)`. */
 export function describe({ rank, join }: MemberState): string {
   return `${rank < 0 ? 'a worker' : `rank ${rank}`} ${describeProcess(join)}`;

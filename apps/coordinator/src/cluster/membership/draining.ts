@@ -2,7 +2,7 @@ import { workers } from './describe.ts';
 import { candidatesOf } from './forming.ts';
 import { countSetbacks, numToGrowBy } from './growing.ts';
 import { workerRange } from './sharded-head.ts';
-import { agreedPlan, type Decision, isInGeneration, log, type MembershipState, send } from './state.ts';
+import { agreedPlan, type Decision, hasLeaver, isInGeneration, log, type MembershipState, send } from './state.ts';
 
 /**
  * Asks all workers to end the generation after this step, so that a group with other members can form and no work is
@@ -16,8 +16,7 @@ export function drain(state: MembershipState, nowMs: number, reason: string): De
 
 export function drainOrders(state: MembershipState, onlyId?: string): Decision['effects'] {
   const ranks = state.members.filter(isInGeneration);
-  const isUrgent = state.settings.hasShardedHead && ranks.some(({ isLeaving }) => isLeaving);
-  const body = { generation: state.generation, reason: state.cause, ...(isUrgent && { isUrgent }) };
+  const body = { generation: state.generation, reason: state.cause, ...(hasLeaver(state) && { isUrgent: true }) };
   return ranks.filter(({ id }) => id === (onlyId ?? id)).map(({ id }) => send(id, 'drain', body));
 }
 

@@ -1,6 +1,7 @@
 import { withResumeHint } from './describe.ts';
 import { hasCurrentWeights } from './disconnected.ts';
-import { finishesCheckpoint, mayHoldWholeHead } from './sharded-head.ts';
+import { isWriting } from './former-writer.ts';
+import { mayHoldWholeHead } from './sharded-head.ts';
 import {
   type Decision,
   type Effect,
@@ -38,36 +39,50 @@ export function failureWith({ lastFailure }: MembershipState, more: string): Fai
 export function onStop(state: MembershipState, reason: string): Decision {
   if (!state.hasTrained) return end(state, { kind: 'cancelled', reason }, reason);
   if (state.stopping) return { state, effects: [] };
-  if (hasNothingToSave(state)) return end(state, { kind: 'cancelled', reason }, reason);
-  const stopping = { ...state, stopping: true, cause: reason };
+  const isStopTooLate = hasNothingToSave(state);
+  // Only what fails from now on makes this stop fail, or counts against a link.
+  const stopping = {
+    ...state,
+    stopping: true,
+    isStopTooLate,
+    cause: reason,
+    lastFailure: null,
+    failedGroups: undefined,
+  };
+  // Between generations, the next one is formed to save.
+  const orders = isTraining(state) ? stopMessages(stopping) : [];
   return {
     state: stopping,
-    // The members of a generation that is still forming get the request when it starts.
-    effects: [...(isTraining(state) ? stopMessages(stopping) : []), log('stopping after this step', { reason })],
+    effects: isStopTooLate ? [] : [...orders, log('stopping after this step', { reason })],
   };
 }
 
-/** Ends a stop that cannot save its step. That is a failure, unless the stop has only waited for an interrupted checkpoint. */
-export function endStopWithoutShards(state: MembershipState): Decision {
-  const { cause: reason, givenUp } = state;
-  if (finishesCheckpoint(state) && givenUp === null) return end(state, { kind: 'cancelled', reason }, reason);
-  const unsaved = 'the run has stopped without a new checkpoint, which needs all shards of the head';
-  return fail(state, failureWith(state, unsaved));
+/**
+ * Ends a stop whose workers lack some of the weights, once a checkpoint that has all its rows is finished. The stop has
+ * failed only if it has lost a worker that it needed to save its step.
+ */
+export function endStopWithoutWeights(state: MembershipState, nowMs: number): Decision {
+  const { cause: reason, givenUp, lastFailure, settings } = state;
+  if (state.members.some(isWriting) && nowMs - state.sinceMs < settings.buildingSilenceMs)
+    return { state, effects: [] };
+  if (givenUp !== null) return fail(state, givenUp);
+  const isBlameless = lastFailure === null || state.isStopTooLate === true || state.savedStep === state.step;
+  if (isBlameless) return end(state, { kind: 'cancelled', reason }, reason);
+  const needed = settings.hasShardedHead ? 'all shards of the head' : 'a worker with the weights';
+  return fail(state, failureWith(state, `the run has stopped without a new checkpoint, which needs ${needed}`));
 }
 
 /** Tells the user what a stop in this state will save. */
 export function describeStop(state: MembershipState): string {
   if (!state.hasTrained) return 'Nothing is trained yet.';
-  if (hasNothingToSave(state)) return 'The run has nothing to save.';
-  if (finishesCheckpoint(state)) return 'The run finishes its interrupted checkpoint.';
-  return 'The run finishes this step and saves a checkpoint.';
+  if (!hasNothingToSave(state)) return 'The run finishes this step and saves a checkpoint.';
+  return state.members.some(isWriting) ? 'The run finishes its last checkpoint.' : 'The run has nothing to save.';
 }
 
 /** Tells whether weights have gone with a worker, so that the run's last checkpoint is all that it has. */
 export function hasNothingToSave(state: MembershipState): boolean {
-  const { members, settings, givenUp } = state;
-  if (isTraining(state) || givenUp !== null || members.some(({ finished }) => finished !== null)) return false;
-  if (finishesCheckpoint(state) && members.some(isInGeneration)) return false;
+  const { members, settings } = state;
+  if (isTraining(state) || members.some(({ finished }) => finished !== null)) return false;
   if (settings.hasShardedHead) return !mayHoldWholeHead(state);
   return !members.some((member) => member.rank >= 0 || hasCurrentWeights(member));
 }

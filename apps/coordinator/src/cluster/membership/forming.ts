@@ -5,27 +5,29 @@
 // worker that the coordinator started itself, and a rank or slot of −1 means none.
 import { dirname } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
-import { concludeIfFinished, endStopWithoutShards, onStop } from './ending.ts';
-import { awaitsReplacements, trackGrowth } from './growing.ts';
+import { concludeIfFinished, endStopWithoutWeights, onStop } from './ending.ts';
+import { folderState, isWriting } from './former-writer.ts';
+import { trackGrowth } from './growing.ts';
+import { hasWeights, hasWeightsOf, isCandidate } from './members.ts';
+import { type Lineup, nextGeneration } from './next-generation.ts';
 import { quarantinedUntilMs, placeOf } from './quarantine.ts';
-import { hasWeightsOf } from './members.ts';
-import { arrange, findHolders, findUnsavedShards, hasLargerShards, isHandOver, workerRange } from './sharded-head.ts';
+import { hasLargerShards, workerRange } from './sharded-head.ts';
 import {
   andThen,
   type Candidate,
   type Decision,
   isInGeneration,
+  isPreparing,
   log,
   type MembershipState,
   type MemberState,
   send,
 } from './state.ts';
 
-const TOO_FEW = 'too few workers would stay';
-
 /** Forms the next generation once all members have left the last one. It returns a state and effects. */
 export function formIfPossible(state: MembershipState, nowMs: number): Decision {
-  const isBetweenGenerations = state.phase === 'forming' || state.phase === 'draining' || isHandOver(state);
+  const isBetweenGenerations =
+    state.phase === 'forming' || state.phase === 'draining' || isPreparing(state, 'handOver');
   // A candidate that is disconnected could join as soon as it is back.
   const isAwaited = (member: MemberState): boolean =>
     isInGeneration(member) || (member.isDisconnected && isCandidate(member));
@@ -43,60 +45,28 @@ function withLastWeightsAdmitted(state: MembershipState, nowMs: number): Members
   return { ...state, members };
 }
 
-function hasWeights({ waitingReport }: MemberState): boolean {
-  return waitingReport?.hasState === true;
-}
-
 function formFromCandidates(state: MembershipState, nowMs: number): Decision {
   const chosen = candidatesOf(state, nowMs).slice(0, workerRange(state).max);
   const leaving = state.members.filter(({ isLeaving, waitingReport }) => isLeaving && waitingReport !== null);
-  if (state.settings.hasShardedHead && state.hasTrained) return formWithShards(state, nowMs, chosen, leaving);
-  const usableLeavers = leaving.filter(({ quarantinedUntilMs }) => quarantinedUntilMs <= nowMs);
-  // A worker that a broken link has kept from passing the last weights on saves them before it leaves.
-  const mustSave = state.failedGroups !== undefined && usableLeavers.some(hasWeights) && !chosen.some(hasWeights);
-  const hasEnough = chosen.length >= numRequiredWorkers(state) && !mustSave;
-  if (hasEnough) return andThen(release(state, leaving), (next) => prepare(next, nowMs, chosen));
-  if (!state.hasTrained) return onTooFewToStart(state, leaving);
-  return onTooFewToContinue(state, nowMs, [...(mustSave ? [] : chosen), ...usableLeavers].filter(isCandidate));
-}
-
-/** Forms a generation of the `chosen` workers. A leaver that holds a shard takes part until they have its rows. */
-function formWithShards(
-  state: MembershipState,
-  nowMs: number,
-  chosen: readonly Candidate[],
-  leaving: readonly MemberState[],
-): Decision {
-  const { stopping, prepared } = state;
-  const { min, max } = workerRange(state);
-  const usable = state.members.filter(isCandidate).filter((one) => one.quarantinedUntilMs <= nowMs);
-  const holders = findHolders(usable);
-  // No later checkpoint can replace an interrupted one if the shards are a step apart, so leavers and a stop wait for it.
-  const unsaved = holders.length === 0 ? findUnsavedShards(usable) : [];
-  if (unsaved.length > 0) return prepare(state, nowMs, unsaved, [], /* onlySaves */ true);
-  const free = leaving.filter((one) => !holders.includes(one as Candidate));
-  if (holders.length > 0 && (stopping || (chosen.length < min && free.length < leaving.length))) {
-    const stopped = { ...state, stopping: true, cause: stopping ? state.cause : TOO_FEW };
-    return andThen(release(stopped, free), (rest) => prepare(rest, nowMs, holders.slice(0, max), holders));
+  const form = (decision: Decision, lineup: Lineup): Decision => {
+    const free = leaving.filter((one) => !lineup.holders.includes(one as Candidate));
+    const released = andThen(decision, (next) => release(next, free));
+    return andThen(released, (next) => prepare(next, nowMs, lineup));
+  };
+  // The first generation waits for all of the run's workers, and later ones only for the minimum.
+  if (!state.hasTrained && chosen.length < state.settings.numWorkers) return onTooFewToStart(state, leaving);
+  if (!state.hasTrained) return form({ state, effects: [] }, { ranks: chosen, holders: [] });
+  const next = nextGeneration(state, nowMs, chosen);
+  switch (next.kind) {
+    case 'form':
+      return form(trackGrowth(state, next.ranks, nowMs), next);
+    case 'stop':
+      return form({ state: { ...state, stopping: true, cause: next.reason }, effects: [] }, next);
+    case 'wait':
+      return release({ ...state, phase: 'forming' }, leaving);
+    case 'end':
+      return endStopWithoutWeights({ ...state, phase: 'forming' }, nowMs);
   }
-  if (stopping) return endStopWithoutShards(state);
-  // After the loss of all ranks, the first replacement would otherwise take the whole head.
-  if (chosen.length < min || (holders.length === 0 && awaitsReplacements(state, chosen.length, nowMs)))
-    return release({ ...state, phase: 'forming' }, free);
-  const byRank = new Map(chosen.map((one) => [one.rank, one]));
-  const next = arrange(
-    chosen,
-    holders.length > 0 ? holders : (prepared?.members ?? []).map(({ rank }) => byRank.get(rank)),
-  );
-  const released = andThen(trackGrowth(state, next, nowMs), (tracked) => release(tracked, free));
-  return andThen(released, (rest) => prepare(rest, nowMs, next, holders));
-}
-
-/** The first generation waits for all of the run's workers, and later ones only for the minimum. */
-function numRequiredWorkers({ hasTrained, stopping, settings }: MembershipState): number {
-  if (!hasTrained) return settings.numWorkers;
-  // One worker can save the checkpoint before a stop.
-  return stopping ? 1 : settings.minWorkers;
 }
 
 /** Keeps waiting for workers, unless one with a slot leaves: before training starts, it would not be restarted. */
@@ -104,13 +74,6 @@ function onTooFewToStart(state: MembershipState, leaving: readonly MemberState[]
   const isIrreplaceable = state.settings.restartsWorkers && leaving.some(({ join }) => join.slot >= 0);
   if (isIrreplaceable) return onStop(state, 'a worker was asked to leave, and without it there are too few');
   return release(state, leaving);
-}
-
-/** Keeps waiting for workers, unless one with weights leaves. A last generation with it then saves a checkpoint. */
-function onTooFewToContinue(state: MembershipState, nowMs: number, present: readonly Candidate[]): Decision {
-  if (!present.some((one) => one.isLeaving && hasWeights(one)))
-    return { state: { ...state, phase: 'forming' }, effects: [] };
-  return prepare({ ...state, stopping: true, cause: TOO_FEW }, nowMs, present);
 }
 
 /** Lists the workers that can join the next generation: those with weights first, then by rank, slot and arrival. */
@@ -134,14 +97,16 @@ export function isQuarantined({ health }: MembershipState, member: MemberState, 
   return !member.hasTrained && nowMs < quarantinedUntilMs(health, placeOf(member.join));
 }
 
-/** Dismisses workers that were asked to leave. `dismissedSlots` keeps their slots until their processes have exited. */
-export function release(state: MembershipState, leaving: readonly MemberState[]): Decision {
+/** Dismisses leavers once they write no checkpoint. `dismissedSlots` keeps their slots until their processes have exited. */
+export function release(state: MembershipState, leavers: readonly MemberState[]): Decision {
+  const leaving = leavers.filter((member) => !isWriting(member));
+  if (leaving.length === 0) return { state, effects: [] };
   const ids = leaving.map(({ id }) => id);
   const members = state.members.filter(({ id }) => !ids.includes(id));
   const reason = 'it was asked to leave';
   // A donor is named by the rank that it has trained with.
   const trainedRank = (rank: number): number =>
-    isHandOver(state) ? (state.prepared?.holders?.indexOf(rank) ?? rank) : rank;
+    isPreparing(state, 'handOver') ? (state.prepared?.holders?.indexOf(rank) ?? -1) : rank;
   const slots = leaving.filter(({ refusal }) => refusal === undefined).map(({ join }) => join.slot);
   return {
     state: { ...state, members, dismissedSlots: [...state.dismissedSlots, ...slots] },
@@ -156,22 +121,19 @@ export function release(state: MembershipState, leaving: readonly MemberState[])
   };
 }
 
-/**
- * Starts a generation: assigns the ranks, and tells each member who its peers are and where to get the weights.
- *
- * @param holders - The workers that have the shards of a sharded head. Those that are not among `ranks` are its donors.
- */
-function prepare(
-  state: MembershipState,
-  nowMs: number,
-  ranks: readonly Candidate[],
-  holders: readonly Candidate[] = [],
-  onlySaves: boolean = holders.length > 0 && state.stopping,
-): Decision {
+/** Dismisses the leavers that have stayed outside the generation to finish a checkpoint. */
+export function releaseWriters(state: MembershipState): Decision {
+  const isOutside = (member: MemberState): boolean => member.isLeaving && member.rank < 0 && isCandidate(member);
+  return release(state, state.phase === 'forming' ? [] : state.members.filter(isOutside));
+}
+
+/** Starts a generation: assigns the ranks, and tells each member who its peers are and where to get the weights. */
+function prepare(state: MembershipState, nowMs: number, { ranks, holders: needed }: Lineup): Decision {
   const generation = state.generation + 1;
   const { hasShardedHead, shares, allowsChangedImages } = state.settings;
   const workers = ranks.length;
-  const chosen = [...new Set([...ranks, ...holders])];
+  const chosen = [...new Set([...ranks, ...needed])];
+  const holders = hasShardedHead ? needed : [];
   const rankOf = new Map(chosen.map(({ id }, rank) => [id, rank]));
   const peers = chosen.map(({ join: { host, pid }, waitingReport: { endpoints } }, rank) => ({
     rank,
@@ -180,21 +142,9 @@ function prepare(
     endpoints,
   }));
   const hasDonors = chosen.length > workers;
-  const prepared = {
-    generation,
-    members: peers.slice(0, workers),
-    ...startingPoint(state, chosen, hasShardedHead ? holders : chosen),
-    ...(holders.length > 0 && { holders: holders.map(({ id }) => rankOf.get(id) as number) }),
-    ...(holders.length > 0 && hasLargerShards(state, workers) && { hasLargerShards: true }),
-    ...(onlySaves && { onlySaves }),
-    ...(hasDonors && { donors: peers.slice(workers) }),
-    ...(state.data && { data: state.data }),
-    ...(allowsChangedImages && { allowsChangedImages }),
-    ...(shares && { shares }),
-  };
   const members = state.members.map((member) => {
     const rank = rankOf.get(member.id) ?? -1;
-    if (rank < 0) return { ...withoutUnsavedShard(member), rank };
+    if (rank < 0) return { ...member, rank };
     // A worker drops an outdated shard as it enters a generation.
     const isOutdated = member.isOutdated && !hasShardedHead;
     return {
@@ -207,13 +157,28 @@ function prepare(
       activity: 'forming the group',
     };
   });
+  const start = startingPoint(state, chosen, hasShardedHead ? holders : chosen);
+  const folder = folderState({ ...state, members });
+  const prepared = {
+    generation,
+    purpose: purposeOf(state, start, hasDonors),
+    members: peers.slice(0, workers),
+    ...start,
+    ...(holders.length > 0 && { holders: holders.map(({ id }) => rankOf.get(id) as number) }),
+    ...(holders.length > 0 && hasLargerShards(state, workers) && { hasLargerShards: true }),
+    ...(hasDonors && { donors: peers.slice(workers) }),
+    ...((folder.isBusy || folder.savedStep > 0) && { folder }),
+    ...(state.data && { data: state.data }),
+    ...(allowsChangedImages && { allowsChangedImages }),
+    ...(shares && { shares }),
+  };
   // The ledger gets the source rank's steps and is flushed before this state is saved, because a coordinator that takes
   // over will not ask for these steps again.
   const waitingReport = chosen[prepared.source]?.waitingReport;
   const updateLedger: Decision['effects'] =
     waitingReport === undefined ? [] : [{ kind: 'account', waitingReport }, { kind: 'record' }];
   const before = holders.length || (state.prepared?.members.length ?? workers);
-  const hasFailedHandOver = holders.length === 0 && state.prepared?.donors !== undefined;
+  const hasFailedHandOver = holders.length === 0 && state.prepared?.purpose === 'handOver';
   const isResharded = hasShardedHead && state.hasTrained && (workers !== before || hasDonors || hasFailedHandOver);
   // `isStepSaved` says that no step is lost.
   const resharding = { workers, before, reason: state.cause, isStepSaved: holders.length > 0 };
@@ -230,11 +195,14 @@ function prepare(
   };
 }
 
-/** An interrupted checkpoint ends in a generation that lacks one of its copies, so that copy is of no more use. */
-function withoutUnsavedShard(member: MemberState): MemberState {
-  if (member.waitingReport === null) return member;
-  const { unsavedShard: _unused, ...waitingReport } = member.waitingReport;
-  return { ...member, waitingReport };
+function purposeOf(
+  { stopping }: MembershipState,
+  { source }: StartingPoint,
+  hasDonors: boolean,
+): ControlBodies['prepare']['purpose'] {
+  if (hasDonors) return 'handOver';
+  if (stopping) return 'save';
+  return source < 0 ? 'start' : 'continue';
 }
 
 type StartingPoint = Pick<ControlBodies['prepare'], 'step' | 'batches' | 'source' | 'receivers' | 'resumePath'>;
@@ -266,17 +234,11 @@ function startingPoint(
   return { step, batches, source: reports.indexOf(furthest), receivers, resumePath: '' };
 }
 
-function formationReason(state: MembershipState, prepared: StartingPoint & { onlySaves?: boolean }): string {
-  const { source, resumePath, onlySaves } = prepared;
+function formationReason(state: MembershipState, { source, resumePath }: StartingPoint): string {
   const why = state.cause || 'all expected workers have joined';
   if (!state.hasTrained || source >= 0) return why;
-  if (onlySaves === true) return `${why}; the workers first finish the interrupted checkpoint`;
   const start = resumePath === '' ? 'the beginning' : 'the last checkpoint';
   return `${why}; weights were lost, so training restarts from ${start}`;
-}
-
-function isCandidate(member: MemberState): member is Candidate {
-  return member.waitingReport !== null && member.finished === null;
 }
 
 /** Counts the workers, including those that start or reconnect. `isEnough` also counts pending restarts. */

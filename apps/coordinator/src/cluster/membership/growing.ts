@@ -45,9 +45,10 @@ function isStarting({ rank, waitingReport }: MemberState): boolean {
   return rank < 0 && waitingReport === null;
 }
 
-/** Starts a trial or counts a setback, when the `next` workers of a sharded head are about to form a generation. */
+/** Starts a trial or counts a setback, when the `next` workers are about to form a generation with a sharded head. */
 export function trackGrowth(state: MembershipState, next: readonly MemberState[], nowMs: number): Decision {
-  const { phase, growth, prepared, members } = state;
+  const { phase, growth, prepared, members, settings, stopping } = state;
+  if (!settings.hasShardedHead || stopping) return { state, effects: [] };
   const change = next.length - (prepared?.members.length ?? 0);
   const setbacks = countSetbacks(state, nowMs);
   const setBack = (reason: string): Decision => ({

@@ -1,13 +1,13 @@
 import { type ControlBodies, differingArithmetic } from '@circlet/protocol';
-import { otherCode } from './describe.ts';
+import { ASKED, otherCode } from './describe.ts';
 import { drain, drainForNewcomers, drainOrders } from './draining.ts';
 import { hasNothingToSave, onStop } from './ending.ts';
 import { candidatesOf, formIfPossible, release } from './forming.ts';
 import { placeOf } from './quarantine.ts';
 import { abandon, lose } from './losing.ts';
 import { fullSize } from './settings.ts';
-import { finishesCheckpoint, isHandOver, isRestoring, workerRange } from './sharded-head.ts';
-import { withMember, withoutMember } from './members.ts';
+import { isRestoring, workerRange } from './sharded-head.ts';
+import { hasWeights, withMember, withoutMember } from './members.ts';
 import {
   andThen,
   type Arithmetic,
@@ -15,6 +15,7 @@ import {
   type Decision,
   type Effect,
   isInGeneration,
+  isPreparing,
   log,
   type MembershipState,
   type MemberState,
@@ -26,8 +27,6 @@ import { peerTimeoutMs } from './timeouts.ts';
 //   join        It has connected. After the `welcome`, it opens its data and compiles its graphs.
 //   available   It can enter the next generation.
 //   leaving     It wants to exit, for example after SIGTERM.
-
-export const ASKED = 'a worker was asked to leave';
 
 /** Admits a worker to the run, or refuses it with an error code. */
 export function onJoin(state: MembershipState, id: string, nowMs: number, join: ControlBodies['join']): Decision {
@@ -91,7 +90,12 @@ export function welcome(state: MembershipState, id: string, join: ControlBodies[
   const { job, recipe, runDirectory, numShards, memoryPlans = [], trace, coordinatorWaitMs } = state.settings;
   return send(id, 'welcome', {
     ...predictRank(state, join),
-    ...{ job, recipe, runDirectory, numShards, memoryPlans, trace },
+    job,
+    recipe,
+    runDirectory,
+    numShards,
+    memoryPlans,
+    trace,
     withoutXla: state.settings.withoutXla === true,
     xlaFailedOn: state.settings.xlaFailure?.platform ?? '',
     // An empty path means the recipe's data. The token is a secret, so it is filled in only when the message is sent.
@@ -180,19 +184,17 @@ function onCandidate(
   waitingReport: ControlBodies['available'],
 ): Decision {
   const step = waitingReport.hasState ? Math.max(state.step, waitingReport.step) : state.step;
-  const updated = withMember({ ...state, step }, { ...member, waitingReport, ready: null, hasSettled: false });
+  const writingStep = waitingReport.writingStep || undefined;
+  const waiting = { ...member, waitingReport, writingStep, ready: null, hasSettled: false };
+  const updated = withMember({ ...state, step }, waiting);
   // A leaver with nothing to hand over does not wait for the other ranks.
-  const isChanging = state.phase === 'forming' || isHandOver(state);
-  if (member.isLeaving && state.hasTrained && isChanging && !holdsWeights(waitingReport))
-    return andThen(release(updated, [member]), (next) => formIfPossible(next, nowMs));
+  const isChanging = state.phase === 'forming' || isPreparing(state, 'handOver');
+  if (member.isLeaving && state.hasTrained && isChanging && !hasWeights(waiting))
+    return andThen(release(updated, [waiting]), (next) => formIfPossible(next, nowMs));
   if (state.phase !== 'running') return formIfPossible(updated, nowMs);
   if (member.rank < 0) return drainForNewcomers(updated, nowMs);
   // A member leaves a running generation only if the process group has failed for all.
   return abandon(updated, nowMs, `rank ${member.rank} has left the generation`);
-}
-
-function holdsWeights(report: MemberState['waitingReport']): boolean {
-  return report?.hasState === true || report?.unsavedShard != null;
 }
 
 /** Lets a worker leave without a rollback if the others can continue. Otherwise the run stops with a checkpoint. */
@@ -202,19 +204,16 @@ export function onLeaving(state: MembershipState, member: MemberState, nowMs: nu
     state: withMember(state, { ...member, isLeaving: true }),
     effects: [log('worker asked to leave', { rank, host: join.host, pid: join.pid, reason })],
   };
-  if (state.hasTrained && rank >= 0 && !state.stopping && (hasNothingToSave(state) || finishesCheckpoint(state))) {
-    const isNeeded = countRemaining(state, member.id) < state.settings.minWorkers;
-    if (isNeeded) return andThen(marked, (next) => stopForTooFew(next, reason));
-    // A group that is still restoring its shards forms again without this worker, so that a host leaves in one change.
-    if (state.phase === 'preparing' && !finishesCheckpoint(state))
-      return andThen(marked, (next) => abandon({ ...next, growth: undefined }, nowMs, ASKED, /* isPlanned */ true));
-  }
-  if (!isInGeneration(member) && !holdsWeights(member.waitingReport)) {
+  // The generation that would find too few workers may never form.
+  const isBeforeTraining = state.hasTrained && (state.phase === 'preparing' || hasNothingToSave(state));
+  if (isBeforeTraining && rank >= 0 && countRemaining(state, member.id) < state.settings.minWorkers)
+    return andThen(marked, (next) => stopForTooFew(next, reason));
+  if (!isInGeneration(member) && !hasWeights(member)) {
     // If the coordinator starts the workers, the first generation cannot form without all of them.
     const isNeededToStart = !state.hasTrained && state.settings.restartsWorkers && join.slot >= 0;
     return andThen(marked, (next) => (isNeededToStart ? stopForTooFew(next, reason) : release(next, [member])));
   }
-  if (state.phase === 'draining' && state.settings.hasShardedHead && state.cause !== ASKED)
+  if (state.phase === 'draining' && state.cause !== ASKED)
     return andThen(marked, (next) => ({ state: next, effects: drainOrders(next) }));
   return state.phase === 'running' ? andThen(marked, (next) => drainForLeavers(next, nowMs, reason)) : marked;
 }

@@ -1,5 +1,5 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { describe, describeStep, withNetworkTest, withResumeHint } from './describe.ts';
+import { ASKED, describe, describeStep, withNetworkTest, withResumeHint } from './describe.ts';
 import { CUT_OFF, hasCurrentWeights } from './disconnected.ts';
 import { concludeIfFinished, end, fail } from './ending.ts';
 import { countWorkers, formIfPossible } from './forming.ts';
@@ -10,7 +10,9 @@ import {
   andThen,
   type Decision,
   type Effect,
+  hasLeaver,
   isInGeneration,
+  isPreparing,
   log,
   type Loss,
   type MembershipEvent,
@@ -43,10 +45,19 @@ export function abandon(state: MembershipState, nowMs: number, reason: string, i
   if (phase === 'forming') return formIfPossible(state, nowMs);
   const messages = state.members.filter(isInGeneration).map(({ id }) => send(id, 'abandon', { generation, reason }));
   const abandoned: Decision = {
-    state: { ...state, phase: 'forming', sinceMs: nowMs, cause: reason },
+    state: { ...state, phase: 'forming', sinceMs: nowMs, cause: state.stopping ? state.cause : reason },
     effects: isPlanned ? messages : [...messages, log('generation abandoned', { generation, reason })],
   };
   return andThen(abandoned, (next) => formIfPossible(next, nowMs));
+}
+
+/** Lets a stop or a leaver go ahead between generations. One that is being prepared to train gives way at once. */
+export function makeWay(state: MembershipState, nowMs: number): Decision {
+  const isInTheWay =
+    state.hasTrained && isPreparing(state, 'start', 'continue') && (state.stopping || hasLeaver(state));
+  if (!isInTheWay) return formIfPossible(state, nowMs);
+  // A join that gives way is no setback.
+  return abandon({ ...state, growth: undefined }, nowMs, state.stopping ? state.cause : ASKED, /* isPlanned */ true);
 }
 
 /** Handles the exit of a worker process that this coordinator started. */

@@ -58,6 +58,15 @@ export function withoutMember(state: MembershipState, id: string): MembershipSta
   return { ...state, members: state.members.filter((member) => member.id !== id) };
 }
 
+export function isCandidate(member: MemberState): member is Candidate {
+  return member.waitingReport !== null && member.finished === null;
+}
+
+/** Tells whether a worker waits for the next generation, and has reported that it has weights. */
+export function hasWeights({ waitingReport }: MemberState): boolean {
+  return waitingReport?.hasState === true;
+}
+
 /** Tells whether a worker has the weights of the step and the batch that another has reported. */
 export function hasWeightsOf({ waitingReport: own }: Candidate, other?: Candidate['waitingReport']): boolean {
   return own.hasState && own.step === other?.step && own.batches === other.batches;

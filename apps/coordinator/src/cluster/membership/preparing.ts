@@ -1,12 +1,21 @@
 import type { ControlBodies } from '@circlet/protocol';
-import { IMAGE_CHECK_PHASE } from '@circlet/protocol/internal';
 import { dataDisagreement, type Disagreement, withCheckedCopies } from './data-agreement.ts';
+import { ASKED } from './describe.ts';
 import { end, stopMessages } from './ending.ts';
-import { ASKED, drainForLeavers, refuse } from './joining.ts';
+import { drainForLeavers, refuse } from './joining.ts';
 import { abandon } from './losing.ts';
 import { withMember, withoutMember } from './members.ts';
-import { isHandOver } from './sharded-head.ts';
-import { andThen, type Decision, isInGeneration, log, type MembershipState, type MemberState, send } from './state.ts';
+import {
+  andThen,
+  type Decision,
+  hasLeaver,
+  isInGeneration,
+  isPreparing,
+  log,
+  type MembershipState,
+  type MemberState,
+  send,
+} from './state.ts';
 
 type ReadyMember = MemberState & { readonly ready: ControlBodies['ready'] };
 /** A generation's members in the order of their ranks, once all are ready. */
@@ -30,7 +39,7 @@ export function onReady(
   if (updated.members.some(isAwaited)) return { state: updated, effects: [] };
   const groupMembers = updated.members.filter(isInGeneration).sort((a, b) => a.rank - b.rank) as ReadyGroup;
   // A generation that only saves runs no step, so it also takes the shard of a worker that was refused.
-  if (state.prepared?.onlySaves === true && !isHandOver(state)) return commit(updated, nowMs, groupMembers);
+  if (isPreparing(state, 'save')) return commit(updated, nowMs, groupMembers);
   const otherData = dataDisagreement(updated, groupMembers);
   if (otherData !== null) return onDisagreement(updated, nowMs, otherData);
   const [first, ...others] = groupMembers;
@@ -45,26 +54,7 @@ export function onReady(
     return onDisagreement(updated, nowMs, { members, message }, /* hasMovedRows */ hasOtherData(other) === 0);
   }
   // The workers of a hand-over report that they are ready only if they have found that their data differs.
-  if (isHandOver(state)) return abandon(updated, nowMs, state.cause);
-  // The first step may compile for minutes.
-  return abandonForShards(updated, nowMs) ?? commit(updated, nowMs, groupMembers);
-}
-
-/** Handles a heartbeat. The check of a newcomer's images can take minutes, and no rows have moved before it ends. */
-export function onHeartbeat(state: MembershipState, { activity }: MemberState, nowMs: number): Decision {
-  const isChecking = state.phase === 'preparing' && activity === IMAGE_CHECK_PHASE;
-  return (isChecking ? abandonForShards(state, nowMs) : null) ?? { state, effects: [] };
-}
-
-/** Gives up a generation that was to train, if a leaver must hand over its shard of the head or a stop must save them all. */
-function abandonForShards(state: MembershipState, nowMs: number): Decision | null {
-  const { prepared, stopping, cause } = state;
-  if (prepared?.holders === undefined || prepared.onlySaves === true || isHandOver(state)) return null;
-  return stopping || hasLeaver(state) ? abandon(state, nowMs, stopping ? cause : ASKED, /* isPlanned */ true) : null;
-}
-
-function hasLeaver({ stopping, members }: MembershipState): boolean {
-  return !stopping && members.some((member) => member.isLeaving && isInGeneration(member));
+  return isPreparing(state, 'handOver') ? abandon(updated, nowMs, state.cause) : commit(updated, nowMs, groupMembers);
 }
 
 /** Starts training in the prepared process group, once all of its ranks are ready and agree. */
@@ -77,12 +67,17 @@ function commit(state: MembershipState, nowMs: number, groupMembers: ReadyGroup)
   const { firstStep: step, numClasses } = groupMembers[0].ready;
   const running: MembershipState = {
     ...state,
-    ...{ phase: 'running', members, step, numClasses, hasTrained: true, sinceMs: nowMs },
+    phase: 'running',
+    members,
+    step,
+    numClasses,
+    hasTrained: true,
+    sinceMs: nowMs,
     failedGroups: hasRunTrainedBefore ? state.failedGroups : undefined,
     data: withCheckedCopies(state, groupMembers),
   };
   const reason = 'all workers are ready and agree';
-  const purpose = state.prepared?.onlySaves === true && { onlySaves: true };
+  const purpose = isPreparing(state, 'save') && { onlySaves: true };
   const committed: Decision = {
     state: running,
     effects: [
@@ -93,8 +88,9 @@ function commit(state: MembershipState, nowMs: number, groupMembers: ReadyGroup)
       ...(state.stopping ? stopMessages(running) : []),
     ],
   };
-  // If a member has asked to leave meanwhile, the group is drained: it ends after a step and forms again without it.
-  return hasLeaver(state) ? andThen(committed, (next) => drainForLeavers(next, nowMs, ASKED)) : committed;
+  // A member of the first generation may have asked to leave meanwhile. It does so after a step.
+  const mustDrain = hasLeaver(state) && !state.stopping;
+  return mustDrain ? andThen(committed, (next) => drainForLeavers(next, nowMs, ASKED)) : committed;
 }
 
 /** A worker outside the new group misses its steps. Its last report then stops offering its weights. */

@@ -106,6 +106,7 @@ function pendingOrders(state: MembershipState, member: MemberState): Effect[] {
   return [
     send(id, 'commit', { generation }),
     ...(recorded?.generation === generation ? [send(id, 'recorded', recorded)] : []),
+    ...(rank === 0 && prepared.folder !== undefined ? [send(id, 'folderState', prepared.folder)] : []),
     ...(phase === 'draining' ? drainOrders(state, id) : []),
     ...(stopping ? [send(id, 'stop', { reason })] : []),
   ];

@@ -31,16 +31,6 @@ export function findHolders(workers: readonly Candidate[]): Candidate[] {
   return coverHead(current, ({ waitingReport: { shard } }) => (shard == null ? [] : [shard]));
 }
 
-/** Returns the workers that keep the rows of an interrupted checkpoint, in the order of the classes. It is empty if one is missing. */
-export function findUnsavedShards(workers: readonly Candidate[]): Candidate[] {
-  return coverHead(workers, ({ waitingReport: { unsavedShard } }) => (unsavedShard == null ? [] : [unsavedShard]));
-}
-
-/** Tells whether the latest generation was formed only to finish an interrupted checkpoint. */
-export function finishesCheckpoint({ prepared }: MembershipState): boolean {
-  return prepared?.onlySaves === true && prepared.holders === undefined;
-}
-
 /** Returns one worker for each shard of some division of the head, or none. Earlier workers are preferred. */
 function coverHead<T>(workers: readonly T[], shardsOf: (worker: T) => readonly Shard[]): T[] {
   const divisions = new Map<number, Map<number, T>>();
@@ -82,12 +72,7 @@ export function isRebuilding({ settings }: MembershipState, member: MemberState)
 
 /** Tells whether a rank is still to take its shard from a checkpoint. Until then it may hold that of its former rank. */
 export function isRestoring(state: MembershipState, member: MemberState): boolean {
-  return state.prepared?.source === -1 && isRebuilding(state, member);
-}
-
-/** Tells whether the generation that is being prepared only takes over the rows of donors or of a checkpoint, and will not train. */
-export function isHandOver(state: MembershipState): boolean {
-  return state.phase === 'preparing' && (state.prepared?.donors !== undefined || finishesCheckpoint(state));
+  return state.prepared?.purpose === 'start' && isRebuilding(state, member);
 }
 
 /**
@@ -97,7 +82,8 @@ export function isHandOver(state: MembershipState): boolean {
  * @param formerRanks - The workers that had the shards, with gaps for those that are gone.
  */
 export function arrange(workers: readonly Candidate[], formerRanks: readonly (Candidate | undefined)[]): Candidate[] {
-  const [next, former] = [new Set(workers), new Set(formerRanks)];
+  const next = new Set(workers);
+  const former = new Set(formerRanks);
   const newcomers = workers.filter((worker) => !former.has(worker));
   const staying = formerRanks.map((worker) => (worker !== undefined && next.has(worker) ? worker : undefined));
   const keepsSize = workers.length === formerRanks.length;

@@ -30,6 +30,8 @@ export interface MemberState {
   readonly isLeaving: boolean;
   /** The error of a worker that was refused when it may already have had a shard. It leaves once it has handed that back. */
   readonly refusal?: ControlBodies['refused'];
+  /** The step of the checkpoint that it was writing at its last report, until that has ended. It has all its rows. */
+  readonly writingStep?: number | undefined;
   /** Whether the worker has reported all steps before a checkpoint, and waits for the ledger to be flushed. */
   readonly hasSettled: boolean;
   /** The worker's current phase, from its last heartbeat. */
@@ -54,7 +56,7 @@ export type Candidate = MemberState & { readonly waitingReport: NonNullable<Memb
  *        ▲            │            │            │        a member is lost: the generation is abandoned
  *        └────────────┴────────────┴────────────┘        drained: its members go on in the next one
  *
- * A generation that only takes over a leaver's rows of a sharded head ends while it is preparing.
+ * A generation whose purpose is a hand-over ends while it is preparing.
  */
 export type Phase = 'forming' | 'preparing' | 'running' | 'draining' | 'ended';
 
@@ -77,6 +79,8 @@ export interface MembershipState {
   /** The number of applied steps: the highest that a worker has reported since the last generation started. */
   readonly step: number;
   readonly lastCheckpoint: string | null;
+  /** The step of that checkpoint. */
+  readonly savedStep?: number;
   /** The number of training classes, which is known once a generation has trained. */
   readonly numClasses?: number;
   /** The size of the smallest generation that has applied a step. */
@@ -84,6 +88,8 @@ export interface MembershipState {
   /** A number of workers into whose memory the sharded head has not fitted. The next step clears it. */
   readonly tooFewForHead?: number | undefined;
   readonly stopping: boolean;
+  /** Whether the weights were already lost when the stop was asked for. */
+  readonly isStopTooLate?: boolean;
   /** When the phase began. */
   readonly sinceMs: number;
   /** Why the last generation ended, for logs. */
@@ -235,6 +241,7 @@ type CoordinatorKind =
   | 'abandon'
   | 'drain'
   | 'checkpointWanted'
+  | 'folderState'
   | 'leftBehind'
   | 'recorded'
   | 'abort'
@@ -313,6 +320,19 @@ export function isInGeneration({ rank, waitingReport, finished }: MemberState): 
 /** Returns whether a generation is training, which includes its last step while it drains. */
 export function isTraining({ phase }: Pick<MembershipState, 'phase'>): boolean {
   return phase === 'running' || phase === 'draining';
+}
+
+/** Tells whether the generation that is being prepared has one of these purposes. */
+export function isPreparing(
+  { phase, prepared }: MembershipState,
+  ...purposes: ControlBodies['prepare']['purpose'][]
+): boolean {
+  return phase === 'preparing' && prepared !== null && purposes.includes(prepared.purpose);
+}
+
+/** Tells whether a member of the generation has been asked to leave. */
+export function hasLeaver({ members }: MembershipState): boolean {
+  return members.some((member) => member.isLeaving && isInGeneration(member));
 }
 
 /** Returns whether a message is a join or comes from a member. No other may reach the ledger or the user. */

@@ -2,8 +2,9 @@ import type { ControlBodies } from '@circlet/protocol';
 import { leaveGpuOut, withGpuAdvice, withWorkingGpu } from './bad-gpus.ts';
 import { onSuspect } from './broken-links.ts';
 import { concludeIfFinished, onStop } from './ending.ts';
+import { onCheckpointEnded } from './former-writer.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
-import { onDisconnected, onExited, onFailed } from './losing.ts';
+import { makeWay, onDisconnected, onExited, onFailed } from './losing.ts';
 import {
   onShardTooLarge,
   onShareFailed,
@@ -11,14 +12,14 @@ import {
   retryWithMoreWorkers,
   withFinalMemoryPlan,
 } from './memory-plan.ts';
-import { onHeartbeat, onReady } from './preparing.ts';
+import { onReady } from './preparing.ts';
 import { onEventAfterEnd, onReconnected, onJoinedAgain, onTakenOver } from './reconnecting.ts';
 import { onStandstill } from './hangs.ts';
 import { memberOf, withMember } from './members.ts';
 import {
+  andThen,
   type Decision,
   isInGeneration,
-  log,
   type MembershipEvent,
   type MembershipState,
   type MemberState,
@@ -48,7 +49,7 @@ export function step(state: MembershipState, event: MembershipEvent): Decision {
     case 'standstill':
       return onStandstill(state, event);
     case 'stop':
-      return onStop(state, event.reason);
+      return andThen(onStop(state, event.reason), (next) => makeWay(next, event.nowMs));
     case 'tick':
       return onTick(state, event.nowMs, event.lostSlots);
   }
@@ -88,7 +89,7 @@ function onMessage(
       return (isAboutShare ? onShareFailed : onSuspect)(updated, member, nowMs, message.body);
     }
     case 'leaving':
-      return onLeaving(updated, member, nowMs, message.body.reason);
+      return andThen(onLeaving(updated, member, nowMs, message.body.reason), (next) => makeWay(next, nowMs));
     // Once a step is applied, the memory plan can no longer change.
     case 'progress':
       return {
@@ -105,17 +106,8 @@ function onMessage(
     case 'settled':
       return onSettled(updated, member, message.body);
     case 'checkpointSaved':
-      return {
-        state: { ...updated, lastCheckpoint: message.body.path },
-        effects: [log('checkpoint saved', { step: message.body.step, path: message.body.path })],
-      };
-    case 'checkpointMissed': {
-      const { step, hasFailed, reason } = message.body;
-      return {
-        state: updated,
-        effects: [log(`checkpoint ${hasFailed ? 'failed' : 'left out'}`, { step, reason })],
-      };
-    }
+    case 'checkpointMissed':
+      return onCheckpointEnded(updated, member, message);
     // The start of a run survives a bad GPU, a lack of GPU memory and a failure of XLA. Otherwise these remedies return null.
     case 'failed': {
       const failure = withGpuAdvice(updated, member, message.body);
@@ -132,7 +124,6 @@ function onMessage(
       return withGoodbye(id, concludeIfFinished(withMember(updated, finished)));
     }
     case 'heartbeat':
-      return onHeartbeat(updated, member, nowMs);
     case 'batchRefused':
     case 'imagesReplaced':
     case 'replicasDiffered':

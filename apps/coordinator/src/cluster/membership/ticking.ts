@@ -2,10 +2,11 @@
 import { isShardAwaited, lossOfDisconnected } from './disconnected.ts';
 import { workers } from './describe.ts';
 import { drainForNewcomers, keepSpares } from './draining.ts';
-import { fail, failureWith, onStop } from './ending.ts';
-import { candidatesOf, countWorkers, formIfPossible } from './forming.ts';
-import { lose } from './losing.ts';
-import { finishesCheckpoint, isRebuilding, mayHoldWholeHead, workerRange } from './sharded-head.ts';
+import { failureWith, onStop } from './ending.ts';
+import { announceFreeFolder } from './former-writer.ts';
+import { countWorkers, formIfPossible, releaseWriters } from './forming.ts';
+import { lose, makeWay } from './losing.ts';
+import { isRebuilding, workerRange } from './sharded-head.ts';
 import {
   type Decision,
   isInGeneration,
@@ -26,7 +27,7 @@ export function onTick(state: MembershipState, nowMs: number, lostSlots: readonl
     if (loss !== null) return andThen(lose(state, member, nowMs, loss), (next) => onTick(next, nowMs, lostSlots));
   }
   let decision: Decision = { state, effects: [] };
-  for (const decide of [restart, formIfPossible, drainForNewcomers, keepSpares]) {
+  for (const decide of [restart, releaseWriters, announceFreeFolder, formIfPossible, drainForNewcomers, keepSpares]) {
     decision = andThen(decision, (next) => decide(next, nowMs));
   }
   return andThen(decision, (next) => checkMinWorkers(next, nowMs, lostSlots));
@@ -93,18 +94,9 @@ function checkMinWorkers(state: MembershipState, nowMs: number, lostSlots: reado
 
 /** Fails the run for lack of workers, after a last checkpoint if the remaining ones can save it. */
 function giveUp(state: MembershipState, count: number, nowMs: number): Decision {
-  const { hasShardedHead, waitMs } = state.settings;
-  // Saving needs a waiting worker that has the weights, or else all shards of the head.
-  const canSave = hasShardedHead
-    ? mayHoldWholeHead(state)
-    : candidatesOf(state, nowMs).some(({ waitingReport }) => waitingReport.hasState);
-  const hasGeneration = state.phase !== 'forming';
-  const isSaveUnderWay = state.phase === 'draining' || (state.stopping && (canSave || hasGeneration));
-  if (isSaveUnderWay || (hasGeneration && finishesCheckpoint(state))) return { state, effects: [] };
-
-  const reason = `the run has had only ${workers(count)} of at least ${workerRange(state).min} for ${Math.round(waitMs / 1000)} s`;
-  const failure = failureWith(state, reason);
-  if (!canSave) return fail(state, failure);
-  // The remaining workers form a last generation to save, after which the run ends with the error `givenUp`.
-  return andThen(onStop({ ...state, givenUp: failure }, reason), (next) => formIfPossible(next, nowMs));
+  if (state.phase === 'draining' || state.stopping) return { state, effects: [] };
+  const seconds = Math.round(state.settings.waitMs / 1000);
+  const reason = `the run has had only ${workers(count)} of at least ${workerRange(state).min} for ${seconds} s`;
+  const stopping = onStop({ ...state, givenUp: failureWith(state, reason) }, reason);
+  return andThen(stopping, (next) => makeWay(next, nowMs));
 }

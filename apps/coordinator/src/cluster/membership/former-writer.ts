@@ -1,0 +1,44 @@
+// The run's folder has one writer, which is rank 0. A checkpoint that has all its rows is always finished, also when its
+// writer leaves. The others train on meanwhile, and the next rank 0 begins no checkpoint until it hears of the end.
+import type { ControlBodies } from '@circlet/protocol';
+import { withMember } from './members.ts';
+import { type Decision, log, type MembershipState, type MemberState, send, type WorkerMessage } from './state.ts';
+
+export function isWriting({ writingStep }: MemberState): boolean {
+  return writingStep !== undefined;
+}
+
+/** Returns what rank 0 must know of the checkpoints of its predecessors. */
+export function folderState({ members, savedStep = 0 }: MembershipState): ControlBodies['folderState'] {
+  return { isBusy: members.some((member) => member.rank !== 0 && isWriting(member)), savedStep };
+}
+
+/** Records that a checkpoint was saved, has failed, or was left out. */
+export function onCheckpointEnded(
+  state: MembershipState,
+  member: MemberState,
+  { kind, body }: Extract<WorkerMessage, { kind: 'checkpointSaved' | 'checkpointMissed' }>,
+): Decision {
+  const { step } = body;
+  const next = member.writingStep === step ? withMember(state, { ...member, writingStep: undefined }) : state;
+  if (kind === 'checkpointMissed') {
+    const event = `checkpoint ${body.hasFailed ? 'failed' : 'left out'}`;
+    return { state: next, effects: [log(event, { step, reason: body.reason })] };
+  }
+  const { path } = body;
+  return {
+    state: { ...next, lastCheckpoint: path, savedStep: step },
+    effects: [log('checkpoint saved', { step, path })],
+  };
+}
+
+/** Tells rank 0 when its predecessor has finished its checkpoint, or was lost with it. */
+export function announceFreeFolder(state: MembershipState): Decision {
+  const { prepared, members } = state;
+  const folder = prepared?.folder?.isBusy === true ? folderState(state) : null;
+  if (prepared === null || folder === null || folder.isBusy) return { state, effects: [] };
+  return {
+    state: { ...state, prepared: { ...prepared, folder } },
+    effects: members.filter(({ rank }) => rank === 0).map(({ id }) => send(id, 'folderState', folder)),
+  };
+}
