@@ -61,6 +61,10 @@ export function standInsFor(process: SimulatedProcess, dependencies: StandInDepe
   return {
     '@circlet/collective': { bindLanes, connectGroup: connect, describePlan: () => '' },
     '@circlet/collective/internal': { MAX_WINDOW_VALUES },
+    '@circlet/protocol/internal': {
+      listeningAddress: () => process.place,
+      untilAddressChanges: () => new Promise(INERT),
+    },
     '@circlet/common': { replaceFile: (path: string, write: (partial: string) => Promise<void>) => write(path) },
     '@circlet/data': { samplerState: () => ({}), countTrainedClasses: () => 0 },
     '@circlet/data/internal': { readsOf: INERT },

@@ -185,7 +185,7 @@ export function startWorker(
 
   async function takePart(link: ControlLink, welcome: ControlBodies['welcome']): Promise<void> {
     if (soundness === 'flapping') throw new OwnFailure('flaps');
-    const options = { host: undefined, mode: 'plain', rejections: INERT, printWarning: INERT } as const;
+    const options = { coordinator: '', host: 'given', mode: 'plain', rejections: INERT, printWarning: INERT } as const;
     await code.participate(built.worker, link, welcome, /* timeline */ null, { ...options, leave: leaving.signal });
   }
 
