@@ -11,6 +11,8 @@ export class NativeBuffer implements HostBuffer {
   readonly #api: CApi;
   readonly #isPageable: boolean;
   #tensor: Pointer | null;
+  /** Writes come in order, so the pages before this value are mapped. */
+  #writtenEnd = 0;
 
   /** @param tensor - Default: a new one, which is not initialized. */
   constructor(runtime: Runtime, spec: TensorSpec, tensor?: Pointer) {
@@ -30,7 +32,8 @@ export class NativeBuffer implements HostBuffer {
 
   write(begin: number, values: Float32Array): void {
     const address = this.#addressOf(begin, values.length);
-    populateMemory(address, values.byteLength);
+    if (begin >= this.#writtenEnd) populateMemory(address, values.byteLength);
+    this.#writtenEnd = Math.max(this.#writtenEnd, begin + values.length);
     copyMemory(address, values, values.byteLength);
   }
 
