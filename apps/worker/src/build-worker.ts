@@ -32,7 +32,7 @@ import {
 import { defaultDecoders, selectedDevice } from '@circlet/tensorflow/hardware';
 import { replacedLibrariesNote } from '@circlet/tensorflow/internal';
 import { createTrainer, type Trainer, type TrainerOptions } from '@circlet/training';
-import { type StepClock, UNSHIFTED_CLOCK } from '@circlet/training/internal';
+import { fewestTensorShards, type StepClock, UNSHIFTED_CLOCK } from '@circlet/training/internal';
 import { openTrainingData, type TrainingData } from '@circlet/training/loader';
 import { detectorFileOf, type FaceDataset, withFaces } from '@circlet/data/faces';
 import type { ControlLink } from './control/control-link.ts';
@@ -264,10 +264,9 @@ export async function buildWorker(
       const wholeBytes = headBytes(trainer.head);
       // The memory that is reserved for a checkpoint's copy is freed first.
       const hostBytes = roomInHost() + (isGpu ? 0 : wholeBytes / trainer.head.place.size);
-      return Math.min(
-        trainerOptions.numClasses,
-        Math.ceil(wholeBytes / Math.min(hostBytes, availableBytes ?? Infinity)),
-      );
+      const { numClasses, rowsPerClass, dimension } = trainer.head;
+      const byMemory = Math.ceil(wholeBytes / Math.min(hostBytes, availableBytes ?? Infinity));
+      return Math.min(numClasses, Math.max(byMemory, fewestTensorShards(numClasses, rowsPerClass * dimension, isGpu)));
     },
     mayLackMemory: () => cpuMemory?.fits(trainer?.estimateBytes?.() ?? 0) === false,
     // Embedding uses neither classes nor micro-batches, so both counts are placeholders.

@@ -5,6 +5,7 @@ import { temporaryFolder } from '@circlet/testing/folders';
 import { naming } from '@circlet/testing/matchers';
 import { testRuntime } from '@circlet/testing/runtime';
 import type { Trainer } from '@circlet/training';
+import * as training from '@circlet/training/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { buildWorker } from '../src/build-worker.ts';
 import { CpuMemory } from '../src/cpu-memory.ts';
@@ -57,6 +58,16 @@ it('draws no weights for a sharded head, and builds the trainer of a new shard w
   using shard = first.head!.allocate(place);
   shard.buffers.get('head.weight')!.write(0, Float32Array.from(values));
   expect(await rowsOf(await worker.trainerAt(place, /* skipInit */ true, shard.buffers))).toEqual(values);
+});
+
+it('asks for as many shards as make each fit into one tensor', async () => {
+  const model = { 'model.depth': 10, 'model.width': 0.0625, 'model.embeddingDimension': 4 };
+  await using worker = await build(applyOverrides(RECIPE, { ...model, 'head.sharded': true, 'batch.global': 6 }), 6);
+  await worker.trainerAt({ rank: 1, size: 3 });
+  expect(worker.fewestShards()).toBe(1);
+  using fewest = vi.spyOn(training, 'fewestTensorShards').mockReturnValue(3);
+  expect(worker.fewestShards()).toBe(3);
+  expect(fewest).toHaveBeenCalledWith(6, 4, /* usesGpu */ false);
 });
 
 it("shards a large head, and checks a CPU worker's larger share against its part of the host", async () => {

@@ -6,5 +6,6 @@ export { restoreEvaluatedModel, type RestoreOptions, restoreTensors } from './st
 export { shardedHead } from './state/shard.ts';
 export { startCheckpoint } from './state/trainer-checkpoint.ts';
 export { usesXla } from './plan/fusion.ts';
+export { fewestTensorShards } from './plan/head-plan.ts';
 export { countRows, microBatchRows, type Rows } from './plan/micro-batch-plan.ts';
 export { type PendingGradients, readGradients } from './step/read-gradients.ts';

@@ -4,7 +4,7 @@ import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
-import { startThread } from '@circlet/common/internal';
+import * as common from '@circlet/common/internal';
 import { guardFolder } from '@circlet/common/internal/files';
 import { contentOf } from '@circlet/testing/checkpoint-content';
 import { temporaryFolder } from '@circlet/testing/folders';
@@ -13,15 +13,7 @@ import { afterEach, expect, it, vi } from 'vitest';
 import { fileDigest, PIECE_VALUES, scanSafetensors, writeCheckpoint, writeSafetensors } from '../src/index.ts';
 import { startSha256 } from '../src/sha256.ts';
 
-vi.mock('@circlet/common/internal', async (original) => {
-  const real = await original<{ startThread: typeof startThread }>();
-  return { ...real, startThread: vi.fn(real.startThread) };
-});
-
-afterEach(() => {
-  vi.restoreAllMocks();
-  vi.mocked(startThread).mockReset();
-});
+afterEach(() => vi.restoreAllMocks());
 
 const BATCH_BYTES = 2 ** 24;
 /** These 38 MB fill more than two batches of the writer, and end within a block. No two values are equal. */
@@ -80,6 +72,7 @@ it.each([1, 2, 3])('writes again all that NFS drops when its flush number %d rep
 
 it('starts no thread for a small checkpoint', async () => {
   await using folder = await temporaryFolder();
+  const startThread = vi.spyOn(common, 'startThread');
   await writeCheckpoint(folder.path, contentOf(1));
   expect(startThread).not.toHaveBeenCalled();
 });
@@ -87,14 +80,16 @@ it('starts no thread for a small checkpoint', async () => {
 it('hashes on the main thread if no other can start', async () => {
   await using folder = await temporaryFolder();
   const path = join(folder.path, 'large.safetensors');
-  vi.mocked(startThread).mockImplementationOnce(() => startThread(new URL('data:text/javascript,throw 1'), {}));
+  const failing = common.startThread(new URL('data:text/javascript,throw 1'), {});
+  const startThread = vi.spyOn(common, 'startThread').mockReturnValue(failing);
   expect((await writeSafetensors(path, tensors)).sha256).toBe(sha256Of(path));
   expect(startThread).toHaveBeenCalled();
 });
 
 it('fails, and does not wait, once its thread has failed', async () => {
+  const startThread = vi.spyOn(common, 'startThread');
   using hash = await startSha256(Infinity);
-  const thread = vi.mocked(startThread).mock.results[0]?.value as Worker;
+  const thread = startThread.mock.results[0]?.value as Worker;
   thread.postMessage(1);
   await expect(hash.update(new Uint8Array(8))).rejects.toThrow(/checksum/);
   await expect(hash.digest()).rejects.toThrow(/checksum/);

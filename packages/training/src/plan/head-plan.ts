@@ -57,17 +57,25 @@ export function planHead(
 /** A GPU's kernels index a tensor with int32, and so do the ops that flatten a replicated one to all-reduce and hash it. */
 const MAX_INDEXED_VALUES = 2 ** 31 - 1;
 
+/** A CPU's shard is limited only by the typed array of its initial values, which has up to 2³² of them under Node 20. */
+function maxShardValues(usesGpu: boolean): number {
+  return usesGpu ? MAX_INDEXED_VALUES : constants.MAX_LENGTH;
+}
+
+/** Returns the fewest shards of a head of which each fits into one tensor. */
+export function fewestTensorShards(numClasses: number, valuesPerClass: number, usesGpu: boolean): number {
+  return Math.ceil(numClasses / Math.floor(maxShardValues(usesGpu) / valuesPerClass));
+}
+
 /** @throws TrainingPlanError if a rank would hold more class weights than one tensor can have */
 export function assertHeadFitsTensor(head: HeadPlan, dimension: number, usesGpu: boolean): void {
   const { numClasses, sharded, weightsPerClass, rowsInStep } = head;
-  // A CPU's shard is limited only by the typed array of its initial values, which has up to 2³² of them under Node 20.
-  const maxShardValues = usesGpu ? MAX_INDEXED_VALUES : constants.MAX_LENGTH;
-  const maxValues = sharded ? maxShardValues : MAX_INDEXED_VALUES;
+  const maxValues = sharded ? maxShardValues(usesGpu) : MAX_INDEXED_VALUES;
   const valuesPerClass = weightsPerClass * dimension;
   // `rowsInStep` has an entry for each shard. All ranks judge the largest one, so that they agree.
   const numValues = Math.ceil(numClasses / rowsInStep.length) * valuesPerClass;
   if (numValues <= maxValues) return;
-  const minWorkers = Math.ceil(numClasses / Math.floor(maxShardValues / valuesPerClass));
+  const minWorkers = fewestTensorShards(numClasses, valuesPerClass, usesGpu);
   const remedies = [
     ...(sharded ? [] : ['set head.sharded to true']),
     ...(minWorkers > 1 ? [`use at least ${minWorkers} workers (--workers and --min-workers)`] : []),
