@@ -22,27 +22,16 @@ export function copyMemory(target: Memory, source: Memory, numBytes: number): vo
 
 let madvise: NativeFunction | undefined;
 const MADV_DONTNEED = 4;
-const MADV_POPULATE_WRITE = 23;
 /** This is a multiple of every page size. */
-const BLOCK_BYTES = 2n ** 16n;
+const BLOCK_BYTES = 2n ** 21n;
 
-/** On Linux, gives advice on the whole blocks of this memory. A kernel that does not know the advice ignores it. */
-function advise(address: Pointer, numBytes: number, advice: number): void {
+/** On Linux, gives the whole blocks of this memory back to the system. Their contents are lost. */
+export function discardMemory(address: Pointer, numBytes: number): void {
   const begin = ((address + BLOCK_BYTES - 1n) / BLOCK_BYTES) * BLOCK_BYTES;
   const end = ((address + BigInt(numBytes)) / BLOCK_BYTES) * BLOCK_BYTES;
   if (process.platform !== 'linux' || end <= begin) return;
   madvise ??= cLibrary().func('int madvise(void *address, size_t size, int advice)');
-  madvise(begin, end - begin, advice);
-}
-
-/** Gives this memory back to the system. Its contents are lost. */
-export function discardMemory(address: Pointer, numBytes: number): void {
-  advise(address, numBytes, MADV_DONTNEED);
-}
-
-/** Maps memory that is about to be written with one call, which takes a third less time than a fault for each page. */
-export function populateMemory(address: Pointer, numBytes: number): void {
-  advise(address, numBytes, MADV_POPULATE_WRITE);
+  madvise(begin, end - begin, MADV_DONTNEED);
 }
 
 /** Returns a view of TensorFlow's memory. Call `flushView` after writing, and `detachView` before TensorFlow frees the memory. */

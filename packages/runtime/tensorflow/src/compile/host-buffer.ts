@@ -1,5 +1,5 @@
 import type { CApi, Pointer } from '../c-api/declarations.ts';
-import { copyMemory, discardMemory, populateMemory } from '../c-api/foreign-memory.ts';
+import { copyMemory, discardMemory } from '../c-api/foreign-memory.ts';
 import { DT, numElements, toDims } from '../dtypes.ts';
 import type { HostBuffer, TensorSpec } from '../engine.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
@@ -11,8 +11,6 @@ export class NativeBuffer implements HostBuffer {
   readonly #api: CApi;
   readonly #isPageable: boolean;
   #tensor: Pointer | null;
-  /** Writes come in order, so the pages before this value are mapped. */
-  #writtenEnd = 0;
 
   /** @param tensor - Default: a new one, which is not initialized. */
   constructor(runtime: Runtime, spec: TensorSpec, tensor?: Pointer) {
@@ -31,10 +29,7 @@ export class NativeBuffer implements HostBuffer {
   }
 
   write(begin: number, values: Float32Array): void {
-    const address = this.#addressOf(begin, values.length);
-    if (begin >= this.#writtenEnd) populateMemory(address, values.byteLength);
-    this.#writtenEnd = Math.max(this.#writtenEnd, begin + values.length);
-    copyMemory(address, values, values.byteLength);
+    copyMemory(this.#addressOf(begin, values.length), values, values.byteLength);
   }
 
   /** Returns a new handle of the same memory, which the caller owns. */
