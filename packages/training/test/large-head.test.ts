@@ -19,6 +19,7 @@ import { moveRows } from '../src/state/move-rows.ts';
 import { stateHash } from '../src/state/trainer-state.ts';
 import { type Cluster, cluster, testRuntime } from './support/cluster.ts';
 import { tinyRecipe } from './support/tiny-recipe.ts';
+import { trainerOf } from './support/tiny-trainer.ts';
 
 const LIMIT_BYTES = 2 ** 24;
 const DIMENSION = 512;
@@ -101,7 +102,7 @@ it.each(
   if (isSharded) {
     for (let turn = 0; turn < 2; turn++)
       await onAllRanks(two, async ({ head }, group) => {
-        using shard = await moveRows(head!, group, { holders: [1, 0], numShards: 2 });
+        using shard = await moveRows(head!, group, { holders: [1, 0], numShards: 2, commit: (barriers) => barriers() });
         head!.load(shard!);
       });
   } else {
@@ -109,6 +110,16 @@ it.each(
     await onAllRanks(two, (trainer, group) => copyState(trainer, group, 0));
   }
   expect((await two.snapshots()).map(stateHash)).toEqual(trained);
+});
+
+it('gives a shard that awaits its checkpoint one placeholder for all its tensors, which then part ways', async () => {
+  const engine = tensorflowEngine(testRuntime());
+  const allocate = vi.spyOn(engine, 'allocate');
+  await using trainer = trainerOf(tinyRecipe({ 'head.sharded': true }), { engine, skipInit: true });
+  expect([trainer.head?.names.length, allocate.mock.calls.length]).toEqual([2, 1]);
+  trainer.startOver();
+  await using drawn = trainerOf(tinyRecipe({ 'head.sharded': true }));
+  expect(stateHash(await trainer.snapshot())).toBe(stateHash(await drawn.snapshot()));
 });
 
 describe('a head that no tensor can hold', () => {

@@ -49,13 +49,7 @@ export { type FileDigest, writeSafetensors } from './safetensors-write.ts';
 export { decodeValues } from './tensor-values.ts';
 export { type ExpectedTensor, mustMatchTensors } from './tensors-match.ts';
 export { verifyCheckpoint } from './verify-checkpoint.ts';
-export {
-  type CheckpointContent,
-  type CheckpointDraft,
-  draftCheckpoint,
-  type DraftOptions,
-  writeCheckpoint,
-} from './write-checkpoint.ts';
+export { type CheckpointContent, type CheckpointDraft, draftCheckpoint, writeCheckpoint } from './write-checkpoint.ts';
 export { numElements } from '@circlet/common';
 export {
   DETECTOR_FILE,

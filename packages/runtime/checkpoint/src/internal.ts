@@ -16,3 +16,4 @@ export { decodeState } from './checkpoint-state.ts';
 export { LOCK_FILE, MODEL_WAIT_PHASE, PRETRAINED_FILE } from './transfer/messages.ts';
 export { PERMIT_NAME, revokePermits } from './transfer/permit.ts';
 export type { DownloadOptions } from './transfer/file-transfer.ts';
+export type { DraftOptions } from './write-checkpoint.ts';

@@ -3,11 +3,11 @@ import {
   type CheckpointState,
   CheckpointWriteError,
   draftCheckpoint,
-  type DraftOptions,
   type TensorSource,
   type TensorSources,
   writeSafetensors,
 } from '@circlet/checkpoint';
+import type { DraftOptions } from '@circlet/checkpoint/internal';
 import type { Group } from '@circlet/collective';
 import { replaceFile } from '@circlet/common';
 import { HEAD } from '../plan/model.ts';

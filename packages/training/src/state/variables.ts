@@ -78,14 +78,16 @@ export function createVariables(
   const checkpointVariables = new Map<string, Variable>();
   const viewValues: [Variable, Float32Array][] = [];
   const dispose = (): void => storage.forEach((variable) => variable[Symbol.dispose]());
+  // TensorFlow's limit counts memory that was never touched too, so the large variables share one placeholder.
+  const large = buffers === undefined ? model.parameters.find(({ name }) => isLarge(name)) : undefined;
   try {
+    using blank = large && engine.allocate({ shape: large.shape, dtype: 'float32' });
     for (const { name, shape, values } of initialValues(first, recipe)) {
       // A tensor that no flat vector holds gets its own variable. The views' values are uploaded together afterwards.
       const view = views.get(name);
       const spec = { shape, dtype: 'float32' } as const;
-      using blank = isLarge(name) && buffers === undefined ? engine.allocate(spec) : null;
-      if (view === undefined)
-        storage.set(name, engine.createVariable(name, spec, buffers?.get(name) ?? blank ?? values));
+      const buffer = isLarge(name) ? (buffers?.get(name) ?? blank) : undefined;
+      if (view === undefined) storage.set(name, engine.createVariable(name, spec, buffer ?? values));
       else viewValues.push([view, values]);
       checkpointVariables.set(name, view ?? (storage.get(name) as Variable));
     }
