@@ -69,6 +69,21 @@ function answer<K extends ControlKind>(kind: K, body: ControlBodies[K], incarnat
   return router.send([worker, encodeControl(kind, body, { incarnation, sequence: 0 })]);
 }
 
+it('tells the coordinator the address of its connection, by which that sees NAT', async () => {
+  const cancel = new AbortController();
+  const joining = joinCoordinator(
+    router.lastEndpoint ?? '',
+    JOIN,
+    PATIENCE_SECONDS * 1_000,
+    null,
+    undefined,
+    cancel.signal,
+  );
+  expect(await heard('join')).toMatchObject({ address: '127.0.0.1' });
+  cancel.abort(new Error('over'));
+  await expect(joining).rejects.toThrow();
+});
+
 const hasIPv6 = Object.values(networkInterfaces()).some((own) => own?.some(({ address }) => address === '::1'));
 
 it.skipIf(!hasIPv6)('connects to a coordinator at an IPv6 address', async () => {

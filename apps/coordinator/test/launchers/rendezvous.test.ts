@@ -4,6 +4,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FIREWALL_ADVICE } from '@circlet/common/internal';
+import * as addresses from '@circlet/protocol/internal';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connectToTask } from '../../src/cluster/launchers/channel.ts';
@@ -312,6 +313,8 @@ describe.runIf(process.platform === 'linux')('a task whose connection goes throu
         sockets.clear();
         proxy.swallows = false;
       },
+      /** The present connections pass nothing on any more, not even their end. */
+      mute: () => sockets.forEach((socket) => socket.removeAllListeners('data').removeAllListeners('end')),
       close: () => void server.close(),
     };
     const server = createServer((near) => {
@@ -379,6 +382,17 @@ describe.runIf(process.platform === 'linux')('a task whose connection goes throu
     await followers.close({ ...END, code: 7 });
     expect(await exit).toBe(7);
     expect([handlers.line.mock.calls, remote.restart.mock.calls.length]).toEqual([lines, 3]);
+  });
+
+  it('leaves a silent connection when its host has a new address', async () => {
+    let move = (): void => undefined;
+    const watch = vi.spyOn(addresses, 'untilMoved').mockReturnValueOnce(new Promise((resolve) => (move = resolve)));
+    onTestFinished(() => watch.mockRestore());
+    const { proxy, handlers, remoteHandlers } = await startJob();
+    proxy.mute();
+    remoteHandlers.line(1, 'from the old address');
+    move();
+    await expect.poll(() => handlers.line.mock.calls, WAIT).toEqual([[1, 'from the old address']]);
   });
 
   it('and its leader give each other up long before the timeout if the other seems to have exited', async () => {
