@@ -10,7 +10,8 @@ import { systemPath } from './file-names.ts';
 import type { ImageLocation } from './image-location.ts';
 import { DiskWait, diskWatcher, retryDelayMs, retryRead, retrySeconds, skipsAll } from './retry-read.ts';
 
-const START_MS = performance.timeOrigin;
+// eslint-disable-next-line circlet/monotonic-clock -- This is a timestamp, to compare with those of files.
+const START_MS = Date.now() - 1000 * process.uptime();
 const NUM_PROBES = 16;
 /** An outage is wide if it withholds more than `NUM_PROBES` images of this many samples, which is one in eight. */
 const MAX_SAMPLES = 8;
