@@ -1,7 +1,7 @@
 import type { CollectivePlan } from '@circlet/collective';
 import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
-import { connectionNotes } from '../src/elastic/generation-work.ts';
+import { connectionNotes } from '../src/telemetry/connection-notes.ts';
 
 const plan: CollectivePlan = {
   calibration: null,

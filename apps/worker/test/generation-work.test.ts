@@ -122,5 +122,5 @@ it("checks no images only to save, and gives the training loop the coordinator's
   await (await form({ ...orders, shares })).train(readRequests, giveUp);
   expect(worker.data.hashContent).not.toHaveBeenCalled();
   expect(worker.checkShare).not.toHaveBeenCalled();
-  expect(trainGeneration.mock.lastCall![0]).toMatchObject({ orders, shares, readRequests, giveUp });
+  expect(trainGeneration.mock.lastCall![0]).toMatchObject({ orders: { ...orders, shares }, readRequests, giveUp });
 });

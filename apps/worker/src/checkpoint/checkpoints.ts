@@ -8,11 +8,10 @@ import { type CheckpointsRecipe, formatRecipe, type Recipe } from '@circlet/reci
 import { isPermanentCheckpoint } from '@circlet/recipe/internal';
 import type { Trainer } from '@circlet/training';
 import { startCheckpoint } from '@circlet/training/internal';
-import type { ControlLink } from '../control/control-link.ts';
 import { broadcastFlag, broadcastScalar } from '../loop/broadcast-scalar.ts';
 import { encodeProgress, type Progress, scheduleStep } from '../loop/progress.ts';
 import { isMultiple } from '../loop/validation.ts';
-import type { WorkerMetrics } from '../telemetry/metrics.ts';
+import type { CheckpointEvents } from '../telemetry/checkpoint-events.ts';
 import { BackgroundSaves, type BackgroundSavesDependencies, PATIENCE_MS } from './background-saves.ts';
 import { noteBegun, noteLost } from './owed-checkpoints.ts';
 import type { SavedRun } from './resume.ts';
@@ -73,28 +72,6 @@ export interface SavesDependencies extends Pick<BackgroundSavesDependencies, 'no
   /** A periodic checkpoint waits this long for the previous one. The default is a second. */
   readonly patienceMs?: number;
   readonly events: CheckpointEvents;
-}
-
-/** The events of the rank that writes checkpoints. */
-export interface CheckpointEvents {
-  saved(step: number, path: string, seconds: number): void;
-  missed(step: number, hasFailed: boolean, reason: string): void;
-  warn(text: string): void;
-}
-
-/** Reports the outcome of each checkpoint to the coordinator and to Prometheus. */
-export function checkpointEvents(link: ControlLink, metrics: WorkerMetrics): CheckpointEvents {
-  return {
-    saved(step, path, seconds) {
-      metrics.checkpoint('saved', seconds);
-      link.send('checkpointSaved', { step, path });
-    },
-    missed(step, hasFailed, reason) {
-      metrics.checkpoint(hasFailed ? 'failed' : 'left out');
-      link.send('checkpointMissed', { step, hasFailed, reason });
-    },
-    warn: (text) => link.send('note', { level: 'warn', text }),
-  };
 }
 
 /**

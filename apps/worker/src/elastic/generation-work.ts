@@ -1,10 +1,10 @@
 // A generation is one fixed set of workers, like a rendezvous round of torchelastic. In each, a worker connects to the
 // others, gets the same training state as they have, reports that it is ready, and trains.
 import type { JsonValue, RunFolder } from '@circlet/checkpoint';
-import { type BoundLanes, describePlan, type Group } from '@circlet/collective';
+import type { BoundLanes, Group } from '@circlet/collective';
 import { windowsOf } from '@circlet/collective/internal';
 import { within } from '@circlet/common/internal/waiting';
-import { type ControlBodies, reportIntervalMs } from '@circlet/protocol';
+import type { ControlBodies } from '@circlet/protocol';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { dividesAnew } from '@circlet/recipe/internal';
 import { type AllReduceCheck, broadcastJson, type Trainer } from '@circlet/training';
@@ -21,12 +21,10 @@ import { decodeProgress, encodeProgress } from '../loop/progress.ts';
 import { type GenerationOptions, trainGeneration } from '../loop/train-generation.ts';
 import { prepareRecord } from '../run-record.ts';
 import { resumedPretrained } from '../selection/pretrained-weights.ts';
+import { connectionNotes } from '../telemetry/connection-notes.ts';
 import type { FlightRecord } from '../telemetry/flight-record.ts';
 import type { StepTimeline } from '../telemetry/step-timeline.ts';
-import { hostLoad } from '../telemetry/step-timing/host-load.ts';
-import { interfacesOf } from '../telemetry/step-timing/interfaces.ts';
-import { watchSendQueues } from '../telemetry/step-timing/send-queues.ts';
-import { reportStepTiming } from '../telemetry/step-timing/report-step-timing.ts';
+import { timeSteps } from '../telemetry/step-timing/time-steps.ts';
 import type { GenerationWork } from './run-membership.ts';
 import { formGroup } from './generation.ts';
 import { initializeWeights } from './initial-weights.ts';
@@ -64,12 +62,6 @@ interface Generation {
   readonly signal: AbortSignal;
 }
 
-/**
- * The TCP send queues are sampled this often, which tells busy from idle within seconds. A sample can take milliseconds,
- * because the kernel walks its whole table of connections, so none is taken while the group forms.
- */
-const QUEUE_SAMPLE_MS = 100;
-
 /** An abort waits this long for the ranks to take their new rows, which they do in two barriers. */
 const COMMIT_MS = 2_000;
 
@@ -97,15 +89,8 @@ export function generationWork(
       if (recipe.head.sharded && !holders.includes(rank)) dropShard(self.rankState);
       link.setPhase(self.trainer.step, 'forming the group');
       metrics.setRank(rank, prepare.generation);
-      group = await formGroup(
-        sockets,
-        prepare,
-        welcome.job,
-        recipe,
-        { metrics, timeline, flight },
-        signal,
-        link.peerTimeoutMs,
-      );
+      const observers = { metrics, timeline, flight };
+      group = await formGroup(sockets, prepare, welcome.job, recipe, observers, signal, link.peerTimeoutMs);
       const onShare = (share: number): void => {
         link.setPhase(self.trainer.step, 'checking the images');
         link.setProgress(share);
@@ -328,45 +313,10 @@ async function train(
   generation: Generation,
   controls: Pick<GenerationOptions, 'readRequests' | 'giveUp'>,
 ): Promise<ControlBodies['finished'] | null> {
-  const { worker, trainer, welcome, link, rankState, memory, saves, runFolder, flight } = self;
+  const { worker, link, flight } = self;
   const { prepare, group, signal } = generation;
-  const { rank, members } = prepare;
   const replicas = checkReplicas(self, generation);
-  const nowMs = (): number => performance.now();
-  const endpoints = members.toSorted((a, b) => a.rank - b.rank).map((member) => member.endpoints);
-  using queues = watchSendQueues({ endpoints, rank, intervalMs: QUEUE_SAMPLE_MS });
-  const send = (timing: ControlBodies['pace']): void => link.send('pace', timing);
-  const intervalMs = reportIntervalMs(members.length);
-  const stepTiming = reportStepTiming({
-    send,
-    load: hostLoad(),
-    queues,
-    loadingSeconds: () => worker.data.loadingSeconds?.() ?? 0,
-    interfaces: interfacesOf(endpoints, rank),
-    nowMs,
-    intervalMs,
-  });
+  using stepTiming = timeSteps(link, worker.data, prepare);
   const observers = { metrics: worker.metrics, timeline: self.timeline ?? self.dashboardTimeline, flight, stepTiming };
-  const parts = { worker, trainer, welcome, link, observers, rankState, memory, saves, runFolder };
-  return await trainGeneration({
-    ...parts,
-    ...controls,
-    shares: prepare.shares,
-    orders: prepare,
-    group,
-    replicas,
-    signal,
-  });
-}
-
-/** Returns log lines with the all-reduce algorithms, and a warning if local workers cannot share memory. */
-export function connectionNotes(
-  group: Pick<Group, 'size' | 'sharesMemory' | 'plan'>,
-  members: readonly { readonly host: string }[],
-): string[] {
-  if (group.size === 1) return [];
-  const isOneHost = new Set(members.map(({ host }) => host)).size === 1;
-  const sockets =
-    "the workers of this host cannot map each other's memory, so gradients travel through sockets, which is slower";
-  return [describePlan(group.plan), ...(isOneHost && !group.sharesMemory ? [sockets] : [])];
+  return await trainGeneration({ ...self, ...controls, orders: prepare, observers, group, replicas, signal });
 }

@@ -1,4 +1,5 @@
 import { type BoundLanes, connectGroup, type Group } from '@circlet/collective';
+import { unlessAborted } from '@circlet/common/internal/waiting';
 import type { ControlBodies } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 import type { StepObservers } from '../telemetry/step-reports.ts';
@@ -45,15 +46,10 @@ export async function formGroup(
       timeline?.wait(wait);
     },
   });
-  return await new Promise<Group>((resolve, reject) => {
-    const abort = (): void => {
-      // The peers may never connect, so the abort does not wait for them. A group that still forms is closed.
-      connecting.then((group) => group[Symbol.asyncDispose]()).catch(() => undefined);
-      lanes[Symbol.dispose]();
-      reject(signal.reason as Error);
-    };
-    if (signal.aborted) return abort();
-    signal.addEventListener('abort', abort, { once: true });
-    connecting.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
+  return await unlessAborted(connecting, signal).catch((error: unknown) => {
+    // The peers may never connect, so an abort does not wait for them. A group that still forms is closed.
+    connecting.then((group) => group[Symbol.asyncDispose]()).catch(() => undefined);
+    lanes[Symbol.dispose]();
+    throw error;
   });
 }

@@ -1,25 +1,23 @@
-import { join } from 'node:path';
 import { runFolderClient } from '@circlet/checkpoint';
 import { portsFor } from '@circlet/common/internal';
-import { homeFolder } from '@circlet/common/system';
-import { type ClockReading, clockReading, type ControlBodies } from '@circlet/protocol';
+import type { ControlBodies } from '@circlet/protocol';
 import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import { dividesAnew } from '@circlet/recipe/internal';
 import type { SecurityMode } from '@circlet/security';
 import { allReduceCheck } from '@circlet/training';
 import type { BuiltWorker } from '../build-worker.ts';
-import { checkpointEvents, checkpointSaves } from '../checkpoint/checkpoints.ts';
+import { checkpointSaves } from '../checkpoint/checkpoints.ts';
 import type { RunLogger } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
 import { fileRequests } from '../control/file-requests.ts';
-import { announceCompiling, sendHeartbeatStatus } from '../control/heartbeat-status.ts';
+import { sendHeartbeatStatus } from '../control/heartbeat-status.ts';
 import { bindPeerSockets, type PeerSockets } from '../control/peer-sockets.ts';
 import type { RejectionLog } from '../control/unauthorized-peers.ts';
-import { CoordinatorGoneError } from '../errors.ts';
 import type { EvaluationMemory } from '../loop/evaluation.ts';
-import { type FlightRecord, flightRecord } from '../telemetry/flight-record.ts';
-import { lockOf, writeLocalFlightRecord } from '../telemetry/local-flight-record.ts';
-import { type StepTimeline, stepTimeline } from '../telemetry/step-timeline.ts';
+import { checkpointEvents } from '../telemetry/checkpoint-events.ts';
+import { sampledTimeline } from '../telemetry/dashboard/sampled-timeline.ts';
+import { startFlightRecord } from '../telemetry/start-flight-record.ts';
+import type { StepTimeline } from '../telemetry/step-timeline.ts';
 import { runMembership } from './run-membership.ts';
 import { generationWork, type Participant } from './generation-work.ts';
 import { tryCompileAhead } from './precompile.ts';
@@ -58,8 +56,7 @@ export async function participate(
   const { metrics, data, recipe } = worker;
   const rankState = initialRankState();
   const memory: EvaluationMemory = { features: new Map(), testScores: new Map() };
-  const nowMs = (): number => performance.now();
-  const flight = startFlightRecorder(worker, link, nowMs);
+  const flight = startFlightRecord(worker, link, welcome.runDirectory, options.printWarning);
   // The run's files are reached through the coordinator. Waiting for its disk or network does not count as a hang.
   const sendFileRequest = fileRequests(link, () => flight.markProgress());
   const runFolder = runFolderClient(welcome.runDirectory, sendFileRequest);
@@ -68,7 +65,7 @@ export async function participate(
     stepsPerEpoch: data.sampler.stepsPerEpoch,
     progress: rankState.progress,
     runFolder,
-    nowMs,
+    nowMs: () => performance.now(),
     folder: () => link.folderState,
     events: checkpointEvents(link, metrics),
   });
@@ -77,18 +74,6 @@ export async function participate(
   const dashboardTimeline = timeline === null ? sampledTimeline(link) : null;
   // This self-test is compiled once, and can then check the all-reduce of any process group.
   using allReduceTest = allReduceCheck(worker.engine);
-
-  const lock = lockOf(welcome.runDirectory);
-  const saveFlightRecord = (): void => {
-    const { reason } = link.ended as { readonly reason: unknown };
-    // The coordinator normally collects each worker's log of its last operations. Without it, each writes its own.
-    if (!(reason instanceof CoordinatorGoneError)) return;
-    const fallbackFolder = join(homeFolder(), '.circlet');
-    const where = { runDirectory: welcome.runDirectory, fallbackFolder, cause: reason.message, rank: metrics.rank };
-    const file = writeLocalFlightRecord({ ...where, lock }, flight);
-    if (file !== null) options.printWarning(`This worker's last operations are recorded in ${file}`);
-  };
-  link.ended.addEventListener('abort', saveFlightRecord, { once: true });
 
   link.setPhase(/* step */ 0, 'building');
   // Building blocks the event loop, so the last heartbeat would otherwise name the phase before.
@@ -175,43 +160,4 @@ async function runGenerations(self: Participant, options: ParticipateOptions): P
     saves.gathering?.abandon();
     await saves.settled();
   }
-}
-
-/** Starts the log of the worker's last operations, which diagnoses hangs like PyTorch's NCCL flight recorder. */
-function startFlightRecorder(worker: BuiltWorker, link: ControlLink, nowMs: () => number): FlightRecord {
-  const flight = flightRecord(nowMs);
-  // A graph compiles in its first run. Meanwhile `flight.override` is reported as the worker's phase.
-  worker.engine.onFirstRun?.(() => announceCompiling(link, flight));
-  link.onPhaseWanted(() => flight.override);
-  return flight;
-}
-
-/** A reading measures this clock's offset to the coordinator's, as NTP does, to align the workers' timelines. */
-const MAX_READINGS = 32;
-/** An offset that jumps by more than this means that the coordinator was replaced. Clocks drift only 0.3 s an hour. */
-const OTHER_CLOCK_MS = 1_000;
-
-/** Returns a profiler timeline that sends only the steps that the dashboard requests, without their collective ops. */
-export function sampledTimeline(link: Pick<ControlLink, 'send' | 'onTimelineWanted' | 'onClockAnswer'>): StepTimeline {
-  let wantedStep: number | null = null;
-  let readings: ClockReading[] = [];
-  link.onTimelineWanted((step) => {
-    wantedStep = step;
-    link.send('clockQuestion', { askedMs: performance.now() });
-  });
-  link.onClockAnswer(({ askedMs, coordinatorMs }) => {
-    const next = clockReading(askedMs, coordinatorMs, performance.now());
-    readings = [...readings.filter((reading) => isSameClock(reading, next)), next].slice(-MAX_READINGS);
-  });
-  const sendIfWanted = (trace: ControlBodies['trace']): void => {
-    if (trace.step !== wantedStep || readings.length === 0) return;
-    wantedStep = null;
-    link.send('trace', trace);
-  };
-  return stepTimeline(sendIfWanted, { take: () => readings });
-}
-
-function isSameClock(a: ClockReading, b: ClockReading): boolean {
-  const apartMs = a.coordinatorMs - a.workerMs - (b.coordinatorMs - b.workerMs);
-  return Math.abs(apartMs) < OTHER_CLOCK_MS + a.uncertaintyMs + b.uncertaintyMs;
 }

@@ -6,7 +6,7 @@
 import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { isStorageOutage } from '@circlet/common';
-import { countTrainedClasses, DataError, type DatasetSplit } from '@circlet/data';
+import { DataError } from '@circlet/data';
 import { PATIENCE, readsOf } from '@circlet/data/internal';
 import { EvaluationError, type RetrievalScores } from '@circlet/evaluation';
 import {
@@ -18,7 +18,7 @@ import {
   scoreUnseen,
   withoutCopies,
 } from '@circlet/inference';
-import { type ControlBodies, COPIES, SAMPLE, SCORE_NAMES, TRAINED_CLASSES } from '@circlet/protocol';
+import { COPIES, SAMPLE } from '@circlet/protocol';
 import type { Recipe } from '@circlet/recipe';
 import type { Trainer } from '@circlet/training';
 import type { HeldOut, TrainingData } from '@circlet/training/loader';
@@ -239,43 +239,4 @@ export async function evaluateRawPixels(
   const scores = await scoreUnseen(test.dataset, pixels.embedded(), numValues);
   const embedding = 'pixels minus the mean image of the evaluated set';
   return { ...scores, conventions: { ...scores.conventions, embedding } };
-}
-
-/**
- * Builds the `evaluation` message for the coordinator. Its `conventions` are footnotes to the scores.
- *
- * @param what - `unseen` (the test images) and `validation` are scores of the run's model. The rest are baselines on
- * the test images, of which `trained` is the fine-tuned model of a run that kept the pretrained backbone instead.
- */
-export function scoresMessage(
-  what: 'unseen' | 'validation' | 'pretrained' | 'trained' | 'raw-pixels',
-  step: number,
-  scores: RetrievalScores,
-  split: DatasetSplit,
-): ControlBodies['evaluation'] {
-  const numClasses = split.unseen?.classes.length ?? 0;
-  const overlap = classOverlapNote(split, numClasses);
-  const conventions = { ...(overlap !== null && { [TRAINED_CLASSES]: overlap }), ...scores.conventions };
-  return {
-    step,
-    what,
-    scores: scoreList(scores),
-    conventions: Object.entries(conventions).map(([name, text]) => `${name}: ${text}`),
-    numImages: scores.numQueries,
-    // If only a sample of the images was scored, only the classes with a query in it count.
-    numClasses: SAMPLE in scores.conventions ? scores.perClass.mapAtR.counts.filter(Boolean).length : numClasses,
-  };
-}
-
-/** Returns a footnote if the evaluated classes may have been trained on, which inflates the scores. */
-function classOverlapNote(split: DatasetSplit, numClasses: number): string | null {
-  const numTrained = countTrainedClasses(split);
-  const how = (split.trainedBefore?.size ?? 0) > 0 ? 'by the starting model' : 'on other images';
-  if (numTrained > 0) return `${numTrained} of the ${numClasses} evaluated classes were also trained, ${how}`;
-  if (split.hasUnknownAncestor !== true) return null;
-  return 'It is unknown whether the starting model was trained on the evaluated classes';
-}
-
-export function scoreList(scores: RetrievalScores): ControlBodies['evaluation']['scores'] {
-  return SCORE_NAMES.map((name) => ({ name, value: scores[name], margin: scores.margins[name] }));
 }

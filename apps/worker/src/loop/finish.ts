@@ -11,14 +11,13 @@ import { saveTrainingRecord } from '../run-record.ts';
 import { validationImages } from '../selection/candidates.ts';
 import { type Choice, chooseModel, NATIVE_SIZE_KEY } from '../selection/choose-model.ts';
 import { scoreStartingModel } from '../selection/starting-model.ts';
+import { choiceMessage, scoresMessage } from '../telemetry/score-messages.ts';
 import { broadcastFlag, isSetOnAnyRank } from './broadcast-scalar.ts';
 import {
   type EvaluationContext,
   evaluateRawPixels,
   evaluateStep,
   type HeldOutScores,
-  scoreList,
-  scoresMessage,
   skipEvaluation,
   stepKey,
   untilStopped,
@@ -246,18 +245,6 @@ async function reportChoice(context: FinishContext, choice: Choice): Promise<Con
   );
   if (raw !== null) link.send('evaluation', scoresMessage('raw-pixels', step, raw, split));
   return evaluation;
-}
-
-function choiceMessage({ candidates, winner }: Choice): NonNullable<ControlBodies['evaluation']['choice']> {
-  return {
-    candidates: candidates.map((each) => ({
-      name: each.name,
-      scores: scoreList(each.scores),
-      isChosen: each === winner,
-    })),
-    // This is true if the pretrained backbone won at its native input size and crop.
-    hasPretrainedInput: winner?.backbone === NATIVE_SIZE_KEY,
-  };
 }
 
 /** Says whether the test images also served to select the model, which makes their metrics a little optimistic. */

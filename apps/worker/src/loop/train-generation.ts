@@ -1,10 +1,8 @@
 import { join } from 'node:path';
 import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
-import { engineSimilarity } from '@circlet/inference';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
-import { isPairLevel } from '@circlet/recipe';
-import { type BatchDivision, canShrink, dividesAnew, microBatchesAt, unevenDealCost } from '@circlet/recipe/internal';
+import { canShrink, dividesAnew, microBatchesAt, unevenDealCost } from '@circlet/recipe/internal';
 import {
   assignMicroBatches,
   deferredCommitFlags,
@@ -26,11 +24,10 @@ import { type RankState, recordSkippedBatch } from '../elastic/rank-state.ts';
 import type { ReplicaCheck } from '../elastic/replica-check.ts';
 import { withSketchForDoctor } from '../probe/doctor-run.ts';
 import { saveTrainingRecord } from '../run-record.ts';
-import { densityReporter } from '../telemetry/dashboard/density-reporter.ts';
-import { retrievals } from '../telemetry/dashboard/retrievals.ts';
-import { recordSteps, type StepRecord } from '../telemetry/record-steps.ts';
+import { showRetrievals } from '../telemetry/dashboard/show-retrievals.ts';
+import { generationTelemetry } from '../telemetry/generation-telemetry.ts';
 import { totalsOf } from '../telemetry/send-totals.ts';
-import { type StepObservers, type StepReporting, stepReporting } from '../telemetry/step-reports.ts';
+import type { StepObservers, StepReporting } from '../telemetry/step-reports.ts';
 import { isSetOnAnyRank } from './broadcast-scalar.ts';
 import {
   evaluateStep,
@@ -62,9 +59,8 @@ export interface GenerationOptions {
   readonly saves: BackgroundSaves;
   readonly runFolder: RunFolder;
   readonly group: Group;
-  readonly shares?: BatchDivision['shares'];
   /** The coordinator's orders. */
-  readonly orders: Pick<ControlBodies['prepare'], 'purpose' | 'hasLargerShards'>;
+  readonly orders: Pick<ControlBodies['prepare'], 'purpose' | 'shares' | 'hasLargerShards'>;
   /** Checks that all ranks have equal weights and optimizer state. */
   readonly replicas: ReplicaCheck;
   /** Returns this rank's current requests to stop, to save a checkpoint or to leave for the next generation. */
@@ -85,7 +81,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   const { worker, trainer, observers, rankState, memory: evaluationCache, group, signal } = options;
   const ownRows = takeShare(options);
   const beginMs = performance.now();
-  const { reporting, profile } = createTelemetry(options, countRows(ownRows));
+  const { reporting, profile } = generationTelemetry(options, countRows(ownRows));
   const evaluation = createEvaluationContext(options);
   // An earlier generation may have had other weights at the same step, so cached features are dropped.
   forgetSteps(evaluationCache);
@@ -136,7 +132,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
 }
 
 /** Makes the data load this rank's share of each batch, and returns the rows of its micro-batches. */
-function takeShare({ worker, welcome: { numShards }, shares, link, group }: GenerationOptions): Rows[] {
+function takeShare({ worker, welcome: { numShards }, orders: { shares }, link, group }: GenerationOptions): Rows[] {
   const { global } = worker.recipe.batch;
   const numMicroBatches = microBatchesAt({ numShards, shares }, group.size);
   const range = assignMicroBatches(numMicroBatches, group.size)[group.rank] ?? { first: 0, count: 0 };
@@ -171,7 +167,7 @@ async function runLoop(
     readRequests: options.readRequests,
     hasLeaver: () => hasLeaver(options),
   });
-  const { purpose, hasLargerShards } = options.orders;
+  const { purpose, shares, hasLargerShards } = options.orders;
   const mayLackMemory =
     purpose === 'continue' &&
     hasLargerShards === true &&
@@ -192,8 +188,8 @@ async function runLoop(
     mayLackMemory,
     interruption: () => interruption(options),
     watchWait: slowSteps.watch,
-    canShrink: canShrink(recipe, { numShards: welcome.numShards, shares: options.shares }, group.size),
-    dividesAnew: dividesAnew(options.shares, group.size),
+    canShrink: canShrink(recipe, { numShards: welcome.numShards, shares }, group.size),
+    dividesAnew: dividesAnew(shares, group.size),
     replicas,
     signal,
     onLoaded: reporting.onLoaded,
@@ -235,38 +231,6 @@ function blankBatches({ worker, trainer }: GenerationOptions, ownRows: readonly 
 function reportPhase({ link, observers }: GenerationOptions, step: number, phase: string): void {
   link.setPhase(step, phase);
   observers.flight.phase(step, phase);
-}
-
-/** Reports each step to the coordinator, to profile.json and to the dashboard's similarity histogram. */
-function createTelemetry(
-  { worker, trainer, link, observers, runFolder, group }: GenerationOptions,
-  imagesPerStep: number,
-): { reporting: StepReporting; profile: StepRecord } {
-  const { data, recipe, threads, engine } = worker;
-  const workload = { images: imagesPerStep, rank: group.rank, flops: trainer.flopsPerStep ?? 0 };
-  const reporting = stepReporting(link, observers, data, recipe, workload);
-  const density = densityReporter({
-    send: (message) => link.send('density', message),
-    nowMs: () => performance.now(),
-    isRankZero: group.rank === 0,
-    betweenImages: recipe.losses.some(isPairLevel),
-  });
-  const profile = recordSteps({
-    recipe,
-    worldSize: group.size,
-    runFolder,
-    images: imagesPerStep,
-    gradientShapes: trainer.gradientShapes,
-    threads,
-    engine: engine.description,
-    now: () => new Date(),
-  });
-  const onStep: StepReporting['onStep'] = (result) => {
-    reporting.onStep(result);
-    profile.add(result);
-    density.step(result.step, result.pending);
-  };
-  return { reporting: { ...reporting, onStep }, profile };
 }
 
 function createEvaluationContext(options: GenerationOptions): EvaluationContext {
@@ -349,17 +313,4 @@ function isUrgent(options: GenerationOptions): boolean {
 
 async function interruption({ group, link }: GenerationOptions): Promise<'stopped' | 'drained'> {
   return (await isSetOnAnyRank(group, 'stop', link.stopRequested)) ? 'stopped' : 'drained';
-}
-
-/** Shows nearest neighbors of test images on the dashboard. They are optional, so a failure only warns. */
-async function showRetrievals(evaluation: EvaluationContext, { embedded }: HeldOutScores): Promise<void> {
-  const { trainer, data, link, log } = evaluation;
-  const { unseen } = data.split;
-  if (unseen === null) return;
-  using similarityBlock = engineSimilarity();
-  const shown = await retrievals(trainer.step, embedded, unseen, data, similarityBlock).catch((error: Error) => {
-    log('warn', `the dashboard will show no images: ${error.message}`);
-    return null;
-  });
-  if (shown !== null) link.send('retrievals', shown);
 }

@@ -12,17 +12,6 @@ export const METRIC_NAMES = { recallAt1: 'Recall@1', map: 'mAP', mapAtR: 'mAP@R'
 /** All ranks throw this when one of them has left its share of a validation because the run is asked to stop or to regroup. */
 export class ValidationStopped extends Error {}
 
-/** Waits for a validation, and returns false if it was stopped. */
-export async function unlessStopped(validating: Promise<void>): Promise<boolean> {
-  try {
-    await validating;
-    return true;
-  } catch (error) {
-    if (error instanceof ValidationStopped) return false;
-    throw error;
-  }
-}
-
 export interface Validation {
   isDue(step: number): boolean;
   /**

@@ -5,7 +5,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import { isSetOnAnyRank } from './broadcast-scalar.ts';
 import { embedOnAllRanks, type EvaluationContext } from './evaluation.ts';
 import { type Progress, scheduleStep } from './progress.ts';
-import { isMultiple, unlessStopped, type Validation, validationInterval, ValidationStopped } from './validation.ts';
+import { isMultiple, type Validation, validationInterval, ValidationStopped } from './validation.ts';
 
 /** A 95% confidence interval spans about this many standard errors to each side. */
 const Z_95 = 1.96;
@@ -28,10 +28,12 @@ export function verifier(sets: readonly VerificationSet[], context: EvaluationCo
   const score = async (changes: Pick<EvaluationContext, 'isStopped' | 'isFinal'>): Promise<Accuracies | null> => {
     const { step } = context.trainer;
     scored.delete(step);
-    // These scores decide nothing, so a stop drops them.
-    await unlessStopped(
-      verify(sets, { ...context, ...changes }).then((accuracies) => void scored.set(step, accuracies)),
-    );
+    try {
+      scored.set(step, await verify(sets, { ...context, ...changes }));
+    } catch (error) {
+      // These scores decide nothing, so a stop drops them.
+      if (!(error instanceof ValidationStopped)) throw error;
+    }
     return scored.get(step) ?? null;
   };
   return {

@@ -4,11 +4,11 @@ import type { Recipe } from '@circlet/recipe';
 import type { AnchorSimilarities } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
 import type { ControlLink } from '../control/control-link.ts';
-import { scoresMessage } from '../loop/evaluation.ts';
 import type { StepResult } from '../loop/step-result.ts';
 import type { TrainingLoop } from '../loop/training-loop.ts';
 import type { FlightRecord } from './flight-record.ts';
 import type { WorkerMetrics } from './metrics.ts';
+import { scoresMessage } from './score-messages.ts';
 import type { StepTimeline } from './step-timeline.ts';
 import { secondsInCollectives, type StepTimingReporter } from './step-timing/report-step-timing.ts';
 

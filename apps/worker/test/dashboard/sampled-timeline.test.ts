@@ -1,6 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { expect, it } from 'vitest';
-import { sampledTimeline } from '../../src/elastic/participate.ts';
+import { sampledTimeline } from '../../src/telemetry/dashboard/sampled-timeline.ts';
 
 it('drops the clock readings of a replaced coordinator', () => {
   const traces: ControlBodies['trace'][] = [];

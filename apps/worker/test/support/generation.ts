@@ -12,13 +12,14 @@ import { createTrainer, type StepRequests, type Trainer } from '@circlet/trainin
 import { readSafetensors } from '@circlet/training/checkpoint';
 import { openTrainingData, type TrainingData } from '@circlet/training/loader';
 import { afterAll, beforeAll, type Mock, vi } from 'vitest';
-import { checkpointEvents, checkpointSaves } from '../../src/checkpoint/checkpoints.ts';
+import { checkpointSaves } from '../../src/checkpoint/checkpoints.ts';
 import type { ControlLink } from '../../src/control/control-link.ts';
 import { initialRankState } from '../../src/elastic/rank-state.ts';
 import { replicaCheck, replicaEvidence } from '../../src/elastic/replica-check.ts';
 import { NotFiniteError } from '../../src/errors.ts';
 import { ReadsFailed } from '../../src/loop/failed-reads.ts';
 import { type GenerationOptions, trainGeneration } from '../../src/loop/train-generation.ts';
+import { checkpointEvents } from '../../src/telemetry/checkpoint-events.ts';
 import { flightRecord } from '../../src/telemetry/flight-record.ts';
 import { workerMetrics } from '../../src/telemetry/metrics.ts';
 import { LINEAR, WEIGHT } from './linear-network.ts';
@@ -102,7 +103,10 @@ export function twoWorkers(overrides: Record<string, unknown> = {}, patienceMs =
     /** The kinds of messages that rank 0 had sent when each rank last left a generation. */
     messagesAtExit,
     /** Returns each rank's result or error. */
-    train: (shares?: GenerationOptions['shares'], orders: GenerationOptions['orders'] = { purpose: 'start' }) =>
+    train: (
+      shares?: GenerationOptions['orders']['shares'],
+      orders: GenerationOptions['orders'] = { purpose: 'start' },
+    ) =>
       Promise.all(
         memoryGroups(2, { generation: ++generation }).map((group) =>
           workers[group.rank]!.train(group, shares, orders)
@@ -191,7 +195,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
   } as unknown as GenerationOptions;
   const train = async (
     group: GenerationOptions['group'],
-    shares: GenerationOptions['shares'],
+    shares: GenerationOptions['orders']['shares'],
     orders: GenerationOptions['orders'],
   ) => {
     const { signal } = new AbortController();
@@ -204,7 +208,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
     try {
       return await oneAtATime((slow) =>
         trainGeneration({
-          ...{ ...lasting, group, shares, orders, replicas, readRequests, signal },
+          ...{ ...lasting, group, orders: { ...orders, shares }, replicas, readRequests, signal },
           giveUp: () => group.abort('given up'),
           worker: { ...lasting.worker, runCache: slow(lasting.worker.runCache, 'adopt') },
           trainer: slow(trainer, 'gradients', 'features', 'embed'),

@@ -75,7 +75,6 @@ export function standInsFor(process: SimulatedProcess, dependencies: StandInDepe
       calibrateOnImages: () => null,
       pixelKeeper: () => null,
       keepForSummary: INERT,
-      engineSimilarity: INERT,
     },
     // Writing and parsing YAML would take most of the simulation's time.
     '@circlet/recipe': { formatRecipe: () => '', parseStoredRecipe: () => recipe, parseWrittenRecipe: () => recipe },

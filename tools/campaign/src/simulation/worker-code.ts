@@ -17,7 +17,7 @@ export type LinkWorker = (process: SimulatedProcess, standIns: StandIns) => Work
 const BUNDLED = /^(\.|@circlet\/(worker|training|common\/internal\/waiting))/;
 /** These files only measure or describe a run, or build its graphs. Their functions do nothing in the simulation. */
 const OMITTED = new RegExp(
-  '/(dashboard/.*|step-timing/.*|record-steps|send-totals|(local-)?flight-record|step-timeline|heartbeat-status' +
+  '/(dashboard/.*|step-timing/.*|record-steps|send-totals|.*flight-record|step-timeline|heartbeat-status' +
     '|run-record|all-reduce-check|create-trainer|sketch-step)\\.ts$',
 );
 const OMITTED_NAME = 'omitted';
