@@ -130,6 +130,8 @@ function moduleBoundaries(allow) {
 export default tseslint.config(
   { ignores: ['**/dist/**', '**/generated/**', '**/node_modules/**', '.nx/**', '.release/**', '**/runs/**'] },
   ...tseslint.configs.recommended,
+  // A comma operator only packs several statements into one line.
+  { rules: { 'no-sequences': ['error', { allowInParentheses: false }] } },
   {
     files: ['**/*.ts'],
     extends: [...tseslint.configs.recommendedTypeCheckedOnly],

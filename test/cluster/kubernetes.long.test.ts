@@ -52,7 +52,10 @@ it('trains without root through a lost pod and a drain, and completes the Job at
     await cluster.reportExit(pod, code);
     return code;
   };
-  const kill = (pod: StartedPod): Promise<number> => (pod.program.child.kill('SIGKILL'), exitOf(pod));
+  const kill = (pod: StartedPod): Promise<number> => {
+    pod.program.child.kill('SIGKILL');
+    return exitOf(pod);
+  };
   const terminate = async (pod: StartedPod): Promise<number> => {
     await cluster.untilTerminating(pod);
     pod.program.child.kill('SIGTERM');

@@ -42,7 +42,8 @@ function wordsOf(flag: Flag): fc.Arbitrary<string[]> {
   if (flag.value === undefined) return name.map((one) => [`--${one}`]);
   const isValid = (value: string): boolean => {
     try {
-      return (flag.parse?.(flag.name, value), true);
+      flag.parse?.(flag.name, value);
+      return true;
     } catch {
       return false;
     }

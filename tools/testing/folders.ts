@@ -18,8 +18,18 @@ export function failStatOf(prefix: string): void {
   const failOn = (path: unknown): void => {
     if (String(path).startsWith(prefix)) throw Object.assign(new Error('EIO'), { code: 'EIO', syscall: 'stat' });
   };
-  Object.assign(promises, { stat: (path: string) => (failOn(path), stat(path)) });
-  Object.assign(fs, { statSync: (path: string, options: object) => (failOn(path), statSync(path, options)) });
+  Object.assign(promises, {
+    stat: (path: string) => {
+      failOn(path);
+      return stat(path);
+    },
+  });
+  Object.assign(fs, {
+    statSync: (path: string, options: object) => {
+      failOn(path);
+      return statSync(path, options);
+    },
+  });
   syncBuiltinESMExports();
   onTestFinished(() => {
     Object.assign(promises, { stat });

@@ -85,7 +85,10 @@ describe('the exit code', () => {
       throw coded('ESTALE');
     });
     syncBuiltinESMExports();
-    onTestFinished(() => (access.mockRestore(), syncBuiltinESMExports()));
+    onTestFinished(() => {
+      access.mockRestore();
+      return syncBuiltinESMExports();
+    });
     expect(await exitCode()).toBe(1);
   });
 

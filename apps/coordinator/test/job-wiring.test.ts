@@ -95,7 +95,15 @@ function start(flags: Partial<LaunchFlags>, command: 'launch' | 'train' = 'launc
     await Promise.race([ended, vi.waitUntil(isTrue, { timeout: 120_000, interval: 10 })]);
     expect(isTrue(), said.join('\n')).toBe(true);
   };
-  return { said, ended, until, [Symbol.asyncDispose]: async () => void (stop.abort('over'), await settled) };
+  return {
+    said,
+    ended,
+    until,
+    [Symbol.asyncDispose]: async () => {
+      stop.abort('over');
+      await settled;
+    },
+  };
 }
 
 /** Writes a stopped run with checkpoints of the steps 10 and 20. */
@@ -193,9 +201,10 @@ async function withDeadDriver(flags: Partial<LaunchFlags>, visible?: string) {
 
 it('counts a task with a dead driver as missing, and gives its GPUs workers once they answer', async () => {
   const taskGroup = vi.spyOn(taskGroups, 'taskGroup');
-  const inJob = vi
-    .spyOn(tracking, 'trackRun')
-    .mockImplementation(() => (setDriver(listing(['GPU-c', 'GPU-d', 'GPU-e'])), null));
+  const inJob = vi.spyOn(tracking, 'trackRun').mockImplementation(() => {
+    setDriver(listing(['GPU-c', 'GPU-d', 'GPU-e']));
+    return null;
+  });
   await using tasks = await withDeadDriver({});
   await tasks.leader.until(() => inJob.mock.calls.length > 0 && started.length > 2);
   expect.soft(started.at(-1)).toMatchObject({ numWorkers: 3, gpus: ['0', '1', '2'] });

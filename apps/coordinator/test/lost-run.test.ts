@@ -36,7 +36,10 @@ describe('a coordinator that has lost its run, but not noticed', () => {
     Object.entries({
       trains: () => put(LOCK_FILE, 'process 7 on elsewhere\n'),
       'is writing the lock': () => put(LOCK_FILE, ''),
-      'has finished': () => (put('status.json', statusOf('elsewhere')), fs.rmSync(join(run, LOCK_FILE))),
+      'has finished': () => {
+        put('status.json', statusOf('elsewhere'));
+        return fs.rmSync(join(run, LOCK_FILE));
+      },
     }),
   )('changes nothing if its successor %s, even after it has released the lock', async (_when, takeOver) => {
     const lock = await lockRun(run, NO_HEARTBEAT);

@@ -98,12 +98,23 @@ it.each<[string, Saved, number[]]>([
   ],
   [
     'what a resume or a user has set aside',
-    { spoil: () => (moveTo(1, 'step-000001.unreadable-7'), moveTo(2, 'kept-step-000002')) },
+    {
+      spoil: () => {
+        moveTo(1, 'step-000001.unreadable-7');
+        return moveTo(2, 'kept-step-000002');
+      },
+    },
     [1, 2, 6],
   ],
   [
     'the newest of a run beyond a million steps',
-    { spoil: () => (rmSync(join(run, 'checkpoints/latest')), moveTo(5, 'step-999999'), moveTo(6, 'step-1000000')) },
+    {
+      spoil: () => {
+        rmSync(join(run, 'checkpoints/latest'));
+        moveTo(5, 'step-999999');
+        return moveTo(6, 'step-1000000');
+      },
+    },
     [1_000_000],
   ],
   [

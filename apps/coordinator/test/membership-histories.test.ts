@@ -97,7 +97,10 @@ it('keeps its invariants under every kind of event and message, and never waits 
   fc.assert(
     fc.property(fc.constantFrom(...STARTS), moves, fc.context(), (start, numbers, scenario) => {
       const run = new ScenarioRun(checkedStep);
-      const play = (command: string): void => (scenario.log(command), void run.play(command));
+      const play = (command: string): void => {
+        scenario.log(command);
+        return void run.play(command);
+      };
       [`workers 3 ${start}`.trim(), 'join a slot=0', 'join b slot=1', 'join c'].forEach(play);
       numbers.forEach((number, index) => {
         const { members, step: at, generation } = run.state;

@@ -60,7 +60,10 @@ it('has one request at a time with a server that never answers, and gives up ten
   const transport: Transport = (_url, { signal }) => {
     numOpen++;
     return new Promise((_resolve, reject) =>
-      signal.addEventListener('abort', () => (numOpen--, reject(signal.reason as Error))),
+      signal.addEventListener('abort', () => {
+        numOpen--;
+        return reject(signal.reason as Error);
+      }),
     );
   };
   const warnings: string[] = [];

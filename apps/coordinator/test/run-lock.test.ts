@@ -103,7 +103,10 @@ function failDisk(name: 'openSync' | 'writeFileSync', when = (..._args: unknown[
     return real(...args);
   });
   syncBuiltinESMExports();
-  onTestFinished(() => (spy.mockRestore(), syncBuiltinESMExports()));
+  onTestFinished(() => {
+    spy.mockRestore();
+    return syncBuiltinESMExports();
+  });
 }
 
 describe('a job that starts', () => {
@@ -176,7 +179,10 @@ describe('the holder', () => {
     onTestFinished(() => void vi.useRealTimers());
     const utimes = vi.spyOn(fs.promises, 'utimes').mockRejectedValue(Object.assign(new Error(), { code: 'ENOENT' }));
     syncBuiltinESMExports();
-    onTestFinished(() => (utimes.mockRestore(), syncBuiltinESMExports()));
+    onTestFinished(() => {
+      utimes.mockRestore();
+      return syncBuiltinESMExports();
+    });
     using lock = await lockRun(runDir, NO_HEARTBEAT);
     change();
     await vi.advanceTimersByTimeAsync(NO_HEARTBEAT);

@@ -101,7 +101,10 @@ describe('generationCheckpoints', () => {
     async (isShared) => {
       const bucket = new EventEmitter();
       const [outage, uploading] = [once(bucket, 'never'), once(bucket, 'upload')];
-      const saveCheckpoint = (): Promise<unknown> => (bucket.emit('upload'), outage);
+      const saveCheckpoint = (): Promise<unknown> => {
+        bucket.emit('upload');
+        return outage;
+      };
       const mirror = { url: 's3://bucket/run', saveCheckpoint } as unknown as CheckpointMirror;
       const { answer } = runFolderServer({ runDirectory: folder, resumePath: '', mirror });
       const runFolder = runFolderClient(folder, async (request) => ({ ...(await answer(request)), isShared }));

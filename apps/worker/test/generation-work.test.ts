@@ -42,9 +42,10 @@ async function newWorker(isSharded = true) {
   const data = {
     ...{ fingerprint: 'classes', warnings: [], sampler: { notes: [], stepsPerEpoch: 9 }, mustBeThatOf: vi.fn() },
     split: { train: { classes: [], items: [], notes: [], caveats: [] } },
-    hashContent: vi.fn(
-      ({ onShare }: { onShare(share: number): void }) => (onShare(0), Promise.resolve({ isSame: true })),
-    ),
+    hashContent: vi.fn(({ onShare }: { onShare(share: number): void }) => {
+      onShare(0);
+      return Promise.resolve({ isSame: true });
+    }),
   };
   const worker = {
     ...{ recipe, data, engine, metrics: workerMetrics(), compute: {}, metricsServer: {}, notes: [], arithmetic: [] },

@@ -194,7 +194,11 @@ async function withInterruptedCheckpoint(numChunks: number) {
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const [groups, writing, failed] = [memoryGroups(2, { generation: 9 }), new AbortController(), new AbortController()];
   let count = 0;
-  const onProgress = () => ++count === numChunks && (groups[1]!.abort('reset'), failed.abort());
+  const onProgress = () => {
+    if (++count !== numChunks) return;
+    groups[1]!.abort('reset');
+    failed.abort();
+  };
   const options = { outlivesGroup: true, onProgress, signal: writing.signal };
   const info = { epoch: 0, recipe: '', sampler: {}, random: {}, metadata: {} };
   const start = (rank: number) => startCheckpoint(holders[rank]!.trainer, groups[rank]!, folder, info, options);
@@ -254,7 +258,8 @@ it('lends its reserved memory to one copy at a time, and frees it for a new shar
   const [head, name] = [trainer.head!, 'head.weight'];
   const valuesOf = ({ buffers }: Awaited<ReturnType<typeof head.copy>>) => {
     const values = new Float32Array(buffers.get(name)!.spec.shape.reduce((a, b) => a * b));
-    return (buffers.get(name)!.read(0, values), values);
+    buffers.get(name)!.read(0, values);
+    return values;
   };
   const before = (await trainer.snapshot()).tensors.get(name)!.values;
   head.reserveCopy();

@@ -101,7 +101,10 @@ function stallAt(trainer: Trainer, name: string) {
   vi.spyOn(trainer, 'hold').mockImplementationOnce((only) => {
     const held = hold(only);
     const tensor = held.tensors.get(name)!;
-    const read = () => (disk.emit('reached'), resumed.then(tensor.read));
+    const read = () => {
+      disk.emit('reached');
+      return resumed.then(tensor.read);
+    };
     return { ...held, tensors: new Map(held.tensors).set(name, { ...tensor, read }) };
   });
   return { reached, resume: () => void disk.emit('resumed') };

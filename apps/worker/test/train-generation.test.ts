@@ -268,11 +268,17 @@ it('keeps no passing fault of the disk in its scores, its threshold or its train
   for (const { verificationSets } of run.ranks) verificationSets.push(...(await openVerificationSets(recipe, 1)));
 
   // Even root cannot open a link to itself.
-  const withhold = (path: string) => (renameSync(path, `${path}.away`), symlinkSync(path, path));
+  const withhold = (path: string) => {
+    renameSync(path, `${path}.away`);
+    return symlinkSync(path, path);
+  };
   const mend = (path: string) => renameSync(`${path}.away`, path);
   const [trained, heldOut] = [train.locate(0).path, unseen!.locate(14).path];
   for (const path of [trained, heldOut]) withhold(path);
-  run.ranks[0].requests = () => (existsSync(`${trained}.away`) && mend(trained), {});
+  run.ranks[0].requests = () => {
+    existsSync(`${trained}.away`) && mend(trained);
+    return {};
+  };
   // The held-out image, which rank 1 embeds, can be read only during a full wait.
   let numWaiting = 0;
   const prototype = Object.getPrototypeOf(readsOf(train)) as ReturnType<typeof readsOf>;

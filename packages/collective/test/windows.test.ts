@@ -88,7 +88,10 @@ it('keeps few connections open on a rank that visits 63 others in turn', async (
   const windows = createWindows(
     {
       ...own!,
-      post: (peer, ...frame) => (open.add(peer), own!.post(peer, ...frame)),
+      post: (peer, ...frame) => {
+        open.add(peer);
+        return own!.post(peer, ...frame);
+      },
       hangUp: (peer) => open.delete(peer),
     },
     1,
@@ -124,7 +127,10 @@ it('frees the socket, the send buffers and the timer of each connection that it 
   const [{ sendBuffers }, { pushLane }, pools, open] = [{ ...frameMemory }, { ...pushLanes }, new Set(), new Set()];
   using _buffers = vi.spyOn(frameMemory, 'sendBuffers').mockImplementation(() => {
     const next = sendBuffers();
-    return (bytes) => (bytes === values.byteLength && pools.add(next), next(bytes));
+    return (bytes) => {
+      bytes === values.byteLength && pools.add(next);
+      return next(bytes);
+    };
   });
   const options = {
     job: 'job',
@@ -138,7 +144,13 @@ it('frees the socket, the send buffers and the timer of each connection that it 
   using _lanes = vi.spyOn(pushLanes, 'pushLane').mockImplementation((laneOptions) => {
     const lane = pushLane(laneOptions);
     open.add(lane);
-    return { ...lane, [Symbol.dispose]: () => (open.delete(lane), lane[Symbol.dispose]()) };
+    return {
+      ...lane,
+      [Symbol.dispose]: () => {
+        open.delete(lane);
+        return lane[Symbol.dispose]();
+      },
+    };
   });
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());

@@ -15,7 +15,10 @@ function storeWith(others: Record<number, LockRecord | null>, more: Partial<Lock
       const change = others[store.numReads++];
       return (store.record = change === undefined ? store.record : change);
     },
-    write: () => ((store.record = OWN), 'written'),
+    write: () => {
+      store.record = OWN;
+      return 'written';
+    },
     isOwn: (text) => text === OWN.text,
     isAlive: () => undefined,
     onWait: (holder) => void store.waitedFor.push(holder),
@@ -58,7 +61,8 @@ describe('a job that starts', () => {
     const store = storeWith({ 0: lockOf('a') }, { isAlive: (text) => text === lockOf('b').text });
     store.write = () => {
       setTimeout(() => (store.record = lockOf('b')));
-      return ((store.record = OWN), 'written');
+      store.record = OWN;
+      return 'written';
     };
     expect(await takeLock(store, 'runs/x')).toMatch(/runs\/x.*, b\./);
   });

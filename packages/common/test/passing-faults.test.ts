@@ -80,6 +80,9 @@ it('does not take a failing disk for a missing file', () => {
     throw fault;
   });
   syncBuiltinESMExports();
-  onTestFinished(() => (access.mockRestore(), syncBuiltinESMExports()));
+  onTestFinished(() => {
+    access.mockRestore();
+    return syncBuiltinESMExports();
+  });
   expect(() => pathExists(import.meta.filename)).toThrow(fault);
 });

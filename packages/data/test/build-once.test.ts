@@ -22,7 +22,10 @@ describe('buildOnce', () => {
     const path = await folder.write('cached', contents);
     await truncate(path, 3);
     let numBuilt = 0;
-    const build = () => Promise.resolve((numBuilt++, contents));
+    const build = () => {
+      numBuilt++;
+      return Promise.resolve(contents);
+    };
     expect(await buildOnce({ path, maybeRead: read(path), build })).toEqual(contents);
     expect(await buildOnce({ path, maybeRead: read(path), build })).toEqual(contents);
     expect(numBuilt).toBe(1);

@@ -41,7 +41,10 @@ type Call = (...args: unknown[]) => unknown;
 vi.mock('node:fs', async (original) => {
   const fs = await original<Record<string, Call>>();
   const faulty = (name: string): Call => {
-    const wrapper: Call = (...args) => (disk.call(name.replace('Sync', ''), args[0], args[4]), fs[name]!(...args));
+    const wrapper: Call = (...args) => {
+      disk.call(name.replace('Sync', ''), args[0], args[4]);
+      return fs[name]!(...args);
+    };
     // The symbols tell `promisify` how to name the results.
     for (const key of Object.getOwnPropertySymbols(fs[name])) Reflect.set(wrapper, key, Reflect.get(fs[name]!, key));
     return wrapper;
@@ -65,7 +68,10 @@ vi.mock('node:fs/promises', async (original) => {
   const fs = await original<Record<string, Call>>();
   const faulty =
     (name: string, real: Call, path?: unknown): Call =>
-    async (...args) => (disk.call(name, path ?? args[0], args[3]), await real(...args));
+    async (...args) => {
+      disk.call(name, path ?? args[0], args[3]);
+      return await real(...args);
+    };
   const open: Call = async (...args) => {
     const file = (await faulty('open', fs['open']!)(...args)) as Record<string, Call>;
     for (const name of ['read', 'stat']) file[name] = faulty(name, file[name]!.bind(file), args[0]);

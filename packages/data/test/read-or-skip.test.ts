@@ -21,7 +21,10 @@ beforeEach(() => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] });
   vi.stubEnv('CIRCLET_DISK_RETRY_SECONDS', '200');
 });
-afterEach(() => void (vi.useRealTimers(), vi.unstubAllEnvs()));
+afterEach(() => {
+  vi.useRealTimers();
+  vi.unstubAllEnvs();
+});
 // The next test file must not get the modules that have the simulated clock and this file's watcher.
 afterAll(() => void vi.resetModules());
 

@@ -26,7 +26,10 @@ vi.mock('../src/decoder/pool.ts', () => {
   };
   return { decoderPool: () => ({ decode: (jobs: PoolJob[]) => Promise.resolve(jobs.flatMap(failureOf)) }) };
 });
-afterEach(() => void (vi.useRealTimers(), vi.unstubAllEnvs()));
+afterEach(() => {
+  vi.useRealTimers();
+  vi.unstubAllEnvs();
+});
 
 const [FULL_WAIT, LIMIT, BATCH, FIRST_LATER] = [100, 20, 8, 640];
 /** A command with a flag for its limit reads through a loader, and counts corrupt images too. */

@@ -45,7 +45,12 @@ describe('a cosine head', () => {
     const model = compiled(cosineHead(tf, { numClasses: 3, seed: 5, ...options }));
     await fit(model);
     let saved: tf.io.ModelArtifacts = {};
-    await model.save(tf.io.withSaveHandler((artifacts) => ((saved = artifacts), Promise.resolve({} as never))));
+    await model.save(
+      tf.io.withSaveHandler((artifacts) => {
+        saved = artifacts;
+        return Promise.resolve({} as never);
+      }),
+    );
     // A new program does not know the layer.
     delete tf.serialization.SerializationMap.getMap().classNameMap['CircletCosineHead'];
     await expect(tf.loadLayersModel(tf.io.fromMemory(saved))).rejects.toThrow('CircletCosineHead');

@@ -75,8 +75,18 @@ describe('the commit flags in a graph', () => {
   /** Returns the all-reduce of a graph with these ports, and what has happened in which order. */
   function graph(ports: readonly Port[], hashing = () => Promise.resolve(new Int32Array(2))) {
     const events: string[] = [];
-    const replica = { numSlices: 1, tensorsOf: () => [], hash: () => (events.push('hash'), hashing()) };
-    const flags = deferredCommitFlags(2, { step: 0, replica }, () => (events.push('requests'), NOTHING));
+    const replica = {
+      numSlices: 1,
+      tensorsOf: () => [],
+      hash: () => {
+        events.push('hash');
+        return hashing();
+      },
+    };
+    const flags = deferredCommitFlags(2, { step: 0, replica }, () => {
+      events.push('requests');
+      return NOTHING;
+    });
     const allReduce = ({ name }: Port, buffers: readonly Float32Array[]) =>
       Promise.resolve(void events.push(`${name} ${buffers.map(({ byteLength }) => byteLength).join('+')}`));
     const plain = { allReduce } as never;

@@ -326,7 +326,10 @@ describe.skipIf(chromium === null)('in a browser', () => {
       (await index.labels()).map(({ label, count }) => `${label}: ${count}`);
     const questions: string[] = [];
     const page = await visit(`${guarded}/#token=${TOKEN}`);
-    page.on('dialog', (dialog) => void (questions.push(dialog.message()), dialog.accept()));
+    page.on('dialog', (dialog) => {
+      questions.push(dialog.message());
+      dialog.accept();
+    });
     const rename = async (name: string): Promise<void> => {
       await page.getByPlaceholder('New or existing name').fill(name);
       await page.keyboard.press('Enter');

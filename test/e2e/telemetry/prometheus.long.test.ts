@@ -98,7 +98,10 @@ describe.skipIf(!hasPrometheus).concurrent('Prometheus (skipped without promethe
     const startWorker = (): RunningProgram =>
       own(worker(['join', address, '--threads=1', '--decoders=1', PLUGIN], { cwd: place.path }));
     const nextJoined = async (): Promise<number> => Number((await first.logged({ event: 'worker joined' }))['pid']);
-    const joins = (): Promise<number> => (startWorker(), nextJoined());
+    const joins = (): Promise<number> => {
+      startWorker();
+      return nextJoined();
+    };
     // A file in place of the folder makes checkpoints fail, even for root.
     writeFileSync(join(place.path, 'run/checkpoints'), '');
     const killedPid = await joins();

@@ -37,10 +37,10 @@ export const url = (key: string): string => `s3://${BUCKET}/${key}`;
 export const namesAt = async (key: string): Promise<string[]> =>
   (await s3Folder(url(key)).list()).map(({ name }) => name);
 export const numRequests = (pattern: RegExp): number => server.requests.filter((line) => pattern.test(line)).length;
-export const useOwnCache = (): string => (
-  vi.stubEnv('XDG_CACHE_HOME', join(place.path, 'cache')),
-  join(place.path, 'cache')
-);
+export const useOwnCache = (): string => {
+  vi.stubEnv('XDG_CACHE_HOME', join(place.path, 'cache'));
+  return join(place.path, 'cache');
+};
 export const filesBelow = (folder: string): string[] =>
   readdirSync(folder, { recursive: true, encoding: 'utf8' })
     .map((name) => join(folder, name))

@@ -64,7 +64,10 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
     return await reads
       .readOrSkip({ kind: 'file', path: file }, () => readFile(file), probeImage)
       .then((bytes) => previewFile(bytes, landmarks))
-      .catch((error: unknown) => (throwIfStorageFault(error), null));
+      .catch((error: unknown) => {
+        throwIfStorageFault(error);
+        return null;
+      });
   });
   // The table may have been edited while the images were embedded.
   assertReplaceable(table, page, isRepeat);

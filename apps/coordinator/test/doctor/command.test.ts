@@ -49,7 +49,10 @@ async function examine(
   const probes = {
     examineMachine: () => Promise.resolve({ findings: [] }),
     listGpus: () => Promise.resolve({ gpus, problem: null }),
-    runGpuTrial: (_gpus: unknown, onRepeat: (flags: string[]) => void) => (onRepeat([]), Promise.resolve(trial)),
+    runGpuTrial: (_gpus: unknown, onRepeat: (flags: string[]) => void) => {
+      onRepeat([]);
+      return Promise.resolve(trial);
+    },
     checkedRecipe: () => 'model:\n  backbone: iresnet\n  batchNorm: per-shard\nprecision: bf16\n',
     runVariant(own: string[], { launchFlags, maxSteps }: { launchFlags: string[]; maxSteps?: number }) {
       trained.push([...launchFlags, ...own, ...(maxSteps === undefined ? [] : ['again'])].join(' '));

@@ -117,7 +117,16 @@ it('the progress has a line for each run', async () => {
   const { runs } = planFigures({ recipe, level: 'pair', gammas: [80], margins: [0.4] });
   const [first, second, third] = runs;
   const facts = readRun(await put('run', {}));
-  using progress = figureProgress({ write: (text: string) => ((said += text), true), isTTY: false }, runs);
+  using progress = figureProgress(
+    {
+      write: (text: string) => {
+        said += text;
+        return true;
+      },
+      isTTY: false,
+    },
+    runs,
+  );
   progress.step(first!, 1, 40);
   progress.trained(first!, facts);
   progress.kept(second!, facts);

@@ -171,11 +171,22 @@ describe('a coordinator on a silent host', () => {
     ['nothing else happens', () => undefined, [63]],
     ['another attempt to connect fails', ({ cut }) => cut(0), [63]],
     ['the status is written again', ({ send }) => send(looked(1, false)), []],
-    ['a host was out of sight since the look', ({ send, cut }) => (cut(2), send({ kind: 'connected', rank: 2 })), []],
+    [
+      'a host was out of sight since the look',
+      ({ send, cut }) => {
+        cut(2);
+        return send({ kind: 'connected', rank: 2 });
+      },
+      [],
+    ],
     ['another task may still train with it', ({ report }) => report(2, {}), []],
     [
       'its host has answered since the look',
-      ({ send, cut, wait }) => (send({ kind: 'connected', rank: 0 }), cut(0), wait(60)),
+      ({ send, cut, wait }) => {
+        send({ kind: 'connected', rank: 0 });
+        cut(0);
+        return wait(60);
+      },
       [],
     ],
   ])('is replaced only while nothing suggests that it trains: %s', (_what, meanwhile, seconds) => {
@@ -183,7 +194,10 @@ describe('a coordinator on a silent host', () => {
   });
 
   it('is not given up during a stop, which may be saving its checkpoint', () => {
-    const { all } = after(({ send, wait }) => (send({ kind: 'stop', reason: 'asked' }), wait(10)));
+    const { all } = after(({ send, wait }) => {
+      send({ kind: 'stop', reason: 'asked' });
+      return wait(10);
+    });
     expect(all('exit')).toMatchObject([{ code: 1, abandonedRank: 0, atMs: 90_000 }]);
   });
 

@@ -93,7 +93,10 @@ describe('the rendezvous', () => {
     const followers = await acceptFollowers(task, offer, SECRET, stop, 1);
     onTestFinished(() => followers.close(END));
     const warnings: string[] = [];
-    const onWarning = (text: string): void => void (warnings.push(text), follower(port, {}));
+    const onWarning = (text: string): void => {
+      warnings.push(text);
+      follower(port, {});
+    };
     expect(await followers.gather(PATIENCE_MS, onWarning)).toHaveLength(2);
     expect(warnings).toEqual([naming('firewall', 'doctor --peer=tcp://node1:20019 --port-range=20000-20019')]);
   });
@@ -283,7 +286,10 @@ describe('the rendezvous', () => {
     // The task has read the secret, so it is about to connect.
     const secret = {
       ...fixedSecret(SECRET),
-      read: () => (setTimeout(() => stop.abort('received SIGTERM'), 200), SECRET),
+      read: () => {
+        setTimeout(() => stop.abort('received SIGTERM'), 200);
+        return SECRET;
+      },
     };
     const stopped = follower(port, { size: 3 }, { stop: stop.signal, secret });
     await Promise.race([followers.gather(PATIENCE_MS), stopped]);

@@ -210,7 +210,10 @@ describe('coordinator:report', () => {
         if (path !== lost && path !== join(foreign, 'report.json')) return original(path, ...rest);
         throw Object.assign(new Error('EACCES: permission denied'), { code: 'EACCES' });
       });
-      onTestFinished(() => (spy.mockRestore(), syncBuiltinESMExports()));
+      onTestFinished(() => {
+        spy.mockRestore();
+        return syncBuiltinESMExports();
+      });
     }
     syncBuiltinESMExports();
     using stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);

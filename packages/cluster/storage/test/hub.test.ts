@@ -22,7 +22,10 @@ import { HubModel, hubUrlOf, parseHubUrl } from '../src/index.ts';
 // Waits are recorded and cut short.
 const waitsMs = vi.hoisted((): number[] => []);
 vi.mock('node:timers/promises', () => ({
-  setTimeout: (delayMs: number) => (waitsMs.push(delayMs), new Promise((resolve) => setTimeout(resolve, 10))),
+  setTimeout: (delayMs: number) => {
+    waitsMs.push(delayMs);
+    return new Promise((resolve) => setTimeout(resolve, 10));
+  },
 }));
 
 const WEIGHTS = Buffer.from(Uint8Array.from({ length: 1_200_000 }, (_, i) => (i * 31) % 251));

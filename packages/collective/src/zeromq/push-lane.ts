@@ -62,7 +62,10 @@ export function pushLane({ lingerMs, peerTimeoutMs, keys, protect, onQueued, pro
       // A small frame is queued at once, so that a failing rank's ABORT message leaves before the socket closes.
       if (!isInstance(parts, Promise)) return socket.send(parts);
       // After an abort the caller may have overwritten the payload while it was being encrypted.
-      return parts.then((ready) => (signal?.throwIfAborted(), socket.send(ready)));
+      return parts.then((ready) => {
+        signal?.throwIfAborted();
+        return socket.send(ready);
+      });
     });
     previousSend = sent.then(onQueued, () => undefined);
     return sent;

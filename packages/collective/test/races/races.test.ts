@@ -95,7 +95,10 @@ async function liveAndFail(schedule: Schedule, cluster: Cluster, mode: SecurityM
   const abortAll = () => groups.forEach((group) => group.abort('a worker was lost'));
   const failure = schedule.pick([
     () => victim.abort('a worker was lost'),
-    () => (network.goDown(), abortAll()),
+    () => {
+      network.goDown();
+      return abortAll();
+    },
     () => void victim[Symbol.asyncDispose](),
     () => aborting.abort(),
     () => void (threads.failsNext = true),
@@ -156,7 +159,14 @@ async function runOps(
     const [owned, signal] = [[] as ArrayBufferView[], signalOf(group)];
     try {
       const options = { name, lane, ...(signal && { signal }) };
-      const { actual, expected, tolerance = 0 } = await op(group, options, (array) => (owned.push(array), array));
+      const {
+        actual,
+        expected,
+        tolerance = 0,
+      } = await op(group, options, (array) => {
+        owned.push(array);
+        return array;
+      });
       const [got, wanted] = [Array.from(actual), Array.from(expected)];
       const isClose = (value: number, index: number) => Math.abs(got[index]! - value) <= tolerance * value;
       check(got.length === wanted.length && wanted.every(isClose), `expected ${wanted.join()}, got ${got.join()}`);

@@ -50,7 +50,10 @@ export function scheduledThreads(schedule: Schedule) {
     function stepsOf(request: ChannelRequest): Step[] {
       if ('merge' in request) return mergeSteps(request.merge);
       if ('close' in request) return [{ run: () => channel?.[Symbol.dispose]() }];
-      if ('open' in request) return ((options = request.open), []);
+      if ('open' in request) {
+        options = request.open;
+        return [];
+      }
       state.numJobs++;
       const arrays = request.run.tensors.map(({ address }) => arrayAt.get(address)!);
       channel ??= new RecordedChannel(options!);

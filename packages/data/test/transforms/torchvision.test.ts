@@ -110,7 +110,10 @@ describe('colour jitter', () => {
     let numJittered = 0;
     for (let seed = 0; seed < 600; seed++) {
       const [random, ranges] = [keyedRandom(seed), [] as string[]];
-      const between = (low: number, high: number): number => (ranges.push(`${low} ${high}`), random.between(low, high));
+      const between = (low: number, high: number): number => {
+        ranges.push(`${low} ${high}`);
+        return random.between(low, high);
+      };
       const options = { brightness: 0.5, contrast: 1.5, saturation: 0.25, hue: 0.125, probability: 0.5 };
       jitterColors(noise([1, 1]).values, 3, options, { ...random, between });
       if (ranges.length === 0) continue;

@@ -56,26 +56,46 @@ describe('a worker that was replaced', () => {
     using _claim = await worker().folder.claim();
     const read = vi.spyOn(promises, 'readFile').mockImplementationOnce(readThenSleep);
     syncBuiltinESMExports();
-    onTestFinished(() => (read.mockRestore(), syncBuiltinESMExports()));
+    onTestFinished(() => {
+      read.mockRestore();
+      return syncBuiltinESMExports();
+    });
     await expect(mkdir(join(run, 'late'))).rejects.toThrow(/taken over/);
   });
 
   it('does not delete checkpoints', async () => {
     const { folder, save } = worker();
     for (const step of [1, 2]) await save(step);
-    await expect(folder.prune({ keepLast: 1, isKept: () => (replace(), false) })).rejects.toThrow(/taken over/);
+    await expect(
+      folder.prune({
+        keepLast: 1,
+        isKept: () => {
+          replace();
+          return false;
+        },
+      }),
+    ).rejects.toThrow(/taken over/);
     expect(readdirSync(join(run, 'checkpoints'))).toContain('step-000001');
   });
 
   it('does not replace the model', async () => {
-    const write = (path: string) => (replace(), writeWhole(path, 'late'));
+    const write = (path: string) => {
+      replace();
+      return writeWhole(path, 'late');
+    };
     await expect(worker().folder.saveFile('model.safetensors', write)).rejects.toThrow(/taken over/);
     expect(readdirSync(run)).toEqual([]);
   });
 
   it.each([true, false])('loses its permit when another resumes or saves (on a shared disk: %s)', async (isShared) => {
     const { folder, save } = worker({ isShared });
-    for (const action of [() => folder.checkpointToResume(() => undefined), () => (replace(), save(1))]) {
+    for (const action of [
+      () => folder.checkpointToResume(() => undefined),
+      () => {
+        replace();
+        return save(1);
+      },
+    ]) {
       const running = action();
       writeFileSync(join(run, '.writer-7'), '');
       await running;

@@ -188,7 +188,10 @@ describe('without a shared disk', () => {
 it('on a shared disk no file content is sent', async () => {
   const answer = server();
   const operations = new Set<string>();
-  const folder = runFolderClient(run, (request) => (operations.add(request.operation), answer(request)));
+  const folder = runFolderClient(run, (request) => {
+    operations.add(request.operation);
+    return answer(request);
+  });
   const { path } = await save(folder, contentOf(1));
   await folder.saveFile('profile.json', (file) => writeFile(file, '{}'));
   await (await folder.checkpointToResume(silent))?.[Symbol.asyncDispose]();

@@ -30,7 +30,10 @@ function served(ops: readonly Pick<Port, 'kind' | 'lane'>[], signal: AbortSignal
   const [started, problems, results] = [[] as number[], [] as string[], new Map<number, number[]>()];
   const tensorsOfFailedOps: Tensor[] = [];
   let numHandles = 0n;
-  const handleOf = (values: Float32Array) => (handles.set(++numHandles, values), numHandles);
+  const handleOf = (values: Float32Array) => {
+    handles.set(++numHandles, values);
+    return numHandles;
+  };
   const viewOf = (values: Float32Array): views.HostView => {
     const tensor: Tensor = { values, state: 'open' };
     tensors.push(tensor);

@@ -114,7 +114,10 @@ describe('the choice between Winograd and direct convolutions', () => {
   it('keeps the first choice that is stored, even against one that began earlier', () => {
     const folder = temporaryFolder();
     const file = join(folder, 'shape');
-    const overtaken = () => (cachedChoice(file, () => 'direct'), 'winograd');
+    const overtaken = () => {
+      cachedChoice(file, () => 'direct');
+      return 'winograd';
+    };
     expect(cachedChoice(file, overtaken)).toBe('direct');
     expect(cachedChoice(file, () => expect.unreachable())).toBe('direct');
     expect(readdirSync(folder)).toEqual(['shape']);

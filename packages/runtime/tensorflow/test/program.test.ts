@@ -24,7 +24,10 @@ describe('collective ops', () => {
       seen,
       collectives: {
         allReduce: (port) => Promise.resolve(note(port)),
-        allGather: (port, local) => Promise.resolve((note(port), local.slice())),
+        allGather: (port, local) => {
+          note(port);
+          return Promise.resolve(local.slice());
+        },
       },
     };
   }

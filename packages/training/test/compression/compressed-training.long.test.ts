@@ -128,7 +128,10 @@ describe('a recipe with collective.powerSGD', () => {
     own.trainers.forEach((trainer) => trainer.startOver());
     await train(own, 1);
     const discard = (pending: PendingStep[]): boolean[] =>
-      own.trainers.map((trainer, rank) => (trainer.discard(pending[rank]!), pending[rank]!.finite));
+      own.trainers.map((trainer, rank) => {
+        trainer.discard(pending[rank]!);
+        return pending[rank]!.finite;
+      });
     expect(discard(await own.gradients(batch(9)))).toEqual([true, true]);
     // Rank 1's all-reduces receive NaN for one step.
     const group = own.groups[1]!;

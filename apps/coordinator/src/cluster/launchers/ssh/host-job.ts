@@ -114,7 +114,10 @@ export function openHostJob(
       if (succeeds(() => utimesSync(file, new Date(), new Date()))) return;
       // The folder was deleted, or the host has come back without it.
       if (isWatching()) state = { ...state, isIncomplete: true };
-      succeeds(() => (makeFolder(folder), writeFileSync(file, '')));
+      succeeds(() => {
+        makeFolder(folder);
+        return writeFileSync(file, '');
+      });
     },
   };
 
@@ -140,7 +143,13 @@ export function openHostJob(
 
 /** A run with `--run-dir` needs no writable `--runs`. */
 function writableFolder(folder: string): string {
-  if (succeeds(() => (makeFolder(folder), accessSync(folder, constants.W_OK)))) return folder;
+  if (
+    succeeds(() => {
+      makeFolder(folder);
+      return accessSync(folder, constants.W_OK);
+    })
+  )
+    return folder;
   const temporary = join(tmpdir(), `circlet-${basename(folder)}`);
   mkdirSync(temporary, { recursive: true, mode: 0o700 });
   return temporary;

@@ -48,7 +48,10 @@ export function mlflowLog({ target, describe, note, warn }: MlflowOptions): Mlfl
   let sending: Promise<void> | null = null;
   let failure: string | null = null;
   const warned = new Set<string>();
-  const warnOnce = (text: string): void => void (warned.has(text) || (warned.add(text), warn(text)));
+  const warnOnce = (text: string): void => {
+    if (!warned.has(text)) warn(text);
+    warned.add(text);
+  };
 
   function add(scalars: StepScalars | null): void {
     if (scalars === null) return;
