@@ -14,7 +14,7 @@ import { type Group, memoryGroups } from '@circlet/collective';
 import { failure, naming } from '@circlet/testing/matchers';
 import { beginCheckpoint, saveCheckpoint } from '@circlet/training';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { assertSameArithmetic, restoreAll, restoreNewest } from '../src/checkpoint/restore.ts';
+import { assertSameArithmetic, restoreNewest } from '../src/checkpoint/restore.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 
@@ -51,8 +51,9 @@ it.each([
   const trainer = fakeTrainer();
   const tensors = new Map((await trainer.snapshot()).tensors).set(name, { shape: [1], values: Float32Array.of(0) });
   trainer.snapshot = () => Promise.resolve({ step: 0, tensors });
-  await using checkpoint = await sharedRunFolder(join(run, 'next'), folder).checkpointToResume(() => undefined);
-  expect(await restoreAll(trainer, group, checkpoint)).toMatchObject({ hasNewMoments });
+  const runFolder = sharedRunFolder(join(run, 'next'), folder);
+  const options = { runFolder, signal: new AbortController().signal, log: vi.fn(), onFound: vi.fn(), onProgress: vi.fn() };
+  expect(await restoreNewest(trainer, group, options)).toMatchObject({ hasNewMoments });
 });
 
 describe('assertSameArithmetic', () => {

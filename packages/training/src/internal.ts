@@ -2,7 +2,7 @@
 export { type StepClock, UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';
 export { Gathering } from './state/gather-rows.ts';
 export { type Move, moveRows } from './state/move-rows.ts';
-export { restoreEvaluatedModel, type RestoreOptions, restoreTensors } from './state/restore-checkpoint.ts';
+export { restoreEvaluatedModel, restoreTensors } from './state/restore-checkpoint.ts';
 export { shardedHead } from './state/shard.ts';
 export { startCheckpoint } from './state/trainer-checkpoint.ts';
 export { usesXla } from './plan/fusion.ts';

@@ -2,7 +2,7 @@ import type { LocalCheckpoint, RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { differingArithmetic } from '@circlet/protocol';
 import type { JsonValue, Trainer } from '@circlet/training';
-import { type RestoreOptions, restoreTensors } from '@circlet/training/internal';
+import { restoreTensors } from '@circlet/training/internal';
 import { OtherArithmeticError } from '../errors.ts';
 import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 
@@ -52,7 +52,8 @@ export async function restoreNewest(
   let hasSearched = false;
   const search = async (error: unknown): Promise<LocalCheckpoint> => {
     if (hasSearched || signal.aborted) throw error;
-    [hasSearched, notes] = [true, []];
+    hasSearched = true;
+    notes = [];
     await checkpoint?.[Symbol.asyncDispose]();
     checkpoint = await runFolder.checkpointToResume(log, { signal, onProgress });
     if (checkpoint === null) throw error;
@@ -63,24 +64,8 @@ export async function restoreNewest(
   if (!(await broadcastFlag(group, 'resume', checkpoint !== null))) return null;
   onFound();
   const fallBack = async (error: unknown): Promise<string> => (await search(error)).path;
-  const restored = await restoreAll(trainer, group, checkpoint, { onProgress, fallBack });
+  const restored = await restoreTensors(trainer, group, checkpoint?.path ?? '', { onProgress, fallBack });
   notes.forEach((text) => log('note', text));
-  return restored;
-}
-
-/**
- * Restores all ranks from a checkpoint, whatever world size wrote it. Every rank must call it.
- *
- * @param checkpoint - Only rank 0 has it, reads it and broadcasts it.
- * @throws CheckpointError on rank 0
- */
-export async function restoreAll(
-  trainer: Trainer,
-  group: Group,
-  checkpoint: LocalCheckpoint | null,
-  options: RestoreOptions = {},
-): Promise<RestoredState> {
-  const restored = await restoreTensors(trainer, group, checkpoint?.path ?? '', options);
   const { recipe, epoch, sampler, metadata, hasNewMoments = false } = restored;
   const { progress = null, arithmetic = null } = metadata;
   return { recipe, epoch, hasNewMoments, sampler, progress, arithmetic };
