@@ -52,7 +52,13 @@ it.each([
   const tensors = new Map((await trainer.snapshot()).tensors).set(name, { shape: [1], values: Float32Array.of(0) });
   trainer.snapshot = () => Promise.resolve({ step: 0, tensors });
   const runFolder = sharedRunFolder(join(run, 'next'), folder);
-  const options = { runFolder, signal: new AbortController().signal, log: vi.fn(), onFound: vi.fn(), onProgress: vi.fn() };
+  const options = {
+    runFolder,
+    signal: new AbortController().signal,
+    log: vi.fn(),
+    onFound: vi.fn(),
+    onProgress: vi.fn(),
+  };
   expect(await restoreNewest(trainer, group, options)).toMatchObject({ hasNewMoments });
 });
 

@@ -86,10 +86,10 @@ export function createWindows(transport: Transport, generation: number): Windows
     }
     if (operation !== OPERATION.GET || window?.read === undefined) throw new Error('there is no such window');
     if (total > MAX_WINDOW_VALUES) throw new Error(`${total} values do not fit into one message`);
+    const size = Float32Array.BYTES_PER_ELEMENT * total;
     const key = `${header.rank} ${header.sequence}`;
-    const buffer = answerBuffers.get(key) ?? Buffer.allocUnsafeSlow(Float32Array.BYTES_PER_ELEMENT * MAX_WINDOW_VALUES);
-    answerBuffers.set(key, buffer);
-    const bytes = buffer.subarray(0, Float32Array.BYTES_PER_ELEMENT * total);
+    if ((answerBuffers.get(key)?.length ?? -1) < size) answerBuffers.set(key, Buffer.allocUnsafeSlow(size));
+    const bytes = (answerBuffers.get(key) as Buffer).subarray(0, size);
     window.read(begin, floatsOf(bytes));
     return bytes;
   }

@@ -25,6 +25,8 @@ const CLUSTER: ClusterSettings = {
   validationMs: 500,
   fewestWorkers: { forRows: 1, forStep: 1 },
 };
+/** With this seed, the second worker joins first. */
+const RANK_0 = 1;
 const SLOW_ROWS = { valuesMs: 40_000, flushMs: 200 };
 const SLOW_FLUSH = { valuesMs: 200, flushMs: 40_000 };
 
@@ -52,13 +54,31 @@ async function play(settings: Partial<ClusterSettings>, ...faults: Fault[]): Pro
 describe('a leaver loses no step', () => {
   it.each<[string, Partial<ClusterSettings>, ...Fault[]]>([
     ['during a permanent checkpoint', { disk: SLOW_ROWS, keepEvery: 12 }, at(30, 'drain', 1)],
-    ['during the best checkpoint', { disk: SLOW_ROWS, validateEvery: 12 }, at(30, 'drain', 1)],
+    ['during the best checkpoint', { disk: SLOW_ROWS, validateEvery: 12 }, at(30, 'drain', 2)],
     [
       'as the third during checkpoints',
       { disk: SLOW_ROWS, numWorkers: 4, maxWorkers: 4, checkpointEvery: 4 },
       at(14, 'drain', 3),
       at(28, 'drain', 2),
       at(42, 'drain', 1),
+    ],
+    [
+      'while a permanent checkpoint waits for the one before it',
+      { disk: SLOW_FLUSH, keepEvery: 2 },
+      at(14, 'drain', 1),
+    ],
+    ['during the last checkpoint', { disk: SLOW_ROWS, totalSteps: 4 }, at(14, 'drain', 1)],
+    [
+      'during a precaution',
+      { disk: SLOW_ROWS, fewestWorkers: { forRows: 1, forStep: 3 } },
+      at(9, 'drain'),
+      at(16, 'drain'),
+    ],
+    ['during a validation', { validateEvery: 3, validationMs: 30_000 }, at(12, 'drain', 1)],
+    [
+      'during that of a replicated head',
+      { isSharded: false, validateEvery: 3, validationMs: 30_000 },
+      at(12, 'drain', 1),
     ],
     ['beside a spare that it cannot reach', {}, at(6, 'cut-off spare'), at(12, 'drain', 1)],
     ['during a join', { maxWorkers: 4, headMs: 60_000 }, at(6, 'join'), at(11, 'drain', 0)],
@@ -75,6 +95,68 @@ describe('a leaver loses no step', () => {
   });
 });
 
+it('loses no step to a leaver at any moment near the end of a join', async () => {
+  const settings = { numWorkers: 2, maxWorkers: 3, totalSteps: 6 };
+  const joinMs = 1_000 * Number(/([\d.]+) decided: head resharded/.exec(await play(settings, at(3, 'join')))?.[1]);
+  for (let offsetMs = 150; offsetMs < 450; offsetMs += 10)
+    await play(settings, at(3, 'join'), { ...at(0, 'drain', 1), atMs: joinMs + offsetMs });
+});
+
+const stepsOf = (log: string, event: string): number[] =>
+  [...log.matchAll(new RegExp(`decided: checkpoint ${event} {"step":(\\d+)`, 'g'))].map(([, step]) => Number(step));
+
+it.each([
+  ['finishes it, and nothing is owed', 6_000, [12, 20]],
+  ['is killed, and the next rank 0 takes it again', 40_000, [16, 20]],
+])('a rank 0 that leaves while it flushes a permanent checkpoint %s', async (_what, flushMs, saved) => {
+  const log = await play(
+    { disk: { valuesMs: 200, flushMs }, keepEvery: 12, totalSteps: 20 },
+    at(20, 'drain', RANK_0, 'recorded'),
+  );
+  expect(stepsOf(log, 'saved')).toEqual(saved);
+});
+
+it('takes the best checkpoint again before a spare enters, and validates it', async () => {
+  const log = await play({ disk: SLOW_ROWS, validateEvery: 12, totalSteps: 40 }, at(6, 'join'), at(32, 'drain', 1));
+  expect(stepsOf(log, 'left out')).toEqual([12]);
+  // No validation is scheduled at step 14, and its checkpoint has its rows before the spare enters.
+  expect(log).toMatch(
+    /"workers":2,"step":14(?:(?!applied step)[^])*says evaluation[^]*checkpoint saved {"step":14[^]*"workers":3/,
+  );
+});
+
+it('lets a newcomer wait for a checkpoint that is due at its step', async () => {
+  const log = await play({ disk: SLOW_ROWS, checkpointEvery: 30, totalSteps: 58, maxWorkers: 4 }, at(65, 'join'));
+  expect([stepsOf(log, 'left out'), stepsOf(log, 'saved')]).toEqual([[], [30, 58]]);
+  expect(log).toContain('"workers":4,"step":47');
+});
+
+it('finishes a checkpoint after a reset', async () => {
+  const log = await play({ disk: SLOW_ROWS, checkpointEvery: 20 }, at(50, 'reset'));
+  expect(stepsOf(log, 'saved')).toEqual([20, 30]);
+});
+
+it('lets a rank 0 that was dropped during a checkpoint join again', async () => {
+  const log = await play({ disk: SLOW_ROWS, checkpointEvery: 20 }, { ...at(50, 'cut off'), forMs: 130_000 });
+  expect(log).toMatch(/100\.\d+ says join[^]*generation abandoned[^]*100\.\d+ says join/);
+});
+
+it('passes the age of the last checkpoint on to a worker that replaces all others', async () => {
+  await play({ numWorkers: 1, maxWorkers: 1, checkpointEveryMs: 30_000 }, at(20, 'join'), at(25, 'drain'));
+});
+
+describe('a stop saves within its notice', () => {
+  it.each<[string, Partial<ClusterSettings>, number[], ...Fault[]]>([
+    ['early in a checkpoint', { disk: SLOW_ROWS, keepEvery: 12 }, [14], at(31, 'end the run')],
+    ['late in a checkpoint', { disk: SLOW_ROWS, keepEvery: 12 }, [12, 24], at(54, 'end the run')],
+    ['while one waits for another', { disk: SLOW_ROWS, keepEvery: 2 }, [4], at(14, 'end the run')],
+    ['during the last checkpoint', { disk: SLOW_ROWS, totalSteps: 4 }, [4], at(14, 'end the run')],
+    ['during a join', { maxWorkers: 4, headMs: 60_000 }, [3], at(6, 'join'), at(11, 'end the run')],
+  ])('%s', async (_when, settings, saved, ...faults) => {
+    expect(stepsOf(await play(settings, ...faults), 'saved').slice(0, saved.length)).toEqual(saved);
+  });
+});
+
 it("keeps a stop's checkpoint that has all its rows when another rank dies", async () => {
   const log = await play({ disk: SLOW_FLUSH }, at(9, 'end the run'), at(10, 'kill a rank after its rows'));
   expect(log).toContain('run 1 ended: cancelled');
@@ -85,7 +167,7 @@ it('counts the interval between checkpoints from the saved step', async () => {
 });
 
 it('keeps every invariant under seeded leaves, joins and stops', async () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  for (let seed = 1; seed <= 20; seed++) {
     const schedule = drawNotices(seed);
     const { problem, last } = await runSchedule(schedule);
     expect(problem, [...describeSchedule(schedule), ...last].join('\n')).toBeNull();

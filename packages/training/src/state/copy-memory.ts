@@ -1,6 +1,7 @@
 // On a CPU, a checkpoint's copy of a shard stalls training. Page faults of new memory take several times as long as the
 // copy itself, so the memory is touched ahead, between the steps, and is kept for the next checkpoint.
 import { setTimeout as sleep } from 'node:timers/promises';
+import { MAX_WINDOW_VALUES } from '@circlet/collective/internal';
 import type { HostBuffer } from '@circlet/tensorflow';
 
 /** One rank's rows of the head's tensors, in host memory. */
@@ -8,14 +9,13 @@ export interface Shard extends Disposable {
   readonly buffers: ReadonlyMap<string, HostBuffer>;
 }
 
-/** One MiB is touched or copied at a time. */
-const CHUNK_VALUES = 2 ** 18;
 const TOUCH_PAUSE_MS = 2;
 
 /** Memory for one copy of a shard. */
 export class CopyMemory implements Disposable {
   readonly #shard: Shard;
-  readonly #chunk = new Float32Array(CHUNK_VALUES);
+  /** One mebibyte is touched or copied at a time. */
+  readonly #chunk = new Float32Array(MAX_WINDOW_VALUES);
   #state: 'new' | 'idle' | 'lent' = 'new';
   #isDisposed = false;
 
@@ -61,7 +61,7 @@ export class CopyMemory implements Disposable {
   *#chunks(): Generator<{ name: string; buffer: HostBuffer; begin: number; values: Float32Array }> {
     for (const [name, buffer] of this.#shard.buffers) {
       const length = buffer.spec.shape.reduce((product, size) => product * size, 1);
-      for (let begin = 0; begin < length; begin += CHUNK_VALUES)
+      for (let begin = 0; begin < length; begin += MAX_WINDOW_VALUES)
         yield { name, buffer, begin, values: this.#chunk.subarray(0, length - begin) };
     }
   }

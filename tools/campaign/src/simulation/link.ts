@@ -8,7 +8,7 @@ import { INERT, type WorkerCode } from './worker-code.ts';
 const HEARTBEAT_MS = 5_000;
 const GOODBYE_MS = 30_000;
 /** These messages are only for the dashboard and the diagnosis of hangs. */
-const UNSENT: readonly ControlKind[] = ['retrievals', 'totals', 'flightRecord', 'evaluation'];
+const UNSENT: readonly ControlKind[] = ['retrievals', 'totals', 'flightRecord'];
 
 /**
  * Returns the worker's end of a simulated control connection, with the real inbox.
