@@ -276,7 +276,7 @@ it('keeps no passing fault of the disk in its scores, its threshold or its train
   const [trained, heldOut] = [train.locate(0).path, unseen!.locate(14).path];
   for (const path of [trained, heldOut]) withhold(path);
   run.ranks[0].requests = () => {
-    existsSync(`${trained}.away`) && mend(trained);
+    if (existsSync(`${trained}.away`)) mend(trained);
     return {};
   };
   // The held-out image, which rank 1 embeds, can be read only during a full wait.

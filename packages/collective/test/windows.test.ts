@@ -128,7 +128,7 @@ it('frees the socket, the send buffers and the timer of each connection that it 
   using _buffers = vi.spyOn(frameMemory, 'sendBuffers').mockImplementation(() => {
     const next = sendBuffers();
     return (bytes) => {
-      bytes === values.byteLength && pools.add(next);
+      if (bytes === values.byteLength) pools.add(next);
       return next(bytes);
     };
   });

@@ -328,7 +328,7 @@ describe.skipIf(chromium === null)('in a browser', () => {
     const page = await visit(`${guarded}/#token=${TOKEN}`);
     page.on('dialog', (dialog) => {
       questions.push(dialog.message());
-      dialog.accept();
+      void dialog.accept();
     });
     const rename = async (name: string): Promise<void> => {
       await page.getByPlaceholder('New or existing name').fill(name);

@@ -95,7 +95,7 @@ describe('the rendezvous', () => {
     const warnings: string[] = [];
     const onWarning = (text: string): void => {
       warnings.push(text);
-      follower(port, {});
+      void follower(port, {});
     };
     expect(await followers.gather(PATIENCE_MS, onWarning)).toHaveLength(2);
     expect(warnings).toEqual([naming('firewall', 'doctor --peer=tcp://node1:20019 --port-range=20000-20019')]);

@@ -41,6 +41,8 @@ const bundleWorkerOnly: Plugin = {
   },
 };
 
+type Instantiate = (...values: unknown[]) => void;
+
 let loading: Promise<LinkWorker> | undefined;
 
 /** Returns the function that gives a simulated process its instance of the worker's code. */
@@ -65,7 +67,7 @@ async function load(): Promise<LinkWorker> {
   for (const [, name = ''] of text.matchAll(/ require\("(.+?)"\)/g))
     if (name !== OMITTED_NAME) packages.set(name, { ...((await import(name)) as object) });
   const parameters = ['module', 'require', 'performance', 'setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'];
-  const instantiate = compileFunction(text, parameters, { filename: 'simulated-worker.js' });
+  const instantiate = compileFunction(text, parameters, { filename: 'simulated-worker.js' }) as Instantiate;
 
   return (process, standIns) => {
     const { performance, setTimeout, setInterval, clear, promises } = timersOf(process);
