@@ -322,6 +322,18 @@ describe('a run', () => {
       watch.pace({ generation: 1, members }, id, { ...paceOf(10, [healthy[0]!]), ...reported });
     expect([sums.passed[part], watch.recent![part], sums.total[part]]).toEqual([600, 600, 600]);
   });
+
+  it('counts a pause in full, although an abandoned step has had one that no worker reports', () => {
+    const { watch, members, sums } = watched(10, () => healthy);
+    watch.message({ kind: 'progress', body: emptyProgress });
+    while (sums.nowMs < 100_000) {
+      sums.nowMs += 500;
+      watch.message({ kind: 'heartbeat', body: { step: 10, phase: 'checkpoint', residentBytes: 0, shareDone: 0 } });
+    }
+    for (const { id } of members)
+      watch.pace({ generation: 2, members }, id, { ...paceOf(10, [healthy[0]!]), checkpointSeconds: 30 });
+    expect(sums.passed.checkpoint).toBe(130);
+  });
 });
 
 describe('the straggler', () => {

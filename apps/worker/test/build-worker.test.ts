@@ -8,7 +8,7 @@ import type { Trainer } from '@circlet/training';
 import * as training from '@circlet/training/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { buildWorker } from '../src/build-worker.ts';
-import { CpuMemory } from '../src/cpu-memory.ts';
+import * as cpuMemory from '../src/cpu-memory.ts';
 import { ShareTooLarge, ShareUnsupported } from '../src/errors.ts';
 import * as peakFlops from '../src/telemetry/peak-flops.ts';
 
@@ -70,8 +70,27 @@ it('asks for as many shards as make each fit into one tensor', async () => {
   expect(fewest).toHaveBeenCalledWith(6, 4, /* usesGpu */ false);
 });
 
+it('asks for as many shards as its memory can take, and tells whether a step may not fit', async () => {
+  const model = { 'model.depth': 10, 'model.width': 0.0625, 'model.embeddingDimension': 4 };
+  await using worker = await build(applyOverrides(RECIPE, { ...model, 'head.sharded': true, 'batch.global': 6 }), 6);
+  const trainer = await worker.trainerAt({ rank: 1, size: 3 });
+  // The memory of a checkpoint's copy, a third of the head, is freed for the new rows.
+  const sixthBytes = 4 * 4 * trainer.head!.names.length;
+  using room = vi.spyOn(cpuMemory, 'roomInHost');
+  const fewestWith = (numSixths: number) => {
+    room.mockReturnValue(numSixths * sixthBytes);
+    return worker.fewestShards();
+  };
+  expect([0, 1, 3, 4].map(fewestWith)).toEqual([3, 2, 2, 1]);
+  const estimate = vi.spyOn(trainer, 'estimateBytes').mockReturnValue(0);
+  using fits = vi.spyOn(cpuMemory.CpuMemory.prototype, 'fits').mockImplementation((bytes) => bytes < 1_000);
+  expect(worker.mayLackMemory()).toBe(false);
+  estimate.mockReturnValue(1_000);
+  expect([worker.mayLackMemory(), fits.mock.lastCall]).toEqual([true, [1_000]]);
+});
+
 it("shards a large head, and checks a CPU worker's larger share against its part of the host", async () => {
-  using enter = vi.spyOn(CpuMemory.prototype, 'enter');
+  using enter = vi.spyOn(cpuMemory.CpuMemory.prototype, 'enter');
   await using worker = await build(RECIPE, 256);
   expect([worker.recipe.head.sharded, worker.notes]).toEqual([true, [naming('The head is sharded')]]);
 

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { expect, it } from 'vitest';
-import { CpuMemory, readHostMemory } from '../src/cpu-memory.ts';
+import { CpuMemory, readHostMemory, roomInHost } from '../src/cpu-memory.ts';
 import { ShareTooLarge } from '../src/errors.ts';
 
 const GIB = 2 ** 30;
@@ -21,6 +21,15 @@ it.each([
   const check = expect(() => memory.assertFits(3 * GIB));
   if (fits) check.not.toThrow();
   else check.toThrow(ShareTooLarge);
+  expect(memory.fits(3 * GIB)).toBe(fits);
+});
+
+it.each([
+  ['what no program holds', { usableBytes: 10, freeBytes: 3, ownBytes: 2 }, 3],
+  ["a container's limit, if it hides its usage", { usableBytes: 10, freeBytes: 10, ownBytes: 2 }, 8],
+  ['nothing above that limit', { usableBytes: 10, freeBytes: 10, ownBytes: 12 }, 0],
+])('has room for %s', (_what, memory, bytes) => {
+  expect(roomInHost(memory)).toBe(bytes);
 });
 
 // The cgroup `pod` may take 1,000 bytes and is charged with 900. Of its page cache, 300 are files and 200 shared memory.
