@@ -4,7 +4,7 @@ import { NUM_CLASSES } from './head.ts';
 import { type Place, type SimulatedTrainer, simulatedTrainer, type TrainerDependencies } from './trainer.ts';
 import { INERT } from './worker-code.ts';
 
-export const STEPS_PER_EPOCH = 10;
+const STEPS_PER_EPOCH = 10;
 /** Building the trainer for another shard takes this long. */
 export const REBUILD_MS = 500;
 
