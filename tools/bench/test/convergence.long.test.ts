@@ -31,17 +31,17 @@ it.runIf(process.platform === 'linux')(
     const comparison = await compare(options);
 
     const { ddp, elastic } = comparison;
-    const oneWorker = comparison.oneWorker[0]!;
+    const undisturbed = comparison.circlet[0]!;
     const mean = (losses: number[]): number => losses.reduce((sum, loss) => sum + loss) / losses.length;
-    for (const { losses, recalls } of [...ddp, oneWorker, elastic]) {
+    for (const { losses, recalls } of [...ddp, undisturbed, elastic]) {
       expect(losses).toHaveLength(8);
       expect(recalls.map(({ step }) => step)).toEqual([4, 8]);
       // DDP draws its own weights and batches, so it agrees only roughly.
-      expect(Math.abs(mean(losses) / mean(oneWorker.losses) - 1)).toBeLessThan(0.15);
-      expect(Math.abs(recalls[1]!.recallAt1 - oneWorker.recalls[1]!.recallAt1)).toBeLessThan(0.2);
+      expect(Math.abs(mean(losses) / mean(undisturbed.losses) - 1)).toBeLessThan(0.15);
+      expect(Math.abs(recalls[1]!.recallAt1 - undisturbed.recalls[1]!.recallAt1)).toBeLessThan(0.2);
     }
-    // Training amplifies the rounding differences between one worker and several, so only the first steps are compared.
-    elastic.losses.slice(0, 5).forEach((loss, step) => expect(loss / oneWorker.losses[step]!).toBeCloseTo(1, 2));
+    // Training amplifies the rounding differences between the survivor and several workers, so only the first steps are compared.
+    elastic.losses.slice(0, 5).forEach((loss, step) => expect(loss / undisturbed.losses[step]!).toBeCloseTo(1, 2));
     expect(formatComparison(comparison) + convergencePicture(comparison, 'A few steps')).not.toContain('NaN');
     // A second call reads the finished runs, so it needs no Python.
     expect(await compare({ ...options, peerPython: 'absent' })).toEqual(comparison);

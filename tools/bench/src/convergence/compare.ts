@@ -9,7 +9,7 @@ import { writeImages } from './images.ts';
 export interface ConvergenceOptions {
   readonly recipe: Recipe;
   readonly peerPython: string;
-  /** The number of runs of DDP and of Circlet with one worker, each with another seed. */
+  /** The number of undisturbed runs of DDP and of Circlet, each with another seed. */
   readonly seeds: number;
   /** The killed worker's replacement joins after this time. */
   readonly awaySeconds: number;
@@ -17,10 +17,10 @@ export interface ConvergenceOptions {
 }
 
 export interface Comparison {
-  /** The number of DDP's ranks, and of the elastic run's workers. Each has one micro-batch. */
+  /** The number of DDP's ranks, and of Circlet's workers. Each has one micro-batch. */
   readonly workers: number;
   readonly ddp: readonly Curves[];
-  readonly oneWorker: readonly Curves[];
+  readonly circlet: readonly Curves[];
   /** This run loses one of its workers for a while. */
   readonly elastic: Curves;
 }
@@ -70,7 +70,9 @@ export async function compare({
   // The build writes the digest of the worker's sources into this file.
   const ownCode = digestOf(...contentsOf(join(BENCH, '../../apps/worker/dist/code.json')));
 
-  const [ddp, oneWorker]: [Curves[], Curves[]] = [[], []];
+  const workers = recipe.batch.global / (recipe.batch.shardSize ?? recipe.batch.global);
+  const ddp: Curves[] = [];
+  const circlet: Curves[] = [];
   for (let seed = 1; seed <= seeds; seed++) {
     const trainPeer = (path: string): Promise<Curves> => {
       writeFileSync(`${path}.json`, JSON.stringify({ ...recipe, seed, numSteps }));
@@ -78,31 +80,31 @@ export async function compare({
     };
     // DDP comes first, so that a Python without PyTorch fails at once.
     ddp.push(await stored(`ddp-${peerCode}-${seed}`, trainPeer));
-    const trainOwn = (path: string): Promise<Curves> => trainCirclet({ recipeFile, folder: path, workers: 1, seed });
-    oneWorker.push(await stored(`one-worker-${ownCode}-${seed}`, trainOwn));
+    const trainOwn = (path: string): Promise<Curves> => trainCirclet({ recipeFile, folder: path, workers, seed });
+    circlet.push(await stored(`circlet-${ownCode}-${seed}`, trainOwn));
   }
-  const workers = recipe.batch.global / (recipe.batch.shardSize ?? recipe.batch.global);
   const fault = { killAfter: Math.ceil(numSteps / 3), awaySeconds };
   const elastic = await stored(`elastic-${ownCode}`, (path) =>
     trainCirclet({ recipeFile, folder: path, workers, seed: 1, ...fault }),
   );
-  return { workers, ddp, oneWorker, elastic };
+  return { workers, ddp, circlet, elastic };
 }
 
 /** Lists the final Recall@1 of every run, and compares the two trainers' means. */
-export function formatComparison({ ddp, oneWorker, elastic }: Comparison): string {
+export function formatComparison({ workers, ddp, circlet, elastic }: Comparison): string {
   const final = ({ recalls }: Curves): number => recalls.at(-1)?.recallAt1 ?? NaN;
-  const [peer, own] = [ddp.map(final), oneWorker.map(final)];
+  const peer = ddp.map(final);
+  const own = circlet.map(final);
   const list = (recalls: readonly number[]): string =>
     `${recalls.map((recall) => recall.toFixed(3)).join(', ')}, with a mean of ${meanOf(recalls).toFixed(3)}`;
   const { value, margin } = differenceOfMeans(own, peer);
   const interval = Number.isNaN(margin) ? '' : ` ± ${margin.toFixed(3)} (95% confidence interval)`;
   return [
     'Recall@1 on held-out classes after the last step:',
-    `DDP: ${list(peer)}`,
-    `Circlet, one worker: ${list(own)}`,
+    `DDP, ${workers} ranks: ${list(peer)}`,
+    `Circlet, ${workers} workers: ${list(own)}`,
     `Circlet's mean minus DDP's: ${value.toFixed(3)}${interval}`,
     `Circlet, with a killed worker: ${final(elastic).toFixed(3)}`,
-    ...elastic.resizes.map(({ step, workers }) => `  ${workers} workers trained from step ${step}`),
+    ...elastic.resizes.map((resize) => `  ${resize.workers} workers trained from step ${resize.step}`),
   ].join('\n');
 }

@@ -5,13 +5,13 @@ import { readFlags, runBench } from '../command-line.ts';
 import { compare, type ConvergenceOptions, convergenceRecipe, formatComparison } from './compare.ts';
 import { convergencePicture } from './picture.ts';
 
-const USAGE = `Trains a narrow IResNet100 on the quick start's emoji with PyTorch's DDP, with one Circlet worker, and with several Circlet
-workers, of which one is killed and returns. It draws the loss and the held-out Recall@1 of all runs into one picture.
+const USAGE = `Trains a narrow IResNet100 on the quick start's emoji with PyTorch's DDP and with Circlet, with one worker for each micro-batch.
+In one more run of Circlet, a worker is killed and returns. One picture shows the loss and the held-out Recall@1 of all runs.
 
   npx nx run bench:convergence --peer-python=PYTHON
 
   --peer-python=PATH Python that can import torch (default python3)
-  --seeds=N          runs of DDP and of one Circlet worker, each with another seed (default 3)
+  --seeds=N          runs of DDP and of Circlet, each with another seed (default 3)
   --recipe=FILE      another recipe of an IResNet with pair-level Circle loss, such as quick-start.yaml beside the default one
   --epochs=N         length of each run (default: the recipe's)
   --away=N           seconds for which the killed worker stays away (default 60)

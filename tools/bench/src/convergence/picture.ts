@@ -23,7 +23,7 @@ const palette = (name: Colour): string => COLOURS[name] ?? '#000000';
 type Points = Pick<Line, 'x' | 'y'>;
 
 /** Draws the training loss and the held-out Recall@1 of all runs one above the other, as an SVG file. */
-export function convergencePicture({ workers, ddp, oneWorker, elastic }: Comparison, title: string): string {
+export function convergencePicture({ workers, ddp, circlet, elastic }: Comparison, title: string): string {
   const markers = elastic.resizes.map(({ step, workers: size }) => ({
     step,
     text: `${size} workers train from step ${step}`,
@@ -34,9 +34,9 @@ export function convergencePicture({ workers, ddp, oneWorker, elastic }: Compari
     y: { label },
     markers,
     lines: [
-      seedLine('PyTorch DDP', 'line', ddp.map(pointsOf)),
-      seedLine('Circlet', 'loss', oneWorker.map(pointsOf)),
-      { name: `Circlet, ${workers} workers, one killed`, colour: 'speed', dash: '6 3', ...pointsOf(elastic) },
+      seedLine(`DDP, ${workers} ranks`, 'line', ddp.map(pointsOf)),
+      seedLine(`Circlet, ${workers} workers`, 'loss', circlet.map(pointsOf)),
+      { name: 'Circlet, one killed', colour: 'speed', dash: '6 3', ...pointsOf(elastic) },
     ],
   });
   const summary = 'The training loss and the held-out Recall@1 of Circlet and of PyTorch, over the training steps.';
