@@ -80,6 +80,7 @@ it('stops in order while a sharded head waits for a lost host', async ({ skip })
   const leader = a.start([...command, '--node-rank=0']);
   b.start([...command, '--node-rank=1']);
   await leader.logged({ event: 'checkpoint saved' });
+  await leader.logged({ event: 'step' });
   b.processes(/\.js /).forEach(({ pid }) => kill(pid));
   await leader.logged({ event: 'waiting for workers' });
   expect(await shellOn(a)(['stop', 'shared', '--timeout=300'])).toMatchObject({

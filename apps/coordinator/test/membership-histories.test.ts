@@ -24,6 +24,7 @@ const INTERRUPTIONS = [
   'progress $w $s',
   'settled $w $s',
   'saved $w $s',
+  'mirror $w $s',
   'missed $w $s failed the disk is full',
   'beat $w compiling',
   'failed $w CIRCLET_WORKER_BUG crashed',

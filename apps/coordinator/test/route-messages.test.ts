@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { type MessageReceivers, messageRouter } from '../src/cluster/job/route-messages.ts';
 import { initialState, type MembershipEvent } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
@@ -25,6 +25,20 @@ it('distinguishes a worker that was declared lost from an unauthorized peer', ()
   hear('b', heartbeat, { incarnation: 0, sequence: 0 });
   expect(heard).toEqual(['message', 'not-a-member', 'message']);
 });
+
+it.each([
+  ['mirror', 1],
+  ['commit', 0],
+])(
+  "tells the membership of a writer's request to %s a checkpoint only if that frees the writer",
+  (operation, times) => {
+    const membership = { state: { members: [{ id: 'a', heard: 0 }] }, dispatch: vi.fn() };
+    const files = { answer: () => new Promise(() => undefined) };
+    const hear = messageRouter({ incarnation: 1, timeMs: () => 0, membership, files } as unknown as MessageReceivers);
+    hear('a', { kind: 'fileRequest', body: { id: 1, operation, step: 4 } }, { incarnation: 1, sequence: 1 });
+    expect(membership.dispatch).toHaveBeenCalledTimes(times);
+  },
+);
 
 /** Passes joins through the router into the real membership, and returns what that has recorded of them. */
 function joinsAt(address: string, joins: readonly Partial<ControlBodies['join'] & { isAway: true }>[]): object[] {

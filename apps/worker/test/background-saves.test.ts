@@ -36,10 +36,11 @@ it.each([
 
 it('begins no checkpoint while the former rank 0 writes, and owes that one only if it was not saved', async () => {
   const folder = { isBusy: true, savedStep: 0 };
-  const onMissed = vi.fn();
-  const saves = idleSaves({ folder: () => folder, onMissed });
+  const [onMissed, onAwaitsFormerWriter] = [vi.fn(), vi.fn()];
+  const saves = idleSaves({ folder: () => folder, onMissed, onAwaitsFormerWriter });
   expect([await saves.mayBegin(5), saves.isReady, saves.isLost(4)]).toEqual([false, false, false]);
   expect(onMissed).toHaveBeenCalledWith(5, false, expect.stringContaining('former rank 0'));
+  expect(onAwaitsFormerWriter).toHaveBeenCalled();
   folder.isBusy = false;
   expect([await saves.mayBegin(5), saves.isLost(4)]).toEqual([true, true]);
   folder.savedStep = 4;
@@ -66,7 +67,11 @@ it('returns to the last saved best validation, however many checkpoints are lost
   for (const step of [4, 6]) {
     noteLost(afterBestAt(step, progress), 9, /* keepsBest */ true);
     expect(progress).toMatchObject({ best: { step: 2 }, isValidationOwed: true, lastValidatedStep: 8 });
-    expect([progress.lastFollowedUpStep, progress.owedCheckpoint, dueStep(progress, 9)]).toEqual([8, 'ordinary', 9]);
+    expect([progress.lastFollowedUpStep, progress.owedCheckpoint, dueStep(progress, 9, true)]).toEqual([
+      8,
+      'ordinary',
+      9,
+    ]);
   }
 });
 
@@ -93,8 +98,10 @@ it('passes on that a lost checkpoint was permanent, until one is saved', () => {
     noteBegun(progress, step, /* isPermanent */ false);
   }
   noteBegun(progress, 7, /* isPermanent */ false);
-  expect([progress.sparedSteps, dueStep(progress, 9)]).toEqual([[5, 6], 7]);
-  expect(dueStep({ ...progress, isValidationPostponed: true }, 9)).toBe(9);
+  expect([progress.sparedSteps, dueStep(progress, 9, true)]).toEqual([[5, 6], 7]);
+  // The checkpoint of a replicated head needs only its writer, so it keeps no spare out.
+  expect(dueStep(progress, 9, /* hasShard */ false)).toBe(0);
+  expect(dueStep({ ...progress, isValidationPostponed: true }, 9, true)).toBe(9);
 });
 
 /** Returns the requests of a rank whose coordinator wants newcomers to enter. */

@@ -13,6 +13,7 @@ import { beginCheckpoint, createTrainer, HEAD, type Trainer } from '@circlet/tra
 import { restoreTensors } from '@circlet/training/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { checkpointSaves, generationCheckpoints, type SaveReason } from '../src/checkpoint/checkpoints.ts';
+import { noteBegun } from '../src/checkpoint/owed-checkpoints.ts';
 import { initialProgress } from '../src/loop/progress.ts';
 import { MODEL_FILE, writeModel } from '../src/loop/write-model.ts';
 import { LINEAR, WEIGHT } from './support/linear-network.ts';
@@ -162,6 +163,21 @@ it('does not keep it for a leaver, and owes the next group a checkpoint that was
   expect(await areOwed()).toEqual([true, true]);
 });
 
+it.each([
+  ['is in the folder', 1, null],
+  ['is not', 2, 'ordinary'],
+])("owes a dead writer's checkpoint unless it %s", async (_where, step, owed) => {
+  const { ranks, writer, saveAt } = await twoRanks();
+  await Promise.all(saveAt(1, 'best'));
+  await writer.saves.settled();
+  for (const { progress } of ranks) noteBegun(progress, step, /* isPermanent */ false);
+  vi.spyOn(writer.saves, 'isLost').mockReturnValue(true);
+  const steps = await writer.runFolder.checkpointSteps();
+  vi.spyOn(writer.runFolder, 'checkpointSteps').mockResolvedValue(steps);
+  await Promise.all(ranks.map(({ checkpoints }) => checkpoints.isOwed()));
+  expect(ranks.map(({ progress }) => progress.owedCheckpoint)).toEqual([owed, owed]);
+});
+
 it.each(['S3', 'the coordinator'])(
   'finishes a checkpoint that has all its rows, and is on its way to %s',
   async (target) => {
@@ -175,7 +191,9 @@ it.each(['S3', 'the coordinator'])(
     await Promise.all(saveAt(1, 'due'));
     await expect.poll(() => stall).toHaveBeenCalled();
     writer.saves.drop();
-    expect(writer.saves.writingStep).toBe(1);
+    // The coordinator makes the copy in S3, so a leaver need not stay for it.
+    if (target === 'S3') await writer.saves.delivered();
+    expect(writer.saves.writingStep).toBe(target === 'S3' ? 0 : 1);
     upload.emit('resumed');
     expect([await writer.saves.settled(), stepsOf('saved'), writer.saves.writingStep]).toEqual([null, [1], 0]);
   },

@@ -89,6 +89,13 @@ it("reports all of a rank's replaced images, although they need several messages
   expect(bodies(run.ranks[1], 'imagesReplaced').flatMap(({ images }) => images)).toEqual(replaced);
 });
 
+it('leaves the folder alone while the former rank 0 finishes a checkpoint', async () => {
+  const run = twoWorkers();
+  run.ranks[0]!.link.folderState = { isBusy: true, savedStep: 0 };
+  await run.train();
+  expect(existsSync(join(run.runDirectory, 'trained-on.json'))).toBe(false);
+});
+
 it("loads the micro-batches of its generation's shares, and not those that the run began with", async () => {
   const run = twoWorkers({ 'batch.global': 11 });
   // The shared trainers have another batch size, so the generation ends here.

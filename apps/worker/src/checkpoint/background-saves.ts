@@ -28,6 +28,8 @@ export interface BackgroundSavesDependencies {
   readonly patienceMs: number;
   /** Returns what the coordinator has said of the checkpoints that other workers have written as rank 0. */
   readonly folder: () => ControlBodies['folderState'];
+  /** Is called again and again while this rank waits for one of them, which is no hang of its own. */
+  readonly onAwaitsFormerWriter: () => void;
   /** Is called when a checkpoint is verified. The next one waits for it, so it can delete old checkpoints. */
   readonly onSaved: (saved: CheckpointReference, seconds: number) => Promise<void>;
   /** Is called when a checkpoint was skipped, or, with `hasFailed`, could not be written. */
@@ -80,7 +82,7 @@ export class BackgroundSaves {
   get writingStep(): number {
     const write = this.#write;
     const isWhole = (this.gathering?.fraction ?? 1) === 1;
-    return isWhole && write?.stage === 'writing' ? write.step : 0;
+    return isWhole && write?.stage === 'writing' && !write.isOnDisk ? write.step : 0;
   }
 
   /** Whether a periodic checkpoint may begin, because none is being written and none has failed recently. */
@@ -146,6 +148,7 @@ export class BackgroundSaves {
   async waitUntil(goal: Goal, mustGiveWay: () => boolean, pollMs: number = POLL_MS): Promise<boolean> {
     while (!this.#hasReached(goal)) {
       if (mustGiveWay()) return false;
+      if (this.#dependencies.folder().isBusy) this.#dependencies.onAwaitsFormerWriter();
       const write = this.#write;
       const events = goal === 'fetched' ? [this.gathering?.ended] : [write?.ended];
       if (goal === 'on disk' && write?.isOnDisk === false) events.push(write.onDisk);
@@ -176,6 +179,11 @@ export class BackgroundSaves {
   async settled(): Promise<Error | null> {
     await this.#write?.ended;
     return this.#failure;
+  }
+
+  /** Waits until this worker's checkpoint no longer needs it. The coordinator makes the copy in S3. */
+  async delivered(): Promise<void> {
+    await Promise.race([this.#write?.ended, this.#write?.onDisk]);
   }
 
   #hasReached(goal: Goal): boolean {

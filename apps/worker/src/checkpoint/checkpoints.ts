@@ -2,7 +2,7 @@
 // once they are in the run's folder, which may be on another host. A run that is kept in S3 then copies them there.
 import { checkpointFolder, type CheckpointReference, type JsonValue, type RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
-import { unlessAborted } from '@circlet/common/internal/waiting';
+import { unlessAborted, within } from '@circlet/common/internal/waiting';
 import { type ImageDataset, type PlannedSampler, samplerState } from '@circlet/data';
 import { type CheckpointsRecipe, formatRecipe, type Recipe } from '@circlet/recipe';
 import { isPermanentCheckpoint } from '@circlet/recipe/internal';
@@ -64,7 +64,10 @@ export interface CheckpointDependencies {
   readonly onProgress?: () => void;
 }
 
-export interface SavesDependencies extends Pick<BackgroundSavesDependencies, 'nowMs' | 'folder'> {
+export interface SavesDependencies extends Pick<
+  BackgroundSavesDependencies,
+  'nowMs' | 'folder' | 'onAwaitsFormerWriter'
+> {
   readonly recipe: Recipe;
   readonly stepsPerEpoch: number;
   readonly progress: Progress;
@@ -79,7 +82,7 @@ export interface SavesDependencies extends Pick<BackgroundSavesDependencies, 'no
  * workers join or leave, so training goes on without waiting for the disk.
  */
 export function checkpointSaves(dependencies: SavesDependencies): BackgroundSaves {
-  const { recipe, stepsPerEpoch, progress, runFolder, nowMs, patienceMs = PATIENCE_MS, events } = dependencies;
+  const { recipe, stepsPerEpoch, progress, runFolder, patienceMs = PATIENCE_MS, events } = dependencies;
   const folder = checkpointFolder(runFolder.path);
   const { isKept } = checkpointSchedule(recipe.checkpoints, stepsPerEpoch, progress);
 
@@ -106,8 +109,7 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
     });
   };
   return new BackgroundSaves({
-    nowMs,
-    folder: dependencies.folder,
+    ...dependencies,
     patienceMs,
     async onSaved({ step, path, readBack }, seconds) {
       failedSteps.delete(step);
@@ -151,9 +153,20 @@ export function generationCheckpoints(dependencies: CheckpointDependencies): Che
 }
 
 /** Lets all ranks know if the latest checkpoint is lost, which only rank 0 can tell. */
-async function noteIfLost({ trainer, recipe, progress, group, saves }: CheckpointDependencies): Promise<void> {
-  const begun = progress.begunCheckpoint;
-  if (begun !== null && (await broadcastFlag(group, 'lost checkpoint', saves.isLost(begun.step))))
+async function noteIfLost({
+  trainer,
+  recipe,
+  progress,
+  group,
+  runFolder,
+  saves,
+}: CheckpointDependencies): Promise<void> {
+  if (progress.begunCheckpoint === null) return;
+  const { step } = progress.begunCheckpoint;
+  // Its writer may have died between saving it and saying so.
+  const listed = (): Promise<readonly number[]> => within(runFolder.checkpointSteps(), PATIENCE_MS, []).catch(() => []);
+  const isLost = group.rank === 0 && saves.isLost(step) && !(await listed()).includes(step);
+  if (await broadcastFlag(group, 'lost checkpoint', isLost))
     noteLost(progress, trainer.step, recipe.validation.bestCheckpoint);
 }
 

@@ -30,7 +30,8 @@ export function noteLost(progress: Progress, step: number, keepsBest: boolean): 
   progress.lastFollowedUpStep = Math.min(progress.lastFollowedUpStep, step - 1);
 }
 
-/** Returns the latest step at which a checkpoint was begun, or a checkpoint or a validation was put off. */
-export function dueStep({ owedCheckpoint, isValidationPostponed, begunCheckpoint }: Progress, step: number): number {
-  return owedCheckpoint !== null || isValidationPostponed ? step : (begunCheckpoint?.step ?? 0);
+/** Returns the latest step at which a checkpoint or a validation was put off, or a checkpoint of a sharded head begun. */
+export function dueStep(progress: Progress, step: number, hasShard: boolean): number {
+  if (progress.owedCheckpoint !== null || progress.isValidationPostponed) return step;
+  return hasShard ? (progress.begunCheckpoint?.step ?? 0) : 0;
 }

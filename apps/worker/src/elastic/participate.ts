@@ -67,6 +67,7 @@ export async function participate(
     runFolder,
     nowMs: () => performance.now(),
     folder: () => link.folderState,
+    onAwaitsFormerWriter: () => flight.markProgress(),
     events: checkpointEvents(link, metrics),
   });
   const log: RunLogger = (level, text) => link.send('note', { level, text });
@@ -158,6 +159,6 @@ async function runGenerations(self: Participant, options: ParticipateOptions): P
     isOver = true;
     (nextSockets as PeerSockets | null)?.[Symbol.dispose]();
     saves.gathering?.abandon();
-    await saves.settled();
+    await saves.delivered();
   }
 }

@@ -47,8 +47,8 @@ export function trainingPosition(
   { hasState, shard, progress, refused }: RankState,
   { step }: Pick<Trainer, 'step'>,
 ): Omit<ControlBodies['available'], 'generation' | 'endpoints' | 'arithmetic' | 'metricsAddress'> {
-  const position = { hasState, step, batches: progress.position, refused, dueStep: dueStep(progress, step) };
-  return { ...position, ...(hasState && shard && { shard }) };
+  const position = { hasState, step, batches: progress.position, refused, ...(hasState && shard && { shard }) };
+  return { ...position, dueStep: dueStep(progress, step, /* hasShard */ 'shard' in position) };
 }
 
 /** The operations with which all ranks of a generation reach the same state. */

@@ -87,7 +87,8 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   forgetSteps(evaluationCache);
   const checkpoints = createCheckpoints(options);
   await worker.runCache.adopt();
-  if (group.rank === 0) await saveTrainingRecord(evaluation);
+  // A write would revoke the permit of a former rank 0 that is finishing a checkpoint. That worker has saved the record.
+  if (group.rank === 0 && !options.link.folderState.isBusy) await saveTrainingRecord(evaluation);
   if (trainer.stem !== undefined) {
     reportPhase(options, trainer.step, 'computing features');
     const { position } = rankState.progress;

@@ -43,7 +43,12 @@ export interface Rank {
   readonly trainer: Trainer;
   readonly data: TrainingData;
   readonly metrics: ReturnType<typeof workerMetrics>;
-  readonly link: { expect?: () => Promise<unknown>; urgentlyDrained?: number; stopRequested?: boolean };
+  readonly link: {
+    expect?: () => Promise<unknown>;
+    urgentlyDrained?: number;
+    stopRequested?: boolean;
+    folderState: object;
+  };
   readonly flight: ReturnType<typeof flightRecord>;
   readonly stepTiming: Record<'step' | 'flush', Mock>;
   readonly verificationSets: unknown[];
@@ -142,7 +147,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
     trainer,
     data,
     metrics: workerMetrics(),
-    link: {},
+    link: { folderState: { isBusy: false, savedStep: 0 } },
     flight: flightRecord(() => clock.nowMs),
     stepTiming: { step: vi.fn(), flush: vi.fn() },
     verificationSets: [],

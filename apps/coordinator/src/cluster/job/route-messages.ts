@@ -85,7 +85,9 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
     const isDuplicate = sequence > 0 && sequence <= (member?.heard ?? 0);
     if (isDuplicate) return;
     if (message.kind === 'fileRequest') {
-      const { id } = message.body;
+      const { id, operation } = message.body;
+      // The coordinator itself copies a checkpoint to S3, so its writer is then free to leave.
+      if (operation === 'mirror') membership.dispatch(event);
       return void receivers.files.answer(message.body).then((answer) => send(from, 'fileAnswer', { ...answer, id }));
     }
     receivers.stepTime.message(message);

@@ -13,14 +13,15 @@ export function folderState({ members, savedStep = 0 }: MembershipState): Contro
   return { isBusy: members.some((member) => member.rank !== 0 && isWriting(member)), savedStep };
 }
 
-/** Records that a checkpoint was saved, has failed, or was left out. */
+/** Records that a checkpoint was saved, has failed, was left out, or needs only the coordinator to copy it to S3. */
 export function onCheckpointEnded(
   state: MembershipState,
   member: MemberState,
-  { kind, body }: Extract<WorkerMessage, { kind: 'checkpointSaved' | 'checkpointMissed' }>,
+  { kind, body }: Extract<WorkerMessage, { kind: 'checkpointSaved' | 'checkpointMissed' | 'fileRequest' }>,
 ): Decision {
-  const { step } = body;
+  const { step = 0 } = body;
   const next = member.writingStep === step ? withMember(state, { ...member, writingStep: undefined }) : state;
+  if (kind === 'fileRequest') return { state: next, effects: [] };
   if (kind === 'checkpointMissed') {
     const event = `checkpoint ${body.hasFailed ? 'failed' : 'left out'}`;
     return { state: next, effects: [log(event, { step, reason: body.reason })] };

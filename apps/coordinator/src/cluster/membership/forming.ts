@@ -31,7 +31,9 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   // A candidate that is disconnected could join as soon as it is back, but a leaver or a stop waits only for weights.
   const isUrgent = (): boolean => state.stopping || state.members.some(({ isLeaving }) => isLeaving);
   const isAwaited = (member: MemberState): boolean =>
-    isInGeneration(member) || (member.isDisconnected && isCandidate(member) && (hasWeights(member) || !isUrgent()));
+    // A stop with nothing to save waits only for rank 0, which may be writing a checkpoint.
+    (isInGeneration(member) && (state.isStopTooLate !== true || member.rank === 0)) ||
+    (member.isDisconnected && isCandidate(member) && (hasWeights(member) || !isUrgent()));
   if (!isBetweenGenerations || state.members.some(isAwaited)) return { state, effects: [] };
   // If one worker has finished, all have done the last step, and the others were only delayed while exiting.
   if (state.members.some(({ finished }) => finished !== null)) return concludeIfFinished(state);

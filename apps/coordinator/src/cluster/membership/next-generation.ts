@@ -59,7 +59,7 @@ function canHoldHead(workers: readonly Candidate[]): boolean {
 
 /** Tells whether a checkpoint or a validation is owed. A generation that was drained for newcomers has had its turn. */
 function hasBacklog({ phase, members, savedStep = 0 }: MembershipState, holders: readonly Candidate[]): boolean {
-  if (phase === 'draining' && !members.some(({ isLeaving }) => isLeaving)) return false;
+  if (phase === 'draining' && !members.some(({ isLeaving, rank }) => isLeaving && rank >= 0)) return false;
   return holders.some(({ waitingReport: { dueStep = 0 } }) => dueStep > savedStep);
 }
 

@@ -227,6 +227,7 @@ export type WorkerMessage = MessageOf<
   | 'evaluation'
   | 'checkpointSaved'
   | 'checkpointMissed'
+  | 'fileRequest'
   | 'heartbeat'
   | 'failed'
   | 'finished'

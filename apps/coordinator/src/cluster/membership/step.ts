@@ -107,6 +107,7 @@ function onMessage(
       return onSettled(updated, member, message.body);
     case 'checkpointSaved':
     case 'checkpointMissed':
+    case 'fileRequest':
       return onCheckpointEnded(updated, member, message);
     // The start of a run survives a bad GPU, a lack of GPU memory and a failure of XLA. Otherwise these remedies return null.
     case 'failed': {

@@ -3,7 +3,7 @@ import { isShardAwaited, lossOfDisconnected } from './disconnected.ts';
 import { workers } from './describe.ts';
 import { drainForNewcomers, keepSpares } from './draining.ts';
 import { failureWith, onStop } from './ending.ts';
-import { announceFreeFolder } from './former-writer.ts';
+import { announceFreeFolder, isWriting } from './former-writer.ts';
 import { countWorkers, formIfPossible, releaseWriters } from './forming.ts';
 import { lose, makeWay } from './losing.ts';
 import { isRebuilding, workerRange } from './sharded-head.ts';
@@ -47,6 +47,12 @@ function whyLost(state: MembershipState, member: MemberState, nowMs: number): Lo
   if (silentMs > (isBusy ? settings.buildingSilenceMs : settings.silenceMs)) {
     return { code, how: `has sent no heartbeat for ${(silentMs / 1000).toFixed(0)} s`, isGone: false };
   }
+  if (rank < 0 && isWriting(member) && nowMs - phaseStartMs > settings.buildingSilenceMs)
+    return {
+      code,
+      how: `has not finished its checkpoint within ${settings.buildingSilenceMs / 1000} s`,
+      isGone: false,
+    };
   // A worker leaves a failed process group at once during a step, but it finishes an evaluation or a save first.
   const isInOldGeneration = phase === 'forming' && isInGeneration(member);
   const limitMs = isBlocked ? settings.buildingSilenceMs : settings.silenceMs;
