@@ -72,6 +72,14 @@ describe('the training loop', () => {
     expect({ saved, occasions }).toEqual({ saved: [1, 2], occasions: ['give way', reason, 'complete'] });
   });
 
+  it('awaits a checkpoint that is owed after the last step', async () => {
+    const { loop, occasions } = rehearse({ totalSteps: 1 });
+    await train(loop);
+    loop.checkpoints.isOwed = () => Promise.resolve(true);
+    await train(loop);
+    expect(occasions).toEqual(['complete', 'complete']);
+  });
+
   it('saves and stops without a step in a generation that only saves', async () => {
     const { loop, saved, trainer } = rehearse({ totalSteps: 3 });
     await trainer.apply(await trainer.gradients([]));

@@ -29,7 +29,7 @@ export async function validateAndSave(loop: TrainingLoop, { stop, save, regroup 
   else if (isDone) exit = 'complete';
 
   let reason: SaveReason | null = save;
-  if (exit === 'stopped' || (exit === 'complete' && needsFollowUp)) reason = exit;
+  if (exit === 'stopped' || (exit === 'complete' && (needsFollowUp || save !== null))) reason = exit;
   else if (needsFollowUp && validation.isBestAt(step)) reason ??= 'best';
   else if (needsFollowUp && checkpoints.isDue(step)) reason ??= 'due';
   const trySave = (why: SaveReason): Promise<boolean> =>
