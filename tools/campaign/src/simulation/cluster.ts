@@ -333,8 +333,8 @@ export function startCluster({ seed, settings, plant, linkWorker, tell, fail }: 
   function assertAllowed({ message, code }: Extract<Outcome, { kind: 'failed' }>): void {
     const { hasTrained } = coordinator.state;
     if (!hasTrained || code === 'CIRCLET_TENSORFLOW_FAILED') return;
-    // A sharded head that loses a rank while it stops cannot be saved.
-    if (message.includes('needs all shards')) return;
+    // A run that loses a shard, or its last copy of the weights, while it stops cannot be saved.
+    if (message.includes('has stopped without a new checkpoint')) return;
     if (!/of at least \d+ for \d+ s/.test(message) || liveness.hasHadEnoughFor(settings.waitMs)) {
       fail('no needless end', message);
     }
