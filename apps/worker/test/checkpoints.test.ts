@@ -124,7 +124,7 @@ describe('generationCheckpoints', () => {
 
   it.each([
     ['intact', 'stopped', ['step-000003', 'step-000004']],
-    ['damaged', 'CIRCLET_CHECKPOINT_WRITE', ['step-000002', 'step-000003', 'step-000004']],
+    ['damaged', 'CIRCLET_CHECKPOINT_WRITE', ['step-000002', 'step-000003']],
   ])("reports a stop's checkpoint before it reads it back, and prunes only after: %s", async (state, outcome, kept) => {
     const saved = (step: number, path: string): void => {
       if (step === 4 && state === 'damaged') writeFileSync(join(path, 'model.safetensors'), 'x', { flag: 'r+' });

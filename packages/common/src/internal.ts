@@ -22,3 +22,4 @@ export { freeMemoryBytes } from './system/memory.ts';
 export { readOrEmpty } from './text-file.ts';
 export { imageProgressParts } from './progress.ts';
 export { askProgram, MAX_ASKINGS, wasKilled } from './system/ask-program.ts';
+export { addressSpaceLimit } from './system/address-space.ts';

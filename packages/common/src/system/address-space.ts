@@ -13,7 +13,8 @@ const MAX_WASM_PAGES = 65_536;
 const HEAP_BYTES = 64 * 2 ** 20;
 const [M_ARENA_MAX, F_SETFD] = [-8, 2];
 
-function addressSpaceLimit(): number | undefined {
+/** Returns the bytes that `ulimit -v` allows, if it is set. */
+export function addressSpaceLimit(): number | undefined {
   return resourceLimits().find(({ name }) => name === 'ulimit -v')?.value;
 }
 

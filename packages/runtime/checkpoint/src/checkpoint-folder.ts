@@ -21,7 +21,7 @@ export interface CheckpointReference {
   readonly readBack?: () => Promise<void>;
 }
 
-const LATEST = 'latest';
+export const LATEST = 'latest';
 /** This empty file says that the latest checkpoint has not been read back, so the one before it must stay. */
 export const UNVERIFIED_FILE = '.unverified';
 

@@ -1,7 +1,7 @@
 // Hashing takes most of the CPU time of a save or a restore. So a large file is hashed on a thread of its own, while
 // the main thread fetches, reads or writes the next blocks.
 import { createHash } from 'node:crypto';
-import { startThread } from '@circlet/common/internal';
+import { addressSpaceLimit, startThread } from '@circlet/common/internal';
 
 /** Bytes whose buffer nothing else uses. */
 export type Block = Uint8Array<ArrayBuffer>;
@@ -18,7 +18,9 @@ const MIN_THREAD_BYTES = 32 * 2 ** 20;
 
 /** @param numBytes - About how many bytes will be hashed. */
 export async function startSha256(numBytes: number): Promise<Sha256> {
-  if (numBytes < MIN_THREAD_BYTES) return onThisThread();
+  // A thread reserves 600 MB of addresses, and V8 aborts the process if it lacks them. Deno passes blocks on slowly.
+  if (numBytes < MIN_THREAD_BYTES || addressSpaceLimit() !== undefined || 'deno' in process.versions)
+    return onThisThread();
   // A process at its limit of threads or memory must still save its checkpoint.
   return await onNewThread().catch(onThisThread);
 }

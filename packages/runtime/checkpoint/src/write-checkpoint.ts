@@ -5,13 +5,14 @@ import { allEnded } from './all-ended.ts';
 import {
   checkpointName,
   type CheckpointReference,
+  LATEST,
   listCheckpoints,
   pointLatestAt,
   prepareForDraft,
   UNVERIFIED_FILE,
 } from './checkpoint-folder.ts';
 import { type CheckpointState, encodeState } from './checkpoint-state.ts';
-import { CheckpointContentError, CheckpointError, CheckpointWriteError } from './errors.ts';
+import { CheckpointContentError, CheckpointDamagedError, CheckpointError, CheckpointWriteError } from './errors.ts';
 import type { TensorSources } from './safetensors-header.ts';
 import { networkSha256Of } from './safetensors-read.ts';
 import { type FileDigest, writeFlushed, writeSafetensors } from './safetensors-write.ts';
@@ -99,7 +100,10 @@ export async function draftCheckpoint(
   });
   const mark = join(directory, UNVERIFIED_FILE);
   const readBack = async (): Promise<void> => {
-    await verifyCheckpoint(path, step, { fromDisk: true });
+    await verifyCheckpoint(path, step, { fromDisk: true }).catch(async (error: unknown) => {
+      if (error instanceof CheckpointDamagedError) await withdraw(directory, draftPath, name);
+      throw error;
+    });
     await rm(mark, { force: true });
   };
   return {
@@ -119,6 +123,14 @@ export async function draftCheckpoint(
         return { name, step, path, readBack: () => discardOnError(readBack) };
       }),
   };
+}
+
+/** Makes the newest checkpoint a draft again, so that nothing uses or uploads it, and points `latest` at the one before. */
+async function withdraw(directory: string, draftPath: string, name: string): Promise<void> {
+  const previous = (await listCheckpoints(directory)).findLast((other) => other.name !== name);
+  if (previous === undefined) await rm(join(directory, LATEST), { force: true });
+  else await pointLatestAt(directory, previous.name);
+  await rename(join(directory, name), draftPath);
 }
 
 /** Verifies a draft whose files are flushed, gives it its final name, and points `latest` at it. */

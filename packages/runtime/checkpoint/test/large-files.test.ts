@@ -77,6 +77,13 @@ it('starts no thread for a small checkpoint', async () => {
   expect(startThread).not.toHaveBeenCalled();
 });
 
+it('starts no thread under `ulimit -v`, where V8 would abort the process', async () => {
+  vi.spyOn(common, 'addressSpaceLimit').mockReturnValue(2 ** 32);
+  const startThread = vi.spyOn(common, 'startThread');
+  using _hash = await startSha256(Infinity);
+  expect(startThread).not.toHaveBeenCalled();
+});
+
 it('hashes on the main thread if no other can start', async () => {
   await using folder = await temporaryFolder();
   const path = join(folder.path, 'large.safetensors');

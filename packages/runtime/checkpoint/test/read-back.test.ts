@@ -49,12 +49,14 @@ describe('a checkpoint that is read back later', () => {
     expect(readdirSync(folder.path).toSorted()).toEqual(['latest', 'step-000003']);
   });
 
-  it('reports a bad write, and is passed over by a resume, whose next checkpoint is pruned as usual', async () => {
+  it('is withdrawn after a bad write, and the next checkpoint is pruned as usual', async () => {
     await using folder = await temporaryFolder();
     await writeCheckpoint(folder.path, contentOf(1));
     await spoilNextWrite();
     const { readBack } = await writeUnverified(folder.path, 2);
     await expect(readBack?.()).rejects.toEqual(DAMAGED);
+    expect(readdirSync(folder.path).filter((name) => name.includes('step'))).toEqual(['step-000001']);
+    expect(readFileSync(join(folder.path, 'latest'), 'utf8')).toBe('step-000001\n');
     expect(await pruneCheckpoints(folder.path, { keepLast: 1 })).toEqual([]);
     expect((await lastGoodCheckpoint(folder.path)).checkpoint.step).toBe(1);
     await writeCheckpoint(folder.path, contentOf(3));
@@ -80,5 +82,7 @@ describe('a checkpoint that is read back later', () => {
     await spoilNextWrite();
     await expect(upload.finish(writeUnverified(upload.directory, 1))).rejects.toEqual(DAMAGED);
     expect(saveCheckpoint).not.toHaveBeenCalled();
+    // The end of a job uploads whatever the folder has.
+    expect(readdirSync(join(folder.path, 'checkpoints')).filter((name) => name !== '.unverified')).toEqual([]);
   });
 });
