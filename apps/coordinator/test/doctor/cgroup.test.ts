@@ -56,3 +56,9 @@ it.each([
   using root = rootWith(files as unknown as Record<string, string>);
   expect(cgroupLimits(root.path)).toEqual(expected);
 });
+
+it('tells the limit at which the kernel kills from that at which it throttles', () => {
+  const limits = { 'sys/fs/cgroup/memory.max': '1000\n', 'sys/fs/cgroup/memory.high': '700\n' };
+  using root = rootWith({ 'proc/self/cgroup': '0::/\n', ...limits });
+  expect([false, true].map((onlyHard) => cgroupLimits(root.path, onlyHard).memoryBytes)).toEqual([700, 1000]);
+});

@@ -223,7 +223,7 @@ function watchWorker(child: WorkerChild, slot: number, system: ProcessTree, hand
     if (signal === null || ABORT_SIGNALS.includes(signal)) return;
     const maybeOomKilled = signal === 'SIGKILL' && system.numOomKills() > oomKillsBefore;
     const lines = maybeOomKilled ? [...output.kept.lastLines, OOM_KILL_HINT] : output.kept.lastLines;
-    const limit = maybeOomKilled ? cgroupLimits().memoryBytes : null;
+    const limit = maybeOomKilled ? cgroupLimits('/', /* onlyHard */ true).memoryBytes : null;
     const underLimit = limit === null ? '' : ` under its job's or container's memory limit of ${formatBytes(limit)}`;
     handlers.exited(slot, killedBy(signal) + underLimit, /* bySignal */ true, lines);
   });

@@ -24,9 +24,12 @@ const MEMORY_USAGE = {
   2: { usageFile: 'memory.current', reclaimable: ['inactive_file', 'active_file', 'slab_reclaimable'] },
 };
 
-/** Returns the lowest limits of this process's cgroup and its ancestors, if any (Linux). Tests replace `root`. */
-export function cgroupLimits(root = '/'): CgroupLimits {
-  const limits = ownCgroups(root).map(({ folder, version }) => LIMITS_OF[version](folder));
+/**
+ * Returns the lowest limits of this process's cgroup and its ancestors, if any (Linux). Tests replace `root`.
+ * With `onlyHard`, a memory limit counts only if the kernel kills at it.
+ */
+export function cgroupLimits(root = '/', onlyHard = false): CgroupLimits {
+  const limits = ownCgroups(root).map(({ folder, version }) => LIMITS_OF[version](folder, onlyHard));
   return {
     cores: minLimit(limits.map(({ cores }) => cores)),
     memoryBytes: minLimit(limits.map(({ memoryBytes }) => memoryBytes)),
@@ -80,14 +83,13 @@ function groupAndAncestors(mount: string, path: string): string[] {
   return folders.filter((folder) => existsSync(folder));
 }
 
-function limitsOfVersion2(folder: string): CgroupLimits {
+function limitsOfVersion2(folder: string, onlyHard = false): CgroupLimits {
   const [quota, period] = readOrEmpty(join(folder, 'cpu.max')).split(/\s+/).map(Number);
+  // Above `memory.high`, the kernel throttles the processes until they all but stand still.
+  const memoryFiles = onlyHard ? ['memory.max'] : ['memory.max', 'memory.high'];
   return {
     cores: quotaInCores(quota, period),
-    // Above `memory.high`, the kernel throttles the processes until they all but stand still.
-    memoryBytes: minLimit(
-      ['memory.max', 'memory.high'].map((name) => parseMemoryLimit(readOrEmpty(join(folder, name)))),
-    ),
+    memoryBytes: minLimit(memoryFiles.map((name) => parseMemoryLimit(readOrEmpty(join(folder, name))))),
   };
 }
 
