@@ -21,6 +21,7 @@ interface Told {
 const MAX_BRIEF_LENGTH = 32;
 /** Older causes are forgotten, and would be printed again. */
 const MAX_CAUSES = 1_000;
+const MEMORY_MS = 600_000;
 /** An event that is repeated within this time is about another worker of the same failure. Later, it is a new failure. */
 const SAME_FAILURE_MS = 1_000;
 
@@ -35,6 +36,7 @@ export function toldCauses(nowMs: () => number): ToldCauses {
     tell(event, sentence, reason) {
       const current = withoutDuration(reason);
       if (current.length <= MAX_BRIEF_LENGTH) return reason;
+      told = told.filter(({ atMs }) => nowMs() - atMs < MEMORY_MS);
       const whole = told.findLast(({ cause }) => cause.includes(current));
       if (whole !== undefined && whole.event !== event) return whole.reference;
       if (whole !== undefined && nowMs() - whole.atMs < SAME_FAILURE_MS) return 'as above';
