@@ -16,15 +16,19 @@ export function monotonicMs(): number {
   return Math.round(performance.timeOrigin + performance.now());
 }
 
-let lease = { timeMs: 0, wallMs: Date.now(), steadyMs: monotonicMs() };
+/** A smaller difference between the two clocks comes from reading one after the other. */
+const MIN_SLEEP_MS = 100;
+let wallOffsetMs = Date.now() - performance.now();
+let sleptMs = 0;
 
 /**
  * Returns the time of a monotonic clock for leases, which also run out while the machine is suspended. Only the wall
  * clock shows that, so its jumps forward count too. A false one makes the holder check its lease early.
  */
 export function leaseClockMs(): number {
-  const wallMs = Date.now();
-  const steadyMs = monotonicMs();
-  lease = { timeMs: lease.timeMs + Math.max(wallMs - lease.wallMs, steadyMs - lease.steadyMs), wallMs, steadyMs };
-  return lease.timeMs;
+  const nowMs = performance.now();
+  const offsetMs = Date.now() - nowMs;
+  if (offsetMs - wallOffsetMs > MIN_SLEEP_MS) sleptMs += offsetMs - wallOffsetMs;
+  wallOffsetMs = offsetMs;
+  return nowMs + sleptMs;
 }

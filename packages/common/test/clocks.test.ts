@@ -15,3 +15,17 @@ it.each([
   vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + steppedHours * HOUR_MS });
   expect((nowMs() - beforeMs) / HOUR_MS).toBeCloseTo(expectedHours, 1);
 });
+
+it('the clock of leases gains no time however often it is read', () => {
+  const startMs = performance.now();
+  const beforeMs = leaseClockMs();
+  // The two clocks pass their whole milliseconds in turns.
+  let readings = 0;
+  const wallMs = Date.now();
+  const wall = vi.spyOn(Date, 'now').mockImplementation(() => wallMs + Math.floor((readings + 1) / 2));
+  const steady = vi.spyOn(performance, 'now').mockImplementation(() => startMs + readings / 2 - (readings % 2) / 2);
+  while (readings++ < 2_000) leaseClockMs();
+  const elapsedMs = leaseClockMs() - beforeMs;
+  [wall, steady].forEach((clock) => clock.mockRestore());
+  expect(elapsedMs).toBeLessThan(1_500);
+});
