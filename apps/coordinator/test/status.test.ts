@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, realpathSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readlinkSync, realpathSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { styleFor } from '@circlet/common';
@@ -6,7 +6,7 @@ import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { formatStatus } from '../src/cli/output/status-text.ts';
 import { type RemoteRuns, remoteRuns, UnreachableError } from '../src/cluster/launchers/ssh/remote-runs.ts';
-import type { JobStatus } from '../src/cluster/run-folder/status-file.ts';
+import { type JobStatus, thisProcess } from '../src/cluster/run-folder/status-file.ts';
 import { readRunFacts } from '../src/cluster/status/run-facts.ts';
 import { type RunView, summarize } from '../src/cluster/status/run-summary.ts';
 import { findRun, lookAtAllRuns } from '../src/operations/find-runs.ts';
@@ -59,12 +59,20 @@ function statusWith(changes: Partial<JobStatus>): JobStatus {
 const summaryOf = (run: string, more: Partial<RunView> = {}) => summarize({ run, facts: readRunFacts(run), ...more });
 
 describe('the state of a run', () => {
+  it.runIf(process.platform === 'linux')('follows from a process as earlier releases record it', () => {
+    const pidNamespace = readlinkSync('/proc/self/ns/pid');
+    const run = folderWith(() => ({ 'status.json': statusWith({ coordinator: { ...DEAD, pidNamespace } }) }));
+    expect(summaryOf(run).detail).toEqual(naming('is gone'));
+    expect(thisProcess().pidNamespace).toBe(pidNamespace);
+  });
+
   it.each([
     // The writer's clock is an hour behind, but the disk's is right.
     [{}, [], 'training', ''],
     [{}, ['status.json'], 'silent', 'unknown whether its process'],
     [{ coordinator: DEAD }, [], 'silent', 'is gone'],
     [{ coordinator: { ...DEAD, pidNamespace: 'that of a container' } }, [], 'training', ''],
+    [{ coordinator: { ...DEAD, systemId: 'that of a host with the same name' } }, [], 'training', ''],
     [{ saveFailure: 'the disk is full' }, [], 'training', 'Saving fails: the disk is full'],
     [{ phase: 'waiting' }, [], 'waiting', 'too few workers'],
     [{ phase: 'failed', reason: 'the disk is full' }, [], 'failed', 'the disk is full'],

@@ -18,6 +18,8 @@ export interface HostProcess {
   readonly began?: string | undefined;
   /** Containers may share their host's name, but each has its own process ids. */
   readonly pidNamespace?: string | undefined;
+  /** Machines may share their name too, and their first namespace is called the same. Earlier releases did not write it. */
+  readonly systemId?: string | undefined;
 }
 
 /** The launcher of a `--hosts` job. Both paths are on the coordinator's host. */
@@ -89,6 +91,7 @@ const PROCESS = {
   pid: z.int().positive(),
   began: z.string().optional(),
   pidNamespace: z.string().optional(),
+  systemId: z.string().optional(),
 };
 const FIGURE = z.number().nullable();
 
@@ -148,13 +151,19 @@ export function thisProcess(): HostProcess {
     pid: process.pid,
     began: processInfo(process.pid)?.began,
     pidNamespace: ownPidNamespace(),
+    systemId: ownSystemId(),
   };
 }
 
-/** The first namespace has the same name on all machines, so the system's ID is added. Returns undefined outside Linux. */
+/** Returns an ID of this machine that outlasts a reboot. It is empty if the system has none. */
+export function ownSystemId(): string {
+  return readOrEmpty('/etc/machine-id').slice(0, 8);
+}
+
+/** Returns undefined outside Linux. */
 export function ownPidNamespace(): string | undefined {
   try {
-    return readlinkSync('/proc/self/ns/pid') + readOrEmpty('/etc/machine-id').slice(0, 8);
+    return readlinkSync('/proc/self/ns/pid');
   } catch {
     return undefined;
   }

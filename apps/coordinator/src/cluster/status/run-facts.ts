@@ -12,6 +12,7 @@ import {
   type JobLauncher,
   type JobStatus,
   ownPidNamespace,
+  ownSystemId,
   readIfPresent,
   readStatus,
   readStopRequest,
@@ -125,8 +126,9 @@ export function tellLauncher(jobFolder: string, reason: string): boolean {
 }
 
 /** Returns whether a process exists, or null if it belongs to another host or container, or is hidden. */
-export function isAliveHere({ host, pid, began, pidNamespace = ownPidNamespace() }: HostProcess): boolean | null {
-  const isHere = host === hostname() && pidNamespace === ownPidNamespace();
+export function isAliveHere(named: HostProcess): boolean | null {
+  const { host, pid, began, pidNamespace = ownPidNamespace(), systemId = ownSystemId() } = named;
+  const isHere = host === hostname() && pidNamespace === ownPidNamespace() && systemId === ownSystemId();
   if (!isHere || began === undefined) return null;
   const info = processInfo(pid);
   return info === null && isOfOtherUser(pid) ? null : info?.began === began;
@@ -189,9 +191,9 @@ function lockHolder(folder: string): string | null {
   const [, pid, host] = /^process (\d+) on (.*)/.exec(holder) ?? [];
   if (host === undefined) return null;
   const { coordinator } = readStatus(folder) ?? {};
-  const pidNamespace = holder === processName(coordinator) ? coordinator?.pidNamespace : undefined;
+  const recorded = holder === processName(coordinator) ? coordinator : undefined;
   const isAlive =
-    isAliveHere({ host, pid: Number(pid), began, pidNamespace }) ?? (ageOfFileMs(file) ?? Infinity) < SILENCE_MS;
+    isAliveHere({ ...recorded, host, pid: Number(pid), began }) ?? (ageOfFileMs(file) ?? Infinity) < SILENCE_MS;
   return isAlive ? holder : null;
 }
 
