@@ -98,6 +98,27 @@ describe.runIf(process.platform === 'linux')('a worker', () => {
     expect(next.endpoints[0]).toContain('127.0.0.4');
   });
 
+  it.each([
+    ['at once if --host is an address', FOREIGN, 0],
+    ['after a while if --host is a name', 'gone.test', 20_000],
+  ])('reports that its address is gone %s', async (_when, host, msPerReading) => {
+    answerWith(FOREIGN);
+    let nowMs = 0;
+    vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += msPerReading));
+    const options = { coordinator: 'tcp://127.0.0.1:1', host };
+    await expect(bindPeerSockets(options, {}, AbortSignal.timeout(5_000))).rejects.toEqual(
+      failure('CIRCLET_COORDINATOR_PORT_IN_USE', host),
+    );
+  });
+
+  it('waits for the name at --host to follow its new address', async () => {
+    answerWith('127.0.0.4');
+    lookup.mockResolvedValueOnce([{ address: FOREIGN, family: 4 }] as never);
+    const options = { coordinator: 'tcp://127.0.0.1:1', host: 'late.test' };
+    using sockets = await bindPeerSockets(options, {}, new AbortController().signal);
+    expect(sockets.endpoints[0]).toContain('127.0.0.4');
+  });
+
   it('waits for the name server to listen at a name, and explains the loopback and NAT', async () => {
     answerWith('127.0.1.1');
     lookup.mockRejectedValueOnce(SILENCE);

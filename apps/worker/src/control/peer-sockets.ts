@@ -1,7 +1,13 @@
+import { isIP } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { bindLanes, type BindOptions, type BoundLanes } from '@circlet/collective';
 import { hostAndPort } from '@circlet/protocol';
-import { listeningAddress, ownAddressTowards, untilAddressChanges } from '@circlet/protocol/internal';
+import {
+  listeningAddress,
+  ownAddressTowards,
+  SHARD_PATIENCE_MS,
+  untilAddressChanges,
+} from '@circlet/protocol/internal';
 
 /** The sockets on which a worker receives from its peers in one generation. */
 export interface PeerSockets extends BoundLanes {
@@ -10,10 +16,14 @@ export interface PeerSockets extends BoundLanes {
 }
 
 const RETRY_MS = 250;
+/** A name or an interface at `--host` has this long to follow its host to a new address. */
+const NAME_WAIT_MS = 30_000;
 
 /**
  * Binds the sockets at `host`, or else at the address from which this worker reaches its coordinator. While that address
- * is gone, it waits until the signal aborts, as it does when the coordinator drops this worker.
+ * is gone, it waits for a new one, at most as long as the coordinator waits for a shard. A fixed address fails at once.
+ *
+ * @throws PortInUseError, or the system's error if there is no route to the coordinator
  */
 export async function bindPeerSockets(
   { coordinator, host: given }: { readonly coordinator: string; readonly host: string | undefined },
@@ -24,8 +34,13 @@ export async function bindPeerSockets(
     const host = given ?? (await ownAddressTowards(hostAndPort(coordinator).host));
     return host === undefined ? undefined : await listeningAddress('a worker', host);
   };
-  let host: string | null | undefined;
-  while ((host = await choose().catch(() => null)) === null) await sleep(RETRY_MS, undefined, { signal });
+  const deadlineMs = performance.now() + (given === undefined ? SHARD_PATIENCE_MS : NAME_WAIT_MS);
+  const retry = async (error: unknown): Promise<string | undefined> => {
+    if (isIP(given ?? '') !== 0 || performance.now() > deadlineMs) throw error;
+    await sleep(RETRY_MS, undefined, { signal });
+    return await choose().catch(retry);
+  };
+  const host = await choose().catch(retry);
   const bound = await bindLanes({ ...options, ...(host !== undefined && { host }) });
   const closing = new AbortController();
   closing.signal.addEventListener('abort', () => bound[Symbol.dispose]());
