@@ -3,7 +3,7 @@ import { createWriteStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import type { S3Client } from '@aws-sdk/client-s3';
+import type { S3Client, S3ServiceException } from '@aws-sdk/client-s3';
 import type { Operation } from './s3-client.ts';
 
 type Location = Readonly<Record<'Bucket' | 'Key', string>>;
@@ -21,7 +21,12 @@ export function downloadTo(path: string, object: Location): Operation<void> {
     const stored = begun === null ? 0 : (await stat(path)).size;
     // A file that is whole has failed its checksum.
     const range = begun !== null && stored < begun.bytes && { Range: `bytes=${stored}-` };
-    const answer = await client.send(new commands.GetObjectCommand({ ...object, ...range }));
+    const answer = await client.send(new commands.GetObjectCommand({ ...object, ...range })).catch((error: unknown) => {
+      // An object that has been replaced by a shorter one has no such range.
+      if (range === false || (error as Partial<S3ServiceException>).$metadata?.httpStatusCode !== 416) throw error;
+      begun = null;
+      throw new Error('the object has changed during its download');
+    });
     const { Body, ETag: etag, ContentLength: bytes } = answer;
     // A server or a proxy may ignore the range, and send the whole object.
     const isRest = range !== false && answer.ContentRange !== undefined;

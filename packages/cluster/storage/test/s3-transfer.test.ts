@@ -38,7 +38,12 @@ async function bucketOn(answer: (request: IncomingMessage, response: ServerRespo
 }
 
 /** A store whose answers break off after `pieceBytes`, once the client has written them. */
-async function brokenDownload(versions: readonly Buffer[], pieceBytes: (attempt: number) => number, hasRanges = true) {
+async function brokenDownload(
+  versions: readonly Buffer[],
+  pieceBytes: (attempt: number) => number,
+  hasRanges = true,
+  { etag, ...wholeHeaders }: Readonly<Record<string, string>> = {},
+) {
   const firstBytes: number[] = [];
   const store = await bucketOn(async ({ headers }, response) => {
     const attempt = firstBytes.length;
@@ -48,7 +53,9 @@ async function brokenDownload(versions: readonly Buffer[], pieceBytes: (attempt:
     const range = first > 0 && { 'content-range': `bytes ${first}-${content.length - 1}/${content.length}` };
     const end = first + pieceBytes(attempt);
     firstBytes.push(first);
-    response.writeHead(range ? 206 : 200, { etag: `"${version}"`, 'content-length': content.length - first, ...range });
+    if (first >= content.length) return response.writeHead(416).end('<Error><Code>InvalidRange</Code></Error>');
+    const common = { etag: etag ?? `"${version}"`, 'content-length': content.length - first };
+    response.writeHead(range ? 206 : 200, { ...common, ...(range || wholeHeaders) });
     if (end >= content.length) return response.end(content.subarray(first));
     response.write(content.subarray(first, end));
     const partial = (): string =>
@@ -74,6 +81,13 @@ it.each([
   const { bucket, path } = await brokenDownload(versions, (attempt) => (attempt === 0 ? 1_000 : Infinity), hasRanges);
   await bucket.download('file', path);
   expect(readFileSync(path).equals(versions.at(-1) as Buffer)).toBe(true);
+});
+
+it('begins a download again if the object has become shorter than the part that has arrived', async () => {
+  const shorter = randomBytes(500);
+  const { bucket, path } = await brokenDownload([randomBytes(6_000), shorter], () => 1_000);
+  await bucket.download('file', path);
+  expect(readFileSync(path).equals(shorter)).toBe(true);
 });
 
 it('gives up on a download that gets no further, and leaves no file', async () => {
