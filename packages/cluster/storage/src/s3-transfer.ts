@@ -4,6 +4,7 @@ import { open, stat } from 'node:fs/promises';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { S3Client, S3ServiceException } from '@aws-sdk/client-s3';
+import { type Checksum, checksumOf, hasChecksum } from './s3-checksum.ts';
 import type { Operation } from './s3-client.ts';
 
 type Location = Readonly<Record<'Bucket' | 'Key', string>>;
@@ -15,7 +16,7 @@ const MAX_PARTS = 10_000;
 
 /** Returns the operation that downloads an object. Each attempt asks for the bytes that the file still lacks. */
 export function downloadTo(path: string, object: Location): Operation<void> {
-  let begun: { readonly etag: string; readonly bytes: number } | null = null;
+  let begun: { readonly etag: string; readonly bytes: number; readonly checksum: Checksum | null } | null = null;
   let furthestByte = 0;
   return async ({ client, commands }, { onProgress }) => {
     const stored = begun === null ? 0 : (await stat(path)).size;
@@ -35,7 +36,8 @@ export function downloadTo(path: string, object: Location): Operation<void> {
       (Body as Readable).destroy();
       throw new Error('the object has changed during its download');
     }
-    if (!isRest) begun = etag === undefined || bytes === undefined ? null : { etag, bytes };
+    if (!isRest)
+      begun = etag === undefined || bytes === undefined ? null : { etag, bytes, checksum: checksumOf(answer) };
     const file = createWriteStream(path, { flags: isRest ? 'a' : 'w', flush: true });
     try {
       await pipeline(Body as Readable, file);
@@ -46,6 +48,9 @@ export function downloadTo(path: string, object: Location): Operation<void> {
       if (reachedByte > furthestByte) onProgress();
       furthestByte = Math.max(furthestByte, reachedByte);
     }
+    // The SDK verifies only an object that arrives in one answer.
+    if (isRest && begun?.checksum != null && !(await hasChecksum(path, begun.checksum)))
+      throw new Error(`the resumed download does not match the object's ${begun.checksum.algorithm} checksum`);
   };
 }
 

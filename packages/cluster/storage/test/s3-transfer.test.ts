@@ -90,6 +90,33 @@ it('begins a download again if the object has become shorter than the part that 
   expect(readFileSync(path).equals(shorter)).toBe(true);
 });
 
+// These are the published check values of the algorithms, for the text 123456789.
+it.each([
+  ['crc32', 'cbf43926'],
+  ['crc32c', 'e3069283'],
+  ['crc64nvme', 'ae8b14860a799888'],
+  ['sha1', 'f7c3bc1d808e04732adf679965ccc34ca7ae3441'],
+  ['sha256', '15e2b0d3c33891ebb0f1ef609ec419420c20e320ce94c65fbc8c3312448eb225'],
+])('begins a resumed download again only if it fails the %s of its first answer', async (algorithm, hex) => {
+  const headers = { [`x-amz-checksum-${algorithm}`]: Buffer.from(hex, 'hex').toString('base64'), etag: '"0"' };
+  for (const [firstAnswer, expected] of [
+    ['123456789', [0, 5]],
+    ['1X3456789', [0, 5, 0]],
+  ] as const) {
+    const versions = [Buffer.from(firstAnswer), Buffer.from('123456789')];
+    const store = await brokenDownload(versions, (attempt) => (attempt === 0 ? 5 : Infinity), true, headers);
+    await store.bucket.download('file', store.path);
+    expect([readFileSync(store.path, 'utf8'), store.firstBytes]).toEqual(['123456789', expected]);
+  }
+});
+
+it('does not compare a resumed download with a checksum of the checksums of its parts', async () => {
+  const headers = { 'x-amz-checksum-crc32': 'AAAAAA==-2' };
+  const { bucket, path, firstBytes } = await brokenDownload([randomBytes(2_000)], () => 1_000, true, headers);
+  await bucket.download('file', path);
+  expect(firstBytes).toEqual([0, 1_000]);
+});
+
 it('gives up on a download that gets no further, and leaves no file', async () => {
   const { bucket, folder, path } = await brokenDownload([randomBytes(6_000)], () => 1_000, false);
   await expect(bucket.download('file', path)).rejects.toEqual(UNAVAILABLE);
