@@ -19,11 +19,16 @@ export interface Line {
 
 /** A peer that has closed its connection or refuses a new one has most likely exited. It has this long to prove otherwise. */
 export const EXIT_GRACE_MS = 2_000;
+/** A task that resets its connection with unread input may have died. A live one notices a reset within 3 s, and returns. */
+const RESET_GRACE_MS = 10_000;
 /** A connection has this timeout until the run sets its own. */
 const FIRST_TIMEOUT_MS = 600_000;
 /** In this time, a peer notices a reset by its keep-alive probes, and comes back for the last messages. */
 const CLOSE_TIMEOUT_MS = 5_000;
-/** A process that dies with unread input resets its connection instead of closing it, so acknowledgements are rare. */
+/**
+ * A process that dies with unread input resets its connection instead of closing it, so the leader's acknowledgements are
+ * rare. A task acknowledges each message, by which the leader knows whether a reset can mean its death.
+ */
 const ACKNOWLEDGE_EVERY = 64;
 
 /** Passes each line of a socket to `onLine`. A line that is no JSON object has been cut off, and ends the connection. */
@@ -42,7 +47,7 @@ export class ResumableChannel<Message extends { readonly kind: string }> impleme
   localHost = '';
   remoteHost = '';
   /** The end that has connected sets this callback, and connects again in it. */
-  onBreak = (): void => undefined;
+  onBreak: (() => void) | null = null;
   readonly #session: string | undefined;
   readonly #ending = new AbortController();
   readonly ended: AbortSignal = this.#ending.signal;
@@ -85,7 +90,7 @@ export class ResumableChannel<Message extends { readonly kind: string }> impleme
     this.#heard = sequence;
     if (message.kind === 'bye') return this.end();
     this.#received.push(message);
-    if (sequence % ACKNOWLEDGE_EVERY === 0) this.#acknowledge();
+    if (this.onBreak !== null || sequence % ACKNOWLEDGE_EVERY === 0) this.#acknowledge();
   }
 
   send(message: Message | { readonly kind: 'bye' }): void {
@@ -129,8 +134,11 @@ export class ResumableChannel<Message extends { readonly kind: string }> impleme
     // TCP reports its timeout with the last error that it has seen on the way.
     const hasTimedOut = /^E(TIMEDOUT|HOSTUNREACH|NETUNREACH)$/.test(code ?? '');
     if (hasTimedOut || this.#session === undefined || (this.#isClosing && code === undefined)) return this.end();
-    this.#giveUpTimer = setTimeout(() => this.end(), code === undefined ? EXIT_GRACE_MS : this.#timeoutMs).unref();
-    this.onBreak();
+    // The end that connects again needs no such guess, because a dead peer refuses it.
+    const mayHaveDied = this.onBreak === null && this.#unacknowledged.pending.length > 0;
+    const afterResetMs = mayHaveDied ? RESET_GRACE_MS : this.#timeoutMs;
+    this.#giveUpTimer = setTimeout(() => this.end(), code === undefined ? EXIT_GRACE_MS : afterResetMs).unref();
+    this.onBreak?.();
   }
 
   #acknowledge(): void {
