@@ -20,11 +20,8 @@ export const CUT_OFF: Loss = {
  * can continue without it has stayed connected, the fault is this worker's. Otherwise the coordinator itself was cut
  * off, stopped or replaced, and all workers get time to reconnect.
  */
-export function lossOfDisconnected(
-  { members, settings }: MembershipState,
-  member: MemberState,
-  nowMs: number,
-): Loss | null {
+export function lossOfDisconnected(state: MembershipState, member: MemberState, nowMs: number): Loss | null {
+  const { members, settings } = state;
   const { silenceMs, buildingSilenceMs, coordinatorWaitMs } = settings;
   const { connectionMs: disconnectedAtMs, rank, waitingReport } = member;
   // A worker without current weights cannot continue in place of one that has them.
@@ -34,7 +31,7 @@ export function lossOfDisconnected(
   const firstConnectedMs = Math.min(...connected.map((other) => other.connectionMs));
   const hasOtherStayed = firstConnectedMs < disconnectedAtMs;
   // The short wait shows whether the other connections are about to end too.
-  if (hasOtherStayed) return nowMs - disconnectedAtMs >= reconnectWaitMs(settings, member) ? CUT_OFF : null;
+  if (hasOtherStayed) return nowMs - disconnectedAtMs >= reconnectWaitMs(state, member) ? CUT_OFF : null;
   // All were cut off. While none is back, wait as long as workers retry. Once one is back, the rest get `silenceMs`.
   const noneHasReturned = connected.length === 0;
   const awayMs = nowMs - (noneHasReturned ? disconnectedAtMs : firstConnectedMs);
@@ -60,14 +57,16 @@ export function isShardAwaited(state: MembershipState, member: MemberState, nowM
   return isDisconnected && state.failedGroups === undefined && isShardNeeded(state, member);
 }
 
-/** A reset looks like a death, but a local worker's parent reports its exit anyway. After a silence, TCP may take as long again. */
-function reconnectWaitMs(settings: MembershipState['settings'], member: MemberState): number {
+/** After a silence, TCP may take as long again to notice a reset. But the worker may have died in it, hence this limit. */
+const MAX_LATE_RESET_MS = 10_000;
+
+/** A reset looks like a death, but a local worker's parent reports its exit anyway. A stop or a leaver cannot wait for that. */
+function reconnectWaitMs({ settings, stopping, members }: MembershipState, member: MemberState): number {
   const { reconnectMs, heartbeatTimeoutMs = 0 } = settings;
   if (reconnectMs === undefined || !hasClosedItself(settings, member)) return outageWindowMs(settings);
-  return Math.max(
-    reconnectMs,
-    member.join.slot >= 0 ? heartbeatTimeoutMs : member.connectionMs - member.lastHeartbeatMs,
-  );
+  if (stopping || members.some(({ isLeaving }) => isLeaving)) return reconnectMs;
+  const lateMs = Math.min(member.connectionMs - member.lastHeartbeatMs, MAX_LATE_RESET_MS);
+  return Math.max(reconnectMs, member.join.slot >= 0 ? heartbeatTimeoutMs : lateMs);
 }
 
 function hasClosedItself({ heartbeatTimeoutMs }: MembershipState['settings'], member: MemberState): boolean {
