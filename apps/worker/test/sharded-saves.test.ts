@@ -164,16 +164,19 @@ it('does not keep it for a leaver, and owes the next group a checkpoint that was
 });
 
 it.each([
-  ['is in the folder', 1, null],
-  ['is not', 2, 'ordinary'],
-])("owes a dead writer's checkpoint unless it %s", async (_where, step, owed) => {
+  ['is in the folder', 1, null, null],
+  ['is not in the folder', 2, null, 'ordinary'],
+  ['has only an older one of its step in the folder', 1, { step: 1, score: 1 }, 'ordinary'],
+])("judges a dead writer's checkpoint that %s", async (_where, step, best, owed) => {
   const { ranks, writer, saveAt } = await twoRanks();
-  await Promise.all(saveAt(1, 'best'));
+  await Promise.all(saveAt(1, 'asked'));
   await writer.saves.settled();
-  for (const { progress } of ranks) noteBegun(progress, step, /* isPermanent */ false);
+  for (const { progress } of ranks) noteBegun(Object.assign(progress, { best }), step, /* isPermanent */ false);
   vi.spyOn(writer.saves, 'isLost').mockReturnValue(true);
-  const steps = await writer.runFolder.checkpointSteps();
-  vi.spyOn(writer.runFolder, 'checkpointSteps').mockResolvedValue(steps);
+  // The state is read ahead, so that a busy machine does not miss the deadline.
+  const state = writer.runFolder.checkpointState(step, /* verifies */ false);
+  await state.catch(() => undefined);
+  vi.spyOn(writer.runFolder, 'checkpointState').mockReturnValue(state);
   await Promise.all(ranks.map(({ checkpoints }) => checkpoints.isOwed()));
   expect(ranks.map(({ progress }) => progress.owedCheckpoint)).toEqual([owed, owed]);
 });

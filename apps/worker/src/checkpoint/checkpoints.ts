@@ -9,7 +9,7 @@ import { isPermanentCheckpoint } from '@circlet/recipe/internal';
 import type { Trainer } from '@circlet/training';
 import { startCheckpoint } from '@circlet/training/internal';
 import { broadcastFlag, broadcastScalar } from '../loop/broadcast-scalar.ts';
-import { encodeProgress, type Progress, scheduleStep } from '../loop/progress.ts';
+import { decodeProgress, encodeProgress, type Progress, scheduleStep } from '../loop/progress.ts';
 import { isMultiple } from '../loop/validation.ts';
 import type { CheckpointEvents } from '../telemetry/checkpoint-events.ts';
 import { BackgroundSaves, type BackgroundSavesDependencies, PATIENCE_MS } from './background-saves.ts';
@@ -153,21 +153,24 @@ export function generationCheckpoints(dependencies: CheckpointDependencies): Che
 }
 
 /** Lets all ranks know if the latest checkpoint is lost, which only rank 0 can tell. */
-async function noteIfLost({
-  trainer,
-  recipe,
-  progress,
-  group,
-  runFolder,
-  saves,
-}: CheckpointDependencies): Promise<void> {
+async function noteIfLost(dependencies: CheckpointDependencies): Promise<void> {
+  const { trainer, recipe, progress, group, saves } = dependencies;
   if (progress.begunCheckpoint === null) return;
   const { step } = progress.begunCheckpoint;
-  // Its writer may have died between saving it and saying so.
-  const listed = (): Promise<readonly number[]> => within(runFolder.checkpointSteps(), PATIENCE_MS, []).catch(() => []);
-  const isLost = group.rank === 0 && saves.isLost(step) && !(await listed()).includes(step);
+  const isLost = group.rank === 0 && saves.isLost(step) && !(await isInFolder(dependencies, step));
   if (await broadcastFlag(group, 'lost checkpoint', isLost))
     noteLost(progress, trainer.step, recipe.validation.bestCheckpoint);
+}
+
+/** A writer may die between saving a checkpoint and saying so. An older one of that step may lack the best validation. */
+async function isInFolder({ runFolder, progress }: CheckpointDependencies, step: number): Promise<boolean> {
+  const state = await within(runFolder.checkpointState(step, /* verifies */ false), PATIENCE_MS, null).catch(
+    () => null,
+  );
+  const best = state && decodeProgress(state.metadata['progress'], step).best;
+  return (
+    state !== null && best?.step === progress.checkpointedBest?.step && best?.score === progress.checkpointedBest?.score
+  );
 }
 
 /** What rank 0 decides for all ranks, because only it knows whether the previous checkpoint is done. */
