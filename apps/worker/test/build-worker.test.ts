@@ -1,3 +1,4 @@
+import { constants } from 'node:buffer';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { applyOverrides, formatRecipe, parseRecipe, type Recipe } from '@circlet/recipe';
@@ -5,7 +6,6 @@ import { temporaryFolder } from '@circlet/testing/folders';
 import { naming } from '@circlet/testing/matchers';
 import { testRuntime } from '@circlet/testing/runtime';
 import type { Trainer } from '@circlet/training';
-import * as training from '@circlet/training/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { buildWorker } from '../src/build-worker.ts';
 import * as cpuMemory from '../src/cpu-memory.ts';
@@ -60,16 +60,6 @@ it('draws no weights for a sharded head, and builds the trainer of a new shard w
   expect(await rowsOf(await worker.trainerAt(place, /* skipInit */ true, shard.buffers))).toEqual(values);
 });
 
-it('asks for as many shards as make each fit into one tensor', async () => {
-  const model = { 'model.depth': 10, 'model.width': 0.0625, 'model.embeddingDimension': 4 };
-  await using worker = await build(applyOverrides(RECIPE, { ...model, 'head.sharded': true, 'batch.global': 6 }), 6);
-  await worker.trainerAt({ rank: 1, size: 3 });
-  expect(worker.fewestShards()).toBe(1);
-  using fewest = vi.spyOn(training, 'fewestTensorShards').mockReturnValue(3);
-  expect(worker.fewestShards()).toBe(3);
-  expect(fewest).toHaveBeenCalledWith(6, 4, /* usesGpu */ false);
-});
-
 it('asks for as many shards as its memory can take, and tells whether a step may not fit', async () => {
   const model = { 'model.depth': 10, 'model.width': 0.0625, 'model.embeddingDimension': 4 };
   await using worker = await build(applyOverrides(RECIPE, { ...model, 'head.sharded': true, 'batch.global': 6 }), 6);
@@ -82,6 +72,9 @@ it('asks for as many shards as its memory can take, and tells whether a step may
     return worker.fewestShards();
   };
   expect([0, 1, 3, 4].map(fewestWith)).toEqual([3, 2, 2, 1]);
+  // With any memory, a tensor holds only two such classes.
+  using _wide = vi.spyOn(trainer.head!, 'dimension', 'get').mockReturnValue(constants.MAX_LENGTH / 2.5);
+  expect(fewestWith(Infinity)).toBe(3);
   const estimate = vi.spyOn(trainer, 'estimateBytes').mockReturnValue(0);
   using fits = vi.spyOn(cpuMemory.CpuMemory.prototype, 'fits').mockImplementation((bytes) => bytes < 1_000);
   expect(worker.mayLackMemory()).toBe(false);

@@ -11,6 +11,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import * as bestScore from '../src/checkpoint/best-score.ts';
 import { generationWork, type Participant } from '../src/elastic/generation-work.ts';
 import { initialRankState, trainingPosition } from '../src/elastic/rank-state.ts';
+import * as resharding from '../src/elastic/reshard.ts';
 import { encodeProgress, initialProgress } from '../src/loop/progress.ts';
 import * as training from '../src/loop/train-generation.ts';
 import { flightRecord } from '../src/telemetry/flight-record.ts';
@@ -60,18 +61,19 @@ async function newWorker(isSharded = true) {
     saves: idleSaves(),
     allReduceTest: { run: vi.fn() },
   };
+  const ending = new AbortController();
   async function form(orders: Partial<ControlBodies['prepare']> = {}) {
     const lanes = await bindLanes({ sharedMemory: false });
     const members = [{ rank: 0, host: 'here', pid: 1, endpoints: lanes.endpoints }];
     const start = { step: 0, batches: 0, source: -1, receivers: [], resumePath: '' };
     const prepare = { generation: 1, purpose: 'start' as const, rank: 0, members, ...start, ...orders };
-    const work = generationWork(self as unknown as Participant, lanes, prepare, new AbortController().signal);
+    const work = generationWork(self as unknown as Participant, lanes, prepare, ending.signal);
     onTestFinished(() => work.end(/* keepsGroup */ false));
     await work.form();
     return work;
   }
   const phases = () => link.setPhase.mock.calls.map(([, phase]) => phase as string);
-  return { ...self, form, phases, checkpoints: join(folder.path, 'checkpoints') };
+  return { ...self, form, ending, phases, checkpoints: join(folder.path, 'checkpoints') };
 }
 
 it.each([
@@ -124,4 +126,41 @@ it("checks no images only to save, and gives the training loop the coordinator's
   expect(worker.data.hashContent).not.toHaveBeenCalled();
   expect(worker.checkShare).not.toHaveBeenCalled();
   expect(trainGeneration.mock.lastCall![0]).toMatchObject({ orders: { ...orders, shares }, readRequests, giveUp });
+});
+
+it('lets the ranks take their new rows before an abort, and lets none begin to after it', async () => {
+  const { form, ending } = await newWorker();
+  using reshard = vi.spyOn(resharding, 'reshard').mockResolvedValue();
+  const work = await form({ purpose: 'save', source: 0, holders: [0] });
+  const [, group, , { commit }] = reshard.mock.lastCall!;
+  const abort = vi.spyOn(group, 'abort');
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  let finishBarriers = (): void => undefined;
+  void commit!(() => new Promise((resolve) => (finishBarriers = resolve)));
+  work.abort('a worker leaves');
+  expect(abort).not.toHaveBeenCalled();
+  finishBarriers();
+  await vi.advanceTimersByTimeAsync(0);
+  expect(abort).toHaveBeenCalledWith('a worker leaves');
+  ending.abort(new Error('abandoned'));
+  expect(() => commit!(() => Promise.resolve())).toThrow('abandoned');
+});
+
+it('drops a shard that the coordinator does not name, even if the generation then fails', async () => {
+  const { form, worker, rankState } = await newWorker();
+  await form();
+  worker.data.hashContent.mockRejectedValue(new Error('the disk has failed'));
+  await expect(form()).rejects.toThrow('disk');
+  expect(rankState).toMatchObject({ hasState: false, shard: undefined });
+});
+
+it('restores nothing if the generation ends while it waits for a checkpoint', async () => {
+  const { form, ending, saves, worker } = await newWorker();
+  vi.spyOn(saves, 'waitUntil').mockImplementation(() => {
+    ending.abort(new Error('abandoned'));
+    return Promise.resolve(false);
+  });
+  await expect(form()).rejects.toThrow('abandoned');
+  expect(worker.trainerAt).not.toHaveBeenCalled();
 });

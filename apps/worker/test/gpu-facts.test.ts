@@ -1,4 +1,3 @@
-import * as hardware from '@circlet/tensorflow/hardware';
 import { fakeNvidiaSmi } from '@circlet/testing/fake-nvidia-smi';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { freeMibOf, takeDevice } from '../src/own-device.ts';
@@ -11,8 +10,11 @@ it("reads a GPU's free memory beside nvidia-smi's complaint about another", asyn
 });
 
 it("lets no dead GPU lower the run's precision", async () => {
-  const dead = Object.assign(new hardware.DeviceError('the driver does not answer'), { fault: 'driver' });
-  using _selecting = vi.spyOn(hardware, 'selectDevice').mockRejectedValue(dead);
+  using smi = fakeNvidiaSmi(
+    'echo "NVIDIA-SMI has failed because it could not communicate with the NVIDIA driver"; exit 9',
+  );
+  vi.stubEnv('PATH', smi.path);
+  onTestFinished(() => void vi.unstubAllEnvs());
   const device = await takeDevice('gpu', {}, ['0', '1']);
   expect(device).toMatchObject({ hardware: { device: 'gpu', nativeBf16: true }, fault: expect.any(Error) as Error });
 });

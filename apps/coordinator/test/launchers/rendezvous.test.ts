@@ -1,10 +1,10 @@
+import { Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FIREWALL_ADVICE } from '@circlet/common/internal';
-import * as addresses from '@circlet/protocol/internal';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { connectToTask } from '../../src/cluster/launchers/channel.ts';
@@ -391,13 +391,18 @@ describe.runIf(process.platform === 'linux')('a task whose connection goes throu
   });
 
   it('leaves a silent connection when its host has a new address', async () => {
-    let move = (): void => undefined;
-    const watch = vi.spyOn(addresses, 'untilMoved').mockReturnValueOnce(new Promise((resolve) => (move = resolve)));
-    onTestFinished(() => watch.mockRestore());
     const { proxy, handlers, remoteHandlers } = await startJob();
     proxy.mute();
     remoteHandlers.line(1, 'from the old address');
-    move();
+    // The task asks a UDP socket whether its address still exists, and which one now leads to the leader.
+    const { prototype } = UdpSocket;
+    const bind = Reflect.get(prototype, 'bind') as (...all: unknown[]) => UdpSocket;
+    using _gone = vi.spyOn(prototype, 'bind').mockImplementation(function (this: UdpSocket, ...all: unknown[]) {
+      if (typeof all[1] !== 'string') return bind.apply(this, all);
+      this.emit('error', Object.assign(new Error('bind EADDRNOTAVAIL'), { code: 'EADDRNOTAVAIL' }));
+      return this;
+    });
+    using _moved = vi.spyOn(prototype, 'address').mockReturnValue({ address: '127.0.0.2', family: 'IPv4', port: 1 });
     await expect.poll(() => handlers.line.mock.calls, WAIT).toEqual([[1, 'from the old address']]);
   });
 

@@ -1,15 +1,15 @@
+import { execFileSync } from 'node:child_process';
 import { createHash, Hash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
-import * as common from '@circlet/common/internal';
 import { guardFolder } from '@circlet/common/internal/files';
 import { contentOf } from '@circlet/testing/checkpoint-content';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { failure } from '@circlet/testing/matchers';
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import { fileDigest, PIECE_VALUES, scanSafetensors, writeCheckpoint, writeSafetensors } from '../src/index.ts';
 import { startSha256 } from '../src/sha256.ts';
 
@@ -70,33 +70,51 @@ it.each([1, 2, 3])('writes again all that NFS drops when its flush number %d rep
   expect(numFlushes).toBe(4);
 });
 
+/** Returns the list of the threads that start during this test. */
+function watchThreads(onStart?: (thread: Worker) => void): Worker[] {
+  const threads: Worker[] = [];
+  const listener = (thread: Worker) => {
+    threads.push(thread);
+    onStart?.(thread);
+  };
+  process.on('worker', listener);
+  onTestFinished(() => void process.off('worker', listener));
+  return threads;
+}
+
 it('starts no thread for a small checkpoint', async () => {
   await using folder = await temporaryFolder();
-  const startThread = vi.spyOn(common, 'startThread');
+  const threads = watchThreads();
   await writeCheckpoint(folder.path, contentOf(1));
-  expect(startThread).not.toHaveBeenCalled();
+  expect(threads).toHaveLength(0);
 });
 
-it('starts no thread under `ulimit -v`, where V8 would abort the process', async () => {
-  vi.spyOn(common, 'addressSpaceLimit').mockReturnValue(2 ** 32);
-  const startThread = vi.spyOn(common, 'startThread');
-  using _hash = await startSha256(Infinity);
-  expect(startThread).not.toHaveBeenCalled();
+it.runIf(process.platform === 'linux').each([
+  ['$(ulimit -Hv)', 'a thread'],
+  ['64000000', ''],
+])('starts a thread only without a limit on addresses, whose lack makes V8 abort: ulimit -v %s', (limit, printed) => {
+  const script = `process.on('worker', () => console.log('a thread'));
+    const { startSha256 } = await import('${new URL('../dist/sha256.js', import.meta.url).href}');
+    (await startSha256(Infinity))[Symbol.dispose]();`;
+  const command = `ulimit -v ${limit} && "$0" --input-type=module -e "$1"`;
+  expect(execFileSync('bash', ['-c', command, process.execPath, script], { encoding: 'utf8' }).trim()).toBe(printed);
 });
 
 it('hashes on the main thread if no other can start', async () => {
   await using folder = await temporaryFolder();
   const path = join(folder.path, 'large.safetensors');
-  const failing = common.startThread(new URL('data:text/javascript,throw 1'), {});
-  const startThread = vi.spyOn(common, 'startThread').mockReturnValue(failing);
+  const threads = watchThreads((thread) => {
+    thread.emit('error', new Error('the thread cannot start'));
+    void thread.terminate();
+  });
   expect((await writeSafetensors(path, tensors)).sha256).toBe(sha256Of(path));
-  expect(startThread).toHaveBeenCalled();
+  expect(threads).not.toHaveLength(0);
 });
 
 it('fails, and does not wait, once its thread has failed', async () => {
-  const startThread = vi.spyOn(common, 'startThread');
+  const threads = watchThreads();
   using hash = await startSha256(Infinity);
-  const thread = startThread.mock.results[0]?.value as Worker;
+  const thread = threads[0]!;
   thread.postMessage(1);
   await expect(hash.update(new Uint8Array(8))).rejects.toThrow(/checksum/);
   await expect(hash.digest()).rejects.toThrow(/checksum/);
