@@ -45,7 +45,7 @@ const GROUPS: Readonly<Record<string, ParameterGroup>> = {
 function goldenModel(): Model {
   const { network } = planTraining(
     {
-      engine: undefined as never,
+      engine: {} as never,
       recipe: tinyRecipe(),
       numClasses: 4,
       numShards: 1,

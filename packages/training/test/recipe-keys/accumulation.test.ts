@@ -98,7 +98,7 @@ it.each([
   ],
 ])("with %j, holds as many of a rank's three micro-batches in memory as it says", (keys, expected) => {
   const recipe = tinyRecipe({ 'batch.global': 24, losses: BOTH, ...keys });
-  const options = { recipe, network: tinyNetwork(), numClasses: 4, numShards: 6 };
+  const options = { engine: {}, recipe, network: tinyNetwork(), numClasses: 4, numShards: 6 };
   expect(planTraining(options as never, { rank: 1, size: 2 })).toMatchObject(expected);
 });
 
@@ -108,7 +108,8 @@ it.each([
   [2, { deterministic: true, threads: 1, 'batch.microBatchSize': 12 }, 'cached'],
   [4, { deterministic: true, threads: 1, 'batch.microBatchSize': 6, 'batch.keepActivations': true }, 'cached'],
 ])('with %i micro-batches and %j, the pair loss of both ranks is %s', (numShards, keys, gathering) => {
-  const options = { recipe: tinyRecipe({ 'batch.global': 24, losses: BOTH, ...keys }), numClasses: 4, numShards };
+  const recipe = tinyRecipe({ 'batch.global': 24, losses: BOTH, ...keys });
+  const options = { engine: {}, recipe, numClasses: 4, numShards };
   for (const rank of [0, 1]) expect(planTraining(options as never, { rank, size: 2 }).gathering).toBe(gathering);
 });
 
