@@ -136,6 +136,14 @@ it('finishes a checkpoint after a reset', async () => {
   expect(stepsOf(log, 'saved')).toEqual([20, 30]);
 });
 
+it('goes on if only the link that fetches the rows breaks, while the next permanent checkpoint waits for them', async () => {
+  const [settings, partition] = [
+    { disk: SLOW_ROWS, numWorkers: 4, maxWorkers: 4, keepEvery: 2, totalSteps: 6 },
+    at(9, 'partition', RANK_0),
+  ];
+  for (const other of [0, 1, 2, 3]) await play(settings, { ...partition, other });
+});
+
 it('lets a rank 0 that was dropped during a checkpoint join again', async () => {
   const log = await play({ disk: SLOW_ROWS, checkpointEvery: 20 }, { ...at(50, 'cut off'), forMs: 130_000 });
   expect(log).toMatch(/100\.\d+ says join[^]*generation abandoned[^]*100\.\d+ says join/);

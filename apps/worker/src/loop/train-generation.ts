@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
+import { windowsOf } from '@circlet/collective/internal';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { canShrink, dividesAnew, microBatchesAt, unevenDealCost } from '@circlet/recipe/internal';
 import {
@@ -256,7 +257,8 @@ function createCheckpoints(options: GenerationOptions): Checkpoints {
     arithmetic: worker.arithmetic, // These properties of the host affect rounding.
     progress: rankState.progress,
     group,
-    ended: signal,
+    // A checkpoint's rows wait for the next group if this one fails, so a wait for them would not end by itself.
+    ended: AbortSignal.any([signal, windowsOf(group).signal]),
     runFolder,
     saves,
     hasLeaver: () => hasLeaver(options),

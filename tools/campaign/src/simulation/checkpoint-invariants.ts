@@ -99,7 +99,9 @@ export function watchCheckpoints(cluster: WatchedCluster & { readonly history: H
       if (after.prepared !== before.prepared && settings.isSharded === true && !isHarmed()) checkNewcomers(after);
       const hasEnded = before.phase !== 'ended' && after.phase === 'ended';
       const isOwnFault = workers().some(({ soundness }) => soundness !== 'sound');
-      if (hasEnded && !isOwnFault && draft !== null && mustFinish(draft, after))
+      // Rows that were on their way when the group failed may arrive after their writer has reported that it lacks them.
+      const isLate = before.phase === 'forming' && (draft?.wholeMs ?? 0) > before.sinceMs;
+      if (hasEnded && !isOwnFault && !isLate && draft !== null && mustFinish(draft, after))
         fail('finished checkpoint', `the run has ended before the checkpoint of step ${draft.step}`);
     },
     applied() {
