@@ -109,6 +109,7 @@ async function training(
           progress: initialProgress(),
           phases: stepPhases(() => undefined),
           barrier: () => Promise.resolve(),
+          watchWait: () => ({ [Symbol.dispose]: () => undefined }),
           onLoaded: () => undefined,
           precompileForResize: () => undefined,
           onCheckpointAgreed: () => undefined,
@@ -133,7 +134,9 @@ async function training(
             isDue: (step) => step % 4 === 0,
             async save() {
               saved.push(`${trainer.step}: ${await trainer.weightsHash()}`);
+              return true;
             },
+            isOwed: () => Promise.resolve(false),
             finish: () => Promise.resolve(),
             giveWay: () => Promise.resolve(),
           },
