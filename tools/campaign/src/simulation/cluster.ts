@@ -185,9 +185,10 @@ export function startCluster({ seed, settings, plant, linkWorker, tell, fail }: 
       applied(worker, replica, before) {
         const wasWitnessed = replica.isWitnessed;
         invariants.applied(worker, replica, before);
+        // After a power loss, a run may repeat its steps with the same generation, and so with the same replicas.
+        if (replica.isWitnessed) liveness.progressed();
         if (!replica.isWitnessed || wasWitnessed) return;
         tally.steps++;
-        liveness.progressed();
         notices.applied(replica);
         checkpoints.applied();
         tell(() => `process ${worker.process.pid} applied step ${replica.step} of generation ${replica.generation}`);
