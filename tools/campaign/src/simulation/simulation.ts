@@ -18,7 +18,10 @@ import { simulationTally } from './tally.ts';
 const SCHEDULES = 10_000;
 /** The campaign stops after this many failures, because more rarely add information. */
 const MAX_FAILURES = 10;
-/** Of every 20 schedules, one has power losses, one has one-way links, one has faults in changes, and ten have notices. */
+/**
+ * The campaign draws 20 schedules at a time. One cuts the power, one breaks links in one direction, and one strikes while
+ * workers join or leave. Ten preempt workers, which are killed at a deadline, and seven mix all kinds of faults.
+ */
 const DRAWS = [
   drawOutages,
   drawOneWayLinks,
