@@ -94,9 +94,10 @@ export async function isOwnAddress(address: string): Promise<boolean> {
  * Returns the address to listen on for a wildcard, an address, an interface or a name. It waits for a silent name server.
  *
  * @param what - Names the server in the error.
+ * @param given - The address as the user has written it, which the error quotes.
  * @throws PortInUseError if this host has no such address
  */
-export async function listeningAddress(what: string, host: string): Promise<string> {
+export async function listeningAddress(what: string, host: string, given: string = host): Promise<string> {
   if (host === '*') return host;
   const deadlineMs = performance.now() + OUTAGE_MS;
   const ofInterface = networkInterfaces()[host]?.filter(({ family }) => family === 'IPv4');
@@ -104,14 +105,14 @@ export async function listeningAddress(what: string, host: string): Promise<stri
   while (addresses === undefined) {
     addresses = await addressesOf(host).catch((cause: NodeJS.ErrnoException) => {
       if (cause.code === 'EAI_AGAIN' && performance.now() < deadlineMs) return sleep(WATCH_MS, undefined);
-      throw new PortInUseError(what, host, { cause });
+      throw new PortInUseError(what, given, { cause });
     });
   }
   for (const address of addresses.toSorted((a, b) => Number(isLoopback(a)) - Number(isLoopback(b))))
     if (await isOwnAddress(address)) return address;
   refreshAddresses(host);
   const reason = `choose an address of this host, such as ${hostForOthers('*')}. The outer address of a host behind NAT is not its own. ${NAT_ADVICE}`;
-  throw new PortInUseError(what, host, { reason, cause: { code: 'EADDRNOTAVAIL' } });
+  throw new PortInUseError(what, given, { reason, cause: { code: 'EADDRNOTAVAIL' } });
 }
 
 /**

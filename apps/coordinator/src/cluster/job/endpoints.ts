@@ -103,7 +103,7 @@ export async function openControl(context: JobContext, { socketOptions }: JobSec
   const { host, port } = hostAndPort(bind);
   const timeoutMs = isLoopback(host) ? timeouts.heartbeatTimeoutMs : linkTimeoutMs(timeouts);
   const ports = port > 0 ? undefined : portsFor('coordinator', membership.portRange);
-  const address = await listeningAddress('the coordinator', host);
+  const address = await listeningAddress('the coordinator', host, bind);
   if (isLoopback(address) && !isLoopback(host))
     context.warn(`No other host can join at --bind=${bind}.${addressHint(host)}`);
   return await listenOnFreePort('the coordinator', ports, (free) =>

@@ -43,7 +43,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
   const { bind, numHosts, patienceMs, card, say } = options;
   const ports = bind.endsWith('*') ? portsFor('coordinator', options.portRange) : undefined;
   const named = hostAndPort(bind);
-  const own = await listeningAddress('the doctor', named.host);
+  const own = await listeningAddress('the doctor', named.host, bind);
   if (isLoopback(own) && !isLoopback(named.host)) say(`no other host can reach ${bind}.${addressHint(named.host)}`);
   const socket = await listenOnFreePort('the doctor', ports, (free) =>
     listen(tcpAddress(own, free || named.port || '*')),
