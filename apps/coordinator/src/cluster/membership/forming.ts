@@ -51,10 +51,12 @@ function withLastWeightsAdmitted(state: MembershipState, nowMs: number): Members
 function formFromCandidates(state: MembershipState, nowMs: number): Decision {
   const chosen = candidatesOf(state, nowMs).slice(0, workerRange(state).max);
   const leaving = state.members.filter(({ isLeaving, waitingReport }) => isLeaving && waitingReport !== null);
-  const form = (decision: Decision, lineup: Lineup): Decision => {
-    const free = leaving.filter((one) => !lineup.holders.includes(one as Candidate));
+  const form = (decision: Decision, { ranks, holders: all }: Lineup): Decision => {
+    // A replicated head needs a donor only if no rank has the weights.
+    const holders = state.settings.hasShardedHead || !ranks.some(hasWeights) ? all : ranks;
+    const free = leaving.filter((one) => !holders.includes(one as Candidate));
     const released = andThen(decision, (next) => release(next, free));
-    return andThen(released, (next) => prepare(next, nowMs, lineup));
+    return andThen(released, (next) => prepare(next, nowMs, { ranks, holders }));
   };
   // The first generation waits for all of the run's workers, and later ones only for the minimum.
   if (!state.hasTrained && chosen.length < state.settings.numWorkers) return onTooFewToStart(state, leaving);
