@@ -125,6 +125,19 @@ it('takes the best checkpoint again before a spare enters, and validates it', as
   );
 });
 
+it('takes the best checkpoint again at its own step, if a second leaver has interrupted it there', async () => {
+  const settings = { disk: SLOW_ROWS, numWorkers: 4, maxWorkers: 4, computeMs: 5_000, validateEvery: 4, totalSteps: 7 };
+  const log = await play(settings, at(26, 'drain', 3), at(27, 'drain', 2, 'recorded'));
+  const [, step] = stepsOf(log, 'left out');
+  expect(stepsOf(log, 'saved')[0]).toBe(step);
+});
+
+it('saves the only replicated head if the spare that takes it over is asked to leave too', async () => {
+  const settings = { isSharded: false, numWorkers: 1, maxWorkers: 1 };
+  const log = await play(settings, at(4, 'join'), at(9, 'drain'), at(9, 'drain', 1, 'prepare'));
+  expect(log).toContain('run 1 ended: stopped');
+});
+
 it('lets a newcomer wait for a checkpoint that is due at its step', async () => {
   const log = await play({ disk: SLOW_ROWS, checkpointEvery: 30, totalSteps: 58, maxWorkers: 4 }, at(65, 'join'));
   expect([stepsOf(log, 'left out'), stepsOf(log, 'saved')]).toEqual([[], [30, 58]]);

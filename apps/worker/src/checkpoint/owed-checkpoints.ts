@@ -12,8 +12,8 @@ export function noteBegun(progress: Progress, step: number, isPermanent: boolean
 }
 
 /**
- * Records that the latest checkpoint is lost. If it had the best validation, those weights are gone, so the previous best
- * counts again and a validation is owed too.
+ * Records that the latest checkpoint is lost. If it had the best validation, it is taken again before the next step. If
+ * those weights are gone, the previous best counts again and a validation is owed too.
  *
  * @param step - The present step, whose weights can still be saved.
  */
@@ -23,11 +23,12 @@ export function noteLost(progress: Progress, step: number, keepsBest: boolean): 
   progress.begunCheckpoint = null;
   progress.checkpointedBest = lost.formerBest;
   progress.owedCheckpoint = lost.isPermanent ? 'permanent' : 'ordinary';
-  if (!keepsBest || progress.best?.step !== lost.step || lost.step === step) return;
+  if (!keepsBest || progress.best?.step !== lost.step) return;
+  progress.lastFollowedUpStep = Math.min(progress.lastFollowedUpStep, step - 1);
+  if (lost.step === step) return;
   progress.best = lost.formerBest;
   progress.isValidationOwed = true;
   progress.lastValidatedStep = Math.min(progress.lastValidatedStep, step - 1);
-  progress.lastFollowedUpStep = Math.min(progress.lastFollowedUpStep, step - 1);
 }
 
 /** Returns the latest step at which a checkpoint or a validation was put off, or a checkpoint of a sharded head begun. */
