@@ -36,11 +36,11 @@ it.each([
 
 it('begins no checkpoint while the former rank 0 writes, and owes that one only if it was not saved', async () => {
   const folder = { isBusy: true, savedStep: 0 };
-  const [onMissed, onAwaitsFormerWriter] = [vi.fn(), vi.fn()];
-  const saves = idleSaves({ folder: () => folder, onMissed, onAwaitsFormerWriter });
+  const [onMissed, onProgress] = [vi.fn(), vi.fn()];
+  const saves = idleSaves({ folder: () => folder, onMissed, onProgress });
   expect([await saves.mayBegin(5), saves.isReady, saves.isLost(4)]).toEqual([false, false, false]);
   expect(onMissed).toHaveBeenCalledWith(5, false, expect.stringContaining('former rank 0'));
-  expect(onAwaitsFormerWriter).toHaveBeenCalled();
+  expect(onProgress).toHaveBeenCalled();
   folder.isBusy = false;
   expect([await saves.mayBegin(5), saves.isLost(4)]).toEqual([true, true]);
   folder.savedStep = 4;
@@ -54,6 +54,18 @@ it.each([
   const saves = idleSaves();
   begin(saves, NEVER, { fraction });
   expect(saves.writingStep).toBe(writingStep);
+});
+
+it('counts a wait for a checkpoint as progress only while its rows arrive', async () => {
+  const [onProgress, gathering] = [vi.fn(), { hasEnded: false, fraction: 0 }];
+  const saves = idleSaves({ onProgress });
+  begin(saves, NEVER, gathering);
+  await saves.waitBriefly('idle');
+  expect(onProgress).not.toHaveBeenCalled();
+  const waiting = saves.waitBriefly('idle');
+  gathering.fraction = 0.5;
+  await waiting;
+  expect(onProgress).toHaveBeenCalledOnce();
 });
 
 function afterBestAt(step: number, progress: Progress = initialProgress()): Progress {

@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type CheckpointMirror, runFolderClient, runFolderServer } from '@circlet/checkpoint';
 import { type Group, memoryGroups } from '@circlet/collective';
-import type { ImageDataset, PlannedSampler } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
 import { naming } from '@circlet/testing/matchers';
 import { readCheckpoint, readCheckpointState, type Trainer } from '@circlet/training';
@@ -42,8 +41,10 @@ function writer(changed: Partial<CheckpointDependencies & SavesDependencies> = {
     trainer,
     recipe: recipe as Recipe,
     stepsPerEpoch: STEPS_PER_EPOCH,
-    train: { fingerprint: 'f', items: [], classes: [] } as unknown as ImageDataset,
-    sampler: { stepsPerEpoch: STEPS_PER_EPOCH, kind: 'shuffled' } as unknown as PlannedSampler,
+    data: {
+      split: { train: { fingerprint: 'f', items: [], classes: [] } },
+      sampler: { stepsPerEpoch: STEPS_PER_EPOCH, kind: 'shuffled' },
+    } as never,
     arithmetic: [],
     progress,
     group: memoryGroups(1, { generation: 1 })[0] as Group,

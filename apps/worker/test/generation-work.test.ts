@@ -9,7 +9,8 @@ import { testRuntime } from '@circlet/testing/runtime';
 import { createTrainer, saveCheckpoint, type Trainer } from '@circlet/training';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import * as bestScore from '../src/checkpoint/best-score.ts';
-import { generationWork, type Participant } from '../src/elastic/generation-work.ts';
+import { generationWork } from '../src/elastic/generation-work.ts';
+import type { Participant } from '../src/elastic/participant.ts';
 import { initialRankState, trainingPosition } from '../src/elastic/rank-state.ts';
 import * as resharding from '../src/elastic/reshard.ts';
 import { encodeProgress, initialProgress } from '../src/loop/progress.ts';
@@ -68,7 +69,7 @@ async function newWorker(isSharded = true) {
     const start = { step: 0, batches: 0, source: -1, receivers: [], resumePath: '' };
     const prepare = { generation: 1, purpose: 'start' as const, rank: 0, members, ...start, ...orders };
     const work = generationWork(self as unknown as Participant, lanes, prepare, ending.signal);
-    onTestFinished(() => work.end(/* keepsGroup */ false));
+    onTestFinished(() => work.close());
     await work.form();
     return work;
   }

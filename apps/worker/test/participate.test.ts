@@ -34,6 +34,6 @@ it('gives up the rows that its checkpoint lacks, and exits only once that checkp
   await expect(running).rejects.toThrow('the link has ended');
   expect(calls).toEqual(['abandoned', 'delivered']);
   // A wait for the former rank 0 is no hang of this worker.
-  checkpointSaves.mock.lastCall![0].onAwaitsFormerWriter();
+  checkpointSaves.mock.lastCall![0].onProgress();
   expect(markProgress).toHaveBeenCalled();
 });

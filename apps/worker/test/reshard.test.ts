@@ -11,7 +11,8 @@ import { createTrainer, readCheckpoint, type Trainer } from '@circlet/training';
 import { startCheckpoint } from '@circlet/training/internal';
 import fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { generationWork, type Participant } from '../src/elastic/generation-work.ts';
+import { generationWork } from '../src/elastic/generation-work.ts';
+import type { Participant } from '../src/elastic/participant.ts';
 import { initialRankState, trainingPosition } from '../src/elastic/rank-state.ts';
 import { flightRecord } from '../src/telemetry/flight-record.ts';
 import { workerMetrics } from '../src/telemetry/metrics.ts';
@@ -136,7 +137,7 @@ async function form(
       rank === fault?.rank && count++ === fault.after ? works[rank]!.abort('killed') : undefined;
   const outcomes = await Promise.allSettled(works.map((work) => work.form()));
   await lasting;
-  await Promise.all(works.map((work) => work.end(false)));
+  await Promise.all(works.map((work) => work.close()));
   return outcomes;
 }
 

@@ -26,7 +26,7 @@ it.each([
       throw signal.reason;
     },
     abort,
-    end: () => Promise.resolve(),
+    close: () => Promise.resolve(),
   });
   const prepareAvailable = () => Promise.resolve(null);
   const running = runMembership({ link, begin, prepareAvailable, leave: new AbortController().signal } as never);
@@ -49,7 +49,7 @@ it('a worker whose sockets have a former address ends the generation at once', a
   const link = { send: vi.fn(), onMembership, onComeBack: vi.fn(), ended: ended.signal };
   const begin = (_prepare: unknown, signal: AbortSignal, onBroken: (reason: string) => void): object => {
     setImmediate(onBroken, 'moved');
-    return { form: () => once(signal, 'abort'), abort: vi.fn(), end: vi.fn() };
+    return { form: () => once(signal, 'abort'), abort: vi.fn(), close: vi.fn() };
   };
   const prepareAvailable = () => Promise.resolve(null);
   const running = runMembership({ link, begin, prepareAvailable, leave: new AbortController().signal } as never);

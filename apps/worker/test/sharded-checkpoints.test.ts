@@ -78,7 +78,13 @@ it('finishes a checkpoint in the next group if a connection breaks', async () =>
   };
   expect(await run.train()).toEqual(Array(2).fill(expect.any(Error)));
   const markProgress = vi.spyOn(first.flight, 'markProgress');
-  const next = { recipe: { checkpoints: {} }, sampler: {}, saves: first.saves, ended: new AbortController().signal };
+  const next = {
+    recipe: { checkpoints: {} },
+    data: { sampler: {} },
+    group: { rank: 0 },
+    saves: first.saves,
+    ended: new AbortController().signal,
+  };
   const waiting = generationCheckpoints(next as never).finish();
   finishWrite();
   await Promise.all(

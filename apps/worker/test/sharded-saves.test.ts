@@ -67,6 +67,7 @@ async function twoRanks({ mirror, onRemoteRequest }: Storage = {}) {
       nowMs: () => 0,
       patienceMs: 0,
       events,
+      onProgress,
       folder: () => FREE,
     });
     const checkpoints = generationCheckpoints({
@@ -74,9 +75,10 @@ async function twoRanks({ mirror, onRemoteRequest }: Storage = {}) {
       trainer,
       group,
       saves,
-      onProgress,
-      train: { fingerprint: 'f', items: [], classes: [] } as never,
-      sampler: { stepsPerEpoch: 9, kind: 'shuffled' } as never,
+      data: {
+        split: { train: { fingerprint: 'f', items: [], classes: [] } },
+        sampler: { stepsPerEpoch: 9, kind: 'shuffled' },
+      } as never,
       arithmetic: [],
       ended: signal,
       flushLedger: () => Promise.resolve(),
@@ -139,8 +141,9 @@ it('keeps the group for a newcomer until a checkpoint has its rows, and only the
   const disk = stallAt(writer.trainer, AT_START);
   await Promise.all([...saveAt(1, 'best'), disk.reached]);
   expect(writer.onProgress).not.toHaveBeenCalled();
+  const waitUntil = vi.spyOn(writer.saves, 'waitUntil');
   const givingWay = writer.checkpoints.giveWay(/* isWanted */ false);
-  await expect.poll(() => writer.saves.isAwaited).toBe(true);
+  await expect.poll(() => waitUntil).toHaveBeenCalledTimes(2);
   disk.resume();
   await givingWay;
   expect([writer.saves.isFetching, writer.progress.owedCheckpoint]).toEqual([false, null]);

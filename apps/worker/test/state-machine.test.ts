@@ -121,7 +121,7 @@ describe("the worker's membership state machine", () => {
   });
 
   it('reports itself available once it has handed over its rows, without training', () => {
-    const { effects } = told([{ kind: 'built' }, record(1), { kind: 'handedOver' }, { kind: 'groupClosed' }]);
+    const { effects } = told([{ kind: 'built' }, record(1), { kind: 'drained' }, { kind: 'groupClosed' }]);
     expect(effects.slice(-3)).toEqual(['form', 'closeGroup', 'reportAvailable 1']);
   });
 

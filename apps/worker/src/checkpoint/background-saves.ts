@@ -28,8 +28,8 @@ export interface BackgroundSavesDependencies {
   readonly patienceMs: number;
   /** Returns what the coordinator has said of the checkpoints that other workers have written as rank 0. */
   readonly folder: () => ControlBodies['folderState'];
-  /** Is called again and again while this rank waits for one of them, which is no hang of its own. */
-  readonly onAwaitsFormerWriter: () => void;
+  /** Is called while this rank waits for one of them, or for rows that keep arriving. Neither is a hang. */
+  readonly onProgress: () => void;
   /** Is called when a checkpoint is verified. The next one waits for it, so it can delete old checkpoints. */
   readonly onSaved: (saved: CheckpointReference, seconds: number) => Promise<void>;
   /** Is called when a checkpoint was skipped, or, with `hasFailed`, could not be written. */
@@ -48,8 +48,6 @@ const POLL_MS = 200;
 export class BackgroundSaves {
   /** This rank's copy of a sharded head for the latest checkpoint. */
   gathering: Gathering | null = null;
-  /** Whether training waits for a write, which may be that of an earlier generation. Only then is its progress the worker's. */
-  isAwaited = false;
   readonly #dependencies: BackgroundSavesDependencies;
   #write: RunningWrite | null = null;
   /** The step of the last checkpoint that was saved here, or that failed through the disk's fault. */
@@ -148,11 +146,11 @@ export class BackgroundSaves {
   async waitUntil(goal: Goal, mustGiveWay: () => boolean, pollMs: number = POLL_MS): Promise<boolean> {
     while (!this.#hasReached(goal)) {
       if (mustGiveWay()) return false;
-      if (this.#dependencies.folder().isBusy) this.#dependencies.onAwaitsFormerWriter();
-      const write = this.#write;
+      const [write, fraction] = [this.#write, this.gathering?.fraction];
       const events = goal === 'fetched' ? [this.gathering?.ended] : [write?.ended];
       if (goal === 'on disk' && write?.isOnDisk === false) events.push(write.onDisk);
       await within(Promise.race(events.filter((event) => event !== undefined)), pollMs, undefined);
+      if (this.#dependencies.folder().isBusy || this.gathering?.fraction !== fraction) this.#dependencies.onProgress();
     }
     return true;
   }

@@ -3,11 +3,12 @@
 import { checkpointFolder, type CheckpointReference, type JsonValue, type RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { unlessAborted, within } from '@circlet/common/internal/waiting';
-import { type ImageDataset, type PlannedSampler, samplerState } from '@circlet/data';
+import { samplerState } from '@circlet/data';
 import { type CheckpointsRecipe, formatRecipe, type Recipe } from '@circlet/recipe';
 import { isPermanentCheckpoint } from '@circlet/recipe/internal';
 import type { Trainer } from '@circlet/training';
 import { startCheckpoint } from '@circlet/training/internal';
+import type { TrainingData } from '@circlet/training/loader';
 import { broadcastFlag, broadcastScalar } from '../loop/broadcast-scalar.ts';
 import { decodeProgress, encodeProgress, type Progress, scheduleStep } from '../loop/progress.ts';
 import { isMultiple } from '../loop/validation.ts';
@@ -42,10 +43,7 @@ export interface Checkpoints {
 export interface CheckpointDependencies {
   readonly trainer: Trainer;
   readonly recipe: Recipe;
-  readonly train: ImageDataset;
-  /** The hash of the images' bytes and crops. */
-  readonly content?: string | undefined;
-  readonly sampler: PlannedSampler;
+  readonly data: Pick<TrainingData, 'split' | 'content' | 'sampler'>;
   /** The host's properties that affect floating-point rounding. The list is empty unless the run is deterministic. */
   readonly arithmetic: readonly string[];
   /** The training loop's state: the number of batches drawn and the best validation so far. */
@@ -60,14 +58,9 @@ export interface CheckpointDependencies {
   readonly isStopped: () => boolean;
   /** Resolves when the ledger lists the first `batches` batches. */
   readonly flushLedger: (batches: number) => Promise<void>;
-  /** Is called while training waits for a write that advances, which is no hang. */
-  readonly onProgress?: () => void;
 }
 
-export interface SavesDependencies extends Pick<
-  BackgroundSavesDependencies,
-  'nowMs' | 'folder' | 'onAwaitsFormerWriter'
-> {
+export interface SavesDependencies extends Pick<BackgroundSavesDependencies, 'nowMs' | 'folder' | 'onProgress'> {
   readonly recipe: Recipe;
   readonly stepsPerEpoch: number;
   readonly progress: Progress;
@@ -129,25 +122,22 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
 
 /** Creates the training loop's `Checkpoints` for one generation, which lasts until a worker joins or leaves. */
 export function generationCheckpoints(dependencies: CheckpointDependencies): Checkpoints {
-  const { recipe, sampler, progress, group, ended, saves, hasLeaver, isStopped } = dependencies;
-  const { isDue, isKept } = checkpointSchedule(recipe.checkpoints, sampler.stepsPerEpoch, progress);
-  const waitFor = async <T>(work: Promise<T>): Promise<T> => {
-    saves.isAwaited = true;
-    return await work.finally(() => (saves.isAwaited = false));
-  };
-  const onProgress = (): void => (saves.isAwaited ? dependencies.onProgress?.() : undefined);
+  const { recipe, data, progress, group, ended, saves, hasLeaver, isStopped } = dependencies;
+  const { isDue, isKept } = checkpointSchedule(recipe.checkpoints, data.sampler.stepsPerEpoch, progress);
   return {
     isDue,
     async isOwed() {
       await noteIfLost(dependencies);
       return progress.owedCheckpoint !== null && (await broadcastFlag(group, 'owed checkpoint', saves.isReady));
     },
-    save: (saveReason) => waitFor(saveCheckpoint({ ...dependencies, onProgress }, saveReason, isKept)),
-    finish: async () => void (await waitFor(unlessAborted(saves.settled(), ended))),
+    save: (saveReason) => saveCheckpoint(dependencies, saveReason, isKept),
+    async finish() {
+      if (group.rank === 0 && !(await saves.waitUntil('idle', () => ended.aborted))) throw ended.reason;
+    },
     async giveWay(isWanted) {
       if (isWanted) progress.owedCheckpoint ??= 'ordinary';
       if (group.rank !== 0 || (await saves.waitBriefly('fetched'))) return;
-      await waitFor(saves.waitUntil('fetched', () => ended.aborted || hasLeaver() || isStopped()));
+      await saves.waitUntil('fetched', () => ended.aborted || hasLeaver() || isStopped());
     },
   };
 }
@@ -225,7 +215,7 @@ async function saveCheckpoint(
 
 /** Takes the snapshot on all ranks. Rank 0 then writes and delivers the files in the background. */
 async function beginWrite(dependencies: CheckpointDependencies, saveReason: SaveReason): Promise<void> {
-  const { trainer, progress, group, ended, runFolder, saves, onProgress } = dependencies;
+  const { trainer, progress, group, ended, runFolder, saves } = dependencies;
   const { step } = trainer;
   const isLast = saveReason === 'complete' || saveReason === 'stopped';
   // No step follows the last checkpoint, so it needs no copy of a sharded head.
@@ -237,7 +227,6 @@ async function beginWrite(dependencies: CheckpointDependencies, saveReason: Save
     // The ledger is flushed first, so that it covers the saved weights even after a kill between the two writes.
     afterDraftCreated: () => dependencies.flushLedger(progress.position),
     signal: writing.signal,
-    onProgress,
     // The next group would have to save a stop's checkpoint anyway.
     outlivesGroup: saveReason !== 'stopped',
     readsBackLater: saveReason === 'stopped',
@@ -255,12 +244,13 @@ async function beginWrite(dependencies: CheckpointDependencies, saveReason: Save
 
 /** Returns what a checkpoint stores besides its tensors. */
 function checkpointInfo(dependencies: CheckpointDependencies): Parameters<typeof startCheckpoint>[3] {
-  const { recipe, train, content, sampler, arithmetic, progress } = dependencies;
+  const { recipe, data, arithmetic, progress } = dependencies;
+  const { split, content, sampler } = data;
   return {
     epoch: progress.position / sampler.stepsPerEpoch,
     recipe: formatRecipe(recipe),
     sampler: {
-      ...samplerState(train, sampler, progress.position),
+      ...samplerState(split.train, sampler, progress.position),
       ...(content && { content }),
     } as unknown as JsonValue,
     // The seed and the position determine all randomness of augmentation and dropout.

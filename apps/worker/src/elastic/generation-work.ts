@@ -1,59 +1,31 @@
 // A generation is one fixed set of workers, like a rendezvous round of torchelastic. In each, a worker connects to the
 // others, gets the same training state as they have, reports that it is ready, and trains.
-import type { JsonValue, RunFolder } from '@circlet/checkpoint';
+import type { JsonValue } from '@circlet/checkpoint';
 import type { BoundLanes, Group } from '@circlet/collective';
 import { windowsOf } from '@circlet/collective/internal';
 import { within } from '@circlet/common/internal/waiting';
 import type { ControlBodies } from '@circlet/protocol';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { dividesAnew } from '@circlet/recipe/internal';
-import { type AllReduceCheck, broadcastJson, type Trainer } from '@circlet/training';
+import { broadcastJson } from '@circlet/training';
 import { Gathering, type Move } from '@circlet/training/internal';
-import type { BuiltWorker } from '../build-worker.ts';
-import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { adoptCheckpoints, resumedBest } from '../checkpoint/best-score.ts';
 import { sparedOnResume } from '../checkpoint/checkpoints.ts';
-import { assertSameArithmetic, restoreNewest, type RestoredState, type RunLogger } from '../checkpoint/restore.ts';
+import { assertSameArithmetic, restoreNewest, type RestoredState } from '../checkpoint/restore.ts';
 import { headLayoutNote, remainingStepsNote, resumedProgress } from '../checkpoint/resume.ts';
-import type { ControlLink } from '../control/control-link.ts';
-import type { EvaluationMemory } from '../loop/evaluation.ts';
 import { decodeProgress, encodeProgress } from '../loop/progress.ts';
 import { type GenerationOptions, trainGeneration } from '../loop/train-generation.ts';
 import { prepareRecord } from '../run-record.ts';
 import { resumedPretrained } from '../selection/pretrained-weights.ts';
 import { connectionNotes } from '../telemetry/connection-notes.ts';
-import type { FlightRecord } from '../telemetry/flight-record.ts';
-import type { StepTimeline } from '../telemetry/step-timeline.ts';
 import { timeSteps } from '../telemetry/step-timing/time-steps.ts';
 import type { GenerationWork } from './run-membership.ts';
 import { formGroup } from './generation.ts';
 import { initializeWeights } from './initial-weights.ts';
-import { dropShard, type RankState, syncRankState } from './rank-state.ts';
+import type { Participant } from './participant.ts';
+import { dropShard, syncRankState } from './rank-state.ts';
 import { type ReplicaCheck, replicaCheck, replicaEvidence } from './replica-check.ts';
 import { hasSameData, reshard } from './reshard.ts';
-
-/** What a worker keeps from one generation to the next. */
-export interface Participant {
-  readonly worker: BuiltWorker;
-  /** The connection to the coordinator, whose reply to this worker's join was `welcome`. */
-  readonly link: ControlLink;
-  readonly welcome: ControlBodies['welcome'];
-  /** The trainer is replaced when the head is re-sharded. */
-  trainer: Trainer;
-  /** The position in the data, and whether the trainer holds the run's current weights. */
-  readonly rankState: RankState;
-  /** The cache that evaluations share. */
-  readonly memory: EvaluationMemory;
-  readonly runFolder: RunFolder;
-  readonly saves: BackgroundSaves;
-  readonly allReduceTest: AllReduceCheck;
-  /** The log of the last operations, like PyTorch's NCCL flight recorder. */
-  readonly flight: FlightRecord;
-  /** The profiler of every step. Without it, `dashboardTimeline` profiles single steps on request. */
-  readonly timeline: StepTimeline | null;
-  readonly dashboardTimeline: StepTimeline | null;
-  readonly log: RunLogger;
-}
 
 interface Generation {
   /** The coordinator's message with the members and this worker's rank. */
@@ -115,9 +87,7 @@ export function generationWork(
       if (committing === null) abort();
       else within(committing, COMMIT_MS, undefined).then(abort, abort);
     },
-    async end(keepsGroup) {
-      if (!keepsGroup) await group?.[Symbol.asyncDispose]();
-    },
+    close: async () => await group?.[Symbol.asyncDispose](),
   };
 }
 

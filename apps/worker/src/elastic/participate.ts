@@ -19,7 +19,8 @@ import { sampledTimeline } from '../telemetry/dashboard/sampled-timeline.ts';
 import { startFlightRecord } from '../telemetry/start-flight-record.ts';
 import type { StepTimeline } from '../telemetry/step-timeline.ts';
 import { runMembership } from './run-membership.ts';
-import { generationWork, type Participant } from './generation-work.ts';
+import { generationWork } from './generation-work.ts';
+import type { Participant } from './participant.ts';
 import { tryCompileAhead } from './precompile.ts';
 import { initialRankState, trainingPosition } from './rank-state.ts';
 
@@ -67,7 +68,7 @@ export async function participate(
     runFolder,
     nowMs: () => performance.now(),
     folder: () => link.folderState,
-    onAwaitsFormerWriter: () => flight.markProgress(),
+    onProgress: () => flight.markProgress(),
     events: checkpointEvents(link, metrics),
   });
   const log: RunLogger = (level, text) => link.send('note', { level, text });

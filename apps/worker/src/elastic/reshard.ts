@@ -2,19 +2,9 @@
 import { createHash } from 'node:crypto';
 import type { Group } from '@circlet/collective';
 import type { ControlBodies } from '@circlet/protocol';
-import type { Trainer } from '@circlet/training';
 import { Gathering, type Move, moveRows } from '@circlet/training/internal';
-import type { BuiltWorker } from '../build-worker.ts';
-import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
-import { dropShard, type RankState } from './rank-state.ts';
-
-/** The parts of a worker that a change of its shard concerns. */
-export interface ShardHolder {
-  readonly worker: Pick<BuiltWorker, 'trainerAt'>;
-  trainer: Trainer;
-  readonly rankState: RankState;
-  readonly saves: Pick<BackgroundSaves, 'drop' | 'gathering'>;
-}
+import type { Participant } from './participant.ts';
+import { dropShard } from './rank-state.ts';
 
 /** Tells all ranks whether all have the same classes. The coordinator refuses a worker that does not, so it must get no rows. */
 export async function hasSameData(group: Group, fingerprint: string): Promise<boolean> {
@@ -28,7 +18,7 @@ export async function hasSameData(group: Group, fingerprint: string): Promise<bo
  * once it has the replicated state. If it fails, all holders keep their shards.
  */
 export async function reshard(
-  self: ShardHolder,
+  self: Participant,
   group: Group,
   { rank, members, holders = [] }: ControlBodies['prepare'],
   options: Pick<Move, 'onProgress' | 'commit'>,

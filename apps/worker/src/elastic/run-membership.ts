@@ -16,8 +16,8 @@ export interface GenerationWork {
   train(readRequests: () => StepRequests, giveUp: () => void): Promise<ControlBodies['finished'] | null>;
   /** Aborts the group's collective ops on all ranks. */
   abort(reason: string): void;
-  /** Releases the idle generation. With `keepsGroup` the sockets stay open, so that peers notice nothing yet. */
-  end(keepsGroup: boolean): Promise<void>;
+  /** Closes the process group of the idle generation. */
+  close(): Promise<void>;
 }
 
 export interface MembershipDependencies {
@@ -118,7 +118,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
     wasStoppedBefore = link.stopRequested;
     startTask(async (work) => {
       const ready = await work.form();
-      dispatch(ready === null ? { kind: 'handedOver' } : { kind: 'formed', ready });
+      dispatch(ready === null ? { kind: 'drained' } : { kind: 'formed', ready });
     });
   }
 
@@ -158,7 +158,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
   async function closeGroup(): Promise<void> {
     const generation = current as ActiveGeneration;
     await generation.runningTask;
-    await generation.work.end(/* keepsGroup */ false);
+    await generation.work.close();
     current = null;
     dispatch({ kind: 'groupClosed' });
   }
@@ -194,7 +194,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
       await runningTask;
       // A failing worker keeps its sockets until it exits, so that the coordinator learns the cause before the peers
       // report a lost rank.
-      await work.end(/* keepsGroup */ !link.ended.aborted);
+      if (link.ended.aborted) await work.close();
     }
   }
 }

@@ -5,7 +5,7 @@ import type { ControlBodies } from '@circlet/protocol';
  *
  *     building ─▶ waiting ─▶ forming ─▶ ready ─▶ training ─▶ finished
  *                    ▲          │         │         │
- *                    └──────────┴─── closing ◀──────┘       abandoned, broken, drained or handed over
+ *                    └──────────┴─── closing ◀──────┘       abandoned, broken or drained
  */
 export type Stage = 'building' | 'waiting' | 'forming' | 'ready' | 'training' | 'closing' | 'finished' | 'dismissed';
 
@@ -31,9 +31,7 @@ export type MembershipEvent =
   | { readonly kind: 'drain'; readonly generation: number }
   /** A collective op failed on this worker, or its share did not fit. `rank` is the suspected peer, or −1 if there is none. */
   | ({ readonly kind: 'broken' } & Omit<ControlBodies['suspect'], 'generation'>)
-  /** The generation has taken over the weights of its donors, and was formed for nothing else. */
-  | { readonly kind: 'handedOver' }
-  /** All ranks agreed to leave the generation after the step. */
+  /** All ranks leave the generation, after a step or after the hand-over that it was formed for. */
   | { readonly kind: 'drained' }
   /** The worker has stopped its work for the generation, and has closed the process group. */
   | { readonly kind: 'groupClosed' }
@@ -115,9 +113,8 @@ export function step(state: MembershipState, event: MembershipEvent): Membership
         ],
       };
     }
-    case 'handedOver':
     case 'drained':
-      if (stage !== (event.kind === 'drained' ? 'training' : 'forming')) return unchanged(state);
+      if (stage !== 'forming' && stage !== 'training') return unchanged(state);
       return { state: { ...state, stage: 'closing' }, effects: [{ kind: 'closeGroup' }] };
     case 'groupClosed':
       if (stage !== 'closing') return unchanged(state);

@@ -1,27 +1,18 @@
 import { join } from 'node:path';
-import type { RunFolder } from '@circlet/checkpoint';
 import type { Group } from '@circlet/collective';
 import { windowsOf } from '@circlet/collective/internal';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { canShrink, dividesAnew, microBatchesAt, unevenDealCost } from '@circlet/recipe/internal';
-import {
-  assignMicroBatches,
-  deferredCommitFlags,
-  type Trainer,
-  type TrainingBatch,
-  type StepRequests,
-} from '@circlet/training';
+import { assignMicroBatches, deferredCommitFlags, type TrainingBatch, type StepRequests } from '@circlet/training';
 import { countRows, microBatchRows, type Rows } from '@circlet/training/internal';
-import type { BuiltWorker } from '../build-worker.ts';
-import type { BackgroundSaves } from '../checkpoint/background-saves.ts';
 import { scoreFingerprint } from '../checkpoint/best-score.ts';
 import { type Checkpoints, generationCheckpoints } from '../checkpoint/checkpoints.ts';
 import { timedRequests } from '../checkpoint/timed-requests.ts';
-import type { ControlLink } from '../control/control-link.ts';
 import { announceCompiling } from '../control/heartbeat-status.ts';
 import { untilRecorded } from '../control/until-recorded.ts';
+import type { Participant } from '../elastic/participant.ts';
 import { precompileForResize } from '../elastic/precompile.ts';
-import { type RankState, recordSkippedBatch } from '../elastic/rank-state.ts';
+import { recordSkippedBatch } from '../elastic/rank-state.ts';
 import type { ReplicaCheck } from '../elastic/replica-check.ts';
 import { withSketchForDoctor } from '../probe/doctor-run.ts';
 import { saveTrainingRecord } from '../run-record.ts';
@@ -30,13 +21,7 @@ import { generationTelemetry } from '../telemetry/generation-telemetry.ts';
 import { totalsOf } from '../telemetry/send-totals.ts';
 import type { StepObservers, StepReporting } from '../telemetry/step-reports.ts';
 import { isSetOnAnyRank } from './broadcast-scalar.ts';
-import {
-  evaluateStep,
-  type EvaluationContext,
-  type EvaluationMemory,
-  forgetSteps,
-  type HeldOutScores,
-} from './evaluation.ts';
+import { evaluateStep, type EvaluationContext, forgetSteps, type HeldOutScores } from './evaluation.ts';
 import { shareInterruption } from './failed-reads.ts';
 import { finishTraining } from './finish.ts';
 import { stepPhases } from './phases.ts';
@@ -46,19 +31,9 @@ import type { LoopExit, TrainingLoop } from './training-loop.ts';
 import { periodicValidation, type Validation } from './validation.ts';
 import { type Verifier, verifier, withVerification } from './verification.ts';
 
-/** `welcome` has the run's settings from the coordinator, which `link` connects to. `saves` writes checkpoints. */
-export interface GenerationOptions {
-  readonly worker: BuiltWorker;
-  readonly trainer: Trainer;
-  readonly welcome: ControlBodies['welcome'];
-  readonly link: ControlLink;
+export interface GenerationOptions extends Participant {
   /** The worker's telemetry. Its flight recorder logs phases and progress, to diagnose hangs. */
   readonly observers: StepObservers;
-  readonly rankState: RankState;
-  /** Rank 0's cache of the evaluated images' features and of the scores from before training. */
-  readonly memory: EvaluationMemory;
-  readonly saves: BackgroundSaves;
-  readonly runFolder: RunFolder;
   readonly group: Group;
   /** The coordinator's orders. */
   readonly orders: Pick<ControlBodies['prepare'], 'purpose' | 'shares' | 'hasLargerShards'>;
@@ -134,7 +109,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
 }
 
 /** Makes the data load this rank's share of each batch, and returns the rows of its micro-batches. */
-function takeShare({ worker, welcome: { numShards }, orders: { shares }, link, group }: GenerationOptions): Rows[] {
+function takeShare({ worker, welcome: { numShards }, orders: { shares }, log, group }: GenerationOptions): Rows[] {
   const { global } = worker.recipe.batch;
   const numMicroBatches = microBatchesAt({ numShards, shares }, group.size);
   const range = assignMicroBatches(numMicroBatches, group.size)[group.rank] ?? { first: 0, count: 0 };
@@ -142,7 +117,7 @@ function takeShare({ worker, welcome: { numShards }, orders: { shares }, link, g
   worker.data.deal(range, rows);
   // The coordinator has warned of the first generation's deal.
   const cost = group.rank === 0 && group.generation > 1 ? unevenDealCost(global, numMicroBatches, group.size) : null;
-  if (cost !== null) link.send('note', { level: 'note', text: cost });
+  if (cost !== null) log('note', cost);
   return rows;
 }
 
@@ -236,9 +211,8 @@ function reportPhase({ link, observers }: GenerationOptions, step: number, phase
 }
 
 function createEvaluationContext(options: GenerationOptions): EvaluationContext {
-  const { worker, trainer, link, observers, memory, runFolder, group, signal } = options;
+  const { worker, trainer, link, observers, memory, runFolder, log, group, signal } = options;
   const { createEmbedder, data, recipe } = worker;
-  const log: EvaluationContext['log'] = (level, text) => link.send('note', { level, text });
   const onProgress = (fractionDone: number): void => {
     link.setProgress(fractionDone);
     observers.flight.markProgress();
@@ -247,23 +221,17 @@ function createEvaluationContext(options: GenerationOptions): EvaluationContext 
 }
 
 function createCheckpoints(options: GenerationOptions): Checkpoints {
-  const { worker, trainer, link, rankState, saves, runFolder, group, signal } = options;
+  const { worker, link, rankState, group, signal } = options;
   return generationCheckpoints({
-    trainer,
+    ...options,
     recipe: worker.recipe,
-    train: worker.data.split.train,
-    content: worker.data.content, // This is a hash of the images.
-    sampler: worker.data.sampler,
+    data: worker.data,
     arithmetic: worker.arithmetic, // These properties of the host affect rounding.
     progress: rankState.progress,
-    group,
     // A checkpoint's rows wait for the next group if this one fails, so a wait for them would not end by itself.
     ended: AbortSignal.any([signal, windowsOf(group).signal]),
-    runFolder,
-    saves,
     hasLeaver: () => hasLeaver(options),
     isStopped: () => link.stopRequested,
-    onProgress: () => options.observers.flight.markProgress(),
     flushLedger: (batches) => untilRecorded(link, group.generation, batches, signal),
   });
 }

@@ -179,6 +179,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
   const saves = checkpointSaves({
     ...{ recipe, stepsPerEpoch, progress: rankState.progress, runFolder, nowMs, events },
     patienceMs,
+    onProgress: () => self.flight.markProgress(),
     folder: () => ({ isBusy: false, savedStep: 0 }),
   });
   self.saves = saves;
@@ -196,6 +197,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
     },
     welcome: { numShards: 4, runDirectory },
     observers: { metrics, timeline: null, flight: self.flight, stepTiming },
+    log: (level: 'note' | 'warn', text: string) => link.send('note', { level, text }),
     ...{ trainer, link, rankState, memory, saves, runFolder },
   } as unknown as GenerationOptions;
   const train = async (

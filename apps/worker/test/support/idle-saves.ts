@@ -9,7 +9,7 @@ export function idleSaves(changed: Partial<BackgroundSavesDependencies> = {}): B
     folder: () => ({ isBusy: false, savedStep: 0 }),
     onSaved: () => Promise.resolve(),
     onMissed: vi.fn(),
-    onAwaitsFormerWriter: vi.fn(),
+    onProgress: vi.fn(),
     ...changed,
   });
 }
