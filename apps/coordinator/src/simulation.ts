@@ -10,20 +10,20 @@ export { outageWindowMs } from './cluster/membership/disconnected.ts';
 export type { MembershipSettings } from './cluster/membership/settings.ts';
 export {
   hasCommitted,
-  isFromMemberOrJoin,
   isInGeneration,
   type MembershipEvent,
   type MembershipState,
   type Outcome,
   type WorkerMessage,
 } from './cluster/membership/state.ts';
+export { isFromMemberOrJoin } from './cluster/membership/members.ts';
 export { isQuarantined } from './cluster/membership/forming.ts';
 export { countMissing, nextNumWanted } from './cluster/telemetry/run-state.ts';
 
 // Released programs use these names.
 export { ledgerEventHandlers as tellLedger } from './cluster/job/run-ledger.ts';
 export { isQuarantined as isAside } from './cluster/membership/forming.ts';
-export { isFromMemberOrJoin as isHeard } from './cluster/membership/state.ts';
+export { isFromMemberOrJoin as isHeard } from './cluster/membership/members.ts';
 /** The `outageWindowMs` of a small cluster. */
 export const ALL_CUT_MS = 300;
 

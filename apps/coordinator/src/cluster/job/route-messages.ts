@@ -6,8 +6,8 @@ import { SupersededError } from '../../errors.ts';
 import type { StragglerObserver } from '../health/stragglers/observe-stragglers.ts';
 import type { StepTimeWatch } from '../health/step-time/watch-step-time.ts';
 import type { HealthMonitor } from '../health/health-monitor.ts';
-import { memberOf, ranksOf } from '../membership/members.ts';
-import { isFromMemberOrJoin, type WorkerMessage } from '../membership/state.ts';
+import { isFromMemberOrJoin, memberOf, ranksOf } from '../membership/members.ts';
+import type { WorkerMessage } from '../membership/state.ts';
 import type { HistoryKeeper } from '../telemetry/history/keep-history.ts';
 import type { CoordinatorMetrics } from '../telemetry/metrics.ts';
 import type { MlflowLog } from '../telemetry/mlflow/mlflow-log.ts';
@@ -73,8 +73,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
     const member = memberOf(membership.state, from);
     const { sequence } = header;
     const event = { kind: 'message', id: from, nowMs: timeMs(), message: message as WorkerMessage } as const;
-    const isMemberOrJoining = member !== undefined || isFromMemberOrJoin(membership.state, from, message.kind);
-    if (!isMemberOrJoining) {
+    if (!isFromMemberOrJoin(membership.state, from, message.kind)) {
       // A sender that has never talked to a coordinator has the incarnation 0. Any other is a worker that was declared
       // lost, which `membership` tells it.
       if (header.incarnation === 0) onStranger('not-a-member');

@@ -1,4 +1,5 @@
 // These functions find and replace a member without searching the list.
+import type { ControlKind } from '@circlet/protocol';
 import type { Candidate, MembershipState, MemberState } from './state.ts';
 
 /** Every worker sends a heartbeat each second, so searching the list for each would take quadratic time. */
@@ -13,6 +14,11 @@ function indexByIdOf(members: readonly MemberState[]): ReadonlyMap<string, numbe
 
 export function memberOf({ members }: MembershipState, id: string): MemberState | undefined {
   return members[indexByIdOf(members).get(id) ?? -1];
+}
+
+/** Returns whether a message is a join or comes from a member. No other may reach the ledger or the user. */
+export function isFromMemberOrJoin(state: MembershipState, from: string, kind: ControlKind): boolean {
+  return kind === 'join' || memberOf(state, from) !== undefined;
 }
 
 /** Replaces the member with this id, whose rank must stay the same. The new list reuses the cached index. */

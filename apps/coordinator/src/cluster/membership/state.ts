@@ -336,11 +336,6 @@ export function hasLeaver({ members }: MembershipState): boolean {
   return members.some((member) => member.isLeaving && isInGeneration(member));
 }
 
-/** Returns whether a message is a join or comes from a member. No other may reach the ledger or the user. */
-export function isFromMemberOrJoin({ members }: MembershipState, from: string, kind: ControlKind): boolean {
-  return kind === 'join' || members.some(({ id }) => id === from);
-}
-
 /** Returns the training plan that the generation's ranks agreed on, or null before the first rank is ready. */
 export function agreedPlan({ members }: MembershipState): ControlBodies['ready'] | null {
   const ranks = members.filter(({ rank, ready }) => rank >= 0 && ready !== null);
