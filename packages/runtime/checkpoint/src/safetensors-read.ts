@@ -154,7 +154,8 @@ async function readHeader(file: FileHandle, path: string, expectedBytes?: number
   return { ...decodeHeader(path, json, size - 8 - length), blocks: [prefix, json] };
 }
 
-async function fill(block: Block, file: FileHandle, path: string, position: number): Promise<Block> {
+/** Fills a block with the bytes of a file from a position on. @throws CheckpointDamagedError if the file ends before */
+export async function fill(block: Block, file: FileHandle, path: string, position: number): Promise<Block> {
   for (let done = 0; done < block.length;) {
     const { bytesRead } = await file.read(block, done, block.length - done, position + done);
     if (bytesRead === 0) throw new CheckpointDamagedError(path, 'it became shorter while it was read');
@@ -182,7 +183,10 @@ async function tensorReader(file: FileHandle, path: string, { blocks }: Header, 
       previous = filled;
       return filled.then((block) => hash?.update(block) ?? block);
     },
-    recycle: ({ buffer }) => void (buffer.byteLength === PIECE_BYTES && spare.push(buffer as ArrayBuffer)),
+    recycle({ buffer }) {
+      // Pieces that were decoded from 16 bits have this size too, but no read takes them again.
+      if (buffer.byteLength === PIECE_BYTES && spare.length < 2 * PIECES_AHEAD) spare.push(buffer as ArrayBuffer);
+    },
   };
 }
 

@@ -17,7 +17,7 @@ export interface FileDigest {
   readonly networkSha256?: string | undefined;
 }
 
-/** A chunk of this size is worth a message to another thread, and copying it blocks the event loop for a millisecond. */
+/** A chunk of this size is worth a message to another thread, and it blocks the event loop only briefly. */
 const CHUNK_BYTES = 4 * 2 ** 20;
 /** While a batch of this size is flushed, the next one is written, and a third one is hashed. */
 const BATCH_BYTES = 4 * CHUNK_BYTES;

@@ -2,6 +2,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
 import { openToWrite, rm } from '@circlet/common/internal/files';
 import { CheckpointDamagedError } from './errors.ts';
+import { fill } from './safetensors-read.ts';
 
 /** This is a scratch file for tensors that arrive before the checkpoint writer reaches them, and are too large to keep in memory. */
 export interface StagedTensors extends AsyncDisposable {
@@ -24,12 +25,7 @@ export function stageTensors(path: string): StagedTensors {
   let file: FileHandle | null = null;
   let length = 0;
   const readPiece = async (name: string, { begin, bytes: numBytes, checksum }: StagedPiece): Promise<Float32Array> => {
-    const bytes = new Uint8Array(numBytes);
-    for (let done = 0; done < numBytes;) {
-      const { bytesRead } = await (file as FileHandle).read(bytes, done, numBytes - done, begin + done);
-      if (bytesRead === 0) throw new CheckpointDamagedError(path, 'it became shorter while it was used');
-      done += bytesRead;
-    }
+    const bytes = await fill(new Uint8Array(numBytes), file as FileHandle, path, begin);
     if (crc32(bytes) !== checksum) throw new CheckpointDamagedError(path, `${name} is not what was written there`);
     return new Float32Array(bytes.buffer);
   };

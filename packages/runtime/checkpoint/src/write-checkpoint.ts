@@ -101,7 +101,7 @@ export async function draftCheckpoint(
   const mark = join(directory, UNVERIFIED_FILE);
   const readBack = async (): Promise<void> => {
     await verifyCheckpoint(path, step, { fromDisk: true }).catch(async (error: unknown) => {
-      if (error instanceof CheckpointDamagedError) await withdraw(directory, draftPath, name);
+      if (error instanceof CheckpointDamagedError) await withdraw(directory, draftPath, step);
       throw error;
     });
     await rm(mark, { force: true });
@@ -126,11 +126,11 @@ export async function draftCheckpoint(
 }
 
 /** Makes the newest checkpoint a draft again, so that nothing uses or uploads it, and points `latest` at the one before. */
-async function withdraw(directory: string, draftPath: string, name: string): Promise<void> {
-  const previous = (await listCheckpoints(directory)).findLast((other) => other.name !== name);
+async function withdraw(directory: string, draftPath: string, step: number): Promise<void> {
+  const previous = (await listCheckpoints(directory)).findLast((other) => other.step < step);
   if (previous === undefined) await rm(join(directory, LATEST), { force: true });
   else await pointLatestAt(directory, previous.name);
-  await rename(join(directory, name), draftPath);
+  await rename(join(directory, checkpointName(step)), draftPath);
 }
 
 /** Verifies a draft whose files are flushed, gives it its final name, and points `latest` at it. */

@@ -64,6 +64,15 @@ describe('a checkpoint that is read back later', () => {
     expect(readdirSync(folder.path).toSorted()).toEqual(['latest', 'step-000003']);
   });
 
+  it('is withdrawn in favor of the one before it, and not of a later one that a resume has passed over', async () => {
+    await using folder = await temporaryFolder();
+    for (const step of [3, 1]) await writeCheckpoint(folder.path, contentOf(step));
+    await spoilNextWrite();
+    const { readBack } = await writeUnverified(folder.path, 2);
+    await expect(readBack?.()).rejects.toEqual(DAMAGED);
+    expect(readFileSync(join(folder.path, 'latest'), 'utf8')).toBe('step-000001\n');
+  });
+
   it('does not replace a checkpoint of its step unverified', async () => {
     await using folder = await temporaryFolder();
     const { path } = await writeCheckpoint(folder.path, contentOf(1));
