@@ -166,6 +166,11 @@ const host: readonly BadInput[] = [
     names: ['tcp://192.0.2.1:7000'],
   },
   {
+    what: 'address that is empty, as from a variable that is not set',
+    prepare: (place) => () => worker(['join', '--coordinator=tcp://127.0.0.1:7000', '--host='], options(place)),
+    names: ['--host', 'empty'],
+  },
+  {
     what: 'port that is none',
     prepare: (place) => () => worker(['join', '--coordinator=tcp://127.0.0.1:99999'], options(place)),
     names: ['--coordinator', 'tcp://127.0.0.1:99999'],

@@ -180,7 +180,7 @@ async function join(
     // The coordinator has answered before, so the address is right and the coordinator is gone.
     if (isRejoining) throw new CoordinatorGoneError(patienceMs / 1000, coordinator, portRange);
     const { host } = hostAndPort(coordinator);
-    error.message += addressHint(host) || networkTest(host, portRange);
+    error.message += addressHint(host) + networkTest(host, portRange);
     throw error;
   }
 }

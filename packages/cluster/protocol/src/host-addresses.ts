@@ -34,7 +34,7 @@ export async function addressesOf(host: string): Promise<string[]> {
     refreshAddresses(host);
     await known.pendingLookup;
   }
-  if (known.addresses.length === 0) throw known.failure as Error;
+  if (known.addresses.length === 0) throw known.failure ?? new Error('the name is empty');
   return [...new Set([known.lastGood?.remote ?? [], known.addresses].flat())];
 }
 
