@@ -287,7 +287,8 @@ export function observeRun(
     },
     withCrash({ message, worker }) {
       if (worker === undefined) return message;
-      const crash = crashes.findLast(({ pid, host }) => pid === worker.pid && host === worker.host);
+      // A crash names its host without the number that tells the clones of a machine apart.
+      const crash = crashes.findLast(({ pid, host }) => pid === worker.pid && host === worker.host.split('#')[0]);
       if (crash === undefined || worker.how.startsWith(describeCrash(crash))) return message;
       return `The worker ${describeProcess(crash)} ${describeCrash(crash)}: ${message}`;
     },
