@@ -19,6 +19,7 @@ export { ageOfMs, leaseClockMs, monotonicMs, timestampMs } from './clocks.ts';
 export { closeAfterSilence, connectionKey, isBehindNat } from './system/tcp.ts';
 export { withSourceStack } from './source-stack.ts';
 export { freeMemoryBytes } from './system/memory.ts';
+export { sha256OfFile } from './file-hash.ts';
 export { readOrEmpty } from './text-file.ts';
 export { imageProgressParts } from './progress.ts';
 export { askProgram, MAX_ASKINGS, wasKilled } from './system/ask-program.ts';

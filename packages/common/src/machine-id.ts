@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import { hostname, networkInterfaces } from 'node:os';
 import { readOrEmpty } from './text-file.ts';
 
-/** Identifies this machine until it reboots. Its name alone does not, because clones of one image share it. */
+/** Identifies this machine, on Linux until it reboots. Its name alone does not, because clones of one image share it. */
 export function machineId(): string {
   const hardwareAddresses = (): string[] =>
     Object.values(networkInterfaces()).flatMap((addresses = []) => addresses.slice(0, 1).map(({ mac }) => mac));

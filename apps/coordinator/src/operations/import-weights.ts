@@ -9,7 +9,7 @@ import { DETECTOR_FILE } from '@circlet/checkpoint';
 import { locateModel } from '@circlet/checkpoint/internal';
 import { cacheFolder, CIRCLET_VERSION, commandLine, messageOf, UsageError } from '@circlet/common';
 import { rename } from '@circlet/common/system';
-import { PUBLISHED_THRESHOLD_KEY } from '@circlet/common/internal';
+import { PUBLISHED_THRESHOLD_KEY, sha256OfFile } from '@circlet/common/internal';
 import { inWritableCache, makeFolder, probeFolder } from '@circlet/common/internal/folders';
 import { thresholdMetadata } from '@circlet/common/threshold';
 import { formatRecipe, type ModelRecipe, type Recipe, resnetFeatures, type WrittenRecipe } from '@circlet/recipe';
@@ -110,10 +110,7 @@ export async function convertWeights(
 async function isPlainSface(path: string, flags: ImportFlags): Promise<boolean> {
   const { recipe, onnxOutput, bgr, imageSize, set = [] } = flags;
   const isChanged = (recipe ?? onnxOutput ?? imageSize) !== undefined || bgr === true || set.length > 0;
-  if (isChanged) return false;
-  const hash = createHash('sha256');
-  for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);
-  return hash.digest('hex') === SFACE.sha256;
+  return !isChanged && (await sha256OfFile(path)) === SFACE.sha256;
 }
 
 /** Returns a warning if a model embeds different pictures alike. A host that cannot run it can still import it. */

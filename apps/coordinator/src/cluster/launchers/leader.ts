@@ -146,7 +146,7 @@ class Rendezvous implements ConnectedTasks {
     }
     // A task that was restarted early retries, and joins the next job.
     if (this.isClosed || this.#stop.signal.aborted) return { kind: 'refused', reason: 'the job there is ending' };
-    // The connection of a task that has died closes by itself, so a live one is never replaced.
+    // The connection of a task that has died closes by itself, so one that is still connected is never replaced.
     const rival = this.present.get(offer.rank);
     if (rival?.channel.isAway === false)
       return { kind: 'refused', reason: `it already has a task ${offer.rank}, on ${rival.offer.host}` };

@@ -1,6 +1,6 @@
-import { createHash } from 'node:crypto';
-import { createReadStream, existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { sha256OfFile } from '@circlet/common/internal';
 
 export interface BitComparison {
   /** The number of bits that were compared. */
@@ -23,7 +23,7 @@ export async function compareBits(one: string, other: string): Promise<BitCompar
       continue;
     }
     bits += 8 * Math.min(...paths.map((path) => statSync(path).size));
-    const [first, second] = await Promise.all(paths.map(sha256Of));
+    const [first, second] = await Promise.all(paths.map(sha256OfFile));
     if (first !== second) differing.push(name);
   }
   return { bits, differing, unmatched };
@@ -40,11 +40,4 @@ function resultFiles(run: string): string[] {
       ? []
       : ['model', 'optimizer'].map((what) => join('checkpoints', last, `${what}.safetensors`))),
   ];
-}
-
-/** Streams the file, because Node reads at most 2 GiB at once. */
-async function sha256Of(path: string): Promise<string> {
-  const hash = createHash('sha256');
-  for await (const chunk of createReadStream(path, { highWaterMark: 2 ** 20 })) hash.update(chunk as Buffer);
-  return hash.digest('hex');
 }

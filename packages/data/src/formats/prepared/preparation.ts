@@ -6,6 +6,7 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { isAlive } from '@circlet/common';
+import { sha256OfFile } from '@circlet/common/internal';
 import { acquireLock } from '@circlet/common/shared-cache';
 import type { ImageShape } from '../../contract.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
@@ -22,7 +23,6 @@ import {
   CORRUPT_LOG,
   IN_PROGRESS_FILE,
   openSetWriter,
-  sha256OfFile,
 } from './set-writer.ts';
 import { recoverCorruptLog } from './recover.ts';
 import { diskWatcher, retryScan } from '../../core/retry-read.ts';

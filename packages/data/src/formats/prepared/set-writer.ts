@@ -2,11 +2,10 @@
 // Each image is appended to a shard file as one record, and an index lists where each record lies. A record's `place`
 // is its image's index in the source data set. Two logs list the corrupt images and the duplicates. The manifest is
 // written last, and marks the set as complete. After an interruption, the index is rebuilt from the shards.
-import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
 import { type FileHandle, mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { writeWhole } from '@circlet/common';
+import { sha256OfFile } from '@circlet/common/internal';
 import type { Item } from '../../contract.ts';
 import { column } from '../../core/columns.ts';
 import type { Decoding, ImageDataset } from '../../core/image-dataset.ts';
@@ -229,12 +228,6 @@ function encodePairs({ pairs, items }: ImageDataset, itemIndices: Uint32Array): 
   const bytes = Buffer.alloc(Uint32Array.BYTES_PER_ELEMENT * kept.length);
   kept.forEach((value, position) => bytes.writeUInt32LE(value, Uint32Array.BYTES_PER_ELEMENT * position));
   return bytes;
-}
-
-export async function sha256OfFile(path: string): Promise<string> {
-  const hash = createHash('sha256');
-  for await (const chunk of createReadStream(path)) hash.update(chunk as Buffer);
-  return hash.digest('hex');
 }
 
 export function asWriteError(folder: string, error: unknown): Error {

@@ -4,9 +4,6 @@ import { isLoopback } from '@circlet/security';
 import { parseRendezvous } from '../task.ts';
 import { hostNameOf } from './connection.ts';
 
-/** Looking up a route sends nothing, so the port does not matter. */
-const ANY_PORT = 22;
-
 /** Returns where the hosts find task 0. To the others, `localhost` would mean themselves, so it becomes this machine's address. */
 export async function meetingPoint(
   [first, ...others]: readonly string[],
@@ -18,7 +15,7 @@ export async function meetingPoint(
   for (const other of others) {
     const name = await hostNameOf(other);
     // A host behind ssh's ProxyJump may have no route from here.
-    const host = isLoopback(name) ? name : await routeTo(name, ANY_PORT).catch(() => hostname());
+    const host = isLoopback(name) ? name : await routeTo(name).catch(() => hostname());
     if (!isLoopback(host)) return { ...named, host };
   }
   return named;
