@@ -172,6 +172,12 @@ describe('a stop saves within its notice', () => {
     ['late in a checkpoint', { disk: SLOW_ROWS, keepEvery: 12 }, [12, 24], at(54, 'end the run')],
     ['while one waits for another', { disk: SLOW_ROWS, keepEvery: 2 }, [4], at(14, 'end the run')],
     ['during the last checkpoint', { disk: SLOW_ROWS, totalSteps: 4 }, [4], at(14, 'end the run')],
+    [
+      'while the last one waits for another',
+      { disk: SLOW_ROWS, keepEvery: 3, totalSteps: 4 },
+      [4],
+      at(14, 'end the run'),
+    ],
     ['during a join', { maxWorkers: 4, headMs: 60_000 }, [3], at(6, 'join'), at(11, 'end the run')],
   ])('%s', async (_when, settings, saved, ...faults) => {
     expect(stepsOf(await play(settings, ...faults), 'saved').slice(0, saved.length)).toEqual(saved);

@@ -188,9 +188,10 @@ async function saveCheckpoint(
   const decide = async (): Promise<number> => {
     if (mustGiveWay()) return VERDICT.giveWay;
     if (saveReason === 'due' && !isKept(step)) return (await saves.mayBegin(step)) ? VERDICT.begin : VERDICT.skip;
+    if (saveReason === 'complete') await saves.waitUntil('fetched', () => isStopped() || mustGiveWay());
     // A stop may have time for only one checkpoint, so it finishes one that has most of its rows.
-    if (saveReason === 'stopped' && !(await saves.waitBriefly('fetched')) && (saves.gathering?.fraction ?? 1) <= 0.5)
-      saves.drop();
+    const isForStop = saveReason === 'stopped' || (isLast && isStopped());
+    if (isForStop && !(await saves.waitBriefly('fetched')) && (saves.gathering?.fraction ?? 1) <= 0.5) saves.drop();
     // The last checkpoint does not wait for the previous one's copy to S3, which could outlast a notice.
     return (await saves.waitUntil(isLast ? 'on disk' : 'idle', mustGiveWay)) ? VERDICT.begin : VERDICT.giveWay;
   };
