@@ -1,12 +1,6 @@
 import { expect, it } from 'vitest';
-import { ranksOf, removedMembers } from '../src/cluster/membership/members.ts';
-import {
-  agreedPlan,
-  countRemaining,
-  hasCommitted,
-  isFromMemberOrJoin,
-  type MembershipState,
-} from '../src/cluster/membership/state.ts';
+import { isFromMemberOrJoin, ranksOf, removedMembers } from '../src/cluster/membership/members.ts';
+import { agreedPlan, countRemaining, hasCommitted, type MembershipState } from '../src/cluster/membership/state.ts';
 import { joinTimeoutMs, pingIntervalMs, silenceTimeouts, taskTimeoutMs } from '../src/cluster/membership/timeouts.ts';
 import { ScenarioRun } from './support/scenario.ts';
 

@@ -155,15 +155,17 @@ export function onAvailable(
   // A report names the generation that the worker has left, or 0 if it has no rank (−1). Any other report is stale.
   const expected = member.rank < 0 ? 0 : state.generation;
   if (report.generation !== expected) return { state, effects: [] };
-  // The weights of a worker are outdated if training has continued without it.
-  const waitingReport = { ...report, hasState: report.hasState && !member.isOutdated && !isRestoring(state, member) };
+  // The weights of a worker are outdated if training has continued without it, until a hand-over has replaced them.
+  const isOutdated = member.isOutdated && !(isPreparing(state, 'handOver') && member.rank >= 0);
+  const waitingReport = { ...report, hasState: report.hasState && !isOutdated && !isRestoring(state, member) };
   const { id, join } = member;
   const first = state.arithmetic ?? { host: join.host, lines: report.arithmetic };
   const mismatch = numericsMismatch({ host: join.host, lines: report.arithmetic }, first);
   if (mismatch !== null)
     return refuse(withoutMember(state, id), id, join, 'CIRCLET_COORDINATOR_HOSTS_DIFFER', mismatch);
   const checked = first.lines.length === 0 ? state : { ...state, arithmetic: first };
-  return andThen(noteHeadLayout(checked, report), (next) => onCandidate(next, member, nowMs, waitingReport));
+  const current = { ...member, isOutdated };
+  return andThen(noteHeadLayout(checked, report), (next) => onCandidate(next, current, nowMs, waitingReport));
 }
 
 /** Records that a worker shards the class weights. Workers decide that, as only they see the classes. */

@@ -42,7 +42,7 @@ export function onReady(
   if (isPreparing(state, 'save')) return commit(updated, nowMs, groupMembers);
   const otherData = dataDisagreement(updated, groupMembers);
   if (otherData !== null) return onDisagreement(updated, nowMs, otherData);
-  const [first, ...others] = groupMembers;
+  const [first, ...others] = groupMembers.toSorted((a, b) => Number(b.hasTrained) - Number(a.hasTrained)) as ReadyGroup;
   // Workers with other data get no state, so their steps differ from those of all others.
   const hasOtherData = ({ ready }: ReadyMember): number =>
     Number(ready.dataFingerprint !== first.ready.dataFingerprint);
@@ -50,8 +50,7 @@ export function onReady(
     const difference = describeDisagreement(first.ready, other.ready);
     if (difference === null) continue;
     const message = `rank ${first.rank} on ${first.join.host} and rank ${other.rank} on ${other.join.host} ${difference}`;
-    const members = [other.hasTrained ? first : other];
-    return onDisagreement(updated, nowMs, { members, message }, /* hasMovedRows */ hasOtherData(other) === 0);
+    return onDisagreement(updated, nowMs, { members: [other], message }, /* hasMovedRows */ hasOtherData(other) === 0);
   }
   // The workers of a hand-over report that they are ready only if they have found that their data differs.
   return isPreparing(state, 'handOver') ? abandon(updated, nowMs, state.cause) : commit(updated, nowMs, groupMembers);
@@ -111,11 +110,11 @@ function onDisagreement(
   if (!state.hasTrained || members.some(({ hasTrained }) => hasTrained)) {
     return end(state, { kind: 'failed', code, userError: true, message }, message);
   }
-  const holders = state.prepared?.holders;
+  const { holders, source } = state.prepared ?? {};
   const turnAway = (next: MembershipState, member: MemberState): Decision => {
     const { id, join, rank } = member;
-    const hasRows = holders !== undefined && (hasMovedRows || holders.includes(rank));
-    if (!hasRows) return refuse(withoutMember(next, id), id, join, code, message);
+    const mayBeNeeded = holders === undefined ? rank === source : hasMovedRows || holders.includes(rank);
+    if (!mayBeNeeded) return refuse(withoutMember(next, id), id, join, code, message);
     return {
       state: withMember(next, { ...member, ready: null, isLeaving: true, refusal: { code, message } }),
       effects: [log('worker refused', { host: join.host, pid: join.pid, code, reason: message })],

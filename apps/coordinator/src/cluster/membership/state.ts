@@ -28,7 +28,7 @@ export interface MemberState {
   readonly quarantinedUntilMs: number;
   /** Whether the worker was asked to leave. */
   readonly isLeaving: boolean;
-  /** The error of a worker that was refused when it may already have had a shard. It leaves once it has handed that back. */
+  /** The error of a worker that was refused when it may have had weights that no other has. It leaves once it has passed them on. */
   readonly refusal?: ControlBodies['refused'];
   /** The step of the checkpoint that it was writing at its last report, until that has ended. It has all its rows. */
   readonly writingStep?: number | undefined;
