@@ -1,5 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import type { BackgroundSaves } from '../src/checkpoint/background-saves.ts';
+import { generationCheckpoints } from '../src/checkpoint/checkpoints.ts';
 import { dueStep, noteBegun, noteLost } from '../src/checkpoint/owed-checkpoints.ts';
 import { timedRequests } from '../src/checkpoint/timed-requests.ts';
 import { initialProgress, type Progress } from '../src/loop/progress.ts';
@@ -66,6 +67,25 @@ it('counts a wait for a checkpoint as progress only while its rows arrive', asyn
   gathering.fraction = 0.5;
   await waiting;
   expect(onProgress).toHaveBeenCalledOnce();
+});
+
+it('does not take a saved checkpoint for a later one of its step', async () => {
+  const saves = idleSaves();
+  begin(saves, Promise.resolve({}));
+  await saves.settled();
+  expect(saves.mayBeLost(40)).toBe(false);
+  saves.begin(/* gathering */ null, /* write */ null);
+  expect(saves.mayBeLost(40)).toBe(true);
+});
+
+it("waits for a former writer's checkpoint only on rank 0, and only until the generation ends", async () => {
+  const [saves, ended] = [idleSaves({ folder: () => ({ isBusy: true, savedStep: 0 }) }), new AbortController()];
+  const parts = { recipe: { checkpoints: {} }, data: { sampler: {} }, saves, ended: ended.signal };
+  const finish = (rank: number) => generationCheckpoints({ ...parts, group: { rank } } as never).finish();
+  const waiting = finish(0);
+  await finish(1);
+  ended.abort(new Error('dissolved'));
+  await expect(waiting).rejects.toThrow('dissolved');
 });
 
 function afterBestAt(step: number, progress: Progress = initialProgress()): Progress {

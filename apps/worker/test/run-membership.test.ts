@@ -59,3 +59,30 @@ it('a worker whose sockets have a former address ends the generation at once', a
   ended.abort(new Error('over'));
   await expect(running).rejects.toThrow('over');
 });
+
+it.each([
+  ['closes it when the generation is abandoned', 'abandon', 1],
+  ['closes it when the control connection ends', 'end', 1],
+  ['keeps it while it fails, so that the coordinator hears the cause first', 'fail', 0],
+])('a worker that has a process group %s', async (_what, event, numCloses) => {
+  let receive: (message: object) => void = () => undefined;
+  const [ended, close] = [new AbortController(), vi.fn()];
+  const onMembership = (listener: typeof receive) => (receive = listener);
+  const link = { send: vi.fn(), onMembership, onComeBack: vi.fn(), ended: ended.signal };
+  const begin = (_prepare: unknown, signal: AbortSignal): object => ({
+    form: () => (event === 'fail' ? Promise.reject(new Error('over')) : once(signal, 'abort')),
+    abort: vi.fn(),
+    close,
+  });
+  const prepareAvailable = vi.fn(() => Promise.resolve(null));
+  const { signal: leave } = new AbortController();
+  const running = runMembership({ link, begin, prepareAvailable, leave, onFailure: vi.fn() } as never);
+  receive({ kind: 'prepare', body: { generation: 1 } });
+  if (event === 'abandon') {
+    receive({ kind: 'abandon', body: { generation: 1, reason: 'a rank was lost' } });
+    await expect.poll(() => prepareAvailable, { timeout: 60_000 }).toHaveBeenCalledTimes(2);
+  }
+  if (event !== 'fail') ended.abort(new Error('over'));
+  await expect(running).rejects.toThrow('over');
+  expect(close).toHaveBeenCalledTimes(numCloses);
+});

@@ -167,15 +167,17 @@ it('does not keep it for a leaver, and owes the next group a checkpoint that was
 });
 
 it.each([
-  ['is in the folder', 1, null, null],
-  ['is not in the folder', 2, null, 'ordinary'],
-  ['has only an older one of its step in the folder', 1, { step: 1, score: 1 }, 'ordinary'],
-])("judges a dead writer's checkpoint that %s", async (_where, step, best, owed) => {
+  ['is in the folder', 1, null, false, null],
+  ['is not in the folder', 2, null, false, 'ordinary'],
+  ['cannot be read, but was reported as saved', 2, null, true, null],
+  ['has only an older one of its step in the folder', 1, { step: 1, score: 1 }, true, 'ordinary'],
+])("judges a former writer's checkpoint that %s", async (_where, step, best, isReported, owed) => {
   const { ranks, writer, saveAt } = await twoRanks();
   await Promise.all(saveAt(1, 'asked'));
   await writer.saves.settled();
   for (const { progress } of ranks) noteBegun(Object.assign(progress, { best }), step, /* isPermanent */ false);
-  vi.spyOn(writer.saves, 'isLost').mockReturnValue(true);
+  vi.spyOn(writer.saves, 'mayBeLost').mockReturnValue(true);
+  vi.spyOn(writer.saves, 'isLost').mockReturnValue(!isReported);
   // The state is read ahead, so that a busy machine does not miss the deadline.
   const state = writer.runFolder.checkpointState(step, /* verifies */ false);
   await state.catch(() => undefined);

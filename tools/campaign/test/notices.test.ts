@@ -138,6 +138,22 @@ it('saves the only replicated head if the spare that takes it over is asked to l
   expect(log).toContain('run 1 ended: stopped');
 });
 
+it('hands the only replicated head over to a spare that training had left behind', async () => {
+  const settings = { isSharded: false, numWorkers: 2, maxWorkers: 2, totalSteps: 160, computeMs: 5_000 };
+  const log = await play(settings, at(20, 'partition'), at(130, 'join'), at(800, 'drain', 0), at(800, 'drain', 2));
+  expect(log).toContain('decided: set aside');
+  expect(log).not.toContain('weights were lost');
+});
+
+it('takes the best checkpoint again if it was to replace a restored one of its step, and has given way', async () => {
+  const disk = { valuesMs: 10_000, flushMs: 40_000 };
+  const settings = { numWorkers: 4, maxWorkers: 4, disk, validateEvery: 40, totalSteps: 79, computeMs: 5_000 };
+  const faults = [at(245, 'drain', 1), at(309, 'kill', 0), at(310, 'drain', 1, 'recorded')];
+  const log = await play(settings, ...faults.map((fault) => ({ ...fault, forMs: 300_000 })));
+  expect(stepsOf(log, 'left out')).toEqual([45]);
+  expect(stepsOf(log, 'saved')).toEqual([45, 45, 79]);
+});
+
 it('lets a newcomer wait for a checkpoint that is due at its step', async () => {
   const log = await play({ disk: SLOW_ROWS, checkpointEvery: 30, totalSteps: 58, maxWorkers: 4 }, at(65, 'join'));
   expect([stepsOf(log, 'left out'), stepsOf(log, 'saved')]).toEqual([[], [30, 58]]);

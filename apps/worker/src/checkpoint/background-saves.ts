@@ -90,9 +90,13 @@ export class BackgroundSaves {
 
   /** Tells on rank 0 whether the latest checkpoint, of this step, has given way or was lost with a worker or a connection. */
   isLost(step: number): boolean {
-    const { isBusy, savedStep } = this.#dependencies.folder();
-    const isUnderWay = isBusy || (this.#write?.step === step && this.#write.stage !== 'dropped');
-    return !isUnderWay && step !== this.#settledStep && step !== savedStep;
+    return this.mayBeLost(step) && step !== this.#dependencies.folder().savedStep;
+  }
+
+  /** Tells the same without the coordinator's word, which may be about an older checkpoint of that step. */
+  mayBeLost(step: number): boolean {
+    const isWriting = this.#write?.step === step && this.#write.stage !== 'dropped';
+    return !isWriting && !this.#dependencies.folder().isBusy && step !== this.#settledStep;
   }
 
   /** Registers a checkpoint that has begun. Only rank 0 has a `write`, and only a sharded head a `gathering`. */
@@ -100,6 +104,7 @@ export class BackgroundSaves {
     const formerSinceMs = this.#unsavedSinceMs;
     void this.gathering?.end();
     this.gathering = gathering;
+    this.#settledStep = null;
     this.ageMs = 0;
     if (write === null) return;
     const { nowMs, onSaved } = this.#dependencies;

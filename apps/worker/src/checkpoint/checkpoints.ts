@@ -147,20 +147,18 @@ async function noteIfLost(dependencies: CheckpointDependencies): Promise<void> {
   const { trainer, recipe, progress, group, saves } = dependencies;
   if (progress.begunCheckpoint === null) return;
   const { step } = progress.begunCheckpoint;
-  const isLost = group.rank === 0 && saves.isLost(step) && !(await isInFolder(dependencies, step));
+  const isLost = group.rank === 0 && saves.mayBeLost(step) && !(await isInFolder(dependencies, step));
   if (await broadcastFlag(group, 'lost checkpoint', isLost))
     noteLost(progress, trainer.step, recipe.validation.bestCheckpoint);
 }
 
 /** A writer may die between saving a checkpoint and saying so. An older one of that step may lack the best validation. */
-async function isInFolder({ runFolder, progress }: CheckpointDependencies, step: number): Promise<boolean> {
-  const state = await within(runFolder.checkpointState(step, /* verifies */ false), PATIENCE_MS, null).catch(
-    () => null,
-  );
-  const best = state && decodeProgress(state.metadata['progress'], step).best;
-  return (
-    state !== null && best?.step === progress.checkpointedBest?.step && best?.score === progress.checkpointedBest?.score
-  );
+async function isInFolder({ runFolder, progress, saves }: CheckpointDependencies, step: number): Promise<boolean> {
+  const reading = runFolder.checkpointState(step, /* verifies */ false).catch(() => null);
+  const state = await within(reading, PATIENCE_MS, null);
+  if (state === null) return !saves.isLost(step);
+  const { best } = decodeProgress(state.metadata['progress'], step);
+  return best?.step === progress.checkpointedBest?.step && best?.score === progress.checkpointedBest?.score;
 }
 
 /** What rank 0 decides for all ranks, because only it knows whether the previous checkpoint is done. */

@@ -13,7 +13,6 @@ import { fileRequests } from '../control/file-requests.ts';
 import { sendHeartbeatStatus } from '../control/heartbeat-status.ts';
 import { bindPeerSockets, type PeerSockets } from '../control/peer-sockets.ts';
 import type { RejectionLog } from '../control/unauthorized-peers.ts';
-import type { EvaluationMemory } from '../loop/evaluation.ts';
 import { checkpointEvents } from '../telemetry/checkpoint-events.ts';
 import { sampledTimeline } from '../telemetry/dashboard/sampled-timeline.ts';
 import { startFlightRecord } from '../telemetry/start-flight-record.ts';
@@ -56,7 +55,6 @@ export async function participate(
 ): Promise<void> {
   const { metrics, data, recipe } = worker;
   const rankState = initialRankState();
-  const memory: EvaluationMemory = { features: new Map(), testScores: new Map() };
   const flight = startFlightRecord(worker, link, welcome.runDirectory, options.printWarning);
   // The run's files are reached through the coordinator. Waiting for its disk or network does not count as a hang.
   const sendFileRequest = fileRequests(link, () => flight.markProgress());
@@ -85,7 +83,7 @@ export async function participate(
     link,
     welcome,
     rankState,
-    memory,
+    memory: { features: new Map(), testScores: new Map() },
     runFolder,
     saves,
     allReduceTest,
