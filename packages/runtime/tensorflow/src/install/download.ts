@@ -1,5 +1,4 @@
 // A machine without pip downloads wheels here, through the simple API that every package index has (PEP 503).
-import { createHash } from 'node:crypto';
 import { createWriteStream } from 'node:fs';
 import { join } from 'node:path';
 import { unescape } from 'node:querystring';
@@ -19,7 +18,7 @@ const DEFAULT_RETRIES = 5;
 const CHECK_SETTINGS = 'check the network, pip.conf, PIP_INDEX_URL, PIP_CERT and HTTPS_PROXY, then try again';
 
 /**
- * Downloads a wheel from the index that pip's settings name, and verifies its pinned checksum.
+ * Downloads a wheel from the index that pip's settings name.
  *
  * @returns The wheel's path.
  * @throws InstallError
@@ -63,13 +62,8 @@ export async function downloadPinnedWheel(
     const link = await findLink(await get(pageUrl), pageUrl, wheel.file);
     if (link === null) throw Object.assign(new Error(), { statusCode: 404 });
     const path = join(directory, wheel.file);
-    const sha256 = await saveAndHash(await get(link), path, onBytes);
-    if (sha256 === wheel.sha256) return path;
-    throw new InstallError(
-      `${wheel.file} from ${index.url.href} has the SHA-256 ${sha256}, expected ${wheel.sha256}`,
-      'try again, or name another index in PIP_INDEX_URL',
-      { fault: 'damaged' },
-    );
+    await save(await get(link), path, onBytes);
+    return path;
   } catch (cause) {
     // A full disk is no network failure, so the caller reports it.
     throw cause instanceof InstallError || isFull(cause) ? cause : explainFailure(wheel, index.url, cause);
@@ -114,25 +108,21 @@ async function findLink({ body, context }: Dispatcher.ResponseData, pageUrl: URL
     : new URL(link, (context as { history?: URL[] } | undefined)?.history?.at(-1) ?? pageUrl);
 }
 
-/** Writes a response to a file, and returns its SHA-256. */
-async function saveAndHash(
+async function save(
   { body, headers }: Dispatcher.ResponseData,
   path: string,
   onBytes: PipRequest['onBytes'],
-): Promise<string> {
+): Promise<void> {
   const total = Number(headers['content-length']) || null;
-  const hash = createHash('sha256');
   let bytes = 0;
   await pipeline(async function* () {
     for await (const chunk of body as AsyncIterable<Buffer>) {
       bytes += chunk.length;
       if (bytes > MAX_UNPACKED_BYTES) throw new Error(`it has more than ${MAX_UNPACKED_BYTES} bytes`);
-      hash.update(chunk);
       onBytes?.(bytes, total);
       yield chunk;
     }
   }, createWriteStream(path));
-  return hash.digest('hex');
 }
 
 function explainFailure({ file }: PinnedWheel, { href }: URL, cause: unknown): InstallError {

@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { cacheFolder } from '@circlet/common';
+import { sha256OfFile } from '@circlet/common/internal';
 import { abandonedDrafts, acquireLock, keepAlive, ownerTag } from '@circlet/common/shared-cache';
 import { renameSync } from '@circlet/common/system';
 import { InstallError } from '../errors.ts';
@@ -29,7 +30,7 @@ export interface InstallOptions {
   readonly cache?: string;
   /** The free disk space that is required. The default depends on the build. */
   readonly neededBytes?: number;
-  /** The wheels to install. Their checksums count where there is no pip. Default: TensorFlow's and CUDA's. */
+  /** The wheels to install, with their checksums. Default: TensorFlow's and CUDA's. */
   readonly wheels?: WheelChecksums;
   /** Aborts the installation, and removes its partial files. */
   readonly signal?: AbortSignal;
@@ -112,7 +113,8 @@ async function downloadAndUnpack(
   const installWheel = async (requested: string, wanted: (path: string) => boolean): Promise<void> => {
     const directory = mkdtempSync(join(workFolder, 'wheel-'));
     const pinned = pinnedWheel(wheels, requested, platforms, windowsPython?.version);
-    const requirement = pinned === null ? requested : `${pinned.project}==${pinned.version}`;
+    if (pinned === null) throw new InstallError(`no checksum of ${requested} is known`, 'update Circlet');
+    const requirement = `${pinned.project}==${pinned.version}`;
     const onBytes = (bytes: number, total: number | null): void =>
       report.progress(`downloading ${requirement}`, bytes, total);
     const request = {
@@ -123,10 +125,17 @@ async function downloadAndUnpack(
       onBytes,
       ...signalOption,
     };
-    let wheel: string;
-    if (python !== null) wheel = await downloadWheel({ python, ...request });
-    else if (pinned !== null) wheel = await downloadPinnedWheel(pinned, request);
-    else throw new InstallError(`no checksum of ${requirement} is known`, 'install Python 3 with pip, then try again');
+    const wheel = await (python === null
+      ? downloadPinnedWheel(pinned, request)
+      : downloadWheel({ python, ...request }));
+    const sha256 = await sha256OfFile(wheel);
+    if (sha256 !== pinned.sha256) {
+      throw new InstallError(
+        `the download of ${requirement} has the SHA-256 ${sha256}, expected ${pinned.sha256} of ${pinned.file}`,
+        'try again, or name another index in PIP_INDEX_URL',
+        { fault: 'damaged' },
+      );
+    }
     await unpackWheel({
       wheel,
       directory: files,

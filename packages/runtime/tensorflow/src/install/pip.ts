@@ -52,7 +52,7 @@ export async function findPython(env: NodeJS.ProcessEnv = process.env): Promise<
 }
 
 /**
- * Downloads one wheel with pip, which applies the user's index and proxy settings and verifies the hash. Any Python 3
+ * Downloads one wheel with pip, which applies the user's index and proxy settings. Any Python 3
  * will do, because the wheel's platform and Python version are given explicitly.
  *
  * @returns The wheel's path.

@@ -19,7 +19,8 @@ import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { installTensorflow, type InstallOptions } from '../../src/install/install.ts';
 import { installDirectory } from '../../src/install/location.ts';
 import type { Machine } from '../../src/install/platform.ts';
-import { tensorflowWheel, wheelPath, writeWheels, type FakeWheel } from '../support/fake-wheels.ts';
+import { PINNED_WHEELS } from '../../src/install/wheels.ts';
+import { checksumsIn, tensorflowWheel, wheelPath, writeWheels, type FakeWheel } from '../support/fake-wheels.ts';
 
 // The real pip and wheels of a few bytes; only the index is a folder, or a server that fails on purpose.
 const machine: Machine = { platform: 'linux', arch: 'x64', glibc: '2.36', avx: true, nvidiaDriver: false };
@@ -49,6 +50,7 @@ const install = (options: Partial<InstallOptions> = {}) =>
     machine,
     cache,
     neededBytes: 0,
+    wheels: checksumsIn(index),
     report: { line: (text) => lines.push(text), progress: () => undefined },
     ...options,
   });
@@ -135,8 +137,19 @@ describe('installTensorflow', () => {
   it.each<[string, () => Partial<InstallOptions> | void, Error]>([
     [
       'a wheel that the index does not have',
-      () => writeWheels(index, [tensorflowWheel('other', 'any')]),
+      () => {
+        writeWheels(index, [tensorflowWheel('other', 'any')]);
+        return { wheels: PINNED_WHEELS };
+      },
       failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'not-found' }, 'tensorflow-cpu==2.21.0'),
+    ],
+    [
+      'a sound wheel that is not the pinned one',
+      () => {
+        writeWheels(index, [cpuWheel]);
+        return { wheels: PINNED_WHEELS };
+      },
+      failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'damaged' }, 'SHA-256', 'PIP_INDEX_URL'),
     ],
     [
       'a truncated wheel',

@@ -10,7 +10,12 @@ import { program, type Program } from '../support/program.ts';
 
 let installer: Program;
 beforeAll(async () => {
-  installer = await program("import './src/install/main.ts';");
+  installer = await program(`
+    import { PINNED_WHEELS } from './src/install/wheels.ts';
+    import { checksumsIn } from './test/support/fake-wheels.ts';
+    for (const file of Object.keys(PINNED_WHEELS)) if (file.startsWith('tensorflow_cpu')) delete PINNED_WHEELS[file];
+    Object.assign(PINNED_WHEELS, checksumsIn(process.env.PIP_FIND_LINKS));
+    await import('./src/install/main.ts');`);
 });
 afterAll(() => installer[Symbol.dispose]());
 

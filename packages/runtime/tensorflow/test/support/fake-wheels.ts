@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync } from 'node:fs';
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export interface FakeWheel {
@@ -39,6 +40,15 @@ export function writeWheels(folder: string, wheels: readonly FakeWheel[]): void 
   for (const wheel of wheels) {
     execFileSync('python3', ['-c', WRITER, folder, JSON.stringify(wheel)]);
   }
+}
+
+/** Returns the SHA-256 of each wheel in a folder, for an installer that is to trust them. */
+export function checksumsIn(folder: string): Record<string, string> {
+  const hashOf = (file: string) =>
+    createHash('sha256')
+      .update(readFileSync(join(folder, file)))
+      .digest('hex');
+  return Object.fromEntries((existsSync(folder) ? readdirSync(folder) : []).map((file) => [file, hashOf(file)]));
 }
 
 /** A wheel like TensorFlow's, of a few bytes. */
