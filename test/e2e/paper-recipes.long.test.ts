@@ -57,7 +57,9 @@ describe.concurrent('recipes of the paper’s tables', () => {
     const frozen = /table4-.*-circle/.test(recipe) ? ['freezeBackbone.steps=1'] : [];
     // HDC's published values are for a pretrained network, so this one takes those of its miniature.
     const milder = recipe.endsWith('-hdc') ? ['losses.0.negativeWeight=1', 'optimizer.learningRate=0.001'] : [];
-    const sets = ['model.width=0.125', ...sizes, ...frozen, ...milder].map((setting) => `--set=${setting}`);
+    const sets = ['model.width=0.125', 'model.initialWeights=null', ...sizes, ...frozen, ...milder].map(
+      (setting) => `--set=${setting}`,
+    );
     await using program = circlet(['launch', '--run-dir=run', ...args, ...sets], { cwd: place.path });
     const { code, stdout, stderr } = await program.ended;
     expect({ code, stderr }, stdout).toEqual({ code: 0, stderr: '' });
@@ -65,7 +67,8 @@ describe.concurrent('recipes of the paper’s tables', () => {
     const ofFaces = /table[123]-/.test(recipe);
     const page = readFileSync(join(place.path, 'run/report/index.html'), 'utf8');
     const numWarnings = [stdout, page].map((text) => text.split('--set=model.initialWeights=').length - 1);
-    expect(numWarnings).toEqual(ofFaces ? [0, 0] : [1, 1]);
+    // Table 5 freezes its batch norms, which then hardly learn.
+    expect(numWarnings).toEqual(recipe.includes('table5') ? [1, 1] : [0, 0]);
 
     const report = JSON.parse(readFileSync(join(place.path, 'run/report.json'), 'utf8')) as Report;
     const data = { classes: Number(classes), images: Number(classes) * Number(each) };

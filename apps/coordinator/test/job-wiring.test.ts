@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { writeCheckpoint } from '@circlet/checkpoint';
 import { CIRCLET_VERSION } from '@circlet/common';
 import { machineId } from '@circlet/common/internal';
-import { formatRecipe, parseRecipe } from '@circlet/recipe';
+import { applyOverrides, formatRecipe, parseRecipe, presetText } from '@circlet/recipe';
 import { locateRuntime } from '@circlet/tensorflow';
 import { fakeNvidiaSmi, listing } from '@circlet/testing/fake-nvidia-smi';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { freePort } from '@circlet/testing/free-port';
-import { naming, usageError } from '@circlet/testing/matchers';
+import { failure, naming, usageError } from '@circlet/testing/matchers';
 import { readPolicyOf } from '@circlet/testing/read-policy';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
@@ -107,8 +107,7 @@ function start(flags: Partial<LaunchFlags>, command: 'launch' | 'train' = 'launc
 }
 
 /** Writes a stopped run with checkpoints of the steps 10 and 20. */
-async function stoppedRun(facts: object, more = '') {
-  const recipe = formatRecipe(parseRecipe(recipeText(more)));
+async function stoppedRun(facts: object, more = '', recipe = formatRecipe(parseRecipe(recipeText(more)))) {
   for (const step of [10, 20]) {
     const state = { step, epoch: 1, recipe, sampler: { step }, random: {}, metadata: {} };
     await writeCheckpoint(at('parent/checkpoints'), { ...state, model: new Map(), optimizer: new Map() });
@@ -116,6 +115,27 @@ async function stoppedRun(facts: object, more = '') {
   writeFileSync(at('parent/recipe.yaml'), recipe);
   writeFileSync(at('parent/run.json'), JSON.stringify(facts));
 }
+
+it.each([
+  ['paper/table4-market-r50-circle', 'hf://timm/resnet50.tv_in1k'],
+  ['paper/table5-cub-circle', '--pretrained=bn_inception'],
+])('refuses %s without its weights, and names the flag for random ones', async (recipe, weights) => {
+  vi.stubEnv('HF_HUB_OFFLINE', '1').stubEnv('HF_HUB_CACHE', at('hub'));
+  const flags = { recipe, data: at('photos'), batchSize: 20, precision: 'fp32' };
+  await expect(start(flags).ended).rejects.toThrow(failure({}, weights, '--set=model.initialWeights=null'));
+  await using job = start({ ...flags, set: ['model.initialWeights=null'] });
+  await job.until(() => started.length > 0);
+  expect(readFileSync(at('run/recipe.yaml'), 'utf8')).toContain('pretrainedOn: null');
+});
+
+it('continues a run of a built-in recipe from the weights that it began with, without the Hub', async () => {
+  vi.stubEnv('HF_HUB_OFFLINE', '1').stubEnv('HF_HUB_CACHE', at('hub'));
+  const earlier = { 'model.initialWeights': null, 'data.source': at('photos') };
+  await stoppedRun({}, '', formatRecipe(applyOverrides(parseRecipe(presetText('reid-r50')), earlier)));
+  await using job = start({ recipe: 'reid-r50', data: at('photos'), resume: at('parent'), precision: 'fp32' });
+  await job.until(() => started.length > 0);
+  expect(readFileSync(at('run/recipe.yaml'), 'utf8')).toMatch(/initialWeights: null\s+pretrainedOn: ImageNet/);
+});
 
 it('remembers the workers that a resume has no GPUs for, and the run from which it is forked', async () => {
   await stoppedRun({ workers: 4 });

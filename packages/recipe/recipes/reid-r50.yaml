@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../recipe.schema.json
 name: reid-r50
 description: Person re-identification with ResNet50, trained by the Circle loss of the paper's Table 4 plus a softmax loss.
-# paper/table4-market-r50-circle is the table's own row. Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
+# paper/table4-market-r50-circle is the table's own row.
 model:
   backbone: resnet50 # paper
   depth: 50 # paper
@@ -9,6 +9,7 @@ model:
   embeddingDimension: 2048 # borrowed: reid-strong-baseline
   # reid-strong-baseline's one device has the whole batch. Without this, each of eight workers would normalise over two identities.
   batchNorm: synchronised
+  initialWeights: hf://timm/resnet50.tv_in1k # borrowed: pytorch/vision, IMAGENET1K_V1; timm's a1 weights probably need a higher rate
   pretrainedOn: ImageNet # borrowed: reid-strong-baseline
 losses:
   - { kind: class-circle, gamma: 128, margin: 0.25 } # paper
@@ -20,7 +21,6 @@ data:
   sampler: { P: 16, K: 4, everyImage: true } # borrowed: reid-strong-baseline
 batch:
   global: 64 # borrowed: reid-strong-baseline
-# The rate was chosen for torchvision's IMAGENET1K_V1 weights. timm's a1 weights are much larger, and probably need a higher one.
 optimizer:
   kind: adam # borrowed: reid-strong-baseline
   learningRate: 3.5e-4 # borrowed: reid-strong-baseline

@@ -1,8 +1,6 @@
 # yaml-language-server: $schema=../recipe.schema.json
 name: retrieval
 description: Fine-grained retrieval with pair-level Circle loss, as in Table 5 of the paper.
-# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
-# From random weights this rate and frozen batch norms learn next to nothing.
 model:
   backbone: resnet50 # the paper has BN-Inception
   depth: 50
@@ -10,6 +8,7 @@ model:
   embeddingDimension: 512 # paper
   lastStride: 2 # borrowed: research-ms-loss, whose ResNet50 is torchvision's
   batchNorm: frozen # borrowed: research-ms-loss
+  initialWeights: hf://timm/resnet50.tv_in1k # borrowed: pytorch/vision, IMAGENET1K_V1; timm's a1 weights probably need a higher rate
   pretrainedOn: ImageNet # borrowed: research-ms-loss
 losses:
   - { kind: pair-circle, gamma: 80, margin: 0.4 } # paper
@@ -21,7 +20,6 @@ data:
   sampler: { P: 16, K: 5 } # paper
 batch:
   global: 80 # paper
-# The rate was chosen for torchvision's IMAGENET1K_V1 weights. timm's a1 weights are much larger, and probably need a higher one.
 optimizer:
   kind: adam # borrowed: research-ms-loss
   learningRate: 3.0e-5 # borrowed: research-ms-loss

@@ -18,3 +18,4 @@ export type { UpdateContext } from './optimizers/optimizer.ts';
 export { optimizerOf, OPTIMIZERS } from './optimizers/table.ts';
 export { largeHeadNote } from './head-sharding.ts';
 export { gainsFromCompiledPasses } from './compiled-passes.ts';
+export { howToLoad, RANDOM_START } from './missing-weights.ts';

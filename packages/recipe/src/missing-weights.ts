@@ -3,6 +3,8 @@ import type { Recipe } from './recipe.ts';
 
 const INCEPTION_FILE = 'bn_inception-239d2248.pth';
 
+export const RANDOM_START = 'To start from random weights instead, pass --set=model.initialWeights=null.';
+
 /** Returns a warning if a recipe is meant for pretrained weights but names none, and otherwise null. */
 export function missingWeights({ model }: Pick<Recipe, 'model'>): string | null {
   const { pretrainedOn, initialWeights, batchNorm } = model;
@@ -19,7 +21,7 @@ export function missingWeights({ model }: Pick<Recipe, 'model'>): string | null 
 }
 
 /** Names the ImageNet weights that the built-in recipes' learning rates are meant for, if they fit the network. */
-function howToLoad({ backbone, width, inputShape, pretrainedOn }: Recipe['model']): string {
+export function howToLoad({ backbone, width, inputShape, pretrainedOn }: Recipe['model']): string {
   const takesImageNet = pretrainedOn === 'ImageNet' && width === 1 && inputShape[2] === 3;
   const weights = takesImageNet ? BUILT_IN_BACKBONES.find(({ name }) => name === backbone)?.weights : undefined;
   // timm publishes torchvision's IMAGENET1K_V1 weights under the tag tv_in1k.

@@ -71,7 +71,7 @@ const model = z.strictObject({
     'Pretrained weights: a safetensors, PyTorch or ONNX file, the folder of a run or of a Hugging Face model, or hf://OWNER/NAME[@REVISION]. A Hugging Face model fills the preprocessing keys that the recipe leaves out. null starts from random weights.',
   ),
   pretrainedOn: optionalText.describe(
-    'Dataset that the recipe expects initialWeights to be pretrained on. If it is set, a run from random weights prints a warning.',
+    'Dataset that the recipe expects initialWeights to be pretrained on. If it is set, a new run needs initialWeights, unless --set=model.initialWeights=null asks for random ones.',
   ),
   onnx: z
     .strictObject({

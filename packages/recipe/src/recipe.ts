@@ -110,7 +110,7 @@ export interface ModelRecipe {
   /** The stages that use activation checkpointing. */
   readonly recompute: readonly number[];
   readonly initialWeights: string | null;
-  /** The dataset that `initialWeights` should be pretrained on. A run without them then prints a warning. */
+  /** The dataset that `initialWeights` should be pretrained on. A new run without them is refused. */
   readonly pretrainedOn: string | null;
   /** For the backbone `onnx`, `output` names the embedding tensor, and `graph` is the network without its weights. */
   readonly onnx?: { readonly output?: string | undefined; readonly graph?: string | undefined } | undefined;

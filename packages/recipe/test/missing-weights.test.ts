@@ -7,7 +7,7 @@ const warningOf = (preset: string, overrides: Parameters<typeof applyOverrides>[
 
 it('warns about missing pretrained weights, and about frozen batch norms without them', () => {
   const row = 'paper/table5-cub-circle';
-  expect(warningOf('paper/table4-market-r50-circle')).toEqual(
+  expect(warningOf('paper/table4-market-r50-circle', { 'model.initialWeights': null })).toEqual(
     naming('ImageNet', '--pretrained=hf://timm/resnet50.tv_in1k ', 'docs/train/weights-and-export.md'),
   );
   expect(warningOf(row)).toEqual(naming('ImageNet', 'frozen', 'per-shard'));
@@ -24,8 +24,15 @@ it('names the same weights as the comment of each recipe that needs some', () =>
   }
 });
 
+it('finds weights in each recipe for which the Hub has some', () => {
+  const lacking = [...presetNames, ...paperNames()].filter((name) => warningOf(name)?.includes('hf://'));
+  expect(lacking).toEqual([]);
+});
+
 it('names no published weights for a network that they do not fit', () => {
-  expect(warningOf('retrieval', { 'model.width': 0.25 })).toContain('--set=model.initialWeights=FILE');
+  expect(warningOf('retrieval', { 'model.width': 0.25, 'model.initialWeights': null })).toContain(
+    '--set=model.initialWeights=FILE',
+  );
 });
 
 it('does not warn if the recipe is meant for random weights', () => {

@@ -17,7 +17,7 @@ import { lineageOf } from '../cluster/settings/lineage.ts';
 import type { Caller } from '../caller.ts';
 import type { LocalWorkers } from '../cluster/processes/worker-processes.ts';
 import { autoBf16BucketMegabytes, threadsOf } from '../cluster/settings/defaults.ts';
-import { assertHasInitialWeights } from '../cluster/settings/effective-recipe.ts';
+import { assertHasInitialWeights, assertNamesWeights } from '../cluster/settings/effective-recipe.ts';
 import { microBatchesFor, workerLimits } from '../cluster/settings/micro-batches.ts';
 import { flagValues, type KeyValues } from '../cluster/settings/recipe-overrides.ts';
 import { cameraOrderWarning } from '../cluster/settings/batch-order.ts';
@@ -96,6 +96,7 @@ export async function coordinate(
     scheduled?.onReport(report);
     return 0;
   }
+  if (resume === null && !check) assertNamesWeights(recipe);
   if (command === 'launch' && resume === null) assertHasInitialWeights(recipe);
 
   const { options, userValues } = buildJob(launch, s3Lock);

@@ -18,6 +18,7 @@ import { installForDevice } from '@circlet/tensorflow/install';
 import { runInWorker } from '../cluster/processes/worker-program.ts';
 import {
   overriddenRecipe,
+  isBuiltInRecipe,
   isOnnxFile,
   readRecipe,
   readStoredRecipe,
@@ -253,7 +254,11 @@ async function recipeOfWeights(flags: Omit<ImportFlags, 'out'>, log: HubOptions[
     // The weights' description fills in what the user's recipe leaves out.
     const set = [...(flags.set ?? []), `model.initialWeights=${flags.weights}`];
     written = await recipeWithPretrained(recipeText(flags.recipe), { ...flags, set }, options);
-  } else written = writtenRecipe(flags.recipe, flags);
+  } else {
+    written = writtenRecipe(flags.recipe, flags);
+    // The file does not descend from the weights that a built-in recipe starts from.
+    if (isBuiltInRecipe(flags.recipe)) written = { ...written, model: { ...written.model, initialWeights: null } };
+  }
   return overriddenRecipe(await withPlugins(written, flags), /* flags */ {}, /* auto precision */ 'fp32');
 }
 

@@ -1,8 +1,9 @@
 // Resolves the flags of `launch` and `serve` in three steps: where the run starts, its hardware, and its recipe. A run
 // can continue in two ways. --resume names a checkpoint. Or a scheduler such as Slurm restarts the same command, which
 // finds its own earlier attempt in --run-dir. That attempt's checkpoint wins over --resume.
-import { readable, UsageError } from '@circlet/common';
+import { CircletError, readable, UsageError } from '@circlet/common';
 import type { Recipe, WrittenRecipe } from '@circlet/recipe';
+import { RANDOM_START } from '@circlet/recipe/internal';
 import {
   chooseGpus,
   type DeviceChoice,
@@ -13,7 +14,7 @@ import {
 import { indexOf } from '@circlet/tensorflow/internal';
 import { type SavedRun, savedRun } from '../cluster/settings/resume-changes.ts';
 import { withBatchOrder } from '../cluster/settings/batch-order.ts';
-import { defaultRecipe, withStoredValues } from '../cluster/settings/built-in-recipe.ts';
+import { defaultRecipe, withStoredValues, withStoredWeights } from '../cluster/settings/built-in-recipe.ts';
 import { resumePoint } from '../cluster/settings/resume-point.ts';
 import { autoPrecision, numWorkersOf } from '../cluster/settings/defaults.ts';
 import { assertMounted, effectiveRecipe, readStoredRecipe, recipeText } from '../cluster/settings/effective-recipe.ts';
@@ -222,11 +223,16 @@ async function loadRecipe(start: Start): Promise<LoadedRecipe> {
   const text = flags.recipeText ?? recipeText(name);
   const isRestart = stored !== null && earlier !== null && resume?.run === earlier.resume?.run;
   const recipeFlags = isRestart ? withStoredValues(flags, name, stored) : flags;
-  let draft = await recipeWithPretrained(text, recipeFlags, {
+  let draft = await recipeWithPretrained(text, stored ? withStoredWeights(recipeFlags, name, stored) : recipeFlags, {
     resumed: storedRecipeFile,
     // Rank 0 loads the weights, and downloads them itself if it runs on another host.
     withWeights: command === 'launch' && flags.check !== true,
     log,
+  }).catch((error: unknown) => {
+    const isOfRecipe = stored === null && flags.pretrained === undefined && flags.recipeText === undefined;
+    if (isOfRecipe && error instanceof CircletError && error.code.startsWith('CIRCLET_HUB_'))
+      error.message += ` ${RANDOM_START}`;
+    throw error;
   });
   draft = await withTeacher(draft, 'teacher.model' in flagValues(flags), stored?.teacher?.sha256, log);
   const { model, teacher, data } = draft;

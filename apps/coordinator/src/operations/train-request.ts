@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { locateModel } from '@circlet/checkpoint/internal';
-import { expandHome, messageOf } from '@circlet/common';
+import { expandHome } from '@circlet/common';
 import type { DataRecipe } from '@circlet/recipe';
 import { rememberedLabels } from '@circlet/training/loader';
 import { type GraphTraits, graphTraits } from './auto-recipe/graph-traits.ts';
@@ -14,7 +14,7 @@ import type { LAUNCH_DEFAULTS } from './coordinate.ts';
 import { flagValues, imageSizeOf, type KeyValues, overridesOf } from '../cluster/settings/recipe-overrides.ts';
 import { writtenRecipe } from '../cluster/settings/effective-recipe.ts';
 import { wholeNumber } from '../cluster/settings/parse-values.ts';
-import { fetchSface, SFACE } from '../cluster/settings/pinned-files.ts';
+import { SFACE } from '../cluster/settings/pinned-files.ts';
 import { storedModel } from '../cluster/settings/stored-model.ts';
 import { type PretrainedOptions, type PretrainedSections, pretrainedSections } from './pretrained/pretrained-model.ts';
 
@@ -82,7 +82,7 @@ export async function readStartingModel(
   hasFaces: boolean,
   log: PretrainedOptions['log'],
 ): Promise<StartingModel> {
-  const source = flags.pretrained ?? (hasFaces ? await defaultFaceModel(log) : DEFAULT_MODEL);
+  const source = flags.pretrained ?? (hasFaces ? SFACE.url : DEFAULT_MODEL);
   if (typeof flagValues(flags)['model.initialWeights'] === 'string' && flags.pretrained === undefined) {
     log(
       'warn',
@@ -95,17 +95,6 @@ export async function readStartingModel(
     ? sectionsOfRun(expandHome(source))
     : await pretrainedSections(source, { log, withWeights: false }, overridesOf(flags));
   return { source, isEarlierRun, sections, graph: await graphTraits(sections.model) };
-}
-
-/** Returns SFace, or the model for photographs if SFace cannot be downloaded. */
-async function defaultFaceModel(log: PretrainedOptions['log']): Promise<string> {
-  try {
-    await fetchSface({ log });
-    return SFACE.url;
-  } catch (error) {
-    log('warn', `${messageOf(error)} Training starts from ${DEFAULT_MODEL} instead, which is far worse at faces.`);
-    return DEFAULT_MODEL;
-  }
 }
 
 /** Collects the values that the recipe must keep, because the flags or the starting model determine them. */

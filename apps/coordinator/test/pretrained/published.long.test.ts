@@ -95,11 +95,10 @@ describe('the default face model', () => {
     vi.spyOn(pinned, 'sha256', 'get').mockReturnValue(hash.digest('hex'));
   };
 
-  it('is refused if its hash or the detector’s differs, and training then starts from another', async () => {
+  it('is refused if its hash or the detector’s differs, and no other model stands in for it', async () => {
     await expect(importedModel(SFACE.url, log)).rejects.toEqual(usageError(SFACE.sha256, '--faces'));
     writeFileSync(at('yunet.onnx'), standInDetector());
-    expect(await startOfTraining()).toContain('dinov2-small');
-    expect(warnings).toEqual([naming(SFACE.sha256, 'dinov2-small')]);
+    await expect(startOfTraining()).rejects.toEqual(usageError(SFACE.sha256));
     pin(SFACE);
     await expect(importedModel(SFACE.url, log)).rejects.toEqual(failure('CIRCLET_DATA_DETECTOR', YUNET.sha256));
   });

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table4-market-mgn-am-softmax
 description: Table 4, MGN, AM-Softmax. Market-1501 in the paper, R-1 / mAP, 95.3 / 86.6.
-# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
 model:
   backbone: mgn # paper: MGN, its parts side by side in one vector for one loss; necks are those of JDAI-CV/fast-reid
   depth: 50 # borrowed: seathiefwang/MGN-pytorch, model/mgn.py
   inputShape: [384, 128, 3] # borrowed: seathiefwang/MGN-pytorch, option.py
   embeddingDimension: 2048 # borrowed: seathiefwang/MGN-pytorch, option.py: eight parts of 256
   batchNorm: synchronised # borrowed: michuanhaohao/reid-strong-baseline, engine/trainer.py: one device, and so statistics of the whole batch
+  initialWeights: hf://timm/resnet50.tv_in1k # borrowed: pytorch/vision, IMAGENET1K_V1; timm's a1 weights probably need a higher rate
   pretrainedOn: ImageNet # borrowed: seathiefwang/MGN-pytorch, model/mgn.py
 losses:
   - kind: am-softmax # paper
@@ -30,7 +30,6 @@ data:
     everyImage: true # borrowed: michuanhaohao/reid-strong-baseline, data/samplers/triplet_sampler.py
 batch:
   global: 64 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-# The rate was chosen for torchvision's IMAGENET1K_V1 weights. timm's a1 weights are much larger, and probably need a higher one.
 optimizer:
   kind: adam # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
   learningRate: 3.5e-4 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml

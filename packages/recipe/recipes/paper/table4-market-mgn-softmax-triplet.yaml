@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table4-market-mgn-softmax-triplet
 description: Table 4, MGN (softmax + triplet). Market-1501 in the paper, R-1 / mAP, 95.7 / 86.9.
-# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
 model:
   backbone: mgn # paper: MGN; necks are those of JDAI-CV/fast-reid
   depth: 50 # borrowed: seathiefwang/MGN-pytorch, model/mgn.py
   inputShape: [384, 128, 3] # borrowed: seathiefwang/MGN-pytorch, option.py
   embeddingDimension: 2048 # borrowed: seathiefwang/MGN-pytorch, option.py: eight parts of 256
   batchNorm: synchronised # ours: statistics of the whole batch, whatever the number of workers
+  initialWeights: hf://timm/resnet50.tv_in1k # borrowed: pytorch/vision, IMAGENET1K_V1; timm's a1 weights probably need a higher rate
   pretrainedOn: ImageNet # borrowed: seathiefwang/MGN-pytorch, model/mgn.py
 losses:
   - kind: softmax # paper
@@ -32,7 +32,6 @@ data:
     K: 4 # borrowed: seathiefwang/MGN-pytorch, option.py
 batch:
   global: 64 # borrowed: seathiefwang/MGN-pytorch, option.py
-# The rate was chosen for torchvision's IMAGENET1K_V1 weights. timm's a1 weights are much larger, and probably need a higher one.
 optimizer:
   kind: adam # borrowed: seathiefwang/MGN-pytorch, demo.sh
   learningRate: 2.0e-4 # borrowed: seathiefwang/MGN-pytorch, demo.sh

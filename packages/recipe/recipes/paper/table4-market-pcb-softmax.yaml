@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table4-market-pcb-softmax
 description: Table 4, PCB (softmax). Market-1501 in the paper, R-1 / mAP, 93.8 / 81.6.
-# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
 # This recipe will probably fall short of the score above, which needs a second stage that Circlet lacks: refined part pooling.
 # Without that stage, PCB's paper reports 92.3 / 77.4.
 model:
@@ -11,6 +10,7 @@ model:
   embeddingDimension: 1536 # ours: as PCB's paper has it (Sun et al., ECCV 2018, section 4.2): six strips of 256
   dropout: 0.5 # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py
   batchNorm: synchronised # ours: statistics of the whole batch, whatever the number of workers
+  initialWeights: hf://timm/resnet50.tv_in1k # borrowed: pytorch/vision, IMAGENET1K_V1; timm's a1 weights probably need a higher rate
   pretrainedOn: ImageNet # borrowed: syfafterzy/PCB_RPP_for_reID, reid/models/resnet.py
 losses:
   - kind: softmax # paper
@@ -27,7 +27,6 @@ data:
     flip: 0.5 # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py
 batch:
   global: 64 # ours: as PCB's paper has it (Sun et al., ECCV 2018, section 4.2)
-# The rate was chosen for torchvision's IMAGENET1K_V1 weights. timm's a1 weights are much larger, and probably need a higher one.
 optimizer:
   kind: sgd # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py
   learningRate: 0.01 # borrowed: syfafterzy/PCB_RPP_for_reID, PCB.py: that of layers with ImageNet's weights

@@ -1,13 +1,13 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table4-market-r50-am-softmax
 description: Table 4, ResNet50, AM-Softmax. Market-1501 in the paper, R-1 / mAP, 92.4 / 83.8.
-# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
 model:
   backbone: resnet50 # paper: ResNet50; last stride 1 and BNNeck are those of michuanhaohao/reid-strong-baseline
   depth: 50 # paper
   inputShape: [256, 128, 3] # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
   embeddingDimension: 2048 # borrowed: michuanhaohao/reid-strong-baseline, modeling/baseline.py
   batchNorm: synchronised # borrowed: michuanhaohao/reid-strong-baseline, engine/trainer.py: one device, and so statistics of the whole batch
+  initialWeights: hf://timm/resnet50.tv_in1k # borrowed: pytorch/vision, IMAGENET1K_V1; timm's a1 weights probably need a higher rate
   pretrainedOn: ImageNet # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
 losses:
   - kind: am-softmax # paper
@@ -30,7 +30,6 @@ data:
     everyImage: true # borrowed: michuanhaohao/reid-strong-baseline, data/samplers/triplet_sampler.py
 batch:
   global: 64 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-# The rate was chosen for torchvision's IMAGENET1K_V1 weights. timm's a1 weights are much larger, and probably need a higher one.
 optimizer:
   kind: adam # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
   learningRate: 3.5e-4 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml

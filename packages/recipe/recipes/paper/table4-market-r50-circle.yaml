@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table4-market-r50-circle
 description: Table 4, ResNet50, Circle loss. Market-1501 in the paper, R-1 / mAP, 94.2 / 84.9.
-# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
 # This recipe may fall short of the score above. To reach the paper's ResNet50 on Market-1501, the maintainer of JDAI-CV/fast-reid
 # needed four identities in a batch and a frozen start (its issue 41). For those, pass
 # --set=data.sampler.P=4 --set=data.sampler.K=16 --set=freezeBackbone.steps=2000
@@ -11,6 +10,7 @@ model:
   inputShape: [256, 128, 3] # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
   embeddingDimension: 2048 # borrowed: michuanhaohao/reid-strong-baseline, modeling/baseline.py
   batchNorm: synchronised # borrowed: michuanhaohao/reid-strong-baseline, engine/trainer.py: one device, and so statistics of the whole batch
+  initialWeights: hf://timm/resnet50.tv_in1k # borrowed: pytorch/vision, IMAGENET1K_V1; timm's a1 weights probably need a higher rate
   pretrainedOn: ImageNet # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
 losses:
   - kind: class-circle # paper
@@ -33,7 +33,6 @@ data:
     everyImage: true # borrowed: michuanhaohao/reid-strong-baseline, data/samplers/triplet_sampler.py
 batch:
   global: 64 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-# The rate was chosen for torchvision's IMAGENET1K_V1 weights. timm's a1 weights are much larger, and probably need a higher one.
 optimizer:
   kind: adam # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
   learningRate: 3.5e-4 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml

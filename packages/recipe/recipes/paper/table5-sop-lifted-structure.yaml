@@ -1,7 +1,6 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table5-sop-lifted-structure
 description: Table 5, LiftedStruct (64). Stanford Online Products in the paper, R@1 / 10 / 100 / 1000, 62.5 / 80.8 / 91.9 / 97.4.
-# Pass ImageNet's weights with --pretrained=hf://timm/resnet50.tv_in1k
 # This recipe may not reach the score above, because its settings were published for GoogLeNet, and it has another network.
 model:
   backbone: resnet50 # ours: in place of GoogLeNet, which is not built here
@@ -10,6 +9,7 @@ model:
   embeddingDimension: 64 # paper
   batchNorm: frozen # ours: GoogLeNet has no batch norm; frozen ones are nearest to none
   lastStride: 2 # borrowed: pytorch/vision, torchvision/models/resnet.py
+  initialWeights: hf://timm/resnet50.tv_in1k # borrowed: pytorch/vision, IMAGENET1K_V1; timm's a1 weights probably need a higher rate
   pretrainedOn: ImageNet # ours: as Song et al. begin with ImageNet's GoogLeNet
 losses:
   - kind: lifted-structure # paper

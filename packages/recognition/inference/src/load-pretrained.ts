@@ -4,6 +4,7 @@ import { fileOrder, type TensorMap } from '@circlet/checkpoint';
 import { locateModel } from '@circlet/checkpoint/internal';
 import { quotedPath } from '@circlet/common';
 import type { Recipe } from '@circlet/recipe';
+import { RANDOM_START } from '@circlet/recipe/internal';
 import { HubModel, isHubUrl } from '@circlet/storage';
 import { buildNetwork, type Trainer } from '@circlet/training';
 import { describeMatch, matchWeights, readWeights, WeightsMismatchError } from '@circlet/weights';
@@ -41,7 +42,10 @@ export async function readInitialWeights(
   const file = await readWeights(isHubUrl(source) ? new HubModel(source, { log }) : source, { classWeights: false });
   const isForeign = file.metadata['format'] !== 'circlet';
   const matched = await matchWeights(file, buildNetwork(model, seed), 'auto', seed).catch((error: unknown) => {
-    throw error instanceof WeightsMismatchError && !isForeign ? withRecipeOfRun(error, source) : error;
+    if (!(error instanceof WeightsMismatchError)) throw error;
+    throw isForeign
+      ? Object.assign(error, { message: `${error.message}. ${RANDOM_START}` })
+      : withRecipeOfRun(error, source);
   });
   // `numMerged` counts batch norms that an ONNX export folded away. They load as biases, unfit for fine-tuning.
   log(matched.numMerged === 0 ? 'note' : 'warn', describeMatch(file, matched));

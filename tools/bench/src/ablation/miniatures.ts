@@ -44,6 +44,7 @@ function pretraining(name: string, like: Recipe): Recipe {
   return applyOverrides(like, {
     name,
     'model.batchNorm': 'per-shard',
+    'model.initialWeights': null,
     'model.pretrainedOn': null,
     losses: [{ kind: 'softmax', labelSmoothing: 0.1 }],
     'data.sampler': 'shuffled',

@@ -7,7 +7,7 @@ import { chooseGpus, type DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { Command } from '../command.ts';
 import { defaultRecipe } from '../../cluster/settings/built-in-recipe.ts';
 import { autoPrecision, numWorkersOf } from '../../cluster/settings/defaults.ts';
-import { effectiveRecipe, readRecipe } from '../../cluster/settings/effective-recipe.ts';
+import { assertNamesWeights, effectiveRecipe, readRecipe } from '../../cluster/settings/effective-recipe.ts';
 import type { RecipeFlags } from '../../cluster/settings/recipe-overrides.ts';
 import { deviceChoice, MAX_WORKERS, wholeNumber } from '../../cluster/settings/parse-values.ts';
 import { DEVICE, SET, THREADS } from '../shared-flags.ts';
@@ -129,6 +129,7 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
   const out = resolve(flags.out);
   const recipeName = flags.recipe ?? defaultRecipe(flags, recipeOfAnyRun(out));
   const baseRecipe = effectiveRecipe(readRecipe(recipeName, autoDtype), flags, autoDtype);
+  assertNamesWeights(baseRecipe);
   // A fixed micro-batch size gives all runs the same BatchNorm statistics with any number of workers.
   const recipe = applyOverrides(baseRecipe, {
     'batch.shardSize': baseRecipe.batch.global / microBatchCount(baseRecipe, numWorkers),

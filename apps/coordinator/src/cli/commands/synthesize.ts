@@ -27,7 +27,7 @@ export const command: Command<SynthesizeFlags> = {
   ],
   examples: [
     'synthesize --recipe=paper/table5-cub-circle --out=data/made-up',
-    'launch --recipe=paper/table5-cub-circle --data=data/made-up --steps=3',
+    'launch --recipe=paper/table5-cub-circle --data=data/made-up --steps=3 --set=model.initialWeights=null',
   ],
   run: synthesize,
 };
@@ -53,12 +53,14 @@ export async function synthesize({ recipe: name, out }: SynthesizeFlags): Promis
   if (existsSync(out) && (!statSync(out).isDirectory() || readdirSync(out).length > 0)) {
     throw new UsageError(`--out: expected a folder that is new or empty, got ${out}`);
   }
-  const size = sizeFor(readRecipe(name));
+  const recipe = readRecipe(name);
+  const size = sizeFor(recipe);
+  const start = recipe.model.pretrainedOn === null ? '' : ' --set=model.initialWeights=null';
   const { writeSynthetic } = await import('@circlet/data');
   await writeSynthetic(out, kind, size);
   process.stdout.write(
     `${out} now holds ${size.train} synthetic training classes with ${size.imagesPerClass} images each. ` +
-      `Try them with:\n${commandLine('launch')} --recipe=${name} --data=${out} --steps=3\n`,
+      `Try them with:\n${commandLine('launch')} --recipe=${name} --data=${out} --steps=3${start}\n`,
   );
   return EXIT.OK;
 }

@@ -1,6 +1,6 @@
 // Chooses among the built-in recipes, so that a change to them reaches only new runs.
 import { type Recipe, valuesByKey } from '@circlet/recipe';
-import { readRecipe } from './effective-recipe.ts';
+import { isBuiltInRecipe, readRecipe } from './effective-recipe.ts';
 import { flagValues, type RecipeFlags } from './recipe-overrides.ts';
 
 export const EMOJI_RECIPE = 'emoji-quickstart';
@@ -37,5 +37,13 @@ export function withStoredValues<F extends RecipeFlags>(flags: F, name: string, 
   const { batch, data, freezeBackbone, losses, optimizer } = stored;
   const values = valuesByKey({ batch, data, freezeBackbone, losses, optimizer });
   const kept = keys.filter((key) => !(key in given)).map((key) => `${key}=${JSON.stringify(values[key])}`);
+  return { ...flags, set: [...kept, ...(flags.set ?? [])] };
+}
+
+/** A run of a built-in recipe keeps the weights that it began with, whichever the recipe names today. */
+export function withStoredWeights<F extends RecipeFlags>(flags: F, name: string, { model }: Recipe): F {
+  if (!isBuiltInRecipe(name) || 'model.initialWeights' in flagValues(flags)) return flags;
+  if (readRecipe(name).model.initialWeights === null) return flags;
+  const kept = (['initialWeights', 'pretrainedOn'] as const).map((key) => `model.${key}=${JSON.stringify(model[key])}`);
   return { ...flags, set: [...kept, ...(flags.set ?? [])] };
 }

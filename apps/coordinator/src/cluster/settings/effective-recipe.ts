@@ -21,6 +21,7 @@ import {
   type Recipe,
   type WrittenRecipe,
 } from '@circlet/recipe';
+import { howToLoad, RANDOM_START } from '@circlet/recipe/internal';
 import { isHubUrl, isS3Url } from '@circlet/storage';
 import { NodeFaultError } from '../../errors.ts';
 import { type RecipeFlags, withFlags } from './recipe-overrides.ts';
@@ -72,8 +73,12 @@ function readerSettings(written: WrittenRecipe, resumed: Recipe | null): Record<
 }
 
 export function recipeText(name: string): string {
-  const isFile = pathExists(name) && statSync(name).isFile();
-  return isFile ? readTextFile('a recipe', name, MAX_RECIPE_BYTES) : presetText(name);
+  return isBuiltInRecipe(name) ? presetText(name) : readTextFile('a recipe', name, MAX_RECIPE_BYTES);
+}
+
+/** A file of that name comes before a built-in recipe. */
+export function isBuiltInRecipe(name: string): boolean {
+  return !pathExists(name) || !statSync(name).isFile();
 }
 
 /**
@@ -113,6 +118,14 @@ export function realWeightsPath(weights: string): string {
 
 export function isOnnxFile(source: string): boolean {
   return /\.onnx$/i.test(source);
+}
+
+/** Checks that a new run names the pretrained weights that its recipe is meant for. @throws UsageError */
+export function assertNamesWeights({ name, model }: Recipe): void {
+  if (model.pretrainedOn === null || model.initialWeights !== null) return;
+  throw new UsageError(
+    `The recipe ${name} needs weights that were pretrained on ${model.pretrainedOn}, and names none; ${howToLoad(model)}. ${RANDOM_START}`,
+  );
 }
 
 /** Checks that the initial weights exist on this host. @throws UsageError */

@@ -1,7 +1,7 @@
 // The models that `--faces` downloads by itself. Their hashes are pinned, so that a changed file is never used unasked.
 import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
-import { messageOf, UsageError } from '@circlet/common';
+import { CircletError, messageOf, UsageError } from '@circlet/common';
 import { isInstance } from '@circlet/common/internal/realms';
 import { HubModel, type HubOptions } from '@circlet/storage';
 
@@ -52,11 +52,12 @@ function faultOf(error: unknown): string {
 /** Downloads and verifies SFace, and returns the URL of its file with the commit. @throws UsageError */
 export async function fetchSface(options: HubOptions): Promise<string> {
   const hub = new HubModel(`${SFACE.url}/${SFACE.file}`, options);
-  await fetchPinned(hub, SFACE.file, SFACE.sha256).catch((cause: unknown) => {
-    throw new UsageError(
-      `The face model cannot be downloaded from ${SFACE.url}: ${messageOf(cause)}. Get ${SFACE.file} from there or from github.com/opencv/opencv_zoo, and ${YUNET.file} too. Then import the first with --faces --detector=${YUNET.file} (docs/use/faces.md#use-other-weights).`,
-      { cause },
-    );
+  await fetchPinned(hub, SFACE.file, SFACE.sha256).catch((cause: Error) => {
+    const message = `The face model cannot be downloaded from ${SFACE.url}: ${messageOf(cause)}. Get ${SFACE.file} from there or from github.com/opencv/opencv_zoo, and ${YUNET.file} too. Then import the first with --faces --detector=${YUNET.file} (docs/use/faces.md#use-other-weights).`;
+    // An outage is no mistake of the command, so a scheduler tries again.
+    const { cause: hubError } = cause;
+    const isOutage = hubError instanceof CircletError && hubError.code === 'CIRCLET_HUB_UNAVAILABLE';
+    throw isOutage ? Object.assign(hubError, { message }) : new UsageError(message, { cause });
   });
   // The fetch has resolved the revision, so `hub.url` now names the exact commit.
   return hub.url;

@@ -109,6 +109,8 @@ export function overridesOf(flags: RecipeFlags): Record<string, OverrideValue> {
       for (const other of Object.keys(overrides).filter(isReplaced)) Reflect.deleteProperty(overrides, other);
     overrides[key] = setting.slice(at + 1);
   }
+  // Whoever asks for random weights gets a model that was pretrained on nothing.
+  if (overrides['model.initialWeights'] === 'null') overrides['model.pretrainedOn'] ??= 'null';
   return overrides;
 }
 
