@@ -24,3 +24,4 @@ export { readOrEmpty } from './text-file.ts';
 export { imageProgressParts } from './progress.ts';
 export { askProgram, MAX_ASKINGS, wasKilled } from './system/ask-program.ts';
 export { addressSpaceLimit } from './system/address-space.ts';
+export { assertOwnOutput, CURVE_MARK, foreignFile, pathsIn, sealOf } from './own-output.ts';

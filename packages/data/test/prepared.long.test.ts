@@ -325,7 +325,7 @@ describe('prepareDataset', () => {
     await expect(prepareDataset(dataset, { folder: join(folder.path, 'begun') })).rejects.toThrow(
       failure('CIRCLET_DATA_PREPARE', 'fingerprint', 'other'),
     );
-    await folder.write('begun/preparing.json', 'null');
+    await folder.write('begun/preparing.json', '{ "fingerprint": null }');
     await expect(prepareDataset(dataset, { folder: join(folder.path, 'begun') })).rejects.toThrow(
       failure('CIRCLET_DATA_PREPARE', 'fingerprint', dataset.fingerprint),
     );

@@ -1,5 +1,5 @@
 import { UsageError } from '@circlet/common';
-import { hostAndPort } from '@circlet/common/internal';
+import { assertOwnOutput, hostAndPort } from '@circlet/common/internal';
 import { isLoopback, type PageFlags, SECURITY_MODES, type SecurityMode } from '@circlet/security';
 import type { AccessOptions } from '../cluster/security/job-security.ts';
 
@@ -16,6 +16,7 @@ export interface AccessFlags extends PageFlags {
  * @throws UsageError
  */
 export function accessOptions(flags: AccessFlags, bind: string | null): AccessOptions {
+  if (flags.tokenFile !== undefined) assertOwnOutput('--token-file', flags.tokenFile, { mark: /^circlet1-/ });
   return { mode: securityMode(flags, bind), tokenFile: flags.tokenFile, tokenMs: 60_000 * flags.tokenMinutes };
 }
 

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'no
 import { readFile } from 'node:fs/promises';
 import { dirname, join, resolve, sep } from 'node:path';
 import { formatCount, messageOf, readable, UsageError } from '@circlet/common';
+import { foreignFile, sealOf } from '@circlet/common/internal';
 import { relativePath } from '@circlet/common/system';
 import { previewFile } from '@circlet/data';
 import { faceFault, type GroupedPhotos, groupPhotos, type GroupPhotosOptions, openIndex } from '@circlet/index';
@@ -72,7 +73,8 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
   // The table may have been edited while the images were embedded.
   assertReplaceable(table, page, isRepeat);
   writeFileSync(table, csv);
-  writeFileSync(page, html + tableMark(csv));
+  const marked = html + tableMark(csv);
+  writeFileSync(page, marked + sealOf(marked));
   const leftOut = { withoutFace: withoutFace.map(inRoot), removed: removed.map(inRoot), broken: skipped.length };
   // The index may also hold the photos of other folders, such as those on a disk that is not connected.
   const lost = {
@@ -84,14 +86,13 @@ export async function group(source: string, flags: GroupFlags, context: TaskCont
 
 /** Refuses to overwrite earlier output, unless its table is unedited and this run is meant to follow it. */
 function assertReplaceable(table: string, page: string, isRepeat: boolean): void {
-  const existing = [table, page].find((path) => existsSync(path));
-  // The page ends with the hash of the table as it was written.
-  const isUnedited =
-    existsSync(table) &&
-    existsSync(page) &&
-    readFileSync(page, 'utf8').includes(tableMark(readFileSync(table, 'utf8')));
-  if (existing === undefined || (isRepeat && isUnedited)) return;
-  throw new UsageError(`${existing} exists, and may hold your corrections. Name a new folder with --output=FOLDER.`);
+  // The page has the hash of the table as it was written.
+  const isUnedited = (): boolean => readFileSync(page, 'utf8').includes(tableMark(readFileSync(table, 'utf8')));
+  const foreign = foreignFile(page, { mark: isRepeat ? { test: isUnedited } : undefined, companions: [table] });
+  if (foreign === undefined) return;
+  throw new UsageError(
+    `${existsSync(table) ? table : page} exists, and may hold your corrections. Name a new folder with --output=FOLDER.`,
+  );
 }
 
 /** Collects the images by label, the largest group first. An image with the label null is `alone`, in no group. */

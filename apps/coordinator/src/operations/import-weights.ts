@@ -9,7 +9,7 @@ import { DETECTOR_FILE } from '@circlet/checkpoint';
 import { locateModel } from '@circlet/checkpoint/internal';
 import { cacheFolder, CIRCLET_VERSION, commandLine, messageOf, UsageError } from '@circlet/common';
 import { rename } from '@circlet/common/system';
-import { PUBLISHED_THRESHOLD_KEY, sha256OfFile } from '@circlet/common/internal';
+import { assertOwnOutput, PUBLISHED_THRESHOLD_KEY, sha256OfFile } from '@circlet/common/internal';
 import { inWritableCache, makeFolder, probeFolder } from '@circlet/common/internal/folders';
 import { thresholdMetadata } from '@circlet/common/threshold';
 import { formatRecipe, type ModelRecipe, type Recipe, resnetFeatures, type WrittenRecipe } from '@circlet/recipe';
@@ -61,7 +61,8 @@ export async function convertWeights(
 ): Promise<{ model: string; description: string; doubt: string | null }> {
   const out = resolve(flags.out);
   const model = join(out, 'model.safetensors');
-  if (existsSync(model)) throw new UsageError(`--out: expected a folder without a model, found ${model}`);
+  // An imported model is never replaced, because it may have been calibrated, or an index may depend on it.
+  assertOwnOutput('--out', model, { companions: [join(out, 'recipe.yaml'), join(out, DETECTOR_FILE)] });
   // A face model also needs a detector, which may be stored with the weights or the recipe. SFace implies --faces.
   const detectorPaths = [flags.weights, flags.recipe];
   const faceFlags = flags.weights === SFACE.url ? { faces: true, ...flags } : flags;

@@ -3,6 +3,7 @@ import { addAbortListener, setMaxListeners } from 'node:events';
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { commandLine, EXIT, messageOf, UsageError } from '@circlet/common';
+import { assertOwnOutput, CURVE_MARK } from '@circlet/common/internal';
 import { OWN_GROUP } from '@circlet/common/system';
 import { writableTmpdir } from '@circlet/common/internal/folders';
 import { type HubOptions, isHubUrl, isS3Url } from '@circlet/storage';
@@ -107,6 +108,7 @@ function assertSplittable({ protocol, part, counts, merge, curve }: TaskOptions<
   if ((part ?? counts ?? merge) !== undefined) {
     throw new UsageError('--workers counts and merges all parts itself, so omit --part, --counts and --merge.');
   }
+  if (curve !== undefined) assertOwnOutput('--curve', curve, { mark: CURVE_MARK });
   try {
     // The process that writes the curve starts only after hours of counting, so the file is tested for writing now.
     if (curve !== undefined) closeSync(openSync(curve, 'a'));

@@ -42,7 +42,7 @@ describe('coordinator:report', () => {
     expect(await report({}, [run.folder])).toBe(0);
     expect(said).toContain(join(folder, 'index.html'));
     expect(readdirSync(folder).sort()).toEqual(FILES.toSorted());
-    writeFileSync(join(folder, 'of-before.svg'), '');
+    writeFileSync(join(folder, 'of-before.svg'), readFileSync(join(folder, 'loss.svg')));
     expect(await report({ hourlyPrice: '3.60' }, [run.folder])).toBe(0);
     expect(readdirSync(folder).sort()).toEqual(FILES.toSorted());
     const page = readFileSync(join(folder, 'index.html'), 'utf8');

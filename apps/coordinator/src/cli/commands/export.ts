@@ -1,8 +1,9 @@
-import { readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
 import { rawWeightsNote } from '@circlet/checkpoint/internal';
 import { CIRCLET_VERSION, EXIT, UsageError } from '@circlet/common';
+import { assertOwnOutput, pathsIn, sealOf } from '@circlet/common/internal';
 import { type Threshold, thresholdMetadata, unfitWarning } from '@circlet/common/threshold';
 import { colourFile } from '@circlet/dashboard';
 import { usePlugins } from '@circlet/plugins';
@@ -62,6 +63,7 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
   assertFlagsFitFormat(flags);
   const found = storedModel(await localModel(model));
   const { recipe } = found;
+  assertReplacesOnlyExport(flags, [found.path, recipe.model.initialWeights ?? '']);
   mustBeDefined(recipe, await usePlugins(plugin), 'backbone', recipe.model.backbone);
   if (recipe.model.onnx !== undefined) assertKeepsGraph({ format, fold, names });
   // The weight readers are imported here, so that other commands start without them.
@@ -90,7 +92,9 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
     await exportNetwork(path, network, tensors, { format, fold: fold === true, version: CIRCLET_VERSION, metadata });
     if (page === true) {
       const colours = readFileSync(colourFile, 'utf8');
-      await writePage(join(path, 'index.html'), { folder: path, name: recipe.name, colours });
+      const file = join(path, 'index.html');
+      await writePage(file, { folder: path, name: recipe.name, colours });
+      appendFileSync(file, sealOf(readFileSync(file)));
     }
   } else {
     // An export may be published, so it does not list its training classes. `evaluate` then cannot rule out an overlap.
@@ -119,6 +123,25 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
       `which maps images of ${height}×${width}×${channels} to ${network.embeddingDimension} dimensions${namingNote}\n`,
   );
   return EXIT.OK;
+}
+
+/** The model and the file that it was fine-tuned from are `inputs`, which may be exports themselves. @throws UsageError */
+function assertReplacesOnlyExport({ format, out, page }: ExportFlags, inputs: readonly string[]): void {
+  const check = (name: string, mark: RegExp, companions: string[] = []): void =>
+    assertOwnOutput('--out', resolve(out, name), { mark, companions, inputs });
+  // The marks of ONNX and TensorFlow are the first fields of their protobuf messages.
+  if (format === 'onnx') check('', /^.{4}circlet/s);
+  // A run's own model has its preprocessing in the recipe, and not in its metadata.
+  if (format === 'safetensors') check('', /^.{8}\{.*"circlet\.mean"/s);
+  if (format === 'savedmodel') {
+    check('saved_model.pb', /^.{4,8}\n.".serve/s);
+    check('assets.extra/circlet.json', /"circlet\.mean"/);
+  }
+  if (format === 'tfjs') {
+    const shards = pathsIn(out).filter((path) => /group1-shard\d+of\d+\.bin$/.test(path));
+    check('model.json', /^\{"format":"graph-model","generatedBy":"circlet /, shards);
+  }
+  if (page === true) check('index.html', /<title>Compare two images: /);
 }
 
 function printThreshold(threshold: Threshold | null, model: string): void {

@@ -1,6 +1,7 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { duration, EXIT, progressDisplay, type ProgressStream, UsageError } from '@circlet/common';
+import { assertOwnOutput } from '@circlet/common/internal';
 import { applyOverrides, microBatchCount } from '@circlet/recipe';
 import { claims, composeFigures, type FigureFacts, type RunFacts } from '@circlet/report';
 import { chooseGpus, type DeviceChoice } from '@circlet/tensorflow/hardware';
@@ -135,7 +136,12 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
     'batch.shardSize': baseRecipe.batch.global / microBatchCount(baseRecipe, numWorkers),
   });
   const plan = planFigures({ recipe, level, gammas, margins });
-  assertReplaceable(join(out, 'report'));
+  assertReplaceable(join(out, 'report'), /* isOfFigures */ true);
+  assertOwnOutput('--out', join(out, GRADIENTS_FILE), { mark: /^\{"format":1,"cosines":/ });
+  for (const { name, recipe: planned } of plan.runs) {
+    const mark = { test: (text: string) => text.includes(`name: ${planned.name}\n`) };
+    assertOwnOutput('--out', join(out, `${name}.recipe.yaml`), { mark });
+  }
   const statuses = new Map(plan.runs.map((run) => [run.name, runStatusOf(join(out, run.name), run.recipe)]));
   const training = plan.runs.find(({ name }) => statuses.get(name) === 'training');
   if (training !== undefined && flags.skipTraining !== true) {

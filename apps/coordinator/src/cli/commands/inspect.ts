@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { UsageError } from '@circlet/common';
+import { assertOwnOutput } from '@circlet/common/internal';
 import { phaseProgress } from '@circlet/common/progress';
 import { inWritableCache, makeFolder } from '@circlet/common/internal/folders';
 import {
@@ -101,6 +102,7 @@ async function inspect(flags: InspectFlags, [source = flags.data]: readonly stri
       '--gallery shows wrong labels, which takes a model. Add --model=runs/latest, or leave it out.',
     );
   }
+  if (flags.sheet !== undefined) assertOwnOutput('--sheet', flags.sheet, { mark: /^.{6}circlet inspect/s });
   const kind = oneOf('--kind', flags.kind, DATA_KINDS);
   const unseenEvery = flags.unseenEvery === undefined ? undefined : wholeNumber('--unseen-every', flags.unseenEvery, 0);
   const outsideLinks = flags.outsideLinks === true;
@@ -214,10 +216,13 @@ function splitsOf(dataset: ImageDataset, every: number | undefined): Splits {
   }
 }
 
+/** This JPEG comment, with its marker and length, tells a contact sheet from a photo. */
+const SHEET_COMMENT = Buffer.from('\xff\xfe\x00\x11circlet inspect', 'latin1');
+
 function writeSheet(path: string, jpeg: Buffer): string {
   try {
     makeFolder(dirname(path));
-    writeFileSync(path, jpeg);
+    writeFileSync(path, Buffer.concat([jpeg.subarray(0, 2), SHEET_COMMENT, jpeg.subarray(2)]));
     return path;
   } catch (cause) {
     const { message } = cause as Error;

@@ -1,6 +1,7 @@
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
+import { assertOwnOutput, pathsIn, sealOf } from '@circlet/common/internal';
 import { mkdirSync, rmSync, writeFileSync } from '@circlet/common/internal/files';
 import { renameSync } from '@circlet/common/system';
 import { colourFile } from '@circlet/dashboard';
@@ -22,7 +23,6 @@ export interface WriteReportOptions {
 /** Writes the HTML report of one or more runs with its plots, and returns the page's path. @throws UsageError */
 export async function writeReport(runs: readonly RunFacts[], options: WriteReportOptions): Promise<string> {
   const { folder, hourlyPrice, withPng, now } = options;
-  assertReplaceable(folder);
   return await writePage(composeReport(runs, { ...pageStyle(now), hourlyPrice }), { folder, withPng });
 }
 
@@ -47,7 +47,7 @@ export async function writePage(
   { page, pictures }: ComposedReport,
   { folder, withPng, files = {} }: WritePageOptions,
 ): Promise<string> {
-  assertReplaceable(folder);
+  assertReplaceable(folder, 'figures.json' in files);
   const partial = `${folder}.${process.pid}.partial`;
   const former = `${folder}.${process.pid}.former`;
   try {
@@ -60,7 +60,7 @@ export async function writePage(
       asPng.map(async ({ name, svg }) => writeFileSync(join(partial, `${name}.png`), await pngOf(svg))),
     );
     for (const [name, text] of Object.entries(files)) writeFileSync(join(partial, name), text);
-    writeFileSync(join(partial, PAGE_FILE), page);
+    writeFileSync(join(partial, PAGE_FILE), page + sealOf(page));
     if (existsSync(folder)) renameSync(folder, former);
     renameSync(partial, folder);
     rmSync(former, { recursive: true, force: true });
@@ -83,15 +83,16 @@ function removePartial(partial: string): void {
   }
 }
 
-/** Checks that a folder is absent, empty or an earlier report, so that nothing else is deleted. @throws UsageError */
-export function assertReplaceable(folder: string): void {
-  if (!existsSync(folder)) return;
-  const names = statSync(folder).isDirectory() ? readdirSync(folder) : null;
-  const isReport =
-    names?.includes(PAGE_FILE) === true && names.every((name) => /\.(html|svg|png)$|^figures\.json$/.test(name));
-  if (names?.length === 0 || isReport) return;
-  throw new UsageError(
-    '--out: expected a new folder, an empty one or that of an earlier report, ' +
-      `but ${folder} ${names === null ? 'is a file' : 'holds other files'}. Choose another folder.`,
-  );
+/** The whole folder is replaced, so each of its files must be an earlier report's. @throws UsageError */
+export function assertReplaceable(folder: string, isOfFigures: boolean): void {
+  const page = join(folder, PAGE_FILE);
+  const values = isOfFigures ? [join(folder, 'figures.json')] : [];
+  const mark = isOfFigures ? /<title>Figures of the Circle loss paper/ : /Circlet report<\/title>/;
+  assertOwnOutput('--out', page, { mark, companions: values });
+  for (const path of pathsIn(folder)) {
+    if ([page, ...values].some((own) => resolve(own) === path)) continue;
+    // A PNG is a plot if its SVG is one.
+    const plot = { mark: /^<svg [^>]* font-family="Inter, system-ui, 'DejaVu Sans'/, companions: [path] };
+    assertOwnOutput('--out', path.replace(/\.png$/, '.svg'), plot);
+  }
 }

@@ -2,11 +2,11 @@
 // A complete set has a manifest, and an interrupted one has `preparing.json`. Both files store two hashes of the source
 // data set, which must still match: `fingerprint` covers its names and labels, and `content` its images and crops.
 import { existsSync, readFileSync } from 'node:fs';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { isAlive } from '@circlet/common';
-import { sha256OfFile } from '@circlet/common/internal';
+import { foreignFile, pathsIn, sha256OfFile } from '@circlet/common/internal';
 import { acquireLock } from '@circlet/common/shared-cache';
 import type { ImageShape } from '../../contract.ts';
 import type { ImageDataset } from '../../core/image-dataset.ts';
@@ -210,15 +210,16 @@ export function changedSincePrepared(folder: string, what: string): PrepareError
  * @throws PrepareError unless the folder is empty, or holds such a preparation with the same options
  */
 async function resumedContentDigest(folder: string, settings: Settings): Promise<string | undefined> {
-  const names = (await readdir(folder)).filter((name) => name !== LOCK_FILE);
-  if (names.length === 0) return undefined;
-  if (!names.includes(IN_PROGRESS_FILE)) throw new PrepareError(folder, `it has files already, ${names[0]} among them`);
-  const text = await readFile(join(folder, IN_PROGRESS_FILE), 'utf8');
+  const file = join(folder, IN_PROGRESS_FILE);
+  const companions = pathsIn(folder).filter((path) => ![LOCK_FILE, IN_PROGRESS_FILE].includes(basename(path)));
+  const foreign = foreignFile(file, { mark: /^\{\s*("f|$)/, companions });
+  if (foreign !== undefined) throw new PrepareError(folder, `it has files already, ${basename(foreign)} among them`);
+  const text = existsSync(file) ? await readFile(file, 'utf8') : '';
   let begun: Partial<Settings> & { owner?: { host?: string; process?: number } };
   try {
     begun = (JSON.parse(text) ?? {}) as typeof begun;
   } catch {
-    return undefined; // The process was killed while writing its first file, so nothing else is there.
+    return undefined; // The folder is empty, or the process was killed while writing its first file.
   }
   for (const key of ['fingerprint', 'pixels', 'shardBytes'] as const) {
     const found: unknown = begun[key];

@@ -2,19 +2,18 @@ import { existsSync, statSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileDigest } from '@circlet/checkpoint';
-import { isCount, WorkerUsageError } from '@circlet/common';
+import { WorkerUsageError } from '@circlet/common';
+import { assertOwnOutput } from '@circlet/common/internal';
 import { rename, syncFolder } from '@circlet/common/system';
-import { EmbeddingsDamagedError } from '../errors.ts';
 import {
+  ABOUT_FORMAT,
   describeSettingsChange,
   type EmbeddingFiles,
   type EmbeddingsAbout,
   type EmbeddingSettings,
-  fieldsOf,
   isUpToDate,
   readAbout,
 } from './about.ts';
-import { jsonLines } from './json-lines.ts';
 import { otherOwner, PROGRESS, readProgress } from './saved-progress.ts';
 
 /**
@@ -47,7 +46,7 @@ export async function settleOutput(
   // The metadata is written last, so a folder that still holds it has complete files that were not all moved out.
   const unpublishedAbout = join(files.unfinished, PARTS.about);
   if (existsSync(unpublishedAbout)) await publish(files, readAbout(unpublishedAbout));
-  const about = await readFinishedAbout(files);
+  const about = readFinishedAbout(files);
   // The difference is null if there is no finished file, or if it has the same model and options.
   const difference = about && describeSettingsChange(about, settings, formerHash);
   if (difference !== null) throw alreadyHolds(files, difference);
@@ -62,40 +61,19 @@ export function alreadyHolds({ embeddings }: EmbeddingFiles, what: string): Work
 }
 
 /** Reads the metadata of a finished output. @throws WorkerUsageError if one of its paths holds something else */
-async function readFinishedAbout(files: EmbeddingFiles): Promise<EmbeddingsAbout | null> {
-  const foreign = (path: string): WorkerUsageError =>
-    new WorkerUsageError(
-      `--output: ${path} already exists and was not written by this command; choose another path, or remove that file`,
-    );
-  // A file is foreign if `read` returns false or finds it damaged.
-  const isOwn = async (read: () => unknown): Promise<boolean> => {
-    try {
-      return (await read()) !== false;
-    } catch (error) {
-      if (error instanceof EmbeddingsDamagedError) return false;
-      throw error;
-    }
-  };
+function readFinishedAbout(files: EmbeddingFiles): EmbeddingsAbout | null {
   for (const list of [files.items, files.broken]) {
-    if (list !== null && existsSync(list) && !(await isOwn(() => listsImages(list)))) throw foreign(list);
+    if (list !== null) assertOwnOutput('--output', list, { mark: /^\{"item":\d+,/ }, WorkerUsageError);
   }
-  if (!existsSync(files.embeddings)) {
-    if (existsSync(files.about) && !(await isOwn(() => readAbout(files.about)))) throw foreign(files.about);
-    return null;
-  }
-  if (!existsSync(files.about)) throw foreign(files.embeddings);
+  const mark = new RegExp(`"format": *"${ABOUT_FORMAT}"`);
+  assertOwnOutput('--output', files.about, { mark, companions: [files.embeddings] }, WorkerUsageError);
+  if (!existsSync(files.embeddings) || !existsSync(files.about)) return null;
   const about = readAbout(files.about);
   const { size } = statSync(files.embeddings);
   if (size === about.bytes) return about;
   throw new WorkerUsageError(
     `--output: ${files.embeddings} has ${size} bytes, but ${files.about} says ${about.bytes}; remove both files and run the command again`,
   );
-}
-
-/** Judges by its first line alone whether a file lists images. An empty file passes. */
-async function listsImages(path: string): Promise<boolean> {
-  for await (const line of jsonLines(path)) return isCount(fieldsOf(line)['item']) && 'id' in fieldsOf(line);
-  return true;
 }
 
 /** Leaves a resumable partial output in place, moves an outdated one aside, and rejects that of another job. */

@@ -51,7 +51,7 @@ const NUM_NEIGHBOURS = 3;
 export async function checkLabels(options: LabelCheckOptions, terminal: ProgressStream): Promise<LabelCheck> {
   const { kind, outsideLinks, page, threads } = options;
   const model = findModel(options.model);
-  assertWritable('--gallery', page);
+  assertWritable('--gallery', page, /<title>Labels that are most likely wrong</);
   await using dataset = await openDataset(options.data, { ...labelOptionsOf(options.labels), kind, outsideLinks });
   const skipped = new Set(options.skipped);
   const items = Int32Array.from(dataset.items.keys()).filter((item) => !skipped.has(item));

@@ -73,7 +73,7 @@ function countAndSavePart(
   distractors: Int32Array,
   range: DistractorRange,
 ): Score<CountedPart> {
-  assertWritable('--counts', share.counts);
+  assertWritable('--counts', share.counts, { test: () => readCounts(share.counts) !== null });
   return async (input) => {
     const digest = await imagesDigest(input.dataset, distractors, [range]);
     const counts = await countRange(input, distractors, range);

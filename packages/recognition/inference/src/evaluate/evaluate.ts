@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { CURVE_MARK } from '@circlet/common/internal';
 import { thresholdLines, unfitWarning } from '@circlet/common/threshold';
 import { type ImageDataset, type ImageLoader, imageLoader, unusedLevelWarnings } from '@circlet/data';
 import type { CopyCounts } from '@circlet/data/copies';
@@ -24,7 +25,7 @@ import {
 import { saveThreshold } from './calibrate.ts';
 import { openEvaluationData } from './evaluation-data.ts';
 import { inPhase, type Plan, planEvaluation, type PlanOptions, withoutCopies } from './evaluation-plan.ts';
-import { writeOutput } from './output-file.ts';
+import { assertWritable, writeOutput } from './output-file.ts';
 import { type DistractorOptions, distractorShareOf, kList, reRankingOf } from './protocol-flags.ts';
 import { protocolOf } from './protocols.ts';
 import { scoreLines } from './score-lines.ts';
@@ -106,7 +107,7 @@ export async function evaluateModel(options: EvaluateOptions): Promise<Evaluatio
   await using fullDataset = await openEvaluationData(source, recipe, options);
   const planWithCopies = await planEvaluation(fullDataset, source, model, protocol, options);
   // An unwritable file is reported before hours of embedding.
-  if (options.curve !== undefined) writeCurve(options.curve, undefined);
+  if (options.curve !== undefined) assertWritable('--curve', options.curve, CURVE_MARK);
   const plan = await withoutCopies(planWithCopies, model, options);
 
   const tensors = await readEmbeddingTensors(model);

@@ -1,13 +1,15 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { replaceFileSync, WorkerUsageError } from '@circlet/common';
+import { assertOwnOutput } from '@circlet/common/internal';
 
 /** Writes the file that a flag such as `--gallery` asks for. @throws WorkerUsageError */
 export function writeOutput(flag: string, path: string, content: string | Uint8Array): void {
   writing(flag, () => writeFileSync(path, content));
 }
 
-/** Checks an output file before hours of embedding, without truncating it. @throws WorkerUsageError */
-export function assertWritable(flag: string, path: string): void {
+/** Checks an output file before hours of embedding. It may only replace one that has `mark`. @throws WorkerUsageError */
+export function assertWritable(flag: string, path: string, mark: Pick<RegExp, 'test'>): void {
+  assertOwnOutput(flag, path, { mark }, WorkerUsageError);
   writing(flag, () => closeSync(openSync(path, 'a')));
 }
 

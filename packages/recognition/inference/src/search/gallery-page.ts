@@ -1,4 +1,5 @@
 import { escapeHtml } from '@circlet/common';
+import { sealOf } from '@circlet/common/internal';
 import type { Neighbour, SearchResult } from './search-queries.ts';
 import { THUMBNAIL_PIXELS } from './thumbnails.ts';
 
@@ -25,7 +26,7 @@ export function galleryPage(page: GalleryPage): string {
 </div>
 </section>`;
   });
-  return `<!doctype html>
+  const html = `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
@@ -46,6 +47,7 @@ ${sections.join('\n')}
 </body>
 </html>
 `;
+  return html + sealOf(html);
 }
 
 function neighbourFigure({ id, item, similarity, class: className }: Neighbour, pictures: ReadonlyMap<number, string>) {

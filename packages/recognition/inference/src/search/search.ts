@@ -129,7 +129,7 @@ async function embedAndSearchImages(request: Search): Promise<SearchResults> {
 
 function startModel(model: FoundModel, tensors: EmbeddingTensors, { flags, runtime }: Search): Promise<LoadedNetwork> {
   // The page's file is checked before anything is embedded.
-  if (flags.gallery !== undefined) assertWritable('--gallery', flags.gallery);
+  if (flags.gallery !== undefined) assertWritable('--gallery', flags.gallery, /<title>Nearest neighbours</);
   return loadModel(model, tensors, runtime);
 }
 
