@@ -82,6 +82,18 @@ function watchThreads(onStart?: (thread: Worker) => void): Worker[] {
   return threads;
 }
 
+it('ends each thread with its file, whether that was written, verified, read or given up', async () => {
+  await using folder = await temporaryFolder();
+  const path = join(folder.path, 'large.safetensors');
+  const threads = watchThreads();
+  const expected = await writeSafetensors(path, tensors);
+  await expect(fileDigest(path, /* fromDisk */ false, AbortSignal.abort())).rejects.toThrow();
+  const reading = scanSafetensors(path, () => Promise.reject(new Error('given up')), { expected });
+  await expect(reading).rejects.toThrow('given up');
+  // A thread that has exited has the ID -1.
+  await expect.poll(() => threads.map(({ threadId }) => threadId)).toEqual([-1, -1, -1]);
+});
+
 it('starts no thread for a small checkpoint', async () => {
   await using folder = await temporaryFolder();
   const threads = watchThreads();
