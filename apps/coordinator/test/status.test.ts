@@ -1,4 +1,14 @@
-import { mkdirSync, mkdtempSync, readlinkSync, realpathSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { styleFor } from '@circlet/common';
@@ -64,6 +74,13 @@ describe('the state of a run', () => {
     const run = folderWith(() => ({ 'status.json': statusWith({ coordinator: { ...DEAD, pidNamespace } }) }));
     expect(summaryOf(run).detail).toEqual(naming('is gone'));
     expect(thisProcess().pidNamespace).toBe(pidNamespace);
+  });
+
+  it.runIf(existsSync('/etc/machine-id'))('keeps the machine’s ID secret, but knows it in an older status file', () => {
+    const older = readFileSync('/etc/machine-id', 'utf8').trim().slice(0, 8);
+    const run = folderWith(() => ({ 'status.json': statusWith({ coordinator: { ...DEAD, systemId: older } }) }));
+    expect(summaryOf(run).detail).toEqual(naming('is gone'));
+    expect(thisProcess().systemId).toMatch(/^[\da-f]{16}$/);
   });
 
   it.each([

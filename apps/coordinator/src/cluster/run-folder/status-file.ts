@@ -1,5 +1,6 @@
 // A job is one command that trains a run, with the restarts that its launcher makes. A resume is another job. The
 // status file and the stop file are all that connects a job with `circlet status` and `circlet stop`.
+import { createHmac } from 'node:crypto';
 import { readFileSync, readlinkSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
@@ -151,13 +152,14 @@ export function thisProcess(): HostProcess {
     pid: process.pid,
     began: processInfo(process.pid)?.began,
     pidNamespace: ownPidNamespace(),
-    systemId: ownSystemId(),
+    systemId: ownSystemIds()[0],
   };
 }
 
-/** Returns an ID of this machine that outlasts a reboot. It is empty if the system has none. */
-export function ownSystemId(): string {
-  return readOrEmpty('/etc/machine-id').slice(0, 8);
+/** Returns this machine's lasting ID, hashed as machine-id(5) asks, and then the form that older status files have. */
+export function ownSystemIds(): [current: string, older: string] {
+  const id = readOrEmpty('/etc/machine-id').trim();
+  return [createHmac('sha256', id).update('circlet status').digest('hex').slice(0, 16), id.slice(0, 8)];
 }
 
 /** Returns undefined outside Linux. */

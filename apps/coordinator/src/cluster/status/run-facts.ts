@@ -12,7 +12,7 @@ import {
   type JobLauncher,
   type JobStatus,
   ownPidNamespace,
-  ownSystemId,
+  ownSystemIds,
   readIfPresent,
   readStatus,
   readStopRequest,
@@ -127,8 +127,8 @@ export function tellLauncher(jobFolder: string, reason: string): boolean {
 
 /** Returns whether a process exists, or null if it belongs to another host or container, or is hidden. */
 export function isAliveHere(named: HostProcess): boolean | null {
-  const { host, pid, began, pidNamespace = ownPidNamespace(), systemId = ownSystemId() } = named;
-  const isHere = host === hostname() && pidNamespace === ownPidNamespace() && systemId === ownSystemId();
+  const { host, pid, began, pidNamespace = ownPidNamespace(), systemId = ownSystemIds()[0] } = named;
+  const isHere = host === hostname() && pidNamespace === ownPidNamespace() && ownSystemIds().includes(systemId);
   if (!isHere || began === undefined) return null;
   const info = processInfo(pid);
   return info === null && isOfOtherUser(pid) ? null : info?.began === began;
