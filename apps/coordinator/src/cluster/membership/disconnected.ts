@@ -60,11 +60,14 @@ export function isShardAwaited(state: MembershipState, member: MemberState, nowM
 /** After a silence, TCP may take as long again to notice a reset. But the worker may have died in it, hence this limit. */
 const MAX_LATE_RESET_MS = 10_000;
 
-/** A reset looks like a death, but a local worker's parent reports its exit anyway. A stop or a leaver cannot wait for that. */
+/**
+ * A reset looks like a death, so only a shard of the head is worth a longer wait, and a stop or a leaver cannot afford it.
+ * A local worker gets the most, because its parent reports its exit anyway.
+ */
 function reconnectWaitMs({ settings, stopping, members }: MembershipState, member: MemberState): number {
   const { reconnectMs, heartbeatTimeoutMs = 0 } = settings;
   if (reconnectMs === undefined || !hasClosedItself(settings, member)) return outageWindowMs(settings);
-  if (stopping || members.some(({ isLeaving }) => isLeaving)) return reconnectMs;
+  if (!settings.hasShardedHead || stopping || members.some(({ isLeaving }) => isLeaving)) return reconnectMs;
   const lateMs = Math.min(member.connectionMs - member.lastHeartbeatMs, MAX_LATE_RESET_MS);
   return Math.max(reconnectMs, member.join.slot >= 0 ? heartbeatTimeoutMs : lateMs);
 }
