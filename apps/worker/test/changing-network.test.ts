@@ -2,18 +2,19 @@
 import dgram from 'node:dgram';
 import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
 import { hostAndPort } from '@circlet/protocol';
-import { addressHint, listeningAddress } from '@circlet/protocol/internal';
+import { addressHint, DialingEnd, listeningAddress } from '@circlet/protocol/internal';
 import { failure, naming } from '@circlet/testing/matchers';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { Router } from 'zeromq';
-import { connectToCoordinator } from '../src/control/control-connection.ts';
+import { controlDialer } from '../src/control/control-connection.ts';
 import { bindPeerSockets } from '../src/control/peer-sockets.ts';
 
 const WAIT = { timeout: 60_000, interval: 5 };
 /** No host has this address, which is reserved for documentation. It is only ever bound, so nothing is sent to it. */
 const FOREIGN = '192.0.2.1';
-const network = { lost: '', source: '' };
+const network = { lost: '', source: '', onCard: [] as string[] };
 const lookup = vi.fn<typeof dns.lookup>();
 
 function answerWith(...addresses: string[]): void {
@@ -29,18 +30,19 @@ async function coordinatorAt(host: string, port: number | '*' = '*'): Promise<{ 
   return { router, port: hostAndPort(router.lastEndpoint ?? '').port };
 }
 
-/** Resolves once the connection has opened. */
+/** Resolves once a connection has opened. */
 async function connected(address: string) {
-  const handlers = { opened: vi.fn(), rejected: vi.fn(), message: vi.fn(), closed: vi.fn(), failed: vi.fn() };
-  const connection = connectToCoordinator(address, crypto.randomUUID(), null, 600_000, handlers);
-  onTestFinished(() => connection.close());
-  await vi.waitUntil(() => handlers.opened.mock.calls.length + handlers.failed.mock.calls.length > 0, WAIT);
+  const handlers = { rejected: vi.fn(), message: vi.fn(), failed: vi.fn(), greet: vi.fn(), closed: vi.fn(() => 0) };
+  const { host, dial } = controlDialer(address, { ...handlers, token: () => null, peerTimeoutMs: () => 600_000 });
+  const end = new DialingEnd(host, { dial, greet: handlers.greet, patienceMs: handlers.closed });
+  onTestFinished(() => end.end());
+  await end.keepDialing();
   expect(handlers.failed.mock.calls).toEqual([]);
   return handlers;
 }
 
 beforeEach(() => {
-  Object.assign(network, { lost: '', source: '' });
+  Object.assign(network, { lost: '', source: '', onCard: ['127.0.0.1', '127.0.0.4'] });
   vi.spyOn(dns, 'lookup').mockImplementation(lookup.mockReset());
   const { createSocket } = dgram;
   vi.spyOn(dgram, 'createSocket').mockImplementation((type) => {
@@ -52,6 +54,9 @@ beforeEach(() => {
       address: () => (network.source === '' ? address.call(socket) : { address: network.source }),
     });
   });
+  vi.spyOn(os, 'networkInterfaces').mockImplementation(() => ({
+    lo: network.onCard.filter((address) => address !== network.lost).map((address) => ({ address }) as never),
+  }));
   syncBuiltinESMExports();
   return () => {
     vi.restoreAllMocks();
@@ -109,6 +114,16 @@ describe.runIf(process.platform === 'linux')('a worker', () => {
     await expect(bindPeerSockets(options, {}, AbortSignal.timeout(5_000))).rejects.toEqual(
       failure('CIRCLET_COORDINATOR_PORT_IN_USE', host),
     );
+  });
+
+  it('waits for its fixed address while its link is down, but fails at once if the address was replaced', async () => {
+    const bind = () => bindPeerSockets({ coordinator: '', host: '127.0.0.1' }, {}, new AbortController().signal);
+    (await bind())[Symbol.dispose]();
+    Object.assign(network, { lost: '127.0.0.1', onCard: [] });
+    setTimeout(() => (network.lost = ''), 200);
+    (await bind())[Symbol.dispose]();
+    Object.assign(network, { lost: '127.0.0.1', onCard: ['127.0.0.4'] });
+    await expect(bind()).rejects.toEqual(failure('CIRCLET_COORDINATOR_PORT_IN_USE'));
   });
 
   it('waits for the name at --host to follow its new address', async () => {

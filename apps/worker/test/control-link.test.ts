@@ -1,7 +1,16 @@
 import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { type ControlBodies, type ControlKind, decodeControl, decodeEnvelope, encodeControl } from '@circlet/protocol';
+import {
+  type ControlBodies,
+  type ControlKind,
+  decodeControl,
+  decodeEnvelope,
+  encodeControl,
+  hostAndPort,
+} from '@circlet/protocol';
+import { parseRoutingId } from '@circlet/protocol/internal';
 import { naming } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { Router } from 'zeromq';
@@ -35,7 +44,7 @@ async function joined(coordinatorWaitSeconds = 0) {
 async function succeeded(): Promise<void> {
   const address = router.lastEndpoint ?? '';
   router.close();
-  router = new Router({ ...SOCKET, handover: true });
+  router = new Router(SOCKET);
   // The old socket's address is free when libzmq's own thread has come to it.
   await vi.waitFor(() => router.bind(address), { interval: 5, timeout: PATIENCE_SECONDS * 1_000 });
 }
@@ -153,6 +162,22 @@ describe('after the coordinator is killed, a worker', () => {
     await link[Symbol.asyncDispose]();
   });
 
+  it('dials again after another program has broken the protocol at the port', async () => {
+    const link = await joined(PATIENCE_SECONDS);
+    const address = router.lastEndpoint ?? '';
+    router.close();
+    const server = createHttpServer();
+    const listen = () => once(server.listen(hostAndPort(address).port, '127.0.0.1'), 'listening');
+    await vi.waitFor(listen, { interval: 5, timeout: PATIENCE_SECONDS * 1_000 });
+    for (let count = 0; count < 2; count++) await once(server, 'connection');
+    server.close();
+    router = new Router(SOCKET);
+    await router.bind(address);
+    await heard('comeBack');
+    expect(link.ended.aborted).toBe(false);
+    await link[Symbol.asyncDispose]();
+  });
+
   it('ends when the successor does not know it', async () => {
     const link = await joined(PATIENCE_SECONDS);
 
@@ -180,10 +205,11 @@ describe('after the coordinator is killed, a worker', () => {
   it('joins again if the first join was never answered', async () => {
     const joining = joinCoordinator(router.lastEndpoint ?? '', JOIN, PATIENCE_SECONDS * 1_000);
     await heard('join');
-    const first = worker.toString();
+    const first = parseRoutingId(worker);
     await succeeded();
     await heard('join');
-    expect(worker.toString()).toBe(first);
+    expect(parseRoutingId(worker).workerId).toBe(first.workerId);
+    expect(parseRoutingId(worker).number).toBeGreaterThan(first.number);
     await answer('welcome', WELCOME, 2);
     await (await joining).link[Symbol.asyncDispose]();
   });

@@ -5,7 +5,7 @@ import { joinCoordinator } from '../src/control/control-link.ts';
 
 /** Joins a bare socket that plays the coordinator. The worker would give up at once if it lost its connection. */
 async function join(peerTimeoutMs: number, expectedMs?: number) {
-  const router = new Router({ linger: 0, handover: true, receiveTimeout: 30_000 });
+  const router = new Router({ linger: 0, receiveTimeout: 30_000 });
   onTestFinished(() => router.close());
   await router.bind('tcp://127.0.0.1:*');
   let worker: Buffer = Buffer.alloc(0);

@@ -1,17 +1,19 @@
 import { Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, statSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
+import os, { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FIREWALL_ADVICE } from '@circlet/common/internal';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { connectToTask } from '../../src/cluster/launchers/channel.ts';
 import { follow } from '../../src/cluster/launchers/follower.ts';
 import { acceptFollowers, type Followers, redirectLatecomers } from '../../src/cluster/launchers/leader.ts';
 import type { Offer } from '../../src/cluster/job/offer.ts';
 import { fixedSecret, sharedSecret, takeSecret } from '../../src/cluster/launchers/secret.ts';
+import { FollowerEnd } from '../../src/cluster/launchers/task-channel.ts';
+import { taskDialer } from '../../src/cluster/launchers/task-connection.ts';
 import { watchForStop } from '../../src/cluster/launchers/task-stop.ts';
 import { exitCodeOf } from '../../src/errors.ts';
 import type { Absence } from '../../src/cluster/launchers/placement.ts';
@@ -33,6 +35,10 @@ async function freePort(): Promise<number> {
   const { port } = server.address() as AddressInfo;
   await once(server.close(), 'close');
   return port;
+}
+
+function connectToTask(port: number): Promise<FollowerEnd> {
+  return new FollowerEnd('127.0.0.1', taskDialer(port, SECRET)).open(new AbortController().signal);
 }
 
 async function leader(port: number | number[], size = 2, own: Partial<Offer> = {}, minSize = size, absence?: Absence) {
@@ -163,7 +169,7 @@ describe('the rendezvous', () => {
   it('ignores the stop of a task that it has refused', async () => {
     const port = await freePort();
     const followers = await leader(port);
-    const channel = await connectToTask('127.0.0.1', port, SECRET, new AbortController().signal);
+    const channel = await connectToTask(port);
     channel.send({ kind: 'offer', offer: offerOf({ rank: 1, job: 'b' }) });
     channel.send({ kind: 'stop', reason: 'received SIGTERM' });
     for await (const message of channel) expect(message.kind).toBe('refused');
@@ -179,7 +185,7 @@ describe('the rendezvous', () => {
   ])('passes on from a task of the job only what ends it: %s', async (_what, message, reason, isAsked) => {
     const port = await freePort();
     const { stop } = await leader(port);
-    const channel = await connectToTask('127.0.0.1', port, SECRET, new AbortController().signal);
+    const channel = await connectToTask(port);
     channel.send({ kind: 'offer', offer: offerOf({ rank: 1, job: 'a' }) });
     channel.send(message as never);
     // This stop shows that the leader has read the message. Only the first reason counts.
@@ -192,7 +198,7 @@ describe('the rendezvous', () => {
   it('lets a task leave during training without ending the job', async () => {
     const port = await freePort();
     const followers = await leader(port);
-    const channel = await connectToTask('127.0.0.1', port, SECRET, new AbortController().signal);
+    const channel = await connectToTask(port);
     channel.send({ kind: 'offer', offer: offerOf({ rank: 1, job: 'a' }) });
     await followers.gather(PATIENCE_MS);
     const release = vi.fn(() => true);
@@ -220,7 +226,7 @@ describe('the rendezvous', () => {
     using _redirect = await redirectLatecomers(task, { rank: 2, host: 'other' }, SECRET);
     const answers = [];
     for (const port of [ofLeader, ofFormer]) {
-      const channel = await connectToTask('127.0.0.1', port, SECRET, new AbortController().signal);
+      const channel = await connectToTask(port);
       channel.send({ kind: 'stop', reason: 'a stranger' });
       for await (const { kind } of channel) answers.push(kind);
     }
@@ -230,7 +236,7 @@ describe('the rendezvous', () => {
   it('gives the place of a task to another only when its connection has ended', async () => {
     const port = await freePort();
     const followers = await leader(port);
-    const first = await connectToTask('127.0.0.1', port, SECRET, new AbortController().signal);
+    const first = await connectToTask(port);
     first.send({ kind: 'offer', offer: offerOf({ rank: 1, job: 'a', host: 'first' }) });
     await followers.gather(PATIENCE_MS);
     expect(await follower(port, {}, { timeoutMs: 0 })).toEqual(refusal('already has a task 1, on first'));
@@ -349,7 +355,8 @@ describe.runIf(process.platform === 'linux')('a task whose connection goes throu
       .mockImplementation(({ firstSlot }) => (firstSlot === 0 ? { ...remote, kill: vi.fn() } : remote));
     onTestFinished(() => start.mockRestore());
     const followers = await leader(port);
-    const exit = follower(port, {}, {}, PROXY);
+    const reporter = { ...eventReporter(() => undefined, Date.now), note: vi.fn() };
+    const exit = follower(port, {}, { reporter }, PROXY);
     const warnings: string[] = [];
     await followers.gather(PATIENCE_MS, (text) => text.includes('not joined') || warnings.push(text));
     const handlers = { exited: vi.fn(), line: vi.fn() };
@@ -357,11 +364,16 @@ describe.runIf(process.platform === 'linux')('a task whose connection goes throu
     const options = { numWorkers: 2, verbose: true, coordinatorAddress };
     const workers = followers.group(undefined).startWorkers(options as never, handlers, run);
     await vi.waitUntil(() => start.mock.calls.length === 2, WAIT);
+    // Node takes a reset that arrives together with data for a close, so no acknowledgement may still be under way.
+    start.mock.calls[1]![1].line(1, 'started');
+    await vi.waitUntil(() => handlers.line.mock.calls.length === 1, WAIT);
+    handlers.line.mockClear();
     return {
       port,
       proxy,
       followers,
       exit,
+      reporter,
       warnings,
       handlers,
       workers,
@@ -402,6 +414,9 @@ describe.runIf(process.platform === 'linux')('a task whose connection goes throu
       this.emit('error', Object.assign(new Error('bind EADDRNOTAVAIL'), { code: 'EADDRNOTAVAIL' }));
       return this;
     });
+    using _card = vi.spyOn(os, 'networkInterfaces').mockReturnValue({ lo: [{ address: '127.0.0.2' } as never] });
+    syncBuiltinESMExports();
+    onTestFinished(syncBuiltinESMExports);
     using _moved = vi.spyOn(prototype, 'address').mockReturnValue({ address: '127.0.0.2', family: 'IPv4', port: 1 });
     await expect.poll(() => handlers.line.mock.calls, WAIT).toEqual([[1, 'from the old address']]);
   });
@@ -415,15 +430,40 @@ describe.runIf(process.platform === 'linux')('a task whose connection goes throu
     await expect.poll(() => handlers.exited.mock.calls, WAIT).toMatchObject([[1, naming('lost'), true, []]]);
   });
 
-  it('gives up on a leader that refuses it after a reset, and a new task takes its place at once', async () => {
+  it('gives up on a leader that refuses it after a reset, and a new task soon takes its place', async () => {
     const { port, proxy, exit, handlers, workers } = await startJob();
     proxy.close();
     proxy.cut('resetAndDestroy');
     expect(await exit).toBe(75);
     expect(handlers.exited).not.toHaveBeenCalled();
+    const now = performance.now.bind(performance);
+    using _later = vi.spyOn(performance, 'now').mockImplementation(() => now() + 10_000);
     void follower(port, { host: 'new' });
     await expect.poll(() => workers.placeOf(1), WAIT).toEqual({ host: 'new', isLost: false });
     expect(handlers.exited).toHaveBeenCalledOnce();
+  });
+
+  it('keeps its rank from a duplicate that arrives during a reset', async () => {
+    const { port, proxy, handlers, remoteHandlers } = await startJob();
+    vi.useFakeTimers({ toFake: ['performance'] });
+    onTestFinished(() => void vi.useRealTimers());
+    proxy.close();
+    proxy.cut('resetAndDestroy');
+    expect(await follower(port, { host: 'duplicate' }, { timeoutMs: -1 })).toEqual(refusal('already has a task 1'));
+    await proxyFor(port);
+    remoteHandlers.line(1, 'back');
+    await expect.poll(() => handlers.line.mock.calls, WAIT).toEqual([[1, 'back']]);
+    expect(handlers.exited).not.toHaveBeenCalled();
+  });
+
+  it('prints its workers’ lines itself once too many wait for the leader', async () => {
+    const { proxy, reporter, handlers, remoteHandlers } = await startJob();
+    proxy.swallows = true;
+    reporter.note.mockClear();
+    for (let count = 0; count < 100; count++) remoteHandlers.line(1, 'x'.repeat(2 ** 20));
+    proxy.cut('resetAndDestroy');
+    await expect.poll(() => handlers.line.mock.calls.length, WAIT).toBe(4);
+    expect([reporter.note.mock.calls.length, handlers.exited.mock.calls]).toEqual([96, []]);
   });
 
   it('names NAT if the coordinator’s own address does not answer, also in the last words of its workers', async () => {

@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { recordPhase } from '@circlet/common';
 import type { ControlBodies, ControlKind } from '@circlet/protocol';
 import type { JoinToken } from '@circlet/security';
+import { ControlChannel } from './control-channel.ts';
 import type { ControlInbox } from './control-inbox.ts';
 import { cpuMeter } from './cpu-meter.ts';
-import { ReliableChannel } from './reliable-channel.ts';
 
 /**
  * This worker's link to the coordinator. If the connection drops, the worker keeps training and reconnects to the same
@@ -53,7 +53,7 @@ export async function joinCoordinator(
   expectedPeerTimeoutMs: number = PEER_TIMEOUT_MS,
   cancel?: AbortSignal,
 ): Promise<{ link: ControlLink; welcome: ControlBodies['welcome'] }> {
-  const channel = new ReliableChannel(address, join, token, expectedPeerTimeoutMs);
+  const channel = new ControlChannel(address, join, token, expectedPeerTimeoutMs);
   const { link, heartbeatTimer } = startLink(channel);
   try {
     channel.start(patienceMs);
@@ -68,7 +68,7 @@ export async function joinCoordinator(
 }
 
 /** Adds heartbeats and a graceful shutdown to the channel, which does the reconnecting and resending. */
-function startLink(channel: ReliableChannel): { link: ControlLink; heartbeatTimer: NodeJS.Timeout } {
+function startLink(channel: ControlChannel): { link: ControlLink; heartbeatTimer: NodeJS.Timeout } {
   const { inbox } = channel;
   let hasSentFinalMessage = false;
   let status = { step: 0, phase: 'joining', shareDone: 0 };

@@ -7,6 +7,7 @@ import {
   ownAddressTowards,
   SHARD_PATIENCE_MS,
   untilAddressChanges,
+  whileMissing,
 } from '@circlet/protocol/internal';
 
 /** The sockets on which a worker receives from its peers in one generation. */
@@ -19,9 +20,12 @@ const RETRY_MS = 250;
 /** A name or an interface at `--host` has this long to follow its host to a new address. */
 const NAME_WAIT_MS = 30_000;
 
+/** The address at which this worker has listened last. */
+let formerHost: string | undefined;
+
 /**
  * Binds the sockets at `host`, or else at the address from which this worker reaches its coordinator. While that address
- * is gone, it waits for a new one, at most as long as the coordinator waits for a shard. A fixed address fails at once.
+ * is missing, it waits at most as long as the coordinator waits for a shard. A fixed address fails once it is replaced.
  *
  * @throws PortInUseError, or the system's error if there is no route to the coordinator
  */
@@ -34,6 +38,7 @@ export async function bindPeerSockets(
     const host = given ?? (await ownAddressTowards(hostAndPort(coordinator).host));
     return host === undefined ? undefined : await listeningAddress('a worker', host);
   };
+  if (formerHost !== undefined) await whileMissing(formerHost, SHARD_PATIENCE_MS, signal);
   const deadlineMs = performance.now() + (given === undefined ? SHARD_PATIENCE_MS : NAME_WAIT_MS);
   const retry = async (error: unknown): Promise<string | undefined> => {
     if (isIP(given ?? '') !== 0 || performance.now() > deadlineMs) throw error;
@@ -41,6 +46,7 @@ export async function bindPeerSockets(
     return await choose().catch(retry);
   };
   const host = await choose().catch(retry);
+  formerHost = host;
   const bound = await bindLanes({ ...options, ...(host !== undefined && { host }) });
   const closing = new AbortController();
   closing.signal.addEventListener('abort', () => bound[Symbol.dispose]());

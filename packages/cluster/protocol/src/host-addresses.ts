@@ -1,5 +1,6 @@
 // Resolves host names, and chooses this host's own addresses. A process remembers each name's addresses and the one
 // that has answered last, so it needs a name server again only when that address stops answering.
+// An own address that is missing has not changed: a host has moved only when the same network card has another one.
 import { createSocket } from 'node:dgram';
 import { lookup } from 'node:dns/promises';
 import { once } from 'node:events';
@@ -14,13 +15,15 @@ interface KnownHost {
   addresses: string[];
   failure?: NodeJS.ErrnoException;
   pendingLookup?: Promise<unknown> | undefined;
-  /** The two ends of the last connection that has opened. */
+  /** The address that has answered last, and this host's own on the card through which it first reached that host. */
   lastGood?: { readonly remote: string; readonly local: string };
 }
 
 const WATCH_MS = 500;
 const OUTAGE_MS = 60_000;
 const knownHosts = new Map<string, KnownHost>();
+/** The network card of each address that this host has had. */
+const knownCards = new Map<string, string>();
 
 function knownHost(host: string): KnownHost {
   if (!knownHosts.has(host)) knownHosts.set(host, { addresses: isIP(host) === 0 ? [] : [host] });
@@ -48,11 +51,46 @@ export function refreshAddresses(host: string): void {
     .finally(() => (known.pendingLookup = undefined));
 }
 
-/** Records that a connection to one of a host's addresses has opened, and returns the address of its local end. */
-export async function markReached(host: string, remote: string): Promise<string> {
+/** Records that a connection to one of a host's addresses has opened. */
+export function markReached(host: string, remote: string, local: string): void {
+  const known = knownHost(host);
+  const former = known.lastGood?.local ?? local;
+  known.lastGood = { remote, local: isOnSameCard(former, local) || isLoopback(former) ? local : former };
+}
+
+/** Returns the local address of a connection to one of a host's addresses. @throws if its usual link is down */
+export async function checkRoute(host: string, remote: string): Promise<string> {
   const local = await routeTo(remote).catch(() => '');
-  knownHost(host).lastGood = { remote, local };
+  if (leavesCard(knownHost(host).lastGood?.local ?? local, local)) throw new Error('the network link is down');
   return local;
+}
+
+/** Remembers the card of each address, and returns the addresses whose link is up. */
+function updateCards(): string[] {
+  return Object.entries(networkInterfaces()).flatMap(([card, addresses = []]) => {
+    addresses.forEach(({ address }) => knownCards.set(address, card));
+    return addresses.map(({ address }) => address);
+  });
+}
+
+function isOnSameCard(former: string, next: string): boolean {
+  updateCards();
+  return !knownCards.has(former) || knownCards.get(former) === knownCards.get(next);
+}
+
+/** While a link is down, the routes may lead through another card, which must not be taken for a new address. */
+function leavesCard(former: string, next: string): boolean {
+  return !isOnSameCard(former, next) && !updateCards().includes(former);
+}
+
+/** Waits while an address of this host is missing, which means that it is gone and its card has got no other. */
+export async function whileMissing(address: string, timeoutMs: number, signal: AbortSignal): Promise<void> {
+  const deadlineMs = performance.now() + timeoutMs;
+  // A card gives itself a link-local address while it waits for a real one.
+  const isSuccessor = (other: string): boolean =>
+    isIP(other) === isIP(address) && !/^(fe80:|169\.254\.)/.test(other) && isOnSameCard(address, other);
+  while (performance.now() < deadlineMs && !(await isOwnAddress(address)) && !updateCards().some(isSuccessor))
+    await sleep(WATCH_MS, undefined, { signal });
 }
 
 /**
@@ -126,14 +164,16 @@ export async function ownAddressTowards(host: string): Promise<string | undefine
   return isLoopback(local) ? hostForOthers('*') : local;
 }
 
-/** Resolves when `choose` returns another address than `address`. A choice that fails is no change. @throws on abort */
+/** Resolves when `choose` returns another address. A choice that fails, or avoids a dead link, is no change. @throws on abort */
 export async function untilAddressChanges(
-  address: string | undefined,
+  address: string = '',
   choose: () => Promise<string | undefined>,
   signal: AbortSignal,
 ): Promise<void> {
+  updateCards();
+  const isChange = (next: string = ''): boolean => next !== address && !leavesCard(address, next);
   do await sleep(WATCH_MS, undefined, { signal, ref: false });
-  while ((await choose().catch(() => address)) === address);
+  while (!(await choose().then(isChange, () => false)));
   signal.throwIfAborted();
 }
 

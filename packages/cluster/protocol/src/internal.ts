@@ -1,6 +1,8 @@
 // Helpers for Circlet's other packages. Nothing here is promised to users.
+export { ChannelEnd, type Connection } from './channel-end.ts';
+export { type Dial, dialHost, DialingEnd } from './dialing-end.ts';
 export * from './host-addresses.ts';
-export { outbox, type PendingMessage, RECONNECT_MS } from './outbox.ts';
+export { parseRoutingId, routingId } from './routing-id.ts';
 export { SHARD_PATIENCE_MS } from './shard-patience.ts';
 export {
   TOTAL_METRICS,

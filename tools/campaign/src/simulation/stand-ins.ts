@@ -64,6 +64,7 @@ export function standInsFor(process: SimulatedProcess, dependencies: StandInDepe
     '@circlet/protocol/internal': {
       listeningAddress: () => process.place,
       untilAddressChanges: () => new Promise(INERT),
+      whileMissing: () => undefined,
     },
     '@circlet/common': { replaceFile: (path: string, write: (partial: string) => Promise<void>) => write(path) },
     '@circlet/data': { samplerState: () => ({}), countTrainedClasses: () => 0 },

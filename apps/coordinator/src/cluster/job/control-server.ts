@@ -11,6 +11,7 @@ import {
   MAX_CONTROL_BYTES,
   ProtocolMessageError,
 } from '@circlet/protocol';
+import { parseRoutingId } from '@circlet/protocol/internal';
 import { heartbeat, type OnStranger, watchConnections } from '@circlet/security';
 import { surviveOutages } from '@circlet/security/internal';
 import { Router } from 'zeromq';
@@ -56,13 +57,13 @@ export async function controlServer(
 ): Promise<ControlServer> {
   // All workers of a run may connect at once, for which ZeroMQ's backlog of 100 is too short.
   const limits = { maxMessageSize: MAX_CONTROL_BYTES, sendTimeout: 0, backlog: 4_096 };
-  const family = { ipv6: isIPv6Address(bind) };
-  // With `mandatory`, a send to a disconnected worker fails instead of being dropped. With `handover`, a worker's new
-  // connection replaces an old one that still looks open.
-  const addressing = { mandatory: true, handover: true };
   const socket = new Router({
-    // A closed socket keeps sending its queued messages for `linger` ms.
-    ...{ linger: 500, ...addressing, ...family, ...limits },
+    // A closed socket keeps sending its queued messages for this many ms.
+    linger: 500,
+    // A send to a disconnected worker fails instead of being dropped.
+    mandatory: true,
+    ipv6: isIPv6Address(bind),
+    ...limits,
     ...heartbeat(pingMs, heartbeatTimeoutMs),
     ...keys,
   });
@@ -74,14 +75,24 @@ export async function controlServer(
     socket.close();
     throw new PortInUseError('the coordinator', bind, { cause });
   }
+  /** Each worker's newest connection. An older one may look open for a while, and even deliver messages. */
+  const routes = new Map<string, { readonly identity: Buffer; readonly number: number }>();
+  const sendNow = async <K extends ControlKind>(to: string, kind: K, body: ControlBodies[K]): Promise<void> => {
+    const route = routes.get(to);
+    try {
+      await socket.send([
+        route?.identity ?? Buffer.from(to, 'hex'),
+        encodeControl(kind, body, { incarnation, sequence: 0 }),
+      ]);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code === 'EHOSTUNREACH' && routes.get(to) === route)
+        handlers.unreachable(to);
+    }
+  };
   // ZeroMQ allows one send at a time on a socket. Sequence 0 marks a message that needs no acknowledgement.
   let lastSend: Promise<void> = Promise.resolve();
-  const send = <K extends ControlKind>(to: string, kind: K, body: ControlBodies[K]): void => {
-    lastSend = lastSend
-      .then(() => socket.send([Buffer.from(to, 'hex'), encodeControl(kind, body, { incarnation, sequence: 0 })]))
-      .catch((error: unknown) => {
-        if ((error as NodeJS.ErrnoException).code === 'EHOSTUNREACH') handlers.unreachable(to);
-      });
+  const send: ControlServer['send'] = (to, kind, body) => {
+    lastSend = lastSend.then(() => sendNow(to, kind, body));
   };
   const decodeOrRefuse = (from: string, bytes: Buffer): ReturnType<typeof decodeEnvelope> | null => {
     try {
@@ -98,7 +109,10 @@ export async function controlServer(
     // A waiting worker's message may be there at once, but the caller needs the rest of this turn to set up its job.
     await nextTurn();
     for await (const [identity = EMPTY, bytes] of socket) {
-      const from = identity.toString('hex');
+      const { workerId: from, number } = parseRoutingId(identity);
+      const newest = routes.get(from)?.number ?? 0;
+      if (number < newest) continue;
+      if (number > newest) routes.set(from, { identity, number });
       const envelope = decodeOrRefuse(from, bytes ?? EMPTY);
       if (envelope !== null) handlers.message(from, envelope.message, envelope.head);
     }

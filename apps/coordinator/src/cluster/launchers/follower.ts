@@ -2,15 +2,17 @@ import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXIT, UsageError } from '@circlet/common';
 import { FIREWALL_ADVICE, hostAndPort, NAT_ADVICE, networkTest } from '@circlet/common/internal';
-import { addressHint } from '@circlet/protocol/internal';
+import { addressHint, dialHost } from '@circlet/protocol/internal';
 import { RendezvousError, RunFailedError } from '../../errors.ts';
 import { waitForExit } from '../job/local-workers.ts';
 import { hostProcessTree } from '../processes/process-tree.ts';
 import { startWorkers, type WorkerProcesses } from '../processes/worker-processes.ts';
 import type { Reporter } from '../output/reporter.ts';
-import { type Channel, connectToTask, dial, isWrongSecret, type TaskMessage } from './channel.ts';
 import type { Offer } from '../job/offer.ts';
 import { type JobSecret, SECRET_VARIABLE } from './secret.ts';
+import { FollowerEnd } from './task-channel.ts';
+import { isWrongSecret, taskDialer } from './task-connection.ts';
+import type { TaskMessage } from './task-messages.ts';
 import { describePorts } from './task.ts';
 import { type OfferAgain, startUntilCounted } from './uncounted-gpus.ts';
 
@@ -88,16 +90,17 @@ async function tryToFollow(
     const advice = `If the nodes share no folder, set ${SECRET_VARIABLE} to the same random text on all of them`;
     return { obstacle: `${secret.file} has not appeared. ${advice}` };
   }
-  let channel: Channel;
+  const dial = taskDialer(port, secretText);
+  const channel = new FollowerEnd(leader.host, dial);
   try {
-    channel = await connectToTask(leader.host, port, secretText, stop);
+    await channel.open(stop);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     const otherSecret = `port ${port} has another secret. If that is this job, set the same ${SECRET_VARIABLE} on all nodes`;
     return { obstacle: isWrongSecret(error as Error) ? otherSecret : (code ?? message) };
   }
   const tryHost = (host: string): Promise<unknown> =>
-    dial(host, port, secretText, channel.ended).then((socket) => socket.destroy());
+    dialHost(host, dial, channel.ended).then(({ connection }) => connection.destroy());
   const result = await serveLeader(leader, channel, tryHost, options).finally(() => channel.close());
   return typeof result === 'string' ? { obstacle: result } : { result };
 }
@@ -105,7 +108,7 @@ async function tryToFollow(
 /** Starts and restarts workers as the leader asks. Returns the reason if the connection ends before the job has begun. */
 async function serveLeader(
   leader: Leader,
-  channel: Channel,
+  channel: FollowerEnd,
   tryHost: (host: string) => Promise<unknown>,
   { offer, offerAgain, stop, reporter, onReport, plugins, overSsh }: FollowOptions,
 ): Promise<number | Leader | string> {
@@ -137,7 +140,7 @@ async function serveLeader(
       if (message.kind === 'warning') reporter.warn(message.text);
       if (message.kind === 'restart') workers?.restart(message.slot);
       if (message.kind === 'start') {
-        workers = startTaskWorkers(message, channel, plugins, offerAgain, () => advice);
+        workers = startTaskWorkers(message, channel, plugins, offerAgain, reporter, () => advice);
         const { numWorkers, coordinatorAddress } = message.workers;
         const { host } = hostAndPort(coordinatorAddress);
         if (message.leaderHost !== channel.remoteHost) tryHost(host).catch(() => warnOfNat(host));
@@ -173,9 +176,10 @@ async function serveLeader(
 /** `advice` returns the remedy for a worker that does not reach the coordinator, of which this task knows more than it. */
 function startTaskWorkers(
   { workers, token, isUncounted }: TaskMessage & { readonly kind: 'start' },
-  channel: Channel,
+  channel: FollowerEnd,
   plugins: FollowOptions['plugins'],
   offerAgain: OfferAgain | undefined,
+  reporter: Reporter,
   advice: () => string,
 ): WorkerProcesses {
   const start =
@@ -190,7 +194,11 @@ function startTaskWorkers(
         channel.send({ kind: 'exited', slot, how, bySignal, lastLines });
       },
       crashed: (crash) => channel.send({ kind: 'crashed', crash }),
-      line: (slot, text) => workers.verbose && channel.send({ kind: 'line', slot, text }),
+      line(slot, text) {
+        if (!workers.verbose) return;
+        if (channel.hasBacklog) reporter.note(`worker ${slot}: ${text}`);
+        else channel.send({ kind: 'line', slot, text });
+      },
     },
   );
 }

@@ -6,12 +6,13 @@ import { isLoopback } from '@circlet/security';
 import { exitCodeOf, NodeFaultError, RendezvousError } from '../../errors.ts';
 import type { TaskGroup } from '../job/job-options.ts';
 import { otherCode } from '../membership/describe.ts';
-import { type Channel, listenForTasks, type TaskMessage } from './channel.ts';
 import type { Leader } from './follower.ts';
 import type { Offer } from '../job/offer.ts';
 import type { Absence } from './placement.ts';
 import { describePorts, LOOPBACK, type Task } from './task.ts';
+import { type LeaderEnd, listenForTasks } from './task-channel.ts';
 import { type ConnectedTasks, type Follower, taskGroup } from './task-group.ts';
+import type { TaskMessage } from './task-messages.ts';
 import type { TaskStop } from './task-stop.ts';
 import type { OfferAgain } from './uncounted-gpus.ts';
 
@@ -98,7 +99,7 @@ class Rendezvous implements ConnectedTasks {
   }
 
   /** Handles the messages of one channel until it ends. */
-  async serve(channel: Channel): Promise<void> {
+  async serve(channel: LeaderEnd): Promise<void> {
     let follower: Follower | null = null;
     for await (const message of channel) {
       // A connection has no say in the job unless its first message, an offer, is accepted.
@@ -146,9 +147,9 @@ class Rendezvous implements ConnectedTasks {
     }
     // A task that was restarted early retries, and joins the next job.
     if (this.isClosed || this.#stop.signal.aborted) return { kind: 'refused', reason: 'the job there is ending' };
-    // The connection of a task that has died closes by itself, so one that is still connected is never replaced.
+    // The connection of a task that has died closes by itself, so one that is connected or about to return stays.
     const rival = this.present.get(offer.rank);
-    if (rival?.channel.isAway === false)
+    if (rival?.channel.isOverdue === false)
       return { kind: 'refused', reason: `it already has a task ${offer.rank}, on ${rival.offer.host}` };
     // `gather` checks the first tasks together. A latecomer is compared with the leader, and fails alone.
     const problem = this.#hasGathered ? problemOf(offer, this.leaderOffer, [this.leaderOffer]) : null;
@@ -211,7 +212,7 @@ class Rendezvous implements ConnectedTasks {
 
 /** Redirects every task of this job that connects to this one to the leader. @throws PortInUseError */
 export async function redirectLatecomers(task: Task, { rank, host }: Leader, secret: string): Promise<Disposable> {
-  const answer = async (channel: Channel): Promise<void> => {
+  const answer = async (channel: LeaderEnd): Promise<void> => {
     for await (const message of channel) {
       const isOwn = message.kind === 'offer' && isOfJob(message.offer, task);
       channel.send(isOwn ? { kind: 'redirect', rank, host } : OTHER_JOB);

@@ -9,10 +9,11 @@ import {
   type WorkerProcessesHandlers,
   type WorkerProcessesOptions,
 } from '../processes/worker-processes.ts';
-import type { Channel, RemoteWorkers, TaskMessage } from './channel.ts';
 import { overruledFlagsWarning } from './overruled-flags.ts';
 import type { Offer } from '../job/offer.ts';
 import { type Absence, isUncounted, machineOf, type Placement, placeWorkers } from './placement.ts';
+import type { LeaderEnd } from './task-channel.ts';
+import type { RemoteWorkers, TaskMessage } from './task-messages.ts';
 import { hasWorkingGpus, type OfferAgain, placeCounted, placeUncounted, startUntilCounted } from './uncounted-gpus.ts';
 
 const LEAVE_POLL_MS = 250;
@@ -20,7 +21,7 @@ const TIMEOUT_POLL_MS = 1_000;
 
 export interface Follower {
   readonly offer: Offer;
-  readonly channel: Channel;
+  readonly channel: LeaderEnd;
 }
 
 export interface ConnectedTasks {
@@ -123,7 +124,7 @@ function startOnAllTasks(
   const reportLost = (slot: number): void =>
     handlers.exited(slot, `was lost with task ${taskOfSlot(slot)}`, /* bySignal */ true, /* lastLines */ []);
   let timeoutMs = run.taskTimeoutMs();
-  const shareTimeout = (channel: Channel): void => {
+  const shareTimeout = (channel: LeaderEnd): void => {
     channel.setTimeout(timeoutMs);
     channel.send({ kind: 'timeout', timeoutMs });
   };
