@@ -70,6 +70,13 @@ it.each(RUNS.map((run, index) => ({ ...run, index })))(
       await faults.move();
       await main.logged(beginsWith(2));
     };
+    const flap = async (): Promise<void> => {
+      const countGenerations = (): number => main.log.filter(beginsWith(2)).length;
+      const before = countGenerations();
+      await faults.flap();
+      await trains();
+      expect(countGenerations()).toBe(before);
+    };
     const withoutNames = (fault: () => Promise<void>) => async (): Promise<void> => {
       faults.setNameServer(false);
       await fault();
@@ -77,7 +84,7 @@ it.each(RUNS.map((run, index) => ({ ...run, index })))(
       faults.setNameServer(true);
     };
     const stepClock = (hours: number) => (): Promise<void> => Promise.resolve(faults.stepClock(hours * HOUR_MS));
-    const walk = [reset, move, withoutNames(reset), withoutNames(move), stepClock(-2), stepClock(3)];
+    const walk = [reset, move, flap, withoutNames(reset), withoutNames(move), stepClock(-2), stepClock(3)];
     await main.logged(beginsWith(2));
     await trains();
     while (walk.length > 0) {

@@ -9,8 +9,10 @@ export interface NetworkFaults {
   readonly nodeOptions: string;
   /** Has a node's firewall answer the packets of all its present connections with a reset. New connections work. */
   reset(node: Node, direction: 'input' | 'output'): Promise<void>;
-  /** Gives node b another address, and tells the name server. */
+  /** Gives node b another address, and tells the name server. The next move is back, which revives the old connections. */
   move(): Promise<void>;
+  /** Takes the link of node b down for 2 s, with its address. Its default route, through another card, stays. */
+  flap(): Promise<void>;
   setNameServer(isUp: boolean): void;
   /** Sets how far the wall clock of all processes is ahead. Linux has no namespace for that clock. */
   stepClock(aheadMs: number): void;
@@ -66,9 +68,13 @@ export async function networkFaults(place: Place, { a, b }: Nodes): Promise<Netw
     },
     async move() {
       const former = zone.b;
-      zone.b = former.replace(/\d+$/, (last) => String(Number(last) + 1));
+      zone.b = former === b.address ? `${b.address}2` : b.address;
       await b.run(['sh', '-ec', `ip addr del ${former}/24 dev eth0; ip addr add ${zone.b}/24 dev eth0`]);
       faults.setNameServer(isNameServerUp);
+    },
+    async flap() {
+      const down = `ip link set eth0 down; ip addr del ${zone.b}/24 dev eth0`;
+      await b.run(['sh', '-ec', `${down}; sleep 2; ip addr add ${zone.b}/24 dev eth0; ip link set eth0 up`]);
     },
     setNameServer(isUp) {
       isNameServerUp = isUp;
@@ -85,6 +91,8 @@ export async function networkFaults(place: Place, { a, b }: Nodes): Promise<Netw
     await filter(node);
     for (const file of ['resolv.conf', 'nsswitch.conf']) await node.run(['mount', '--bind', file, `/etc/${file}`]);
   }
+  const office = 'ip link add eth1 type veth peer name end; ip link set end up; ip link set eth1 up';
+  await b.run(['sh', '-ec', `${office}; ip addr add 10.78.0.2/24 dev eth1; ip route add default dev eth1`]);
   await a.start([process.execPath, '-e', NAME_SERVER]).printed(/listening/);
   return faults;
 }
