@@ -23,20 +23,18 @@ describe('circlet launch', () => {
 
   it('ends early when validation gets no better, and goes back to the best weights', async () => {
     using place = temporaryPlace();
-    const more = 'validation: { everySteps: 2, earlyStop: { patience: 2 } }\nmovingAverage: { decay: 0.9 }';
+    const more =
+      'validation: { everySteps: 2, classEvery: 2, by: image, earlyStop: { patience: 2 } }\nmovingAverage: { decay: 0.9 }';
     const recipe = place.recipe({ steps: 200, checkpointEvery: 200, more });
-    // Of 24 unseen images the first validation finds 13 with this seed and order, the next two 7 and 6.
-    const draws = ['--seed=6', '--set=batch.spreadClasses=false'];
-    await using program = launch(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=mine', ...draws]);
+    await using program = launch(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=mine']);
     await succeeded(program);
 
-    const validations = recallsOf(place, 'mine').slice(0, -1);
+    const validations = recallsOf(place, 'mine', 'validation');
     const best = validations.indexOf(Math.max(...validations));
-    expect(validations.at(-1)).toBeLessThan(validations[best] ?? 0);
     expect(validations.length, 'two validations after the best one').toBe(best + 1 + 2);
     const report = json(join(place.path, 'mine/report.json'));
     expect(report).toMatchObject({ complete: true, steps: validations.length * 2, modelStep: 2 * (best + 1) });
-    expect((report['scores'] as { recallAt1: number }).recallAt1).toBe(validations[best]);
+    expect(recallsOf(place, 'mine'), 'the test images are scored once').toHaveLength(1);
     const checkpoint = `mine/checkpoints/step-${String(2 * (best + 1)).padStart(6, '0')}`;
     expect(existsSync(join(place.path, checkpoint))).toBe(true);
     expect(existsSync(join(place.path, 'runs'))).toBe(false);

@@ -116,7 +116,7 @@ describe('a sharded head', () => {
       steps: 12,
       checkpointEvery: 5,
       losses: LOSSES,
-      more: 'validation: { everySteps: 2, earlyStop: { patience: 2 } }\nhead: { sharded: true, sampleRate: 0.4 }',
+      more: 'validation: { everySteps: 2, classEvery: 2, by: image, earlyStop: { patience: 2 } }\nhead: { sharded: true, sampleRate: 0.4 }',
     });
     const args = ['launch', `--recipe=${recipe}`, '--threads=1', '--set=batch.global=4', '--set=data.sampler.P=2'];
     await run(place, [...args, '--workers=2', '--run-dir=first', '--steps=6']);

@@ -99,6 +99,7 @@ it('reports the accuracy of the chosen model, whose weights no step has had', as
   writePairs(place.path);
   await using program = launch(place, [
     ...[`--recipe=${place.recipe({ steps: 2 })}`, '--workers=2', '--run-dir=run', '--set=model.whitening=true'],
+    ...['--set=validation.classEvery=2', '--set=validation.by=image'],
     '--validate-on=faces,pairs=pairs.txt',
   ]);
   await succeeded(program);

@@ -18,7 +18,7 @@ const scored = (what: string, value: number, more = {}) => ({
   numClasses: 3,
   ...more,
 });
-const BEST = { metric: 'map', score: Math.fround(0.7), conventions: ['selection: by mAP'] };
+const BEST = { metric: 'map', score: Math.fround(0.7) };
 
 function modelAfter(events: readonly unknown[], known: object = { best: BEST }) {
   writeFileSync(join(folder, 'events.jsonl'), events.map((event) => `${JSON.stringify(event)}\n`).join(''));
@@ -28,18 +28,23 @@ function modelAfter(events: readonly unknown[], known: object = { best: BEST }) 
 }
 
 it.each([
-  ['its validation', [scored('unseen', 0.7), scored('verification', 0.9)], 0.7, 0.9],
-  ['another step', [scored('unseen', 0.7, { step: 40 })], undefined, undefined],
+  ['its validation', [scored('validation', 0.7), scored('verification', 0.9)], undefined, 0.9],
+  [
+    'another step',
+    [scored('validation', 0.7, { step: 40 }), scored('unseen', 0.7, { step: 40 })],
+    undefined,
+    undefined,
+  ],
   [
     'an abandoned step of its number',
-    [scored('unseen', 0.6), scored('verification', 0.9), scored('unseen', 0.7)],
-    0.7,
+    [scored('validation', 0.6), scored('verification', 0.9), scored('validation', 0.7)],
+    undefined,
     undefined,
   ],
   [
     'a later step of its number',
-    [scored('unseen', 0.7), scored('unseen', 0.8), scored('verification', 0.9)],
-    0.7,
+    [scored('validation', 0.7), scored('validation', 0.8), scored('verification', 0.9)],
+    undefined,
     undefined,
   ],
   ['validation classes', [scored('validation', 0.7)], undefined, undefined],
@@ -48,11 +53,10 @@ it.each([
 ])('gives a model only its own scores from the events of %s', (_what, events, heldOut, accuracy) => {
   const { evaluation, verification } = modelAfter(events);
   expect([evaluation?.scores[0]?.value, verification?.scores[0]?.value]).toEqual([heldOut, accuracy]);
-  expect(evaluation?.conventions).toEqual(heldOut && BEST.conventions);
 });
 
 it('gives no scores to weights that are not those of the best validation', () => {
-  expect(modelAfter([scored('unseen', 0.7)], {}).evaluation).toBeUndefined();
+  expect(modelAfter([scored('validation', 0.7), scored('unseen', 0.7)], {}).evaluation).toBeUndefined();
 });
 
 it('only warns of damaged events', () => {

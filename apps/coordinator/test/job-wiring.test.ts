@@ -185,6 +185,17 @@ it('gives a new run the common sample, and says how it differs from the run whos
   expect.soft(job.said).toContainEqual(naming('pluginsHash'));
 });
 
+it.each([
+  ['a new run that stops early', 'recipe', 'earlyStop: { patience: 1 }', true],
+  ['a new run that only watches', 'recipe', 'bestCheckpoint: true', false],
+  ['a stored run', 'resume', 'earlyStop: { patience: 1 }', false],
+])('decides whether %s holds out validation images', async (_what, flag, keys, holdsOut) => {
+  await stoppedRun({}, `validation: { everySteps: 2, ${keys} }`);
+  await using job = start({ [flag]: at(flag === 'recipe' ? 'parent/recipe.yaml' : 'parent') });
+  await job.until(() => started.length > 0);
+  expect(readFileSync(at('run/recipe.yaml'), 'utf8').includes('classEvery: auto')).toBe(holdsOut);
+});
+
 it('refuses micro-batches of one image before it starts a worker', async () => {
   await using job = start({ recipe: at('tiny.yaml'), set: ['batch.global=2', 'data.sampler=shuffled'] });
   await expect(job.until(() => started.length > 0)).rejects.toThrow(usageError('single image'));

@@ -369,6 +369,16 @@ describe('buildReport', () => {
     expect(report.rawPixels).toEqual({ recallAt1: 0.25 });
   });
 
+  it("has re-identification's figures and the CMC curve", () => {
+    const values = { recallAt1: 0.5, recallAt5: 0.6, recallAt8: 0.65, recallAt10: 0.7, map: 0.4, minp: 0.3 };
+    const scores = Object.entries(values).map(([name, value]) => ({ name, value, margin: 0.1 }));
+    const report = buildReport({ ...facts, unseen: { ...evaluationOf('unseen', 0), scores, cmc: [0.5, 1] } });
+    expect(report.cmc?.scores).toEqual([0.5, 1]);
+    expect(formatReport(report, 'runs/1', styleFor({}, {})).replaceAll(/ ± \S+/g, '')).toMatch(
+      /Rank-1 +Rank-5 +Rank-10 +mAP +mINP\n +this model +0.50 +0.60 +0.70 +0.40 +0.30\n/,
+    );
+  });
+
   it('shows margins, the copies that were left out, and a speed below one image a second', () => {
     const scores = [{ name: 'recallAt1', value: 0.3123, margin: 0.052 }];
     const unseen = { ...evaluationOf('unseen', 0), scores, conventions: ['copies: Copies were left out'] };

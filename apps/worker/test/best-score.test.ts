@@ -18,14 +18,16 @@ model: { backbone: iresnet, inputShape: [16, 16, 3] }
 losses: [{ kind: class-circle, gamma: 32, margin: 0.25 }]
 batch: { global: 8 }
 optimizer: { kind: adam, learningRate: 0.01 }
-validation: { everyEpochs: 1, maxImages: { test: 12 } }
+validation: { everyEpochs: 1, maxImages: { validation: 12 } }
 epochs: 4
 `);
 
 // The seed draws the sample, as long as it has fewer than all 20 images.
-const itemsFor = ({ seed, validation }: Recipe) => Int32Array.of((validation.maxImages?.test ?? 20) < 20 ? seed : 0);
-const test = { dataset: { fingerprint: 'held out' }, itemsFor } as unknown as HeldOut;
-const data = { validation: null, test, content: 'bytes' };
+const itemsFor = ({ seed, validation }: Recipe) =>
+  Int32Array.of((validation.maxImages?.validation ?? 20) < 20 ? seed : 0);
+const imagesOf = (item: object) =>
+  ({ dataset: { fingerprint: 'held out', items: Array(4).fill(item) }, itemsFor }) as unknown as HeldOut;
+const data = { validation: imagesOf({}), content: 'bytes' };
 
 const FAULTS = {
   deleted: (path: string) => rmSync(path, { recursive: true }),
@@ -50,6 +52,7 @@ interface Situation {
   readonly second?: Changes;
   readonly third?: Changes;
   readonly content?: string;
+  readonly validation?: HeldOut | null;
   readonly hasFingerprint: boolean;
   /** Whether the job that earned the score could hash all images. */
   readonly wasHashed?: boolean;
@@ -62,6 +65,7 @@ async function resume({
   second = {},
   third = {},
   content = 'bytes',
+  validation = data.validation,
   hasFingerprint,
   wasHashed = true,
   fault,
@@ -95,7 +99,7 @@ async function resume({
   const logged: string[] = [];
   const context = {
     recipe: applyOverrides(FIRST, { ...second, ...third }),
-    data: { ...data, content },
+    data: { validation, content },
     isRunning,
     runFolder: sharedRunFolder(folder.path),
     log: (level: string, text: string) => void logged.push(`${level}: ${text}`),
@@ -125,6 +129,8 @@ it.each<[Omit<Situation, 'hasFingerprint'>, object]>([
   // An earlier release kept the score across this change.
   [{ second: { seed: 3 } }, dropped('validation images')],
   [{ second: { seed: 3 }, third: { seed: 1 } }, KEPT],
+  // An earlier release let the test images choose.
+  [{ validation: null }, { ...dropped('note', 'step 2'), sparedSteps: [2] }],
   [{ fault: 'deleted' }, { ...dropped('warn', 'step 2'), sparedSteps: [2] }],
   [{ fault: 'damaged' }, { ...dropped('warn', 'step 2'), sparedSteps: [2] }],
   [{ fault: 'retrained' }, { ...dropped('warn', 'step 2'), sparedSteps: [2] }],
@@ -135,6 +141,11 @@ it.each<[Omit<Situation, 'hasFingerprint'>, object]>([
 ])('treats a best score with or without a fingerprint alike after %j', async (situation, expected) => {
   expect(await resume({ ...situation, hasFingerprint: true })).toEqual(expected);
   expect(await resume({ ...situation, hasFingerprint: false })).toEqual(expected);
+});
+
+it('drops a score that has ignored the cameras', async () => {
+  const validation = imagesOf({ part: 'query', sourceIndex: 0 });
+  expect(await resume({ hasFingerprint: true, validation })).toEqual(dropped('validation images'));
 });
 
 it('keeps the score of a job that could not hash its images', async () => {

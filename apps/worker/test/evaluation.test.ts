@@ -110,8 +110,19 @@ describe('scoreUnseen', () => {
     expect(await recallOf(partOf)).toBe(1);
   });
 
-  it('uses leave-one-out retrieval when there is no gallery', async () => {
+  it('searches all other images when there is no gallery', async () => {
     // 0 and 1 find each other; 2 is alone of its class; 3 finds it first.
-    expect(await recallOf(sourceOf)).toBeCloseTo(2 / 3, 12);
+    expect(await recallOf(() => ({}))).toBeCloseTo(2 / 3, 12);
+  });
+
+  it("ignores the query's own camera there too, as for held-out training people", async () => {
+    expect(await recallOf((index) => ({ part: 'train', ...sourceOf(index) }))).toBe(0);
+  });
+
+  it.each([
+    ['one camera took all images', () => 1],
+    ['no camera took two images', (index: number) => index],
+  ])('counts every match if %s', async (_what, cameraOf) => {
+    expect(await recallOf((index) => ({ sourceIndex: cameraOf(index) }))).toBeCloseTo(2 / 3, 12);
   });
 });

@@ -39,7 +39,7 @@ function finishing(runDirectory: string, log: FinishContext['log'], wantsToStop:
     complete: true,
     recipe: { model: {}, validation: { bestCheckpoint: false } },
     progress: initialProgress(),
-    memory: { features: new Map(), testScores: new Map() },
+    memory: { features: new Map() },
     verification: { hasSets: false, scored: new Map() },
     signal: new AbortController().signal,
   } as unknown as FinishContext;
@@ -105,7 +105,7 @@ describe('a run that is stopped', () => {
       runFolder,
       recipe: { model: {}, validation: { bestCheckpoint: true } },
       progress: { ...initialProgress(), best },
-      memory: { features: new Map(), testScores: new Map([[8, { recallAt1: 0.5 }]]) },
+      memory: { features: new Map() },
     };
     const model = await finishTraining(stopped(changes, (_level, text) => logged.push(text)));
     expect(model).toEqual({ path: join(root, 'model.safetensors'), step: 12, bestStep: 8, complete: false });

@@ -59,7 +59,7 @@ epochs: 1
       link,
       runFolder: sharedRunFolder(run),
       progress: initialProgress(),
-      memory: { features: new Map(), testScores: new Map() },
+      memory: { features: new Map() },
       complete: true,
       signal: new AbortController().signal,
       log: (_level: string, text: string) => expect.fail(text),

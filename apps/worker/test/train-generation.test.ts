@@ -337,6 +337,7 @@ describe("the run's model", () => {
     const run = twoWorkers({ validation });
     for (const rank of run.ranks) {
       scoreWellAt(good, rank);
+      Object.defineProperty(rank.data, 'validation', { value: { ...rank.data.test, name: 'validation' } });
       rank.requests = () => ({ stop: rank.trainer.step === stopsAt });
     }
     const [result] = await run.train();
@@ -345,9 +346,22 @@ describe("the run's model", () => {
     expect(run.checkpoints().map(([step]) => step)).toEqual([every, end.step]);
     // Training cannot go on from the weights of an earlier step.
     expect(run.ranks.map(({ rankState }) => rankState.hasState)).toEqual(Array(2).fill(end.model.step === end.step));
+    // A stop leaves no time for the test images.
+    if (stopsAt !== undefined) return;
     // The reported scores are those of the model, and not of the noise.
     const { evaluation } = (result as { model: { evaluation: { step: number; scores: { value: number }[] } } }).model;
     expect(evaluation.step).toBe(end.model.step);
     expect(evaluation.scores[0]?.value).toBe(1);
+  });
+
+  it('is neither chosen nor stopped by the test images, which the run watches', async () => {
+    const run = twoWorkers({ validation: { everySteps: 2, bestCheckpoint: true, earlyStop: { patience: 1 } } });
+    for (const rank of run.ranks) scoreWellAt([2], rank);
+    const [result] = await run.train();
+    expect(result).toMatchObject({ step: 6, model: { step: 6, bestStep: 0, evaluation: { step: 6 } } });
+    expect(await run.model()).toEqual(run.ranks[0].weights.get(6));
+    const watched = bodies(run.ranks[0], 'evaluation').filter(({ what }) => what === 'unseen');
+    expect(watched.map(({ step }) => step)).toEqual([2, 4, 6, 6]);
+    expect(watched[0]).toMatchObject({ cmc: Array(15).fill(1) });
   });
 });

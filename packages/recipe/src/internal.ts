@@ -19,3 +19,4 @@ export { optimizerOf, OPTIMIZERS } from './optimizers/table.ts';
 export { largeHeadNote } from './head-sharding.ts';
 export { gainsFromCompiledPasses } from './compiled-passes.ts';
 export { howToLoad, RANDOM_START } from './missing-weights.ts';
+export { needsValidationImages } from './validation-schema.ts';

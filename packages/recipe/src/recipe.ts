@@ -255,7 +255,7 @@ export interface ValidationRecipe {
   readonly bestCheckpoint: boolean;
   readonly metric?: 'recallAt1' | 'map' | 'mapAtR' | undefined;
   /** Validation holds out every n-th training class, so that the test classes do not pick the best checkpoint. */
-  readonly classEvery?: number | undefined;
+  readonly classEvery?: number | 'auto' | undefined;
   /** What `classEvery` counts, as `data.unseenBy` does. The default is `class`. */
   readonly by?: 'class' | 'name' | 'image' | undefined;
   /** Whether the pretrained weights are evaluated too, and kept if they beat the trained ones. */

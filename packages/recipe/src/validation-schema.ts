@@ -1,9 +1,14 @@
 import * as z from 'zod';
-import { DATA_KINDS, type ValidationRecipe } from './recipe.ts';
+import { DATA_KINDS, type Recipe, type ValidationRecipe } from './recipe.ts';
 import { count, inputShape, nonNegative, nonNegativeInt } from './value-schemas.ts';
 
 /** Each verification set has a curve of its own in the dashboard, and a series in Prometheus. */
 export const MAX_VERIFICATION_SETS = 16;
+
+/** Tells whether a recipe asks for a choice that only validation images may make. */
+export function needsValidationImages({ model, validation }: Pick<Recipe, 'model' | 'validation'>): boolean {
+  return validation.earlyStop !== null || validation.keepPretrained === true || model.whitening === true;
+}
 
 /** The keys of a recipe's `validation`. */
 export const validationSchema: z.ZodType<ValidationRecipe> = z.strictObject({
@@ -11,17 +16,21 @@ export const validationSchema: z.ZodType<ValidationRecipe> = z.strictObject({
     .default(0)
     .describe('Validates every this many steps. With 0 here and in everyEpochs, validation runs only at the end.'),
   everyEpochs: nonNegative.default(0).describe('Validates every this many epochs. 0 turns that off.'),
-  bestCheckpoint: z.boolean().default(true).describe('Keeps the checkpoint with the best validation result.'),
+  bestCheckpoint: z
+    .boolean()
+    .default(true)
+    .describe(
+      'Makes the checkpoint with the best score on the validation images the model. The reported images never choose it.',
+    ),
   metric: z
     .enum(['recallAt1', 'map', 'mapAtR'])
     .optional()
     .describe('The metric that picks the best checkpoint and decides an early stop. Default: recallAt1.'),
   classEvery: z
-    .int()
-    .min(2)
+    .union([z.int().min(2), z.literal('auto')])
     .optional()
     .describe(
-      'Validates on every n-th training class, which is then not trained, so that the reported held-out classes do not pick the best checkpoint. Default: validation uses the held-out classes.',
+      'Validates on every n-th training class, which is then not trained. auto takes the val split of data that also has a test split, and otherwise a fifth of the training classes, or of the images of fewer than ten classes. Default: auto for a new run with earlyStop, keepPretrained or model.whitening.',
     ),
   by: z
     .enum(['class', 'name', 'image'])

@@ -20,8 +20,14 @@ const CLASS_LOSS = '--set=losses=[{ kind: class-circle, gamma: 16, margin: 0.25 
 
 /** The flags of a chain's first run. `weights.safetensors` is overwritten after it. */
 export const STARTS = {
-  ema: ['--set=movingAverage={ decay: 0.9, warmup: true, buffers: true }'],
-  sampled: ['--set=validation.maxImages.test=18', '--set=validation.earlyStop.patience=3'],
+  ema: ['--set=movingAverage={ decay: 0.9, warmup: true, buffers: true }', '--set=validation.classEvery=3'],
+  watched: [],
+  sampled: [
+    '--set=validation.maxImages.test=18',
+    '--set=validation.maxImages.validation=12',
+    '--set=validation.classEvery=2',
+    '--set=validation.earlyStop.patience=3',
+  ],
   classes: [
     CLASS_LOSS,
     '--set=data.sampler=shuffled',

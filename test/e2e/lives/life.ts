@@ -152,7 +152,7 @@ function record(place: Place, life: Life, run: string, firstStep: number, { said
     const seen: SeenValidation = {
       scores: scoresOf(each),
       // With `keepPretrained`, a validation counts only if it beats the pretrained model.
-      competes: validation.bestCheckpoint && validation.keepPretrained !== true,
+      competes: what === 'validation' && validation.bestCheckpoint && validation.keepPretrained !== true,
       isOfTestImages: what === 'unseen' && validation.maxImages?.test === undefined,
     };
     const folder = checkpoints.find((name) => stepOf(name) === step);

@@ -76,36 +76,29 @@ export async function expectRightModel(place: Place, life: Life): Promise<void> 
   expect(bits).toBe(modelBits(join(folder, 'model.safetensors')));
   const stated = report?.scores?.[metric];
   // `evaluate` scores all images, and no sample of them.
-  const mayEvaluate = validation.maxImages?.test === undefined && (stated !== undefined || life.pretrained !== null);
+  const mayEvaluate = validation.maxImages?.test === undefined && stated !== undefined;
   const actual = mayEvaluate ? (await evaluated(folder))[metric] : undefined;
   if (actual !== undefined && stated !== undefined)
     expect(actual, 'evaluate gives the stated score').toBeCloseTo(stated, 4);
   if (!hasEnded || report === null) return;
-  if (life.pretrained !== null)
-    expectPretrainedCompetes(life.pretrained[metric] ?? NaN, report.pretrained?.[metric], actual);
+  const ofPretrained = report.pretrained?.[metric];
+  if (life.pretrained !== null && ofPretrained !== undefined)
+    expect(ofPretrained, 'the pretrained model is the one that the run began with').toBeCloseTo(
+      life.pretrained[metric] ?? NaN,
+      4,
+    );
+  if (validation.classEvery === undefined)
+    return expect(report.modelStep, 'the test images choose nothing').toBe(report.steps);
   if (report.candidates !== undefined || report.modelStep === 0) return;
 
   const chosen = life.validations.get(report.modelStep);
   const isLast = report.modelStep === report.steps;
   if (!isLast) expect(bits, 'the best model has the bits that were validated').toBe(chosen?.bits);
   if (!validation.bestCheckpoint) return;
-  if (life.ending === 'stopped' && !isLast && chosen?.isOfTestImages === true)
-    expect(stated, 'a model keeps its score through later jobs').toBe(chosen.scores[metric]);
-  const isStatedByValidation = life.ending === 'complete' && validation.classEvery === undefined;
-  const score = isStatedByValidation ? stated : chosen?.scores[metric];
-  if (!isLast || chosen?.competes === true) {
-    expect(score, 'the best model still has the score of its validation').toBeCloseTo(chosen?.scores[metric] ?? NaN, 4);
-  }
+  const score = chosen?.scores[metric];
   const rivals = [...life.validations.values()].filter(({ competes }) => competes);
   const best = Math.max(...rivals.map(({ scores }) => scores[metric] ?? NaN));
   // A complete run validates its last step without an event. A stopped one does not validate it.
   const unseenScore = life.ending === 'complete' || rivals.length === 0 ? Infinity : -Infinity;
   expect(score ?? unseenScore, 'no comparable validation was better').toBeGreaterThan(best - 1e-4);
-}
-
-function expectPretrainedCompetes(first: number, stated: number | undefined, ofModel: number | undefined): void {
-  if (stated !== undefined)
-    expect(stated, 'the pretrained model is the one that the run began with').toBeCloseTo(first, 4);
-  if (ofModel !== undefined)
-    expect(ofModel, 'the model is as good as the pretrained one').toBeGreaterThan(first - 1e-4);
 }

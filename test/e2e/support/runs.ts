@@ -128,10 +128,10 @@ export function expectSameBits(place: Place, folder: string, reference: string):
 }
 
 /** Recall@1 of each evaluation of a run on its held-out classes. */
-export function recallsOf(place: Place, folder: string): number[] {
+export function recallsOf(place: Place, folder: string, what = 'unseen'): number[] {
   return place
     .events(folder)
-    .filter((event) => matches(event, { event: 'evaluation', what: 'unseen' }))
+    .filter((event) => matches(event, { event: 'evaluation', what }))
     .map(({ scores }) => scores as readonly { readonly name: string; readonly value: number }[])
     .map((scores) => scores.find(({ name }) => name === 'recallAt1')?.value ?? NaN);
 }

@@ -23,6 +23,7 @@ import { type FaceFlags, withDetector } from '../cluster/settings/face-detector.
 import { deviceChoice } from '../cluster/settings/parse-values.ts';
 import { withPlugins } from '../cluster/settings/recipe-plugins.ts';
 import { otherSampleNote, withSampleSeed } from '../cluster/settings/sample-seed.ts';
+import { withValidationSplit } from '../cluster/settings/validation-split.ts';
 import { withTeacher } from './teacher.ts';
 import type { TimeoutFlags } from './timeout-flags.ts';
 import type { ScheduledJob, TaskGroup } from '../cluster/job/job-options.ts';
@@ -242,6 +243,8 @@ async function loadRecipe(start: Start): Promise<LoadedRecipe> {
   if (sampleNote !== null) log('note', sampleNote);
   const savedHash = draft.pluginsHash;
   draft = withSampleSeed(withBatchOrder(await withPlugins(draft, flags), stored), stored);
+  // `train` has chosen its own split.
+  if (start.plan === undefined) draft = withValidationSplit(draft, stored);
   // A resume lists this among its changes.
   if (resume === null && savedHash !== undefined && savedHash !== draft.pluginsHash) {
     log(

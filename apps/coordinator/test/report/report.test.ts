@@ -166,7 +166,7 @@ describe('coordinator:report', () => {
       pca: { x: [], y: [], shares: [] },
     };
     const summary = {
-      format: 1,
+      format: 2,
       images: 2,
       ofImages: 3,
       classes: 1,

@@ -13,13 +13,14 @@ import {
 } from '@circlet/checkpoint';
 import type { DownloadOptions } from '@circlet/checkpoint/internal';
 import { isRecord, messageOf } from '@circlet/common';
+import { matchRules } from '@circlet/inference';
 import { parseStoredRecipe, type Recipe } from '@circlet/recipe';
 import { recipeFingerprint, type ScoreFingerprint, whyIncomparable } from '@circlet/recipe/internal';
 import type { TrainingData } from '@circlet/training/loader';
 import { decodeProgress, type Progress } from '../loop/progress.ts';
 import type { RunLogger } from './restore.ts';
 
-type ScoredData = Pick<TrainingData, 'validation' | 'test' | 'content'>;
+type ScoredData = Pick<TrainingData, 'validation' | 'content'>;
 type BestScore = Pick<Progress, 'best' | 'validationsSinceBest' | 'sparedSteps' | 'firstModel'>;
 type Best = NonNullable<Progress['best']>;
 type SavedState = Pick<CheckpointState, 'step' | 'recipe' | 'sampler'>;
@@ -41,10 +42,12 @@ export function isLostCheckpoint(error: unknown): boolean {
 }
 
 /** Returns the fingerprint of the validation scores that a recipe gets on this data. */
-export function scoreFingerprint(recipe: Recipe, { validation, test, content }: ScoredData): ScoreFingerprint {
-  const images = validation ?? test;
-  const hash = createHash('sha256').update(`${images?.dataset.fingerprint} ${content}`);
-  if (images !== null) hash.update(images.itemsFor(recipe));
+export function scoreFingerprint(recipe: Recipe, { validation, content }: ScoredData): ScoreFingerprint {
+  const hash = createHash('sha256').update(`${validation?.dataset.fingerprint} ${content}`);
+  if (validation !== null) {
+    const items = validation.itemsFor(recipe);
+    hash.update(items).update(matchRules(validation.dataset, items).cameras ?? '');
+  }
   return { ...recipeFingerprint(recipe), 'the validation images': hash.digest('hex') };
 }
 
@@ -59,6 +62,16 @@ export async function resumedBest(
   const firstModel = recipe.validation.keepPretrained === true ? saved.firstModel : null;
   const restarted: BestScore = { best: null, validationsSinceBest: 0, sparedSteps, firstModel };
   if (best === null && firstModel === null && validationsSinceBest === 0) return restarted;
+  // A checkpoint of an earlier release may have a best score on the test images.
+  if (data.validation === null) {
+    const spared = best !== null && recipe.validation.bestCheckpoint ? [best.step] : [];
+    if (spared.length > 0)
+      log(
+        'note',
+        `The test images chose step ${spared[0]}. Its checkpoint is kept, but the model will be the last step's.`,
+      );
+    return { ...restarted, firstModel: null, sparedSteps: [...sparedSteps, ...spared] };
+  }
   const isElsewhere = best !== null && best.step !== resumed.step;
   const scored = isElsewhere ? await stateOfBest(context, best).catch((error: Error) => error) : resumed;
   signal.throwIfAborted();
@@ -66,7 +79,7 @@ export async function resumedBest(
   const fingerprint = (best ?? firstModel)?.fingerprint ?? migratedFingerprint(hasFailed ? resumed : scored, data);
   const reason = whyIncomparable(fingerprint, scoreFingerprint(recipe, data));
   // The job that earned the score had no hash of the images if one of them could not be read.
-  const unhashed = scoreFingerprint(recipe, { validation: data.validation, test: data.test, content: undefined });
+  const unhashed = scoreFingerprint(recipe, { validation: data.validation, content: undefined });
   if (reason !== null && whyIncomparable(fingerprint, unhashed) !== null) {
     log('note', reason);
     return { ...restarted, firstModel: null };
@@ -113,14 +126,10 @@ export async function openBestCheckpoint(
 }
 
 /** A score that was stored without a fingerprint gets it from the recipe and the images of the checkpoint that scored. */
-function migratedFingerprint(
-  { recipe, sampler }: SavedState,
-  { validation, test, content }: ScoredData,
-): ScoreFingerprint {
+function migratedFingerprint({ recipe, sampler }: SavedState, { validation, content }: ScoredData): ScoreFingerprint {
   const stored = isRecord(sampler) ? sampler['content'] : undefined;
   return scoreFingerprint(parseStoredRecipe(recipe), {
     validation,
-    test,
     content: typeof stored === 'string' ? stored : content,
   });
 }

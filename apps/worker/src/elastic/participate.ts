@@ -83,7 +83,7 @@ export async function participate(
     link,
     welcome,
     rankState,
-    memory: { features: new Map(), testScores: new Map() },
+    memory: { features: new Map() },
     runFolder,
     saves,
     allReduceTest,

@@ -55,8 +55,6 @@ export interface EvaluationContext {
 export interface EvaluationMemory {
   /** The features of each split, by the key of the backbone that computed them. They are null if that failed. */
   readonly features: Map<string, Partial<Record<HeldOut['name'], Embedded | null>>>;
-  /** The scores of the best and of the last validation, by step, if they were of the test images. */
-  readonly testScores: Map<number, HeldOutScores>;
 }
 
 export interface HeldOutScores extends RetrievalScores {

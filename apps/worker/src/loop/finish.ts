@@ -8,7 +8,6 @@ import { copyState } from '@circlet/training';
 import { restoreEvaluatedModel } from '@circlet/training/internal';
 import { isLostCheckpoint, openBestCheckpoint } from '../checkpoint/best-score.ts';
 import { saveTrainingRecord } from '../run-record.ts';
-import { validationImages } from '../selection/candidates.ts';
 import { type Choice, chooseModel, NATIVE_SIZE_KEY } from '../selection/choose-model.ts';
 import { scoreStartingModel } from '../selection/starting-model.ts';
 import { choiceMessage, scoresMessage } from '../telemetry/score-messages.ts';
@@ -74,12 +73,13 @@ export async function finishTraining(context: FinishContext): Promise<SavedModel
 async function finishComplete(context: FinishContext, best: Best | null): Promise<Omit<SavedModel, 'bestStep'>> {
   const { trainer, group, data, recipe, link } = context;
   const interruptible = { ...context, isStopped: () => link.stopRequested };
-  const hasCandidates = recipe.model.whitening === true || recipe.validation.keepPretrained === true;
+  const hasCandidates =
+    data.validation !== null && (recipe.model.whitening === true || recipe.validation.keepPretrained === true);
   const path = (await keepFirstModel(context)) ?? (await writeModel(context));
   await retrySkipped(interruptible);
-  if (validationImages(context) === null) return { path, step: trainer.step, ...(await verifyModel(context)) };
+  if ((data.validation ?? data.test) === null) return { path, step: trainer.step, ...(await verifyModel(context)) };
   if (best !== null && !(await holdsBest(context, best))) {
-    const last = best.step === trainer.step ? null : await evaluateStep(interruptible, validationImages(context));
+    const last = best.step === trainer.step ? null : await evaluateStep(interruptible, data.validation);
     const isBestKept = last === null || best.score > scoreOf(context, last);
     const outcome = await restoreBest(context, best, { isWanted: isBestKept, mayDownload: true });
     if (outcome === 'restored') await writeModel(context);
@@ -135,7 +135,7 @@ async function finishStopped(
   context: FinishContext,
   best: Best | null,
 ): Promise<Omit<SavedModel, 'bestStep'> & { bestStep?: 0 }> {
-  const { trainer, data, memory } = context;
+  const { trainer } = context;
   const firstModelPath = await keepFirstModel(context);
   if (firstModelPath !== null) return { path: firstModelPath, step: 0 };
   // Without the download, the trainer's weights would bear the best step's number, and may not be those that it scored.
@@ -146,16 +146,7 @@ async function finishStopped(
   // The report must not name a checkpoint that is gone, nor call other weights of its step the best ones.
   if (outcome === 'lost' || (outcome === 'skipped' && mayDownload)) return { ...model, bestStep: 0 };
   if (best === null || outcome !== 'restored') return model;
-  const note = selectionNote(context, 1);
-  const conventions = note === null ? [] : [`${SELECTION}: ${note}`];
-  const bestModel = { ...model, best: { metric: metricOf(context.recipe.validation), score: best.score, conventions } };
-  const scores = memory.testScores.get(model.step);
-  // After a return to a checkpoint, the remembered scores may be those of an abandoned step with the same number.
-  if (scores === undefined || scoreOf(context, scores) !== best.score) return bestModel;
-  return {
-    ...bestModel,
-    evaluation: scoresMessage('unseen', model.step, withSelectionNote(context, scores, 1), data.split),
-  };
+  return { ...model, best: { metric: metricOf(context.recipe.validation), score: best.score } };
 }
 
 /** The best score was broadcast in float32, so other scores are rounded likewise. */
@@ -247,16 +238,7 @@ async function reportChoice(context: FinishContext, choice: Choice): Promise<Con
   return evaluation;
 }
 
-/** Says whether the test images also served to select the model, which makes their metrics a little optimistic. */
-function selectionNote({ data, progress, recipe }: FinishContext, numCandidates: number): string | null {
-  const metric = METRIC_NAMES[metricOf(recipe.validation)];
-  const hasBest = recipe.validation.bestCheckpoint && progress.best !== null;
-  if (data.validation !== null) return numCandidates > 1 ? `Other images chose the model, by ${metric}` : null;
-  if (!hasBest && numCandidates <= 1) return null;
-  return `These images also picked the best ${numCandidates > 1 ? 'model' : 'checkpoint'}, by ${metric}, so the metrics are slightly optimistic`;
-}
-
-function withSelectionNote(context: FinishContext, scores: HeldOutScores, numCandidates: number): HeldOutScores {
-  const note = selectionNote(context, numCandidates);
-  return note === null ? scores : { ...scores, conventions: { ...scores.conventions, [SELECTION]: note } };
+function withSelectionNote({ recipe }: FinishContext, scores: HeldOutScores, numCandidates: number): HeldOutScores {
+  const note = `Other images chose the model, by ${METRIC_NAMES[metricOf(recipe.validation)]}`;
+  return numCandidates > 1 ? { ...scores, conventions: { ...scores.conventions, [SELECTION]: note } } : scores;
 }

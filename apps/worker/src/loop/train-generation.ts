@@ -236,7 +236,7 @@ function createCheckpoints(options: GenerationOptions): Checkpoints {
   });
 }
 
-/** Periodically scores the validation split (or else the test split), and verification sets such as LFW. */
+/** Periodically scores the validation split or else watches the test split, and scores verification sets such as LFW. */
 function createValidation(
   options: GenerationOptions,
   context: EvaluationContext,
@@ -246,17 +246,14 @@ function createValidation(
   const { progress } = options.rankState;
   const evaluation = { ...context, isStopped: () => isUrgent(options) };
   const { trainer, data, recipe, group, memory: evaluationCache } = evaluation;
-  const { testScores } = evaluationCache;
   const validate = async (): Promise<HeldOutScores | null> => {
     // Only the best step's features stay cached, for the final evaluation.
     forgetSteps(evaluationCache, progress.best?.step);
-    for (const step of testScores.keys()) if (step !== progress.best?.step) testScores.delete(step);
     const scores = await evaluateStep(evaluation, data.validation ?? data.test);
-    const isTestSplit = data.validation === null;
-    if (scores === null || !isTestSplit) return scores;
-    testScores.set(trainer.step, scores);
-    await showRetrievals(evaluation, scores);
-    return scores;
+    if (scores !== null && data.validation === null) await showRetrievals(evaluation, scores);
+    reporting.onValidated(trainer.step, scores);
+    // The test images are reported, so they neither choose a checkpoint nor stop the run.
+    return data.validation === null ? null : scores;
   };
   const heldOutValidation = periodicValidation({
     settings: recipe.validation,
@@ -268,7 +265,7 @@ function createValidation(
     // A validation must beat `startingScore`. Until one does, scores above `promisingScore` use up no patience.
     startingScore: progress.firstModel?.score,
     promisingScore: progress.firstModel?.promisingScore,
-    evaluate: async () => reporting.onValidated(trainer.step, await validate()),
+    evaluate: validate,
   });
   return withVerification(heldOutValidation, verification, evaluation, progress, () => interruption(options));
 }

@@ -37,7 +37,7 @@ export interface ValidationDependencies {
   readonly startingScore?: number | undefined;
   /** On rank 0: until a validation beats `startingScore`, scores above this one do not count towards an early stop. */
   readonly promisingScore?: number | undefined;
-  /** Returns the metrics on rank 0, and null on other ranks or without held-out classes. */
+  /** Returns the metrics on rank 0, and null on other ranks or without validation images. */
   readonly evaluate: () => Promise<RetrievalScores | null>;
 }
 

@@ -28,11 +28,6 @@ export const PRETRAINED = 'pretrained';
 /** Whitening shrinks the covariance towards the identity, and each of these strengths is tried. */
 const SHRINKAGES = [0.9, 0.5, 0.15];
 
-/** Returns the images that choose among the candidates. Without a validation split, they are the test images. */
-export function validationImages({ data }: Pick<EvaluationContext, 'data'>): HeldOut | null {
-  return data.validation ?? data.test;
-}
-
 /** Returns the pretrained model, both untouched and with whitening. The trainer must hold its weights. */
 export async function pretrainedCandidates(context: EvaluationContext): Promise<readonly Candidate[]> {
   const untouched = originalEmbeddingProjection(context, await readWeightsOf(context.trainer, 'projection'));
@@ -69,7 +64,7 @@ export async function backboneFeatures(
   withTrain: boolean = context.recipe.model.whitening === true,
 ): Promise<BackboneFeatures> {
   return {
-    validation: await featuresOf(context, validationImages(context) as HeldOut, backbone),
+    validation: await featuresOf(context, context.data.validation as HeldOut, backbone),
     train: withTrain ? await featuresOf(context, context.data.trainSample, backbone) : null,
   };
 }
@@ -105,15 +100,16 @@ async function whitenedCandidates(
   validationFeatures: Embedded,
 ): Promise<Candidate[]> {
   const { data } = context;
+  const validation = data.validation as HeldOut;
   const fit = await whitener([data.trainSample, trainFeatures]);
   const candidates: Candidate[] = [];
   for (const shrinkage of SHRINKAGES) {
     const projection = await fit(shrinkage);
     if (projection === null) continue;
     const refit = async (): Promise<Weights | null> => {
-      // Without a validation split the features are those of the test images, on which nothing may be fitted.
-      if (data.validation === null) return null;
-      const fitOnBoth = await whitener([data.trainSample, trainFeatures], [data.validation, validationFeatures]);
+      // The data's own `val` split counts as held out, so nothing may be fitted on it.
+      if (validation.dataset.items.at(0)?.part === 'validation') return null;
+      const fitOnBoth = await whitener([data.trainSample, trainFeatures], [validation, validationFeatures]);
       return fitOnBoth(shrinkage);
     };
     const scores = await loadAndScore(context, projection, validationFeatures);
@@ -129,7 +125,7 @@ function loadAndScore(
   features: Embedded,
 ): Promise<HeldOutScores | null> {
   context.trainer.loadWeights(projection);
-  return scoreFeatures(context, validationImages(context) as HeldOut, features);
+  return scoreFeatures(context, context.data.validation as HeldOut, features);
 }
 
 /** Returns the best candidate, but none that loses to the untouched model in the metric or clearly in Recall@1. */

@@ -36,7 +36,6 @@ import {
   finalProjection,
   PRETRAINED,
   pretrainedCandidates,
-  validationImages,
 } from './candidates.ts';
 import { readPretrained } from './pretrained-weights.ts';
 
@@ -143,7 +142,7 @@ async function nativeSizeCandidates(selection: Selection, projection: Weights | 
   const [height, width] = nativeRecipe.model.inputShape;
   const crop = nativeRecipe.data.resize.fit === 'cover' ? ' crop' : '';
   const name = `pretrained, at its own ${height}×${width}${crop}`;
-  const validation = await loadAndEmbed(selection, NATIVE_SIZE_KEY, validationImages(selection) as HeldOut);
+  const validation = await loadAndEmbed(selection, NATIVE_SIZE_KEY, selection.data.validation as HeldOut);
   return await candidatesOf(selection, name, NATIVE_SIZE_KEY, projection, { validation, train: null });
 }
 
@@ -152,7 +151,7 @@ async function meanCandidates(selection: Selection, pretrained: Weights, trained
   selection.backbones.set(MEAN_KEY, meanWeights(pretrained, trained.backbone));
   // The mean of two nearby networks gives about the mean of their features, which saves a pass for the whitening.
   const train = meanFeatures((await backboneFeatures(selection, PRETRAINED)).train, trained.features.train);
-  const validation = await loadAndEmbed(selection, MEAN_KEY, validationImages(selection) as HeldOut);
+  const validation = await loadAndEmbed(selection, MEAN_KEY, selection.data.validation as HeldOut);
   const name = 'half trained, half pretrained';
   return await candidatesOf(selection, name, MEAN_KEY, trained.projection, { validation, train });
 }

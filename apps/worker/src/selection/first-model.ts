@@ -10,7 +10,6 @@ import {
   describeCandidate,
   finalProjection,
   pretrainedCandidates,
-  validationImages,
 } from './candidates.ts';
 
 /**
@@ -20,8 +19,8 @@ import {
 export async function saveFirstModel(context: EvaluationContext): Promise<FirstModel | null> {
   const { trainer, group, data, recipe, runFolder, signal, onProgress, log } = context;
   if (recipe.model.whitening !== true) return null;
-  if (validationImages(context) === null) {
-    if (group.rank === 0) log('warn', 'No whitening is computed, because no images are held out to validate it.');
+  if (data.validation === null) {
+    if (group.rank === 0) log('warn', 'No whitening is computed, because the run has no validation images.');
     return null;
   }
   if (recipe.validation.keepPretrained !== true) return null;

@@ -19,7 +19,8 @@ export async function scoreStartingModel(
   pretrained: Progress['pretrained'],
 ): Promise<HeldOutScores | null> {
   const { group, data, recipe, log } = context;
-  if (pretrained === null || data.test === null || recipe.validation.keepPretrained === true) return null;
+  const isCandidate = recipe.validation.keepPretrained === true && data.validation !== null;
+  if (pretrained === null || data.test === null || isCandidate) return null;
   // A resume may have named other weights since.
   const startingRecipe = { ...recipe, model: { ...recipe.model, initialWeights: pretrained.source } };
   const read = () =>

@@ -1,6 +1,6 @@
 import { countTrainedClasses, type DatasetSplit } from '@circlet/data';
 import type { RetrievalScores } from '@circlet/evaluation';
-import { type ControlBodies, SAMPLE, SCORE_NAMES, TRAINED_CLASSES } from '@circlet/protocol';
+import { type ControlBodies, SCORE_NAMES, TRAINED_CLASSES } from '@circlet/protocol';
 import { type Choice, NATIVE_SIZE_KEY } from '../selection/choose-model.ts';
 
 /**
@@ -15,8 +15,7 @@ export function scoresMessage(
   scores: RetrievalScores,
   split: DatasetSplit,
 ): ControlBodies['evaluation'] {
-  const numClasses = split.unseen?.classes.length ?? 0;
-  const overlap = classOverlapNote(split, numClasses);
+  const overlap = classOverlapNote(split, split.unseen?.classes.length ?? 0);
   const conventions = { ...(overlap !== null && { [TRAINED_CLASSES]: overlap }), ...scores.conventions };
   return {
     step,
@@ -24,8 +23,9 @@ export function scoresMessage(
     scores: scoreList(scores),
     conventions: Object.entries(conventions).map(([name, text]) => `${name}: ${text}`),
     numImages: scores.numQueries,
-    // If only a sample of the images was scored, only the classes with a query in it count.
-    numClasses: SAMPLE in scores.conventions ? scores.perClass.mapAtR.counts.filter(Boolean).length : numClasses,
+    // Distractors, and the classes outside a sample, have no query.
+    numClasses: scores.perClass.map.counts.filter(Boolean).length,
+    cmc: scores.cmcCurve,
   };
 }
 
@@ -39,7 +39,8 @@ function classOverlapNote(split: DatasetSplit, numClasses: number): string | nul
 }
 
 function scoreList(scores: RetrievalScores): ControlBodies['evaluation']['scores'] {
-  return SCORE_NAMES.map((name) => ({ name, value: scores[name], margin: scores.margins[name] }));
+  const names = SCORE_NAMES.filter((name) => name in scores);
+  return names.map((name) => ({ name, value: scores[name] as number, margin: scores.margins[name] as number }));
 }
 
 /** Describes the candidates for the run's model, and which of them has won. */

@@ -14,7 +14,7 @@ import { secondsInCollectives, type StepTimingReporter } from './step-timing/rep
 
 export interface StepReporting extends Pick<TrainingLoop, 'onLoaded' | 'onStep' | 'onSkipped'> {
   /** Reports a validation's metrics and returns them. */
-  onValidated(step: number, scores: RetrievalScores | null): RetrievalScores | null;
+  onValidated(step: number, scores: RetrievalScores | null): void;
 }
 
 /** The recorders on this worker that observe each step. */
@@ -101,14 +101,13 @@ export function stepReporting(
       }
     },
     onValidated(step, scores) {
-      if (scores === null) return null;
+      if (scores === null) return;
       const { split, validation } = data;
       const message =
         validation === null
           ? scoresMessage('unseen', step, scores, split)
           : scoresMessage('validation', step, scores, { ...split, unseen: validation.dataset });
       link.send('evaluation', message);
-      return scores;
     },
   };
 }

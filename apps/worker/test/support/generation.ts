@@ -153,7 +153,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
     verificationSets: [],
     clock,
     rankState: { ...initialRankState(), hasState: true },
-    memory: { features: new Map(), testScores: new Map() },
+    memory: { features: new Map() },
     sent: [],
     weights: new Map(),
     requests: () => ({}),

@@ -56,7 +56,7 @@ export interface ControlBodies {
   readonly suspect: FieldsWithOptional<circlet.control.Suspect, 'lacksMemory' | 'needsPlannedSize' | 'shardTooLarge'>;
   readonly leaving: Fields<circlet.control.Leaving>;
   readonly progress: FieldsWithOptional<circlet.control.Progress, 'waitedSeconds' | 'meanBatchCosine'>;
-  readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice' | 'fingerprints'>;
+  readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice' | 'fingerprints' | 'cmc'>;
   readonly checkpointSaved: Fields<circlet.control.CheckpointSaved>;
   readonly heartbeat: FieldsWithOptional<circlet.control.Heartbeat, 'cpuSeconds'>;
   readonly failed: FieldsWithOptional<

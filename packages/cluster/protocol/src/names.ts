@@ -11,8 +11,19 @@ export const STEP_PHASES = [
 ] as const;
 export type StepPhase = (typeof STEP_PHASES)[number];
 
-/** The retrieval metrics on held-out classes, as @circlet/evaluation computes them. */
-export const SCORE_NAMES = ['recallAt1', 'recallAt2', 'recallAt4', 'recallAt8', 'map', 'mapAtR', 'rPrecision'] as const;
+/** The retrieval metrics on held-out classes, as @circlet/evaluation computes them. Some need cameras. */
+export const SCORE_NAMES = [
+  'recallAt1',
+  'recallAt2',
+  'recallAt4',
+  'recallAt5',
+  'recallAt8',
+  'recallAt10',
+  'map',
+  'minp',
+  'mapAtR',
+  'rPrecision',
+] as const;
 
 /**
  * Each evaluation comes with notes of the form `name: value` on how it was scored. A note with this name warns that
@@ -24,7 +35,7 @@ export function hasTrainedClasses(conventions: readonly string[]): boolean {
   return conventions.some((line) => line.startsWith(`${TRAINED_CLASSES}:`));
 }
 
-/** A note with this name warns that the final evaluation's images also helped to choose the best weights. */
+/** A note with this name says which images chose the model. */
 export const SELECTION = 'selection';
 
 /** A note with this name says which copies of images were left out of the scores. */

@@ -106,6 +106,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     what: text,
     scores: fc.array(fc.record({ name: text, value: double, margin: double }), { maxLength: 3 }),
     fingerprints: fc.array(text, { maxLength: 3 }),
+    cmc: fc.array(fc.constantFrom(0.25, 1), { maxLength: 3 }),
     conventions: texts,
     numImages: u32,
     numClasses: u32,

@@ -58,12 +58,13 @@ function recallCurve(runs: readonly RunFacts[]): Picture[] {
     const { step, recallAt1 } = run.curves.validations;
     return { ...styleOf(run, index, runs, 'recall'), x: step, y: recallAt1 };
   });
-  // Horizontal lines show the baseline that uses raw pixels as embeddings.
+  // Horizontal lines show the baseline that uses raw pixels as embeddings. It is scored on the held-out images only.
+  const isOfHeldOut = runs.every(({ curves }) => curves.hasValidationClasses !== true);
   const baselines = runs.map(({ name, rawPixels }) => ({ name, rawPixels: rawPixels?.['recallAt1'] ?? null }));
-  const baselineLines = distinctBaselines(baselines).map(({ name, scores: y }) => {
+  const baselineLines = distinctBaselines(isOfHeldOut ? baselines : []).map(({ name, scores: y }) => {
     return { y, text: `${name} ${formatScore(y)}`, colour: 'muted' as const };
   });
-  const y = { label: 'Validation Recall@1', domain: [0, 1] as const };
+  const y = { label: `${isOfHeldOut ? 'Held-out' : 'Validation'} Recall@1`, domain: [0, 1] as const };
   return pictureOf(
     'recall',
     y.label,

@@ -7,12 +7,14 @@ import { sheetDefinition, tileOf } from './chart/tiles.ts';
 import { markup } from './markup.ts';
 import { figure, percent, score } from './numbers.ts';
 import { type Palette, SERIES_STYLES } from './palette.ts';
-import { type RawPixels, rawPixelsOf } from './raw-pixels.ts';
+import { rawPixelsOf } from './raw-pixels.ts';
 import type { RunFacts } from './run-facts.ts';
 
-interface Summarised {
+/** The scores of a run's model and of raw pixels, on the same images. */
+interface Scored<T> {
   readonly name: string;
-  readonly summary: ModelSummary;
+  readonly scores: T;
+  readonly rawPixels: T | null;
 }
 
 const MAP_PADDING = 16;
@@ -25,10 +27,11 @@ const THUMBNAIL_SIZE = 20;
 
 /** Plots held-out results: the ROC and CMC curves of all runs, then each run's distributions, maps and retrievals. */
 export function embeddingPictures(runs: readonly RunFacts[]): readonly Picture[] {
-  const summarised = runs.flatMap(({ name, summary }): Summarised[] => (summary === null ? [] : [{ name, summary }]));
+  const summarised = runs.flatMap(({ name, summary }) => (summary === null ? [] : [{ ...summary, name }]));
   const [first] = summarised;
   if (first === undefined) return [];
-  if (runs.length === 1) return [roc(summarised), cmc(summarised), ...picturesOf(first.summary, '')];
+  const curves = [roc(summarised), ...cmc(runs.flatMap(cmcOf))];
+  if (runs.length === 1) return [...curves, ...picturesOf(first, '')];
   // Figures are grouped by kind, so that those of different runs stand side by side.
   const picturesByKind = new Map<string, Picture[]>();
   runs.forEach(({ name: run, summary }, index) => {
@@ -41,7 +44,7 @@ export function embeddingPictures(runs: readonly RunFacts[]): readonly Picture[]
       picturesByKind.set(name, [...(picturesByKind.get(name) ?? []), labelled]);
     }
   });
-  return [roc(summarised), cmc(summarised), ...[...picturesByKind.values()].flat()];
+  return [...curves, ...[...picturesByKind.values()].flat()];
 }
 
 /** Plots one model's 2-D projections, retrievals and histograms. `suffix` makes its SVG IDs unique. */
@@ -54,7 +57,7 @@ function picturesOf({ scores, untrained, map, gallery }: ModelSummary, suffix: s
   ];
 }
 
-function roc(runs: readonly Summarised[]): Picture {
+function roc(runs: readonly Scored<PairScores>[]): Picture {
   const lines = linesOf(runs, ({ roc: { falseAccept, trueAccept } }) => ({ x: falseAccept, y: trueAccept }));
   const x = { label: 'false accept rate', scale: 'log', format: formatPowerOfTen } as const;
   return {
@@ -65,37 +68,40 @@ function roc(runs: readonly Summarised[]): Picture {
   };
 }
 
-function cmc(runs: readonly Summarised[]): Picture {
-  const lines = linesOf(runs, ({ cmc: fractions }) => ({ x: fractions.map((_, index) => index + 1), y: fractions }));
-  return {
-    name: 'cmc',
-    title: 'CMC curve: queries with a match in the top k',
-    summary: caption(runs, 'At rank 10', ({ cmc: fractions }) => fractions[9] ?? NaN),
-    draw: (palette) =>
-      lineChart({ x: { label: 'rank' }, y: { label: 'fraction of queries', domain: [0, 1] }, lines }, palette),
-  };
+/** A summary may cover only a sample, which scores higher. So a run that has scores shows their own CMC curve, or none. */
+function cmcOf({ name, summary, scores, cmc: reported }: RunFacts): Scored<readonly number[]>[] {
+  if (reported !== undefined && reported.scores.length > 0)
+    return [{ name, scores: reported.scores, rawPixels: reported.rawPixels.length > 0 ? reported.rawPixels : null }];
+  if (summary === null || (scores !== null && score(scores['recallAt1']) !== score(summary.scores.cmc[0]))) return [];
+  return [{ name, scores: summary.scores.cmc, rawPixels: summary.rawPixels?.cmc ?? null }];
+}
+
+function cmc(runs: readonly Scored<readonly number[]>[]): Picture[] {
+  if (runs.length === 0) return [];
+  const lines = linesOf(runs, (fractions) => ({ x: fractions.map((_, index) => index + 1), y: fractions }));
+  const draw: Picture['draw'] = (palette) =>
+    lineChart({ x: { label: 'rank' }, y: { label: 'fraction of queries', domain: [0, 1] }, lines }, palette);
+  const summary = caption(runs, 'At rank 10', (fractions) => fractions[9] ?? NaN);
+  return [{ name: 'cmc', title: 'CMC curve: queries with a match in the top k', summary, draw }];
 }
 
 /** Returns a line for each run and for the raw-pixel baseline. `recall`, `loss` and `muted` name palette colors. */
-function linesOf(runs: readonly Summarised[], select: (scores: PairScores) => Pick<Line, 'x' | 'y'>): Line[] {
-  const models = runs.map(({ name, summary }, index): Line => {
+function linesOf<T>(runs: readonly Scored<T>[], select: (scores: T) => Pick<Line, 'x' | 'y'>): Line[] {
+  const models = runs.map(({ name, scores }, index): Line => {
     const nameOrStyleOverride =
       runs.length === 1 ? { name: 'this model' } : SERIES_STYLES[index % SERIES_STYLES.length];
-    return { name, colour: 'recall', dash: '', ...nameOrStyleOverride, ...select(summary.scores) };
+    return { name, colour: 'recall', dash: '', ...nameOrStyleOverride, ...select(scores) };
   });
-  const rawPixels = rawPixelBaselines(runs).map(({ name, scores }, index): Line => {
+  const rawPixels = rawPixelsOf(runs).map(({ name, scores }, index): Line => {
     return { name, colour: 'muted', dash: index === 0 ? '4 3' : `${4 * index} 3 1 3`, ...select(scores) };
   });
   return [...models, ...rawPixels];
 }
 
-function caption(runs: readonly Summarised[], what: string, select: (scores: PairScores) => number): string {
-  const models = runs.map(({ name, summary }) => ({ ...summary, name: runs.length === 1 ? 'this model' : name }));
-  return `${what}: ${[...models, ...rawPixelBaselines(runs)].map(({ name, scores }) => `${name} ${score(select(scores))}`).join(', ')}.`;
+function caption<T>(runs: readonly Scored<T>[], what: string, select: (scores: T) => number): string {
+  const models = runs.map(({ name, scores }) => ({ scores, name: runs.length === 1 ? 'this model' : name }));
+  return `${what}: ${[...models, ...rawPixelsOf(runs)].map(({ name, scores }) => `${name} ${score(select(scores))}`).join(', ')}.`;
 }
-
-const rawPixelBaselines = (runs: readonly Summarised[]): readonly RawPixels<PairScores>[] =>
-  rawPixelsOf(runs.map(({ name, summary: { rawPixels } }) => ({ name, rawPixels })));
 
 /** Plots histograms of the cosines of same-class (s_p) and different-class (s_n) pairs, before and after training. */
 function distributions(scores: PairScores, untrained: PairScores | null): Picture {

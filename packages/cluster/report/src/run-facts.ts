@@ -45,6 +45,8 @@ export interface RunFacts {
   /** The margins of error (95%, over classes) of the four sets of metrics above, keyed by the name of their field. */
   readonly margins?:
     Readonly<Record<'scores' | 'pretrained' | 'rawPixels', Scores | null> & { trained?: Scores | null }> | undefined;
+  /** The CMC curves that belong to `scores` and `rawPixels`. */
+  readonly cmc?: Readonly<Record<'scores' | 'rawPixels', readonly number[]>> | undefined;
   /** The saved model's accuracy on each verification set, such as LFW, with its margin of error. */
   readonly verification?: { readonly scores: Scores; readonly margins: Scores } | undefined;
   /** The last accuracies of a run that stopped before its saved model was scored. */
@@ -79,6 +81,8 @@ export interface Curves {
   /** The number of steps that each row covers. */
   readonly stride: number;
   readonly steps: Readonly<Record<StepColumn, readonly number[]>>;
+  /** Whether `validations` are of other images than the run's scores. */
+  readonly hasValidationClasses?: boolean;
   readonly validations: Readonly<Record<'step' | 'recallAt1' | 'recallAt8' | 'mapAtR', readonly number[]>>;
 }
 

@@ -21,6 +21,12 @@ describe('the report of a run', () => {
     expect(pictures.map(({ name }) => name)).toEqual(names);
   });
 
+  it.each([true, false])('draws raw pixels only beside scores of the same images: %s', (isSame) => {
+    const run = runOf('a');
+    const { pictures } = composeReport([{ ...run, curves: { ...run.curves, hasValidationClasses: !isSame } }], options);
+    expect(pictures.find(({ name }) => name === 'recall')?.svg.includes('raw pixels')).toBe(isSame);
+  });
+
   it('loads nothing and runs nothing', () => {
     const { page } = composeReport([runOf('a')], options);
     expect(page).toContain('default-src &#39;none&#39;');
@@ -136,7 +142,10 @@ describe('several runs', () => {
 describe('the raw-pixel baseline', () => {
   const raw = (recallAt1: number, rocAuc: number) => {
     const summary = summaryOf(['a', 'b']);
-    return { rawPixels: { recallAt1 }, summary: { ...summary, rawPixels: { ...summary.scores, rocAuc } } };
+    return {
+      rawPixels: { recallAt1 },
+      summary: { ...summary, rawPixels: { ...summary.scores, rocAuc, cmc: [recallAt1] } },
+    };
   };
   const textOf = (...runs: Parameters<typeof runOf>[]) =>
     composeReport(
@@ -187,6 +196,16 @@ describe('the embedding results', () => {
     };
     expect([linesOf(summary), linesOf({ ...summary, untrained: null })]).toEqual([4, 2]);
     expect(pictures.find(({ name }) => name === 'distributions')?.svg).toContain('s_p before training');
+  });
+
+  it('have the CMC curve of the table, and not that of a sample', () => {
+    const captionOf = (changes: object) =>
+      composeReport([runOf('a', { summary, scores: { recallAt1: 0.25 }, ...changes })], options).page.match(
+        /At rank 10[^<"]*/,
+      )?.[0];
+    const cmc = { scores: Array(10).fill(0.25), rawPixels: Array(10).fill(0.125) };
+    expect(captionOf({ cmc })).toBe('At rank 10: this model 0.250, raw pixels 0.125.');
+    expect(captionOf({})).toBeUndefined();
   });
 
   it('are also standalone files, each with its sprite sheet', async () => {

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table5-cars-circle
 description: Table 5, Circle loss (512). Cars196 in the paper, R@1 / 2 / 4 / 8, 83.4 / 89.8 / 94.1 / 96.5.
-# research-ms-loss reports the best of its tests every 200 steps. This recipe reports the last model; --validate-every=200 does as they do.
+# research-ms-loss reports the best of its tests every 200 steps. This recipe reports the last model; --validate-every=200 shows those tests.
 # These are CUB's settings. With them a user of research-ms-loss got R@1 78.4 for its paper's 84.1 on Cars, and was advised a batch above 450.
 # Pass ImageNet's weights with --pretrained=bn_inception-239d2248.pth
 # That file is at http://data.lip6.fr/cadene/pretrainedmodels/bn_inception-239d2248.pth

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table5-cub-multi-similarity
 description: Table 5, Multi-Similarity (512). CUB-200-2011 in the paper, R@1 / 2 / 4 / 8, 65.7 / 77.0 / 86.3 / 91.2.
-# research-ms-loss reports the best of its tests every 200 steps. This recipe reports the last model; --validate-every=200 does as they do.
+# research-ms-loss reports the best of its tests every 200 steps. This recipe reports the last model; --validate-every=200 shows those tests.
 # Pass ImageNet's weights with --pretrained=bn_inception-239d2248.pth
 # That file is at http://data.lip6.fr/cadene/pretrainedmodels/bn_inception-239d2248.pth
 model:

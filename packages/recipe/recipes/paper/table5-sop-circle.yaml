@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table5-sop-circle
 description: Table 5, Circle loss (512). Stanford Online Products in the paper, R@1 / 10 / 100 / 1000, 78.3 / 90.5 / 96.1 / 98.6.
-# research-ms-loss reports the best of its tests every 200 steps. This recipe reports the last model; --validate-every=200 does as they do.
+# research-ms-loss reports the best of its tests every 200 steps. This recipe reports the last model; --validate-every=200 shows those tests.
 # The rate and the length are CUB's. For this set msight-tech/research-xbm has 1.0e-4 and 35,000 steps.
 # Pass ImageNet's weights with --pretrained=bn_inception-239d2248.pth
 # That file is at http://data.lip6.fr/cadene/pretrainedmodels/bn_inception-239d2248.pth

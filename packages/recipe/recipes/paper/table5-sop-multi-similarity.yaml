@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table5-sop-multi-similarity
 description: Table 5, Multi-Similarity (512). Stanford Online Products in the paper, R@1 / 10 / 100 / 1000, 78.2 / 90.5 / 96.0 / 98.7.
-# research-ms-loss reports the best of its tests every 200 steps. This recipe reports the last model; --validate-every=200 does as they do.
+# research-ms-loss reports the best of its tests every 200 steps. This recipe reports the last model; --validate-every=200 shows those tests.
 # This is not that row's training: the Multi-Similarity paper used a batch of 1,000 on this set. --batch-size=1000 sets it.
 # Pass ImageNet's weights with --pretrained=bn_inception-239d2248.pth
 # That file is at http://data.lip6.fr/cadene/pretrainedmodels/bn_inception-239d2248.pth

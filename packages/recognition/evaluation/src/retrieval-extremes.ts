@@ -1,13 +1,12 @@
-import { type LabelledEmbeddings, assertOnePerEmbedding, positionsByLabel, unitEmbeddings } from './embeddings.ts';
-import { type BlockOptions, forEachQuery } from './similarity.ts';
+import { forEachMatchedQuery, type RetrievalSearch } from './retrieval-search.ts';
 
-export interface RetrievalExtremesOptions extends LabelledEmbeddings, BlockOptions {
+export interface RetrievalExtremesOptions extends RetrievalSearch {
   /** The number of best queries to return, and of worst queries. */
   readonly numQueries: number;
   readonly numNeighbours: number;
 }
 
-/** A query with its neighbors, nearest first. */
+/** A query with its neighbors in the gallery, nearest first. */
 export interface FoundNeighbours {
   readonly query: number;
   /** The cosine of the nearest match minus that of the nearest non-match. It is negative for a wrong result. */
@@ -23,28 +22,26 @@ export interface RetrievalExtremes {
 }
 
 /**
- * Finds the best and worst retrieval queries with their neighbors, for error analysis. It skips queries whose class has no other
- * sample.
+ * Finds the best and worst retrieval queries with their neighbors, for error analysis. It ranks as {@link evaluateRetrieval}
+ * does, and skips queries without a match.
  *
  * @example
  * const { best, worst } = await retrievalExtremes({ embeddings, dimension, labels, numQueries: 1, numNeighbours: 2 });
  */
 export async function retrievalExtremes(options: RetrievalExtremesOptions): Promise<RetrievalExtremes> {
   const { labels, numQueries, numNeighbours } = options;
-  const unit = unitEmbeddings(options.embeddings, options.dimension);
-  assertOnePerEmbedding(labels, unit.count, 'labels');
-  const positions = positionsByLabel(labels);
+  const galleryLabels = (options.gallery ?? options).labels;
   const bestByClass = new Map<number, FoundNeighbours>();
   const worstByClass = new Map<number, FoundNeighbours>();
-  await forEachQuery(unit, unit, options, (query, cosines) => {
+  await forEachMatchedQuery(options, (query, cosines, positives, ignored) => {
     const label = labels[query] ?? NaN;
-    if ((positions.get(label)?.length ?? 0) < 2) return;
-    const margin = marginOf(query, cosines, labels);
+    const margin = marginOf(cosines, positives, (index) => galleryLabels[index] !== label);
+    const found = (): FoundNeighbours => ({ query, margin, neighbours: nearest(cosines, ignored, numNeighbours) });
     if (margin > 0 && isCandidate(bestByClass, label, numQueries, (other) => margin > other)) {
-      keep(bestByClass, label, { query, margin, neighbours: nearest(query, cosines, numNeighbours) }, numQueries, 1);
+      keep(bestByClass, label, found(), numQueries, 1);
     }
     if (margin < 0 && isCandidate(worstByClass, label, numQueries, (other) => margin < other)) {
-      keep(worstByClass, label, { query, margin, neighbours: nearest(query, cosines, numNeighbours) }, numQueries, -1);
+      keep(worstByClass, label, found(), numQueries, -1);
     }
   });
   const sorted = (found: Map<number, FoundNeighbours>, sign: 1 | -1): FoundNeighbours[] =>
@@ -53,14 +50,11 @@ export async function retrievalExtremes(options: RetrievalExtremesOptions): Prom
 }
 
 /** Returns the cosine of the nearest match minus that of the nearest non-match, or 0 if there is only one class. */
-function marginOf(query: number, cosines: Float32Array, labels: ArrayLike<number>): number {
-  let [nearestMatch, nearestNonMatch] = [-Infinity, -Infinity];
-  const label = labels[query];
+function marginOf(cosines: Float32Array, positives: readonly number[], isNegative: (index: number) => boolean): number {
+  const nearestMatch = positives.reduce((max, index) => Math.max(max, cosines[index] as number), -Infinity);
+  let nearestNonMatch = -Infinity;
   for (let index = 0; index < cosines.length; index += 1) {
-    if (index === query) continue;
-    const value = cosines[index] as number;
-    if (labels[index] === label) nearestMatch = Math.max(nearestMatch, value);
-    else nearestNonMatch = Math.max(nearestNonMatch, value);
+    if (isNegative(index)) nearestNonMatch = Math.max(nearestNonMatch, cosines[index] as number);
   }
   return nearestNonMatch === -Infinity ? 0 : nearestMatch - nearestNonMatch;
 }
@@ -91,11 +85,11 @@ function keep(
   if (weakest !== undefined) kept.delete(weakest[0]);
 }
 
-function nearest(query: number, cosines: Float32Array, limit: number): FoundNeighbours['neighbours'] {
+function nearest(cosines: Float32Array, ignored: readonly number[], limit: number): FoundNeighbours['neighbours'] {
   let kept: { readonly index: number; readonly cosine: number }[] = [];
   for (let index = 0; index < cosines.length; index += 1) {
     const cosine = cosines[index] as number;
-    if (index === query || (kept.length === limit && cosine <= (kept.at(-1)?.cosine ?? -Infinity))) continue;
+    if ((kept.length === limit && cosine <= (kept.at(-1)?.cosine ?? -Infinity)) || ignored.includes(index)) continue;
     kept = [...kept, { index, cosine }].sort((a, b) => b.cosine - a.cosine || a.index - b.index).slice(0, limit);
   }
   return kept;

@@ -1,29 +1,14 @@
 import { averagePrecision } from './average-precision.ts';
-import {
-  type LabelledEmbeddings,
-  assertOnePerEmbedding,
-  positionsByLabel,
-  type UnitEmbeddings,
-  unitEmbeddings,
-} from './embeddings.ts';
 import { EvaluationInputError } from './errors.ts';
 import { positiveRanks } from './positive-ranks.ts';
-import { type BlockOptions, forEachQuery } from './similarity.ts';
+import { forEachMatchedQuery, type RetrievalSearch } from './retrieval-search.ts';
 import { type ClassSums, estimateOverClasses, MARGINS, queryTally } from './uncertainty.ts';
 
-/** Labelled embeddings, optionally with the camera of each image. */
-interface EmbeddingsWithCameras extends LabelledEmbeddings {
-  /**
-   * The camera of each image, for both queries and gallery or for neither. A query then ignores the gallery entries that share its class
-   * and its camera, as in re-identification.
-   */
-  readonly cameras?: ArrayLike<number>;
-}
+/** The CMC curve has this many ranks. */
+const CMC_RANKS = 50;
 
-export interface RetrievalOptions extends EmbeddingsWithCameras, BlockOptions {
-  /** The gallery to search, as in In-Shop. By default each query searches the other queries, as in CUB, Cars and SOP. */
-  readonly gallery?: EmbeddingsWithCameras;
-  /** Further values of K for `recallAt`, which always has 1, 2, 4 and 8. */
+export interface RetrievalOptions extends RetrievalSearch {
+  /** Further values of K for `recallAt`, which always has 1, 2, 4 and 8, and with cameras also 5 and 10. */
   readonly ks?: readonly number[];
 }
 
@@ -37,6 +22,13 @@ export interface RetrievalScores {
   readonly recallAt2: number;
   readonly recallAt4: number;
   readonly recallAt8: number;
+  /** Re-identification's rank-5 and rank-10 are given with cameras. */
+  readonly recallAt5?: number;
+  readonly recallAt10?: number;
+  /** With cameras, the mean inverse negative penalty: a query's number of matches divided by the rank of its last match. */
+  readonly minp?: number;
+  /** The CMC curve, which is Recall@K for K from 1 to at most 50. */
+  readonly cmcCurve: readonly number[];
   /** The fraction of queries with a match among the K nearest neighbors, by K. */
   readonly recallAt: Readonly<Record<number, number>>;
   /** The mean over queries of the average precision, which averages the precision at each match in the gallery. */
@@ -71,32 +63,17 @@ export interface RetrievalScores {
  * recallAt1; // => 1
  */
 export async function evaluateRetrieval(options: RetrievalOptions): Promise<RetrievalScores> {
-  const queries = unitEmbeddings(options.embeddings, options.dimension);
-  assertOnePerEmbedding(options.labels, queries.count, 'labels');
-  const gallery = galleryOf(options, queries);
-  const galleryLabels = options.gallery?.labels ?? options.labels;
   const searchesItself = options.gallery === undefined;
-  const byLabel = positionsByLabel(galleryLabels);
-  const ks = kList(options.ks);
-  const { cameras } = options;
-  const galleryCameras = searchesItself ? cameras : options.gallery?.cameras;
-  if (cameras !== undefined || galleryCameras !== undefined) {
-    assertOnePerEmbedding(cameras ?? [], queries.count, 'cameras of queries');
-    assertOnePerEmbedding(galleryCameras ?? [], gallery.count, 'cameras of the gallery');
-  }
-
+  const hasCameras = options.cameras !== undefined;
+  const numGallery = (options.gallery ?? options).labels.length;
+  const ks = kList([...(options.ks ?? []), ...(hasCameras ? [5, 10] : [])]);
   const tally = queryTally<string>();
-  const rankingWorkspace = new Uint8Array(gallery.count);
-  let numQueries = 0;
-  await forEachQuery(queries, gallery, options, (query, similarities) => {
-    const sameClass = byLabel.get(options.labels[query] ?? NaN) ?? [];
-    const isLeftOut = (index: number): boolean =>
-      (searchesItself && index === query) || (cameras !== undefined && galleryCameras?.[index] === cameras[query]);
-    const positives = sameClass.filter((index) => !isLeftOut(index));
-    if (positives.length === 0) return;
-    // These are the positives' ascending ranks, from 1, in a gallery without the entries that are left out.
-    const ranks = positiveRanks(similarities, positives, sameClass.filter(isLeftOut), rankingWorkspace);
-    numQueries += 1;
+  const rankingWorkspace = new Uint8Array(numGallery);
+  const firstRanks: number[] = [];
+  const numZeroEmbeddings = await forEachMatchedQuery(options, (query, similarities, positives, ignored) => {
+    // These are the positives' ascending ranks, from 1, in a gallery without the ignored entries.
+    const ranks = positiveRanks(similarities, positives, ignored, rankingWorkspace);
+    firstRanks.push(ranks[0] as number);
     const r = positives.length;
     const ranksInTopR = ranks.filter((rank) => rank <= r);
     tally.add(options.labels[query] as number, {
@@ -105,25 +82,30 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
       // The i-th match has rank ranks[i − 1], at which the precision is i / rank.
       mapAtR: ranksInTopR.reduce((total, rank, index) => total + (index + 1) / rank, 0) / r,
       rPrecision: ranksInTopR.length / r,
+      minp: r / (ranks.at(-1) as number),
     });
   });
+  const numQueries = firstRanks.length;
   if (numQueries === 0) {
     throw new EvaluationInputError(
-      `retrieval needs a query whose class has another gallery entry, none of ${queries.count} has one; evaluate on classes of two images or more`,
+      `retrieval needs a query whose class has another gallery entry, none of ${options.labels.length} has one; evaluate on classes of two images or more`,
     );
   }
 
-  const metrics = [...ks.map((k) => `recallAt${k}`), 'map', 'mapAtR', 'rPrecision'];
+  const metrics = [...ks.map((k) => `recallAt${k}`), 'map', 'mapAtR', 'rPrecision', ...(hasCameras ? ['minp'] : [])];
   const byMetric = <T>(valueOf: (sums: ClassSums) => T) =>
     Object.fromEntries(metrics.map((metric) => [metric, valueOf(tally.byClass(metric))])) as ByMetric<T>;
   const means = byMetric((sums) => estimateOverClasses(sums).mean);
   const recall = (k: number): number => means[`recallAt${k}`] as number;
+  const cmcAt = (k: number): number => firstRanks.filter((rank) => rank <= k).length / numQueries;
   return {
     protocol: 'retrieval',
     recallAt1: recall(1),
     recallAt2: recall(2),
     recallAt4: recall(4),
     recallAt8: recall(8),
+    ...(hasCameras && { recallAt5: recall(5), recallAt10: recall(10), minp: means['minp'] as number }),
+    cmcCurve: Array.from({ length: Math.min(CMC_RANKS, numGallery) }, (_, index) => cmcAt(index + 1)),
     recallAt: Object.fromEntries(ks.map((k) => [k, recall(k)])),
     map: means.map,
     mapAtR: means.mapAtR,
@@ -131,15 +113,15 @@ export async function evaluateRetrieval(options: RetrievalOptions): Promise<Retr
     margins: byMetric((sums) => estimateOverClasses(sums).margin),
     perClass: byMetric((sums) => sums),
     numQueries,
-    numGallery: gallery.count,
-    numLoneQueries: queries.count - numQueries,
-    numZeroEmbeddings: queries.numZero + (searchesItself ? 0 : gallery.numZero),
+    numGallery,
+    numLoneQueries: options.labels.length - numQueries,
+    numZeroEmbeddings,
     conventions: {
       similarity: 'cosine; zero embeddings have similarity 0 to all',
       query: searchesItself
         ? 'every entry against all others, itself excluded by index'
         : 'queries against a separate gallery',
-      ...(cameras !== undefined && { excluded: "gallery entries of the query's class and camera" }),
+      ...(hasCameras && { excluded: "gallery entries of the query's class and camera" }),
       loneQueries: 'left out of all means',
       ties: 'by gallery index, lowest first',
       map: 'plain: mean over hits of hits so far / rank, over the whole gallery',
@@ -173,14 +155,7 @@ export function scoreDifference(
   return { difference: mean, ...uncertainty };
 }
 
-function galleryOf({ gallery }: RetrievalOptions, queries: UnitEmbeddings): UnitEmbeddings {
-  if (gallery === undefined) return queries;
-  const unit = unitEmbeddings(gallery.embeddings, gallery.dimension, 'gallery embedding');
-  assertOnePerEmbedding(gallery.labels, unit.count, 'gallery labels');
-  return unit;
-}
-
-function kList(further: readonly number[] = []): number[] {
+function kList(further: readonly number[]): number[] {
   for (const k of further) {
     if (!Number.isInteger(k) || k < 1) throw new EvaluationInputError(`ks must be integers of at least 1, got ${k}`);
   }

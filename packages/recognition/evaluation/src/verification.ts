@@ -12,6 +12,8 @@ export interface VerificationOptions extends LabelledEmbeddings, BlockOptions {
   readonly fars?: readonly number[];
   /** How to read a rate between two points of the curve. Default: `at-most`. */
   readonly rule?: FarRule;
+  /** Tells whether two rows of one class count as a genuine pair. Other such pairs are left out. Default: all count. */
+  readonly isSamePairValid?: ((first: number, second: number) => boolean) | undefined;
 }
 
 export interface VerificationScores {
@@ -45,7 +47,7 @@ export interface VerificationScores {
  * scores.rocAuc; // => 1
  */
 export async function evaluateVerification(options: VerificationOptions): Promise<VerificationScores> {
-  const { fars = [1e-1, 1e-2, 1e-3, 1e-4, 1e-5, 1e-6], rule = 'at-most' } = options;
+  const { fars = [1e-1, 1e-2, 1e-3, 1e-4, 1e-5, 1e-6], rule = 'at-most', isSamePairValid } = options;
   const unit = unitEmbeddings(options.embeddings, options.dimension);
   assertOnePerEmbedding(options.labels, unit.count, 'labels');
   const labels = Float64Array.from(options.labels);
@@ -53,11 +55,14 @@ export async function evaluateVerification(options: VerificationOptions): Promis
   const genuine = emptyHistogram();
   const impostor = emptyHistogram();
   // The confidence intervals need individual pairs, so a sample is drawn here, and the loop fills in its scores.
-  const sampledPairsByQuery = pairsByRow(labels);
+  const sampledPairsByQuery = pairsByRow(labels).map((pairs, row) =>
+    pairs.filter(({ isSame, second }) => !isSame || isSamePairValid?.(row, second) !== false),
+  );
   await forEachQuery(unit, unit, options, (query, similarities) => {
     for (const pair of sampledPairsByQuery[query] ?? []) pair.score = similarities[pair.second] as number;
     for (let other = query + 1; other < similarities.length; other += 1) {
-      countScore(labels[other] === labels[query] ? genuine : impostor, similarities[other] as number);
+      if (labels[other] !== labels[query]) countScore(impostor, similarities[other] as number);
+      else if (isSamePairValid?.(query, other) !== false) countScore(genuine, similarities[other] as number);
     }
   });
   const curve = rocOfHistograms(genuine, impostor);
@@ -73,6 +78,7 @@ export async function evaluateVerification(options: VerificationOptions): Promis
     conventions: {
       similarity: 'cosine; zero embeddings have similarity 0 to all',
       pairs: 'all pairs of two different embeddings, each once',
+      ...(isSamePairValid && { genuine: 'only pairs of one class that retrieval counts as matches' }),
       accept: 'score at least the threshold',
       tarAtFar: `rule ${rule}`,
       ties: HISTOGRAM_TIES,

@@ -215,3 +215,17 @@ describe('evaluateRetrieval', () => {
     ).rejects.toMatchObject({ code: 'CIRCLET_EVALUATION_SIMILARITY' });
   });
 });
+
+it("gives re-identification's figures with cameras", async () => {
+  // Without the first entry, which has the query's camera, the matches have the ranks 2 and 5.
+  const embeddings = Float32Array.from([1, 2, 3, 4, 5, 6].flatMap((at) => [Math.cos(at / 9), Math.sin(at / 9)]));
+  const gallery = { embeddings, dimension: 2, labels: [0, 1, 0, 1, 1, 0], cameras: [1, 1, 2, 2, 2, 2] };
+  const query = { embeddings: Float32Array.of(1, 0), dimension: 2, labels: [0], cameras: [1] };
+  expect(await evaluateRetrieval({ ...query, gallery })).toMatchObject({
+    recallAt1: 0,
+    recallAt5: 1,
+    recallAt10: 1,
+    minp: 2 / 5,
+    cmcCurve: [0, 1, 1, 1, 1, 1],
+  });
+});

@@ -8,6 +8,7 @@ export { openEmbeddings } from './embed/unfinished.ts';
 export { calibrateOnImages } from './evaluate/calibrate.ts';
 export { readCounts, writeCounts } from './evaluate/distractor-counts-file.ts';
 export { pixelKeeper } from './evaluate/raw-pixels.ts';
+export { matchRules } from './evaluate/match-rules.ts';
 export { scoreUnseen, withoutCopies } from './evaluate/score-held-out.ts';
 export { engineSimilarity } from './evaluate/similarity.ts';
 export { openVerificationSets, type VerificationSet } from './evaluate/verification-set.ts';

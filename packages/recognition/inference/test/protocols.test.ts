@@ -9,7 +9,7 @@ import { testRuntime } from '@circlet/testing/runtime';
 import { describe, expect, it } from 'vitest';
 import { mirrorImages } from '../src/embed/mirror-images.ts';
 import { writeCurve } from '../src/evaluate/evaluate.ts';
-import { itemsOfPart, measuredItems, queriesAndGallery } from '../src/evaluate/measured-items.ts';
+import { itemsOfPart, measuredItems } from '../src/evaluate/measured-items.ts';
 import { kList, reRankingOf } from '../src/evaluate/protocol-flags.ts';
 import { protocolOf, type ProtocolOptions } from '../src/evaluate/protocols.ts';
 import { NO_OPTIONS } from './support/protocol-options.ts';
@@ -73,14 +73,6 @@ describe('the options of evaluate', () => {
     expect([...items]).toEqual([1, 2, 4]);
     expect([...measuredItems(setOf([undefined, undefined]))]).toEqual([0, 1]);
     expect([...itemsOfPart(setOf(['query', 'gallery', 'query']), 'query')]).toEqual([0, 2]);
-  });
-
-  it('separates queries from the gallery if the data does', () => {
-    const embedded = { embeddings_ND: Float32Array.of(1, 2, 3, 4, 5, 6), items_N: Int32Array.of(0, 2, 3) };
-    const parts = queriesAndGallery(setOf(['gallery', 'query', 'query', 'gallery']), embedded, 2);
-    expect(parts?.queries).toEqual({ embeddings_ND: Float32Array.of(3, 4), items_N: Int32Array.of(2) });
-    expect(parts?.gallery).toEqual({ embeddings_ND: Float32Array.of(1, 2, 5, 6), items_N: Int32Array.of(0, 3) });
-    expect(queriesAndGallery(setOf(['test', 'test', 'test', 'test']), embedded, 2)).toBe(null);
   });
 
   it('parses --ks and --re-rank, and explains bad values', () => {

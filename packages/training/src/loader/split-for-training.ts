@@ -2,6 +2,8 @@ import {
   concatenate,
   createSampler,
   type DatasetSplit,
+  evaluatedParts,
+  type EvaluationSplit,
   type ImageDataset,
   holdOut,
   type SamplerPlan,
@@ -9,12 +11,12 @@ import {
   withQuarterTurns,
 } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
-import { runLengthWarnings } from '@circlet/recipe/internal';
+import { needsValidationImages, runLengthWarnings } from '@circlet/recipe/internal';
 import { TrainingDataError } from '../errors.ts';
 import { type CheckedData, checkTrainingData, evaluationProblem } from './check-training-data.ts';
 
 export interface TrainingSplit extends CheckedData {
-  /** These are the training classes that `validation.classEvery` holds out. */
+  /** These images choose the model: the data's `val` split, or the training classes that `validation.classEvery` holds out. */
   readonly validation: ImageDataset | null;
 }
 
@@ -32,7 +34,7 @@ export function splitForTraining(
   numMicroBatches: number,
   more: readonly ImageDataset[] = [],
 ): TrainingSplit {
-  const { validation, ...mainSplit } = withValidation(splitDataset(dataset, recipe.data), recipe);
+  const { validation, ...mainSplit } = withValidation(dataset, recipe);
   const withRotations = (images: ImageDataset): ImageDataset =>
     recipe.data.quarterTurns ? withQuarterTurns(images) : images;
   const [mainTrain, extraTrains] = [withRotations(mainSplit.train), more.map(withRotations)];
@@ -59,7 +61,7 @@ export function splitForTraining(
     ...checked.warnings,
     ...runLengthWarnings(recipe, checked.sampler.stepsPerEpoch, validation !== null || checked.split.unseen !== null),
     ...sharedNameWarnings([dataset, ...more]),
-    ...(validation === null && mainSplit.unseen === null ? unusedValidationWarnings(recipe) : []),
+    ...(validation === null ? unusedValidationWarnings(recipe, mainSplit.unseen !== null) : []),
   ];
   return { ...checked, validation, warnings };
 }
@@ -84,23 +86,24 @@ function samplerPlan(recipe: Recipe, shardSize: number, weights: SetWeight[]): S
   };
 }
 
-/** Names the keys that have no effect in a run without held-out images. */
-function unusedValidationWarnings({ validation }: Recipe): string[] {
-  const hasVerificationSets = (validation.verification ?? []).length > 0;
+/** Names the keys that have no effect in a run without validation images. */
+function unusedValidationWarnings({ validation }: Recipe, hasTestImages: boolean): string[] {
+  const hasNothingToWatch = !hasTestImages && (validation.verification ?? []).length === 0;
   const isSetInVain = {
-    'everySteps (--validate-every)': !hasVerificationSets && validation.everySteps > 0,
-    everyEpochs: !hasVerificationSets && validation.everyEpochs > 0,
+    'everySteps (--validate-every)': hasNothingToWatch && validation.everySteps > 0,
+    everyEpochs: hasNothingToWatch && validation.everyEpochs > 0,
     earlyStop: validation.earlyStop !== null,
     metric: validation.metric !== undefined,
     keepPretrained: validation.keepPretrained === true,
-    'maxImages.test': validation.maxImages?.test !== undefined,
+    'maxImages.test': !hasTestImages && validation.maxImages?.test !== undefined,
   };
   const keys = Object.entries(isSetInVain).flatMap(([key, value]) => (value ? [`validation.${key}`] : []));
   if (keys.length === 0) return [];
-  const orSets = hasVerificationSets ? '' : ', or name a verification set with --validate-on';
-  return [
-    `${keys.join(' and ')} ${keys.length === 1 ? 'has' : 'have'} no effect, because no class is held out. Hold some out with --set=data.unseenEvery=10${orSets}`,
-  ];
+  const why = hasTestImages
+    ? 'the reported images never choose the model, and the run has no validation images. A new run holds some out with --set=validation.classEvery=N'
+    : 'no class is held out. Hold some out with --set=data.unseenEvery=10';
+  const orSets = hasNothingToWatch ? ', or name a verification set with --validate-on' : '';
+  return [`${keys.join(' and ')} ${keys.length === 1 ? 'has' : 'have'} no effect, because ${why}${orSets}`];
 }
 
 /** Warns if several data sets have classes of the same name. Numeric names are ignored, since they match by chance. */
@@ -124,26 +127,51 @@ function sharedNameWarnings(datasets: readonly ImageDataset[]): string[] {
   ];
 }
 
-/** Holds out every n-th training class or image for validation. @throws TrainingDataError if those classes cannot be evaluated */
-function withValidation(
-  split: DatasetSplit,
-  { data: { classSides, readerVersion }, validation: { classEvery: every, by = 'class' } }: Recipe,
-): DatasetSplit & { readonly validation: ImageDataset | null } {
-  if (every === undefined) return { ...split, validation: null };
-  const { train, unseen: validation } = holdOut(
-    split.train,
-    { unseenEvery: every, unseenBy: by, classSides, readerVersion },
-    'validation',
-  );
-  const problem = evaluationProblem(validation as ImageDataset);
+/** Returns the split that a run reports, of data that has both. It is `test` if `val` chooses the model. */
+export function reportedSplit(recipe: Recipe): EvaluationSplit {
+  const { classEvery, bestCheckpoint, everySteps, everyEpochs } = recipe.validation;
+  if (classEvery !== undefined) return classEvery === 'auto' ? 'test' : 'validation';
+  return needsValidationImages(recipe) || (bestCheckpoint && everySteps + everyEpochs > 0) ? 'test' : 'validation';
+}
+
+/** `validation.classEvery: auto` holds out one in this many classes, or images if that leaves too few classes. */
+const AUTO_EVERY = 5;
+
+/** Splits off the test and the validation images. @throws TrainingDataError if those of `classEvery` cannot be evaluated */
+function withValidation(dataset: ImageDataset, recipe: Recipe): DatasetSplit & Pick<TrainingSplit, 'validation'> {
+  const { classSides, readerVersion } = recipe.data;
+  const { classEvery } = recipe.validation;
+  const reported = reportedSplit(recipe);
+  const split = splitDataset(dataset, recipe.data, reported);
+  const validatingOn = (
+    validation: ImageDataset,
+    train: ImageDataset,
+    what: string,
+  ): ReturnType<typeof withValidation> => ({
+    ...split,
+    train: { ...train, notes: [...split.train.notes, `${what} are held out for validation`] },
+    validation,
+  });
+  if (evaluatedParts(dataset, reported).join() !== evaluatedParts(dataset, 'validation').join()) {
+    const own = splitDataset(dataset, recipe.data, 'validation').unseen as ImageDataset;
+    if (evaluationProblem(own) === null) return validatingOn(own, split.train, 'the images of the val split');
+  }
+  if (classEvery === undefined) return { ...split, validation: null };
+  const isAuto = classEvery === 'auto';
+  const { by = isAuto && split.train.classes.length < 2 * AUTO_EVERY ? 'image' : 'class' } = recipe.validation;
+  const rule = { unseenEvery: isAuto ? AUTO_EVERY : classEvery, unseenBy: by, classSides, readerVersion };
+  const { train, unseen } = holdOut(split.train, rule, 'validation');
+  const validation = unseen as ImageDataset;
+  const problem = evaluationProblem(validation);
+  if (problem !== null && isAuto) return { ...split, validation: null };
   if (problem !== null) {
     const text = `validation.classEvery leaves nothing to validate on: ${problem}, lower the value, or remove the key`;
     throw new TrainingDataError([{ code: 'CIRCLET_DATA_TOO_FEW_CLASSES', text }], []);
   }
-  const heldOut =
-    by === 'image'
-      ? `${validation?.items.length} of the training images`
-      : `${validation?.classes.length} of the training classes`;
-  const note = `${heldOut} are held out for validation`;
-  return { ...split, train: { ...train, notes: [...split.train.notes, note] }, validation };
+  const { items, classes } = validation;
+  return validatingOn(
+    validation,
+    train,
+    by === 'image' ? `${items.length} of the training images` : `${classes.length} of the training classes`,
+  );
 }

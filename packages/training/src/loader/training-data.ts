@@ -59,7 +59,7 @@ export interface TrainingData extends RankBatches, Pick<RunRecord, 'trainingReco
   evaluation(items: Int32Array): Promise<ImageBatch>;
   /** The reported metrics are measured on these images. It is null if nothing is held out. */
   readonly test: HeldOut | null;
-  /** The classes that are withheld from training to pick the best checkpoint. If this is null, `test` picks it. */
+  /** Only these images choose the model or stop the run early. Without them, the model is the last step's. */
   readonly validation: HeldOut | null;
   /** The training images from which whitening is computed. */
   readonly trainSample: HeldOut;

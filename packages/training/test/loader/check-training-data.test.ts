@@ -101,6 +101,25 @@ it('warns of an interval of validation if there is nothing to validate on', asyn
   expect((await check(classesOf(2, 2), verified)).warnings).toEqual([]);
 });
 
+const AUTO = { 'validation.classEvery': 'auto', 'validation.everySteps': 1, 'validation.earlyStop.patience': 1 };
+const splitsOf = (sizes: Record<string, number>): string[] =>
+  Object.entries(sizes).flatMap(([split, size]) => classesOf(size, size).map((file) => `${split}/${file}`));
+
+it.each([
+  ['many classes', classesOf(...Array<number>(20).fill(2)), AUTO, [16, 4, 20]],
+  ['few classes', classesOf(10, 3, 10, 3), AUTO, [16, 4, 6]],
+  ['too few images', classesOf(2, 3, 2, 3), AUTO, [4, undefined, 6]],
+  ['val and test', splitsOf({ train: 2, val: 3, test: 4 }), AUTO, [4, 6, 8]],
+  ['val and test, at an interval', splitsOf({ train: 2, val: 3, test: 4 }), { 'validation.everySteps': 1 }, [4, 6, 8]],
+  ['val and test, without a choice', splitsOf({ train: 2, val: 3, test: 4 }), {}, [4, undefined, 6]],
+  ['val alone, at an interval', splitsOf({ train: 2, val: 3 }), { 'validation.everySteps': 1 }, [4, undefined, 6]],
+])('validates on other images than it reports, with %s', async (_what, files, overrides, sizes) => {
+  await using data = await openTrainingData(applyOverrides(recipe, overrides), folderOf(files), 1);
+  expect([data.split.train, data.validation, data.test].map((images) => images?.items.length)).toEqual(sizes);
+  const cannotStopEarly = overrides === AUTO && data.validation === null;
+  expect(data.warnings.some((text) => text.includes('earlyStop'))).toBe(cannotStopEarly);
+});
+
 it('trains further data sets with their own classes, and holds out classes of the first only', async () => {
   const [first, second, third] = [classesOf(2, 2, 2, 2), classesOf(3, 3), market(2)].map(folderOf) as [
     string,

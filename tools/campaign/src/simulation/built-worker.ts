@@ -37,7 +37,7 @@ export function simulatedBuild(dependencies: BuildDependencies): SimulatedBuild 
   const items = new Int32Array(NUM_CLASSES);
   const test = {
     name: 'test',
-    dataset: { fingerprint: 'test', items },
+    dataset: { fingerprint: 'test', items, classes: [] },
     items,
     itemsFor: () => items,
     distinct: () => Promise.resolve({ note: null }),
@@ -48,7 +48,7 @@ export function simulatedBuild(dependencies: BuildDependencies): SimulatedBuild 
     sampler: { stepsPerEpoch: STEPS_PER_EPOCH, notes: [] },
     split: { train: { ...train, items: { length: STEPS_PER_EPOCH * recipe.batch.global, at: INERT } }, unseen: null },
     shape: { height: 1, width: 1, channels: 1 },
-    validation: null,
+    validation: recipe.validation.everySteps > 0 ? { ...test, name: 'validation' } : null,
     test: recipe.validation.everySteps > 0 ? test : null,
     warnings: [],
     skipped: [],

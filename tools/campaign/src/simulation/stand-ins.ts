@@ -56,7 +56,7 @@ export function standInsFor(process: SimulatedProcess, dependencies: StandInDepe
   };
   const scoreUnseen = (_dataset: unknown, { embeddings_ND }: { readonly embeddings_ND: Float32Array }) => {
     const scores = Object.fromEntries(SCORE_NAMES.map((name) => [name, scoreOf(embeddings_ND[0] ?? 0)]));
-    return Promise.resolve({ ...scores, margins: scores, conventions: {} });
+    return Promise.resolve({ ...scores, margins: scores, perClass: { map: { counts: [] } }, conventions: {} });
   };
   return {
     '@circlet/collective': { bindLanes, connectGroup: connect, describePlan: () => '' },
@@ -72,6 +72,7 @@ export function standInsFor(process: SimulatedProcess, dependencies: StandInDepe
     '@circlet/inference': {
       embedItems,
       scoreUnseen,
+      matchRules: () => ({ cameras: null }),
       withoutCopies: (embedded: unknown) => embedded,
       calibrateOnImages: () => null,
       pixelKeeper: () => null,

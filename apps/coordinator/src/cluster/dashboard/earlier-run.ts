@@ -9,7 +9,7 @@ import type { DashboardPlots } from './plots-format.ts';
 export interface EarlierRun {
   /** The previous coordinator's observations after a failover. It is null when another run is resumed. */
   readonly observed: ObservedRun | null;
-  readonly curves: Pick<RunHistory, 'steps' | 'validations' | 'verifications'> | null;
+  readonly curves: Pick<RunHistory, 'steps' | 'validations' | 'verifications' | 'hasValidationClasses'> | null;
   readonly events: readonly LoggedEvent[];
   /** The similarity histograms and the gallery of example retrievals. */
   readonly plots: DashboardPlots;

@@ -79,6 +79,7 @@ export function liveRun(options: LiveRunOptions): LiveRun {
   const ring = ringWatch();
   const scores = thinnedSeries(SCORE_COLUMNS, MAX_SCORE_ROWS, earlier?.curves?.validations);
   let verifications = earlier?.curves?.verifications ?? [];
+  let hasValidationClasses = earlier?.curves?.hasValidationClasses === true;
   const timelines = stepTimelines({
     ...options,
     isWatched: () => feed.numReaders > 0,
@@ -193,8 +194,10 @@ export function liveRun(options: LiveRunOptions): LiveRun {
       return feed.touch('verifications');
     }
     const metric = (name: string): number => values.find((score) => score.name === name)?.value ?? NaN;
-    if (what === 'raw-pixels') rawPixels = metric('recallAt1');
-    else if (what === 'unseen' || what === 'validation')
+    hasValidationClasses ||= what === 'validation';
+    // The curve shows one set of images, and raw pixels are scored only on the held-out (`unseen`) ones.
+    if (what === 'raw-pixels' && !hasValidationClasses) rawPixels = metric('recallAt1');
+    else if (what === (hasValidationClasses ? 'validation' : 'unseen'))
       scores.push({ step, recallAt1: metric('recallAt1'), recallAt8: metric('recallAt8'), mapAtR: metric('mapAtR') });
     feed.touch('scores', 'rawPixels');
   };

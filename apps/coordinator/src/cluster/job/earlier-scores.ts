@@ -15,6 +15,7 @@ const EVALUATION = z.object({
   conventions: z.array(z.string()).default([]),
   numImages: z.number(),
   numClasses: z.number(),
+  cmc: z.array(z.number()).default([]),
 });
 
 /**
@@ -24,20 +25,18 @@ const EVALUATION = z.object({
 export function withEarlierScores(finished: Finished, folder: string, warn: (text: string) => void): Finished {
   const { model } = finished;
   if (model?.best === undefined) return finished;
-  const { metric, score, conventions } = model.best;
+  const { metric, score } = model.best;
   const ofStep = evaluationsIn(folder, warn).filter(({ step }) => step === model.step);
   // A run that went back to a checkpoint has validated other weights at the same step, so the score must match too.
   const isMatch = ({ scores }: ControlBodies['evaluation']): boolean =>
     scores.some(({ name, value }) => name === metric && Math.fround(value) === score);
-  const validatedOn = ofStep.some(({ what }) => what === 'validation') ? 'validation' : 'unseen';
   const found = new Map<string, ControlBodies['evaluation']>();
   let isOfModel = false;
   for (const evaluation of ofStep) {
-    if (evaluation.what === validatedOn) isOfModel = isMatch(evaluation);
+    if (evaluation.what === 'validation') isOfModel = isMatch(evaluation);
     if (isOfModel) found.set(evaluation.what, evaluation);
   }
-  const [unseen, verification] = [found.get('unseen'), found.get('verification')];
-  const evaluation = unseen && { ...unseen, conventions: [...new Set([...unseen.conventions, ...conventions])] };
+  const [evaluation, verification] = [found.get('unseen'), found.get('verification')];
   return { ...finished, model: { ...(evaluation && { evaluation }), ...(verification && { verification }), ...model } };
 }
 

@@ -68,13 +68,13 @@ function scoreLines(report: Report, style: Style): string[] {
     ? 'Results on classes that do not count as held out'
     : 'Results on held-out classes';
   const lines = ['', style.bold(title), ''];
-  const headings = COLUMNS.map(([, heading]) => heading);
-  lines.push(style.dim(row('', headings)));
-  lines.push(style.accent(row('  this model', metricCells(scores, margins?.scores))));
-  if (trained !== null) lines.push(row('  trained', metricCells(trained, margins?.trained)));
-  if (pretrained !== null) lines.push(row('  pretrained', metricCells(pretrained, margins?.pretrained)));
-  if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(rawPixels, margins?.rawPixels)));
-  // These footnotes cover class overlap, confidence intervals, subsampling, duplicates and selection on test images.
+  const columns = 'minp' in scores ? RE_IDENTIFICATION_COLUMNS : RETRIEVAL_COLUMNS;
+  lines.push(style.dim(row('', Object.values(columns))));
+  lines.push(style.accent(row('  this model', metricCells(columns, scores, margins?.scores))));
+  if (trained !== null) lines.push(row('  trained', metricCells(columns, trained, margins?.trained)));
+  if (pretrained !== null) lines.push(row('  pretrained', metricCells(columns, pretrained, margins?.pretrained)));
+  if (rawPixels !== null) lines.push(row('  raw pixels', metricCells(columns, rawPixels, margins?.rawPixels)));
+  // These footnotes cover class overlap, confidence intervals, subsampling, duplicates and the choice of the model.
   for (const name of [TRAINED_CLASSES, 'margins', SAMPLE, COPIES, SELECTION]) {
     const note = report.conventions.find((line) => line.startsWith(`${name}: `));
     if (note !== undefined) lines.push('', `${note.slice(`${name}: `.length)}.`);
@@ -113,14 +113,12 @@ function nextCommandLines(report: Report, directory: string): string[] {
 function candidateLines({ candidates = [] }: Report, style: Style): string[] {
   if (candidates.length < 2) return [];
   const width = Math.max(...candidates.map(({ name }) => name.length));
-  // Only the first and last of the columns are shown, which are Recall@1 and mAP@R.
-  const line = (name: string, cells: readonly string[]): string =>
-    row(`  ${name.padEnd(width)}`, [cells[0] ?? '', cells.at(-1) ?? '']);
+  const line = (name: string, cells: readonly string[]): string => row(`  ${name.padEnd(width)}`, cells);
   const rows = candidates.map(({ name, chosen, scores, margins }) => {
-    const text = line(name, metricCells(scores ?? {}, margins));
+    const text = line(name, metricCells(CANDIDATE_COLUMNS, scores ?? {}, margins));
     return chosen ? style.accent(`${text}  chosen`) : text;
   });
-  const headings = COLUMNS.map(([, heading]) => heading);
+  const headings = Object.values(CANDIDATE_COLUMNS);
   return ['', style.bold('Candidates on the validation images'), '', style.dim(line('', headings)), ...rows];
 }
 
@@ -159,15 +157,20 @@ function warningLines(report: Report, style: Style): string[] {
   return lines;
 }
 
-const COLUMNS = [
-  ['recallAt1', 'Recall@1'],
-  ['recallAt8', 'Recall@8'],
-  ['map', 'mAP'],
-  ['mapAtR', 'mAP@R'],
-] as const;
+const RETRIEVAL_COLUMNS = { recallAt1: 'Recall@1', recallAt8: 'Recall@8', map: 'mAP', mapAtR: 'mAP@R' };
+const RE_IDENTIFICATION_COLUMNS = {
+  recallAt1: 'Rank-1',
+  recallAt5: 'Rank-5',
+  recallAt10: 'Rank-10',
+  map: 'mAP',
+  minp: 'mINP',
+};
+const CANDIDATE_COLUMNS = { recallAt1: 'Recall@1', mapAtR: 'mAP@R' };
 
-function metricCells(scores: Readonly<Record<string, number>>, margins?: Report['scores']): string[] {
-  return COLUMNS.map(([key]) => (scores[key] === undefined ? '–' : formatScore(scores[key], margins?.[key])));
+function metricCells(columns: object, scores: Readonly<Record<string, number>>, margins?: Report['scores']): string[] {
+  return Object.keys(columns).map((key) =>
+    scores[key] === undefined ? '–' : formatScore(scores[key], margins?.[key]),
+  );
 }
 
 function row(label: string, cells: readonly string[]): string {

@@ -48,6 +48,8 @@ export interface Report {
   }[];
   /** The metrics of a baseline without learning, which uses each image's pixels as its embedding. */
   readonly rawPixels: Readonly<Record<string, number>> | null;
+  /** The CMC curves that belong to `scores` and `rawPixels`: the fraction of queries with a match in the top 1, 2, 3 and so on. */
+  readonly cmc?: Readonly<Record<'scores' | 'rawPixels', readonly number[]>> | undefined;
   /** The half-widths of the 95% confidence intervals over classes of `scores`, `pretrained`, `trained` and `rawPixels`. */
   readonly margins?:
     | Readonly<Record<'scores' | 'pretrained' | 'rawPixels', Report['scores']> & { trained?: Report['scores'] }>
@@ -170,6 +172,7 @@ export function buildReport(inputs: ReportInputs): Report {
       })),
     }),
     rawPixels: scoresOf(rawPixels),
+    cmc: { scores: testEvaluation?.cmc ?? [], rawPixels: rawPixels?.cmc ?? [] },
     margins: {
       scores: scoresOf(testEvaluation, 'margin'),
       pretrained: scoresOf(inputs.pretrained ?? null, 'margin'),

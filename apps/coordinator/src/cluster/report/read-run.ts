@@ -80,6 +80,7 @@ export function readRun(run: string): RunFacts {
     forkedFrom: lastStart?.forkedFrom,
     keepsParentWeights: (report?.modelStep ?? Infinity) <= (lastStart?.forkedAtStep ?? -1),
     margins: report?.margins,
+    cmc: report?.cmc,
     pretrained: report?.pretrained ?? null,
     trained: report?.trained ?? null,
     rawPixels: report?.rawPixels ?? null,
@@ -148,6 +149,7 @@ function curvesOf(curveHistory: RunHistory | null): Curves {
   const scores = ['step', 'recallAt1', 'recallAt8', 'mapAtR'] as const;
   return {
     stride: steps?.stride ?? 1,
+    hasValidationClasses: curveHistory?.hasValidationClasses === true,
     steps: Object.fromEntries(names.map((name) => [name, steps?.columns[name] ?? none])) as Curves['steps'],
     validations: Object.fromEntries(
       scores.map((name) => [name, validations?.columns[name] ?? none]),

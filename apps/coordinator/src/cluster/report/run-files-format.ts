@@ -26,6 +26,7 @@ export type StoredReport = Pick<
   | 'trained' // These are the fine-tuned model's metrics, if the run saved the pretrained backbone instead.
   | 'rawPixels' // These are the metrics of a baseline that uses pixels as embeddings.
   | 'margins' // These are the half-widths of the 95% confidence intervals of the four above.
+  | 'cmc'
   | 'threshold' // Two images match from this similarity on.
   | 'conventions' // These footnotes say how the metrics were computed.
   | 'parameters'
@@ -78,6 +79,7 @@ const reportSchema: z.ZodType<StoredReport> = z.object({
   rawPixels: scores,
   conventions: texts.default([]),
   margins: z.object({ scores, pretrained: scores, trained: scores, rawPixels: scores }).optional(),
+  cmc: z.object({ scores: z.array(number), rawPixels: z.array(number) }).optional(),
   verification: accuracies,
   lastVerification: accuracies,
   threshold: z.custom<Threshold>(isThreshold).nullable().default(null),

@@ -10,7 +10,7 @@ export const SUMMARY_FILE = 'summary.json';
 const MODEL_FILE = 'model.safetensors';
 
 /**
- * Returns whether a run has a model whose summary is missing, is older than the model, or lacks images that may now
+ * Returns whether a run has a model whose summary is missing, is older than the model, has an earlier format, or lacks images that may now
  * be readable. The times are those of the last status change, because a model that was moved here keeps its
  * modification time.
  */
@@ -18,8 +18,8 @@ export function lacksSummary(folder: string): boolean {
   const [model, summary] = [join(folder, MODEL_FILE), join(folder, SUMMARY_FILE)];
   if (!existsSync(model)) return false;
   if (!existsSync(summary) || statSync(summary).ctimeMs < statSync(model).ctimeMs) return true;
-  const { lacksImages = false, unreadFiles = [] } = readSummary(folder) ?? {};
-  return lacksImages && (unreadFiles.length === 0 || unreadFiles.some(isReadable));
+  const { format, lacksImages = false, unreadFiles = [] } = readSummary(folder) ?? {};
+  return format === 1 || (lacksImages && (unreadFiles.length === 0 || unreadFiles.some(isReadable)));
 }
 
 function isReadable(path: string): boolean {
@@ -30,8 +30,11 @@ function isReadable(path: string): boolean {
   }
 }
 
+/** Format 1 ignores cameras and queries. */
+type StoredSummary = ModelSummary & { readonly format: 1 | 2 };
+
 /** Reads a run's summary, or returns null if it has none. @throws UsageError when it is invalid */
-export function readSummary(folder: string): ModelSummary | null {
+export function readSummary(folder: string): StoredSummary | null {
   const path = join(folder, SUMMARY_FILE);
   if (!existsSync(path)) return null;
   const remedy = 'delete the file to regenerate it';
@@ -64,8 +67,8 @@ const rows: z.ZodType<GalleryRow[]> = z.array(
   }),
 );
 
-const schema: z.ZodType<ModelSummary> = z.object({
-  format: z.literal(1),
+const schema: z.ZodType<StoredSummary> = z.object({
+  format: z.literal([1, 2]),
   lacksImages: z.boolean().optional(),
   unreadFiles: z.array(z.string()).optional(),
   // `images` were sampled out of `ofImages`. `untrained` and `rawPixels` are the scores of two baselines.

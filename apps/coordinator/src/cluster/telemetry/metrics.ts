@@ -124,7 +124,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
   );
   const scores = gauge(
     'circlet_validation_score',
-    'Latest value of each validation metric on held-out classes, from 0 to 1.',
+    'Latest value of each validation metric, on the validation images or else the held-out ones, from 0 to 1.',
     ['score'],
   );
   const accuracies = gauge(
@@ -162,6 +162,7 @@ export function coordinatorMetrics(): CoordinatorMetrics {
     },
   });
   let isHung = false;
+  let hasValidationClasses = false;
   return {
     registry,
     cluster: clusterMetrics(registry),
@@ -216,8 +217,9 @@ export function coordinatorMetrics(): CoordinatorMetrics {
         accuracies.reset();
         values.slice(0, MAX_VERIFICATION_SETS).forEach(({ name, value }) => accuracies.set({ set: name }, value));
       }
-      // Only the held-out (`unseen`) and validation scores go into `scores`, which leaves out the baselines.
-      if (what !== 'unseen' && what !== 'validation') return;
+      // `scores` follows one set of images: the validation classes if there are any, else the held-out (`unseen`) ones.
+      hasValidationClasses ||= what === 'validation';
+      if (what !== (hasValidationClasses ? 'validation' : 'unseen')) return;
       values.forEach(({ name, value }) => scores.set({ score: boundedLabel(SCORE_NAMES, name) }, value));
     },
   };

@@ -78,6 +78,7 @@ function recipeOf(
   const augmentation = fixed.faces === true ? { flip: 0.5 } : { flip: 0.5, randomResizedCrop };
   const loss = isQuick ? { gamma: 32, margin: 0.25 } : { gamma: 80, margin: 0.4 };
   // The rule selects the test images. A validation split has an extended copy of it.
+  const test = length.validation.maxImages?.test;
   const holdOutRule = (validationSplit ?? split).rule;
   return {
     name: mode,
@@ -100,19 +101,19 @@ function recipeOf(
     schedule: { kind: 'cosine', warmupSteps: isProbe ? 0 : Math.round(steps / (isQuick ? 10 : 20)) },
     epochs,
     precision: 'auto',
-    // Without labels, the held-out images must not pick the model that they score.
-    validation: !isLabeled
-      ? {}
-      : {
-          ...length.validation,
-          ...(validationSplit === null && { earlyStop: null }),
-          metric: 'mapAtR',
-          classEvery: validationSplit?.classEvery,
-          by: validationSplit?.by,
-          keepPretrained: true,
-          pretrainedInput,
-          interpolate: !isProbe,
-        },
+    // The held-out images must not pick the model that they score.
+    validation:
+      validationSplit?.classEvery === undefined
+        ? { maxImages: test === undefined ? undefined : { test } }
+        : {
+            ...length.validation,
+            metric: 'mapAtR',
+            classEvery: validationSplit.classEvery,
+            by: validationSplit.by,
+            keepPretrained: true,
+            pretrainedInput,
+            interpolate: !isProbe,
+          },
     checkpoints: { everySteps: isProbe ? steps : length.validation.everySteps, keep: 1 },
   };
 }
@@ -149,9 +150,9 @@ function reasonsOf(
     if (teacher !== undefined) {
       reasons.push(['Teacher', `The model learns the similarities that ${teacher.model} sees within each batch.`]);
     }
-    reasons.push(['Length', `AdamW runs ${describeLength(situation, length)} at ${learningRate} with cosine decay.`]);
+    reasons.push(['Length', `AdamW runs ${describeLength(situation, plan)} at ${learningRate} with cosine decay.`]);
   }
-  if (validationSplit !== null) reasons.push(['Choice', describeCandidates(plan, settings)]);
+  if (validationSplit?.classEvery !== undefined) reasons.push(['Choice', describeCandidates(plan, settings)]);
   if (situation.budgetSeconds !== Infinity) reasons.push(['Time', describeTime(situation, length)]);
   return reasons;
 }
@@ -179,11 +180,12 @@ function describeSize({ pretrained, imageSize, fixed }: Situation, { inputShape:
   return `Typical images have ${imageSize.height}×${imageSize.width} pixels (height × width) and are resized to ${height}×${width}${isShrunk ? ', to fit the time' : ''}.`;
 }
 
-function describeLength({ split, fixed }: Situation, { steps, epochs, validation }: Length): string {
+function describeLength({ fixed }: Situation, { length, validation: validationSplit }: RunPlan): string {
+  const { steps, epochs, validation } = length;
   const stepsRun = Math.min(steps, fixed.steps ?? steps);
   if (stepsRun === 1) return 'one step';
   const epochsRun = Number(((epochs * stepsRun) / steps).toPrecision(2));
-  const stopsEarly = validation.earlyStop !== null && split.numHeldOut > 0 && fixed.unlabeled !== true;
+  const stopsEarly = validation.earlyStop !== null && validationSplit?.classEvery !== undefined;
   return `${stopsEarly ? 'up to ' : ''}${counted(stepsRun, 'step')} (${counted(epochsRun, 'epoch')})`;
 }
 

@@ -34,7 +34,7 @@ export interface SplitChoice {
 }
 
 export interface ValidationChoice {
-  /** `classEvery` and `by` are keys of the recipe's `validation`. If they are undefined, the held-out images validate. */
+  /** `classEvery` and `by` are keys of the recipe's `validation`. If they are undefined, nothing chooses the model. */
   readonly classEvery: number | undefined;
   readonly by: 'name' | 'image' | undefined;
   /** These keys of the recipe's `data` replace those of the split. */
@@ -137,7 +137,7 @@ export function chooseValidation({ rule: testRule, train, trainSizes, inherited 
   const byImage = areAllClassesNew ? rulesByImage(train, 'validation') : [];
   const found = firstUsable(train, 'validation', [...byName, ...byImage]);
   if (found === null) {
-    const reason = 'These images also pick the best model, because no training image can be spared.';
+    const reason = 'No training image can be spared to pick the best model, so the trained one is kept.';
     return { classEvery: undefined, by: undefined, rule: testRule, trainSizes, numValidationImages: 0, reason };
   }
   const { unseenEvery, unseenBy, classSides } = found.rule;

@@ -1,6 +1,6 @@
 import { type ImageDataset, pictureSheet } from '@circlet/data';
 import type { SimilarityBlock } from '@circlet/evaluation';
-import type { Embedded } from '@circlet/inference';
+import { type Embedded, matchRules } from '@circlet/inference';
 import type { ControlBodies } from '@circlet/protocol';
 import type { TrainingData } from '@circlet/training/loader';
 
@@ -28,12 +28,15 @@ export async function retrievals(
   similarityBlock: SimilarityBlock,
 ): Promise<ControlBodies['retrievals'] | null> {
   const numImages = items_N.length;
-  if (numImages <= NEIGHBOURS) return null;
+  const rules = matchRules(unseen, items_N);
+  if (rules.gallery.length <= NEIGHBOURS) return null;
   const dimension = embeddings_ND.length / numImages;
-  const numQueries = Math.min(QUERIES, numImages);
-  const queries = Array.from({ length: numQueries }, (_, index) =>
-    Math.floor(((index + 0.5) * numImages) / numQueries),
+  const numQueries = Math.min(QUERIES, rules.queries.length);
+  const queries = Array.from(
+    { length: numQueries },
+    (_, index) => rules.queries[Math.floor(((index + 0.5) * rules.queries.length) / numQueries)] as number,
   );
+  const classOf = (row: number): number => unseen.items.at(items_N[row] as number)?.classIndex ?? -1;
   const queries_QD = new Float32Array(numQueries * dimension);
   queries.forEach((row, index) => queries_QD.set(rowOf(embeddings_ND, row, dimension), index * dimension));
   const products_QN = await similarityBlock(queries_QD, embeddings_ND, dimension);
@@ -41,7 +44,9 @@ export async function retrievals(
   const found = queries.map((query, index) => {
     const cosine = (row: number): number =>
       (products_QN[index * numImages + row] as number) / ((norms[query] as number) * (norms[row] as number));
-    return { query, cosine, nearest: nearestRows(numImages, query, cosine) };
+    const isRanked = (row: number): boolean =>
+      row !== query && (classOf(row) !== classOf(query) || rules.isSamePairValid?.(query, row) !== false);
+    return { query, cosine, nearest: nearestRows(rules.gallery.filter(isRanked), cosine) };
   });
   const rows = found.flatMap(({ query, nearest }) => [query, ...nearest]);
   const wanted = [...new Set(rows)].map((row) => items_N[row] as number);
@@ -54,7 +59,6 @@ export async function retrievals(
     mostPixels: MAX_TILE_PIXELS,
   });
   if (sheet.jpeg.length > MAX_SHEET_BYTES) return null;
-  const classOf = (row: number): number => unseen.items.at(items_N[row] as number)?.classIndex ?? -1;
   const nameOf = (row: number): string => unseen.classes[classOf(row)] ?? '';
   return {
     step,
@@ -75,13 +79,13 @@ function rowOf(values: Float32Array, row: number, dimension: number): Float32Arr
   return values.subarray(row * dimension, (row + 1) * dimension);
 }
 
-/** Returns the rows with the largest cosine similarity, without the query itself. */
-function nearestRows(numImages: number, query: number, cosine: (row: number) => number): number[] {
+/** Returns the rows with the largest cosine similarity. */
+function nearestRows(rows: readonly number[], cosine: (row: number) => number): number[] {
   let best: { readonly row: number; readonly value: number }[] = [];
-  for (let row = 0; row < numImages; row++) {
+  for (const row of rows) {
     const value = cosine(row);
     const isAmongBest = best.length < NEIGHBOURS || value > (best.at(-1)?.value ?? -Infinity);
-    if (row === query || !isAmongBest) continue;
+    if (!isAmongBest) continue;
     best = [...best, { row, value }].sort((a, b) => b.value - a.value).slice(0, NEIGHBOURS);
   }
   return best.map(({ row }) => row);

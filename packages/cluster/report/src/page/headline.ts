@@ -38,7 +38,7 @@ export function figures(run: RunFacts): Markup {
     [
       'Recall@1',
       score(scores?.['recallAt1'], run.margins?.scores?.['recallAt1']),
-      baselines.join(', ') || 'validation',
+      baselines.join(', ') || 'on held-out images',
     ],
     ...(threshold === null ? [] : [['Threshold', String(threshold.value), 'cosine similarity for a match'] as const]),
     ['Loss', formatNumber(lastLoss), 'in the last steps'],

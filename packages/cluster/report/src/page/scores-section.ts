@@ -9,8 +9,11 @@ export const SCORE_NAMES: Readonly<Record<string, string>> = {
   recallAt1: 'Recall@1',
   recallAt2: 'Recall@2',
   recallAt4: 'Recall@4',
+  recallAt5: 'Recall@5',
   recallAt8: 'Recall@8',
+  recallAt10: 'Recall@10',
   map: 'mAP',
+  minp: 'mINP',
   mapAtR: 'mAP@R',
   rPrecision: 'R-precision',
 };
@@ -57,7 +60,8 @@ export function scoresSection(runs: readonly RunFacts[]): Markup | null {
     return markup`<section class="card"><h2>Results</h2><p class="aside">${why}</p></section>`;
   }
   const rows = keys.map((key) => ({
-    name: SCORE_NAMES[key] ?? key,
+    // Re-identification calls Recall@k rank-k.
+    name: (SCORE_NAMES[key] ?? key).replace('Recall@', keys.includes('minp') ? 'Rank-' : 'Recall@'),
     cells: columns.map(({ scores, margins }) => score(scores?.[key], margins?.[key])),
   }));
   const conventions = runs.flatMap((run) => run.conventions);

@@ -3,11 +3,11 @@ import { dirname, join } from 'node:path';
 import { readModelThreshold, writeModelThreshold } from '@circlet/checkpoint';
 import { commandLine, WorkerUsageError } from '@circlet/common';
 import type { Threshold } from '@circlet/common/threshold';
-import type { DatasetPairs, ImageDataset, Item } from '@circlet/data';
+import type { DatasetPairs, ImageDataset } from '@circlet/data';
 import { calibrateThreshold, calibrateThresholdOnPairs } from '@circlet/evaluation';
 import { type Embedded, labelled } from '../embed/embed-items.ts';
 import type { HeldOutStatus } from './held-out-status.ts';
-import { maybeCamerasOf } from './measured-items.ts';
+import { matchRules } from './match-rules.ts';
 
 // Shapes: N = embedded images, D = embedding dimension. `items_N` has each embedding's index in the data set.
 
@@ -18,9 +18,6 @@ const UNKNOWN_WARNING =
 /**
  * Calibrates the decision threshold, which is the cosine similarity from which two images count as the same.
  *
- * In re-identification data, which has query and gallery splits, a same-class pair counts only if two cameras took it
- * and its class has a query. That excludes Market-1501's background images.
- *
  * @param hasTrainedClasses - Whether the model was trained on some of these classes, which adds a warning.
  * @returns Null unless there are both same-class and different-class pairs.
  */
@@ -30,20 +27,8 @@ export function calibrateOnImages(
   dimension: number,
   hasTrainedClasses: boolean,
 ): Threshold | null {
-  const rows = labelled(dataset, embedded, dimension);
-  const queryClasses = new Set<number | undefined>();
-  for (const index of embedded.items_N) {
-    const { part, classIndex } = dataset.items.at(index) as Item;
-    if (part === 'query') queryClasses.add(classIndex);
-  }
-  const hasQueries = queryClasses.size > 0;
-  const cameras = hasQueries ? maybeCamerasOf(dataset, embedded.items_N) : null;
-  const isSamePairValid = (first: number, second: number): boolean => {
-    if (!hasQueries) return true;
-    const isSameCamera = cameras !== null && cameras[first] === cameras[second];
-    return queryClasses.has(rows.labels[first]) && !isSameCamera;
-  };
-  const threshold = calibrateThreshold({ ...rows, isSamePairValid });
+  const { isSamePairValid = (): boolean => true } = matchRules(dataset, embedded.items_N);
+  const threshold = calibrateThreshold({ ...labelled(dataset, embedded, dimension), isSamePairValid });
   if (threshold === null || !hasTrainedClasses) return threshold;
   return { ...threshold, hasTrainedClasses, warnings: [...threshold.warnings, TRAINED_WARNING] };
 }

@@ -8,7 +8,7 @@ import { locateTensorflow } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
 import { shapeOf } from '@circlet/training/loader';
 import { skippedImages } from '../embed/embed-images.ts';
-import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
+import { type Embedded, embedItems } from '../embed/embed-items.ts';
 import { withMirrorImages } from '../embed/mirror-images.ts';
 import { type EmbedProgress, progressLine } from '../embed/progress-line.ts';
 import { asModelInput } from '../faces.ts';
@@ -25,6 +25,7 @@ import {
 import { saveThreshold } from './calibrate.ts';
 import { openEvaluationData } from './evaluation-data.ts';
 import { inPhase, type Plan, planEvaluation, type PlanOptions, withoutCopies } from './evaluation-plan.ts';
+import { matchRules } from './match-rules.ts';
 import { assertWritable, writeOutput } from './output-file.ts';
 import { type DistractorOptions, distractorShareOf, kList, reRankingOf } from './protocol-flags.ts';
 import { protocolOf } from './protocols.ts';
@@ -192,7 +193,7 @@ async function report(
   options: EvaluateOptions,
 ): Promise<Evaluation> {
   const { print } = options;
-  const { curve, perClass: _perClass, numBrokenElsewhere = 0, ...scores } = result;
+  const { curve, perClass: _perClass, cmcCurve: _cmcCurve, numBrokenElsewhere = 0, ...scores } = result;
   const embedding = EMBEDDING_CONVENTIONS[mirroringOf(options)];
   const copyRule = copies === null ? 'not looked for, and scored like other images' : 'left out';
   const scoresWithConventions = { ...scores, conventions: { ...scores.conventions, embedding, copies: copyRule } };
@@ -201,7 +202,7 @@ async function report(
     model: resolve(model.source),
     data: dataset.name,
     images: items_N.length,
-    classes: new Set(labelsOf(dataset, items)).size,
+    classes: matchRules(dataset, items).classes.size,
     heldOut: status.heldOut,
     trainedClasses: status.trainedClasses,
     skipped: numSkipped + (numBrokenElsewhere as number),

@@ -6,10 +6,12 @@ import {
   evaluateVerification,
   type ReIdentificationScores,
   type ReRanking,
+  type VerificationScores,
 } from '@circlet/evaluation';
 import { type Embedded, labelled, labelsOf } from '../embed/embed-items.ts';
 import { distractorsProtocol } from './distractors-protocol.ts';
-import { maybeCamerasOf, measuredItems, queriesAndGallery } from './measured-items.ts';
+import { embeddedRows, matchRules } from './match-rules.ts';
+import { measuredItems } from './measured-items.ts';
 import { builtInPairs, pairsProtocol } from './pairs.ts';
 import type { DistractorShare } from './protocol-flags.ts';
 import { scoreUnseen } from './score-held-out.ts';
@@ -43,9 +45,7 @@ const protocols: Readonly<Record<string, (options: ProtocolOptions) => Protocol>
     })),
   // Verification has no options. It scores the data set's own list of pairs, or else all pairs of its images.
   verification: () => (dataset) =>
-    dataset.pairs === undefined
-      ? onAllImages(async (input) => ({ ...(await evaluateVerification(metricInput(input))) }))(dataset)
-      : builtInPairs(dataset, dataset.pairs),
+    dataset.pairs === undefined ? onAllImages(allPairs)(dataset) : builtInPairs(dataset, dataset.pairs),
   're-identification': (options) => onAllImages((input) => reIdentification(input, options)),
   templates: ({ data }) => templatesProtocol(data),
   identification: ({ data }) => identificationProtocol(data),
@@ -121,19 +121,23 @@ function onAllImages(score: Scoring['score']): Protocol {
   };
 }
 
+async function allPairs(input: ProtocolInput): Promise<Printable<VerificationScores>> {
+  const { isSamePairValid } = matchRules(input.dataset, input.items_N);
+  return { ...(await evaluateVerification({ ...metricInput(input), isSamePairValid })) };
+}
+
 async function reIdentification(
   input: ProtocolInput,
   { ks, reRanking, singleShot }: ProtocolOptions,
 ): Promise<Printable<ReIdentificationScores>> {
-  const parts = queriesAndGallery(input.dataset, input, input.dimension);
-  const withCameras = (embedded: Embedded): CameraEmbeddings => ({
-    ...metricInput(input, embedded),
-    cameras: requireCameras(input.dataset, embedded),
-  });
+  const { queries, gallery } = matchRules(input.dataset, input.items_N);
+  const withCameras = (rows: readonly number[]): CameraEmbeddings => {
+    const embedded = embeddedRows(input, input.dimension, rows);
+    return { ...metricInput(input, embedded), cameras: requireCameras(input.dataset, embedded) };
+  };
   const scores = await evaluateReIdentification({
-    // Without a query split, every image is a query against the images of all other cameras.
-    queries: withCameras(parts?.queries ?? input),
-    gallery: withCameras(parts?.gallery ?? input),
+    queries: withCameras(queries),
+    gallery: withCameras(gallery),
     similarityBlock: engineSimilarity(),
     onShare: input.onShare,
     singleShot,
@@ -151,9 +155,8 @@ function metricInput(input: ProtocolInput, embedded: Embedded = input) {
 
 /** @throws WorkerUsageError if an image has no camera */
 function requireCameras(dataset: ImageDataset, { items_N }: Embedded): Int32Array {
-  const cameras = maybeCamerasOf(dataset, items_N);
-  if (cameras !== null) return cameras;
-  const withoutCamera = items_N.find((item) => dataset.items.at(item)?.sourceIndex === undefined) as number;
+  const withoutCamera = items_N.find((item) => dataset.items.at(item)?.sourceIndex === undefined);
+  if (withoutCamera === undefined) return items_N.map((item) => dataset.items.at(item)?.sourceIndex as number);
   throw new WorkerUsageError(
     `re-identification needs the camera of every image, ${dataset.items.at(withoutCamera)?.id} has none; ` +
       `extract it from the file names with --camera-pattern, for example _c(\\d) for Market-1501`,

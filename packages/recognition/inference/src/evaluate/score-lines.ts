@@ -42,8 +42,11 @@ function tableOf(scores: AnyScores): { metrics: Row[]; counts: Record<string, nu
     case 'retrieval':
       return {
         metrics: [
-          ...Object.entries(scores.recallAt).map(([k, rate]) => withMargin(`Recall@${k}`, rate, `recallAt${k}`)),
+          ...Object.entries(scores.recallAt).map(([k, rate]) =>
+            withMargin(`${scores.minp === undefined ? 'Recall@' : 'Rank-'}${k}`, rate, `recallAt${k}`),
+          ),
           withMargin('mAP', scores.map, 'map'),
+          ...(scores.minp === undefined ? [] : [withMargin('mINP', scores.minp, 'minp')]),
           withMargin('mAP@R', scores.mapAtR, 'mapAtR'),
           withMargin('R-precision', scores.rPrecision, 'rPrecision'),
         ],

@@ -2,7 +2,7 @@ import { dirname } from 'node:path';
 import { evaluatedParts, type ImageDataset, splitDataset } from '@circlet/data';
 import { distinctImages } from '@circlet/data/copies';
 import type { Recipe } from '@circlet/recipe';
-import { MAX_SEARCHED_IMAGES } from '@circlet/training/loader';
+import { MAX_SEARCHED_IMAGES, reportedSplit } from '@circlet/training/loader';
 import { selectImages } from '../evaluate/evaluation-data.ts';
 import { measuredItems } from '../evaluate/measured-items.ts';
 import type { FoundModel } from '../open-model.ts';
@@ -34,7 +34,8 @@ export async function sampleHeldOut(
   isAfterRun: boolean,
 ): Promise<HeldOutSample | null> {
   const { data } = model.recipe;
-  const { train, unseen } = splitDataset(fullDataset, data);
+  const reported = reportedSplit(model.recipe);
+  const { train, unseen } = splitDataset(fullDataset, data, reported);
   if (unseen === null) return null;
   const maxImages = imageLimit(model.recipe, train.items.length);
   if (isAfterRun) {
@@ -47,7 +48,7 @@ export async function sampleHeldOut(
   }
 
   // The data may have changed since the run, so `selectImages` checks it against the model's list of trained classes.
-  const split = evaluatedParts(fullDataset, 'validation').includes('validation') ? 'val' : undefined;
+  const split = evaluatedParts(fullDataset, reported).includes('validation') ? 'val' : undefined;
   const selected = await selectImages(fullDataset, data.source ?? '', model, { split, labels: {} });
   const { dataset } = selected;
   const heldOut = measuredItems(dataset);

@@ -1,4 +1,5 @@
 import type { PairScores } from '@circlet/common/internal';
+import type { ImageDataset } from '@circlet/data';
 import {
   curvePoints,
   evaluateRetrieval,
@@ -6,25 +7,32 @@ import {
   scoreBins,
   type SimilarityBlock,
 } from '@circlet/evaluation';
+import { type Embedded, labelled } from '../embed/embed-items.ts';
+import { matchRules, retrievalInput } from '../evaluate/match-rules.ts';
 
-/** The CMC curve has this many ranks. */
-const RANKS = 50;
 const BINS = 100;
 const ROC_POINTS_PER_FAR_DECADE = 20;
 /** Fractions are rounded to this many digits, which is more than a plot shows. */
 const DIGITS = 6;
 
-/** Scores all pairs of the embeddings. `similarityBlock` computes one block of their cosine matrix, A · Bᵀ. */
+/** Scores the embeddings by their data set's match rules. `similarityBlock` computes one block of their cosine matrix, A · Bᵀ. */
 export async function pairScores(
-  embeddings: Float32Array,
+  dataset: ImageDataset,
+  embedded: Embedded,
   dimension: number,
-  labels: Int32Array,
   similarityBlock: SimilarityBlock,
 ): Promise<PairScores> {
-  const labelled = { embeddings, dimension, labels, similarityBlock };
-  const verified = await evaluateVerification(labelled);
-  const ks = Array.from({ length: Math.min(RANKS, labels.length - 1) }, (_, index) => index + 1);
-  const retrieved = await evaluateRetrieval({ ...labelled, ks });
+  const rules = matchRules(dataset, embedded.items_N);
+  const { isSamePairValid } = rules;
+  const verified = await evaluateVerification({
+    ...labelled(dataset, embedded, dimension),
+    similarityBlock,
+    isSamePairValid,
+  });
+  const retrieved = await evaluateRetrieval({
+    ...retrievalInput(dataset, embedded, dimension, rules),
+    similarityBlock,
+  });
   const points = curvePoints(verified.curve, ROC_POINTS_PER_FAR_DECADE);
   const bins = scoreBins(verified.curve, BINS);
   return {
@@ -35,7 +43,7 @@ export async function pairScores(
       trueAccept: points.map(({ trueAccept }) => roundForPlot(trueAccept)),
     },
     tarAtFar: verified.tarAtFar.map(({ far, tar, resolvable }) => ({ far, tar, resolvable })),
-    cmc: ks.map((k) => roundForPlot(retrieved.recallAt[k] as number)),
+    cmc: retrieved.cmcCurve.map(roundForPlot),
     bins: { positive: bins.genuine.map(roundForPlot), negative: bins.impostor.map(roundForPlot) },
     numPositive: verified.numGenuine,
     numNegative: verified.numImpostor,

@@ -9,8 +9,9 @@ import {
 } from '@circlet/evaluation';
 import type { TrainingData } from '@circlet/training/loader';
 import type { Embedded } from '../embed/embed-items.ts';
+import { matchRules, retrievalInput } from '../evaluate/match-rules.ts';
 import { subset } from './kept-embeddings.ts';
-import { itemsOfWholeClasses } from './sampled-items.ts';
+import { itemsOfWholeClasses, withoutDistractors } from './sampled-items.ts';
 
 // This file prepares the thumbnails of a training report: a 2-D map of the embeddings, and example retrievals.
 // Shapes: N = embedded images, S = images of the map, D = dimension. An item is an image's index in the data set.
@@ -33,7 +34,7 @@ const NEIGHBOURS = 5;
 const MAX_GALLERY_TILE_SIDE = 64;
 
 export async function imageMap({ embedded, dimension, dataset, data, seed }: PictureSource): Promise<ImageMap> {
-  const items = itemsOfWholeClasses(dataset, embedded.items_N, MAP_IMAGES);
+  const items = itemsOfWholeClasses(dataset, withoutDistractors(dataset, embedded.items_N), MAP_IMAGES);
   const points_SD = subset(embedded, items).embeddings_ND;
   const { points_N2: pca_S2, shares } = principalComponents(points_SD, dimension);
   const umap_S2 = await neighbourMap(points_SD, dimension, seed);
@@ -48,32 +49,34 @@ export async function imageMap({ embedded, dimension, dataset, data, seed }: Pic
 /** Returns the best and worst queries with their neighbours, or null if there are too few images. */
 export async function gallery(
   { embedded, dimension, dataset, data }: PictureSource,
-  labels: Int32Array,
   similarityBlock: SimilarityBlock,
 ): Promise<Gallery | null> {
-  const { embeddings_ND, items_N } = embedded;
-  if (items_N.length <= NEIGHBOURS) return null;
+  const rules = matchRules(dataset, embedded.items_N);
+  if (rules.gallery.length <= NEIGHBOURS) return null;
   const { best, worst } = await retrievalExtremes({
-    ...{ embeddings: embeddings_ND, dimension, labels, similarityBlock },
-    ...{ numQueries: QUERIES, numNeighbours: NEIGHBOURS },
+    ...retrievalInput(dataset, embedded, dimension, rules),
+    similarityBlock,
+    numQueries: QUERIES,
+    numNeighbours: NEIGHBOURS,
   });
-  const itemOf = (row: number): number => items_N[row] as number;
-  const embeddingRows = [...best, ...worst].flatMap(({ query, neighbours }) => [
-    query,
-    ...neighbours.map(({ index }) => index),
+  const queryItem = (query: number): number => embedded.items_N[rules.queries[query] as number] as number;
+  const galleryItem = (index: number): number => embedded.items_N[rules.gallery[index] as number] as number;
+  const shown = [...best, ...worst].map(({ query, neighbours }) => [
+    queryItem(query),
+    ...neighbours.map(({ index }) => galleryItem(index)),
   ]);
-  if (embeddingRows.length === 0) return null;
-  const toGalleryRow = ({ query, margin, neighbours }: FoundNeighbours): GalleryRow => ({
-    name: classNameOf(dataset, itemOf(query)),
-    margin,
-    neighbours: neighbours.map(({ index, cosine }) => ({
-      name: classNameOf(dataset, itemOf(index)),
-      isRight: labels[index] === labels[query],
-      cosine,
-    })),
-  });
+  if (shown.length === 0) return null;
+  const toGalleryRow = ({ query, margin, neighbours }: FoundNeighbours): GalleryRow => {
+    const queryName = classNameOf(dataset, queryItem(query));
+    const named = neighbours.map(({ index, cosine }) => ({ name: classNameOf(dataset, galleryItem(index)), cosine }));
+    return {
+      name: queryName,
+      margin,
+      neighbours: named.map((each) => ({ ...each, isRight: each.name === queryName })),
+    };
+  };
   return {
-    sheet: await sheetOf(data, embeddingRows.map(itemOf), 1 + NEIGHBOURS, MAX_GALLERY_TILE_SIDE),
+    sheet: await sheetOf(data, shown.flat(), 1 + NEIGHBOURS, MAX_GALLERY_TILE_SIDE),
     best: best.map(toGalleryRow),
     worst: worst.map(toGalleryRow),
   };

@@ -6,8 +6,9 @@ import type { Recipe } from '@circlet/recipe';
 import { locateTensorflow, startTensorflow, tensorflowEngine } from '@circlet/tensorflow';
 import type { Trainer } from '@circlet/training';
 import { datasetOptionsOf, featureCache, shapeOf } from '@circlet/training/loader';
-import { type Embedded, embedItems, labelsOf } from '../embed/embed-items.ts';
+import { type Embedded, embedItems } from '../embed/embed-items.ts';
 import { progressLine } from '../embed/progress-line.ts';
+import { matchRules } from '../evaluate/match-rules.ts';
 import { replaceOutput } from '../evaluate/output-file.ts';
 import { pixelKeeper } from '../evaluate/raw-pixels.ts';
 import { engineSimilarity } from '../evaluate/similarity.ts';
@@ -29,7 +30,7 @@ import { startingWeights } from './starting-weights.ts';
 
 /** The metrics and plots of a model's held-out embeddings, computed once for its report. */
 export interface ModelSummary extends ReportedSummary {
-  readonly format: 1;
+  readonly format: 2;
   /** `model` is the model's hash, and `data` is the data set's name. */
   readonly model: string;
   readonly data: string;
@@ -82,8 +83,8 @@ export async function summarise(options: SummariseOptions): Promise<void> {
   tensorflowEngine(startTensorflow(engineOptions));
   using similarityBlock = engineSimilarity();
   const dimension = recipe.model.embeddingDimension;
-  const scoresOf = ({ embeddings_ND, items_N }: Embedded, length = dimension): Promise<PairScores> =>
-    pairScores(embeddings_ND, length, labelsOf(dataset, items_N), similarityBlock);
+  const scoresOf = (embedded: Embedded, length = dimension): Promise<PairScores> =>
+    pairScores(dataset, embedded, length, similarityBlock);
 
   // A run that has just ended may have cached its final embeddings, and perhaps those from before training too.
   const isFullyCached = cached?.pretrained !== undefined;
@@ -105,22 +106,21 @@ export async function summarise(options: SummariseOptions): Promise<void> {
   const { untrained, embedded } = await beforeAndAfter();
   await rawPixels?.load(items);
 
-  const labels = labelsOf(dataset, embedded.items_N);
   const plotted = { embedded, dimension, dataset, data: { evaluation: load, shape }, seed };
   const scores = await scoresOf(embedded);
   const unread = [...items].filter((item) => skipOf(dataset, item) !== undefined).map((item) => dataset.locate(item));
   const summary: ModelSummary = {
-    format: 1,
+    format: 2,
     model: modelHash(recipe, tensors),
     data: fullDataset.name,
     images: embedded.items_N.length,
     ofImages: numHeldOut,
-    classes: new Set(labels).size,
+    classes: matchRules(dataset, embedded.items_N).classes.size,
     scores: { ...scores, conventions: [...warnings, ...scores.conventions] },
     untrained,
     rawPixels: rawPixels === null ? null : await scoresOf(rawPixels.embedded(), valuesPerImage),
     map: await imageMap(plotted),
-    gallery: await gallery(plotted, labels, similarityBlock),
+    gallery: await gallery(plotted, similarityBlock),
     lacksImages: readsOf(fullDataset).lastSkip() !== undefined,
     unreadFiles: unread.filter(({ kind }) => kind === 'file').map(({ path }) => path),
     seconds: (performance.now() - begun) / 1000,

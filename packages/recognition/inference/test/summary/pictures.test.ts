@@ -15,7 +15,6 @@ const dataset = {
   items: Array.from({ length: NUM_IMAGES }, (_, index): Partial<Item> => ({ classIndex: index % NUM_CLASSES })),
 } as unknown as ImageDataset;
 const items = Int32Array.from({ length: NUM_IMAGES }, (_, index) => index);
-const labels = items.map((item) => item % NUM_CLASSES);
 const dimension = 4;
 /** Near a direction of its class, but for the last image of class 0, which lies with class 1. */
 const embeddings_ND = Float32Array.from(
@@ -72,7 +71,7 @@ describe('sampling by classes', () => {
 
 describe('pair metrics', () => {
   it('are consistent across the histograms, the ROC curve and CMC', async () => {
-    const scores = await pairScores(embeddings_ND, dimension, labels, plainSimilarityBlock);
+    const scores = await pairScores(dataset, source.embedded, dimension, plainSimilarityBlock);
     const sum = (values: readonly number[]): number => values.reduce((all, value) => all + value, 0);
     expect(sum(scores.bins.positive)).toBeCloseTo(1, 4);
     expect(sum(scores.bins.negative)).toBeCloseTo(1, 4);
@@ -100,7 +99,7 @@ describe('maps', () => {
 
 describe('the gallery', () => {
   it('shows a failed query with its wrong neighbours', async () => {
-    const shown = await gallery(source, labels, plainSimilarityBlock);
+    const shown = await gallery(source, plainSimilarityBlock);
     expect(shown?.worst.map(({ name }) => name)).toEqual(['class-0']);
     const [worst] = shown?.worst ?? [];
     expect(worst?.margin).toBeLessThan(0);
@@ -113,6 +112,40 @@ describe('the gallery', () => {
 
   it('is omitted if there are too few images', async () => {
     const few = { embeddings_ND: embeddings_ND.subarray(0, 12), items_N: items.subarray(0, 3) };
-    expect(await gallery({ ...source, embedded: few }, labels.subarray(0, 3), plainSimilarityBlock)).toBeNull();
+    expect(await gallery({ ...source, embedded: few }, plainSimilarityBlock)).toBeNull();
+  });
+});
+
+describe('a set with queries, cameras and distractors', () => {
+  // The images lie on a circle. The query's own camera took its nearest neighbour, and two distractors precede its match.
+  const classOfRow = [0, 0, 1, 1, 0, 1, 1, 1];
+  const people = {
+    classes: ['person', 'distractors'],
+    items: classOfRow.map((classIndex, row) => ({
+      classIndex,
+      part: row === 0 ? 'query' : 'gallery',
+      sourceIndex: row < 2 ? 0 : row,
+    })),
+  } as unknown as ImageDataset;
+  const embedded = {
+    embeddings_ND: Float32Array.from(classOfRow.flatMap((_, row) => [Math.cos(row / 9), Math.sin(row / 9)])),
+    items_N: Int32Array.from(classOfRow.keys()),
+  };
+
+  it('has curves of the matches that count', async () => {
+    const scores = await pairScores(people, embedded, 2, plainSimilarityBlock);
+    expect(scores).toMatchObject({ cmc: [0, 0, 1, 1, 1, 1, 1], numPositive: 2, numNegative: 15 });
+  });
+
+  it('shows only queries, and not what their own camera saw', async () => {
+    const shown = await gallery({ ...source, dataset: people, embedded, dimension: 2 }, plainSimilarityBlock);
+    expect(shown?.best).toEqual([]);
+    expect(shown?.worst.map(({ neighbours }) => neighbours.map(({ isRight }) => isRight))).toEqual([
+      [false, false, true, false, false],
+    ]);
+  });
+
+  it('is sampled from the classes that have a query', () => {
+    expect([...itemsOfWholeClasses(people, embedded.items_N, 4)]).toEqual([0, 1, 4]);
   });
 });

@@ -23,7 +23,7 @@ export interface HistoryKeeper {
   /** Records the job's whole training time, which includes what followed its last step. */
   ended(jobSeconds: number): void;
   /** A copy of the current curves. */
-  readonly curves: Pick<RunHistory, 'steps' | 'validations' | 'verifications'>;
+  readonly curves: Pick<RunHistory, 'steps' | 'validations' | 'verifications' | 'hasValidationClasses'>;
   readonly work: HistoryWork;
   /** Saves the history now. It never rejects, because a full disk must not stop training. */
   save(): Promise<void>;
@@ -95,11 +95,12 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
     steps: steps.data(),
     validations: validations.data(),
     verifications,
+    hasValidationClasses,
   });
   const save = (): Promise<void> => {
     if (steps.length === 0) return Promise.resolve();
     [savedMs, savedStep] = [nowMs(), lastStep()];
-    return write({ ...curves(), hasValidationClasses, work: counter.work(totals) });
+    return write({ ...curves(), work: counter.work(totals) });
   };
   return {
     message({ kind, body }) {
