@@ -1,5 +1,4 @@
 import { once } from 'node:events';
-import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import {
@@ -166,7 +165,9 @@ describe('after the coordinator is killed, a worker', () => {
     const link = await joined(PATIENCE_SECONDS);
     const address = router.lastEndpoint ?? '';
     router.close();
-    const server = createHttpServer();
+    // This is ZeroMQ's greeting with another mechanism, after which libzmq itself never connects again.
+    const greeting = Buffer.from('\xff\0\0\0\0\0\0\0\0\x7f\x03\0PLAIN'.padEnd(64, '\0'), 'latin1');
+    const server = createServer((socket) => socket.on('error', () => undefined).write(greeting));
     const listen = () => once(server.listen(hostAndPort(address).port, '127.0.0.1'), 'listening');
     await vi.waitFor(listen, { interval: 5, timeout: PATIENCE_SECONDS * 1_000 });
     for (let count = 0; count < 2; count++) await once(server, 'connection');

@@ -1,3 +1,4 @@
 import { circletVitestConfig } from '../../../tools/testing/vitest-config.ts';
 
-export default circletVitestConfig('protocol');
+// Two tests use `vi.mock`, which needs a process of its own.
+export default circletVitestConfig('protocol', { isolate: true });

@@ -155,6 +155,21 @@ describe('a follower', () => {
     expect(dial).toHaveBeenCalledTimes(1 + 3);
   });
 
+  it('is not ended by a refusal at another address than its leader’s', async () => {
+    const { port } = await serverWith((socket) => socket.once('data', () => socket.resetAndDestroy()));
+    vi.useFakeTimers({ toFake: ['performance'] });
+    const dial = vi.fn((): Promise<Socket> => {
+      vi.advanceTimersByTime(3_000);
+      return Promise.reject(Object.assign(new Error('refused'), { code: 'ECONNREFUSED' }));
+    });
+    dial.mockImplementationOnce(() => dialPlainly(port));
+    const channel = await new FollowerEnd('127.0.0.1', dial).open(NEVER);
+    onTestFinished(() => channel.end());
+    channel.remoteHost = '127.0.0.2';
+    channel.send(RESTART);
+    await expect.poll(() => dial.mock.calls.length).toBeGreaterThan(2);
+  });
+
   it('limits both parts of a handshake, but not the connection, and closes a socket that it gives up', async () => {
     using setTimeout = vi.spyOn(Socket.prototype, 'setTimeout');
     const { server, port } = await serverWith((socket) => socket.resume());
@@ -162,7 +177,8 @@ describe('a follower', () => {
     const dialing = taskDialer(port, SECRET)('127.0.0.1', 60_000, cancel.signal);
     const [accepted] = (await once(server, 'connection')) as [Socket];
     await once(accepted, 'data');
-    expect(setTimeout.mock.calls.map(([ms]) => ms)).toEqual([60_000, 30_000]);
+    const isOwn = (index: number): boolean => (setTimeout.mock.contexts[index] as Socket).remotePort === port;
+    expect(setTimeout.mock.calls.flatMap(([ms], index) => (isOwn(index) ? ms : []))).toEqual([60_000, 30_000]);
     cancel.abort();
     await Promise.all([expect(dialing).rejects.toThrow(), once(accepted, 'close')]);
 
@@ -222,9 +238,10 @@ describe('the listener', () => {
     using unref = vi.spyOn(Socket.prototype, 'unref');
     const { port, stop } = await rendezvous();
     const stranger = (await dialPlainly(port)).resume();
-    await expect.poll(() => setTimeout.mock.calls[0]?.[0]).toBe(30_000);
-    expect(unref).toHaveBeenCalledOnce();
-    (setTimeout.mock.contexts[0] as Socket).emit('timeout');
+    const isAccepted = (socket: unknown): boolean => (socket as Socket).localPort === port;
+    const accepted = (await vi.waitUntil(() => setTimeout.mock.contexts.find(isAccepted), 60_000)) as Socket;
+    expect([accepted.timeout, unref.mock.contexts.some(isAccepted)]).toEqual([30_000, true]);
+    accepted.emit('timeout');
     await once(stranger, 'close');
     stop();
     await expect(dialPlainly(port)).rejects.toMatchObject({ code: 'ECONNREFUSED' });

@@ -98,6 +98,12 @@ describe('an end of a channel', () => {
     expect(end.ended.aborted).toBe(true);
   });
 
+  it('does not keep its process alive while it waits', () => {
+    using setTimer = vi.spyOn(globalThis, 'setTimeout');
+    openEnd().first.close();
+    expect((setTimer.mock.results[0]?.value as NodeJS.Timeout).hasRef()).toBe(false);
+  });
+
   it('keeps no timer and no message once it has ended', () => {
     const { end, first, gaveUp } = openEnd();
     first.close();
@@ -193,6 +199,16 @@ describe('the end that dials', () => {
     const { signal } = new AbortController();
     await expect(dialHost('host', dial, signal)).rejects.toMatchObject({ errors: { length: numAddresses } });
     expect(dial.mock.calls).toEqual(all.map((address) => [address, connectMs, signal]));
+  });
+
+  it('does not dial while its link is down, and watches its address only while a connection lasts', async () => {
+    vi.mocked(addresses.checkRoute).mockRejectedValueOnce(new Error('down')).mockResolvedValue('own');
+    const opened = connection();
+    const { dial } = dialingEnd(() => Promise.resolve(opened));
+    await vi.advanceTimersByTimeAsync(50);
+    expect(dial).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(100);
+    expect(vi.mocked(addresses.untilMoved).mock.calls[0]?.[2]).toBe(opened.closed);
   });
 
   it('tries no further address once it is cancelled', async () => {

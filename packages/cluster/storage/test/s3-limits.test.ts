@@ -1,5 +1,5 @@
 // The bounds, timers and clean-ups of the transfers. The SDK's requests are replaced, so nothing is sent.
-import { writeFileSync, WriteStream } from 'node:fs';
+import fs, { writeFileSync, WriteStream } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -66,6 +66,13 @@ describe('a download', () => {
     const progress = [];
     for (const numBytes of [20, 10, 20, 21]) progress.push(await attempt(brokenAnswer(numBytes)));
     expect(progress).toEqual([1, 0, 0, 1]);
+  });
+
+  it('flushes a whole file to the disk', async () => {
+    const fsync = vi.spyOn(fs, 'fsync');
+    const sdk = { commands, client: { send: () => Promise.resolve({ Body: Readable.from([Buffer.alloc(1)]) }) } };
+    await downloadTo(path, OBJECT)(sdk as never, { onProgress: vi.fn(), retry: vi.fn() });
+    expect(fsync).toHaveBeenCalledOnce();
   });
 
   it('closes its file before the next attempt, and an answer that it does not read', async () => {

@@ -1,0 +1,78 @@
+// The connections are stand-ins, so that the channel's waits pass in fake time.
+import { type ControlBodies, type ControlKind, decodeControl, encodeControl } from '@circlet/protocol';
+import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
+import * as controlConnection from '../src/control/control-connection.ts';
+import { joinCoordinator } from '../src/control/control-link.ts';
+
+const PEER_TIMEOUT_MS = 8_000;
+
+afterEach(() => void vi.useRealTimers().restoreAllMocks());
+
+function standIn() {
+  const closing = new AbortController();
+  const sent: string[] = [];
+  const send = (bytes: Uint8Array): void => void sent.push(decodeControl(bytes).kind);
+  const flush = vi.fn(() => Promise.resolve());
+  return { sent, send, flush, closed: closing.signal, close: () => closing.abort() };
+}
+
+/** Joins a coordinator that lets its workers wait 10 s for it. */
+async function joined(peerTimeoutMs: number = PEER_TIMEOUT_MS) {
+  const connections: ReturnType<typeof standIn>[] = [];
+  const dial = () => Promise.resolve(connections[connections.push(standIn()) - 1]!);
+  const dialer = vi.spyOn(controlConnection, 'controlDialer').mockReturnValue({ host: '127.0.0.1', dial });
+  const answer = (kind: ControlKind, body: object): void =>
+    dialer.mock.calls[0]?.[1].message(Buffer.from(encodeControl(kind, body as never)));
+  // Vitest's waits would advance the fake time.
+  const greeted = async (index: number): Promise<void> => {
+    while (connections[index]?.sent[0] === undefined) await new Promise((resolve) => setImmediate(resolve));
+  };
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'performance'] });
+  const joining = joinCoordinator('tcp://127.0.0.1:1', {} as ControlBodies['join'], 60_000, null, PEER_TIMEOUT_MS);
+  await greeted(0);
+  answer('welcome', { coordinatorWaitSeconds: 10, peerTimeoutMs });
+  const { link } = await joining;
+  onTestFinished(() => link[Symbol.asyncDispose]() as Promise<void>);
+  return { link, connections, answer, greeted };
+}
+
+it.each([
+  [true, PEER_TIMEOUT_MS, 120],
+  [true, 0, 10],
+  [false, PEER_TIMEOUT_MS, 10],
+])('with a shard: %s, and after a silence of %i ms, a worker waits %i s', async (shardedHead, silentMs, seconds) => {
+  const { link, connections } = await joined();
+  link.send('available', { shardedHead } as never);
+  vi.advanceTimersByTime(silentMs);
+  connections[0]?.close();
+  vi.advanceTimersByTime(1_000 * seconds - 1);
+  expect(link.ended.aborted).toBe(false);
+  vi.advanceTimersByTime(1);
+  expect(link.ended.aborted).toBe(true);
+});
+
+it('a worker whose run has ended does not wait for its coordinator', async () => {
+  const { connections, answer } = await joined();
+  answer('abort', { reason: 'over' });
+  connections[0]?.close();
+  // Only the heartbeats are left.
+  expect(vi.getTimerCount()).toBe(1);
+});
+
+it('a worker that replaces its connection is past its join timeout, and keeps the old one until the answer', async () => {
+  const { link, connections, answer, greeted } = await joined(2 ** 32 - 1);
+  expect(link.peerTimeoutMs).toBe(2 ** 30 - 1);
+  await greeted(1);
+  link.send('fileRequest', { id: 1 } as never);
+  link.send('progress', {} as never);
+  expect([vi.getTimerCount(), connections[0]?.closed.aborted]).toEqual([1, false]);
+  answer('welcomeBack', {});
+  expect([connections[0]?.closed.aborted, connections[1]?.sent]).toEqual([true, ['comeBack', 'progress']]);
+});
+
+it('a worker that leaves flushes its messages, closes its connection and keeps no timer', async () => {
+  const { link, connections } = await joined();
+  await link[Symbol.asyncDispose]();
+  const { flush, closed } = connections[0]!;
+  expect([flush.mock.calls.length, closed.aborted, vi.getTimerCount()]).toEqual([1, true, 0]);
+});
