@@ -11,6 +11,7 @@ import { enumProblems, numberProblems, positiveProblems, throwIfAny } from './op
 import { pairLoss } from './pair-loss.ts';
 import { pairMasks, pairTallies, upperTriangle } from './pairs.ts';
 import { lossResult } from './result.ts';
+import type { SoftmaxOptions } from './softmax-losses.ts';
 import { warnOfSwappedMargin } from './swapped-margin.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
@@ -109,12 +110,12 @@ export function circleLoss(options: CircleOptions = {}): MemoryLoss {
  * @example
  * const { loss } = classHead(classCircleLoss({ gamma: 256, margin: 0.25 }))(embeddings, weights, labels);
  */
-export function classCircleLoss(options: ClassCircleOptions = {}): ShardableLoss {
+export function classCircleLoss(options: ClassCircleOptions & SoftmaxOptions = {}): ShardableLoss {
   const name = 'class-circle';
-  const detach = options.detach ?? true;
+  const { detach = true, labelSmoothing = 0 } = options;
   const parameters = allParameters(name, options, circlePresets.face);
-  warnOfUnknownOptions('classCircleLoss', options, { ...parameters, detach });
-  return marginSoftmax({ name, logits: 'cosine', exponents: circleExponents(parameters, detach) });
+  warnOfUnknownOptions('classCircleLoss', options, { ...parameters, detach, labelSmoothing });
+  return marginSoftmax({ name, logits: 'cosine', exponents: circleExponents(parameters, detach), labelSmoothing });
 }
 
 /** Eq. 5 and 6: the logits are −γ α_p (s_p − Δ_p) with α_p = [O_p − s_p]₊, and γ α_n (s_n − Δ_n) with α_n = [s_n − O_n]₊. */

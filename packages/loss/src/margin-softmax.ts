@@ -6,6 +6,7 @@ import { noGrad, detached } from './custom-gradient.ts';
 import { LossInputError } from './errors.ts';
 import type { Exponents } from './exponents.ts';
 import { logSumExp, maskOffset, softplus } from './log-sum-exp.ts';
+import { throwIfAny } from './option-checks.ts';
 import { lossResult } from './result.ts';
 import { maxOverRanks, shardableLoss, sumOverRanks } from './shardable-loss.ts';
 
@@ -22,7 +23,7 @@ export interface MarginSoftmaxDefinition {
   readonly logits: 'cosine' | 'inner';
   /** `positive` applies scale and margin to the target's logit and negates it. `negative` applies them to the rest. */
   readonly exponents: Exponents;
-  /** Label smoothing, as in CrossEntropyLoss. It is valid only for plain softmax, without scale or margin. */
+  /** Label smoothing, as in CrossEntropyLoss, of the logits with their scale and margin. */
   readonly labelSmoothing?: number;
   /** Whether the softmax's denominator includes the target class. Proxy-NCA leaves it out. Default: true. */
   readonly includesTarget?: boolean;
@@ -41,11 +42,15 @@ interface Sums {
   readonly logSumExp_B: tf.Tensor1D;
   readonly logitSum_B: tf.Tensor1D;
   readonly numSeparated_B: tf.Tensor1D;
+  /** The sum of the negatives with their scale and margin, which only label smoothing needs. */
+  readonly negativeSum_B?: tf.Tensor1D | undefined;
 }
 
 /** Creates a class-level loss of the softmax family: the cross-entropy of logits that `exponents` has transformed. */
 export function marginSoftmax(definition: MarginSoftmaxDefinition): ShardableLoss {
-  const { name, logits, weightsPerClass = 1 } = definition;
+  const { name, logits, weightsPerClass = 1, labelSmoothing = 0 } = definition;
+  const fits = labelSmoothing >= 0 && labelSmoothing < 1;
+  throwIfAny(name, fits ? [] : [`labelSmoothing must be from 0 to below 1, got ${String(labelSmoothing)}`]);
   return shardableLoss({ name, logits, weightsPerClass }, (logits_BM, labels_B, nonzero_B, shard) =>
     evaluate(definition, maxOverSubCenters(name, logits_BM, weightsPerClass), labels_B, nonzero_B, shard),
   );
@@ -82,12 +87,14 @@ function evaluate(
   const separated_BC = noGrad([negative_BC, negatedTargetLogit_B], () =>
     tf.cast(tf.less(negative_BC, tf.expandDims(tf.neg(negatedTargetLogit_B), 1)), 'float32'),
   );
+  const isNegative_BC = tf.sub(1, oneHot_BC);
   const localSums: Sums = {
     logSumExp_B: local.logSumExp_B,
     logitSum_B: tf.sum<tf.Tensor1D>(logits_BC, 1),
-    numSeparated_B: tf.sum<tf.Tensor1D>(tf.mul(separated_BC, tf.sub(1, oneHot_BC)), 1),
+    numSeparated_B: tf.sum<tf.Tensor1D>(tf.mul(separated_BC, isNegative_BC), 1),
+    negativeSum_B: labelSmoothing === 0 ? undefined : tf.sum<tf.Tensor1D>(tf.mul(negative_BC, isNegative_BC), 1),
   };
-  const { logSumExp_B, logitSum_B, numSeparated_B } =
+  const { logSumExp_B, logitSum_B, numSeparated_B, negativeSum_B } =
     shard === undefined ? localSums : allReduceSums(localSums, maxima.logSumExp_B, shard);
 
   // A sample is used if its embedding is nonzero and its label in range. It has a loss only if another class exists.
@@ -96,9 +103,10 @@ function evaluate(
 
   let losses_B = tf.add<tf.Tensor1D>(logSumExp_B, negatedTargetLogit_B);
   if (includesTarget) losses_B = softplus(losses_B);
-  if (labelSmoothing !== 0) {
+  if (negativeSum_B !== undefined) {
     // Smoothing by ε adds ε · (target logit − mean logit) to the cross-entropy.
-    const aboveMean_B = tf.sub(target_B, tf.div(logitSum_B, numClasses));
+    const meanLogit_B = tf.div(tf.sub(negativeSum_B, negatedTargetLogit_B), numClasses);
+    const aboveMean_B = tf.sub(tf.neg(negatedTargetLogit_B), meanLogit_B);
     losses_B = tf.add<tf.Tensor1D>(losses_B, tf.mul(aboveMean_B, labelSmoothing));
   }
 
@@ -152,7 +160,14 @@ function allReduceMaxima(local: Terms, oneHot_BC: tf.Tensor2D, inRange_B: tf.Ten
 /** Returns the sums over the classes of all ranks. Subtracting the largest logsumexp keeps `exp` from overflowing. */
 function allReduceSums(local: Sums, largest_B: tf.Tensor1D, shard: ClassShard): Sums {
   const localExpSum_B = tf.exp(tf.sub<tf.Tensor1D>(local.logSumExp_B, largest_B));
-  const sums = sumOverRanks(tf.concat1d([localExpSum_B, local.logitSum_B, local.numSeparated_B]), shard);
-  const [expSum_B, logitSum_B, numSeparated_B] = tf.split(sums, 3) as [tf.Tensor1D, tf.Tensor1D, tf.Tensor1D];
-  return { logSumExp_B: tf.add<tf.Tensor1D>(largest_B, tf.log(expSum_B)), logitSum_B, numSeparated_B };
+  const terms = [localExpSum_B, local.logitSum_B, local.numSeparated_B];
+  if (local.negativeSum_B !== undefined) terms.push(local.negativeSum_B);
+  const sums = tf.split(sumOverRanks(tf.concat1d(terms), shard), terms.length);
+  const [expSum_B, logitSum_B, numSeparated_B, negativeSum_B] = sums as [
+    tf.Tensor1D,
+    tf.Tensor1D,
+    tf.Tensor1D,
+    tf.Tensor1D?,
+  ];
+  return { logSumExp_B: tf.add<tf.Tensor1D>(largest_B, tf.log(expSum_B)), logitSum_B, numSeparated_B, negativeSum_B };
 }

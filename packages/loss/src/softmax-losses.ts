@@ -6,7 +6,7 @@ import { warnOfSwappedMargin } from './swapped-margin.ts';
 import { warnOfUnknownOptions } from './unknown-options.ts';
 
 export interface SoftmaxOptions {
-  /** Label smoothing in [0, 1), as in CrossEntropyLoss. Default: 0. Re-ID recipes use 0.1. */
+  /** Label smoothing in [0, 1), as in CrossEntropyLoss, of the logits with any scale and margin. Default: 0. Re-ID recipes use 0.1. */
   readonly labelSmoothing?: number;
 }
 
@@ -20,8 +20,6 @@ export interface SoftmaxOptions {
 export function softmaxLoss(options: SoftmaxOptions = {}): ShardableLoss {
   const { labelSmoothing = 0 } = options;
   warnOfUnknownOptions('softmaxLoss', options, { labelSmoothing });
-  const fits = labelSmoothing >= 0 && labelSmoothing < 1;
-  throwIfAny('softmax', fits ? [] : [`labelSmoothing must be from 0 to below 1, got ${String(labelSmoothing)}`]);
   return marginSoftmax({ name: 'softmax', logits: 'inner', exponents: linearExponents(1, 0), labelSmoothing });
 }
 
@@ -58,11 +56,16 @@ export interface MarginOptions {
  * @example
  * const { loss } = classHead(amSoftmaxLoss({ gamma: 64, margin: 0.35 }))(embeddings, weights, labels);
  */
-export function amSoftmaxLoss(options: MarginOptions = {}): ShardableLoss {
-  const { gamma = 64, margin = 0.35 } = options;
-  warnOfUnknownOptions('amSoftmaxLoss', options, { gamma, margin });
+export function amSoftmaxLoss(options: MarginOptions & SoftmaxOptions = {}): ShardableLoss {
+  const { gamma = 64, margin = 0.35, labelSmoothing = 0 } = options;
+  warnOfUnknownOptions('amSoftmaxLoss', options, { gamma, margin, labelSmoothing });
   checkScaleAndMargin('am-softmax', gamma, margin);
-  return marginSoftmax({ name: 'am-softmax', logits: 'cosine', exponents: linearExponents(gamma, margin) });
+  return marginSoftmax({
+    name: 'am-softmax',
+    logits: 'cosine',
+    exponents: linearExponents(gamma, margin),
+    labelSmoothing,
+  });
 }
 
 /**
@@ -72,11 +75,16 @@ export function amSoftmaxLoss(options: MarginOptions = {}): ShardableLoss {
  * @example
  * const { loss } = classHead(arcFaceLoss({ gamma: 64, margin: 0.5 }))(embeddings, weights, labels);
  */
-export function arcFaceLoss(options: MarginOptions = {}): ShardableLoss {
-  const { gamma = 64, margin = 0.5 } = options;
-  warnOfUnknownOptions('arcFaceLoss', options, { gamma, margin });
+export function arcFaceLoss(options: MarginOptions & SoftmaxOptions = {}): ShardableLoss {
+  const { gamma = 64, margin = 0.5, labelSmoothing = 0 } = options;
+  warnOfUnknownOptions('arcFaceLoss', options, { gamma, margin, labelSmoothing });
   checkAngular('arc-face', gamma, margin);
-  return marginSoftmax({ name: 'arc-face', logits: 'cosine', exponents: angularExponents(gamma, margin) });
+  return marginSoftmax({
+    name: 'arc-face',
+    logits: 'cosine',
+    exponents: angularExponents(gamma, margin),
+    labelSmoothing,
+  });
 }
 
 export interface SubCenterOptions extends MarginOptions {

@@ -76,6 +76,7 @@ function runOnRanks(loss: ShardableLoss, worldSize: number) {
 
 const LOSSES = [
   classCircleLoss({ gamma: 32, margin: 0.25 }),
+  classCircleLoss({ gamma: 32, margin: 0.25, labelSmoothing: 0.1 }),
   softmaxLoss({ labelSmoothing: 0.1 }),
   normFaceLoss({ gamma: 16 }),
   amSoftmaxLoss({ gamma: 16 }),

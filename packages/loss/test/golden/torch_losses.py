@@ -37,6 +37,12 @@ def arc_face(e, w):
     return 64 * torch.where(F.one_hot(labels, C).bool(), torch.cos(torch.acos(cos) + 0.5), cos)
 
 
+def circle(e, w):
+    cos = cosines(e, w)
+    positive, negative = (1.25 - cos.detach()).relu() * (cos - 0.75), (cos.detach() + 0.25).relu() * (cos - 0.25)
+    return 128 * torch.where(F.one_hot(labels, C).bool(), positive, negative)
+
+
 def class_level_of_parts(of, first):
     """A classifier for each part, as MGN has them: mean of their cross-entropies."""
     e, w = embeddings.clone().requires_grad_(), weights.clone().requires_grad_()
@@ -265,6 +271,9 @@ print(json.dumps({
         "softmax-smoothed": class_level(lambda e, w: e @ w.T, label_smoothing=0.1),
         "norm-face": class_level(lambda e, w: 64 * cosines(e, w)),
         "am-softmax": class_level(am_softmax),
+        "am-softmax-smoothed": class_level(am_softmax, label_smoothing=0.1),
+        "arc-face-smoothed": class_level(arc_face, label_smoothing=0.1),
+        "class-circle-smoothed": class_level(circle, label_smoothing=0.1),
         "arc-face": class_level(arc_face),
         "triplet-hard": pair_level(batch_hard, True),
         "triplet-hard-unnormalized": pair_level(batch_hard, False),

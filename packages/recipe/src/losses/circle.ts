@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { type BuiltInLoss, registerLoss } from './register.ts';
-import { memory, type MemoryRecipe, mining, type MiningRecipe } from './shared-options.ts';
+import { labelSmoothing, memory, type MemoryRecipe, mining, type MiningRecipe } from './shared-options.ts';
 
 interface CircleOptions {
   gamma: number;
@@ -57,12 +57,15 @@ export const pairCircle: BuiltInLoss<'pair-circle', PairOptions> = registerLoss(
     }),
 });
 
-export const classCircle: BuiltInLoss<'class-circle', CircleOptions> = registerLoss({
+type ClassOptions = CircleOptions & { labelSmoothing?: number | undefined };
+
+export const classCircle: BuiltInLoss<'class-circle', ClassOptions> = registerLoss({
   name: 'class-circle',
   description: 'Circle loss against learned class weights.',
   level: 'class',
-  options: circle,
-  build: ({ options, library }) => library.classCircleLoss(resolveCircleOptions(options)),
+  options: { ...circle, labelSmoothing },
+  build: ({ options, library }) =>
+    library.classCircleLoss({ ...resolveCircleOptions(options), labelSmoothing: options.labelSmoothing ?? 0 }),
 });
 
 /** Returns γ, the optima and the margins. Those that the config leaves null follow from m, by Eq. 8 of the paper. */

@@ -66,3 +66,10 @@ export function checkSplit(key: string, numParts: number, { path, dimension }: C
     `${path}.${key}: the loss sees ${dimension} dimensions, which cannot be split into ${numParts} equal parts; change this key or model.embeddingDimension`,
   ];
 }
+
+export const labelSmoothing: z.ZodType<number | undefined> = z
+  .number()
+  .min(0)
+  .lt(1)
+  .optional()
+  .describe('Label smoothing, as in CrossEntropyLoss, of the logits with their scale and margin. Default: 0.');
