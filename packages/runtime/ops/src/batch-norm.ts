@@ -1,7 +1,7 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { OpInputError } from './errors.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
-import { synchronisedBatchNorm } from './synchronised-batch-norm.ts';
+import { hasOtherRanks, synchronisedBatchNorm } from './synchronised-batch-norm.ts';
 
 // Shapes: C = channels, on the last axis. Each channel's statistics are taken over its N values on all other axes.
 
@@ -38,19 +38,30 @@ export function batchNormTraining<X extends tf.Tensor>(
   assertRank2Or4('batchNormTraining', x);
   const { epsilon, synchronised = false } = options;
   const images = asImages(x);
-  if (synchronised) {
-    const { y, mean, variance } = synchronisedBatchNorm(images, scale, offset, epsilon);
-    return { y: tf.reshape(y, x.shape) as X, mean, variance };
-  }
+  const spansRanks = synchronised && hasOtherRanks();
   // Axis 3 has the channels, so equal sizes mean that each channel has only one value.
-  if (x.size === images.shape[3]) {
+  if (!spansRanks && x.size === images.shape[3]) {
     throw new OpInputError(
       'batchNormTraining',
       `expected at least 2 values per channel, got shape [${x.shape.join(', ')}]: their variance is 0 and the output constant; use a micro-batch size (batch.microBatchSize) of at least 2`,
     );
   }
-  const [y, mean, variance] = runKernel(BATCH_NORM_TRAINING, { x: images, scale, offset }, { epsilon });
+  const [y, mean, variance] = spansRanks
+    ? synchronisedBatchNorm(images, scale, offset, epsilon)
+    : runKernel(BATCH_NORM_TRAINING, { x: images, scale, offset }, { epsilon });
   return { y: tf.reshape(y as tf.Tensor, x.shape) as X, mean: mean as tf.Tensor1D, variance: variance as tf.Tensor1D };
+}
+
+/** A backbone's `ForwardContext` has these fields, and explains them. */
+export interface BatchNormMode {
+  readonly training: boolean;
+  readonly batchNorm: 'per-shard' | 'synchronised' | 'frozen';
+  readonly frozenBuffers?: ReadonlySet<string>;
+}
+
+/** Tells whether the batch norm that owns a running statistic normalizes with the batch's statistics instead. */
+export function usesBatchStatistics({ training, batchNorm, frozenBuffers }: BatchNormMode, buffer: string): boolean {
+  return training && batchNorm !== 'frozen' && frozenBuffers?.has(buffer) !== true;
 }
 
 export function assertRank2Or4(op: string, x: tf.Tensor): void {

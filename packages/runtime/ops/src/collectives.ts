@@ -1,6 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { OpInputError } from './errors.ts';
-import { firstGradient, hasOwnKernel, type KernelDefinition, runKernel } from './kernel.ts';
+import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 /** One of two independent, ordered streams of collective ops. `urgent` never waits behind gradients in `bulk`. */
 export type Lane = 'bulk' | 'urgent';
@@ -35,9 +35,9 @@ const ALL_REDUCE: KernelDefinition<'x'> = {
   },
 };
 
-/** Returns whether the current backend's collective ops can reach other ranks. */
-export function canCommunicate(): boolean {
-  return hasOwnKernel(ALL_REDUCE.name);
+/** Returns the number of ranks that collective ops span, or null on a backend that can never reach other ranks. */
+export function worldSize(): number | null {
+  return (tf.backend() as { worldSize?(): number }).worldSize?.() ?? null;
 }
 
 /** Returns the elementwise maximum of x over all ranks. It cannot be differentiated. */

@@ -1,9 +1,11 @@
 export { clamp, gelu, geluTanh, hardSwish, prelu, relu, silu } from './activation.ts';
 export {
   batchNormTraining,
+  type BatchNormMode,
   type BatchNormOptions,
   type BatchNormTrainingOptions,
   type BatchNormTrainingResult,
+  usesBatchStatistics,
 } from './batch-norm.ts';
 export { batchNormInference } from './batch-norm-inference.ts';
 export { biasAdd } from './bias-add.ts';

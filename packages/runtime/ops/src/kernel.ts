@@ -17,15 +17,6 @@ export interface KernelDefinition<Input extends string> {
   readonly gradient?: Omit<tf.GradConfig, 'kernelName'>;
 }
 
-const fallbacks = new WeakSet<tf.KernelFunc>();
-
-/** Returns whether the current backend has a kernel of its own under this name, and not just the composed fallback. */
-export function hasOwnKernel(name: string): boolean {
-  tf.backend();
-  const kernel = tf.getKernel(name, tf.getBackend()) as tf.KernelConfig | undefined;
-  return kernel !== undefined && !fallbacks.has(kernel.kernelFunc);
-}
-
 /** Runs a kernel on the current backend. On first use it registers the composed fallback and the gradient. */
 export function runKernel<Input extends string>(
   definition: KernelDefinition<Input>,
@@ -40,7 +31,6 @@ export function runKernel<Input extends string>(
     // tfjs passes the tensors themselves, whatever the type says.
     const kernelFunc: tf.KernelFunc = (call) =>
       tf.tidy(() => composed(call.inputs as Record<Input, tf.Tensor>, call.attrs ?? {}));
-    fallbacks.add(kernelFunc);
     tf.registerKernel({ kernelName: name, backendName, kernelFunc });
   }
   if (gradient !== undefined && tf.getGradient(name) === undefined) {

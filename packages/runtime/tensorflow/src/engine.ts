@@ -99,6 +99,8 @@ export interface ProgramDefinition {
   readonly precision: Precision;
   /** Whether `allReduce` and `allGather` of `@circlet/ops` reach other ranks. If not, they return their inputs. */
   readonly ports: boolean;
+  /** The number of ranks that SyncBatchNorm spans in a graph with `ports`. Default: 1. */
+  readonly worldSize?: number;
   /**
    * Whether the collective ops start in the order in which they were traced, and not by their depth in the graph. All ranks
    * must set this if their batch sizes differ, because the depths then may too. Default: false.

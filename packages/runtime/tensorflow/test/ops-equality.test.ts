@@ -315,6 +315,7 @@ describe('value and gradient agree', () => {
       'mustBeGroupOfOne',
       'statelessUniform',
       'layerSeed',
+      'usesBatchStatistics',
     ];
     expect(functions.filter((name) => !names.includes(name)).toSorted()).toEqual(others.toSorted());
   });

@@ -127,6 +127,7 @@ export function compileTrainingEmbedding(
     name: 'training-embedding',
     precision: recipe.precision,
     ports: syncsBatchNorm(plan),
+    worldSize: plan.ranks.length,
     portsInTraceOrder: plan.depthsDiffer,
     inputs: { images: imagesSpec(plan), dropoutSeeds: { shape: [passesInGraph, 2], dtype: 'int32' } },
     variables: parameters,

@@ -72,6 +72,7 @@ export function compileGradients(
     name: `gradients${position.first ? '-first' : ''}${position.last ? '-last' : ''}`,
     precision: plan.recipe.precision,
     ports: (plan.hasCollectives && position.last) || syncsBatchNorm(plan),
+    worldSize: plan.ranks.length,
     portsInTraceOrder: plan.depthsDiffer,
     inputs: inputSpecs(plan, position),
     variables: parameters,

@@ -76,6 +76,11 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
       return activeProgram === undefined ? body() : activeProgram.trace.fp32Scope(body);
     }
 
+    /** `worldSize()` of @circlet/ops calls this. Eager ops have one rank. */
+    worldSize(): number {
+      return activeProgram?.collectives?.worldSize ?? 1;
+    }
+
     /** `fusible()` of @circlet/ops calls this. Eager ops are never fused. */
     fusibleScope<T>(body: () => T): T {
       return activeProgram === undefined ? body() : activeProgram.trace.xla.scope(body);

@@ -40,10 +40,12 @@ const MIN_UNCOPIED_ELEMENTS = 16_384;
 /** Adds collective ops to a graph. */
 export class CollectiveGraph {
   readonly ops: CollectiveNode[] = [];
+  readonly worldSize: number;
   readonly #graph: Graph;
 
-  constructor(graph: Graph) {
+  constructor(graph: Graph, worldSize: number = 1) {
     this.#graph = graph;
+    this.worldSize = worldSize;
   }
 
   /** All-reduces float32 tensors in one collective op, and returns their flattened sums in the same order. */

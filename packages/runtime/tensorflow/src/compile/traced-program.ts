@@ -70,7 +70,7 @@ export function traceProgram(
   registerMissingGradients();
   const codeLocation = tracePosition();
   const trace = newTrace(runtime, tfjs, definition, directConvolutions, codeLocation);
-  const collectiveGraph = new CollectiveGraph(trace.graph);
+  const collectiveGraph = new CollectiveGraph(trace.graph, definition.worldSize);
   const activeProgram = definition.ports ? { trace, collectives: collectiveGraph } : { trace };
   return whileTracing(tfjs, activeProgram, () => {
     const { scope, placeholders, variableAccess, names } = symbolicArguments(trace, tfjs, definition);

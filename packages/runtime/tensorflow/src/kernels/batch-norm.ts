@@ -2,12 +2,13 @@ import * as tf from '@tensorflow/tfjs-core';
 import type { TfjsBackend } from '../backend/backend-contract.ts';
 import { boolAttribute, floatAttribute, stringAttribute, typeAttribute } from '../compile/graph.ts';
 import { DT } from '../dtypes.ts';
+import type { OpAttribute } from '../native-binding.ts';
 import { FusibleBatchNorm } from './fusible-batch-norm.ts';
 import type { Kernel } from './kernel.ts';
 
 type Tensors = Record<'x' | 'scale' | 'offset' | 'dy' | 'reserve1' | 'reserve2', tf.Tensor>;
 
-function batchNormAttributes(epsilon: number, training: boolean) {
+export function batchNormAttributes(epsilon: number, training: boolean): OpAttribute[] {
   return [
     typeAttribute('T', DT.FLOAT),
     typeAttribute('U', DT.FLOAT),

@@ -7,6 +7,7 @@ import type { Trace } from '../compile/trace.ts';
 import { DT } from '../dtypes.ts';
 import { FUSED_ACTIVATIONS } from '../freeze/rules.ts';
 import { gpusOf, type Runtime, usesOneDnn } from '../runtime.ts';
+import { batchNormAttributes } from './batch-norm.ts';
 
 // A fused layer is a chain of small ops, such as GELU or layer norm, that runs as one kernel to save passes over
 // memory. On a CPU that kernel is an op of the oneDNN library, or else a function that XLA compiles
@@ -26,7 +27,28 @@ const ONEDNN_LAYERS: Readonly<Record<string, OneDnnLayer>> = {
   // TensorFlow replaces this op with oneDNN's, which has no fp16 kernel on most CPUs.
   softmax: (trace, inputs) =>
     inputs[0]?.dtype === DT.BFLOAT16 ? trace.runUncast('Softmax', [typeAttribute('T', DT.BFLOAT16)], inputs, 1) : null,
+  // The next three are the parts of SyncBatchNorm. XLA takes ten times as long for their sums over all but the last axis.
+  batch_norm: (trace, inputs, { epsilon = 0 }) =>
+    trace.run('FusedBatchNormV3', batchNormAttributes(epsilon, false), inputs, 6).slice(0, 1),
+  // On a CPU, the first two reserves of training are the mean and the biased variance.
+  batch_norm_moments: (trace, inputs) => {
+    const [ones, empty] = [onesFor(trace, inputs), trace.graph.constant([0], DT.FLOAT, new Float32Array())];
+    const operands = [...inputs, ones, ones, empty, empty];
+    return trace.run('FusedBatchNormV3', batchNormAttributes(1e-5, true), operands, 6).slice(3, 5);
+  },
+  // Outside training, the gradient takes the statistics as its first two reserves, and ignores the third.
+  batch_norm_sums: (trace, inputs, { epsilon = 0 }) => {
+    const ones = onesFor(trace, inputs);
+    const operands = [...inputs.slice(0, 2), ones, ...inputs.slice(2), ones];
+    return trace.run('FusedBatchNormGradV3', batchNormAttributes(epsilon, false), operands, 5).slice(1, 3);
+  },
 };
+
+/** Returns a 1 for each channel of the first input. */
+function onesFor(trace: Trace, [x]: readonly GraphNode[]): GraphNode {
+  const channels = x?.shape.at(-1) ?? 0;
+  return trace.graph.constant([channels], DT.FLOAT, new Float32Array(channels).fill(1));
+}
 
 /** Adds a fused layer to the CPU graph that is being traced. It returns null if the layer is to stay separate ops. */
 export function addFusedLayer(
