@@ -11,10 +11,16 @@ from torch import Tensor
 Loss = Callable[[Tensor, Tensor, Tensor | None], Tensor]
 
 
-def circle(similarities: Tensor, is_positive: Tensor, is_negative: Tensor, gamma: float, margin: float) -> Tensor:
-    """Returns the mean of Eq. 4 over the rows, with the weights of Eq. 5 detached."""
+def circle_logits(similarities: Tensor, gamma: float, margin: float) -> tuple[Tensor, Tensor]:
+    """Returns the exponents of Eq. 4 for positive and for negative pairs, with the weights of Eq. 5 detached."""
     positive = -gamma * (1 + margin - similarities).detach().clamp(min=0) * (similarities - (1 - margin))
     negative = gamma * (similarities + margin).detach().clamp(min=0) * (similarities - margin)
+    return positive, negative
+
+
+def circle(similarities: Tensor, is_positive: Tensor, is_negative: Tensor, gamma: float, margin: float) -> Tensor:
+    """Returns the mean of Eq. 4 over the rows."""
+    positive, negative = circle_logits(similarities, gamma, margin)
     logits = positive.where(is_positive, -torch.inf).logsumexp(1) + negative.where(is_negative, -torch.inf).logsumexp(1)
     return F.softplus(logits).mean()
 
@@ -31,13 +37,15 @@ def build_term(recipe: Recipe, path: str) -> Loss:
 
     def class_level(x_BD: Tensor, labels_B: Tensor, head_CD: Tensor) -> Tensor:
         is_target_BC = F.one_hot(labels_B, len(head_CD)).bool()
-        return circle(F.normalize(x_BD) @ F.normalize(head_CD).T, is_target_BC, ~is_target_BC, gamma, margin)
+        positive_BC, negative_BC = circle_logits(F.normalize(x_BD) @ F.normalize(head_CD).T, gamma, margin)
+        return F.cross_entropy(torch.where(is_target_BC, -positive_BC, negative_BC), labels_B, label_smoothing=smoothing)
 
     def pair_level(x_BD: Tensor, labels_B: Tensor, _head: Tensor | None) -> Tensor:
         is_same_BB, is_self_BB = labels_B[:, None] == labels_B, torch.eye(len(x_BD), dtype=torch.bool)
         return circle(F.normalize(x_BD) @ F.normalize(x_BD).T, is_same_BB & ~is_self_BB, ~is_same_BB, gamma, margin)
 
     if kind == "class-circle":
+        smoothing = recipe[f"{path}.labelSmoothing"] or 0
         return class_level
     recipe.one_of(f"{path}.reduction", "anchor-mean")
     return pair_level

@@ -35,7 +35,8 @@ def build_network(recipe: Recipe) -> nn.Module:
     elif backbone == "resnet50":
         width = int(64 * recipe["model.width"])
         has_neck = dimension == 32 * width
-        network = ReIdResNet50(width, shape, recipe["model.lastStride"], "average", None if has_neck else dimension, has_neck)
+        pooling = recipe.one_of("model.pooling", None, "gem-learned") or "average"
+        network = ReIdResNet50(width, shape, recipe["model.lastStride"], pooling, None if has_neck else dimension, has_neck)
         if has_neck:
             network.bottleneck.bias.requires_grad_(False)
     else:
@@ -50,7 +51,7 @@ def role_of(network: nn.Module, name: str) -> str:
     module = network.get_submodule(path)
     if isinstance(module, (nn.BatchNorm1d, nn.BatchNorm2d)):
         return {"weight": "norm-scale", "bias": "norm-offset"}[leaf]
-    return "prelu" if isinstance(module, nn.PReLU) else leaf
+    return "prelu" if isinstance(module, nn.PReLU) else {"p": "bias"}.get(leaf, leaf)
 
 
 def to_pytorch(network: nn.Module, name: str, tensor: torch.Tensor) -> torch.Tensor:

@@ -28,13 +28,17 @@ class Twin:
     def __init__(self, recipe: Recipe, has_head: bool, steps_per_epoch: int, micro_batch_sizes: list[int]) -> None:
         self.network = build_network(recipe)
         self.loss = build_loss(recipe)
+        self.keeps_statistics = recipe["freezeBackbone.keepStatistics"] is True
         assert sum(micro_batch_sizes) == recipe["batch.global"]
         self.micro_batch_sizes = [recipe["batch.global"]] if recipe["model.batchNorm"] == "synchronised" else micro_batch_sizes
         roles = {name: role_of(self.network, name) for name, each in self.network.named_parameters() if each.requires_grad}
         self.optimizer = Optimizer(recipe, roles | ({HEAD: "head"} if has_head else {}), steps_per_epoch)
 
     def step(self, state: dict[str, Tensor], images_BCHW: Tensor, labels_B: Tensor, step: int, kinks: Kinks) -> Step:
-        trained = {name: state[name].clone().requires_grad_() for name in self.optimizer.trained}
+        trained = {name: state[name].clone().requires_grad_() for name in self.optimizer.trained if step >= self.optimizer.first_step_of(name)}
+        for name, module in self.network.named_modules():
+            if name and self.keeps_statistics:
+                module.training = step >= self.optimizer.first_step_of(name)
         with kinks:
             embeddings_BD, statistics = self.embed(state | trained, images_BCHW)
         loss = self.loss(embeddings_BD, labels_B, trained.get(HEAD))
@@ -51,13 +55,14 @@ class Twin:
         """Each micro-batch has its own batch statistics. The new running statistics give every image the same weight."""
         parameters = {name: state[name] for name, _ in self.network.named_parameters()}
         names = [name for name, _ in self.network.named_buffers() if not name.endswith("num_batches_tracked")]
+        updated = [name for name in names if self.network.get_submodule(name.rpartition(".")[0]).training]
         embeddings, buffers = [], []
         for micro_batch in images_BCHW.split(self.micro_batch_sizes):
             buffers.append({name: state[name].clone() for name in names})
             output = torch.func.functional_call(self.network, parameters | buffers[-1], micro_batch)
             embeddings.append(output[0] if isinstance(output, tuple) else output)
-        means = {name: sum(each[name] * size for each, size in zip(buffers, self.micro_batch_sizes)) / len(images_BCHW) for name in names}
-        return torch.cat(embeddings), means if self.network.training else {}
+        means = {name: sum(each[name] * size for each, size in zip(buffers, self.micro_batch_sizes)) / len(images_BCHW) for name in updated}
+        return torch.cat(embeddings), means
 
     def update_scales(self, state: dict, gradients: dict, updated: dict, step: int) -> dict[str, Tensor]:
         """Returns each value's change in this step, plus its sensitivity to an error in the gradient.

@@ -21,6 +21,19 @@ describeTwin(() => {
     expectAgreement((await trainAndReplay('shares', [...flags, '--workers=3'])).steps, 3);
   });
 
+  it('agrees with a frozen start, label smoothing, GeM and a held rate', async () => {
+    const more = set({
+      'model.pooling': 'gem-learned',
+      losses: [{ kind: 'class-circle', gamma: 128, margin: 0.25, labelSmoothing: 0.1 }],
+      schedule: { kind: 'cosine', warmupEpochs: 1, warmupFrom: 0.1, holdUntil: 0.5, final: 0.002 },
+      freezeBackbone: { steps: 2, except: ['pool', 'bottleneck'], keepStatistics: true },
+    });
+    expectAgreement(
+      (await trainAndReplay('frozen', [...REID, ...PHOTOS, ...RESNET, '--batch-size=16', ...more])).steps,
+      3,
+    );
+  });
+
   it('agrees with retrieval', async () => {
     const flags = [...RETRIEVAL, ...PHOTOS, ...RESNET, '--batch-size=20'];
     expectAgreement((await trainAndReplay('retrieval', flags)).steps, 3);

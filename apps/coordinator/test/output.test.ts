@@ -84,6 +84,19 @@ describe('rateMeter', () => {
     expect(rateOf(progressAt(59), run, 27_000).imagesPerSecond).toBeCloseTo(320);
   });
 
+  it('knows that the steps after a frozen start take longer', () => {
+    const rateOf = rateMeter();
+    // The first 20 of 100 steps take 1 s each, and the others 4 s.
+    const endOf = (step: number) => step + 1 + 3 * Math.max(0, step - 19);
+    for (let step = 0; step < 30; step++) {
+      const frozen = step < 20 ? { frozenStepsLeft: 19 - step, frozenSaving: 0.75 } : {};
+      const rate = rateOf({ ...progressAt(step), seconds: [], ...frozen }, run, 1000 * endOf(step));
+      expect(rate.recentSecondsLeft).toBeCloseTo(endOf(99) - endOf(step));
+      expect(rate.remainingSeconds).toBeCloseTo(endOf(99) - endOf(step));
+      expect(rate.recentImagesPerSecond).toBeCloseTo(step < 20 ? 64 : 16);
+    }
+  });
+
   it('counts from where a resumed run began', () => {
     const rateOf = rateMeter();
     const resumed = { ...run, firstStep: 50 };
@@ -360,6 +373,19 @@ describe('buildReport', () => {
     expect(text).toContain('2 checkpoints could not be written, the last at step 10: the disk is full');
     expect(text).toContain('1 step was skipped because the loss or gradient was not finite; refused.jsonl lists');
   });
+
+  it.each([
+    [true, 101, true],
+    [true, 100, false],
+    [false, 101, false],
+  ])(
+    'with complete: %s after 100 of %i steps, says that the run stopped early: %s',
+    (complete, totalSteps, isEarly) => {
+      const finished = { ...facts.finished, step: 100, complete };
+      const report = buildReport({ ...facts, finished, agreed: { ...facts.agreed, totalSteps } });
+      expect(formatReport(report, 'runs/1', styleFor({}, {})).includes('validation.earlyStop')).toBe(isEarly);
+    },
+  );
 
   it('counts the images of this run alone when it was resumed', () => {
     const report = buildReport(facts);

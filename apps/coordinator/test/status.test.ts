@@ -95,6 +95,7 @@ describe('the state of a run', () => {
     [{ phase: 'failed', reason: 'the disk is full' }, [], 'failed', 'the disk is full'],
     [{ phase: 'stopped', reason: 'received SIGTERM', mayBeRequeued: true }, [], 'stopped', 'only the scheduler knows'],
     [{ phase: 'complete' }, ['status.json'], 'finished', ''],
+    [{ phase: 'complete' }, [], 'finished', 'stopped early'],
     [{ phase: 'of a later release' }, [], 'waiting', 'does not know'],
     [{ workers: { wanted: 16, missing: 8 } }, [], 'training', '8 of the run’s 16 workers are missing'],
     [{ phase: 'preempted', reason: 'received SIGTERM' }, [], 'waiting', 'Kubernetes starts it again'],

@@ -7,10 +7,11 @@ import {
   totalSteps,
 } from '@circlet/recipe';
 import { failure } from '@circlet/testing/matchers';
+import { backboneUpdates, UNSHIFTED_CLOCK } from '@circlet/training/internal';
 import { describe, expect, it } from 'vitest';
 import { scheduleFactor } from '../../../packages/training/src/optimizer/schedule.ts';
 import { headLayoutNote, remainingStepsNote, resumedProgress, type SavedRun } from '../src/checkpoint/resume.ts';
-import { initialProgress, type Progress } from '../src/loop/progress.ts';
+import { decodeProgress, encodeProgress, initialProgress, type Progress } from '../src/loop/progress.ts';
 
 const FIRST = parseRecipe(`
 name: tiny
@@ -80,6 +81,20 @@ it("restarts Adam's count for the moments that start with zeros", () => {
     headStart: 0,
     backboneStart: 130,
   });
+});
+
+it("continues Adam's count of a backbone that is frozen again", () => {
+  const countsAfter = (saved: SavedRun, frozenSteps: number, steps: number[]) => {
+    const { progress, recipe } = resume(saved, { 'freezeBackbone.steps': frozenSteps });
+    const counts = steps.map((step) => backboneUpdates(progress.clock ?? UNSHIFTED_CLOCK, frozenSteps, step));
+    return { counts, progress, recipe };
+  };
+  const once = countsAfter(savedAt(130), 140, [130, 140, 145]);
+  expect(once.counts).toEqual([130, 130, 135]);
+  const stored = decodeProgress(encodeProgress(once.progress), 150);
+  expect(countsAfter(savedAt(150, stored, once.recipe), 140, [150, 151]).counts).toEqual([140, 141]);
+  expect(countsAfter(savedAt(150, stored, once.recipe), 0, [150, 151]).counts).toEqual([140, 141]);
+  expect(countsAfter(savedAt(130), 50, [130, 131]).counts).toEqual([130, 131]);
 });
 
 it('trains more epochs after an early stop, and otherwise keeps counting', () => {

@@ -89,6 +89,7 @@ const CONTEXT_KEYS: Readonly<Record<keyof ForwardContext, true>> = {
   training: true,
   folded: true,
   batchNorm: true,
+  frozenBuffers: true,
   dropoutSeed: true,
   recordStatistics: true,
 };

@@ -90,6 +90,8 @@ export interface ForwardContext {
    * Circlet's trainer can synchronise. In your own loop, `synchronised` acts as `per-shard` and draws a warning.
    */
   readonly batchNorm: 'per-shard' | 'synchronised' | 'frozen';
+  /** The batch norms whose running statistics are named here act as with `frozen`. */
+  readonly frozenBuffers?: ReadonlySet<string>;
   /** The int32 [2] key of dropout, made of the seed, the step and the micro-batch. Training with dropout needs it. */
   readonly dropoutSeed?: Tensor;
   /** Each batch norm that is not frozen calls this once in training, with the batch's mean and unbiased variance. */

@@ -57,7 +57,11 @@ export interface Recipe {
     readonly buffers?: boolean | undefined;
   } | null;
   readonly teacher?: TeacherRecipe | null | undefined;
-  readonly freezeBackbone: { readonly steps: number };
+  readonly freezeBackbone: {
+    readonly steps: number;
+    readonly except?: readonly string[] | undefined;
+    readonly keepStatistics?: boolean | undefined;
+  };
   readonly validation: ValidationRecipe;
   readonly checkpoints: CheckpointsRecipe;
   readonly collective: CollectiveRecipe;
@@ -243,9 +247,19 @@ interface Warmup {
 
 export type ScheduleRecipe = Warmup &
   (
-    | { readonly kind: 'cosine'; readonly final: number }
-    | { readonly kind: 'step'; readonly milestones: readonly number[]; readonly factor: number }
-    | { readonly kind: 'polynomial'; readonly power: number; readonly final?: number | undefined }
+    | { readonly kind: 'cosine'; readonly final: number; readonly holdUntil?: number | undefined }
+    | {
+        readonly kind: 'step';
+        readonly milestones: readonly number[];
+        readonly factor: number;
+        readonly dropsInWarmup?: boolean | undefined;
+      }
+    | {
+        readonly kind: 'polynomial';
+        readonly power: number;
+        readonly final?: number | undefined;
+        readonly holdUntil?: number | undefined;
+      }
     | { readonly kind: 'constant' }
   );
 

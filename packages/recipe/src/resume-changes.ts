@@ -22,6 +22,8 @@ const IMPLICIT_VALUES: Readonly<Record<string, unknown>> = {
   'data.resize.shrinkOnLoad': false,
   'data.resize.cropFraction': 1,
   'movingAverage.buffers': false,
+  'schedule.dropsInWarmup': false,
+  'freezeBackbone.keepStatistics': false,
   'validation.metric': 'recallAt1',
 };
 

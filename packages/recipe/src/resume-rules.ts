@@ -153,7 +153,17 @@ const UPDATE_RULES: readonly ResumeRule[] = [
       'A change such as that between SGD and Adam starts the new optimizer from the saved weights, with an empty state. It may need another --lr.',
   },
   {
-    keys: ['optimizer.rateFactors.*', 'freezeBackbone.steps', 'model.linearProbe'],
+    keys: ['freezeBackbone.except.*'],
+    kind: 'refused',
+    effect: `These layers have their own count of updates. To start a new run from the saved weights, ${FROM_WEIGHTS}.`,
+  },
+  {
+    keys: ['freezeBackbone.*'],
+    kind: 'free',
+    effect: 'A backbone that is frozen keeps its weights and its optimizer state, and later continues with both.',
+  },
+  {
+    keys: ['optimizer.rateFactors.*', 'model.linearProbe'],
     kind: 'resets',
     effect:
       'Frozen layers keep their weights. A layer that begins to train has no optimizer state, so Adam restarts its bias correction.',

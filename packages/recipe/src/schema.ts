@@ -144,6 +144,16 @@ const recipe = z.strictObject({
   freezeBackbone: z
     .strictObject({
       steps: nonNegativeInt.default(0).describe('Number of initial steps in which only the head is trained.'),
+      except: z
+        .array(z.string().min(1))
+        .optional()
+        .describe('Layers that train from the first step, as prefixes of parameter names. A BNNeck is bottleneck.'),
+      keepStatistics: z
+        .boolean()
+        .optional()
+        .describe(
+          'Frozen batch norms use their running statistics and leave them unchanged, as after eval() in PyTorch. Default: false.',
+        ),
     })
     .prefault({})
     .describe('Freezes the backbone at the start of training.'),

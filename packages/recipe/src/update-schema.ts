@@ -72,10 +72,16 @@ const warmup = {
     .describe('Learning rate at the start of the warm-up, as a fraction of the peak.'),
 };
 
+const holdUntil = nonNegative
+  .lt(1)
+  .optional()
+  .describe('The rate stays at its peak until this fraction of training, and the decay spans the rest. Default: 0.');
+
 export const scheduleSchema: z.ZodType<ScheduleRecipe> = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('cosine').describe('Cosine annealing, like CosineAnnealingLR.'),
     final: fraction.default(0).describe('Learning rate at the end of training, as a fraction of the peak.'),
+    holdUntil,
     ...warmup,
   }),
   z.strictObject({
@@ -85,12 +91,19 @@ export const scheduleSchema: z.ZodType<ScheduleRecipe> = z.discriminatedUnion('k
       .min(1)
       .describe('Increasing fractions of training at which the learning rate drops, such as [0.5, 0.7, 0.9].'),
     factor: z.number().gt(0).lt(1).default(0.1).describe('Multiplier of the learning rate at each milestone.'),
+    dropsInWarmup: z
+      .boolean()
+      .optional()
+      .describe(
+        'Whether a milestone inside the warm-up lowers the rate at once, or only when the warm-up ends. Default: true for a new run. A resumed run keeps its rates.',
+      ),
     ...warmup,
   }),
   z.strictObject({
     kind: z.literal('polynomial').describe('Polynomial decay, like PolynomialLR.'),
     power: positive.default(2).describe('The learning rate falls as (1 − progress)^power. 1 gives a linear decay.'),
     final: fraction.optional().describe('Learning rate at the end of training, as a fraction of the peak. Default: 0.'),
+    holdUntil,
     ...warmup,
   }),
   z.strictObject({ kind: z.literal('constant').describe('A constant learning rate after the warm-up.'), ...warmup }),

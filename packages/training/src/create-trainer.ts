@@ -4,7 +4,7 @@ import { embedder } from './embedder.ts';
 import { TrainingPlanError } from './errors.ts';
 import { specsOf } from './objective/losses.ts';
 import { optimizerStep } from './optimizer/optimizer-step.ts';
-import { assertRateFactorsNameLayers } from './optimizer/parameter-groups.ts';
+import { assertLayersExist } from './optimizer/parameter-groups.ts';
 import { scheduleFactor } from './optimizer/schedule.ts';
 import { UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';
 import { memoryWith } from './plan/estimate-memory.ts';
@@ -56,7 +56,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
   // process group, `place` gives the expected rank and world size.
   let plan = planTraining(options, group ?? options.place ?? null);
   // A trainer that only embeds has one placeholder class, and lacks the parameters of a plugin's loss.
-  if (options.numClasses > 1) assertRateFactorsNameLayers(recipe.optimizer, plan.model);
+  if (options.numClasses > 1) assertLayersExist(recipe, plan.model);
   const isSharded = (name: string): boolean => plan.head?.sharded === true && isOfHead(name);
   const variables =
     options.skipInit === true
@@ -155,10 +155,11 @@ export function createTrainer(options: TrainerOptions): Trainer {
       const phasePlan = planOfPhase(plan, phase);
       const compressionInputs =
         phasePlan.compression === null ? {} : compression.inputs(phasePlan.compression, phasePlan.ranks.length);
+      const { run, flops } = gradientStepFor(phasePlan, phase);
       // If fp16 gradients overflow, the step is repeated with half the loss scale.
       for (let { scale } = scaling; ; scale /= 2) {
         const stepOptions = { step, lossScale: scale, compressionInputs, signal, commitFlags, prefetcher, upcoming };
-        const pending = pendingOf(await gradientStepFor(phasePlan, phase).run(batches, stepOptions), scale);
+        const pending = { ...pendingOf(await run(batches, stepOptions), scale), flops };
         // A smaller scale cannot help if the loss itself is not finite, or if the scale is already 1.
         if (pending.finite || !Number.isFinite(pending.loss) || !(scale > 1)) return pending;
         disposeAll(pending.tensors);
@@ -226,7 +227,8 @@ function phaseAt({ recipe, compression }: TrainingPlan, step: number, totalSteps
 }
 
 function planOfPhase(plan: TrainingPlan, phase: Phase): TrainingPlan {
-  if (phase === 'frozen') return { ...plan, model: withFrozenBackbone(plan.model), compression: null };
+  if (phase === 'frozen')
+    return { ...plan, model: withFrozenBackbone(plan.model, plan.recipe.freezeBackbone), compression: null };
   return phase === 'uncompressed' ? { ...plan, compression: null } : plan;
 }
 

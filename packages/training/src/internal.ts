@@ -1,5 +1,5 @@
 // Helpers for Circlet's other packages. Nothing here is promised to users.
-export { type StepClock, UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';
+export { backboneUpdates, type StepClock, UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';
 export { Gathering } from './state/gather-rows.ts';
 export { type Move, moveRows } from './state/move-rows.ts';
 export { restoreEvaluatedModel, restoreTensors } from './state/restore-checkpoint.ts';

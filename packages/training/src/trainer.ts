@@ -23,7 +23,7 @@ export interface Trainer extends AsyncDisposable {
   readonly numParameters: number;
   /** The shapes of the all-reduced gradients. A sharded head is not among them. */
   readonly gradientShapes: readonly (readonly number[])[];
-  /** The FLOPs of this rank's convolutions and matrix products in one step. It is null without compiled graphs. */
+  /** The FLOPs of this rank's convolutions and matrix products in a step that trains the backbone. It is null without compiled graphs. */
   readonly flopsPerStep: number | null;
   /** Estimates the bytes of this rank's tensors in a step, from the graphs for the current group, which it traces if necessary. */
   estimateBytes?(): number;
@@ -130,6 +130,8 @@ export interface PendingStep {
   /** If the loss or a gradient is not finite, the step must be discarded. This value is the same on all ranks. */
   readonly finite: boolean;
   readonly learningRate: number;
+  /** This step's FLOPs, which are fewer than `Trainer.flopsPerStep` while the backbone is frozen. */
+  readonly flops?: number | null;
   /** The mean cosine between the embeddings of all different samples of the global batch. It is 1 after a collapse. */
   readonly meanBatchCosine?: number;
   /** `pastBoundary` is the fraction of negatives that satisfy the margin. `validAnchors` count towards the loss. */

@@ -31,6 +31,11 @@ describe('schedules match PyTorch', () => {
 describe('edge cases', () => {
   const length = { totalSteps: 10, stepsPerEpoch: 5 };
 
+  it('a run that was stored without dropsInWarmup drops its rate when the warm-up ends', () => {
+    const { schedule } = tinyRecipe({ schedule: { kind: 'step', milestones: [0.2], warmupSteps: 4, warmupFrom: 0 } });
+    expect([3, 4].map((step) => scheduleFactor(schedule, step, length))).toEqual([0.75, 0.1]);
+  });
+
   it('the cosine keeps its final value after the last step', () => {
     const { schedule } = tinyRecipe({ schedule: { kind: 'cosine', final: 0.25 } });
     expect(scheduleFactor(schedule, 10, length)).toBeCloseTo(0.25, 12);

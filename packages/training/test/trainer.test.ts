@@ -170,6 +170,33 @@ describe('gradients and apply', () => {
     );
   });
 
+  it('a frozen start keeps the statistics of its layers, and trains the others from the first step', async () => {
+    const freezeBackbone = { steps: 2, except: ['bn3'], keepStatistics: true };
+    const optimizer = { kind: 'adam', learningRate: 0.01 };
+    await using trainer = trainerOf(tinyRecipe({ freezeBackbone, optimizer }));
+    await using withBatchStatistics = trainerOf(tinyRecipe({ 'freezeBackbone.steps': 2 }));
+    const other = await withBatchStatistics.gradients([batch]);
+    withBatchStatistics.discard(other);
+    const [states, steps] = [[await trainer.snapshot()], [] as (typeof other)[]];
+    for (let step = 0; step < 3; step += 1) {
+      steps.push(await trainer.gradients([batch]));
+      await trainer.apply(steps[step]!);
+      states.push(await trainer.snapshot());
+    }
+    const change = (step: number, name: string) =>
+      [...valuesOf(states[step + 1]!, name)].map((value, i) => Math.abs(value - valuesOf(states[step]!, name)[i]!));
+    const changed = (step: number) =>
+      [...states[0]!.tensors.keys()].filter((name) => !name.includes('/') && Math.max(...change(step, name)) > 0);
+    for (const step of [0, 1])
+      expect(changed(step)).toEqual(['bn3.weight', 'bn3.bias', 'head.weight', 'bn3.running_mean', 'bn3.running_var']);
+    expect(changed(2)).toEqual(expect.arrayContaining(['conv1.weight', 'bn1.running_mean']));
+    expect(steps[0]!.loss).not.toBeCloseTo(other.loss, 2);
+    // Each layer's first update is the learning rate, and the second one with a steady gradient is too.
+    for (const size of [...change(0, 'bn3.weight'), ...change(2, 'bn1.weight')]) expect(size).toBeCloseTo(0.01, 4);
+    expect(Math.max(...change(1, 'bn3.weight'))).toBeCloseTo(0.01, 3);
+    expect(steps.map(({ flops }) => flops! < trainer.flopsPerStep! / 2)).toEqual([true, true, false]);
+  });
+
   it('loaded weights replace their EMA too, and nothing else', async () => {
     await using trainer = trainerOf(tinyRecipe({ movingAverage: { decay: 0.75 } }));
     await trainer.apply(await trainer.gradients([batch]));
@@ -303,6 +330,12 @@ describe('invalid plans and batches', () => {
       {},
       { losses: [LOSSES.triplet], 'freezeBackbone.steps': 1 },
       failure({ code: 'CIRCLET_RECIPE_INVALID' }, 'freezeBackbone.steps'),
+    ],
+    [
+      'a frozen start that excepts an unknown layer',
+      {},
+      { freezeBackbone: { steps: 1, except: ['neck'] } },
+      failure('CIRCLET_TRAINING_PLAN', 'freezeBackbone.except', 'neck'),
     ],
     [
       'pair-level losses of different inputs',

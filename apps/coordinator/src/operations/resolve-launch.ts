@@ -14,6 +14,7 @@ import {
 import { indexOf } from '@circlet/tensorflow/internal';
 import { type SavedRun, savedRun } from '../cluster/settings/resume-changes.ts';
 import { withBatchOrder } from '../cluster/settings/batch-order.ts';
+import { withMilestoneRule } from '../cluster/settings/milestone-rule.ts';
 import { defaultRecipe, withStoredValues, withStoredWeights } from '../cluster/settings/built-in-recipe.ts';
 import { resumePoint } from '../cluster/settings/resume-point.ts';
 import { autoPrecision, numWorkersOf } from '../cluster/settings/defaults.ts';
@@ -245,6 +246,7 @@ async function loadRecipe(start: Start): Promise<LoadedRecipe> {
   draft = withSampleSeed(withBatchOrder(await withPlugins(draft, flags), stored), stored);
   // `train` has chosen its own split.
   if (start.plan === undefined) draft = withValidationSplit(draft, stored);
+  draft = withMilestoneRule(draft, stored);
   // A resume lists this among its changes.
   if (resume === null && savedHash !== undefined && savedHash !== draft.pluginsHash) {
     log(

@@ -71,6 +71,21 @@ describe('a restart', () => {
     await expect(restart(join(runs, 'typo'))).rejects.toEqual(usageError('typo'));
   });
 
+  it('keeps the rates of a stored run, while a new run drops them at a milestone inside its warm-up', async () => {
+    const set = ['schedule={ kind: step, milestones: [0.1], warmupEpochs: 1 }'];
+    const resolvedSchedule = async () => {
+      const userFlags = { ...LAUNCH_DEFAULTS, runs, runDir, data: runs, device: 'cpu', set } as LaunchFlags;
+      const reporter = eventReporter(() => undefined, Date.now);
+      const request = { userFlags, command: 'launch', reporter, scheduled: undefined, continuesInPlace: true } as const;
+      return (await resolveLaunch(request, undefined)).recipe.schedule;
+    };
+    expect(await resolvedSchedule()).toMatchObject({ dropsInWarmup: true });
+    await finishedRun(runDir);
+    const trained = effectiveRecipe(writtenRecipe('photos-quickstart', { data: runs, set }), {}, 'fp32');
+    writeFileSync(join(runDir, 'recipe.yaml'), formatRecipe(trained));
+    expect(await resolvedSchedule()).toEqual(trained.schedule);
+  });
+
   it('may change which checkpoints are kept', async () => {
     await finishedRun(runDir);
     const [recipe, written] = recipeOf({ epochs: '3' });

@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { parseWrittenRecipe, type Recipe, totalSteps } from '@circlet/recipe';
 import { howToTrainFurther, resumeChanges } from '@circlet/recipe/internal';
-import { type StepClock, UNSHIFTED_CLOCK } from '@circlet/training/internal';
+import { backboneUpdates, type StepClock, UNSHIFTED_CLOCK } from '@circlet/training/internal';
 import { TrainedFurtherError } from '../errors.ts';
 import type { Progress } from '../loop/progress.ts';
 import { hasStalled } from '../loop/validation.ts';
@@ -20,7 +20,7 @@ export interface SavedRun {
 export function resumedProgress(saved: SavedRun, recipe: Recipe, stepsPerEpoch: number): Progress {
   const { position, clock } = convertedPosition(saved, recipe, stepsPerEpoch);
   const progress = { ...saved.progress, position };
-  const withStarts = { ...clock, ...adamStarts(saved, recipe) };
+  const withStarts = withAdamCounts(clock, saved, recipe);
   if (saved.progress.clock !== undefined || !isDeepStrictEqual(withStarts, UNSHIFTED_CLOCK))
     progress.clock = withStarts;
   const trainsAgain =
@@ -58,10 +58,16 @@ function convertedPosition(
   };
 }
 
-function adamStarts({ recipe: before, step, hasNewMoments }: SavedRun, recipe: Recipe): Partial<StepClock> {
-  if (hasNewMoments) return { headStart: step, backboneStart: step };
-  const [oldFrozenSteps, frozenSteps] = [before.freezeBackbone.steps, recipe.freezeBackbone.steps];
-  return frozenSteps < oldFrozenSteps ? { backboneStart: Math.min(step, oldFrozenSteps) } : {};
+/** Keeps Adam's counts of updates in agreement with its moments. */
+function withAdamCounts(
+  clock: StepClock,
+  { recipe: before, step, hasNewMoments }: SavedRun,
+  recipe: Recipe,
+): StepClock {
+  if (hasNewMoments) return { ...clock, headStart: step, backboneStart: step, earlierBackboneUpdates: 0 };
+  const oldFrozenSteps = before.freezeBackbone.steps;
+  if (recipe.freezeBackbone.steps === oldFrozenSteps) return clock;
+  return { ...clock, backboneStart: step, earlierBackboneUpdates: backboneUpdates(clock, oldFrozenSteps, step) };
 }
 
 /**

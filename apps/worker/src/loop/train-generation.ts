@@ -258,6 +258,7 @@ function createValidation(
   const heldOutValidation = periodicValidation({
     settings: recipe.validation,
     stepsPerEpoch: data.sampler.stepsPerEpoch,
+    numFrozenSteps: recipe.freezeBackbone.steps,
     group,
     progress,
     step: () => trainer.step,

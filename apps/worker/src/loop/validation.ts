@@ -28,6 +28,8 @@ export interface Validation {
 export interface ValidationDependencies {
   readonly settings: Recipe['validation'];
   readonly stepsPerEpoch: number;
+  /** The length of the frozen start, whose validations use up no patience. Default: 0. */
+  readonly numFrozenSteps?: number;
   readonly group: Group;
   readonly progress: Progress;
   readonly step: () => number;
@@ -44,7 +46,7 @@ export interface ValidationDependencies {
 /** Validates on held-out classes at the recipe's interval, and tracks the best score, as early stopping needs. */
 export function periodicValidation(dependencies: ValidationDependencies): Validation {
   const { settings, stepsPerEpoch, group, progress, step, evaluate, startingScore = -Infinity } = dependencies;
-  const { fingerprint, promisingScore = Infinity } = dependencies;
+  const { fingerprint, promisingScore = Infinity, numFrozenSteps = 0 } = dependencies;
   const interval = validationInterval(settings, stepsPerEpoch);
   return {
     isDue: (at) =>
@@ -64,7 +66,7 @@ export function periodicValidation(dependencies: ValidationDependencies): Valida
       // `progress.best` is equal on all ranks, so either all of them join the broadcast or none does.
       const countsTowardsStop =
         progress.best !== null || score <= (await broadcastScalar(group, 'promising score', promisingScore));
-      if (countsTowardsStop) progress.validationsSinceBest++;
+      if (countsTowardsStop && step() > numFrozenSteps) progress.validationsSinceBest++;
     },
     isBestAt: (at) => settings.bestCheckpoint && progress.best?.step === at,
     get hasStalled() {

@@ -15,11 +15,12 @@ interface ObservedGeneration {
   readonly observers: StepObservers;
   readonly runFolder: RunFolder;
   readonly group: Group;
+  readonly log: (level: 'note', text: string) => void;
 }
 
 /** Reports each step to the coordinator, to profile.json and to the dashboard's similarity histogram. */
 export function generationTelemetry(
-  { worker, trainer, link, observers, runFolder, group }: ObservedGeneration,
+  { worker, trainer, link, observers, runFolder, group, log }: ObservedGeneration,
   imagesPerStep: number,
 ): { reporting: StepReporting; profile: StepRecord } {
   const { data, recipe, threads, engine } = worker;
@@ -41,9 +42,15 @@ export function generationTelemetry(
     engine: engine.description,
     now: () => new Date(),
   });
+  const { steps: numFrozenSteps } = recipe.freezeBackbone;
+  if (group.rank === 0 && trainer.step < numFrozenSteps)
+    log('note', `The backbone is frozen for the first ${numFrozenSteps} steps, which are faster than the later ones.`);
   const onStep: StepReporting['onStep'] = (result) => {
+    if (group.rank === 0 && result.step > 0 && result.step === numFrozenSteps)
+      log('note', `The frozen start has ended, and the backbone trains from step ${numFrozenSteps + 1} on.`);
     reporting.onStep(result);
-    profile.add(result);
+    // A frozen step has neither the backbone's backward pass nor its all-reduce, so it predicts nothing.
+    if (result.step >= numFrozenSteps) profile.add(result);
     density.step(result.step, result.pending);
   };
   return { reporting: { ...reporting, onStep }, profile };

@@ -34,7 +34,7 @@ const MAX_IMAGES_PER_MESSAGE = 512;
  * Returns the training loop's callbacks, which report each step to the metrics, the timeline and, on rank 0, the
  * coordinator. Every rank reports corrupt images and skipped batches, because each knows only its own micro-batches.
  *
- * @param local - This rank, with its number of images and floating-point operations in a step.
+ * @param local - This rank, with its number of images and floating-point operations in a step that is not frozen.
  */
 export function stepReporting(
   link: ControlLink,
@@ -43,7 +43,7 @@ export function stepReporting(
   recipe: Recipe,
   local: { readonly images: number; readonly rank: number; readonly flops: number },
 ): StepReporting {
-  const { images, rank, flops } = local;
+  const { images, rank } = local;
   const isRankZero = rank === 0;
   return {
     onLoaded() {
@@ -55,6 +55,7 @@ export function stepReporting(
     },
     onStep({ step, batch, pending, seconds }: StepResult) {
       const { loss, learningRate, gradientNorm, statistics, similarities } = pending;
+      const flops = pending.flops ?? 0;
       const numUnreadableImages = data.skipped.length;
       const communication = communicationTimes(pending);
       metrics.step({
@@ -84,6 +85,8 @@ export function stepReporting(
         meanNegative: statistics.meanNegative,
         meanBatchCosine: pending.meanBatchCosine ?? 0,
         batch,
+        frozenStepsLeft: Math.max(0, recipe.freezeBackbone.steps - step - 1),
+        frozenSaving: flops > 0 ? 1 - flops / local.flops : 0,
         positiveQuantiles: quantilesOf(similarities, 'positive'),
         negativeQuantiles: quantilesOf(similarities, 'negative'),
       });

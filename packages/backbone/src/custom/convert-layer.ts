@@ -1,4 +1,4 @@
-import { batchNormInference, batchNormTraining, biasAdd, conv2d } from '@circlet/ops';
+import { batchNormInference, batchNormTraining, biasAdd, conv2d, usesBatchStatistics } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { BackboneOptionsError } from '../errors.ts';
 import { bufferOf, dropout, parameterOf } from '../layers/layers.ts';
@@ -147,7 +147,7 @@ function batchNorm(
       (weightOf(key, context) as tf.Tensor1D | undefined) ??
       tf.tensor1d(new Float32Array(channels).fill(fillIfMissing));
     const [scale, offset] = [vector('gamma', 1), vector('beta')];
-    if (!context.training || context.batchNorm === 'frozen') {
+    if (!usesBatchStatistics(context, `${path}.running_mean`)) {
       return inInputShape(
         batchNormInference(x, scale, offset, vector('moving_mean'), vector('moving_variance'), { epsilon }),
       );

@@ -12,7 +12,7 @@ import type { ImageShape } from '../input-size.ts';
 import { isModuleLike, type ModuleLike, moduleScope } from '../layers/module.ts';
 import type { ForwardContext, ForwardResult, Network } from '../network.ts';
 import { networkOf, networkTable } from '../network-table.ts';
-import { tf } from '../runtime.ts';
+import { ops, tf } from '../runtime.ts';
 import { callTraced } from './call-traced.ts';
 
 export interface BackboneContext<Options> {
@@ -134,7 +134,7 @@ function checkedForward(
 ): ForwardResult {
   // A batch norm that trains records its statistics, so a buffer that stays in this set belongs to one that never ran.
   const unrecorded = new Set(
-    context.training && context.batchNorm !== 'frozen' ? network.buffers.map(({ name }) => name) : [],
+    network.buffers.map(({ name }) => name).filter((name) => ops.usesBatchStatistics(context, name)),
   );
   const recordStatistics: ForwardContext['recordStatistics'] = (mean, variance) => {
     for (const { buffer } of [mean, variance]) unrecorded.delete(buffer);

@@ -102,7 +102,7 @@ export function batchNorm<X extends Tensor2D | Tensor4D = Tensor4D>(
   return (x, context) => {
     const scale_C = parameterOf(context, scale) as Tensor1D;
     const offset_C = parameterOf(context, offset) as Tensor1D;
-    if (!context.training || context.batchNorm === 'frozen') {
+    if (!ops.usesBatchStatistics(context, runningMean)) {
       const mean_C = bufferOf(context, runningMean) as Tensor1D;
       const variance_C = bufferOf(context, runningVariance) as Tensor1D;
       return ops.batchNormInference(x, scale_C, offset_C, mean_C, variance_C, { epsilon: EPSILON });

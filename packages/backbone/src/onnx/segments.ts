@@ -16,6 +16,7 @@ import {
   type Value,
   valueOf,
 } from '@circlet/onnx';
+import { usesBatchStatistics } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { bufferOf, parameterOf } from '../layers/layers.ts';
 import type { ForwardContext, Stem } from '../network.ts';
@@ -62,7 +63,7 @@ export function segment(network: PlannedNetwork, from: Endpoint, to: Endpoint): 
     const values = new Map<string, Value>([[from.name, valueOf(x, from.order)]]);
     for (const [name, { role, order, shape }] of weights) {
       // Batch norms that train are not given their running statistics, and do not read them.
-      const isUnread = role === 'buffer' && trainsBatchNorms(context);
+      const isUnread = role === 'buffer' && usesBatchStatistics(context, name);
       const read = role === 'buffer' ? bufferOf : parameterOf;
       const tensor = isUnread ? tf.zeros([...shape]) : read(context, name);
       values.set(name, valueOf(tensor, order));
@@ -73,8 +74,7 @@ export function segment(network: PlannedNetwork, from: Endpoint, to: Endpoint): 
 
   /** Pads the batch and splits it into chunks of `fileBatch`, for a graph that works only at that batch size. */
   const runInChunks: Segment = (x, context) => {
-    const hasBatchNorms = [...weights.values()].some(({ role }) => role === 'buffer');
-    if (trainsBatchNorms(context) && hasBatchNorms) {
+    if ([...weights].some(([name, { role }]) => role === 'buffer' && usesBatchStatistics(context, name))) {
       throw new OnnxGraphError(
         `it works only on batches of ${fileBatch}, so its batch norms cannot train unless it has a dynamic batch axis (or use --set=model.batchNorm=frozen)`,
       );
@@ -88,10 +88,6 @@ export function segment(network: PlannedNetwork, from: Endpoint, to: Endpoint): 
     return tf.slice(tf.concat(tf.split(padded, numChunks).map((chunk) => run(chunk, context))), 0, batch);
   };
   return run;
-}
-
-function trainsBatchNorms({ training, batchNorm }: ForwardContext): boolean {
-  return training && batchNorm !== 'frozen';
 }
 
 /**

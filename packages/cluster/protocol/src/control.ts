@@ -55,8 +55,11 @@ export interface ControlBodies {
   readonly ready: FieldsWithOptional<circlet.control.Ready, 'compute' | 'offsets' | 'data'>;
   readonly suspect: FieldsWithOptional<circlet.control.Suspect, 'lacksMemory' | 'needsPlannedSize' | 'shardTooLarge'>;
   readonly leaving: Fields<circlet.control.Leaving>;
-  readonly progress: FieldsWithOptional<circlet.control.Progress, 'waitedSeconds' | 'meanBatchCosine'>;
   readonly evaluation: FieldsWithOptional<circlet.control.Evaluation, 'threshold' | 'choice' | 'fingerprints' | 'cmc'>;
+  readonly progress: FieldsWithOptional<
+    circlet.control.Progress,
+    'waitedSeconds' | 'meanBatchCosine' | 'frozenStepsLeft' | 'frozenSaving'
+  >;
   readonly checkpointSaved: Fields<circlet.control.CheckpointSaved>;
   readonly heartbeat: FieldsWithOptional<circlet.control.Heartbeat, 'cpuSeconds'>;
   readonly failed: FieldsWithOptional<

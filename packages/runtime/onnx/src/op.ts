@@ -1,11 +1,10 @@
+import type { BatchNormMode } from '@circlet/ops';
 import type { Tensor } from '@tensorflow/tfjs-core';
 import type { OnnxNode } from './graph.ts';
 import type { Value } from './value.ts';
 
 /** Decides what batch norms and dropout do. A backbone's `ForwardContext` has these fields, and explains them. */
-export interface Mode {
-  readonly training: boolean;
-  readonly batchNorm: 'per-shard' | 'synchronised' | 'frozen';
+export interface Mode extends BatchNormMode {
   readonly dropoutSeed?: Tensor;
   recordStatistics?(
     mean: { readonly buffer: string; readonly value: Tensor },

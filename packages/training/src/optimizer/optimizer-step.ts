@@ -6,7 +6,7 @@ import * as tf from '@tensorflow/tfjs-core';
 import { memoryStep } from '../objective/cross-batch-memory.ts';
 import { NUM_STATISTICS } from '../objective/objective.ts';
 import { usesXla } from '../plan/fusion.ts';
-import { HEAD, type Model, numValues } from '../plan/model.ts';
+import { HEAD, type Model, numValues, withFrozenBackbone } from '../plan/model.ts';
 import type { TrainingPlan } from '../plan/training-plan.ts';
 import { averageName, BUFFERS, slotNames, type TrainingVariables } from '../state/variables.ts';
 import {
@@ -19,7 +19,7 @@ import {
 } from '../step/gradient-programs.ts';
 import { pack, unpack } from '../step/packing.ts';
 import type { ParameterGroup } from './parameter-groups.ts';
-import { type StepClock, UNSHIFTED_CLOCK } from './step-clock.ts';
+import { backboneUpdates, type StepClock, UNSHIFTED_CLOCK } from './step-clock.ts';
 import { updateGroup, type UpdateScalars } from './update-group.ts';
 
 export interface StepValues {
@@ -53,9 +53,11 @@ export function optimizerStep(
   clock: () => StepClock = () => UNSHIFTED_CLOCK,
 ): OptimizerStep {
   const { optimizer, freezeBackbone, movingAverage } = plan.recipe;
-  const headGroups = variables.groups.filter(({ name }) => name === HEAD);
+  const headGroups = variables.groups.filter(({ isFrozenAtStart }) => !isFrozenAtStart);
+  const frozenPlan = { ...plan, model: withFrozenBackbone(plan.model, freezeBackbone) };
   const updateAll = compileUpdate(engine, 'apply-all', plan, variables, variables.groups);
-  const updateHead = freezeBackbone.steps > 0 ? compileUpdate(engine, 'apply-head', plan, variables, headGroups) : null;
+  const updateHead =
+    freezeBackbone.steps > 0 ? compileUpdate(engine, 'apply-head', frozenPlan, variables, headGroups) : null;
   const updateEma = movingAverage === null ? null : compileEma(engine, movingAverage, plan.model, variables);
   const updateMemory = memoryStep(engine, plan, variables.memory);
   return {
@@ -64,9 +66,8 @@ export function optimizerStep(
       const update = updateHead !== null && step < freezeBackbone.steps ? updateHead : updateAll;
       // Like PyTorch, Adam counts each parameter's own updates. The classifier is updated in every step, and a frozen
       // backbone's count starts when it is unfrozen.
-      const { headStart, backboneStart } = clock();
-      const headCount = step + 1 - headStart;
-      const backboneCount = Math.max(1, step + 1 - Math.max(backboneStart, freezeBackbone.steps));
+      const headCount = step + 1 - clock().headStart;
+      const backboneCount = backboneUpdates(clock(), freezeBackbone.steps, step) + 1;
       const [headScale, backboneScale] = gradientScales(optimizer, values);
       const scalars = Float32Array.of(
         ...scalarValues(optimizer, values.learningRate, headScale, headCount),
@@ -152,12 +153,14 @@ function updateGroups(recipe: Recipe, groups: ParameterGroup[], allowsFusedAdam:
   const [headScalars, backboneScalars] = unpackScalars(inputs['scalars'] as tf.Tensor);
   for (const group of groups) {
     const isHead = group.name === HEAD;
-    const shared = isHead ? headScalars : backboneScalars;
+    // Layers that are never frozen have had as many updates as the classifier, but are clipped with the backbone.
+    const { gradientScale } = isHead ? headScalars : backboneScalars;
+    const shared = group.isFrozenAtStart ? backboneScalars : headScalars;
     const learningRate = group.rateFactor === 1 ? shared.learningRate : tf.mul(shared.learningRate, group.rateFactor);
     const gradient = inputs[gradientName(group.name)] as tf.Tensor;
     // With Partial FC, a step updates only K sampled rows of the classifier.
     const rows_K = isHead ? (inputs[HEAD_ROWS] as tf.Tensor1D | undefined) : undefined;
-    const scalars = { ...shared, learningRate };
+    const scalars = { ...shared, learningRate, gradientScale };
     updateGroup(recipe.optimizer, { group, gradient, scalars, rows_K, allowsFusedAdam }, scope);
   }
 }
@@ -178,9 +181,12 @@ function unpackScalars(vector: tf.Tensor): [head: UpdateScalars, backbone: Updat
 }
 
 /** Moves the running statistics towards the batch statistics, which were averaged over all ranks together with the loss. */
-function updateRunningStatistics({ buffers, network }: Model, { inputs, variables, assign }: ProgramScope): void {
+function updateRunningStatistics(model: Model, { inputs, variables, assign }: ProgramScope): void {
+  const { buffers, frozenBuffers, network } = model;
   const batch = tf.slice(inputs[TOTALS] as tf.Tensor1D, 1 + NUM_STATISTICS, numValues(buffers));
-  const momenta = network.buffers.map(({ momentum = BATCH_NORM_MOMENTUM }) => momentum);
+  const momenta = network.buffers.map(({ name, momentum = BATCH_NORM_MOMENTUM }) =>
+    frozenBuffers.has(name) ? 0 : momentum,
+  );
   // This expands one factor for each buffer to the flat vector of all buffers. Equal factors need only a scalar.
   const perValue = (factors: readonly number[]): tf.Tensor | number =>
     new Set(factors).size === 1

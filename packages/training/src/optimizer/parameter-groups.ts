@@ -1,8 +1,16 @@
-import type { OptimizerRecipe } from '@circlet/recipe';
+import type { Recipe } from '@circlet/recipe';
 import { optimizerOf } from '@circlet/recipe/internal';
 import type { Engine } from '@circlet/tensorflow';
 import { TrainingPlanError } from '../errors.ts';
-import { HEAD, isInLayer, type Model, type ModelParameter, numValues, rateFactorOf } from '../plan/model.ts';
+import {
+  HEAD,
+  isFrozenAtStart,
+  isInLayer,
+  type Model,
+  type ModelParameter,
+  numValues,
+  rateFactorOf,
+} from '../plan/model.ts';
 import { isSmall } from '../step/packing.ts';
 
 /**
@@ -17,6 +25,8 @@ export interface ParameterGroup {
   /** The factor on the recipe's learning rate. */
   readonly rateFactor: number;
   readonly weightDecay: number;
+  /** Whether a frozen start leaves this group unchanged. */
+  readonly isFrozenAtStart: boolean;
   /** If this is set, weight decay skips the rows whose largest absolute value is below it. */
   readonly decayFloor?: number | undefined;
 }
@@ -25,7 +35,8 @@ export interface ParameterGroup {
 const ALIGNED_VALUES = 32;
 
 /** Returns the groups of all trainable parameters. */
-export function parameterGroups({ parameters }: Model, optimizer: OptimizerRecipe, engine: Engine): ParameterGroup[] {
+export function parameterGroups({ parameters }: Model, recipe: Recipe, engine: Engine): ParameterGroup[] {
+  const { optimizer, freezeBackbone } = recipe;
   const canFlatten = optimizerOf(optimizer).canFlattenOnCpu || engine.usesGpu === true;
   const groups = new Map<string, ParameterGroup & { parameters: ModelParameter[] }>();
   for (const parameter of parameters.filter(({ trainable }) => trainable)) {
@@ -33,10 +44,11 @@ export function parameterGroups({ parameters }: Model, optimizer: OptimizerRecip
     const { name, shape, group: role } = parameter;
     const rateFactor = rateFactorOf(optimizer, name);
     const weightDecay = optimizer.decayed.includes(role) ? optimizer.weightDecay : 0;
+    const isFrozen = isFrozenAtStart(name, freezeBackbone);
     const isFlat = canFlatten && name !== HEAD && isSmall(parameter, engine);
     // Aligned 16-bit parameters get their own vector, which a GPU casts with one op and splits without copying.
     const key = isFlat
-      ? JSON.stringify([rateFactor, weightDecay, isAligned(parameter), isUsedIn16Bits(parameter)])
+      ? JSON.stringify([rateFactor, weightDecay, isFrozen, isAligned(parameter), isUsedIn16Bits(parameter)])
       : name;
     const group = groups.get(key) ?? {
       name: isFlat ? `flat/${groups.size}` : name,
@@ -45,6 +57,7 @@ export function parameterGroups({ parameters }: Model, optimizer: OptimizerRecip
       parameters: [],
       rateFactor,
       weightDecay,
+      isFrozenAtStart: isFrozen,
       decayFloor: name === HEAD ? optimizer.headDecayFloor : undefined,
     };
     group.parameters.push(parameter);
@@ -64,12 +77,15 @@ export function isUsedIn16Bits({ group }: ModelParameter): boolean {
   return group === 'weight' || group === 'prelu';
 }
 
-/** @throws TrainingPlanError if a per-layer learning rate factor names no layer, so that a typo is not ignored */
-export function assertRateFactorsNameLayers({ rateFactors }: OptimizerRecipe, { parameters }: Model): void {
-  const unknown = rateFactors.find(({ layer }) => !parameters.some(({ name }) => isInLayer(name, layer)));
+/** @throws TrainingPlanError if the recipe names a layer that the network lacks, so that a typo is not ignored */
+export function assertLayersExist({ optimizer, freezeBackbone }: Recipe, { parameters }: Model): void {
+  const unknown = [
+    ...optimizer.rateFactors.map(({ layer }) => ({ key: 'optimizer.rateFactors', layer })),
+    ...(freezeBackbone.except ?? []).map((layer) => ({ key: 'freezeBackbone.except', layer })),
+  ].find(({ layer }) => !parameters.some(({ name }) => isInLayer(name, layer)));
   if (unknown === undefined) return;
   const lastLayers = [...new Set(parameters.map(({ name }) => name.split('.')[0]))].slice(-6);
   throw new TrainingPlanError(
-    `optimizer.rateFactors: the network has no layer '${unknown.layer}'; its last layers are ${lastLayers.join(', ')}`,
+    `${unknown.key}: the network has no layer '${unknown.layer}'; its last layers are ${lastLayers.join(', ')}`,
   );
 }

@@ -8,8 +8,8 @@ export interface TrainingLength {
 
 /**
  * Returns the factor on the learning rate at a step (0, 1, …). It equals PyTorch's CosineAnnealingLR, MultiStepLR or
- * PolynomialLR after a LinearLR warm-up, stepped once per step. The warm-up counts towards the total, and the schedule
- * spans the remaining steps.
+ * PolynomialLR after a LinearLR warm-up, stepped once per step. The warm-up counts towards the total, and the decay
+ * spans the steps after the warm-up and the hold.
  */
 export function scheduleFactor(
   schedule: ScheduleRecipe,
@@ -21,21 +21,19 @@ export function scheduleFactor(
   const warmupSteps =
     schedule.warmupSteps > 0 ? schedule.warmupSteps * warmupScale : Math.round(schedule.warmupEpochs * stepsPerEpoch);
   // `warmupFrom` is LinearLR's `start_factor`, `final` the last factor, and `factor` MultiStepLR's `gamma`.
-  if (step < warmupSteps) return schedule.warmupFrom + (1 - schedule.warmupFrom) * (step / warmupSteps);
-  const progress = Math.min(1, (step - warmupSteps) / Math.max(1, totalSteps - warmupSteps));
-  switch (schedule.kind) {
-    case 'constant':
-      return 1;
-    case 'cosine':
-      return schedule.final + ((1 - schedule.final) * (1 + Math.cos(Math.PI * progress))) / 2;
-    case 'polynomial': {
-      const { final = 0, power } = schedule;
-      return final + (1 - final) * (1 - progress) ** power;
-    }
-    case 'step': {
-      // Milestones are fractions of the whole run, including the warm-up.
-      const passed = schedule.milestones.filter((fraction) => step >= Math.round(fraction * totalSteps)).length;
-      return schedule.factor ** passed;
-    }
+  const isWarmingUp = step < warmupSteps;
+  const warmup = isWarmingUp ? schedule.warmupFrom + (1 - schedule.warmupFrom) * (step / warmupSteps) : 1;
+  if (schedule.kind === 'step' && (!isWarmingUp || schedule.dropsInWarmup === true)) {
+    // Milestones are fractions of the whole run, including the warm-up.
+    const passed = schedule.milestones.filter((fraction) => step >= Math.round(fraction * totalSteps)).length;
+    return warmup * schedule.factor ** passed;
   }
+  if (isWarmingUp || schedule.kind === 'constant' || schedule.kind === 'step') return warmup;
+
+  const { final = 0, holdUntil = 0 } = schedule;
+  const decayStart = Math.max(warmupSteps, Math.round(holdUntil * totalSteps));
+  const progress = Math.min(1, Math.max(0, step - decayStart) / Math.max(1, totalSteps - decayStart));
+  return schedule.kind === 'cosine'
+    ? final + ((1 - final) * (1 + Math.cos(Math.PI * progress))) / 2
+    : final + (1 - final) * (1 - progress) ** schedule.power;
 }

@@ -12,6 +12,8 @@ export type StepClock = {
   /** Adam counts the updates of the class weights, and those of the backbone, from these steps. */
   readonly headStart: number;
   readonly backboneStart: number;
+  /** The backbone's updates before `backboneStart`, if a resume has changed the length of the frozen start. */
+  readonly earlierBackboneUpdates?: number;
 };
 
 export const UNSHIFTED_CLOCK: StepClock = {
@@ -21,3 +23,9 @@ export const UNSHIFTED_CLOCK: StepClock = {
   headStart: 0,
   backboneStart: 0,
 };
+
+/** Returns how many updates the backbone's optimizer state has had before a step. */
+export function backboneUpdates(clock: StepClock, numFrozenSteps: number, step: number): number {
+  const { backboneStart, earlierBackboneUpdates = 0 } = clock;
+  return earlierBackboneUpdates + Math.max(0, step - Math.max(backboneStart, numFrozenSteps));
+}

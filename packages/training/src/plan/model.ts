@@ -25,6 +25,8 @@ export interface Model {
   readonly parameters: readonly ModelParameter[];
   /** Batch norm's running statistics. If they are frozen, they are listed as parameters that are not trainable instead. */
   readonly buffers: readonly { readonly name: string; readonly shape: readonly number[] }[];
+  /** The `buffers` that training reads and does not update, because a frozen start has frozen their layers. */
+  readonly frozenBuffers: ReadonlySet<string>;
   /** The losses' buffers, which are also among the parameters that are not trainable. */
   readonly lossBuffers: readonly ParameterSpec[];
   /** Yields the initial parameters and buffers by name. Each call draws them again, so that the host keeps no copy of the model. */
@@ -76,6 +78,7 @@ export function buildModel(
     stem: cachesFrozenLayers ? (network.stem?.(isFrozen) ?? null) : null,
     parameters,
     buffers: areStatisticsFrozen ? [] : statistics,
+    frozenBuffers: new Set(),
     lossBuffers: lossSpecs.filter(({ trainable }) => !trainable),
     *initialValues(withHead = true) {
       yield* drawParameters({ parameters: specs }, seed);
@@ -103,10 +106,17 @@ export function withBlankWeights(model: Model): Model {
   };
 }
 
-/** Returns the model with only its class weights left trainable. */
-export function withFrozenBackbone(model: Model): Model {
-  const parameters = model.parameters.map((each) => (each.name === HEAD ? each : { ...each, trainable: false }));
-  return { ...model, parameters };
+/** Returns the model as a frozen start trains it. */
+export function withFrozenBackbone(model: Model, freeze: Recipe['freezeBackbone']): Model {
+  const parameters = model.parameters.map((each) =>
+    isFrozenAtStart(each.name, freeze) ? { ...each, trainable: false } : each,
+  );
+  const buffers = freeze.keepStatistics === true ? model.buffers.map(({ name }) => name) : [];
+  return { ...model, parameters, frozenBuffers: new Set(buffers.filter((name) => isFrozenAtStart(name, freeze))) };
+}
+
+export function isFrozenAtStart(tensor: string, { except = [] }: Recipe['freezeBackbone']): boolean {
+  return tensor !== HEAD && !except.some((layer) => isInLayer(tensor, layer));
 }
 
 /** Returns the factor on a parameter's learning rate. A factor of 0 freezes the parameter. */

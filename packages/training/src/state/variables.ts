@@ -70,7 +70,7 @@ export function createVariables(
   isLarge: (name: string) => boolean = () => false,
   buffers?: ReadonlyMap<string, HostBuffer>,
 ): TrainingVariables {
-  const groups = parameterGroups(model, recipe.optimizer, engine);
+  const groups = parameterGroups(model, recipe, engine);
   const flats = createFlatVariables(engine, model, recipe, groups);
   // `storage` has the variables that own memory, and `views` the ranges of flat ones. A checkpoint has both kinds.
   const views = new Map(flats.flatMap((flat) => flat.views.map((view) => [view.name, view])));

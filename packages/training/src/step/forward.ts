@@ -72,10 +72,11 @@ function forwardTraining(
   const statistics = new Map<string, tf.Tensor>();
   const context: ForwardContext = {
     parameters,
-    // Training reads running statistics only if they are frozen, and the model then lists them as parameters.
+    // Training reads running statistics only if they are frozen, and they are then among the graph's parameters.
     buffers: parameters,
     training: true,
     batchNorm,
+    frozenBuffers: model.frozenBuffers,
     dropoutSeed,
     recordStatistics(mean, variance) {
       statistics.set(mean.buffer, mean.value);
@@ -86,7 +87,7 @@ function forwardTraining(
     model.stem === null
       ? model.network.forward(input as tf.Tensor4D, context)
       : forwardAfterStem(model, input as tf.Tensor2D, context);
-  const orderedStatistics = model.buffers.map(({ name }) => statistics.get(name) as tf.Tensor1D);
+  const orderedStatistics = model.buffers.map(({ name }) => (statistics.get(name) ?? parameters[name]) as tf.Tensor1D);
   return {
     outputs: { embeddings: result.embeddings_BD, features: result.features_BD },
     batchStatistics: orderedStatistics.length === 0 ? tf.zeros([0]) : fp32(() => tf.concat(orderedStatistics)),

@@ -46,7 +46,7 @@ export interface GradientStep {
   readonly flops: number | null;
   /** The most memory that the tensors of one gradient graph take at once. */
   readonly peakBytes: number;
-  run(microBatches: readonly TrainingBatch[], options: GradientOptions): Promise<StepGradients>;
+  readonly run: (microBatches: readonly TrainingBatch[], options: GradientOptions) => Promise<StepGradients>;
 }
 
 interface GradientOptions {

@@ -30,8 +30,11 @@ export interface StepPrograms {
 export function stepPrograms(
   engine: Engine,
   plan: TrainingPlan,
-  { parameters, memory }: Pick<TrainingVariables, 'parameters' | 'memory'>,
+  variables: Pick<TrainingVariables, 'parameters' | 'buffers' | 'memory'>,
 ): StepPrograms {
+  const { memory, buffers } = variables;
+  const { size: numFrozenBuffers } = plan.model.frozenBuffers;
+  const parameters = numFrozenBuffers === 0 ? variables.parameters : { ...variables.parameters, ...buffers };
   // A loss gets the global batch by an all-gather in the gradient graph (`direct`), or by gradient caching (`cached`).
   const { gathering, accumulationSteps, recipe, hasCollectives, anchors: pairLossShard } = plan;
   // The graph that computes that loss also reads the cross-batch memory.
@@ -53,12 +56,17 @@ export function stepPrograms(
   if (gathering !== 'cached') return { gradients, cache: null };
   const cache = {
     embedding: graphs.map((graph) => ({
-      key: JSON.stringify(['embedding', syncsBatchNorm(graph), ...batchLayout(graph)]),
+      key: JSON.stringify([
+        'embedding',
+        syncsBatchNorm(graph) && graph.ranks.length,
+        numFrozenBuffers,
+        ...batchLayout(graph),
+      ]),
       compile: () => compileTrainingEmbedding(engine, graph, parameters),
     })),
     batchLoss: {
       key: JSON.stringify(['batch loss', hasCollectives, pairLossShard, ...batchLayout(plan)]),
-      compile: () => compileBatchLoss(engine, plan, parameters, memory),
+      compile: () => compileBatchLoss(engine, plan, variables.parameters, memory),
     },
   };
   return { gradients, cache };
@@ -77,6 +85,7 @@ function gradientsKey(plan: TrainingPlan, position: MicroBatchPosition): string 
     numSyncBatchNormRanks,
     spansBatch,
     numTrainable,
+    plan.model.frozenBuffers.size,
     ...batchLayout(plan),
   ]);
 }

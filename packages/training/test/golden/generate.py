@@ -89,6 +89,12 @@ SCHEDULES = [
     dict(recipe=dict(kind="polynomial", power=2), total=40, of=lambda o: S.PolynomialLR(o, total_iters=40, power=2)),
     dict(recipe=dict(kind="polynomial", power=0.9, warmupSteps=10), total=40,
          of=after_warmup(10, 0.01, lambda o: S.PolynomialLR(o, total_iters=30, power=0.9))),
+    dict(recipe=dict(kind="cosine", warmupSteps=4, holdUntil=0.5, final=0.1), total=40,
+         of=lambda o: S.SequentialLR(o, [S.LinearLR(o, 0.01, total_iters=4), S.CosineAnnealingLR(o, T_max=20, eta_min=0.1)], [20])),
+    dict(recipe=dict(kind="polynomial", power=2, warmupSteps=10, holdUntil=0.1), total=40,
+         of=after_warmup(10, 0.01, lambda o: S.PolynomialLR(o, total_iters=30, power=2))),
+    dict(recipe=dict(kind="step", milestones=[0.25, 0.75], warmupSteps=20, dropsInWarmup=True), total=40,
+         of=lambda o: S.ChainedScheduler([S.LinearLR(o, 0.01, total_iters=20), S.MultiStepLR(o, milestones=[10, 30])])),
     dict(recipe=dict(kind="constant", warmupSteps=3), total=6, of=after_warmup(3, 0.01, lambda o: S.ConstantLR(o, factor=1.0))),
 ]
 

@@ -1,5 +1,5 @@
 import type { ForwardContext, Network, ParameterRole } from '@circlet/backbone';
-import { batchNormInference, batchNormTraining, conv2d, dropout, fp32, prelu } from '@circlet/ops';
+import { batchNormInference, batchNormTraining, conv2d, dropout, fp32, prelu, usesBatchStatistics } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 
 // Shapes: B = images, H, W = height and width, C = channels, D = embedding dimension.
@@ -89,7 +89,7 @@ function batchNorm<X extends tf.Tensor>(name: string, x: X, context: ForwardCont
   const vector = (table: Readonly<Record<string, tf.Tensor>>, key: string) => table[`${name}.${key}`] as tf.Tensor1D;
   const scale = vector(context.parameters, 'weight');
   const offset = vector(context.parameters, 'bias');
-  if (!context.training || context.batchNorm === 'frozen') {
+  if (!usesBatchStatistics(context, `${name}.running_mean`)) {
     const mean = vector(context.buffers, 'running_mean');
     const variance = vector(context.buffers, 'running_var');
     return batchNormInference(x, scale, offset, mean, variance, { epsilon: EPSILON });

@@ -153,7 +153,7 @@ function readProfile({ run, profile }: PredictFlags): StepProfile {
     throw new UsageError(
       profile === undefined
         ? `--run: expected a run's folder with a ${PROFILE_FILE}, found none in ${run}. ` +
-            `Train a few steps with two or more workers first: ${commandLine('launch')} --steps=30`
+            `Train a few steps with two or more workers and no frozen start first: ${commandLine('launch')} --steps=30 --set=freezeBackbone.steps=0`
         : `--profile: expected a file that a run has written, found none at ${profile}`,
     );
   }

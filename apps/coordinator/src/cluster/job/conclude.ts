@@ -128,7 +128,7 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
   directory.write('report.json', `${JSON.stringify(report, null, 2)}\n`);
   // This points `runs/latest` to the run.
   directory.publish(job.warn);
-  directory.log('ended', { complete: report.complete, steps: report.steps });
+  directory.log('ended', { complete: report.complete, steps: report.steps, stoppedEarly: report.stoppedEarly });
   const folder = directory.path;
   const { members } = job.membership.state;
   const page = await writeFinalReport(report, options, { folder, reporter, waitForWorkers, members, stop });

@@ -1,6 +1,7 @@
 import { commandLine } from '@circlet/common';
 import type { RunEvent } from '@circlet/dashboard';
 import { workers as formatWorkers } from '../membership/describe.ts';
+import { EARLY_STOP } from './report.ts';
 
 export const COLLAPSE_ADVICE: string =
   'Lower the learning rate (--lr), lengthen the warm-up, or start from pretrained weights (--pretrained). ' +
@@ -239,9 +240,9 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
     text: 'The run stops after this step and saves a checkpoint.',
     reason: asText(reason),
   }),
-  ended: ({ complete, steps }) => ({
+  ended: ({ complete, steps, stoppedEarly }) => ({
     kind: 'good',
-    text: `The run has ended after ${asText(steps)} steps${complete === false ? ', before its last step' : ''}.`,
+    text: `The run has ended after ${asText(steps)} steps${complete === false ? ', before its last step' : ''}.${stoppedEarly === true ? ` ${EARLY_STOP}` : ''}`,
   }),
   failed: ({ message }) => ({
     kind: 'failure',

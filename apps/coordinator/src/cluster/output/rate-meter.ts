@@ -18,17 +18,25 @@ export const RECENT_SECONDS = 60;
  *
  * A validation may take longer than the whole recent window. So the pauses between steps count with their mean over
  * the job, and the recent speed neither drops after a validation nor ignores it.
+ *
+ * Work is counted in full steps. One of a frozen start counts by its share of their floating-point operations.
  */
 export function rateMeter(): (progress: Progress, run: RunShape, nowMs: number) => Rate {
   let first: { readonly step: number; readonly atMs: number } | null = null;
-  let [numSteps, pausedSeconds] = [0, 0];
+  let numSteps = 0;
+  let work = 0;
+  let pausedSeconds = 0;
   /** These marks are at least a second apart, on a clock that stops during pauses. */
-  const marks: { readonly numSteps: number; readonly seconds: number }[] = [];
+  const marks: { readonly work: number; readonly seconds: number }[] = [];
   return (progress, { firstStep, startedAtMs, totalSteps }, nowMs) => {
-    const { step, images, seconds: phases } = progress;
+    const { step, images, seconds: phases, frozenStepsLeft = 0, frozenSaving = 0 } = progress;
+    const stepWork = 1 - frozenSaving;
     const phaseSeconds = phases.reduce((sum, { seconds }) => sum + seconds, 0);
-    if (first !== null)
-      [numSteps, pausedSeconds] = [numSteps + 1, pausedSeconds + phaseSeconds - stepSeconds(progress)];
+    if (first !== null) {
+      numSteps++;
+      work += stepWork;
+      pausedSeconds += phaseSeconds - stepSeconds(progress);
+    }
     first ??= { step, atMs: nowMs };
 
     let meanSeconds = (nowMs - first.atMs) / 1000 / (step - first.step);
@@ -38,21 +46,22 @@ export function rateMeter(): (progress: Progress, run: RunShape, nowMs: number) 
       meanSeconds = stepsSoFar === 1 && phaseSeconds > 0 ? Math.min(phaseSeconds, elapsed) : elapsed / stepsSoFar;
     }
 
-    const now = { numSteps, seconds: nowMs / 1000 - pausedSeconds };
+    const now = { work, seconds: nowMs / 1000 - pausedSeconds };
     if (now.seconds >= (marks.at(-1)?.seconds ?? -Infinity) + 1) marks.push(now);
     while ((marks[1]?.seconds ?? Infinity) <= now.seconds - RECENT_SECONDS) marks.shift();
     const [oldest = now] = marks;
-    const recentSeconds =
-      numSteps === 0
-        ? meanSeconds
-        : (now.seconds - oldest.seconds) / (numSteps - oldest.numSteps) + pausedSeconds / numSteps;
+    const fullStepSeconds =
+      numSteps === 0 ? meanSeconds / stepWork : (now.seconds - oldest.seconds) / (work - oldest.work);
+    const meanPause = pausedSeconds / Math.max(1, numSteps);
+    const meanWork = numSteps === 0 ? stepWork : work / numSteps;
 
     const stepsLeft = Math.max(0, totalSteps - step - 1);
+    const workLeft = stepsLeft - Math.min(stepsLeft, frozenStepsLeft) * frozenSaving;
     return {
       imagesPerSecond: images / Math.max(MIN_STEP_SECONDS, meanSeconds),
-      remainingSeconds: stepsLeft * meanSeconds,
-      recentImagesPerSecond: images / Math.max(MIN_STEP_SECONDS, recentSeconds),
-      recentSecondsLeft: stepsLeft * Math.max(0, recentSeconds),
+      remainingSeconds: (workLeft / meanWork) * meanSeconds,
+      recentImagesPerSecond: images / Math.max(MIN_STEP_SECONDS, stepWork * fullStepSeconds + meanPause),
+      recentSecondsLeft: Math.max(0, workLeft * fullStepSeconds + stepsLeft * meanPause),
     };
   };
 }

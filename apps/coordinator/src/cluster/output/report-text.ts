@@ -6,7 +6,7 @@ import { COPIES, hasTrainedClasses, REFUSED_FILE, SAMPLE, SELECTION, TRAINED_CLA
 import { resumeLine } from '../membership/describe.ts';
 import { describeDevices } from '../run-folder/worker-devices.ts';
 import { behindBaselines } from './behind-baselines.ts';
-import type { Report, ReportedStraggler } from './report.ts';
+import { EARLY_STOP, type Report, type ReportedStraggler } from './report.ts';
 import { currentResumeCommand } from './resume-command.ts';
 import { stepTimeLine } from '../run-folder/step-time.ts';
 
@@ -20,6 +20,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
       `in ${duration(trainSeconds)} with ${report.workers} worker${report.workers === 1 ? '' : 's'}, ` +
       `${report.precision}, ${formatSpeed(imagesPerSecond)} images/s${wholeRun === null ? ' (the time and the speed are those of this job alone)' : ''}`,
   ];
+  if (report.stoppedEarly === true) lines.push(EARLY_STOP);
   if (devices.length > 0) lines.push(`Computed on ${describeDevices(devices)}`);
   if (stepTime != null && stepTime.steps !== jobStepTime?.steps) lines.push(stepTimeLine(stepTime, 'all jobs'));
   if (jobStepTime != null) lines.push(stepTimeLine(jobStepTime, 'this job'));

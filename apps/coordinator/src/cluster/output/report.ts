@@ -10,6 +10,8 @@ export interface Report {
   readonly plugins?: readonly string[];
   /** False when the run was stopped before its last step. */
   readonly complete: boolean;
+  /** A complete run has this key if `validation.earlyStop` has ended it. */
+  readonly stoppedEarly?: true;
   /** The number of trained steps, including those before a resume. */
   readonly steps: number;
   readonly epochs: number;
@@ -95,6 +97,9 @@ export interface Report {
   };
 }
 
+export const EARLY_STOP =
+  'It stopped early, because its validation score no longer improved (validation.earlyStop.patience).';
+
 /** The accuracies of one step's weights on the verification sets, by the name of the set. */
 export interface VerificationScores {
   readonly step: number;
@@ -145,6 +150,7 @@ export function buildReport(inputs: ReportInputs): Report {
     recipe: recipe.name,
     ...(recipe.plugins === undefined ? {} : { plugins: recipe.plugins }),
     complete: finished.complete,
+    ...(finished.complete && finished.step < plan.totalSteps && { stoppedEarly: true }),
     steps: finished.step,
     epochs: (finished.step + (plan.offsets?.steps ?? 0)) / plan.stepsPerEpoch,
     workers: inputs.numWorkers,

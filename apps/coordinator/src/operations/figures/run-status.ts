@@ -8,6 +8,7 @@ import { hostProcessTree } from '../../cluster/processes/process-tree.ts';
 import { readStoredReport } from '../../cluster/report/run-files-format.ts';
 import { STATE_FILE_NAME } from '../../cluster/run-folder/file-names.ts';
 import { withBatchOrder } from '../../cluster/settings/batch-order.ts';
+import { withMilestoneRule } from '../../cluster/settings/milestone-rule.ts';
 import { readStoredRecipe } from '../../cluster/settings/effective-recipe.ts';
 import { StateVersionError } from '../../errors.ts';
 
@@ -32,7 +33,7 @@ export function runStatusOf(folder: string, recipe: Recipe): RunStatus {
   // `launch` gives a new run the value range `auto` if its recipe names none.
   const isFilledIn = recipe.data.resize.valueRange === undefined && stored.data.resize.valueRange === 'auto';
   const asked = isFilledIn ? applyOverrides(recipe, { 'data.resize.valueRange': 'auto' }) : recipe;
-  const [difference] = recipeDifference([stored, withBatchOrder(asked, stored)]);
+  const [difference] = recipeDifference([stored, withMilestoneRule(withBatchOrder(asked, stored), stored)]);
   if (difference !== undefined) {
     const [before, now] = difference.values.map((value) => value ?? 'nothing');
     throw new UsageError(

@@ -8,6 +8,7 @@ import {
   layerNorm,
   layerSeed,
   prelu,
+  usesBatchStatistics,
 } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { attribute, type OpTable } from '../op.ts';
@@ -32,7 +33,7 @@ export const LAYER_OPS: OpTable = {
         const input = hasSupportedRank ? stored : tf.reshape(stored, [-1, scale_C.size]);
         const runningMean = others[2] as Value;
         // Running statistics that are constants of the graph cannot be updated, so such a layer stays frozen.
-        if (!mode.training || mode.batchNorm === 'frozen' || isConstant(runningMean)) {
+        if (!usesBatchStatistics(mode, meanName) || isConstant(runningMean)) {
           return batchNormInference(input, scale_C, offset_C, mean_C, variance_C, { epsilon });
         }
         const synchronised = mode.batchNorm === 'synchronised';
