@@ -19,5 +19,7 @@ it.each([
   const data = [`--data=${place.data}`, '--set=data.unseenEvery=2'];
   const args = ['launch', '--check', '--recipe=face-r100', ...data, ...flags.split(' ')];
   await using program = circlet(args, { cwd: place.path });
-  expect(await program.ended).toMatchObject({ code: 0, stderr, stdout: naming('name: face-r100') });
+  const ended = await program.ended;
+  const advice = ended.stderr.replace(/^The (?:number of steps|run has) .*\n(?: .*\n)*/m, '');
+  expect({ ...ended, stderr: advice }).toMatchObject({ code: 0, stderr, stdout: naming('name: face-r100') });
 });

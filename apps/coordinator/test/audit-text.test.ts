@@ -27,7 +27,7 @@ describe('formatAudit', () => {
     const lines = textOf(100).split('\n');
     expect(lines[0]).toBe('Proven: every planned sample was trained exactly once.');
     expect(lines).toContain('plan       100 steps of 4 samples, 3 per epoch, P 2 × K 2, seed 1');
-    expect(lines).toContain('data       13 images, one class in 2 held out, f');
+    expect(lines).toContain('data       13 training images, f');
     expect(lines).toContain('run 1      run, 2 workers: steps 0 to 99; complete');
     expect(lines).toContain('trained    100 steps and 400 samples are in the weights');
     expect(lines).toContain('skipped    broken-3, replaced by whole-3 at position 12, and at 3 more: no image');

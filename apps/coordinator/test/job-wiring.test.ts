@@ -196,6 +196,26 @@ it.each([
   expect(readFileSync(at('run/recipe.yaml'), 'utf8').includes('classEvery: auto')).toBe(holdsOut);
 });
 
+it("keeps the devices of a run's earlier jobs", async () => {
+  const flags = { emulatedBf16: false, tf32: false };
+  const devices = [
+    { rank: 0, host: 'a', device: 'cpu', gpu: null, precision: 'bf16', decoders: 1, numaNode: null, ...flags },
+  ];
+  await stoppedRun({ circlet: '1', node: 'v20', startedAt: '', workers: 1, devices });
+  await using job = start({ resume: at('parent') });
+  await job.until(() => started.length > 0);
+  expect(runJson('run')).toMatchObject({ devices });
+});
+
+it('counts the steps in a check', async () => {
+  using stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  using _stdout = vi.spyOn(process.stdout, 'write').mockReturnValue(true);
+  await start({ recipe: at('tiny.yaml'), set: ['batch.global=4', 'data.sampler=shuffled'], workers: 1, check: true })
+    .ended;
+  const [, steps, perEpoch] = /(\d+) steps, (\d+) per epoch/.exec(stderr.mock.calls.join()) ?? [];
+  expect(Number(steps) / Number(perEpoch)).toBe(9);
+});
+
 it('refuses micro-batches of one image before it starts a worker', async () => {
   await using job = start({ recipe: at('tiny.yaml'), set: ['batch.global=2', 'data.sampler=shuffled'] });
   await expect(job.until(() => started.length > 0)).rejects.toThrow(usageError('single image'));

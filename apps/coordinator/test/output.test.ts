@@ -405,6 +405,12 @@ describe('buildReport', () => {
     );
   });
 
+  it('names the precisions of all jobs', () => {
+    expect(buildReport({ ...facts, devices: [{ precision: 'fp32' }, { precision: 'bf16' }] as never }).precision).toBe(
+      'bf16 and fp32',
+    );
+  });
+
   it('shows margins, the copies that were left out, and a speed below one image a second', () => {
     const scores = [{ name: 'recallAt1', value: 0.3123, margin: 0.052 }];
     const unseen = { ...evaluationOf('unseen', 0), scores, conventions: ['copies: Copies were left out'] };

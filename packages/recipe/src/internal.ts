@@ -20,3 +20,4 @@ export { largeHeadNote } from './head-sharding.ts';
 export { gainsFromCompiledPasses } from './compiled-passes.ts';
 export { howToLoad, RANDOM_START } from './missing-weights.ts';
 export { needsValidationImages } from './validation-schema.ts';
+export { networkSettings } from './network-settings.ts';

@@ -70,6 +70,11 @@ export async function expectRightModel(place: Place, life: Life): Promise<void> 
     expect(() => findModel(folder), 'a run without a model names its checkpoints').toThrow(/checkpoints/);
     return;
   }
+  const { newer } = findModel(folder);
+  if (newer !== undefined) {
+    expect(hasEnded, 'a job that ends leaves its model').toBe(false);
+    return expect(await openedBits(folder), 'a killed run has the weights of a checkpoint').toBe(checkpointBits(newer));
+  }
   const { validation } = recipeOf(place, life.run);
   const { metric = 'recallAt1' } = validation;
   const bits = await openedBits(folder);

@@ -6,13 +6,14 @@ import { createReadStream, existsSync, readdirSync, readFileSync } from 'node:fs
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { DETECTOR_FILE } from '@circlet/checkpoint';
-import { locateModel } from '@circlet/checkpoint/internal';
+import { locateModel, weightsNote } from '@circlet/checkpoint/internal';
 import { cacheFolder, CIRCLET_VERSION, commandLine, messageOf, UsageError } from '@circlet/common';
 import { rename } from '@circlet/common/system';
 import { assertOwnOutput, PUBLISHED_THRESHOLD_KEY, sha256OfFile } from '@circlet/common/internal';
 import { inWritableCache, makeFolder, probeFolder } from '@circlet/common/internal/folders';
 import { thresholdMetadata } from '@circlet/common/threshold';
 import { formatRecipe, type ModelRecipe, type Recipe, resnetFeatures, type WrittenRecipe } from '@circlet/recipe';
+import { networkSettings } from '@circlet/recipe/internal';
 import { HubModel, type HubOptions, isHubUrl } from '@circlet/storage';
 import { installForDevice } from '@circlet/tensorflow/install';
 import { runInWorker } from '../cluster/processes/worker-program.ts';
@@ -82,6 +83,9 @@ export async function convertWeights(
     );
   }
   const matched = await matchWeights(file, network, namingScheme, recipe.seed);
+  const ageNote = weightsNote(locateModel(source));
+  if (ageNote !== null) log('note', ageNote);
+  assertStatedNetwork(file.metadata, recipe.model, flags);
 
   await mkdir(out, { recursive: true }).catch((cause: Error) => {
     throw new UsageError(`--out: expected a folder or a place for one, got ${out} (${cause.message})`, { cause });
@@ -106,6 +110,23 @@ export async function convertWeights(
     description: `${describeMatch(file, matched)}\n${settingsNote}${newLayerNote}${thresholdNote}`,
     doubt: collapseWarning,
   };
+}
+
+/** An export states its network, from which only a flag may depart. @throws UsageError */
+function assertStatedNetwork(
+  metadata: Readonly<Record<string, string>>,
+  model: ModelRecipe,
+  { set = [] }: ImportFlags,
+): void {
+  const needed = Object.entries(networkSettings(model)).flatMap(([key, value]) => {
+    const stated = metadata[`circlet.model.${key}`] ?? value;
+    const isChosen = ['backbone', 'inputShape'].includes(key) || set.some((each) => each.startsWith(`model.${key}`));
+    return stated === value || isChosen ? [] : `'--set=model.${key}=${stated}'`;
+  });
+  if (needed.length > 0)
+    throw new UsageError(
+      `--weights: the recipe's network would give other embeddings than the exported one. Add ${needed.join(' ')}`,
+    );
 }
 
 /** Tells whether a file is SFace, from wherever it came, and no flag changes what it computes. */

@@ -1,6 +1,7 @@
 // Prints what `launch` and `serve` say before training, or in its place under --check.
-import { CIRCLET_VERSION } from '@circlet/common';
-import { missingWeights, type Recipe, teacherLoss, withoutGraph } from '@circlet/recipe';
+import { existsSync } from 'node:fs';
+import { CIRCLET_VERSION, messageOf } from '@circlet/common';
+import { missingWeights, type Recipe, teacherLoss, totalSteps, withoutGraph } from '@circlet/recipe';
 import { pageWarning } from '@circlet/security';
 import { hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import { formatJobRecipe, type JobOptions } from '../cluster/job/job-options.ts';
@@ -29,9 +30,26 @@ export async function printCheck(
   const numGpuNodes = usesGpus ? assumedNodes(numWorkers) : null;
   if (rateAdvice !== null) log('note', rateAdvice);
   if (recipe.data.source === null) log('note', 'The recipe names no data, so it cannot train without --data=PATH.');
+  else if (launch.resume === null && existsSync(recipe.data.source))
+    log('note', await lengthNote(recipe, options.numShards));
   for (const warning of await batchWarnings(original, recipe, options, numGpuNodes)) log('warn', `warning: ${warning}`);
   process.stdout.write(
     formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, workersChoosePrecision ? 'auto' : recipe.precision),
+  );
+}
+
+/** A check stays quick, so it lists the data for at most this long. */
+const MAX_LISTING_MS = 20_000;
+
+async function lengthNote(recipe: Recipe, numMicroBatches: number): Promise<string> {
+  const { stepsPerEpochOf } = await import('@circlet/training/loader');
+  const deadlineMs = performance.now() + MAX_LISTING_MS;
+  const assertInTime = (): void => {
+    if (performance.now() > deadlineMs) throw new Error('the data takes too long to list');
+  };
+  return await stepsPerEpochOf(recipe, numMicroBatches, assertInTime).then(
+    (perEpoch) => `The run has ${totalSteps(recipe, perEpoch)} steps, ${perEpoch} per epoch.`,
+    (error: unknown) => `The number of steps is unknown: ${messageOf(error)}`,
   );
 }
 

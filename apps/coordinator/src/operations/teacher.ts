@@ -1,7 +1,7 @@
 import { realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { fileDigest } from '@circlet/checkpoint';
-import { rawWeightsNote, teacherSha256 } from '@circlet/checkpoint/internal';
+import { teacherSha256, weightsNote } from '@circlet/checkpoint/internal';
 import { expandHome, UsageError } from '@circlet/common';
 import { type OverrideValue, overrideWritten, type WrittenRecipe } from '@circlet/recipe';
 import type { PretrainedOptions } from './pretrained/pretrained-model.ts';
@@ -46,7 +46,7 @@ export async function withTeacher(
       `The teacher ${source} has changed since this recipe was stored. Restore it, or accept the new one with --teacher=${source}.`,
     );
   }
-  const note = rawWeightsNote(found);
+  const note = weightsNote(found);
   if (note !== null) log('note', note);
   return overrideWritten(recipe, {
     teacher: { ...teacher, model: source, dimension: own.model.embeddingDimension, sha256 } as OverrideValue,

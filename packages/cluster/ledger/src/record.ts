@@ -10,7 +10,7 @@ export type Range = [begin: number, end: number];
 /** The settings that fix the order of all training samples, across epochs. A position is an index in that order. */
 export interface PositionPlan {
   readonly seed: number;
-  /** P×K draws P classes of K images. `cameras` varies their cameras, and `everyImage` visits each once an epoch. */
+  /** P×K draws P classes of K images. `cameras` varies their cameras, and `everyImage` draws without replacement. */
   readonly sampler:
     | 'shuffled'
     | 'class-balanced'
@@ -22,7 +22,7 @@ export interface PositionPlan {
       };
   /** The number of positions in one step. */
   readonly globalBatch: number;
-  /** Every `unseenEvery`-th class, folder or image (`unseenBy`) is held out for evaluation. With 0, none is. */
+  /** Every `unseenEvery`-th class, folder or image (`unseenBy`) is held out, unless that is 0 or the data has its own splits. */
   readonly unseenEvery: number;
   readonly unseenBy: 'class' | 'name' | 'folder' | 'image';
   readonly dataFingerprint: string;

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { basename, dirname } from 'node:path';
 import { fileOrder, type TensorMap } from '@circlet/checkpoint';
-import { locateModel } from '@circlet/checkpoint/internal';
+import { locateModel, weightsNote } from '@circlet/checkpoint/internal';
 import { quotedPath } from '@circlet/common';
 import type { Recipe } from '@circlet/recipe';
 import { RANDOM_START } from '@circlet/recipe/internal';
@@ -40,6 +40,8 @@ export async function readInitialWeights(
   log: Logger,
 ): Promise<{ readonly tensors: TensorMap; readonly isForeign: boolean }> {
   const file = await readWeights(isHubUrl(source) ? new HubModel(source, { log }) : source, { classWeights: false });
+  const note = weightsNote(locateModel(source));
+  if (note !== null) log('note', note);
   const isForeign = file.metadata['format'] !== 'circlet';
   const matched = await matchWeights(file, buildNetwork(model, seed), 'auto', seed).catch((error: unknown) => {
     if (!(error instanceof WeightsMismatchError)) throw error;

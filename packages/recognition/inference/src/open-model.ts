@@ -7,8 +7,8 @@ import {
   checkpointRecipeText,
   locateModel,
   type ModelFiles,
-  rawWeightsNote,
   readModelTensors,
+  weightsNote,
 } from '@circlet/checkpoint/internal';
 import { CircletError, readable, WorkerUsageError } from '@circlet/common';
 import { type Detector, type DetectorFile, FACE_RULES_VERSION, readDetector } from '@circlet/data/faces';
@@ -98,7 +98,7 @@ function openFiles(modelFiles: ModelFiles, { precision = 'fp32' }: PrecisionFlag
   // No file's SHA-256 equals 'missing hash', so a recipe without the detector's hash fails the check.
   const detectorFile =
     faces === true ? readDetector(detectorPath, detectorSha256 ?? 'missing hash', remedy) : undefined;
-  const caveats = [isEdited ? editedWarning : null, rawWeightsNote(modelFiles)].filter((line) => line !== null);
+  const caveats = [isEdited ? editedWarning : null, weightsNote(modelFiles)].filter((line) => line !== null);
   return { ...modelFiles, recipe, detectorFile, caveats };
 }
 

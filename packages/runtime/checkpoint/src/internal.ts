@@ -5,7 +5,7 @@ export {
   followPointer,
   locateModel,
   type ModelFiles,
-  rawWeightsNote,
+  weightsNote,
   readModelTensors,
   teacherSha256,
 } from './model-files.ts';

@@ -1,6 +1,7 @@
 // Decides which weights and which recipe a path stands for when it is given as a model:
 //
 //   RUN, or RUN/model.safetensors               that file, with RUN/recipe.yaml
+//   RUN, if it has trained on since that file   the checkpoint that a stop would have made its model
 //   RUN/checkpoints/step-N                      what was validated at that step: the EMA where the checkpoint has one
 //   RUN/checkpoints/step-N/model.safetensors    the raw weights of that step
 //   RUN/checkpoints/latest                      the checkpoint that this file names
@@ -15,6 +16,7 @@ import { isClassWeights } from './class-weights.ts';
 import { CheckpointDamagedError } from './errors.ts';
 import { fileDigest } from './file-digest.ts';
 import { MAX_POINTER_BYTES, MAX_STATE_BYTES } from './limits.ts';
+import { newerCheckpoint } from './newer-checkpoint.ts';
 import { readState } from './read-checkpoint.ts';
 import { networkSha256Of, readSafetensors, type SafetensorsFile } from './safetensors-read.ts';
 import { MODEL_FILE } from './transfer/messages.ts';
@@ -34,6 +36,8 @@ export interface ModelFiles {
   readonly checkpoint: string | null;
   /** The recipe.yaml of the model's run, or null if there is none. */
   readonly recipeFile: string | null;
+  /** The checkpoint that has superseded the model file of the named run, if there is one. */
+  readonly newer?: string;
 }
 
 /** Finds the files of a model, given its file or the folder of a run or checkpoint. */
@@ -42,6 +46,9 @@ export function locateModel(named: string): ModelFiles {
   const isFolder = existsSync(fileOrFolder) && statSync(fileOrFolder).isDirectory();
   const path = isFolder ? join(fileOrFolder, MODEL_FILE) : fileOrFolder;
   const folder = dirname(path);
+  const newer =
+    basename(path) === MODEL_FILE ? newerCheckpoint(folder, followPointer(join(folder, 'checkpoints/latest'))) : null;
+  if (newer !== null && isFolder) return { ...locateModel(newer), newer };
   const has = (name: string): boolean => existsSync(join(folder, name));
   // Another program's state.json may lie beside a model and its recipe.
   const isCheckpoint =
@@ -53,6 +60,7 @@ export function locateModel(named: string): ModelFiles {
     path,
     checkpoint: isCheckpoint ? folder : null,
     recipeFile,
+    ...(newer !== null && { newer }),
   };
 }
 
@@ -79,8 +87,12 @@ export function checkpointRecipeText(checkpoint: string): string {
   return decodeState(path, readTextFile("a checkpoint's state", path, MAX_STATE_BYTES)).state.recipe;
 }
 
-/** Returns a line for the user if the files stand for the raw weights of a checkpoint that also has an EMA. */
-export function rawWeightsNote({ source, path, checkpoint }: ModelFiles): string | null {
+/** Returns a line for the user if the files stand for other weights than their name suggests. */
+export function weightsNote({ source, path, checkpoint, newer }: ModelFiles): string | null {
+  if (newer === source)
+    return `The run has trained on since it saved ${MODEL_FILE}, so its checkpoint ${newer} is used.`;
+  if (newer !== undefined)
+    return `${path} is older than the run's checkpoint ${newer}. For that, name the run's folder.`;
   if (checkpoint === null || source !== path || !hasEma(checkpoint)) return null;
   return `${path} holds the raw weights. For the EMA, which the run validates, name the folder ${checkpoint}.`;
 }

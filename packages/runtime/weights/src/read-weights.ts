@@ -60,7 +60,13 @@ export async function readWeights(
   const file = await (isCheckpointFolder
     ? readModelTensors(model, (name) => isWanted(name))
     : readSafetensors(path, isWanted));
-  return { path, format, ...file, graph: null, ...(unread.size > 0 && { unread: [...unread] }) };
+  return {
+    path: isCheckpointFolder ? model.path : path,
+    format,
+    ...file,
+    graph: null,
+    ...(unread.size > 0 && { unread: [...unread] }),
+  };
 }
 
 /** Merges the shards that `save_pretrained` writes for a large model. */

@@ -7,3 +7,4 @@ export type { HeldOut } from './held-out.ts';
 export { openTrainingData, type TrainingData } from './training-data.ts';
 export { MAX_SEARCHED_IMAGES } from './held-out.ts';
 export { reportedSplit } from './split-for-training.ts';
+export { stepsPerEpochOf } from './open-sources.ts';

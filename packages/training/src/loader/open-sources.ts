@@ -78,6 +78,20 @@ export async function openSources(
   };
 }
 
+/** Returns the number of steps in an epoch, without reading an image. @throws DataError */
+export async function stepsPerEpochOf(
+  recipe: Recipe,
+  numMicroBatches: number,
+  onProgress: () => void,
+): Promise<number> {
+  const { dataset, more, toDispose } = await openSources(recipe, recipe.data.source ?? '', numMicroBatches, onProgress);
+  try {
+    return splitForTraining(dataset, recipe, numMicroBatches, more).sampler.stepsPerEpoch;
+  } finally {
+    for (const each of toDispose) await each[Symbol.asyncDispose]();
+  }
+}
+
 /** Returns all images of a data set, or only its training split if it has predefined ones. */
 function trainingPart(dataset: ImageDataset): ImageDataset {
   if (dataset.items.at(0)?.part === undefined) return dataset;

@@ -1,13 +1,14 @@
 import { appendFileSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
-import { rawWeightsNote } from '@circlet/checkpoint/internal';
+import { weightsNote } from '@circlet/checkpoint/internal';
 import { CIRCLET_VERSION, EXIT, UsageError } from '@circlet/common';
 import { assertOwnOutput, pathsIn, sealOf } from '@circlet/common/internal';
 import { type Threshold, thresholdMetadata, unfitWarning } from '@circlet/common/threshold';
 import { colourFile } from '@circlet/dashboard';
 import { usePlugins } from '@circlet/plugins';
 import { formatRecipe, isBuiltIn, mustBeDefined, type Recipe, withoutGraph } from '@circlet/recipe';
+import { networkSettings } from '@circlet/recipe/internal';
 import type { Command } from '../command.ts';
 import { landmarkMetadata, preprocessingMetadata } from '../../cluster/settings/model-metadata.ts';
 import { MODEL, PLUGIN } from '../shared-flags.ts';
@@ -100,16 +101,24 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
     // An export may be published, so it does not list its training classes. `evaluate` then cannot rule out an overlap.
     const { recordMetadata } = await import('@circlet/training/record');
     const { UNKNOWN_TRAINING } = await import('@circlet/data/record');
-    const metadata = { ...inferenceMetadata, ...recordMetadata(UNKNOWN_TRAINING) };
+    const settings = Object.entries(networkSettings(recipe.model));
+    const stated = Object.fromEntries(settings.map(([key, value]) => [`circlet.model.${key}`, value]));
+    const metadata = { ...inferenceMetadata, ...stated, ...recordMetadata(UNKNOWN_TRAINING) };
     if (onnxNetwork === null) await writeWeights(path, network, tensors, scheme, metadata);
     else {
       const loadingAdvice = await weights.writeStateDict(path, onnxNetwork, tensors, metadata);
       process.stdout.write(loadingAdvice);
     }
+    const list = settings.map(([key, value]) => `${key} ${value}`).join(', ');
+    process.stdout.write(
+      `The weights give these embeddings only in a network with: ${list} (circlet.model.* in the metadata).\n`,
+    );
+    if (tensors.has('bottleneck.running_mean'))
+      process.stdout.write('The pooled features then pass the BatchNorm1d `bottleneck`.\n');
   }
 
-  const rawNote = rawWeightsNote(found);
-  if (rawNote !== null) process.stdout.write(`${rawNote}\n`);
+  const note = weightsNote(found);
+  if (note !== null) process.stdout.write(`${note}\n`);
   printThreshold(threshold, model);
   const isForOtherLibrary = scheme !== 'circlet' || onnxNetwork !== null;
   const needsManualProjection = format === 'safetensors' && isForOtherLibrary && network.projection !== undefined;
@@ -167,6 +176,10 @@ function printUsageNotes(recipe: Recipe, needsManualProjection: boolean): void {
       );
     }
   }
+  const { mean, deviation } = recipe.data.normalization;
+  process.stdout.write(
+    `Normalize pixels from 0 to 255 with the mean ${mean.join(', ')} and the deviation ${deviation.join(', ')}.\n`,
+  );
   if (recipe.data.normalization.bgr === true) {
     process.stdout.write(
       'The export takes BGR: normalize the RGB image, and then reverse its channels (circlet.bgr).\n',

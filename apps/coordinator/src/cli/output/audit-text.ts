@@ -53,17 +53,14 @@ function nonFiniteLine(plan: PositionPlan, { positions, notFinite }: RecordOf<'r
 }
 
 function planLines(plan: PositionPlan): string[] {
-  const { sampler, seed, globalBatch, totalSteps, stepsPerEpoch, numImages, dataFingerprint, unseenEvery, unseenBy } =
-    plan;
+  const { sampler, seed, globalBatch, totalSteps, stepsPerEpoch, numImages, dataFingerprint } = plan;
   const order =
     typeof sampler === 'string'
       ? sampler
-      : `P ${sampler.P} × K ${sampler.K}${sampler.cameras === true ? ' × cameras' : ''}${sampler.everyImage === true ? ', every image once' : ''}`;
-  const unit = { class: 'class', name: 'class', folder: 'folder of classes', image: 'image' }[unseenBy];
-  const unseen = unseenEvery === 0 ? '' : `, one ${unit} in ${unseenEvery} held out`;
+      : `P ${sampler.P} × K ${sampler.K}${sampler.cameras === true ? ' × cameras' : ''}${sampler.everyImage === true ? ', everyImage' : ''}`;
   return [
     row('plan', `${totalSteps} steps of ${globalBatch} samples, ${stepsPerEpoch} per epoch, ${order}, seed ${seed}`),
-    row('data', `${numImages} images${unseen}, ${dataFingerprint.slice(0, 16)}`),
+    row('data', `${numImages} training images, ${dataFingerprint.slice(0, 16)}`),
   ];
 }
 

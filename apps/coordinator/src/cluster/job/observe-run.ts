@@ -22,6 +22,7 @@ import { weakGpuWarnings } from '../membership/bad-gpus.ts';
 import { skippedBatchLog } from './skipped-batch-log.ts';
 import { watchLearning } from './watch-learning.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
+import { storedDevices } from '../report/run-files-format.ts';
 import { describeDevices, deviceWarnings, workerDevices } from '../run-folder/worker-devices.ts';
 
 /**
@@ -123,11 +124,12 @@ export function observeRun(
 
   const updateDevices = (state: MembershipState): void => {
     const earlier = devices;
-    devices = workerDevices(state, earlier);
+    devices = workerDevices(state, earlier.length > 0 ? earlier : storedDevices(directory.path));
     if (devices.length === 0) return;
     const gpus = new Map(devices.flatMap(({ gpu }) => (gpu === null ? [] : [[gpu.uuid, gpu.id] as const])));
     tryWriting('run.json', () => updateRunJson(directory, { gpus: [...gpus.values()], devices }));
-    if (earlier.length === 0) reporter.note(`The workers are computing on ${describeDevices(devices)}.`);
+    if (earlier.length === 0)
+      reporter.note(`The workers are computing on ${describeDevices(workerDevices(state, []))}.`);
     if (earlier.length === 0) for (const text of weakGpuWarnings(state)) reporter.warn(text);
     const alreadyShown = deviceWarnings(earlier);
     for (const text of deviceWarnings(devices)) if (!alreadyShown.includes(text)) reporter.warn(text);

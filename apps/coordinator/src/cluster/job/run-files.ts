@@ -8,6 +8,7 @@ import { removeKeys } from '../failover/keys-file.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import { claimIncarnation, type StateFile } from '../failover/state-file.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
+import { storedDevices } from '../report/run-files-format.ts';
 import { SUMMARY_FILE } from '../report/summary-file.ts';
 import { EARLIER_EVENTS_FILE, KEYS_FILE, STATE_FILE_NAME, TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
 import { runEventsText } from '../run-folder/run-events.ts';
@@ -96,6 +97,7 @@ export function withdrawScores(directory: RunDirectory): boolean {
     threshold: null,
     modelStep: null,
     margins: undefined,
+    cmc: undefined,
     candidates: undefined,
     verification: undefined,
     lastVerification: undefined,
@@ -124,8 +126,8 @@ export function writeRunSettings(options: JobOptions, directory: RunDirectory): 
     shards: numShards,
     threadsPerWorker: local?.threads ?? null,
     gpus: local?.gpus ?? [],
-    // `observeRun` fills this in when the workers have reported their devices.
-    devices: [],
+    // `observeRun` adds this job's devices when the workers have reported them.
+    devices: options.resumedRun == null ? [] : storedDevices(options.resumedRun),
     security: access.mode,
     resumedFrom: checkpointPath === '' ? null : checkpointPath,
     forkedFrom: options.lineage?.forkedFrom,

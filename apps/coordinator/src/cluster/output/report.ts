@@ -17,6 +17,7 @@ export interface Report {
   readonly epochs: number;
   readonly workers: number;
   readonly threadsPerWorker: number | null;
+  /** If the run's jobs have differed, it names all their precisions, as in `bf16 and fp32`. */
   readonly precision: string;
   /** What each worker computed on, as it reported. */
   readonly devices?: readonly WorkerDevice[];
@@ -155,7 +156,7 @@ export function buildReport(inputs: ReportInputs): Report {
     epochs: (finished.step + (plan.offsets?.steps ?? 0)) / plan.stepsPerEpoch,
     workers: inputs.numWorkers,
     threadsPerWorker: inputs.threads,
-    precision: recipe.precision,
+    precision: [...new Set([recipe, ...(inputs.devices ?? [])].map(({ precision }) => precision))].sort().join(' and '),
     devices: inputs.devices ?? [],
     trainSeconds: finished.trainSeconds,
     imagesPerSecond: finished.trainSeconds > 0 ? images / finished.trainSeconds : 0,

@@ -1,6 +1,7 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
 import { readModelThreshold } from '@circlet/checkpoint';
+import { locateModel } from '@circlet/checkpoint/internal';
 import { readTextFile, UsageError } from '@circlet/common';
 import type { Threshold } from '@circlet/common/threshold';
 import { phaseWords } from '@circlet/dashboard';
@@ -30,7 +31,9 @@ export function readRun(run: string): RunFacts {
   }
   const recipeYaml = readTextFile('a recipe', file('recipe.yaml'), MAX_RECIPE_BYTES);
   const lastStart = readStoredStart(file('run.json'));
-  const report = readStoredReport(file('report.json'));
+  const model = locateModel(folder);
+  // The results of an earlier job are not those of a run that has trained on.
+  const report = model.newer === undefined ? readStoredReport(file('report.json')) : null;
   const events = readRunEvents(folder);
   // recipe.yaml may say `head.sharded: auto`. The event shows whether the class weights were split over the ranks.
   const stored = parseStoredRecipe(recipeYaml);
@@ -86,7 +89,7 @@ export function readRun(run: string): RunFacts {
     rawPixels: report?.rawPixels ?? null,
     verification: report?.verification,
     lastVerification: report?.lastVerification,
-    threshold: thresholdOfModel(file('model.safetensors')) ?? report?.threshold ?? null,
+    threshold: thresholdOfModel(model.path) ?? report?.threshold ?? null,
     conventions: report?.conventions ?? [],
     work: workOf(report, curveHistory, runJson?.resumedFrom != null),
     history: clusterHistory(withSteps(events, steps), startedMs),

@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { isThreshold, type Threshold } from '@circlet/common/threshold';
 import * as z from 'zod';
 import type { WorkerDevice } from '../run-folder/worker-devices.ts';
@@ -122,6 +123,15 @@ export function readStoredReport(path: string): StoredReport | null {
 /** Reads run.json, or returns null if it does not exist. @throws UsageError when it is invalid */
 export function readStoredStart(path: string): StoredStart | null {
   return read(path, startSchema, 'the run.json');
+}
+
+/** Returns the devices that a run has recorded. A damaged run.json has none, so that the run can still resume. */
+export function storedDevices(run: string): readonly WorkerDevice[] {
+  try {
+    return readStoredStart(join(run, 'run.json'))?.devices ?? [];
+  } catch {
+    return [];
+  }
 }
 
 function read<T>(path: string, schema: z.ZodType<T>, what: string): T | null {

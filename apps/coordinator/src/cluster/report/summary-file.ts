@@ -1,5 +1,6 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { locateModel } from '@circlet/checkpoint/internal';
 import type { GalleryRow, ModelSummary, PairScores } from '@circlet/report';
 import * as z from 'zod';
 import { readJsonFile } from '../run-folder/json-file.ts';
@@ -7,7 +8,6 @@ import { MAX_SUMMARY_BYTES } from '../run-folder/limits.ts';
 
 /** This file holds the ROC curve, 2-D embedding map and retrieval examples of a training run's held-out images. */
 export const SUMMARY_FILE = 'summary.json';
-const MODEL_FILE = 'model.safetensors';
 
 /**
  * Returns whether a run has a model whose summary is missing, is older than the model, has an earlier format, or lacks images that may now
@@ -15,7 +15,7 @@ const MODEL_FILE = 'model.safetensors';
  * modification time.
  */
 export function lacksSummary(folder: string): boolean {
-  const [model, summary] = [join(folder, MODEL_FILE), join(folder, SUMMARY_FILE)];
+  const [model, summary] = [locateModel(folder).path, join(folder, SUMMARY_FILE)];
   if (!existsSync(model)) return false;
   if (!existsSync(summary) || statSync(summary).ctimeMs < statSync(model).ctimeMs) return true;
   const { format, lacksImages = false, unreadFiles = [] } = readSummary(folder) ?? {};

@@ -149,8 +149,11 @@ function assertHasData({ name, data, validation }: Recipe, flag: string | undefi
     throw new UsageError(`recipe ${name} names no data. Pass a folder or file of images with --data=PATH.`);
   }
   if (isMissing(data.source)) {
-    const where = flag === undefined ? 'data.source' : '--data';
-    throw new UsageError(`${where}: expected a folder or file of images, found nothing at ${flag ?? data.source}`);
+    const [where, remedy] =
+      flag === undefined ? ['data.source', '. If it has moved, pass --data=PATH'] : ['--data', ''];
+    throw new UsageError(
+      `${where}: expected a folder or file of images, found nothing at ${flag ?? data.source}${remedy}`,
+    );
   }
   const missing = data.more?.find(({ source }) => isMissing(source));
   if (missing !== undefined) {

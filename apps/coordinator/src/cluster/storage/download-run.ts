@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readFile, rm } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { DETECTOR_FILE, PRETRAINED_FOLDER, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
+import { locateModel } from '@circlet/checkpoint/internal';
 import { UsageError, writeWhole } from '@circlet/common';
 import { abandonedDrafts, keepAlive, ownerTag } from '@circlet/common/shared-cache';
 import { followLatest, rename } from '@circlet/common/system';
@@ -11,7 +12,7 @@ import { timestampMs } from '@circlet/common/internal/clocks';
 import { LEDGER_FILE } from '@circlet/ledger';
 import { isS3Url, parseS3Url, PREFIX_LOCK, s3CacheFolder, s3Folder, type S3Folder } from '@circlet/storage';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
-import { checkpointsIn, isMirrored, MANIFEST, MODEL, TENSOR_FILES } from './bucket-layout.ts';
+import { checkpointsIn, isMirrored, LATEST, MANIFEST, MODEL, TENSOR_FILES } from './bucket-layout.ts';
 import { downloadCheckpoints } from './download-checkpoints.ts';
 
 // Commands work on local folders. These functions turn an s3:// URL into one.
@@ -79,11 +80,15 @@ export async function localModel(path: string): Promise<string> {
   // A checkpoint's manifest has its recipe, and its optimizer's file has the EMA.
   const ofCheckpoint = checkpoint === '' ? [] : [MANIFEST, ...(file === undefined ? TENSOR_FILES : [])].map(nameOf);
   const wanted = [name, ...ofCheckpoint, 'recipe.yaml', TRAINING_RECORD_FILE, DETECTOR_FILE];
-  const folder = await cachedRun(run, (other) => wanted.includes(other));
+  // The report, the pointer and the manifests show whether the run has trained on since it saved its model.
+  const showsAge = (other: string): boolean => ['report.json', LATEST].includes(other) || basename(other) === MANIFEST;
+  const folder = await cachedRun(run, (other) => wanted.includes(other) || showsAge(other));
   for (const needed of [name, 'recipe.yaml']) {
     if (existsSync(join(folder, needed))) continue;
     throw new UsageError(`--model: expected a finished run or its model, found nothing at ${run}/${needed}`);
   }
+  const { newer } = checkpoint === '' && file === undefined ? locateModel(folder) : {};
+  if (newer !== undefined) return await localModel(`${run}/checkpoints/${basename(newer)}`).then(() => folder);
   return join(folder, checkpoint !== '' && file === undefined ? checkpoint : name);
 }
 

@@ -3,6 +3,7 @@ import { WorkerUsageError } from '@circlet/common';
 import {
   classSizes,
   countPaired,
+  DataMissingError,
   evaluatedParts,
   type ImageDataset,
   type Item,
@@ -77,6 +78,10 @@ export async function openEvaluationData(
     ...(outsideLinks && { outsideLinks }),
     // A list of pairs says which of them match, so the images need no class labels.
     ...(pairs !== undefined && { allowLooseImages: true, allowEmptyClasses: true }),
+  }).catch((error: unknown) => {
+    if (isTrainingData && error instanceof DataMissingError)
+      error.message += '. If the data has moved, pass --data=PATH';
+    throw error;
   });
   // A list of pairs cannot be scored without all of its images, and a stored threshold would keep the gap.
   const needsAll = (pairs ?? dataset.pairs) !== undefined || selection.saveThreshold === true;
