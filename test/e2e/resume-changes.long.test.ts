@@ -33,7 +33,7 @@ it('finishes its epochs with another batch size, optimizer, EMA and metric', asy
   // The cosine schedule is half over.
   expect(steps[0]?.['learningRate']).toBeCloseTo(0.0005, 7);
   const state = readFileSync(join(place.path, 'second/checkpoints/step-000010/state.json'), 'utf8');
-  const progress = { best: { step: expect.toBeOneOf([8, 10]) as number }, clock: { backboneStart: 6 } };
+  const progress = { best: null, clock: { backboneStart: 6 } };
   expect(JSON.parse(state)).toMatchObject({ metadata: { progress } });
   expect(await auditOf(place, 'second')).toMatchObject({ code: 0, isProven: true, trainedPositions: 96 });
 });

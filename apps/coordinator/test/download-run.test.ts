@@ -28,7 +28,7 @@ it.each([
 
 it('downloads the checkpoint of a run that has trained on since its model', async () => {
   using s3 = await startMockS3();
-  vi.stubEnv('CIRCLET_CACHE_DIR', s3.folder);
+  vi.stubEnv('XDG_CACHE_HOME', s3.folder);
   const model = join(s3.folder, 'model');
   await writeSafetensors(model, new Map(), { step: '1' });
   const files = {
