@@ -8,9 +8,11 @@ import { join, relative } from 'node:path';
 /** CI cannot install what these tests need, so they may skip. Each pattern matches `file: full name of the test`. */
 const EXPECTED_SKIPS = [
   // The host has no IPv6, no address besides the loopback, or no writable freezer cgroup.
-  /\/(control-security|control-link|ipv6)\.test\.ts: .*IPv6/,
+  /\/(control-security|control-link|ipv6|page-owner)\.test\.ts: .*IPv6/,
   /security\/test\/page\.test\.ts: .*on an address of this host/,
   /cluster\/slurm\.long\.test\.ts: .*cgroup/,
+  // Only root can act as another user.
+  /page-owner\.test\.ts: .*another user/,
   // The registry has no advisories, or only lesser ones.
   /^npm audit: /,
 ];

@@ -68,7 +68,7 @@ describe.skipIf(!canMount)('a user without privileges', () => {
     const user = unprivileged(`${fault}; export TMPDIR="$HOME"`);
     execFileSync('tar', ['-czf', 'images.tgz', 'images'], { cwd: place.path });
     const trained = await run(place, user, training(place, '--workers=2', '--data=images.tgz'));
-    expectSuccess(trained, /XDG_CACHE_HOME/, /TMPDIR/, /dashboard's token/, /latest cannot be written/);
+    expectSuccess(trained, /XDG_CACHE_HOME/, /TMPDIR/, /page's token/, /latest cannot be written/);
 
     await using hub = await startMockHub({ 'model.safetensors': Buffer.from('weights') });
     using s3 = await startMockS3();

@@ -48,7 +48,12 @@ it('a Node that is too old is named by each program', async () => {
 describe('programs of different releases', () => {
   it('a coordinator refuses a worker of another release, one with other code and a message of another protocol, and trains with one that fits', async () => {
     using place = temporaryPlace();
-    await using coordinator = serve(place, ['--workers=1', '--run-dir=job', `--recipe=${place.recipe({ steps: 3 })}`]);
+    await using coordinator = serve(place, [
+      '--security=plain',
+      '--workers=1',
+      '--run-dir=job',
+      `--recipe=${place.recipe({ steps: 3 })}`,
+    ]);
     const flag = await coordinatorFlagOf(coordinator);
 
     await using stranger = start(process.execPath, [otherRelease(place), 'join', flag], { cwd: place.path });

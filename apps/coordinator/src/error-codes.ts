@@ -10,7 +10,7 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     cause:
       '`circlet api` refused a request without the right token (401), from a web page of another origin (403), or for another host name (421).',
     remedy:
-      'Send `Authorization: Bearer TOKEN`. Behind a proxy or a host name, start the server with `--token-file`. Name the origin of a page with `--allow-origin` or `--allow-write-origin`.',
+      'Send `Authorization: Bearer TOKEN`. For other users, a proxy or a host name, start the server with `--token-file`. Name the origin of a page with `--allow-origin` or `--allow-write-origin`.',
   },
   CIRCLET_API_BUSY: {
     cause: '`circlet api` is at its capacity or is stopping (503), or receives too many requests (429).',

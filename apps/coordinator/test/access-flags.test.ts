@@ -9,9 +9,9 @@ const modeOf = (bind: string | null, security?: string): string =>
 describe('the security mode', () => {
   it.each([
     [null, 'authenticated'],
-    ['tcp://127.0.0.1:*', 'plain'],
-    ['tcp://localhost:7000', 'plain'],
-    ['tcp://[::1]:7000', 'plain'],
+    ['tcp://127.0.0.1:*', 'authenticated'],
+    ['tcp://localhost:7000', 'authenticated'],
+    ['tcp://[::1]:7000', 'authenticated'],
     ['tcp://10.0.0.1:7000', 'encrypted'],
     ['tcp://*:7000', 'encrypted'],
     ['tcp://0.0.0.0:7000', 'encrypted'],

@@ -54,7 +54,7 @@ it.each([
   ['launch', ['--set=collective={wire: fp32, bf16Buckets: {}}'], 'collective.wire'],
   ['launch', ['--set=collective={bucketMegabytes: 8, bf16Buckets: {}}'], 'collective.bucketMegabytes'],
   ['launch', ['--trace-steps=5'], '--trace-steps'],
-  ['serve', ['--bind=tcp://127.0.0.1:*', '--token-file=join.token'], '--token-file'],
+  ['serve', ['--bind=tcp://127.0.0.1:*', '--security=plain', '--token-file=join.token'], '--token-file'],
   ['serve', ['--bind=tcp://127.0.0.1:*', '--tensorflow-log'], '--tensorflow-log'],
 ])('%s %j warns of %s', async (name, args, setting) => {
   expect((await check(name, args)).warnings).toEqual([naming(setting)]);

@@ -13,6 +13,7 @@ import { temporaryFolder } from '@circlet/testing/folders';
 import { freePort } from '@circlet/testing/free-port';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
 import { readPolicyOf } from '@circlet/testing/read-policy';
+import { request } from 'undici';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
 import { loadCommand } from '../src/cli/commands.ts';
@@ -135,6 +136,23 @@ it('continues a run of a built-in recipe from the weights that it began with, wi
   await using job = start({ recipe: 'reid-r50', data: at('photos'), resume: at('parent'), precision: 'fp32' });
   await job.until(() => started.length > 0);
   expect(readFileSync(at('run/recipe.yaml'), 'utf8')).toMatch(/initialWeights: null\s+pretrainedOn: ImageNet/);
+});
+
+it('opens the dashboard under a proxy’s name, and shows its photos there only with the token', async () => {
+  await using job = start({ recipe: at('tiny.yaml') });
+  await job.until(() => started.length > 0);
+  const [origin] = /http:\/\/[\d.]+:\d+/.exec(job.said.join('\n')) ?? [];
+  const ask = async (path: string, headers = {}) => {
+    const answer = await request(`${origin}${path}`, { headers: { host: 'notebooks.example', ...headers } });
+    await answer.body.dump();
+    return answer;
+  };
+  expect((await ask('/')).statusCode).toBe(200);
+  const refusal = await ask('/gallery.jpg');
+  expect(refusal.statusCode).toBe(401);
+  const token = readFileSync(decodeURIComponent(String(refusal.headers['token-file'])), 'utf8').trim();
+  // No validation has made a gallery yet.
+  expect((await ask('/gallery.jpg', { authorization: `Bearer ${token}` })).statusCode).toBe(404);
 });
 
 it('remembers the workers that a resume has no GPUs for, and the run from which it is forked', async () => {

@@ -1,10 +1,12 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { encodeJoinToken, newKeyPair } from '@circlet/security';
+import { encodeJoinToken, newKeyPair, writePrivateFile } from '@circlet/security';
+import { joinTokenPath } from '@circlet/security/internal';
 import { failure, naming, workerUsageError } from '@circlet/testing/matchers';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { joinKeys, readJoinToken } from '../src/control/join-keys.ts';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { joinKeys, readJoinToken, withOwnToken } from '../src/control/join-keys.ts';
+import { TurnedAwayError } from '../src/errors.ts';
 
 const token = {
   mode: 'encrypted',
@@ -58,4 +60,16 @@ describe('a worker’s join token', () => {
       curveSecretKey: token.joinKeys.secretKey,
     });
   });
+});
+
+it('joins its own coordinator on this host, although that writes its token after refusing the worker', async () => {
+  vi.stubEnv('HOME', folder);
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const joined = await withOwnToken('tcp://localhost:7000', (given) => {
+    if (given !== null) return Promise.resolve(given);
+    setTimeout(() => writePrivateFile(joinTokenPath('tcp://127.0.0.1:7000'), text), 10);
+    return Promise.reject(new TurnedAwayError('tcp://localhost:7000', 'no token', false));
+  });
+  expect(joined).toEqual(token);
+  expect(await withOwnToken('tcp://10.0.0.1:7000', (given) => Promise.resolve(given))).toBeNull();
 });

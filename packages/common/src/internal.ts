@@ -25,3 +25,4 @@ export { imageProgressParts } from './progress.ts';
 export { askProgram, MAX_ASKINGS, wasKilled } from './system/ask-program.ts';
 export { addressSpaceLimit } from './system/address-space.ts';
 export { assertOwnOutput, CURVE_MARK, foreignFile, pathsIn, sealOf } from './own-output.ts';
+export { isFromOwnUser } from './system/peer-user.ts';

@@ -53,10 +53,15 @@ export async function followTutorial(
 
   const nearest = (label: string): unknown =>
     expect.arrayContaining([expect.objectContaining({ label, similarity: expect.closeTo(1, 4) as number })]);
-  await using server = node(CIRCLET, 'api', '--index=products', '--port=0', '--max-batch=1', '--threads=1');
+  // Only Linux lets the owner in without a token.
+  const token = 'the-token-of-the-tutorial';
+  writeFileSync(join(project, 'api.token'), token, { mode: 0o600 });
+  const flags = ['--index=products', '--port=0', '--token-file=api.token', '--max-batch=1', '--threads=1'];
+  await using server = node(CIRCLET, 'api', ...flags);
   const [origin] = await server.printed(/http:\/\/127\.0\.0\.1:\d+(?=\n)/);
   const request = {
     method: 'POST',
+    headers: { authorization: `Bearer ${token}` },
     body: readFileSync(join(project, PHOTO)),
     signal: AbortSignal.timeout(DEADLINE_MS),
   };

@@ -21,14 +21,12 @@ export function accessOptions(flags: AccessFlags, bind: string | null): AccessOp
 }
 
 /**
- * Workers that a user starts on loopback need no token. Those that the coordinator starts get one, because other users
- * of the host can reach its sockets. Traffic between hosts is encrypted.
+ * Workers need a token even on loopback, because other users of the host can reach it. Traffic between hosts is encrypted.
  * @throws UsageError
  */
 function securityMode({ security }: AccessFlags, bind: string | null): SecurityMode {
   if (security === undefined) {
-    if (bind === null) return 'authenticated';
-    return isLoopback(hostAndPort(bind).host) ? 'plain' : 'encrypted';
+    return bind === null || isLoopback(hostAndPort(bind).host) ? 'authenticated' : 'encrypted';
   }
   const mode = SECURITY_MODES.find((name) => name === security);
   if (mode === undefined) {

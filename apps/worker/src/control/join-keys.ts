@@ -1,7 +1,10 @@
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { WorkerUsageError } from '@circlet/common';
+import { isLocalEndpoint, readOrEmpty } from '@circlet/common/internal';
 import { decodeJoinToken, type JoinToken, readPrivateFile } from '@circlet/security';
+import { joinTokenPath } from '@circlet/security/internal';
+import { TurnedAwayError } from '../errors.ts';
 
 export interface JoinTokenSources {
   /** The value of `--token-file`. */
@@ -12,11 +15,32 @@ export interface JoinTokenSources {
 }
 
 const POLL_MS = 200;
+/** A coordinator writes its token file within this time of opening its port. */
+const TOKEN_FILE_DELAY_MS = 10_000;
 
 /** Waits for a file, the timeout or the signal. A worker may start before the coordinator writes the token file. */
 export async function waitForFile(path: string, timeoutMs: number, signal: AbortSignal): Promise<void> {
   const deadlineMs = performance.now() + timeoutMs;
   while (!existsSync(path) && !signal.aborted && performance.now() < deadlineMs) await sleep(POLL_MS);
+}
+
+/**
+ * Joins a coordinator on this host with the token that it has left for its own user, if there is one. A worker that came
+ * first was refused before that file was written, and tries again with it. @throws as `join`
+ */
+export async function withOwnToken<T>(address: string, join: (token: JoinToken | null) => Promise<T>): Promise<T> {
+  if (!isLocalEndpoint(address)) return await join(null);
+  const read = (): string => readOrEmpty(joinTokenPath(address));
+  const tried = read();
+  try {
+    return await join(tried === '' ? null : decodeJoinToken(tried));
+  } catch (error) {
+    if (!(error instanceof TurnedAwayError)) throw error;
+    for (let waitedMs = 0; waitedMs < TOKEN_FILE_DELAY_MS && read() === tried; waitedMs += POLL_MS)
+      await sleep(POLL_MS);
+    if (read() === tried) throw error;
+    return await withOwnToken(address, join);
+  }
 }
 
 /** Reads the join token, the keys that admit a worker to a run, if given. @throws WorkerUsageError, JoinTokenError */

@@ -20,7 +20,11 @@ export const JOIN_FLAGS: readonly Flag[] = [
     help: 'Address of the coordinator, as serve prints it',
     isRequired: true,
   },
-  { name: 'token-file', value: 'FILE', help: 'File with the join token; default: the variable CIRCLET_TOKEN' },
+  {
+    name: 'token-file',
+    value: 'FILE',
+    help: 'File with the join token; default: the variable CIRCLET_TOKEN, or on loopback the token of your own serve',
+  },
   {
     name: 'host',
     value: 'ADDRESS',

@@ -1,7 +1,7 @@
 import { CIRCLET_VERSION, onStopSignals, recordPhase } from '@circlet/common';
 import { pageAccess, pageWarning } from '@circlet/security';
 import { codeHash } from '../code-hash.ts';
-import { readJoinToken, waitForFile } from '../control/join-keys.ts';
+import { readJoinToken, waitForFile, withOwnToken } from '../control/join-keys.ts';
 import { killSelf } from '../kill-self.ts';
 import { openInspector } from '../open-inspector.ts';
 import type { TaskName, TaskOptions, TaskProgress, TaskRequest, TaskResult } from './messages.ts';
@@ -96,7 +96,9 @@ async function join(options: TaskOptions<'join'>): Promise<number> {
   const token = readJoinToken({ file: tokenFile, environment: process.env, warn: printWarning });
   const settings = { coordinator, host, portRange, data, threads, decoders, slot, peerTimeoutMs, metrics, patienceMs };
   const code = { circletVersion: CIRCLET_VERSION, codeHash: codeHash() };
-  return joinRun({ ...settings, ...code, device, token, leave, print: printLine, printWarning });
+  const joinWith = (keys: typeof token): Promise<number> =>
+    joinRun({ ...settings, ...code, device, token: keys, leave, print: printLine, printWarning });
+  return token === null && starter === 'user' ? withOwnToken(coordinator, joinWith) : joinWith(token);
 }
 
 /**

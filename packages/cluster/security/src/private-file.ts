@@ -1,11 +1,23 @@
 import { readFileSync, realpathSync, statSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { hostname } from 'node:os';
+import { dirname, join } from 'node:path';
 import { writePartial } from '@circlet/common';
-import { HAS_FILE_MODES, renameSync } from '@circlet/common/system';
+import { hostAndPort, isLoopback } from '@circlet/common/internal';
+import { HAS_FILE_MODES, homeFolder, renameSync } from '@circlet/common/system';
 import { makeFolder } from '@circlet/common/internal/folders';
 
 /** The kubelet keeps a Secret's files in a folder of such a name. Only their pod sees them, and it cannot change their mode. */
 const KUBELET_FOLDER = /\/\.\.\d{4}(_\d\d){5}\.\d+\//;
+
+/**
+ * Returns the default file of a coordinator's join token. The hosts of a cluster often share the home folder, so a
+ * loopback address, however it is spelled, stands for this host's name.
+ */
+export function joinTokenPath(address: string): string {
+  const { host, port } = hostAndPort(address);
+  const name = `${isLoopback(host) ? hostname() : host}:${port}`.replaceAll(/[^\w.]+/g, '-');
+  return join(homeFolder(), '.circlet', `join-${name}.token`);
+}
 
 /** Atomically writes a file that only its owner can read, even while it is being written. */
 export function writePrivateFile(path: string, text: string): void {

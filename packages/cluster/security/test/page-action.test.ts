@@ -69,7 +69,7 @@ describe('an HTTP action', () => {
     ['from another site, as the browser says', 403, { 'sec-fetch-site': 'cross-site' }],
     ['as a form would send it', 415, { 'content-type': 'application/x-www-form-urlencoded' }],
     ['as a simple request would', 415, { 'content-type': 'text/plain' }],
-    ['of another host', 421, { host: 'evil.example' }],
+    ['of another host', 403, { host: 'evil.example' }],
   ] as const)('is refused %s', async (_what, status, headers) => {
     await using page = await served();
     const { host, ...others } = { host: '', ...headers };

@@ -4,11 +4,19 @@ import { hostname } from 'node:os';
 import { listenOnFreePort, monotonicMs, portsFor } from '@circlet/common/internal';
 import { hostAndPort, reportIntervalMs, tcpAddress } from '@circlet/protocol';
 import { addressHint, listeningAddress } from '@circlet/protocol/internal';
-import { isLoopback, type Page, type PageAccess, type PageRoutes, SecurityError, servePage } from '@circlet/security';
+import {
+  isLoopback,
+  type Page,
+  type PageAccess,
+  type PageOptions,
+  type PageRoutes,
+  SecurityError,
+  servePage,
+} from '@circlet/security';
+import type { PageToken } from '@circlet/security/internal';
 import { PortInUseError } from '@circlet/common';
 import { actionRoutes } from '../dashboard/actions.ts';
 import { livePageRoutes } from '../dashboard/page-routes.ts';
-import type { PageToken } from '../dashboard/page-token.ts';
 import { writeKeys } from '../failover/keys-file.ts';
 import { outageWindowMs } from '../membership/disconnected.ts';
 import { linkTimeoutMs, pingIntervalMs } from '../membership/timeouts.ts';
@@ -36,10 +44,10 @@ export function openSecurity(context: JobContext): Promise<JobSecurity> {
 }
 
 /** Serves the dashboard, Prometheus's `/metrics` and `/sd`, and the workers' metrics. @throws PortInUseError */
-export function openDashboard(context: JobContext, { token }: PageToken): ReturnType<typeof serveRun> {
+export function openDashboard(context: JobContext, owner: PageToken): ReturnType<typeof serveRun> {
   const { options, reporter, predecessor, onStranger, timeMs } = context;
   const actions = actionRoutes({
-    token,
+    token: owner.token,
     state: () => jobOf(context).membership.state,
     dispatch(event) {
       if (event.kind === 'stop') context.stop.isAsked = true;
@@ -61,7 +69,7 @@ export function openDashboard(context: JobContext, { token }: PageToken): Return
   );
   const ports = isLoopback(options.metrics.host) ? undefined : inRange;
   const serve = (host: string): Promise<Page> =>
-    serveRun(routes, { ...options.metrics, host }, () => onStranger('http'), predecessorPage, ports);
+    serveRun(routes, { ...options.metrics, host, owner }, () => onStranger('http'), predecessorPage, ports);
   return serve(options.metrics.host).catch((error: Error) => {
     // Any node of a job may come to coordinate it, and `--metrics-host` can name the address of only one.
     const isOtherHost = (error.cause as NodeJS.ErrnoException | undefined)?.code === 'EADDRNOTAVAIL';
@@ -179,7 +187,7 @@ interface FormerPage {
  */
 export async function serveRun(
   routes: PageRoutes,
-  access: PageAccess,
+  access: PageAccess & Pick<PageOptions, 'owner'>,
   onRefused: () => void,
   former: FormerPage | null = null,
   ports?: readonly number[],

@@ -1,8 +1,8 @@
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { UsageError } from '@circlet/common';
-import { homeFolder } from '@circlet/common/system';
 import { privateTmpdir, tryRemove } from '@circlet/common/internal/folders';
 import { writePrivateFile } from '@circlet/security';
+import { joinTokenPath } from '@circlet/security/internal';
 
 /** The file from which `circlet join` reads the join token. It exists while the run lasts. */
 export interface TokenFile extends Disposable {
@@ -55,8 +55,7 @@ export function keepTokenFile(options: TokenFileOptions): TokenFile {
 
 /** Returns the file's path. A temporary folder stands in for the home folder, but not for a file that the user named. */
 function writeFirstToken({ path: named, address, warn }: TokenFileOptions, text: string): string {
-  const name = `join-${address.replace(/^tcp:\/\//, '').replaceAll(/[^\w.]+/g, '-')}.token`;
-  const path = named ?? join(homeFolder(), '.circlet', name);
+  const path = named ?? joinTokenPath(address);
   try {
     writePrivateFile(path, text);
     return path;
@@ -65,7 +64,7 @@ function writeFirstToken({ path: named, address, warn }: TokenFileOptions, text:
     const refusal = new UsageError(`${problem}; choose another file with --token-file`, { cause });
     if (named !== undefined) throw refusal;
     try {
-      const spare = join(privateTmpdir(), name);
+      const spare = join(privateTmpdir(), basename(path));
       writePrivateFile(spare, text);
       warn(
         `${problem}. It is in ${spare} instead. Copy that file to the other hosts, or name a shared one with --token-file.`,

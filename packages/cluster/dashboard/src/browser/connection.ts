@@ -8,7 +8,7 @@ export type LinkState = 'connecting' | 'live' | 'lost' | 'locked';
 export interface ConnectionDependencies {
   readonly token: () => string | null;
   readonly onMessage: (message: FeedMessage) => void;
-  readonly onLink: (state: LinkState) => void;
+  readonly onLink: (state: LinkState, tokenFile?: string) => void;
 }
 
 /** The coordinator sends a keep-alive every 2 s, so a connection that is silent for this long is dead. */
@@ -34,6 +34,7 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
       silenceTimer = window.setTimeout(() => controller.abort(), SILENCE_MS);
     };
     let isLocked = false;
+    let tokenFile = '';
     try {
       resetSilenceTimer();
       const response = await fetch('live', {
@@ -42,6 +43,7 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
         signal: controller.signal,
       });
       isLocked = response.status === 401;
+      tokenFile = decodeURIComponent(response.headers.get('token-file') ?? '');
       if (response.ok && response.body !== null) {
         for await (const data of eventData(response.body, resetSilenceTimer)) {
           // A call of `reconnect` has replaced this connection.
@@ -57,7 +59,7 @@ export function connect({ token, onMessage, onLink }: ConnectionDependencies): {
       clearTimeout(silenceTimer);
     }
     if (activeController !== controller) return;
-    onLink(isLocked ? 'locked' : 'lost');
+    onLink(isLocked ? 'locked' : 'lost', tokenFile);
     if (isLocked) return;
     retryTimer = window.setTimeout(() => void run(), backOffMs(numRetries++, FIRST_RETRY_MS, MAX_RETRY_MS));
   };

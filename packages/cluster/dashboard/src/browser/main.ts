@@ -100,7 +100,7 @@ const link = byId('link');
 const connection = connect({
   token: () => token.value,
   onMessage,
-  onLink(linkState) {
+  onLink(linkState, tokenFile = '') {
     // The coordinator exits when its run ends, so a lost connection is expected then.
     const hasEnded = page.live !== null && isOver(page.live.status.phase);
     const state = linkState === 'lost' && hasEnded ? 'over' : linkState;
@@ -112,7 +112,7 @@ const connection = connect({
     if (state !== 'locked') return;
     const problem = token.value === null ? '' : NOT_THE_TOKEN;
     token.set(null);
-    buttons.unlock(problem, () => connection.reconnect());
+    buttons.unlock(problem, tokenFile, () => connection.reconnect());
   },
 });
 

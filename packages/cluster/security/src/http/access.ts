@@ -9,7 +9,7 @@ export interface PageAccess {
   readonly host: string;
   /** Port 0 stands for any free port. */
   readonly port: number;
-  /** The bearer token that clients must send. With null, any client on this host may read. */
+  /** The bearer token that clients must send. With null, only clients on this host are served. */
   readonly token: string | null;
   /** The certificate and key in PEM, or null for plain HTTP. */
   readonly tls: { readonly cert: string; readonly key: string } | null;

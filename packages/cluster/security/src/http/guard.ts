@@ -1,6 +1,7 @@
 // Guards the routes of an HTTP server with a rate limit, a check of the host, bearer tokens and CORS.
 // The names in this file call such a server a "page", as in the metrics page or the dashboard.
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import {
   BASE_HEADERS,
   type ConnectionLimits,
@@ -9,7 +10,7 @@ import {
   listen,
   type RequestHandler,
 } from '@circlet/common/http';
-import { isLoopback } from '@circlet/common/internal';
+import { isFromOwnUser, isLoopback } from '@circlet/common/internal';
 import { isInstance } from '@circlet/common/internal/realms';
 import type { PageAccess } from './access.ts';
 import { PageOptionsError } from '../errors.ts';
@@ -62,6 +63,11 @@ export interface ResourceRoute {
 export type PageRoutes = Readonly<Record<string, PageHandler | OpenRoute | ResourceRoute | PageAction>>;
 
 export interface PageOptions extends PageAccess {
+  /**
+   * Keeps a server without `token` from the other users of this host. A client must then run as this process's user, or
+   * send this token, which is in `file`. The routes that Prometheus reads stay open to them.
+   */
+  readonly owner?: { readonly token: string; readonly file: string } | undefined;
   readonly limits?: Partial<PageLimits>;
   readonly origins?: AllowedOrigins | undefined;
   /** A second bearer token, which is refused by the routes that change what the server stores. */
@@ -83,11 +89,12 @@ export async function servePage(routes: PageRoutes, options: PageOptions): Promi
   if (token === null && !isLoopback(host)) {
     throw new PageOptionsError(`expected a token for a page on ${host}, which other hosts reach, got none`);
   }
+  const accepted = token ?? options.owner?.token;
   const guard: Guard = {
     routes,
     options,
     origins: options.origins ?? { readers: [], writers: [] },
-    hasToken: token === null ? () => true : bearerCheck(token),
+    hasToken: accepted === undefined ? () => false : bearerCheck(accepted),
     hasReadToken: options.readToken === undefined ? () => false : bearerCheck(options.readToken),
     passesRateLimit: rateLimiter(limits),
   };
@@ -121,12 +128,7 @@ function handleRequest(guard: Guard, request: IncomingMessage, response: ServerR
   const { method, url = '', headers } = request;
   addCorsHeaders(origins, request, response);
 
-  // Every request must pass these two checks.
   if (!guard.passesRateLimit()) return refuse(guard, response, 429, 'too many requests', { 'retry-after': '1' });
-  if (options.token === null && !isLoopback(hostOf(headers.host))) {
-    // This prevents DNS rebinding: a website can point its name at this host, but cannot choose the Host header.
-    return refuse(guard, response, 421, 'expected a Host header that names this host');
-  }
 
   // Actions have a token of their own. CORS preflights, the home page and open routes need none.
   const path = (url.split('?')[0] ?? '').replace(/\/\d+(?=\/|$)/, '/{id}');
@@ -148,13 +150,37 @@ function handleRequest(guard: Guard, request: IncomingMessage, response: ServerR
   }
   if (typeof route === 'object' && 'open' in route) return handleGet(guard, route.open, request, response);
 
-  // All other requests need a bearer token, if the server has one.
   if (!guard.hasToken(headers.authorization) && !guard.hasReadToken(headers.authorization)) {
-    return refuse(guard, response, 401, 'expected the bearer token of this page', { 'www-authenticate': 'Bearer' });
+    // This prevents DNS rebinding: a website can point its name at this host, but cannot choose the Host header.
+    const namesLoopback = isLoopback(hostOf(headers.host));
+    const isPrivate = options.owner !== undefined && !PROMETHEUS_PATHS.test(path);
+    if (options.token !== null || (isPrivate && !(namesLoopback && isOwners(request.socket)))) {
+      return askForToken(guard, response);
+    }
+    if (!namesLoopback) return refuse(guard, response, 421, 'expected a Host header that names this host');
   }
   if (route === undefined) handleUnknownPath(guard, request, response);
   else if (typeof route === 'function') handleGet(guard, route, request, response);
   else handleResource(guard, route, request, response);
+}
+
+/** Prometheus usually runs as a user of its own, and these routes show no images, names or weights. */
+const PROMETHEUS_PATHS = /^\/(metrics|sd)(\/|$)/;
+
+const ownersSockets = new WeakSet<Socket>();
+
+/** Asks the system only once for each of the owner's connections, because that takes milliseconds. */
+function isOwners(socket: Socket): boolean {
+  if (!ownersSockets.has(socket) && isFromOwnUser(socket)) ownersSockets.add(socket);
+  return ownersSockets.has(socket);
+}
+
+/** The header `token-file` lets a web page say where the token is. */
+function askForToken(guard: Guard, response: ServerResponse): void {
+  const { file = '' } = guard.options.owner ?? {};
+  const where = file === '' ? '' : `, which its owner finds in ${file}`;
+  const headers = { 'www-authenticate': 'Bearer', 'token-file': encodeURIComponent(file) };
+  refuse(guard, response, 401, `expected the bearer token of this page${where}`, headers);
 }
 
 function handleGet(guard: Guard, handler: PageHandler, request: IncomingMessage, response: ServerResponse): void {

@@ -33,7 +33,8 @@ export async function send(
   if (response.status === 401) {
     show('app', false);
     show('login', true);
-    fill('status', 'Enter the token to go on.');
+    const file = decodeURIComponent(response.headers.get('token-file') ?? '');
+    fill('status', `Enter the token to go on.${file && ` It is in ${file} on the server.`}`);
     fill('login-problem', token === null ? '' : 'The server has refused this token.');
     byId('token').focus();
     // The form says all that there is to say.

@@ -2,10 +2,12 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { onStopSignals } from '@circlet/common';
 import { withSourceStack } from '@circlet/common/internal';
+import { HAS_PROC } from '@circlet/common/system';
 import { colourFile } from '@circlet/dashboard';
 import { DecoderStartError } from '@circlet/data';
 import { recognitionPage } from '@circlet/api-page';
 import { allowedOrigins, isLoopback, pageAccess, readOnlyToken } from '@circlet/security';
+import { pageToken } from '@circlet/security/internal';
 import { collectDefaultMetrics } from 'prom-client';
 import type { EmbedDependencies } from '../embed/embed.ts';
 import type { PrecisionFlag } from '../open-model.ts';
@@ -109,9 +111,11 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   };
   // The listeners stay, because a terminal's Ctrl-C arrives twice: directly, and through the parent process.
   onStopSignals(() => stopping.abort());
+  using owner = pageToken(access, warn);
   await using server = await startApiServer(endpoints, {
     ...limits,
     access,
+    owner,
     readToken,
     origins,
     describe,
@@ -121,7 +125,9 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
     onFailure,
   });
   const { origin } = server;
-  const curl = access.token === null ? 'curl' : `curl -H "Authorization: Bearer $(cat ${tokenFile})"`;
+  // Linux tells the server which user has connected, so there its owner needs no token.
+  const needsToken = access.token !== null || !HAS_PROC;
+  const curl = needsToken ? `curl -H "Authorization: Bearer $(cat ${tokenFile ?? owner.file})"` : 'curl';
   print(`Serving ${name} at ${origin}`);
   print(`  ${curl} --data-binary @photo.jpg ${origin}/embed`);
   print(`  ${curl} -F a=@a.jpg -F b=@b.jpg ${origin}/compare`);

@@ -5,6 +5,7 @@ import {
   type AllowedOrigins,
   type PageAccess,
   type PageHandler,
+  type PageOptions,
   registryPage,
   type ResourceRoute,
   SecurityError,
@@ -23,6 +24,8 @@ import { ApiError, sendError, sendAnswer } from './responses.ts';
 export interface ApiServerOptions extends BodyLimits {
   /** The address to listen on, with the bearer token and TLS certificate if there are any. */
   readonly access: PageAccess;
+  /** The token of the user who started the server. No other user is served without it. */
+  readonly owner: PageOptions['owner'];
   /** A second token, which cannot change the index. */
   readonly readToken?: string | undefined;
   /** The most images in work at once. A request counts as one until its body is parsed. */
@@ -187,6 +190,7 @@ function listen(options: ApiServerOptions, routes: Parameters<typeof servePage>[
   const { access, bodyTimeoutMs, metrics, origins, homePage } = options;
   return servePage(routes, {
     ...access,
+    owner: options.owner,
     readToken: options.readToken,
     origins,
     homePage,

@@ -22,6 +22,7 @@ function startEcho(options: Partial<ApiServerOptions> = {}): Promise<ApiServer> 
   const limits = { maxQueue: 3, maxBodyBytes: 1_000, bodyTimeoutMs: 60_000 };
   const pages = { describe: () => Promise.resolve({}), homePage: '<p>', origins: { readers: [], writers: [] } };
   return startApiServer([echo, { ...echo, path: '/write', isWrite: true }], {
+    owner: { token: 'the-token-of-the-owner', file: '' },
     ...{ access: LOOPBACK, metrics: apiMetrics(), onFailure: () => undefined, pingIndex: () => Promise.resolve() },
     ...{ ...pages, ...limits, ...options },
   });
@@ -121,7 +122,7 @@ it.each<[string, string, number, Record<string, string>?]>([
 it('refuses by the headers alone, and a chunked body as soon as it is too large', async () => {
   await using server = await startEcho();
   expect((await responseOf(begin(server, { 'content-length': 1e9 }))).statusCode).toBe(413);
-  expect((await responseOf(begin(server, { host: 'other.example' }))).statusCode).toBe(421);
+  expect((await responseOf(begin(server, { host: 'other.example' }))).statusCode).toBe(401);
   const chunked = begin(server, {});
   chunked.write('x'.repeat(1_001));
   expect((await responseOf(chunked)).statusCode).toBe(413);

@@ -16,7 +16,7 @@ export interface Controls {
   show(page: PageState): void;
   drain(worker: WorkerFacts): void;
   /** Asks for the token for viewing the page. `problem` says why the last token failed, and is empty at first. */
-  unlock(problem: string, onToken: () => void): void;
+  unlock(problem: string, tokenFile: string, onToken: () => void): void;
 }
 
 export const NOT_THE_TOKEN = 'That is not the token of this run.';
@@ -137,7 +137,8 @@ export function controls(token: PageToken, announce: (text: string) => void): Co
         body: { id: worker.id },
       });
     },
-    unlock(problem, onToken) {
+    unlock(problem, file, onToken) {
+      tokenFile = file;
       const { field, input } = tokenField();
       const form = element(
         'form',

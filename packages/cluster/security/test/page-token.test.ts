@@ -3,7 +3,7 @@ import { chownSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { pageToken } from '../../src/cluster/dashboard/page-token.ts';
+import { pageToken } from '../src/http/page-token.ts';
 
 let home = '';
 beforeEach(() => {
@@ -17,7 +17,7 @@ afterEach(() => {
 
 const warn = (text: string): void => expect.unreachable(text);
 
-describe("the token of the dashboard's buttons", () => {
+describe("the token of a server's owner", () => {
   it('is in a file for as long as the run lasts', () => {
     const { token, file, [Symbol.dispose]: end } = pageToken({ token: null }, warn);
     expect(readFileSync(file, 'utf8')).toBe(`${token}\n`);

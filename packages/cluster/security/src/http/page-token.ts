@@ -2,21 +2,22 @@ import { randomBytes } from 'node:crypto';
 import { lstatSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { isAlive } from '@circlet/common';
 import { homeFolder } from '@circlet/common/system';
 import { tryRemove } from '@circlet/common/internal/folders';
-import { type PageAccess, writePrivateFile } from '@circlet/security';
-import { hostProcessTree } from '../processes/process-tree.ts';
+import { writePrivateFile } from '../private-file.ts';
+import type { PageAccess } from './access.ts';
 
-/** The token that authorizes the dashboard's buttons. */
+/** The token of a server's owner. */
 export interface PageToken extends Disposable {
   readonly token: string;
-  /** The file that holds the token. It is empty if viewers already have the token, or if writing failed. */
+  /** The file that holds the token. It is empty if clients already have the token, or if writing failed. */
   readonly file: string;
 }
 
 /**
- * Returns the dashboard's access token if it has one. Otherwise it generates a token, in a file that only its owner can
- * read and that lasts as long as the run. Every user of this host can then watch, but only the run's owner can act.
+ * Returns the server's access token if it has one. Otherwise it generates a token, in a file that only its owner can
+ * read and that lasts as long as the server.
  */
 export function pageToken({ token }: Pick<PageAccess, 'token'>, warn: (text: string) => void): PageToken {
   if (token !== null) return { token, file: '', [Symbol.dispose]: () => undefined };
@@ -29,7 +30,9 @@ export function pageToken({ token }: Pick<PageAccess, 'token'>, warn: (text: str
   try {
     writePrivateFile(path, `${generated}\n`);
   } catch (error) {
-    warn(`cannot write the dashboard's token to ${path}: ${(error as Error).message}. Its buttons stay locked.`);
+    warn(
+      `cannot write the page's token to ${path}: ${(error as Error).message}. What needs it stays locked. Set HOME to a writable folder.`,
+    );
     return { token: generated, file: '', [Symbol.dispose]: () => undefined };
   }
   // A forced stop calls process.exit, which skips disposal.
@@ -54,18 +57,17 @@ function pidNamespace(): string {
 }
 
 /**
- * Removes the tokens of killed coordinators. Those of other hosts, which may share this home folder, cannot be checked.
+ * Removes the tokens of killed servers. Those of other hosts, which may share this home folder, cannot be checked.
  */
 function removeAbandoned(folder: string, prefix: string): void {
-  const { info: runningProcess } = hostProcessTree();
   try {
     for (const name of readdirSync(folder)) {
       const [, pid] = name.startsWith(prefix) ? (/^(\d+)\.token$/.exec(name.slice(prefix.length)) ?? []) : [];
-      if (pid === undefined || runningProcess(Number(pid)) !== null) continue;
+      if (pid === undefined || isAlive(Number(pid))) continue;
       const path = join(folder, name);
       if (lstatSync(path).uid === (process.getuid?.() ?? 0)) rmSync(path, { force: true });
     }
   } catch {
-    // There is no such folder yet, or another coordinator was faster.
+    // There is no such folder yet, or another server was faster.
   }
 }
