@@ -1,6 +1,6 @@
 import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import { isShardNeeded } from './sharded-head.ts';
-import { isInGeneration, isTraining, type Loss, type MembershipState, type MemberState } from './state.ts';
+import { hasLeaver, isInGeneration, isTraining, type Loss, type MembershipState, type MemberState } from './state.ts';
 import { DEFAULT_TIMEOUTS, pingIntervalMs } from './timeouts.ts';
 
 /** Returns the time within which one outage ends all connections. It is just over a heartbeat's interval. */
@@ -64,10 +64,11 @@ const MAX_LATE_RESET_MS = 10_000;
  * A reset looks like a death, so only a shard of the head is worth a longer wait, and a stop or a leaver cannot afford it.
  * A local worker gets the most, because its parent reports its exit anyway.
  */
-function reconnectWaitMs({ settings, stopping, members }: MembershipState, member: MemberState): number {
+function reconnectWaitMs(state: MembershipState, member: MemberState): number {
+  const { settings, stopping } = state;
   const { reconnectMs, heartbeatTimeoutMs = 0 } = settings;
   if (reconnectMs === undefined || !hasClosedItself(settings, member)) return outageWindowMs(settings);
-  if (!settings.hasShardedHead || stopping || members.some(({ isLeaving }) => isLeaving)) return reconnectMs;
+  if (!settings.hasShardedHead || stopping || hasLeaver(state)) return reconnectMs;
   const lateMs = Math.min(member.connectionMs - member.lastHeartbeatMs, MAX_LATE_RESET_MS);
   return Math.max(reconnectMs, member.join.slot >= 0 ? heartbeatTimeoutMs : lateMs);
 }

@@ -16,6 +16,7 @@ import {
   andThen,
   type Candidate,
   type Decision,
+  hasLeaver,
   isInGeneration,
   isPreparing,
   log,
@@ -29,7 +30,7 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   const isBetweenGenerations =
     state.phase === 'forming' || state.phase === 'draining' || isPreparing(state, 'handOver');
   // A candidate that is disconnected could join as soon as it is back, but a leaver or a stop waits only for weights.
-  const isUrgent = (): boolean => state.stopping || state.members.some(({ isLeaving }) => isLeaving);
+  const isUrgent = (): boolean => state.stopping || hasLeaver(state);
   const isAwaited = (member: MemberState): boolean =>
     // A stop with nothing to save waits only for rank 0, which may be writing a checkpoint.
     (isInGeneration(member) && (state.isStopTooLate !== true || member.rank === 0)) ||
@@ -68,7 +69,7 @@ function formFromCandidates(state: MembershipState, nowMs: number): Decision {
     case 'stop':
       return form({ state: { ...state, stopping: true, cause: next.reason }, effects: [] }, next);
     case 'wait':
-      return release({ ...state, phase: 'forming' }, leaving);
+      return release({ ...state, phase: 'forming', tooFewForHead: next.tooFewForHead ?? state.tooFewForHead }, leaving);
     case 'end':
       return endStopWithoutWeights({ ...state, phase: 'forming' }, nowMs);
   }

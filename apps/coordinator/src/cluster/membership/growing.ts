@@ -2,7 +2,7 @@
 // the steps since the last checkpoint each time. So each such setback doubles the time until the run tries again.
 import { backOffMs } from '@circlet/common/internal/waiting';
 import { workerRange } from './sharded-head.ts';
-import { type Decision, isInGeneration, log, type MembershipState, type MemberState } from './state.ts';
+import { type Decision, hasLeaver, isInGeneration, log, type MembershipState, type MemberState } from './state.ts';
 
 /** A loss within this time of a growth is a setback. */
 const TRIAL_MS = 600_000;
@@ -47,7 +47,7 @@ function isStarting({ rank, waitingReport }: MemberState): boolean {
 
 /** Starts a trial or counts a setback, when the `next` workers are about to form a generation with a sharded head. */
 export function trackGrowth(state: MembershipState, next: readonly MemberState[], nowMs: number): Decision {
-  const { phase, growth, prepared, members, settings, stopping } = state;
+  const { phase, growth, prepared, settings, stopping } = state;
   if (!settings.hasShardedHead || stopping) return { state, effects: [] };
   const change = next.length - (prepared?.members.length ?? 0);
   const setbacks = countSetbacks(state, nowMs);
@@ -59,7 +59,7 @@ export function trackGrowth(state: MembershipState, next: readonly MemberState[]
     return { state: { ...state, growth: { setbacks, trial: { untilMs: nowMs + TRIAL_MS } } }, effects: [] };
   if (phase === 'draining' && change === 0 && next.every(({ rank }) => rank >= 0))
     return setBack('a worker has gone meanwhile');
-  const isLoss = phase === 'forming' && change < 0 && !members.some(({ isLeaving }) => isLeaving);
+  const isLoss = phase === 'forming' && change < 0 && !hasLeaver(state);
   const isOnTrial = nowMs < (growth?.trial?.untilMs ?? 0);
   return isLoss && isOnTrial ? setBack('the run has lost a worker soon after it had grown') : { state, effects: [] };
 }

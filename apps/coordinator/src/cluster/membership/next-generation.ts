@@ -2,8 +2,8 @@
 // checkpoint or a validation that is owed, and only then a newcomer.
 import { awaitsReplacements } from './growing.ts';
 import { hasWeights, isCandidate } from './members.ts';
-import { arrange, findHolders, workerRange } from './sharded-head.ts';
-import type { Candidate, MembershipState } from './state.ts';
+import { arrange, findHolders, hasLargerShards, workerRange } from './sharded-head.ts';
+import { type Candidate, hasLeaver, type MembershipState } from './state.ts';
 
 const TOO_FEW = 'too few workers would stay';
 const TOO_LITTLE_MEMORY = `${TOO_FEW} to hold the sharded head in their memory`;
@@ -19,8 +19,8 @@ export type NextGeneration =
   | ({ readonly kind: 'form' } & Lineup)
   /** The run cannot go on without a leaver, so it saves and stops. */
   | ({ readonly kind: 'stop'; readonly reason: string } & Lineup)
-  /** Too few workers are there to train. */
-  | { readonly kind: 'wait' }
+  /** Too few workers are there to train. `tooFewForHead` is their number, if they could not hold the sharded head. */
+  | { readonly kind: 'wait'; readonly tooFewForHead?: number }
   /** The run is stopping, and has no weights to save. */
   | { readonly kind: 'end' };
 
@@ -47,6 +47,8 @@ export function nextGeneration(state: MembershipState, nowMs: number, chosen: re
   // After the loss of all ranks, the first replacement would otherwise take the whole sharded head.
   const awaitsMore = hasShardedHead && holders.length === 0 && awaitsReplacements(state, chosen.length, nowMs);
   if (chosen.length < min || awaitsMore) return { kind: 'wait' };
+  if (holders.length === 0 && hasLargerShards(state, chosen.length) && !canHoldHead(chosen))
+    return { kind: 'wait', tooFewForHead: chosen.length };
   const ranks = holders.length >= min && hasBacklog(state, holders) ? saving.ranks : chosen;
   return { kind: 'form', ranks: hasShardedHead ? arrange(ranks, formerRanks(state, ranks, holders)) : ranks, holders };
 }
@@ -58,9 +60,9 @@ function canHoldHead(workers: readonly Candidate[]): boolean {
 }
 
 /** Tells whether a checkpoint or a validation is owed. A generation that was drained for newcomers has had its turn. */
-function hasBacklog({ phase, members, savedStep = 0 }: MembershipState, holders: readonly Candidate[]): boolean {
-  if (phase === 'draining' && !members.some(({ isLeaving, rank }) => isLeaving && rank >= 0)) return false;
-  return holders.some(({ waitingReport: { dueStep = 0 } }) => dueStep > savedStep);
+function hasBacklog(state: MembershipState, holders: readonly Candidate[]): boolean {
+  if (state.phase === 'draining' && !hasLeaver(state)) return false;
+  return holders.some(({ waitingReport: { dueStep = 0 } }) => dueStep > (state.savedStep ?? 0));
 }
 
 /** Returns the workers that had the shards, with gaps for those that are gone. */

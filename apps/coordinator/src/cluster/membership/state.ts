@@ -331,9 +331,9 @@ export function isPreparing(
   return phase === 'preparing' && prepared !== null && purposes.includes(prepared.purpose);
 }
 
-/** Tells whether a member of the generation has been asked to leave. */
+/** Tells whether a leaver is waiting: it was asked to leave, and has a rank in the current or the last generation. */
 export function hasLeaver({ members }: MembershipState): boolean {
-  return members.some((member) => member.isLeaving && isInGeneration(member));
+  return members.some(({ isLeaving, rank }) => isLeaving && rank >= 0);
 }
 
 /** Returns the training plan that the generation's ranks agreed on, or null before the first rank is ready. */
