@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { virtualClock } from '../src/simulation/clock.ts';
 import { runSchedule } from '../src/simulation/run-schedule.ts';
-import { drawChanges, drawSchedule } from '../src/simulation/schedule.ts';
+import { drawChanges, drawNotices, drawSchedule } from '../src/simulation/schedule.ts';
 
 // A slice of what `npx nx run test:campaign --only=simulation` tries at full size.
 
@@ -34,6 +34,15 @@ describe('a simulated cluster', () => {
     expect(Math.min(numGrowths, numHandOvers)).toBeGreaterThan(1);
     const { problem } = await runSchedule(drawChanges(1), { plant: 'drop-new-rows' });
     expect(problem).toMatchObject({ invariant: 'whole head' });
+  });
+
+  it.each([
+    ['a leaver does not wait for a spare that is cut off', 49],
+    ['the head is not restored on too few workers', 901_044],
+    ['a newcomer may enter before a second checkpoint of a saved step', 905_868],
+  ])('keeps every invariant when %s', async (_what, seed) => {
+    const { problem, last } = await runSchedule(drawNotices(seed));
+    expect(problem, last.join('\n')).toBeNull();
   });
 
   it('plays the same schedule the same way', async () => {

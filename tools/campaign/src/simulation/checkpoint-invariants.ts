@@ -35,6 +35,7 @@ const MAX_OVERDUE_STEPS = 2;
 export function watchCheckpoints(cluster: WatchedCluster & { readonly history: History }): CheckpointWatch {
   const { clock, settings, state, workers, history, isHarmed, fail } = cluster;
   let draft: Draft | null = null;
+  let lateDraft: Draft | null = null;
   let newest: Draft | null = null;
   let savedMs = -Infinity;
   /** When the current run had the weights of its newest checkpoint, or its first ones. */
@@ -51,7 +52,7 @@ export function watchCheckpoints(cluster: WatchedCluster & { readonly history: H
   /** No newcomer enters before a checkpoint that has given way, unless the run needs it. */
   const checkNewcomers = ({ prepared, generation }: MembershipState): void => {
     const { holders = [], members: ranks = [], donors = [] } = prepared ?? {};
-    const isOwed = draft !== null && draft.stage !== 'saved' && draft.stage !== 'whole';
+    const isOwed = draft !== null && draft.stage !== 'whole' && draft.step > (newest?.step ?? -1);
     const hasEnough = holders.length >= settings.minWorkers && donors.length === 0;
     if (isOwed && hasEnough && ranks.length > holders.length)
       fail('precedence', `generation ${generation} admits a newcomer before the checkpoint of step ${draft?.step}`);
@@ -100,8 +101,9 @@ export function watchCheckpoints(cluster: WatchedCluster & { readonly history: H
       const hasEnded = before.phase !== 'ended' && after.phase === 'ended';
       const isOwnFault = workers().some(({ soundness }) => soundness !== 'sound');
       // Rows that were on their way when the group failed may arrive after their writer has reported that it lacks them.
-      const isLate = before.phase === 'forming' && (draft?.wholeMs ?? 0) > before.sinceMs;
-      if (hasEnded && !isOwnFault && !isLate && draft !== null && mustFinish(draft, after))
+      const writer = after.members.find(({ join }) => join.pid === draft?.writer.pid);
+      if (draft?.stage === 'fetching' && writer?.waitingReport != null) lateDraft = draft;
+      if (hasEnded && !isOwnFault && draft !== null && draft !== lateDraft && mustFinish(draft, after))
         fail('finished checkpoint', `the run has ended before the checkpoint of step ${draft.step}`);
     },
     applied() {

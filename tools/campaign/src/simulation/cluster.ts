@@ -273,8 +273,9 @@ export function startCluster({ seed, settings, plant, linkWorker, tell, fail }: 
           if (own.isOver) return;
           invariants.decided(event, before, after, numEffects);
           // A hand-over that needs a spare behind a firewall has a broken connection.
-          const { purpose, members = [] } = after.prepared ?? {};
-          isHarmed ||= purpose === 'handOver' && members.some(({ host }) => network.isTouched(host));
+          const { purpose, members = [], holders = [], donors = [] } = after.prepared ?? {};
+          const needsSpare = purpose === 'handOver' && holders.length - donors.length < settings.fewestWorkers.forRows;
+          isHarmed ||= needsSpare && members.some(({ host }) => network.isTouched(host));
           checkpoints.decided(before, after);
           notices.decided(before, after);
           checkAlerts(before, after, event.kind === 'tick');

@@ -27,7 +27,6 @@ export interface Draft {
   readonly beganMs: number;
   /** A draft is `whole` once it needs only its writer. */
   stage: 'fetching' | 'whole' | 'saved' | 'lost';
-  wholeMs?: number;
 }
 
 export interface DiskObserver {
@@ -127,8 +126,7 @@ export class Disk {
       let numMissing = optimizer.size === 0 ? 1 : NUM_HEAD_VALUES + 1;
       const onValues = (count: number): void => {
         numMissing -= count;
-        if (numMissing === 0 && draft.stage === 'fetching')
-          Object.assign(draft, { stage: 'whole', wholeMs: writer.nowMs });
+        if (numMissing === 0 && draft.stage === 'fetching') draft.stage = 'whole';
       };
       const files = await Promise.all([model, optimizer].map((file) => this.#write(writer, file, onValues)));
       const tensors = new Map(files.flatMap((file) => [...file]));
