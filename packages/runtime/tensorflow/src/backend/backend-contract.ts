@@ -1,3 +1,4 @@
+import type { FusedLayer } from '@circlet/ops';
 import type * as tf from '@tensorflow/tfjs-core';
 import type { CollectiveGraph } from '../compile/collective-graph.ts';
 import type { Trace } from '../compile/trace.ts';
@@ -18,6 +19,8 @@ export interface KernelBackend extends tf.KernelBackend {
     inputs: readonly tf.TensorInfo[],
     numOutputs: number,
   ): tf.Tensor[];
+  /** Circlet adds this method, which runs a layer as one kernel, or returns null. */
+  compileLayer(layer: FusedLayer): tf.Tensor[] | null;
 }
 
 /** The backend's record of a tensor. Until an op uses it, its values stay in `values` and its id is −1. */

@@ -93,7 +93,7 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
     }
 
     /** `fusedLayer()` of @circlet/ops calls this to make a layer one fused op. Null leaves it to ordinary ops. */
-    compileLayer(layer: FusedLayer): tf.Tensor[] | null {
+    override compileLayer(layer: FusedLayer): tf.Tensor[] | null {
       return addFusedLayer(runtime, tfjs, fusedFunctions, layer);
     }
 

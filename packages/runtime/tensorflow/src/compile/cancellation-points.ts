@@ -22,7 +22,7 @@ const HEAVY_OPS_PER_POINT = 2;
  */
 export class CancellationPoints {
   readonly #graph: Graph;
-  readonly #enabled: boolean;
+  readonly isEnabled: boolean;
   #queue: GraphNode | null = null;
   #numHeavy = 0;
   /** The dequeue ops of the last two points, the earlier one first. */
@@ -31,7 +31,7 @@ export class CancellationPoints {
   /** @param enabled - With false, no point is added. */
   constructor(graph: Graph, enabled: boolean = true) {
     this.#graph = graph;
-    this.#enabled = enabled;
+    this.isEnabled = enabled;
   }
 
   /** The placeholder for the token queue, or null if the graph has no point. */
@@ -47,7 +47,7 @@ export class CancellationPoints {
 
   /** Adds a point after a new op if one is due. `output` is the op's first output. */
   after(op: AddedOp, output: GraphNode | undefined): void {
-    if (!this.#enabled || output === undefined || !isHeavy(op)) return;
+    if (!this.isEnabled || output === undefined || !isHeavy(op)) return;
     if (this.#isPointDue()) this.#lastPoints = [...this.#lastPoints, this.#addPoint(output)].slice(-2);
     this.#numHeavy++;
   }

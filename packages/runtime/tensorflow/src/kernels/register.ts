@@ -15,6 +15,7 @@ import { batchNormKernels } from './batch-norm.ts';
 import { bitHashKernel } from './bit-hash.ts';
 import { collectiveKernels } from './collectives.ts';
 import { explicitPaddingKernels } from './explicit-padding.ts';
+import { fusedReluKernels } from './fused-relu.ts';
 import { backendType, type Kernel, kernelFunction, overrideKernel } from './kernel.ts';
 import { stridedPointwiseKernels } from './strided-pointwise.ts';
 import { winogradKernels } from './winograd.ts';
@@ -60,6 +61,7 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   stridedPointwiseKernels();
   explicitPaddingKernels();
   winogradKernels(runtime, tfjs);
+  fusedReluKernels(tfjs);
   registerMissingGradients();
 }
 
