@@ -69,7 +69,7 @@ spec:
       containers:
         - name: circlet
           # Build it from tools/deploy/Dockerfile, and push it to your registry.
-          image: circlet:0.5.0
+          image: circlet:0.6.0
           command: [circlet, launch]
           args:
             - --nodes=2
