@@ -2,8 +2,8 @@
 name: table4-market-mgn-circle
 description: Table 4, MGN, Circle loss. Market-1501 in the paper, R-1 / mAP, 96.1 / 87.4.
 # This recipe may fall short of the score above. To reach the paper's ResNet50 on Market-1501, the maintainer of JDAI-CV/fast-reid
-# needed four identities in a batch and a frozen start (its issue 41). For those, pass
-# --set=data.sampler.P=4 --set=data.sampler.K=16 --set=freezeBackbone.steps=2000
+# needed batches of 4 × 4 images and a frozen start (its issue 41). For those, pass
+# --batch-size=16 --set=freezeBackbone.steps=2000
 model:
   backbone: mgn # paper: MGN, its parts side by side in one vector for one loss; necks are those of JDAI-CV/fast-reid
   depth: 50 # borrowed: seathiefwang/MGN-pytorch, model/mgn.py

@@ -2,8 +2,8 @@
 name: table4-msmt17-r50-circle
 description: Table 4, ResNet50, Circle loss. MSMT17 in the paper, R-1 / mAP, 76.3 / 50.2.
 # This recipe may fall short of the score above. To reach the paper's ResNet50 on Market-1501, the maintainer of JDAI-CV/fast-reid
-# needed four identities in a batch and a frozen start (its issue 41). For those, pass
-# --set=data.sampler.P=4 --set=data.sampler.K=16 --set=freezeBackbone.steps=2000
+# needed batches of 4 × 4 images and a frozen start (its issue 41). For those, pass
+# --batch-size=16 --set=freezeBackbone.steps=2000
 model:
   backbone: resnet50 # paper: ResNet50; last stride 1 and BNNeck are those of michuanhaohao/reid-strong-baseline
   depth: 50 # paper
