@@ -62,7 +62,15 @@ function goldenModel(): Model {
   }));
   const initialValues = () =>
     new Map(Object.entries(golden.initial).map(([name, values]) => [name, Float32Array.from(values)]));
-  return { network, parameters, stem: null, buffers: [], lossBuffers: [], initialValues };
+  return {
+    network,
+    parameters,
+    stem: null,
+    buffers: [],
+    frozenBuffers: new Set<string>(),
+    lossBuffers: [],
+    initialValues,
+  };
 }
 
 const model = goldenModel();

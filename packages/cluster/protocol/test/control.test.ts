@@ -97,6 +97,8 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     negativeQuantiles: fc.array(double, { maxLength: 5 }),
     waitedSeconds: double,
     meanBatchCosine: double,
+    frozenStepsLeft: u32,
+    frozenSaving: double,
   }),
   totals: fc.record({
     totals: fc.array(fc.record({ metric: text, labels: texts, value: double }), { maxLength: 3 }),

@@ -51,7 +51,18 @@ function planOf(
   const plan = planTraining({ engine, recipe, numClasses: 2, numShards, totalSteps: 1, stepsPerEpoch: 1 }, group);
   const parameters = [{ name: 'points', shape: [4, 2], group: 'weight' as const, trainable: true }];
   const initialValues = () => new Map([['points', points]]);
-  return { ...plan, model: { network: table, parameters, stem: null, buffers: [], lossBuffers: [], initialValues } };
+  return {
+    ...plan,
+    model: {
+      network: table,
+      parameters,
+      stem: null,
+      buffers: [],
+      frozenBuffers: new Set<string>(),
+      lossBuffers: [],
+      initialValues,
+    },
+  };
 }
 
 function shardOf(shard: number, size: number, { teacher }: FourPoints) {
