@@ -124,6 +124,7 @@ it.each([
   vi.stubEnv('HF_HUB_OFFLINE', '1').stubEnv('HF_HUB_CACHE', at('hub'));
   const flags = { recipe, data: at('photos'), batchSize: 20, precision: 'fp32' };
   await expect(start(flags).ended).rejects.toThrow(failure({}, weights, '--set=model.initialWeights=null'));
+  await expect(start({ ...flags, check: true }).ended).rejects.toThrow(failure({}, weights));
   await using job = start({ ...flags, set: ['model.initialWeights=null'] });
   await job.until(() => started.length > 0);
   expect(readFileSync(at('run/recipe.yaml'), 'utf8')).toContain('pretrainedOn: null');

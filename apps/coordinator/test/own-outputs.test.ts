@@ -1,5 +1,5 @@
 // Each command may replace its own earlier output, and nothing else.
-import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { writeSafetensors } from '@circlet/checkpoint';
@@ -11,6 +11,8 @@ import { buildNetwork } from '@circlet/training/network';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
 import { loadCommand } from '../src/cli/commands.ts';
+import { withdrawScores } from '../src/cluster/job/run-files.ts';
+import { runDirectoryAt } from '../src/cluster/run-folder/run-directory.ts';
 import { trainedRun } from './support/trained-run.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'circlet-outputs-'));
@@ -118,6 +120,20 @@ describe('an output', () => {
     await circlet(line);
     appendFileSync(at('edited/index.html'), '<p>Ask me about this model.</p>');
     await expectKept('edited/index.html', line);
+  });
+
+  it('keeps what a person has put into the report of a run that trains on', async () => {
+    using resumed = await trainedRun();
+    const reports = (): string[] => readdirSync(resumed.folder).filter((name) => /^report(?!\.json)/.test(name));
+    const withdraw = (): boolean => withdrawScores(runDirectoryAt(resumed.folder, null, () => new Date()));
+    await circlet(`report ${resumed.folder} --skip-embeddings`);
+    withdraw();
+    expect(reports()).toEqual([]);
+    await circlet(`report ${resumed.folder} --skip-embeddings`);
+    resumed.write('report/notes.txt', 'mine');
+    withdraw();
+    expect(reports()).toEqual([expect.stringMatching(/^report-/)]);
+    expect(readFileSync(join(resumed.folder, reports().join(), 'notes.txt'), 'utf8')).toBe('mine');
   });
 
   it('keeps the model, and an export that the model was fine-tuned from', async () => {

@@ -21,13 +21,16 @@ export function missingWeights({ model }: Pick<Recipe, 'model'>): string | null 
 }
 
 /** Names the ImageNet weights that the built-in recipes' learning rates are meant for, if they fit the network. */
-export function howToLoad({ backbone, width, inputShape, pretrainedOn }: Recipe['model']): string {
+export function howToLoad(
+  { backbone, width, inputShape, pretrainedOn }: Recipe['model'],
+  flag: string = '--pretrained',
+): string {
   const takesImageNet = pretrainedOn === 'ImageNet' && width === 1 && inputShape[2] === 3;
   const weights = takesImageNet ? BUILT_IN_BACKBONES.find(({ name }) => name === backbone)?.weights : undefined;
   // timm publishes torchvision's IMAGENET1K_V1 weights under the tag tv_in1k.
   if (weights?.names === 'torchvision')
-    return `--pretrained=hf://timm/${weights.trunk ?? backbone}.tv_in1k loads those weights`;
+    return `${flag}=hf://timm/${weights.trunk ?? backbone}.tv_in1k loads those weights`;
   if (weights?.names === 'pretrainedmodels')
-    return `download http://data.lip6.fr/cadene/pretrainedmodels/${INCEPTION_FILE} and pass --pretrained=${INCEPTION_FILE}`;
+    return `download http://data.lip6.fr/cadene/pretrainedmodels/${INCEPTION_FILE} and pass ${flag}=${INCEPTION_FILE}`;
   return '--set=model.initialWeights=FILE loads pretrained weights';
 }

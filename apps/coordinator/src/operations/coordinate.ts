@@ -97,7 +97,8 @@ export async function coordinate(
     scheduled?.onReport(report);
     return 0;
   }
-  if (resume === null && !check) assertNamesWeights(recipe);
+  // Without data, --check only prints a recipe, into which the user may then write the weights.
+  if (resume === null && (!check || recipe.data.source !== null)) assertNamesWeights(recipe);
   if (command === 'launch' && resume === null) assertHasInitialWeights(recipe);
 
   const { options, userValues } = buildJob(launch, s3Lock);

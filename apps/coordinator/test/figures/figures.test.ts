@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { CIRCLET_VERSION } from '@circlet/common';
 import { applyOverrides, formatRecipe, parseRecipe, presetText } from '@circlet/recipe';
 import { usageError } from '@circlet/testing/matchers';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { startMockHub } from '@circlet/testing/mock-hub';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { type FigureFlags, figures } from '../../src/cli/commands/figures.ts';
 import { exitCodeOf } from '../../src/errors.ts';
 import type { DurableState } from '../../src/cluster/failover/durable-state.ts';
@@ -12,6 +13,7 @@ import { stateFile } from '../../src/cluster/failover/state-file.ts';
 import { figureFacts } from '../../src/operations/figures/figure-data.ts';
 import { planFigures } from '../../src/operations/figures/plan.ts';
 import { runStatusOf } from '../../src/operations/figures/run-status.ts';
+import { recipeWithPretrained } from '../../src/operations/pretrained/fill-recipe.ts';
 import { hostProcessTree } from '../../src/cluster/processes/process-tree.ts';
 import { initialState } from '../../src/cluster/membership/state.ts';
 import { figureProgress } from '../../src/cli/commands/figures.ts';
@@ -139,6 +141,23 @@ it('the progress has a line for each run', async () => {
   ]);
 });
 
+it('compares its runs with the commit and the preprocessing that launch takes from the Hub', async () => {
+  const pretrained_cfg = { input_size: [3, 32, 32], mean: [0.5, 0.5, 0.5], std: [0.25, 0.25, 0.25] };
+  const config = Buffer.from(JSON.stringify({ architecture: 'resnet50', pretrained_cfg }));
+  await using hub = await startMockHub({ 'config.json': config, 'model.safetensors': Buffer.from('weights') });
+  vi.stubEnv('HF_ENDPOINT', hub.endpoint).stubEnv('HF_HUB_CACHE', join(out, 'hub')).stubEnv('HF_HUB_OFFLINE', '0');
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const set = ['model.initialWeights=hf://acme/net', 'precision=fp32'];
+  const asked = { recipe: 'retrieval', data: out, device: 'cpu', set };
+  const launched = await recipeWithPretrained(presetText('retrieval'), asked, { log: () => undefined });
+  const base = applyOverrides(launched, { 'batch.shardSize': launched.batch.global });
+  const { runs } = planFigures({ recipe: base, level: 'pair', gammas: [80, 256], margins: [0.4] });
+  const folder = await put(runs[0]!.name, { recipe: formatRecipe(runs[0]!.recipe), hasEnded: false });
+  const began = hostProcessTree().info(process.pid)?.began ?? '';
+  stateFile(folder, 1, CIRCLET_VERSION, () => undefined).write(stateWith([{ slot: 0, pid: process.pid, began }]));
+  await expect(figures({ ...flags, ...asked, out })).rejects.toThrow(usageError('still training'));
+});
+
 describe('gives a clear error and exit code 2, before writing anything, for', () => {
   it.each([
     [{ level: 'image' }, usageError('--level', 'image')],
@@ -148,6 +167,7 @@ describe('gives a clear error and exit code 2, before writing anything, for', ()
     [{ workers: '0' }, usageError('--workers', 0)],
     [{ data: 'none/there' }, usageError('--data', 'none/there')],
     [{ set: ['epochs'] }, usageError('--set', 'epochs')],
+    [{ recipe: 'paper/table5-cub-circle', data: '.' }, usageError('--set=model.initialWeights=bn_inception')],
   ])('%j', async (wrong, says) => {
     const error = await figures({ ...flags, out, ...wrong }).then(
       () => null,

@@ -8,7 +8,7 @@ import { chooseGpus, type DeviceChoice } from '@circlet/tensorflow/hardware';
 import type { Command } from '../command.ts';
 import { defaultRecipe } from '../../cluster/settings/built-in-recipe.ts';
 import { autoPrecision, numWorkersOf } from '../../cluster/settings/defaults.ts';
-import { assertNamesWeights, effectiveRecipe, readRecipe } from '../../cluster/settings/effective-recipe.ts';
+import { assertNamesWeights, effectiveRecipe, recipeText } from '../../cluster/settings/effective-recipe.ts';
 import type { RecipeFlags } from '../../cluster/settings/recipe-overrides.ts';
 import { deviceChoice, MAX_WORKERS, wholeNumber } from '../../cluster/settings/parse-values.ts';
 import { DEVICE, SET, THREADS } from '../shared-flags.ts';
@@ -20,7 +20,9 @@ import { type FigurePlan, type Level, planFigures, type PlannedRun } from '../..
 import { type RunStatus, recipeOfAnyRun, runStatusOf } from '../../operations/figures/run-status.ts';
 import { trainRun } from '../../operations/figures/train-run.ts';
 import { readRun } from '../../cluster/report/read-run.ts';
-import { assertReplaceable, pageStyle, writePage } from '../../cluster/report/write-report.ts';
+import { assertReplaceable } from '../../cluster/report/report-folder.ts';
+import { pageStyle, writePage } from '../../cluster/report/write-report.ts';
+import { recipeWithPretrained } from '../../operations/pretrained/fill-recipe.ts';
 
 /** Flags of `figures`, as text. */
 export interface FigureFlags extends Pick<RecipeFlags, 'data' | 'epochs' | 'threads' | 'set'> {
@@ -129,8 +131,13 @@ async function parseSettings(flags: FigureFlags): Promise<Settings> {
   const { value: autoDtype } = autoPrecision(null, gpus.slice(0, numWorkers));
   const out = resolve(flags.out);
   const recipeName = flags.recipe ?? defaultRecipe(flags, recipeOfAnyRun(out));
-  const baseRecipe = effectiveRecipe(readRecipe(recipeName, autoDtype), flags, autoDtype);
-  assertNamesWeights(baseRecipe);
+  // The runs store the commit of the Hub's weights and their preprocessing, so the plan must have them too.
+  const written = await recipeWithPretrained(recipeText(recipeName), flags, {
+    log: (_level, line) => void process.stderr.write(`${line}\n`),
+    withWeights: flags.skipTraining !== true,
+  });
+  const baseRecipe = effectiveRecipe(written, { data: flags.data }, autoDtype);
+  if (flags.skipTraining !== true) assertNamesWeights(baseRecipe, '--set=model.initialWeights');
   // A fixed micro-batch size gives all runs the same BatchNorm statistics with any number of workers.
   const recipe = applyOverrides(baseRecipe, {
     'batch.shardSize': baseRecipe.batch.global / microBatchCount(baseRecipe, numWorkers),

@@ -4,17 +4,19 @@ import { DETECTOR_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { revokePermits } from '@circlet/checkpoint/internal';
 import { messageOf, readTextFile, removePartials } from '@circlet/common';
 import { rmSync } from '@circlet/common/internal/files';
+import { renameSync } from '@circlet/common/system';
 import { removeKeys } from '../failover/keys-file.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import { claimIncarnation, type StateFile } from '../failover/state-file.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
+import { assertReplaceable } from '../report/report-folder.ts';
 import { storedDevices } from '../report/run-files-format.ts';
 import { SUMMARY_FILE } from '../report/summary-file.ts';
 import { EARLIER_EVENTS_FILE, KEYS_FILE, STATE_FILE_NAME, TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
 import { runEventsText } from '../run-folder/run-events.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
 import { writeRecipe } from './recipe-files.ts';
-import { createRunDirectory, type RunDirectory, runDirectoryAt } from '../run-folder/run-directory.ts';
+import { createRunDirectory, type RunDirectory, runDirectoryAt, timeStamp } from '../run-folder/run-directory.ts';
 
 // These functions manage a run's folder. Its failover files hold the state and the connection keys with which a new
 // coordinator can replace a killed one. Each coordinator of a run has a number, its `incarnation`.
@@ -89,7 +91,7 @@ function reopen(directory: RunDirectory): RunDirectory {
 export function withdrawScores(directory: RunDirectory): boolean {
   const file = join(directory.path, 'report.json');
   if (!existsSync(file)) return false;
-  rmSync(join(directory.path, 'report'), { recursive: true, force: true });
+  withdrawPage(join(directory.path, 'report'));
   rmSync(join(directory.path, SUMMARY_FILE), { force: true });
   const report = JSON.parse(readTextFile('the report of a run', file, MAX_REPORT_BYTES)) as object;
   const withdrawn = {
@@ -104,6 +106,16 @@ export function withdrawScores(directory: RunDirectory): boolean {
   };
   directory.write('report.json', `${JSON.stringify({ ...report, ...withdrawn }, null, 2)}\n`);
   return true;
+}
+
+/** Removes a run's HTML report. If a person has edited it or added files, it moves aside instead. */
+function withdrawPage(folder: string): void {
+  try {
+    assertReplaceable(folder, /* isOfFigures */ false);
+  } catch {
+    return renameSync(folder, `${folder}-${timeStamp(new Date())}`);
+  }
+  rmSync(folder, { recursive: true, force: true });
 }
 
 /** Writes recipe.yaml and run.json, and copies a resumed run's training record and events. */

@@ -1,15 +1,13 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { dirname, join } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
-import { assertOwnOutput, pathsIn, sealOf } from '@circlet/common/internal';
+import { sealOf } from '@circlet/common/internal';
 import { mkdirSync, rmSync, writeFileSync } from '@circlet/common/internal/files';
 import { renameSync } from '@circlet/common/system';
 import { colourFile } from '@circlet/dashboard';
 import { type ComposedReport, composeReport, pngOf, type RunFacts } from '@circlet/report';
+import { assertReplaceable, PAGE_FILE } from './report-folder.ts';
 import { minuteOf } from './run-settings.ts';
-
-/** The name of the page in a report's folder. */
-const PAGE_FILE = 'index.html';
 
 export interface WriteReportOptions {
   /** The report's folder. An earlier report in it is replaced. */
@@ -80,19 +78,5 @@ function removePartial(partial: string): void {
     rmSync(partial, { recursive: true, force: true });
   } catch {
     // The folder was never created.
-  }
-}
-
-/** The whole folder is replaced, so each of its files must be an earlier report's. @throws UsageError */
-export function assertReplaceable(folder: string, isOfFigures: boolean): void {
-  const page = join(folder, PAGE_FILE);
-  const values = isOfFigures ? [join(folder, 'figures.json')] : [];
-  const mark = isOfFigures ? /<title>Figures of the Circle loss paper/ : /Circlet report<\/title>/;
-  assertOwnOutput('--out', page, { mark, companions: values });
-  for (const path of pathsIn(folder)) {
-    if ([page, ...values].some((own) => resolve(own) === path)) continue;
-    // A PNG is a plot if its SVG is one.
-    const plot = { mark: /^<svg [^>]* font-family="Inter, system-ui, 'DejaVu Sans'/, companions: [path] };
-    assertOwnOutput('--out', path.replace(/\.png$/, '.svg'), plot);
   }
 }

@@ -121,10 +121,10 @@ export function isOnnxFile(source: string): boolean {
 }
 
 /** Checks that a new run names the pretrained weights that its recipe is meant for. @throws UsageError */
-export function assertNamesWeights({ name, model }: Recipe): void {
+export function assertNamesWeights({ name, model }: Recipe, flag?: string): void {
   if (model.pretrainedOn === null || model.initialWeights !== null) return;
   throw new UsageError(
-    `The recipe ${name} needs weights that were pretrained on ${model.pretrainedOn}, and names none; ${howToLoad(model)}. ${RANDOM_START}`,
+    `The recipe ${name} needs weights that were pretrained on ${model.pretrainedOn}, and names none; ${howToLoad(model, flag)}. ${RANDOM_START}`,
   );
 }
 

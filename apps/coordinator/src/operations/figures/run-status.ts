@@ -29,10 +29,7 @@ export function runStatusOf(folder: string, recipe: Recipe): RunStatus {
   if (!existsSync(path)) {
     throw new UsageError(`--out: ${folder} holds other files than a run's. Choose another folder.`);
   }
-  const stored = readStoredRecipe(path);
-  // `launch` gives a new run the value range `auto` if its recipe names none.
-  const isFilledIn = recipe.data.resize.valueRange === undefined && stored.data.resize.valueRange === 'auto';
-  const asked = isFilledIn ? applyOverrides(recipe, { 'data.resize.valueRange': 'auto' }) : recipe;
+  const [stored, asked] = [withValueRange(readStoredRecipe(path)), withValueRange(recipe)];
   const [difference] = recipeDifference([stored, withMilestoneRule(withBatchOrder(asked, stored), stored)]);
   if (difference !== undefined) {
     const [before, now] = difference.values.map((value) => value ?? 'nothing');
@@ -43,6 +40,11 @@ export function runStatusOf(folder: string, recipe: Recipe): RunStatus {
   }
   if (readStoredReport(join(folder, 'report.json'))?.complete === true) return 'kept';
   return isTraining(folder) ? 'training' : 'begun';
+}
+
+/** A new run gets the value range `auto` if its recipe names none, and a stored run may lack the key. */
+function withValueRange(recipe: Recipe): Recipe {
+  return applyOverrides(recipe, { 'data.resize.valueRange': recipe.data.resize.valueRange ?? 'auto' });
 }
 
 /** Returns the recipe of a run with Circle loss that an earlier command has left in `out`. */
