@@ -3,11 +3,13 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { CIRCLET_VERSION } from '@circlet/common';
 import { parseStoredRecipe } from '@circlet/recipe';
+import { locateRuntime } from '@circlet/tensorflow';
 import { expect, it } from 'vitest';
 import { readState } from '../../apps/coordinator/src/cluster/failover/state-file.ts';
 import { until } from './support/deadline.ts';
 import { temporaryPlace } from './support/place.ts';
-import { coordinatorFlagOf, serve } from './support/runs.ts';
+import { circlet, worker } from './support/program.ts';
+import { coordinatorFlagOf, JSON_LOG, serve } from './support/runs.ts';
 
 const KEYS = {
   optimizer: { nesterov: true, clipNorm: 3, weightDecay: 0.01, rateFactors: [{ layer: 'fc', factor: 2 }] },
@@ -52,4 +54,16 @@ it.each([
   expect(memoryPlans).toEqual(plans.map(([numShards, checkpointing]) => ({ numShards, checkpointing })));
   expect(parseStoredRecipe(recipe)).toMatchObject(KEYS);
   expect(parseStoredRecipe(autoRecipes!.bf16)).toMatchObject({ ...KEYS, precision: 'bf16' });
+});
+
+it('admits its owner’s worker on loopback without a flag, even if the home folder cannot be written', async () => {
+  using place = temporaryPlace();
+  const recipe = place.recipe({ steps: 1 });
+  const { directory } = locateRuntime(undefined, { forCpu: true });
+  const options = { cwd: place.path, env: { HOME: recipe, TMPDIR: place.path, CIRCLET_TENSORFLOW_DIR: directory } };
+  const flags = ['--bind=tcp://127.0.0.1:*', `--recipe=${recipe}`, '--workers=2', JSON_LOG];
+  await using program = circlet(['serve', ...flags], options);
+  await using joining = worker(['join', await coordinatorFlagOf(program), '--device=cpu', '--threads=1'], options);
+  const joined = await Promise.race([program.logged({ event: 'worker joined' }), joining.ended]);
+  expect(joined).toMatchObject({ event: 'worker joined' });
 });

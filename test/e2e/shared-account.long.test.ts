@@ -68,7 +68,7 @@ describe.skipIf(!canMount)('a user without privileges', () => {
     const user = unprivileged(`${fault}; export TMPDIR="$HOME"`);
     execFileSync('tar', ['-czf', 'images.tgz', 'images'], { cwd: place.path });
     const trained = await run(place, user, training(place, '--workers=2', '--data=images.tgz'));
-    expectSuccess(trained, /XDG_CACHE_HOME/, /TMPDIR/, /page's token/, /latest cannot be written/);
+    expectSuccess(trained, /XDG_CACHE_HOME/, /TMPDIR/, /latest cannot be written/);
 
     await using hub = await startMockHub({ 'model.safetensors': Buffer.from('weights') });
     using s3 = await startMockS3();
@@ -76,7 +76,7 @@ describe.skipIf(!canMount)('a user without privileges', () => {
     s3.objects.set('/bucket/', `<ListBucketResult>${listed}</ListBucketResult>`).set('/bucket/set/a', 'object');
     const others = [join(import.meta.dirname, 'support/use-caches.mjs'), workspace];
     const used = await run(place, user, others, { HF_ENDPOINT: hub.endpoint, HF_HUB_ETAG_TIMEOUT: '120' });
-    expectSuccess(used, /XDG_CACHE_HOME/, /HF_HUB_CACHE/, /TMPDIR/, /join token/);
+    expectSuccess(used, /XDG_CACHE_HOME/, /HF_HUB_CACHE/, /TMPDIR/);
   });
 
   it('trains on when a quota runs out while XLA stores its kernels', async () => {

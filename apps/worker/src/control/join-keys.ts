@@ -30,7 +30,8 @@ export async function waitForFile(path: string, timeoutMs: number, signal: Abort
  */
 export async function withOwnToken<T>(address: string, join: (token: JoinToken | null) => Promise<T>): Promise<T> {
   if (!isLocalEndpoint(address)) return await join(null);
-  const read = (): string => readOrEmpty(joinTokenPath(address));
+  const file = joinTokenPath(address);
+  const read = (): string => readOrEmpty(file);
   const tried = read();
   try {
     return await join(tried === '' ? null : decodeJoinToken(tried));

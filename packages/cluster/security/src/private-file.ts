@@ -4,10 +4,27 @@ import { dirname, join } from 'node:path';
 import { writePartial } from '@circlet/common';
 import { hostAndPort, isLoopback } from '@circlet/common/internal';
 import { HAS_FILE_MODES, homeFolder, renameSync } from '@circlet/common/system';
-import { makeFolder } from '@circlet/common/internal/folders';
+import { makeFolder, privateTmpdir, probeFolder } from '@circlet/common/internal/folders';
 
 /** The kubelet keeps a Secret's files in a folder of such a name. Only their pod sees them, and it cannot change their mode. */
 const KUBELET_FOLDER = /\/\.\.\d{4}(_\d\d){5}\.\d+\//;
+
+/** Returns the folder of this user's tokens. A temporary one stands in for a home folder that cannot be written. */
+export function tokenFolder(): string {
+  const folder = join(homeFolder(), '.circlet');
+  try {
+    makeFolder(folder, 0o700);
+    if (probeFolder(folder) === null) return folder;
+  } catch {
+    // The home folder is missing or read-only.
+  }
+  try {
+    return privateTmpdir();
+  } catch {
+    // Whoever writes a token reports the failure.
+    return folder;
+  }
+}
 
 /**
  * Returns the default file of a coordinator's join token. The hosts of a cluster often share the home folder, so a
@@ -16,7 +33,7 @@ const KUBELET_FOLDER = /\/\.\.\d{4}(_\d\d){5}\.\d+\//;
 export function joinTokenPath(address: string): string {
   const { host, port } = hostAndPort(address);
   const name = `${isLoopback(host) ? hostname() : host}:${port}`.replaceAll(/[^\w.]+/g, '-');
-  return join(homeFolder(), '.circlet', `join-${name}.token`);
+  return join(tokenFolder(), `join-${name}.token`);
 }
 
 /** Atomically writes a file that only its owner can read, even while it is being written. */

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { chownSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chownSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -23,6 +23,14 @@ describe("the token of a server's owner", () => {
     expect(readFileSync(file, 'utf8')).toBe(`${token}\n`);
     end();
     expect(existsSync(file)).toBe(false);
+  });
+
+  it('is in a private temporary folder if the home folder cannot be written', () => {
+    writeFileSync(join(home, 'file'), '');
+    vi.stubEnv('HOME', join(home, 'file')).stubEnv('TMPDIR', home);
+    using owner = pageToken({ token: null }, warn);
+    expect(readFileSync(owner.file, 'utf8')).toBe(`${owner.token}\n`);
+    expect(statSync(dirname(owner.file)).mode & 0o777).toBe(0o700);
   });
 
   it('is removed by the next coordinator only if its own was killed', () => {

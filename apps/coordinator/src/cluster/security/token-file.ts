@@ -1,6 +1,5 @@
-import { basename, join } from 'node:path';
 import { UsageError } from '@circlet/common';
-import { privateTmpdir, tryRemove } from '@circlet/common/internal/folders';
+import { tryRemove } from '@circlet/common/internal/folders';
 import { writePrivateFile } from '@circlet/security';
 import { joinTokenPath } from '@circlet/security/internal';
 
@@ -22,9 +21,16 @@ export interface TokenFileOptions {
 
 /** Writes the token to a file that only its owner can read, and replaces it on each renewal. @throws UsageError */
 export function keepTokenFile(options: TokenFileOptions): TokenFile {
-  const { token, everyMs, warn } = options;
+  const { address, path = joinTokenPath(address), token, everyMs, warn } = options;
   let written = token();
-  const path = writeFirstToken(options, `${written}\n`);
+  try {
+    writePrivateFile(path, `${written}\n`);
+  } catch (cause) {
+    throw new UsageError(
+      `cannot write the join token to ${path}: ${(cause as Error).message}; choose another file with --token-file`,
+      { cause },
+    );
+  }
   let isFailing = false;
   const renewing = setInterval(() => {
     if (token() === written) return;
@@ -51,27 +57,4 @@ export function keepTokenFile(options: TokenFileOptions): TokenFile {
       remove();
     },
   };
-}
-
-/** Returns the file's path. A temporary folder stands in for the home folder, but not for a file that the user named. */
-function writeFirstToken({ path: named, address, warn }: TokenFileOptions, text: string): string {
-  const path = named ?? joinTokenPath(address);
-  try {
-    writePrivateFile(path, text);
-    return path;
-  } catch (cause) {
-    const problem = `cannot write the join token to ${path}: ${(cause as Error).message}`;
-    const refusal = new UsageError(`${problem}; choose another file with --token-file`, { cause });
-    if (named !== undefined) throw refusal;
-    try {
-      const spare = join(privateTmpdir(), basename(path));
-      writePrivateFile(spare, text);
-      warn(
-        `${problem}. It is in ${spare} instead. Copy that file to the other hosts, or name a shared one with --token-file.`,
-      );
-      return spare;
-    } catch {
-      throw refusal;
-    }
-  }
 }

@@ -3,9 +3,8 @@ import { lstatSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { isAlive } from '@circlet/common';
-import { homeFolder } from '@circlet/common/system';
 import { tryRemove } from '@circlet/common/internal/folders';
-import { writePrivateFile } from '../private-file.ts';
+import { tokenFolder, writePrivateFile } from '../private-file.ts';
 import type { PageAccess } from './access.ts';
 
 /** The token of a server's owner. */
@@ -22,7 +21,7 @@ export interface PageToken extends Disposable {
 export function pageToken({ token }: Pick<PageAccess, 'token'>, warn: (text: string) => void): PageToken {
   if (token !== null) return { token, file: '', [Symbol.dispose]: () => undefined };
   const generated = randomBytes(32).toString('hex');
-  const folder = join(homeFolder(), '.circlet');
+  const folder = tokenFolder();
   const prefix = `page-${hostname()}-${pidNamespace()}-`;
   removeAbandoned(folder, prefix);
   const path = join(folder, `${prefix}${process.pid}.token`);

@@ -127,7 +127,7 @@ export async function serveApi(options: ApiOptions, { print, stream }: EmbedDepe
   const { origin } = server;
   // Linux tells the server which user has connected, so there its owner needs no token.
   const needsToken = access.token !== null || !HAS_PROC;
-  const curl = needsToken ? `curl -H "Authorization: Bearer $(cat ${tokenFile ?? owner.file})"` : 'curl';
+  const curl = needsToken ? `curl -H "Authorization: Bearer $(cat '${tokenFile ?? owner.file}')"` : 'curl';
   print(`Serving ${name} at ${origin}`);
   print(`  ${curl} --data-binary @photo.jpg ${origin}/embed`);
   print(`  ${curl} -F a=@a.jpg -F b=@b.jpg ${origin}/compare`);
