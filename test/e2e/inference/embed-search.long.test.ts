@@ -135,7 +135,9 @@ describe('circlet search', () => {
     const { stdout: said } = await direct.ended;
     expect(said).toMatch(/^.*\b1\b.*photos.*\nclass-00/);
     expect((JSON.parse(said.trimEnd().split('\n').at(-1) ?? '') as Found).results).toEqual(results);
-    expect(readFileSync(at('found.html'), 'utf8')).toBe(page.replace('Index whole.npy', 'Index photos'));
+    // A page's hash follows its end.
+    const [expected] = page.replace('Index whole.npy', 'Index photos').split('</html>');
+    expect(readFileSync(at('found.html'), 'utf8').split('</html>')[0]).toBe(expected);
   });
 
   it('needs to be told the model for a folder', async () => {
