@@ -102,7 +102,8 @@ async function check([name = '', ...args]: readonly string[], numGpus: number) {
   using stderr = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   expect(await command.run(flags as never, parser.args)).toBe(0);
   const [recipe = '', advice = ''] = [stdout, stderr].map(({ mock }) => mock.calls.map(([text]) => text).join(''));
-  return { recipe, advice };
+  // The length of the run depends on the stand-in images, which are too few for the largest batches.
+  return { recipe, advice: advice.replace(/^The (?:run has \d+|number of) steps.*\n/m, '') };
 }
 
 it('finds the cluster commands of the README, the guides, the help and the deployment files', () => {

@@ -150,7 +150,8 @@ it('passes the detector on from a prepared set, hashes it, and says in an export
     broken: 1,
   });
   const recipe = place.recipe({ steps: 1, data: at('set') });
-  expect(await run(place, ['launch', `--recipe=${recipe}`, '--check', '--faces'])).toContain('set/detector.onnx');
+  await using checked = circlet(['launch', `--recipe=${recipe}`, '--check', '--faces'], { cwd: place.path });
+  expect(await checked.ended).toMatchObject({ code: 0, stdout: naming('set/detector.onnx') });
 
   await run(place, [
     'import',
