@@ -268,7 +268,7 @@ export interface ValidationRecipe {
   readonly everyEpochs: number;
   readonly bestCheckpoint: boolean;
   readonly metric?: 'recallAt1' | 'map' | 'mapAtR' | undefined;
-  /** Validation holds out every n-th training class, so that the test classes do not pick the best checkpoint. */
+  /** Validation holds out every n-th training class, so that the test classes do not pick the best checkpoint. 0 takes none. */
   readonly classEvery?: number | 'auto' | undefined;
   /** What `classEvery` counts, as `data.unseenBy` does. The default is `class`. */
   readonly by?: 'class' | 'name' | 'image' | undefined;

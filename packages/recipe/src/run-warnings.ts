@@ -48,7 +48,7 @@ export function runLengthWarnings(recipe: Recipe, stepsPerEpoch: number, hasHeld
 /** Returns the warnings that can be given without opening the data. */
 export function dryRunWarnings(recipe: Recipe): string[] {
   const { data, validation, epochs, maxSteps, schedule } = recipe;
-  const holdsNothingOut = data.unseenEvery === 0 && validation.classEvery === undefined;
+  const holdsNothingOut = data.unseenEvery === 0 && (validation.classEvery ?? 0) === 0;
   const isLong = epochs >= LONG_RUN_EPOCHS && (maxSteps ?? Infinity) >= LONG_RUN_STEPS;
   return [
     schedule.warmupSteps >= (maxSteps ?? Infinity) &&

@@ -27,10 +27,10 @@ export const validationSchema: z.ZodType<ValidationRecipe> = z.strictObject({
     .optional()
     .describe('The metric that picks the best checkpoint and decides an early stop. Default: recallAt1.'),
   classEvery: z
-    .union([z.int().min(2), z.literal('auto')])
+    .union([z.int().min(2), z.literal([0, 'auto'])])
     .optional()
     .describe(
-      'Validates on every n-th training class, which is then not trained. auto takes the val split of data that also has a test split, and otherwise a fifth of the training classes, or of the images of fewer than ten classes. Default: auto for a new run with earlyStop, keepPretrained or model.whitening.',
+      'Validates on every n-th training class, which is then not trained. 0 takes none. auto takes the val split of data that also has a test split, and otherwise a fifth of the training classes, or of the images of fewer than ten classes, or up to half of very small data. Default: auto for a new run with earlyStop, keepPretrained or model.whitening.',
     ),
   by: z
     .enum(['class', 'name', 'image'])

@@ -88,8 +88,8 @@ describe.each<[string, Partial<Situation>, number, number]>([
     expect(steps).toBeGreaterThanOrEqual(minSteps);
     const { everySteps, classEvery, keepPretrained } = recipe.validation;
     // The smallest sets have no validation images, so nothing is chosen.
-    expect(keepPretrained === true).toBe(classEvery !== undefined);
-    expect(everySteps === 0 ? 0 : steps / everySteps).toBeCloseTo(classEvery === undefined ? 0 : numValidations, 0);
+    expect(keepPretrained === true).toBe(classEvery !== 0);
+    expect(everySteps === 0 ? 0 : steps / everySteps).toBeCloseTo(classEvery === 0 ? 0 : numValidations, 0);
     const unseen = split.unseen as ImageDataset;
     expect(unseen.classes.length).toBeGreaterThanOrEqual(2);
     expect(unseen.items.length).toBeGreaterThan(unseen.classes.length);

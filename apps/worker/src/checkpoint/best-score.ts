@@ -62,13 +62,13 @@ export async function resumedBest(
   const firstModel = recipe.validation.keepPretrained === true ? saved.firstModel : null;
   const restarted: BestScore = { best: null, validationsSinceBest: 0, sparedSteps, firstModel };
   if (best === null && firstModel === null && validationsSinceBest === 0) return restarted;
-  // A checkpoint of an earlier release may have a best score on the test images.
+  // The best score may be of the test images, as in earlier releases, or of a `val` split that is now reported.
   if (data.validation === null) {
     const spared = best !== null && recipe.validation.bestCheckpoint ? [best.step] : [];
     if (spared.length > 0)
       log(
         'note',
-        `The test images chose step ${spared[0]}. Its checkpoint is kept, but the model will be the last step's.`,
+        `Reported images never choose the model, so it will be the last step's. The checkpoint of step ${spared[0]} is kept.`,
       );
     return { ...restarted, firstModel: null, sparedSteps: [...sparedSteps, ...spared] };
   }

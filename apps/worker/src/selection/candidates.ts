@@ -26,7 +26,7 @@ export interface Candidate {
 export const PRETRAINED = 'pretrained';
 
 /** Whitening shrinks the covariance towards the identity, and each of these strengths is tried. */
-const SHRINKAGES = [0.9, 0.5, 0.15];
+const SHRINKAGES = [0.9, 0.5, 0.15] as const;
 
 /** Returns the pretrained model, both untouched and with whitening. The trainer must hold its weights. */
 export async function pretrainedCandidates(context: EvaluationContext): Promise<readonly Candidate[]> {
@@ -39,15 +39,26 @@ export async function pretrainedCandidates(context: EvaluationContext): Promise<
  * Returns the projection that gives the pretrained model's original embedding. A ViT's is its class token, to which the
  * pooling `class-and-middle` appends a mean of patch tokens. That second half must be zeroed again.
  */
-function originalEmbeddingProjection({ recipe }: EvaluationContext, loaded: Weights): Weights {
-  // The layer is residual, so its weights start at zero. `projectionWeights` converts a plain matrix to that form.
-  const isUntrained =
-    loaded.size > 0 && [...loaded.values()].every(({ values }) => values.every((value) => value === 0));
-  if (!isUntrained || recipe.model.vit?.pooling !== 'class-and-middle') return loaded;
+export function originalEmbeddingProjection({ recipe }: EvaluationContext, loaded: Weights): Weights {
+  if (!isUntrained(loaded) || recipe.model.vit?.pooling !== 'class-and-middle') return loaded;
   const dimension = recipe.model.embeddingDimension;
   const keepFirstHalf_DD = new Float32Array(dimension * dimension);
   for (let row = 0; row < dimension / 2; row++) keepFirstHalf_DD[row * dimension + row] = 1;
   return projectionWeights(keepFirstHalf_DD, new Float32Array(dimension));
+}
+
+/** The layer is residual, so its weights start at zero. `projectionWeights` converts a plain matrix to that form. */
+function isUntrained(projection: Weights): boolean {
+  return projection.size > 0 && [...projection.values()].every(({ values }) => values.every((value) => value === 0));
+}
+
+/** Loads the mildest whitening on rank 0, for a run in which nothing can choose one. A layer that has weights keeps them. */
+export async function loadMildestWhitening(context: EvaluationContext): Promise<void> {
+  const { trainer, data } = context;
+  if (!isUntrained(await readWeightsOf(trainer, 'projection'))) return;
+  const features = await featuresOf(context, data.trainSample, PRETRAINED);
+  const projection = features && (await (await whitener([data.trainSample, features]))(SHRINKAGES[0]));
+  if (projection !== null) trainer.loadWeights(projection);
 }
 
 /** A backbone's outputs for two splits. They are null on all ranks but 0, and if the images were not embedded. */

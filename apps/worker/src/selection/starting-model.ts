@@ -1,8 +1,9 @@
 import { messageOf } from '@circlet/common';
-import { copyState } from '@circlet/training';
+import { copyState, readWeightsOf } from '@circlet/training';
 import { broadcastFlag } from '../loop/broadcast-scalar.ts';
 import { type EvaluationContext, featuresOf, type HeldOutScores, scoreFeatures } from '../loop/evaluation.ts';
 import type { Progress } from '../loop/progress.ts';
+import { originalEmbeddingProjection } from './candidates.ts';
 import { readPretrained } from './pretrained-weights.ts';
 
 const FEATURES_KEY = 'starting model';
@@ -32,6 +33,7 @@ export async function scoreStartingModel(
   if (!(await broadcastFlag(group, 'initial weights', tensors !== null))) return null;
   await using trainer = context.createEmbedder(startingRecipe);
   if (tensors !== null) trainer.loadWeights(tensors);
+  trainer.loadWeights(originalEmbeddingProjection(context, await readWeightsOf(trainer, 'projection')));
   await copyState(trainer, group, 0);
   // These images are loaded as pixels, because the cached features are those of the trainer's frozen layers.
   const images = data.test.preparedFor(startingRecipe);

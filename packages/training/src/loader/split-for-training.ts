@@ -1,13 +1,17 @@
 import {
+  classSizes,
   concatenate,
+  countPaired,
   createSampler,
   type DatasetSplit,
   evaluatedParts,
   type EvaluationSplit,
   type ImageDataset,
   holdOut,
+  type HoldOutRule,
   type SamplerPlan,
   splitDataset,
+  TooFewClassesError,
   withQuarterTurns,
 } from '@circlet/data';
 import type { Recipe } from '@circlet/recipe';
@@ -134,12 +138,12 @@ export function reportedSplit(recipe: Recipe): EvaluationSplit {
   return needsValidationImages(recipe) || (bestCheckpoint && everySteps + everyEpochs > 0) ? 'test' : 'validation';
 }
 
-/** `validation.classEvery: auto` holds out one in this many classes, or images if that leaves too few classes. */
-const AUTO_EVERY = 5;
+/** `validation.classEvery: auto` holds out one class or image in 5 if it can. With `MIN_CLASSES`, it tries classes first. */
+const AUTO_EVERY = [5, 4, 3, 2];
+const MIN_CLASSES = 10;
 
 /** Splits off the test and the validation images. @throws TrainingDataError if those of `classEvery` cannot be evaluated */
 function withValidation(dataset: ImageDataset, recipe: Recipe): DatasetSplit & Pick<TrainingSplit, 'validation'> {
-  const { classSides, readerVersion } = recipe.data;
   const { classEvery } = recipe.validation;
   const reported = reportedSplit(recipe);
   const split = splitDataset(dataset, recipe.data, reported);
@@ -156,14 +160,17 @@ function withValidation(dataset: ImageDataset, recipe: Recipe): DatasetSplit & P
     const own = splitDataset(dataset, recipe.data, 'validation').unseen as ImageDataset;
     if (evaluationProblem(own) === null) return validatingOn(own, split.train, 'the images of the val split');
   }
-  if (classEvery === undefined) return { ...split, validation: null };
-  const isAuto = classEvery === 'auto';
-  const { by = isAuto && split.train.classes.length < 2 * AUTO_EVERY ? 'image' : 'class' } = recipe.validation;
-  const rule = { unseenEvery: isAuto ? AUTO_EVERY : classEvery, unseenBy: by, classSides, readerVersion };
-  const { train, unseen } = holdOut(split.train, rule, 'validation');
+  if (classEvery === undefined || classEvery === 0) return { ...split, validation: null };
+  const { by = 'class', earlyStop, keepPretrained } = recipe.validation;
+  const rule = classEvery === 'auto' ? autoRule(split.train, recipe) : { unseenEvery: classEvery, unseenBy: by };
+  if (rule === undefined) {
+    if (earlyStop === null && keepPretrained !== true) return { ...split, validation: null };
+    const text = `validation.earlyStop and validation.keepPretrained need validation images, and ${split.train.name} has none to spare. Add images, or pass --set=validation.earlyStop=null --set=validation.keepPretrained=false`;
+    throw new TrainingDataError([{ code: 'CIRCLET_DATA_TOO_FEW_CLASSES', text }], []);
+  }
+  const { train, unseen } = holdOut(split.train, { ...recipe.data, ...rule }, 'validation');
   const validation = unseen as ImageDataset;
   const problem = evaluationProblem(validation);
-  if (problem !== null && isAuto) return { ...split, validation: null };
   if (problem !== null) {
     const text = `validation.classEvery leaves nothing to validate on: ${problem}, lower the value, or remove the key`;
     throw new TrainingDataError([{ code: 'CIRCLET_DATA_TOO_FEW_CLASSES', text }], []);
@@ -172,6 +179,24 @@ function withValidation(dataset: ImageDataset, recipe: Recipe): DatasetSplit & P
   return validatingOn(
     validation,
     train,
-    by === 'image' ? `${items.length} of the training images` : `${classes.length} of the training classes`,
+    rule.unseenBy === 'image' ? `${items.length} of the training images` : `${classes.length} of the training classes`,
   );
+}
+
+/** Returns the first rule whose validation images can be scored. It prefers one that leaves enough classes for a batch. */
+function autoRule(images: ImageDataset, { data, validation }: Recipe): HoldOutRule | undefined {
+  const units = images.classes.length < MIN_CLASSES ? (['image', 'class'] as const) : (['class', 'image'] as const);
+  const rules = (validation.by === undefined ? units : [validation.by]).flatMap((unseenBy) =>
+    AUTO_EVERY.map((unseenEvery) => ({ unseenEvery, unseenBy })),
+  );
+  const leaves = (numPaired: number) => (rule: HoldOutRule) => {
+    try {
+      const { train, unseen } = holdOut(images, { ...data, ...rule }, 'validation');
+      return evaluationProblem(unseen as ImageDataset) === null && countPaired(classSizes(train)) >= numPaired;
+    } catch (error) {
+      if (error instanceof TooFewClassesError) return false;
+      throw error;
+    }
+  };
+  return rules.find(leaves(typeof data.sampler === 'object' ? data.sampler.P : 0)) ?? rules.find(leaves(0));
 }

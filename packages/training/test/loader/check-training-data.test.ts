@@ -102,13 +102,17 @@ it('warns of an interval of validation if there is nothing to validate on', asyn
 });
 
 const AUTO = { 'validation.classEvery': 'auto', 'validation.everySteps': 1, 'validation.earlyStop.patience': 1 };
+const TEN_CLASSES = { 'data.sampler.P': 10, 'batch.global': 20 };
 const splitsOf = (sizes: Record<string, number>): string[] =>
   Object.entries(sizes).flatMap(([split, size]) => classesOf(size, size).map((file) => `${split}/${file}`));
 
 it.each([
   ['many classes', classesOf(...Array<number>(20).fill(2)), AUTO, [16, 4, 20]],
   ['few classes', classesOf(10, 3, 10, 3), AUTO, [16, 4, 6]],
-  ['too few images', classesOf(2, 3, 2, 3), AUTO, [4, undefined, 6]],
+  ['few small classes', classesOf(6, 3, 6, 3), AUTO, [8, 4, 6]],
+  ['few classes of two images', classesOf(...Array<number>(8).fill(2)), AUTO, [4, 4, 8]],
+  ['as many classes as a batch', classesOf(...Array<number>(20).fill(4)), { ...AUTO, ...TEN_CLASSES }, [20, 20, 40]],
+  ['none asked for', classesOf(10, 3, 10, 3), { 'validation.classEvery': 0 }, [20, undefined, 6]],
   ['val and test', splitsOf({ train: 2, val: 3, test: 4 }), AUTO, [4, 6, 8]],
   ['val and test, at an interval', splitsOf({ train: 2, val: 3, test: 4 }), { 'validation.everySteps': 1 }, [4, 6, 8]],
   ['val and test, without a choice', splitsOf({ train: 2, val: 3, test: 4 }), {}, [4, undefined, 6]],
@@ -116,8 +120,13 @@ it.each([
 ])('validates on other images than it reports, with %s', async (_what, files, overrides, sizes) => {
   await using data = await openTrainingData(applyOverrides(recipe, overrides), folderOf(files), 1);
   expect([data.split.train, data.validation, data.test].map((images) => images?.items.length)).toEqual(sizes);
-  const cannotStopEarly = overrides === AUTO && data.validation === null;
-  expect(data.warnings.some((text) => text.includes('earlyStop'))).toBe(cannotStopEarly);
+  expect(data.warnings).not.toContainEqual(naming('earlyStop'));
+});
+
+it('refuses to stop early if no image can be spared, with a way out', async () => {
+  const files = classesOf(2, 3, 2, 3);
+  await expect(check(files, AUTO)).rejects.toThrow(/earlyStop=null/);
+  await check(files, { ...AUTO, 'validation.earlyStop': null, 'validation.keepPretrained': false });
 });
 
 it('trains further data sets with their own classes, and holds out classes of the first only', async () => {

@@ -15,7 +15,7 @@ export interface RunShape {
   readonly numValidations: number;
   /** The number of all training images. */
   readonly numImages: number;
-  /** The numbers of images that are embedded of each split. Without a validation split, the held-out images validate. */
+  /** The numbers of images that are embedded of each split. */
   readonly embedded: { readonly train: number; readonly validation: number; readonly test: number };
 }
 
@@ -30,7 +30,6 @@ export function phaseSeconds(run: RunShape, cost: ImageCosts, speed: Situation['
   const isCacheShared = !isProbe && numWorkers === 1;
   const numCached = Math.min(numWorkers * numImages, isCacheShared ? Math.max(train, numDrawn) : train + numDrawn);
   const numWhitenings = !isProbe && whitensAgain(numDrawn, train, lower === 'cached') ? 2 : 1;
-  const numValidated = validation === 0 ? test : validation;
   // The pretrained and the interpolated model are validated too.
   const numCandidates = numValidations + 2;
   // The search for copies, the raw-pixel baseline and the report decode images without embedding them.
@@ -40,7 +39,7 @@ export function phaseSeconds(run: RunShape, cost: ImageCosts, speed: Situation['
     whitening: numWhitenings * train * cost.pass,
     teacher: Math.min(numWorkers * numImages, numDrawn) * cost.teacher,
     training: numDrawn * cost.training + (isProbe ? 0 : steps * speed.applySeconds),
-    validation: numValidated * (numCandidates * cost.pass + cost.ownInput),
+    validation: validation * (numCandidates * cost.pass + cost.ownInput),
     evaluation: test * cost.heldOut,
     report: Math.min(REPORT.maxSeconds, test * REPORT.secondsPerImage),
     decoding: numOnlyDecoded * speed.decodeSeconds,

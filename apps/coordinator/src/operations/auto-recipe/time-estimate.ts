@@ -32,7 +32,7 @@ export interface Workload {
   readonly batchSize: number;
   readonly numWorkers: number;
   readonly dimension: number;
-  /** The number of training images that are set aside for validation. With 0, validation uses the held-out images. */
+  /** The number of training images that are set aside for validation. */
   readonly numValidationImages: number;
 }
 
