@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import { writeCheckpoint } from '@circlet/checkpoint';
+import * as checkpoint from '@circlet/checkpoint';
 import { CIRCLET_VERSION } from '@circlet/common';
 import { machineId } from '@circlet/common/internal';
 import { applyOverrides, formatRecipe, parseRecipe, presetText } from '@circlet/recipe';
@@ -111,7 +111,7 @@ function start(flags: Partial<LaunchFlags>, command: 'launch' | 'train' = 'launc
 async function stoppedRun(facts: object, more = '', recipe = formatRecipe(parseRecipe(recipeText(more)))) {
   for (const step of [10, 20]) {
     const state = { step, epoch: 1, recipe, sampler: { step }, random: {}, metadata: {} };
-    await writeCheckpoint(at('parent/checkpoints'), { ...state, model: new Map(), optimizer: new Map() });
+    await checkpoint.writeCheckpoint(at('parent/checkpoints'), { ...state, model: new Map(), optimizer: new Map() });
   }
   writeFileSync(at('parent/recipe.yaml'), recipe);
   writeFileSync(at('parent/run.json'), JSON.stringify(facts));
@@ -233,6 +233,23 @@ it('counts the steps in a check', async () => {
     .ended;
   const [, steps, perEpoch] = /(\d+) steps, (\d+) per epoch/.exec(stderr.mock.calls.join()) ?? [];
   expect(Number(steps) / Number(perEpoch)).toBe(9);
+});
+
+it('keeps the candidate that a run has chosen, when further training replaces its model', async () => {
+  await stoppedRun({});
+  writeFileSync(at('parent/report.json'), JSON.stringify({ steps: 20, candidates: [] }));
+  writeFileSync(at('parent/model.safetensors'), 'chosen');
+  const served = vi.spyOn(checkpoint, 'runFolderServer');
+  await using job = start({ resume: at('parent'), runDir: at('parent') });
+  await job.until(() => started.length > 0);
+  for (const weights of ['last', 'best']) {
+    await served.mock.calls[0]![0].onReplaceModel?.();
+    writeFileSync(at('parent/model.safetensors'), weights);
+  }
+  const kept = at('parent/chosen/step-000020');
+  expect(readFileSync(join(kept, 'model.safetensors'), 'utf8')).toBe('chosen');
+  expect(readFileSync(join(kept, 'recipe.yaml'), 'utf8')).toContain('name: tiny');
+  expect(job.said).toContainEqual(naming(kept));
 });
 
 it('refuses micro-batches of one image before it starts a worker', async () => {

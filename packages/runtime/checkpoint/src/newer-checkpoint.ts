@@ -7,6 +7,11 @@ import { checkpointName } from './checkpoint-folder.ts';
 import { readModelMetadata } from './model-threshold.ts';
 import { MODEL_FILE } from './transfer/messages.ts';
 
+interface StoredReport {
+  readonly steps?: number;
+  readonly candidates?: unknown;
+}
+
 interface StoredChoice {
   readonly best?: { readonly step: number } | null;
   readonly firstModel?: unknown;
@@ -20,14 +25,15 @@ export function newerCheckpoint(run: string, latest: string): string | null {
   const latestStep = Number(/^step-(\d+)$/.exec(basename(latest))?.[1]);
   const modelStep = Number(ifReadable(() => readModelMetadata(join(run, MODEL_FILE))['step']));
   // The model may be that of an earlier step, so the report says how far the run had come when it was saved.
-  const report = ifReadable(() => JSON.parse(readFileSync(join(run, 'report.json'), 'utf8')) as { steps?: number });
+  const report = ifReadable(() => JSON.parse(readFileSync(join(run, 'report.json'), 'utf8')) as StoredReport);
   if (!(latestStep > Math.max(modelStep, report?.steps ?? 0))) return null;
   const path = join(latest, 'state.json');
   const { recipe = '', metadata } = ifReadable(() => decodeState(path, readFileSync(path, 'utf8')).state) ?? {};
   const { best = null, firstModel } = (metadata?.['progress'] ?? {}) as StoredChoice;
   if (best === null) return firstModel === undefined ? latest : null;
   if (!/\bbestCheckpoint: true\b/.test(recipe)) return latest;
-  if (best.step === modelStep) return null;
+  const hasCompeted = report?.candidates !== undefined && best.step <= (report.steps ?? 0);
+  if (best.step === modelStep || hasCompeted) return null;
   const ofBest = join(latest, '..', checkpointName(best.step));
   return existsSync(ofBest) ? ofBest : latest;
 }

@@ -15,9 +15,12 @@ it.each([
   ['keeps no best checkpoint', { modelStep: 10, progress: { best: { step: 20 } }, keepsBest: false }, 'step-000030'],
   ['has lost its best checkpoint', { modelStep: 10, progress: { best: { step: 25 } } }, 'step-000030'],
   ['has not beaten its model', { modelStep: 10, steps: 10, progress: { best: { step: 10 } } }, MODEL],
+  ['preferred another candidate', { modelStep: 0, steps: 20, candidates: [], progress: { best: { step: 10 } } }, MODEL],
+  ['has improved since', { modelStep: 0, steps: 10, candidates: [], progress: { best: { step: 20 } } }, 'step-000020'],
   ['has not beaten its first model', { modelStep: 0, progress: { best: null, firstModel: {} } }, MODEL],
 ])('finds the model of a run that %s', async (_what, facts, expected) => {
-  const { modelStep, steps, progress, keepsBest } = { steps: undefined, progress: {}, keepsBest: true, ...facts };
+  const usual = { steps: undefined, candidates: undefined, progress: {}, keepsBest: true };
+  const { modelStep, steps, candidates, progress, keepsBest } = { ...usual, ...facts };
   await using run = await temporaryFolder();
   const state = {
     epoch: 1,
@@ -29,7 +32,7 @@ it.each([
   for (const step of [10, 20, 30])
     await writeCheckpoint(join(run.path, 'checkpoints'), { ...state, step, model: new Map(), optimizer: new Map() });
   await writeSafetensors(join(run.path, MODEL), new Map(), { step: String(modelStep) });
-  if (steps !== undefined) writeFileSync(join(run.path, 'report.json'), JSON.stringify({ steps }));
+  if (steps !== undefined) writeFileSync(join(run.path, 'report.json'), JSON.stringify({ steps, candidates }));
 
   const [ofFolder, ofFile] = [locateModel(run.path), locateModel(join(run.path, MODEL))];
   expect([basename(ofFolder.source), basename(ofFile.source)]).toEqual([expected, MODEL]);

@@ -1,5 +1,6 @@
 import { basename, join } from 'node:path';
 import { type RunFolderServer, runFolderServer } from '@circlet/checkpoint';
+import { messageOf } from '@circlet/common';
 import { monotonicMs, networkTest } from '@circlet/common/internal';
 import { makeRoomAt } from '@circlet/common/internal/files';
 import { hostAndPort } from '@circlet/protocol';
@@ -23,7 +24,7 @@ import { type Hyperparameters, hyperparametersOf } from '../telemetry/scalars.ts
 import { tensorboardLog } from '../telemetry/tensorboard/tensorboard-log.ts';
 import { messageRouter } from './route-messages.ts';
 import type { Job, JobContext, JobEndpoints } from './job.ts';
-import { formatJobRecipe, type JobOptions } from './job-options.ts';
+import { formatJobRecipe } from './job-options.ts';
 import { driveMembership } from './membership-driver.ts';
 import { observeRun, updateRunJson } from './observe-run.ts';
 import { LOG_FILE } from '../run-folder/file-names.ts';
@@ -31,7 +32,7 @@ import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { SUMMARY_FILE } from '../report/summary-file.ts';
 import { type StoredModel, storedTeacher } from '../settings/stored-model.ts';
 import { dropPretrainedInput } from './recipe-files.ts';
-import { openRunDirectory, withdrawScores } from './run-files.ts';
+import { keepChosenModel, openRunDirectory, withdrawScores } from './run-files.ts';
 import { runLedger } from './run-ledger.ts';
 
 /** The parts of a job that write to its run folder. */
@@ -91,7 +92,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3Fold
   // If the run is stored on S3, the mirror uploads the folder's files.
   const { runUrl } = membership.state.settings;
   const mirror = runUrl === undefined ? null : runMirror(folder, runUrl, s3FolderLock);
-  const files = serveRunFiles(options, directory, mirror);
+  const files = serveRunFiles(context, directory, mirror);
 
   const parts = { ...context, ...recorders, ...failoverParts, membership, live, plots, health, mirror };
   context.job = {
@@ -232,7 +233,7 @@ function watchForHangs(
 
 /** Returns the server through which workers reach the run's files, and those of a distillation teacher. */
 function serveRunFiles(
-  { recipe, resumePath }: JobOptions,
+  { options: { recipe, resumePath }, reporter, warn }: JobContext,
   directory: Job['directory'],
   mirror: Job['mirror'],
 ): RunFolderServer {
@@ -242,7 +243,11 @@ function serveRunFiles(
     return { weights: found.source, recipe: found.recipeFile ?? '', checkpoint: found.checkpoint };
   };
   const teacher = recipe.teacher == null ? undefined : findTeacher.bind(null, recipe.teacher);
-  const onReplaceModel = (): void => {
+  const onReplaceModel = async (): Promise<void> => {
+    await keepChosenModel(directory).then(
+      (kept) => kept !== null && reporter.note(`The model that the run had chosen before is kept in ${kept}.`),
+      (error: unknown) => warn(`The model that the run had chosen before could not be kept: ${messageOf(error)}`),
+    );
     dropPretrainedInput(directory);
     if (!withdrawScores(directory) || mirror === null) return;
     // The mirror works in order, so the bucket loses the scores before it gets the model, whose upload reports an outage.

@@ -1,6 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { copyFile, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DETECTOR_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
+import { checkpointName, DETECTOR_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { revokePermits } from '@circlet/checkpoint/internal';
 import { messageOf, readTextFile, removePartials } from '@circlet/common';
 import { rmSync } from '@circlet/common/internal/files';
@@ -8,11 +9,18 @@ import { renameSync } from '@circlet/common/system';
 import { removeKeys } from '../failover/keys-file.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
 import { claimIncarnation, type StateFile } from '../failover/state-file.ts';
+import type { Report } from '../output/report.ts';
 import { MAX_REPORT_BYTES } from '../run-folder/limits.ts';
 import { assertReplaceable } from '../report/report-folder.ts';
 import { storedDevices } from '../report/run-files-format.ts';
 import { SUMMARY_FILE } from '../report/summary-file.ts';
-import { EARLIER_EVENTS_FILE, KEYS_FILE, STATE_FILE_NAME, TRAINED_RECIPE_FILE } from '../run-folder/file-names.ts';
+import {
+  CHOSEN_FOLDER,
+  EARLIER_EVENTS_FILE,
+  KEYS_FILE,
+  STATE_FILE_NAME,
+  TRAINED_RECIPE_FILE,
+} from '../run-folder/file-names.ts';
 import { runEventsText } from '../run-folder/run-events.ts';
 import { formatJobRecipe, type JobOptions } from './job-options.ts';
 import { writeRecipe } from './recipe-files.ts';
@@ -82,6 +90,19 @@ function reopen(directory: RunDirectory): RunDirectory {
     directory.write('report.json', report.replace(/^ {2}"complete": true/m, '  "complete": false'));
   }
   return directory;
+}
+
+/** Copies a model that won among candidates, because no checkpoint has its weights. Returns its new folder, or null. */
+export async function keepChosenModel({ path }: RunDirectory): Promise<string | null> {
+  const file = join(path, 'report.json');
+  if (!existsSync(file)) return null;
+  const { candidates, steps } = JSON.parse(readTextFile('the report of a run', file, MAX_REPORT_BYTES)) as Report;
+  if (candidates === undefined) return null;
+  const folder = join(path, CHOSEN_FOLDER, checkpointName(steps));
+  await mkdir(folder, { recursive: true });
+  for (const name of ['recipe.yaml', TRAINING_RECORD_FILE, DETECTOR_FILE, 'model.safetensors'])
+    if (existsSync(join(path, name))) await copyFile(join(path, name), join(folder, name));
+  return folder;
 }
 
 /**

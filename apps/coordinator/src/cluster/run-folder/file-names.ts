@@ -27,6 +27,8 @@ export const PLOTS_FILE = 'live-page.json';
 /** Holds the key by which a resumed run finds its run in MLflow. */
 export const MLFLOW_FILE = 'mlflow.json';
 
+/** This folder keeps the candidates that a run had chosen before it was trained further. */
+export const CHOSEN_FOLDER = 'chosen';
 /** The event files are in this folder of a run. TensorBoard reads them in the order of their names. */
 export const TENSORBOARD_FOLDER = 'tensorboard';
 

@@ -1,6 +1,6 @@
 import { DETECTOR_FILE, PRETRAINED_FOLDER } from '@circlet/checkpoint';
 import type { S3Object } from '@circlet/storage';
-import { LOG_FILE, STATUS_FILE, TENSORBOARD_FOLDER } from '../run-folder/file-names.ts';
+import { CHOSEN_FOLDER, LOG_FILE, STATUS_FILE, TENSORBOARD_FOLDER } from '../run-folder/file-names.ts';
 
 // A run in a bucket has the layout of a run folder, so any S3 tool can copy it either way.
 
@@ -10,7 +10,7 @@ export const LATEST = 'checkpoints/latest';
 export const MANIFEST = 'state.json';
 export const TENSOR_FILES: readonly string[] = ['model.safetensors', 'optimizer.safetensors'];
 /** These folders of a run are kept in the bucket with all their files. */
-export const MIRRORED_FOLDERS: readonly string[] = ['report', TENSORBOARD_FOLDER, PRETRAINED_FOLDER];
+export const MIRRORED_FOLDERS: readonly string[] = ['report', TENSORBOARD_FOLDER, PRETRAINED_FOLDER, CHOSEN_FOLDER];
 
 /**
  * Tells whether a file outside `checkpoints/` is kept in the bucket. It is an allow-list, so keys, tokens and

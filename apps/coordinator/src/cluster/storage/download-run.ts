@@ -113,7 +113,7 @@ function localFolder(root: string, url: string): string {
 
 /** Tells whether a file is one of the small ones that describe a run, such as its recipe, events and curves. */
 function describesRun(name: string): boolean {
-  return isMirrored(name) && name !== MODEL && !name.startsWith('report/') && !isPretrained(name);
+  return isMirrored(name) && name !== MODEL && !/^(?:report|chosen)\//.test(name) && !isPretrained(name);
 }
 
 function isPretrained(name: string): boolean {

@@ -52,7 +52,7 @@ export interface RunFolderServerOptions {
   /** Finds the files of the run's teacher, if it has one. */
   readonly teacher?: (() => TeacherFiles | Promise<TeacherFiles>) | undefined;
   /** Is called before the run's model is replaced. */
-  readonly onReplaceModel?: () => void;
+  readonly onReplaceModel?: () => void | Promise<void>;
   /** Sees to room for a worker whose write has lacked it, and returns whether another attempt may succeed. */
   readonly makeRoom?: () => boolean | Promise<boolean>;
 }
