@@ -25,6 +25,18 @@ it('counts unknown error codes as "other"', async () => {
   }
 });
 
+it('keeps the validation score when the test images are scored', async () => {
+  const metrics = coordinatorMetrics();
+  for (const [what, value] of [
+    ['validation', 0.5],
+    ['unseen', 0.25],
+  ] as const) {
+    const scores = [{ name: 'mapAtR', value, margin: 0 }];
+    metrics.evaluation({ step: 1, what, scores, conventions: [], numImages: 1, numClasses: 1 });
+  }
+  expect(await seriesOf(metrics, 'circlet_validation_score', 'score')).toEqual([['mapAtR', 0.5]]);
+});
+
 it('counts unknown phases, metrics and outcomes as "other"', async () => {
   const metrics = coordinatorMetrics();
   for (const made of ['made up', 'made up too']) {

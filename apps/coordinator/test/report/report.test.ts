@@ -10,6 +10,7 @@ import fs, {
 } from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import { basename, dirname, join } from 'node:path';
+import { writeSafetensors } from '@circlet/checkpoint';
 import { presetText } from '@circlet/recipe';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
 import { afterAll, afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -53,6 +54,16 @@ describe('coordinator:report', () => {
       expect(page).toContain(text);
     }
     expect(readdirSync(run.folder).filter((name) => name.startsWith('report.'))).toEqual(['report.json']);
+  });
+
+  it("drops an earlier job's scores once the run has a later checkpoint", async () => {
+    using run = await trainedRun();
+    await writeSafetensors(join(run.folder, 'model.safetensors'), new Map(), { step: '40' });
+    mkdirSync(join(run.folder, 'checkpoints'));
+    run.write('checkpoints/latest', 'step-000040');
+    expect(readRun(run.folder).scores).not.toBeNull();
+    run.write('checkpoints/latest', 'step-000050');
+    expect(readRun(run.folder).scores).toBeNull();
   });
 
   it('compares runs side by side, and resolves runs/latest', async () => {
