@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
-import * as checkpoint from '@circlet/checkpoint';
+import { writeCheckpoint } from '@circlet/checkpoint';
 import { CIRCLET_VERSION } from '@circlet/common';
 import { machineId } from '@circlet/common/internal';
 import { applyOverrides, formatRecipe, parseRecipe, presetText } from '@circlet/recipe';
@@ -20,6 +20,7 @@ import { loadCommand } from '../src/cli/commands.ts';
 import { prepare } from '../src/cli/commands/prepare.ts';
 import { readState } from '../src/cluster/failover/state-file.ts';
 import * as stepTime from '../src/cluster/health/step-time/watch-step-time.ts';
+import * as routing from '../src/cluster/job/route-messages.ts';
 import * as taskGroups from '../src/cluster/launchers/task-group.ts';
 import * as workerProcesses from '../src/cluster/processes/worker-processes.ts';
 import { resumePoint } from '../src/cluster/settings/resume-point.ts';
@@ -111,7 +112,7 @@ function start(flags: Partial<LaunchFlags>, command: 'launch' | 'train' = 'launc
 async function stoppedRun(facts: object, more = '', recipe = formatRecipe(parseRecipe(recipeText(more)))) {
   for (const step of [10, 20]) {
     const state = { step, epoch: 1, recipe, sampler: { step }, random: {}, metadata: {} };
-    await checkpoint.writeCheckpoint(at('parent/checkpoints'), { ...state, model: new Map(), optimizer: new Map() });
+    await writeCheckpoint(at('parent/checkpoints'), { ...state, model: new Map(), optimizer: new Map() });
   }
   writeFileSync(at('parent/recipe.yaml'), recipe);
   writeFileSync(at('parent/run.json'), JSON.stringify(facts));
@@ -239,11 +240,11 @@ it('keeps the candidate that a run has chosen, when further training replaces it
   await stoppedRun({});
   writeFileSync(at('parent/report.json'), JSON.stringify({ steps: 20, candidates: [] }));
   writeFileSync(at('parent/model.safetensors'), 'chosen');
-  const served = vi.spyOn(checkpoint, 'runFolderServer');
+  const router = vi.spyOn(routing, 'messageRouter');
   await using job = start({ resume: at('parent'), runDir: at('parent') });
   await job.until(() => started.length > 0);
   for (const weights of ['last', 'best']) {
-    await served.mock.calls[0]![0].onReplaceModel?.();
+    await router.mock.calls[0]![0].files.answer({ operation: 'replaceModel' });
     writeFileSync(at('parent/model.safetensors'), weights);
   }
   const kept = at('parent/chosen/step-000020');

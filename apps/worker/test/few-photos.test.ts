@@ -1,16 +1,17 @@
 // A run on few photos has no validation images, so nothing can choose its whitening or its model.
 import { type Group, memoryGroups } from '@circlet/collective';
-import { plainSimilarityBlock } from '@circlet/evaluation';
-import * as inference from '@circlet/inference';
 import { parseRecipe } from '@circlet/recipe';
+import { tensorflowEngine } from '@circlet/tensorflow';
+import { testRuntime } from '@circlet/testing/runtime';
 import { projectionWeights, type Weights } from '@circlet/training';
-import { afterEach, expect, it, vi } from 'vitest';
+import { afterEach, beforeAll, expect, it, vi } from 'vitest';
 import * as evaluation from '../src/loop/evaluation.ts';
 import { saveFirstModel } from '../src/selection/first-model.ts';
 import * as pretrainedWeights from '../src/selection/pretrained-weights.ts';
 import { scoreStartingModel } from '../src/selection/starting-model.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 
+beforeAll(() => void tensorflowEngine(testRuntime()));
 afterEach(() => void vi.restoreAllMocks());
 
 const recipe = parseRecipe(`name: few
@@ -48,8 +49,6 @@ function runWith(projection: Weights) {
   const context = { trainer, group, data, recipe, createEmbedder: () => trainer, log: expect.fail };
   const embeddings_ND = Float32Array.from({ length: 4 * DIMENSION }, (_, at) => Math.sin(at * at));
   vi.spyOn(evaluation, 'featuresOf').mockResolvedValue({ items_N: Int32Array.of(0, 1, 2, 3), embeddings_ND });
-  const multiply: typeof plainSimilarityBlock = (...block) => plainSimilarityBlock(...block);
-  vi.spyOn(inference, 'engineSimilarity').mockReturnValue(Object.assign(multiply, { [Symbol.dispose]: vi.fn() }));
   return { state, context: context as unknown as evaluation.EvaluationContext };
 }
 

@@ -37,7 +37,7 @@ it.each<[string, Partial<RunShape>, object]>([
     { steps: 500, numWorkers: 2 },
     { caching: 2000 + 50, teacher: 2000, training: 15_000 },
   ],
-  ['a run without a validation split', { embedded: { ...RUN.embedded, validation: 0 } }, { validation: 7 * 70 }],
+  ['a run without a validation split', { embedded: { ...RUN.embedded, validation: 0 } }, { validation: 0 }],
 ])('counts the images of each phase for %s', (_, changes, counts) => {
   expect(phaseSeconds({ ...RUN, ...changes }, COSTS, SPEED)).toMatchObject(counts);
 });

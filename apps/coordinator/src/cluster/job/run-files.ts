@@ -1,10 +1,10 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { copyFile, mkdir } from 'node:fs/promises';
+import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { checkpointName, DETECTOR_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { revokePermits } from '@circlet/checkpoint/internal';
 import { messageOf, readTextFile, removePartials } from '@circlet/common';
-import { rmSync } from '@circlet/common/internal/files';
+import { mkdir, rmSync } from '@circlet/common/internal/files';
 import { renameSync } from '@circlet/common/system';
 import { removeKeys } from '../failover/keys-file.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
