@@ -1,28 +1,22 @@
-import { addAbortListener } from 'node:events';
-import { commandLine, counted, EXIT, hostForOthers, messageOf } from '@circlet/common';
+import { EXIT, messageOf } from '@circlet/common';
 import { RAISE_LIMIT, resourceLimits } from '@circlet/common/system';
-import { hostAndPort, tcpAddress } from '@circlet/protocol';
 import { pageToken } from '@circlet/security/internal';
-import { lockPrefix } from '@circlet/storage';
 import type { Caller } from '../../caller.ts';
-import { exitCodeOf, SupersededError } from '../../errors.ts';
+import { exitCodeOf } from '../../errors.ts';
 import type { Predecessor } from '../failover/predecessor.ts';
-import { describeStop } from '../membership/ending.ts';
 import type { Reporter } from '../output/reporter.ts';
-import { makeRoomIn } from '../run-folder/make-room.ts';
-import { seizeLock } from '../run-folder/run-lock.ts';
-import { keepTokenFile, type TokenFile } from '../security/token-file.ts';
-import { assembleJob } from './assemble-job.ts';
 import { conclude, recordFailure } from './conclude.ts';
 import { cancelEarlierJob } from './earlier-job.ts';
 import { openControl, openDashboard, openSecurity, sendHeartbeats } from './endpoints.ts';
+import { holdRun, type RunHold } from './hold-run.ts';
 import { createJobContext, type Job } from './job.ts';
 import type { JobOptions } from './job-options.ts';
 import { keepPretrainedModel } from './keep-pretrained.ts';
 import { type StatusKeeper, statusKeeper } from './keep-status.ts';
-import { waitForExit, startLocalWorkers } from './local-workers.ts';
-import { rememberEarlierFiles, writeRunSettings, removeFailoverFiles } from './run-files.ts';
-import { isHangup, onStopRequests } from '../processes/stop-requests.ts';
+import { waitForExit } from './local-workers.ts';
+import { writeRunSettings, removeFailoverFiles } from './run-files.ts';
+import { inviteWorkers, startOrAdoptWorkers } from './start-workers.ts';
+import { beginStop, listenForStop } from './stop-job.ts';
 
 const TICK_MS = 500;
 const TICKS_PER_SECOND = 2;
@@ -51,39 +45,16 @@ export async function runJob(
   await options.scheduled?.releaseMetricsPort?.();
   await using page = await openDashboard(context, dashboardToken);
   await using control = await openControl(context, security);
-  // A run in S3 locks its prefix against other jobs. After a failover only the uploads wait for that lock, because the
-  // workers must hear from their coordinator at once.
-  const inheritedUrl = predecessor?.state.membership.settings.runUrl;
-  await using inheritedLock =
-    inheritedUrl === undefined ? undefined : lockPrefix(inheritedUrl, (line) => reporter.note(line));
-  const prefixLock = options.prefixLock ?? inheritedLock;
-  // A job that was suspended since it took the lock would otherwise refuse the folder for its successor's files.
-  const lostEarly = options.folderLock?.lostError();
-  if (lostEarly != null) throw lostEarly;
-  const roomIn = (folder: string): Disposable => makeRoomIn(folder, context.warn, options.recipe);
-  using roomInPlace = options.runs.path === undefined ? null : roomIn(options.runs.path);
-  const restoreEarlierFiles = rememberEarlierFiles(options, context.warn);
-  using job = assembleJob(
-    context,
-    { security, control, origin: page.origin, pageTokenFile: dashboardToken.file },
-    prefixLock,
-  );
-  using _room = roomInPlace === null ? roomIn(job.directory.path) : null;
-  using ownLock = options.folderLock == null ? seizeLock(job.directory.path) : null;
-  const folderLock = options.folderLock ?? ownLock;
-  void folderLock?.whenFailed.then(job.warn);
-  // A job that takes the run has workers of its own.
-  const loseRun = (error: Error): void => {
-    job.workers?.kill();
-    job.superseded(error);
-  };
-  folderLock?.whenLost.catch(loseRun);
-  prefixLock?.whenLost.catch(() => loseRun(new SupersededError(`the job that locks ${job.mirror?.url}`)));
-  if (options.scheduled?.overSsh != null) countUnaskedStopAs(job, 'preempted');
-  else job.metrics.run.countStopAs(() => (options.scheduled?.isEvicted() === true ? 'preempted' : 'stopped'));
+  const endpoints = { security, control, origin: page.origin, pageTokenFile: dashboardToken.file };
+  return await holdRun(context, endpoints, (job, hold) => superviseJob(job, hold, caller));
+}
+
+/** Starts the workers, waits for the run's outcome, and records it. */
+async function superviseJob(job: Job, hold: RunHold, caller?: Caller): Promise<number> {
+  const { options, reporter, predecessor, origin } = job;
   const ticking = startTicking(job);
   const reporting = new AbortController();
-  using status = statusKeeper(job, prefixLock, (reason) => {
+  using status = statusKeeper(job, hold.prefixLock, (reason) => {
     job.stop.isAsked = true;
     beginStop(job, reporting, reason);
   });
@@ -92,28 +63,12 @@ export async function runJob(
     clearInterval(ticking);
     await waitForExit(job.workers);
   };
-  let superseded: Error | null = null;
-  job.whenSuperseded.catch((error: Error) => (superseded = error));
-  const supersededError = (): Error | null => superseded ?? folderLock?.lostError() ?? null;
   let failure: Error | undefined;
   let withdrawCancel: (() => Promise<void>) | null = null;
   try {
-    if (predecessor === null) {
-      writeRunSettings(options, job.directory);
-      keepPretrainedModel(options, job.directory.path, job.warn);
-    }
-    job.failover.save(job.membership.state);
-    // An S3 bucket that cannot be written to is reported now, not at the first checkpoint.
-    if (predecessor === null) await job.mirror?.saveAll();
-    await status.open();
-    const { minWorkers, waitMs } = options.membership;
-    options.scheduled?.overSsh?.record({
-      runDir: job.directory.path,
-      shares: options.scheduled.group?.shares,
-      limits: { minWorkers, waitMs },
-    });
+    await writeFirstFiles(job, status);
     if (predecessor === null) withdrawCancel = await cancelEarlierJob(job);
-    reporter.note(`The dashboard is at ${page.origin}/, with Prometheus metrics at ${page.origin}/metrics`);
+    reporter.note(`The dashboard is at ${origin}/, with Prometheus metrics at ${origin}/metrics`);
     // If this process starts no workers itself, the user starts them on other hosts.
     using _tokenFile = options.local === null ? inviteWorkers(job) : null;
     startOrAdoptWorkers(job);
@@ -123,9 +78,9 @@ export async function runJob(
     return await conclude(job, outcome, { waitForWorkers, stop: reporting.signal });
   } catch (error) {
     // Whatever has failed after the run was lost has failed because of that.
-    if (supersededError() !== null) throw supersededError() as Error;
+    if (hold.lostError() !== null) throw hold.lostError() as Error;
     failure = error as Error;
-    if (!job.membership.state.hasTrained && exitCodeOf(error) === EXIT.USAGE) restoreEarlierFiles(job.directory);
+    if (!job.membership.state.hasTrained && exitCodeOf(error) === EXIT.USAGE) hold.restoreEarlierFiles(job.directory);
     job.metrics.run.override('failed');
     job.metrics.lastScrape.ended();
     await recordFailure(job, error as Error);
@@ -134,7 +89,7 @@ export async function runJob(
     clearInterval(ticking);
     stopListening();
     // After a failover the workers and the run folder belong to the new coordinator.
-    if (supersededError() !== null) await job.mlflow?.close(null);
+    if (hold.lostError() !== null) await job.mlflow?.close(null);
     else {
       await waitForExit(job.workers);
       await status.close(failure && messageOf(failure));
@@ -147,6 +102,25 @@ export async function runJob(
       await job.metrics.lastScrape.wait(() => reporter.note('Waiting for Prometheus to read how the run has ended.'));
     }
   }
+}
+
+/** Writes what a successor, `circlet status` and the launcher of `--hosts` need to find the job. */
+async function writeFirstFiles(job: Job, status: StatusKeeper): Promise<void> {
+  const { options, predecessor } = job;
+  if (predecessor === null) {
+    writeRunSettings(options, job.directory);
+    keepPretrainedModel(options, job.directory.path, job.warn);
+  }
+  job.failover.save(job.membership.state);
+  // An S3 bucket that cannot be written to is reported now, not at the first checkpoint.
+  if (predecessor === null) await job.mirror?.saveAll();
+  await status.open();
+  const { minWorkers, waitMs } = options.membership;
+  options.scheduled?.overSsh?.record({
+    runDir: job.directory.path,
+    shares: options.scheduled.group?.shares,
+    limits: { minWorkers, waitMs },
+  });
 }
 
 /** Starts the periodic work: heartbeats, timeouts, writing buffered logs and plots, and checks for hangs. */
@@ -167,83 +141,4 @@ function startTicking(job: Job): NodeJS.Timeout {
     void job.plots.tick();
     job.reporter.workers(live.workers());
   }, TICK_MS);
-}
-
-function countUnaskedStopAs({ metrics, stop }: Job, state: 'failed' | 'preempted'): void {
-  metrics.run.countStopAs(() => (stop.isAsked ? 'stopped' : state));
-}
-
-/** Stops the run after a checkpoint, or aborts `reporting` if it has ended. */
-function beginStop(job: Job, reporting: AbortController, reason: string, hint = ''): void {
-  const { membership, reporter } = job;
-  if (membership.state.phase === 'ended') return reporting.abort(reason);
-  if (isHangup(reason) && !membership.state.stopping) countUnaskedStopAs(job, 'failed');
-  reporter.note(`Stopping (${reason}). ${describeStop(membership.state)}${hint}`);
-  membership.dispatch({ kind: 'stop', reason, nowMs: job.timeMs() });
-}
-
-/** Listens for signals. The first one begins a stop, and the second exits at once. */
-function listenForStop(job: Job, reporting: AbortController, status: StatusKeeper, caller?: Caller): () => void {
-  const { reporter, directory } = job;
-  const hint = job.options.scheduled === undefined ? ' Press Ctrl-C again to stop at once.' : '';
-  const onStop = (reason: string): void => beginStop(job, reporting, reason, hint);
-  const onForce = (): void => {
-    job.workers?.kill();
-    void status.close('a second request has ended the job at once, before it had written its last files');
-    removeFailoverFiles(job.stateFile, directory);
-    directory.discardIfEmpty('stopped');
-    reporter[Symbol.dispose]();
-    process.exit(EXIT.INTERRUPTED);
-  };
-  // Under a launcher such as Slurm, stop requests come from any of the job's nodes.
-  if (job.options.scheduled !== undefined)
-    return job.options.scheduled.stop.subscribe({ first: onStop, second: onForce });
-  const aborting = caller === undefined ? undefined : addAbortListener(caller.signal, () => onStop('aborted'));
-  const stopListening =
-    caller?.handlesSignals === false ? undefined : onStopRequests({ first: onStop, second: onForce });
-  return () => {
-    aborting?.[Symbol.dispose]();
-    stopListening?.();
-  };
-}
-
-/** Writes the token file, if workers need one, and prints the command that joins the run. @throws UsageError */
-function inviteWorkers({ options, predecessor, security, control, reporter, warn }: Job): TokenFile | null {
-  const { tokenFile: path, tokenMs } = options.access;
-  const initialToken = security.joinToken();
-  // The file is refreshed several times in a token's lifetime, so that its token never expires.
-  const everyMs = Math.min(30_000, tokenMs / 8);
-  const tokenFile =
-    initialToken === null
-      ? null
-      : keepTokenFile({
-          path,
-          address: control.address,
-          token: () => security.joinToken() ?? initialToken,
-          everyMs,
-          warn,
-        });
-  if (predecessor === null) {
-    const { host, port } = hostAndPort(control.address);
-    const withToken = tokenFile === null ? '' : ` --token-file=${tokenFile.path}`;
-    const flags = `--coordinator=${tcpAddress(hostForOthers(host), port)}${withToken}`;
-    reporter.note(
-      `The coordinator is waiting for ${counted(options.numWorkers, 'worker')}. On each host, run: ${commandLine('join')} ${flags}`,
-    );
-  }
-  return tokenFile;
-}
-
-/** Starts the workers of this node. After a failover it adopts the predecessor's instead. */
-function startOrAdoptWorkers(job: Job): void {
-  const { options, predecessor, membership, tree: processes } = job;
-  if (options.local !== null) {
-    const dependencies = { ...job, address: job.control.address };
-    job.workers = startLocalWorkers(options, options.local, dependencies, predecessor?.state.processes);
-    job.failover.save(membership.state);
-  }
-  if (predecessor !== null) {
-    const alive = predecessor.state.processes.filter((worker) => processes.isAlive(worker)).map(({ slot }) => slot);
-    membership.dispatch({ kind: 'takenOver', alive, nowMs: job.timeMs() });
-  }
 }
