@@ -159,7 +159,7 @@ const GROUPS = {
     ],
   },
   guides: {
-    tests: ['test/docs/commands.long.*', 'test/plugins/commands.long.*', 'tools/bench/test/market/compare.long.*'],
+    tests: ['test/docs/commands.long.*', 'test/plugins/commands.long.*'],
     code: ['docs/train', 'docs/scale', 'docs/troubleshooting.md', 'examples', 'packages/runtime/plugins/src'],
   },
   'gpu-step': {

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { whyNoLinkedHosts } from '../../tools/bench/src/links/linked-hosts.ts';
-import { type LogLine, PART_OF, plantedRun } from '../../tools/bench/src/waits/planted-run.ts';
+import { type LogLine, PART_OF, plantedRun } from './support/planted-run.ts';
 import { getText } from './support/deadline.ts';
 import { temporaryPlace } from './support/place.ts';
 import { lastJson, launch, originOf, reportOf, run, stop } from './support/runs.ts';

@@ -23,7 +23,7 @@ static void open_log(void) {
 bool is_logging(void) {
   static pthread_once_t once = PTHREAD_ONCE_INIT;
   pthread_once(&once, open_log);
-  return log_file >= 0 && getenv("NULL_GPU_PAUSED") == NULL;
+  return log_file >= 0;
 }
 
 void log_event(const char *kind, int gpu, const char *fields, ...) {

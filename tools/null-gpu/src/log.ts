@@ -26,7 +26,7 @@ export type LogEvent = { readonly us: number } & (
   | { readonly kind: 'peak'; readonly gpu: number; readonly bytes: number }
   | { readonly kind: 'graphUpdate' | 'capture'; readonly gpu: number }
   | { readonly kind: 'sync'; readonly gpu: number; readonly scope: SyncScope; readonly endUs: number }
-  | { readonly kind: 'mark' | 'note'; readonly label: string }
+  | { readonly kind: 'mark'; readonly label: string }
 );
 
 type SyncScope = 'stream' | 'event' | 'context' | 'copy' | 'callback';
@@ -77,25 +77,10 @@ export function readLog(folder: string, pid: number): ProcessLog {
 
 /** Starts a section in this process's log. It does nothing where no log is written. */
 export function mark(label: string): void {
-  append('mark', label);
-}
-
-/** Writes a line for the timeline into this process's log, without starting a section. */
-export function note(label: string): void {
-  append('note', label);
-}
-
-function append(kind: 'mark' | 'note', label: string): void {
   const folder = process.env['NULL_GPU_LOG'];
-  if (!folder || 'NULL_GPU_PAUSED' in process.env) return;
-  const event: LogEvent = { kind, label, us: Number(process.hrtime.bigint() / 1000n) };
+  if (!folder) return;
+  const event: LogEvent = { kind: 'mark', label, us: Number(process.hrtime.bigint() / 1000n) };
   appendFileSync(join(folder, `${process.pid}.jsonl`), `${JSON.stringify(event)}\n`);
-}
-
-/** Stops this process's log until the result is disposed, so that writing it does not count as the host's time. Call it while the GPU is idle. */
-export function pauseLog(): Disposable {
-  process.env['NULL_GPU_PAUSED'] = '1';
-  return { [Symbol.dispose]: () => void delete process.env['NULL_GPU_PAUSED'] };
 }
 
 /** Returns the events between the last mark with this label and the mark that follows it. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { copies, countEvents, formatTimeline, idleShare, type LogEvent } from '../src/index.ts';
+import { copies, countEvents } from '../src/index.ts';
 import { circlet, ONE_STEP, trainingFolder } from './support/circlet.ts';
 
 it("launches with autotuning and CUDA graphs, as on a user's GPU, and the streams keep the stated times", async () => {
@@ -25,26 +25,4 @@ it("launches with autotuning and CUDA graphs, as on a user's GPU, and the stream
     expect(convolutions.some(({ us, beginUs }) => beginUs > us + deviceTimes.productUs)).toBe(true);
     expect(copies(events, 'deviceToHost').at(-1)?.beginUs).toBeGreaterThanOrEqual(convolutions.at(-1)?.endUs ?? NaN);
   }
-});
-
-it('counts the time without a kernel as idle, although a copy to the host runs in it', () => {
-  const launch = (us: number, beginUs: number, endUs: number): LogEvent => ({
-    kind: 'launch',
-    gpu: 0,
-    kernel: 'k',
-    numKernels: 1,
-    us,
-    beginUs,
-    endUs,
-  });
-  const step: LogEvent[] = [
-    { kind: 'mark', label: 'begin', us: 0 },
-    launch(500, 500, 3_000),
-    launch(600, 3_000, 4_000),
-    { kind: 'deviceToHost', gpu: 0, bytes: 8, pageable: false, firstWord: 0, us: 700, beginUs: 4_000, endUs: 6_000 },
-    launch(7_000, 7_000, 12_000),
-    { kind: 'mark', label: 'end', us: 10_000 },
-  ];
-  expect(idleShare(step)).toBeCloseTo((500 + 3_000) / 10_000);
-  expect(formatTimeline(step)).toMatch(/^ +4\.0 +2 +THE DEVICE IDLES for 3\.0 ms$/m);
 });

@@ -17,7 +17,7 @@ type Region = Pick<IndexItem, 'box' | 'landmarks'>;
 type Range = Pick<IndexModel, 'valueRange'>;
 type FaceModel = IndexModel & Required<Pick<IndexModel, 'embedFaces'>>;
 
-/** Smaller faces resemble each other more than their owners (tools/bench/src/identify/README.md). */
+/** Smaller faces resemble each other more than their owners. */
 const MIN_FACE_PIXELS = 32;
 const MIN_SHARPNESS = 0.4;
 

@@ -26,12 +26,6 @@ export interface AllReduceBenchOptions {
   readonly pairs: number;
   /** A Python that can import PyTorch, or null to time only Circlet. */
   readonly peerPython: string | null;
-  /** Times the kernels that add and pack, in this process, instead of the all-reduce. */
-  readonly kernels: boolean;
-  /** Measures the CPU time of one step's all-reduce in shared memory, instead of the wall time. */
-  readonly cpu: boolean;
-  /** The number of shared-memory threads of each rank with `cpu`, or null for the default. */
-  readonly threads: number | null;
   /** Prints one JSON object as the last line. */
   readonly json: boolean;
 }
@@ -49,9 +43,6 @@ export const USAGE: string = `Times all-reduce between processes of this host, a
   --wire=TYPE        ${WIRES.join(' or ')}: how our ranks' values travel over ipc and tcp (default fp32)
   --security=LIST    some of ${SECURITY_MODES.join(',')}: a column for each (default plain; with --nodes encrypted too)
   --pairs=N          turns of each side, for each size (default 5)
---kernels          instead: GB/s of sums and of packing as bfloat16, in one process
---cpu              instead: each rank's CPU time for IResNet100's gradients in shared memory, beside a plain copy (8 processes)
---threads=N        with --cpu: shared-memory threads of each rank, from 1 to 4 (default: by the number of CPUs)
   --peer-python=PATH Python that can import torch; without it only our figures
   --json             one JSON object as the last line
   --help             this text`;
@@ -62,8 +53,8 @@ export const USAGE: string = `Times all-reduce between processes of this host, a
  */
 export function parseOptions(args: readonly string[]): AllReduceBenchOptions | null {
   const flags = readFlags(args, {
-    texts: ['processes', 'nodes', 'sizes', 'transports', 'wire', 'security', 'pairs', 'peer-python', 'threads'],
-    switches: ['full', 'kernels', 'cpu', 'json'],
+    texts: ['processes', 'nodes', 'sizes', 'transports', 'wire', 'security', 'pairs', 'peer-python'],
+    switches: ['full', 'json'],
     usage: USAGE,
   });
   if (flags === null) return null;
@@ -89,9 +80,6 @@ export function parseOptions(args: readonly string[]): AllReduceBenchOptions | n
     security: securityModes(flags, nodes > 1 ? ['plain', 'encrypted'] : ['plain']),
     pairs: flags.count('pairs', 5),
     peerPython: flags.text('peer-python') ?? null,
-    kernels: flags.isSet('kernels'),
-    cpu: flags.isSet('cpu'),
-    threads: flags.text('threads') === undefined ? null : flags.count('threads', 1),
     json: flags.isSet('json'),
   };
   flags.mustBeRight();
@@ -104,11 +92,9 @@ function worldsOf(flags: Flags, nodes: number): readonly number[] {
     if (worlds.some((processes) => processes % nodes !== 0)) {
       flags.problems.push(`--processes must be multiples of --nodes=${nodes}, got ${worlds.join(',')}`);
     }
-    const ofOneHost = ['transports', 'cpu'].find((name) => flags.isSet(name));
-    if (ofOneHost !== undefined) flags.problems.push(`--${ofOneHost} is for one node; leave it or --nodes out`);
+    if (flags.isSet('transports')) flags.problems.push('--transports is for one node; leave it or --nodes out');
     return worlds;
   }
-  if (flags.isSet('cpu')) return flags.counts('processes', [8], 2);
   return flags.counts('processes', flags.isSet('full') ? [2, 4] : [2], 2);
 }
 

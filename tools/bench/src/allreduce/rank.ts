@@ -1,9 +1,8 @@
 // One Circlet rank of the benchmark: `node rank.js WIRINGS`, where WIRINGS is a JSON object with a Wiring for each
 // transport. The rank prints its addresses, reads { rank, addresses } and prints { plans }. It then answers each
-// ReduceTask on stdin with { seconds }, and each StepTask with its CPU times, until stdin ends.
+// ReduceTask on stdin with { seconds }, until stdin ends.
 import { createInterface } from 'node:readline';
 import { bindLanes, connectGroup, type Group } from '@circlet/collective';
-import { type StepTask, timeStep } from './step.ts';
 import { fillInput, firstWrongSum, type ReduceTask, type Wiring } from './task.ts';
 
 interface Peers {
@@ -42,15 +41,10 @@ reply({ plans: Object.fromEntries(Object.entries(groups).map(([transport, { plan
 let input = new Float32Array(0);
 let buffer = new Float32Array(0);
 for await (const line of lines) {
-  const { transport, ...task } = JSON.parse(line) as (ReduceTask | StepTask) & { readonly transport: string };
+  const { transport, elements, rounds } = JSON.parse(line) as ReduceTask & { readonly transport: string };
   const group = groups[transport];
   const wire = wirings[transport]?.wire ?? 'fp32';
   if (group === undefined) throw new Error(`no group over ${transport}`);
-  if ('numWords' in task) {
-    reply({ times: await timeStep(group, task) });
-    continue;
-  }
-  const { elements, rounds } = task;
   if (input.length !== elements) {
     input = new Float32Array(elements);
     buffer = new Float32Array(elements);

@@ -1,11 +1,11 @@
-import type { BindOptions, ConnectGroupOptions, PlanOverrides } from '@circlet/collective';
+import type { BindOptions, PlanOverrides } from '@circlet/collective';
 import type { SecurityMode } from '@circlet/security';
 import type { WireType } from './options.ts';
 
 /** The options with which the ranks of one column form their process group. */
 export interface Wiring {
   readonly bind: Omit<BindOptions, 'security'>;
-  readonly connect?: PlanOverrides & Pick<ConnectGroupOptions, 'sharedMemoryThreads'>;
+  readonly connect?: PlanOverrides;
   readonly wire?: WireType;
   /** The default is `plain`. */
   readonly security?: SecurityMode;

@@ -5,7 +5,6 @@ import { fileURLToPath } from 'node:url';
 import type { CollectivePlan } from '@circlet/collective';
 import { type LineProcess, startLineProcess } from '../line-process.ts';
 import { median } from '../report.ts';
-import type { StepCpuMs, StepTask } from './step.ts';
 import type { ReduceTask, Wiring } from './task.ts';
 
 /** The processes of Circlet or of Gloo. They sleep between their turns. */
@@ -34,8 +33,6 @@ export async function startOurs<Name extends string>(
 ): Promise<
   Team<ReduceTask & { readonly transport: Name }> & {
     readonly plans: Readonly<Record<Name, CollectivePlan>>;
-    /** Returns each rank's CPU times for the all-reduce of one training step. */
-    step(task: StepTask & { readonly transport: Name }): Promise<StepCpuMs[]>;
   }
 > {
   const program = fileURLToPath(new URL('../../dist/allreduce/rank.js', import.meta.url));
@@ -53,10 +50,6 @@ export async function startOurs<Name extends string>(
   return {
     ...teamOf(ranks),
     plans: first?.['plans'] as Record<Name, CollectivePlan>,
-    async step(task) {
-      ranks.forEach((rank) => rank.send(JSON.stringify(task)));
-      return (await answersOf(ranks)).map(({ times }) => times as StepCpuMs);
-    },
   };
 }
 

@@ -7,7 +7,6 @@ import { promisify } from 'node:util';
 import { byteCountEnvironment, type Installation, KERNEL_KINDS, kernelBytes, runOnNullGpu } from '@circlet/null-gpu';
 import type { OverrideValue } from '@circlet/recipe';
 import { columns } from '../report.ts';
-import type { CountedConfiguration } from './counts.ts';
 
 /** The bytes that one step's kernels read and write, by their kind. All of the update counts as `optimizer`. */
 export type StepBytes = Readonly<Record<string, number>>;
@@ -27,10 +26,7 @@ export async function countBytes(
   numClasses: number,
   overrides: Readonly<Record<string, OverrideValue>>,
 ): Promise<StepBytes> {
-  const configuration: CountedConfiguration = {
-    ...{ name: 'bytes', preset: 'face-r100', numClasses, worldSize: 1 },
-    overrides: { 'batch.global': BATCH_SIZE, 'head.sharded': false, ...overrides },
-  };
+  const settings = { precision: 'bf16', 'batch.global': BATCH_SIZE, 'head.sharded': false, ...overrides };
   const program = fileURLToPath(new URL('./counted-rank.js', import.meta.url));
   const folder = mkdtempSync(join(tmpdir(), 'circlet-bytes-'));
   try {
@@ -38,7 +34,7 @@ export async function countBytes(
     const file = join(folder, 'stderr');
     const { exitCode } = await runOnNullGpu(
       installation,
-      ['sh', '-c', 'exec "$@" 2>"$0"', file, process.execPath, program, JSON.stringify(configuration), 'bytes'],
+      ['sh', '-c', 'exec "$@" 2>"$0"', file, process.execPath, program, String(numClasses), JSON.stringify(settings)],
       { timing: true, computeCapability: '8.0', env: { CUDA_VISIBLE_DEVICES: '0', ...byteCountEnvironment(folder) } },
     );
     const log = readFileSync(file, 'utf8');

@@ -6,22 +6,8 @@ import { GPU_TABLE, WHOLE_GPU_TABLE } from '../step/configuration.ts';
 import { timeTable } from '../step/table.ts';
 import { BYTE_VARIANTS, bytesTable, countBytes, countPeerBytes, type StepBytes } from './bytes.ts';
 import { timeCopies } from './copies.ts';
-import { COUNTED_CONFIGURATIONS, COUNTS_HEADER, countsRow, countStep, type StepCounts } from './counts.ts';
 import { type GpuOptions, parseOptions, USAGE } from './options.ts';
 import { timeScaling } from './scaling.ts';
-import { printTimeline } from './timeline.ts';
-
-async function printCounts({ json }: GpuOptions): Promise<void> {
-  const installation = installNullGpu();
-  const counts: StepCounts[] = [];
-  console.log(COUNTS_HEADER);
-  for (const configuration of COUNTED_CONFIGURATIONS) {
-    const counted = await countStep(installation, configuration);
-    console.log(countsRow(counted));
-    counts.push(counted);
-  }
-  if (json) console.log(JSON.stringify({ counts }));
-}
 
 async function printBytes({ classes, peerPython, json }: GpuOptions): Promise<void> {
   const installation = installNullGpu();
@@ -39,10 +25,7 @@ async function printBytes({ classes, peerPython, json }: GpuOptions): Promise<vo
 
 /** Runs the GPU benchmark: the scaling over workers first, and then the measurements of one GPU. */
 async function bench(options: GpuOptions): Promise<void> {
-  if (options.counts) await printCounts(options);
-  if (options.bytes) await printBytes(options);
-  if (options.timeline) await printTimeline(installNullGpu(), options);
-  if (options.counts || options.bytes || options.timeline) return;
+  if (options.bytes) return await printBytes(options);
   const scaling = await timeScaling(options);
   if (options.cpuWorkers !== null) {
     if (options.json) console.log(JSON.stringify({ scaling }));

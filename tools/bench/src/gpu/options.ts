@@ -1,16 +1,8 @@
-import type { DeviceTimes } from '@circlet/null-gpu';
 import { readFlags } from '../command-line.ts';
 
 export interface GpuOptions {
-  /** Count a step's launches and copies on the null GPU instead of timing a real one. */
-  readonly counts: boolean;
   /** Count the bytes that a step's kernels read and write, on the null GPU and in PyTorch. */
   readonly bytes: boolean;
-  /** Print when the host and the null GPU do what in one step. */
-  readonly timeline: boolean;
-  readonly deviceTimes: DeviceTimes;
-  /** How long the timeline's all-reduce takes for each megabyte. */
-  readonly reducedMegabyteUs: number;
   /** Measure only the scaling, with this many CPU workers. If it is null, the GPUs are used. */
   readonly cpuWorkers: number | null;
   readonly full: boolean;
@@ -23,20 +15,13 @@ export interface GpuOptions {
   readonly json: boolean;
 }
 
-/** These are estimates for an A100 on PCIe 4 with 64 images. No GPU was timed for them. */
-const DEFAULT_SPEEDS = [75, 8, 40, 120];
-
 export const USAGE: string = `Times training steps on one GPU and on all visible GPUs, beside PyTorch's DistributedDataParallel over NCCL.
 It then times copies to one GPU and back, and steps of several sizes on it.
 Ratios are PyTorch's time over ours: above 1 is faster.
 
   npx nx run bench:gpu --peer-python=python3
 
-  --counts           count a step's launches, copies and synchronisations on the null GPU; this needs no GPU
   --bytes            count the bytes that the kernels of a face-r100 step move; this needs no GPU, nor a torch with CUDA
-  --timeline         print the timeline of a face-r100 step on the null GPU, and the share in which the device is idle
-  --speeds=P,K,C,R   the timeline's microseconds for a convolution or matrix product, another kernel, a megabyte copied to or
-                     from the host, and a megabyte in the all-reduce (default ${DEFAULT_SPEEDS.join()})
   --cpu-workers=N    run only the scaling comparison, with N CPU workers, a small network and Gloo; this needs no GPU
   --full             five networks (default: IResNet100 and ResNet50), at batches of 8, 32 and 128, in fp32 and bf16
   --pairs=N          timed steps of each side (default 20)
@@ -52,20 +37,13 @@ Ratios are PyTorch's time over ours: above 1 is faster.
  */
 export function parseOptions(args: readonly string[]): GpuOptions | null {
   const flags = readFlags(args, {
-    texts: ['speeds', 'cpu-workers', 'pairs', 'threads', 'classes', 'peer-python'],
-    switches: ['counts', 'bytes', 'timeline', 'full', 'json'],
+    texts: ['cpu-workers', 'pairs', 'threads', 'classes', 'peer-python'],
+    switches: ['bytes', 'full', 'json'],
     usage: USAGE,
   });
   if (flags === null) return null;
-  const speeds = flags.counts('speeds', DEFAULT_SPEEDS, 0);
-  if (speeds.length !== DEFAULT_SPEEDS.length) flags.problems.push(`--speeds needs four numbers, got ${speeds.join()}`);
-  const [productUs = 0, kernelUs = 0, copiedMegabyteUs = 0, reducedMegabyteUs = 0] = speeds;
   const options: GpuOptions = {
-    counts: flags.isSet('counts'),
     bytes: flags.isSet('bytes'),
-    timeline: flags.isSet('timeline'),
-    deviceTimes: { productUs, kernelUs, copiedMegabyteUs },
-    reducedMegabyteUs,
     cpuWorkers: flags.isSet('cpu-workers') ? flags.count('cpu-workers', 2) : null,
     full: flags.isSet('full'),
     pairs: flags.count('pairs', 20),

@@ -1,10 +1,8 @@
 import { type ImageDataset, openFolder } from '@circlet/data';
-import { locateRuntime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
 import { type Pair, row, type Summary, summarise } from '../report.ts';
 import { type Epoch, ourReader, peerReader } from './epochs.ts';
 import { jpegFolder, SIDE } from './jpeg-folder.ts';
 import type { InputOptions } from './options.ts';
-import { measureWaiting, type WaitingReport } from './waiting.ts';
 
 /** The results that `--json` prints. */
 export interface InputReport extends Omit<Summary, 'ratios' | 'secondsPerStep' | 'peerSecondsPerStep'> {
@@ -16,7 +14,6 @@ export interface InputReport extends Omit<Summary, 'ratios' | 'secondsPerStep' |
   readonly cpuGeomean: number | null;
   readonly imagesPerCpuSecond: number;
   readonly pairs: readonly Pair[];
-  readonly waiting: readonly WaitingReport[];
   readonly processes: number;
   readonly versions: { readonly ours: string; readonly peer: string | null };
 }
@@ -31,27 +28,10 @@ export async function timeInput(options: InputOptions): Promise<InputReport> {
     `${options.images} JPEG files of ${SIDE}×${SIDE}, ${(folder.bytes / options.images / 1000).toFixed(1)} kB each, batches of ` +
       `${options.batch}, ${options.processes} decoding processes; thousands of images a second, in turn`,
   );
-  const read = await timeReading(dataset, folder.path, options);
-  const waiting: WaitingReport[] = [];
-  if (options.steps > 0) {
-    const { directory } = locateRuntime();
-    await using engine = tensorflowEngine(
-      startRuntime({ directory, intraOpThreads: options.threads, interOpThreads: 2 }),
-    );
-    for (const depth of options.depths) {
-      const report = await measureWaiting(engine, dataset, depth, options);
-      waiting.push(report);
-      console.log(describeWaiting(report));
-    }
-  }
-  return { ...read, waiting };
+  return await timeReading(dataset, folder.path, options);
 }
 
-async function timeReading(
-  dataset: ImageDataset,
-  path: string,
-  options: InputOptions,
-): Promise<Omit<InputReport, 'waiting'>> {
+async function timeReading(dataset: ImageDataset, path: string, options: InputOptions): Promise<InputReport> {
   await using ours = ourReader(dataset, options);
   await using peer = options.peerPython === null ? null : await peerReader(options.peerPython, path, options);
   console.log('pair               circlet      peer     ratio');
@@ -102,11 +82,4 @@ export function assertSameWork(
   if (theirs.mean === null || Math.abs(own.mean - theirs.mean) > MEAN_TOLERANCE) {
     throw new Error(`the mean pixel is ${own.mean} on our side and ${theirs.mean} on the peer's: not the same images`);
   }
-}
-
-export function describeWaiting({ depth, batch, secondsPerStep, waitingShare }: WaitingReport): string {
-  return (
-    `training IResNet${depth}, batch ${batch}, one decoding process: ${secondsPerStep.toFixed(3)} s a step, ` +
-    `of which ${(100 * waitingShare).toFixed(2)} % waiting for data`
-  );
 }

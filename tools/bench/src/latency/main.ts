@@ -8,8 +8,6 @@ import { readFlags, runBench } from '../command-line.ts';
 import { startLineProcess } from '../line-process.ts';
 import { besidePeer, row } from '../report.ts';
 import { runCirclet } from '../run-circlet.ts';
-import { timeBesideLargePhoto } from './large-photo.ts';
-import { timeOps } from './ops.ts';
 
 const USAGE = `Embeds one photo after the other with loadModel, in turn with OpenCV and ONNX Runtime. The times are for one photo, from
 its JPEG's bytes to its embedding. The ratios are the peer's time over Circlet's: above 1, Circlet is faster.
@@ -22,8 +20,6 @@ its JPEG's bytes to its embedding. The ratios are the peer's time over Circlet's
   --photos=N          Photos in each turn (default 30)
   --turns=N           Timed turns of each side (default 3)
   --threads=N,…       Threads of each side (default 1,2)
-  --large             Also time the photos while a face model searches one of 12 megapixels for all faces
-  --ops               Also time the network alone with one thread, by kind of op
   --peer-python=PATH  A Python with onnxruntime and opencv-python-headless (default python3)
   --help              Print this text`;
 
@@ -40,7 +36,7 @@ interface Turn {
 
 function parseOptions(args: readonly string[]) {
   const texts = ['model', 'detector', 'images', 'photos', 'turns', 'threads', 'peer-python'];
-  const flags = readFlags(args, { texts, switches: ['large', 'ops'], usage: USAGE });
+  const flags = readFlags(args, { texts, switches: [], usage: USAGE });
   if (flags === null) return null;
   const [model = '', images = ''] = [flags.text('model'), flags.text('images')];
   if (model === '' || images === '') flags.problems.push('--model and --images are required');
@@ -49,15 +45,11 @@ function parseOptions(args: readonly string[]) {
     turns: flags.count('turns', 3),
     threads: flags.counts('threads', [1, 2]),
   };
-  const [large, ops] = [flags.isSet('large'), flags.isSet('ops')];
-  if (large && flags.text('detector') === undefined) flags.problems.push('--large needs --detector');
   flags.mustBeRight();
   return {
     model,
     images,
     ...counts,
-    large,
-    ops,
     detector: flags.text('detector'),
     python: flags.text('peer-python') ?? 'python3',
   };
@@ -81,7 +73,7 @@ async function timed<Result>(work: () => Promise<Result>): Promise<{ wall: numbe
 await runBench(
   parseOptions,
   USAGE,
-  async ({ model: file, detector, images, photos, turns, threads: counts, large, ops, python }) => {
+  async ({ model: file, detector, images, photos, turns, threads: counts, python }) => {
     const all = readdirSync(images, { recursive: true, encoding: 'utf8' })
       .filter((name) => /\.jpe?g$/i.test(name))
       .sort();
@@ -134,8 +126,6 @@ await runBench(
         });
         console.log(row(threads, [...cells, loading.wall, loading.cpu]));
       }
-      if (large) await timeBesideLargePhoto(folder, files, counts.at(-1) as number);
-      if (ops) timeOps(folder, file, python);
     } finally {
       rmSync(folder, { recursive: true });
     }

@@ -1,15 +1,12 @@
 import { readFlags, runBench } from '../command-line.ts';
-import { assertHostsLinked } from '../links/linked-hosts.ts';
-import { columns, row } from '../report.ts';
-import { timeCollectives } from './collectives.ts';
+import { columns } from '../report.ts';
 import { PER_NODE } from './face-r100.ts';
 import { type Measurement, type MeasureTask, measureStep, ROLES } from './measure.ts';
-import { runOnNodes } from './run.ts';
 import { type HostSpeeds, RANKS_ON_EIGHT_NODES, speedsOf, XEON } from './speeds.ts';
 import { countStep, cpuSecondsOfNode, predictStep, type WorkerSpeeds } from './table.ts';
 
 const USAGE = `Counts the network traffic of a step with a sharded head on 8 to 512 GPUs, and predicts the step's time. --measure needs
-Linux and 8 GB. --collectives and --train make nodes from network namespaces, which needs Linux, root and iproute2.
+Linux and 8 GB.
 
   npx nx run bench:scale
 
@@ -23,18 +20,13 @@ Linux and 8 GB. --collectives and --train make nodes from network namespaces, wh
   --copy-rate=N      MB that one thread copies in a second (default ${XEON['copy-rate']})
   --frame-us=N       the main thread's time for a message between nodes (default ${XEON['frame-us']})
   --round-trip-us=N  the host's time for a small op that leaves the graph and returns (default ${XEON['round-trip-us']})
-  --collectives      time a step's collective ops on nodes of eight ranks instead
-  --nodes=N          how many of those nodes (default 8)
-  --pairs=N          turns of each side, or measured steps (default 5)
-  --peer-python=PATH Python that can import torch, to time Gloo too
-  --train            train with 16 workers on four nodes instead, and measure what they send
-  --classes=N        trained classes of that run (default 360000)
+  --steps=N          the steps that --measure times (default 5)
   --help             this text`;
 
 function parseOptions(args: readonly string[]) {
   const rates = Object.keys(XEON);
-  const texts = ['images', 'compute-ms', 'threads', ...rates, 'nodes', 'pairs', 'peer-python', 'classes'];
-  const flags = readFlags(args, { texts, switches: ['measure', 'collectives', 'train'], usage: USAGE });
+  const texts = ['images', 'compute-ms', 'threads', ...rates, 'steps'];
+  const flags = readFlags(args, { texts, switches: ['measure'], usage: USAGE });
   if (flags === null) return null;
   const images = flags.count('images', flags.text('compute-ms') === undefined ? 128 : 64);
   const given = rates.filter((name) => flags.text(name) !== undefined).map((name) => [name, flags.count(name, 1)]);
@@ -46,15 +38,8 @@ function parseOptions(args: readonly string[]) {
     },
     givenSpeeds: Object.fromEntries(given) as Partial<HostSpeeds>,
     measure: flags.isSet('measure'),
-    collectives: flags.isSet('collectives'),
-    nodes: flags.count('nodes', 8),
-    pairs: flags.count('pairs', 5),
-    peerPython: flags.text('peer-python') ?? null,
-    train: flags.isSet('train'),
-    classes: flags.count('classes', 360_000),
+    steps: flags.count('steps', 5),
   };
-  if ([options.measure, options.collectives, options.train].filter(Boolean).length > 1)
-    flags.problems.push('choose one of --measure, --collectives and --train');
   if (options.worker.threads > 4) flags.problems.push('--threads must be from 1 to 4');
   flags.mustBeRight();
   return options;
@@ -81,60 +66,40 @@ async function measureSpeeds(worker: Pick<MeasureTask, 'images' | 'threads'>, nu
   return speeds;
 }
 
-await runBench(parseOptions, USAGE, async (options) => {
-  const { worker, givenSpeeds, measure, collectives, nodes, pairs, peerPython, train, classes } = options;
-  if (collectives || train) await assertHostsLinked();
-  if (collectives) {
-    console.log(`${''.padEnd(16)}   seconds      Gloo    × Gloo`);
-    for (const [part, { seconds, peerSeconds, ratio }] of Object.entries(
-      await timeCollectives(nodes, pairs, peerPython),
-    )) {
-      console.log(row(part, [seconds, peerSeconds, ratio]));
-    }
-  } else if (train) {
-    const { workers, stepBytes, savingBytes, headBytes, losses, lossesAlone } = await runOnNodes(classes);
-    const megabytes = (bytes: number): number => bytes / 1e6;
-    console.log(`${workers} workers, ${megabytes(headBytes)} MB of class weights`);
-    console.log(row('MB a step', stepBytes.map(megabytes)));
-    console.log(row('MB for saving', savingBytes.map(megabytes)));
-    console.log(
-      `${'first losses'.padEnd(16)}${columns(losses, 5)}\n${'of one worker'.padEnd(16)}${columns(lossesAlone, 5)}`,
+await runBench(parseOptions, USAGE, async ({ worker, givenSpeeds, measure, steps }) => {
+  const measured = measure ? await measureSpeeds(worker, steps) : XEON;
+  const host = { ...measured, ...givenSpeeds };
+  const pipelineRate =
+    givenSpeeds['pipeline-rate'] ?? (measured['pipeline-rate'] * host['network-rate']) / measured['network-rate'];
+  const speeds: WorkerSpeeds = {
+    ...worker,
+    memoryBytesPerSecond: 1e6 * host['memory-rate'],
+    networkBytesPerSecond: 1e6 * host['network-rate'],
+    pipelineBytesPerSecond: 1e6 * pipelineRate,
+    copyBytesPerSecond: 1e6 * host['copy-rate'],
+    frameSeconds: host['frame-us'] / 1e6,
+    roundTripSeconds: host['round-trip-us'] / 1e6,
+  };
+  console.log(
+    "Counted: the head's hops, and the MB that a node sends. Predicted: the device's waits, the step, a node's cores for its ops, and the share of the step in which the device computes.",
+  );
+  console.log(
+    'GPUs      hops     stats    embed. gradients   head ms   tail ms   step ms     cores efficiency  images/s',
+  );
+  for (const workers of [8, 16, 32, 64, 128, 256, 512]) {
+    const traffic = await countStep(workers, speeds);
+    const megabytes = [traffic.statisticsBytes, traffic.embeddingBytes, traffic.gradientBytes].map(
+      (bytes) => bytes / 1e6,
     );
-  } else {
-    const measured = measure ? await measureSpeeds(worker, pairs) : XEON;
-    const host = { ...measured, ...givenSpeeds };
-    const pipelineRate =
-      givenSpeeds['pipeline-rate'] ?? (measured['pipeline-rate'] * host['network-rate']) / measured['network-rate'];
-    const speeds: WorkerSpeeds = {
-      ...worker,
-      memoryBytesPerSecond: 1e6 * host['memory-rate'],
-      networkBytesPerSecond: 1e6 * host['network-rate'],
-      pipelineBytesPerSecond: 1e6 * pipelineRate,
-      copyBytesPerSecond: 1e6 * host['copy-rate'],
-      frameSeconds: host['frame-us'] / 1e6,
-      roundTripSeconds: host['round-trip-us'] / 1e6,
-    };
-    console.log(
-      "Counted: the head's hops, and the MB that a node sends. Predicted: the device's waits, the step, a node's cores for its ops, and the share of the step in which the device computes.",
-    );
-    console.log(
-      'GPUs      hops     stats    embed. gradients   head ms   tail ms   step ms     cores efficiency  images/s',
-    );
-    for (const workers of [8, 16, 32, 64, 128, 256, 512]) {
-      const traffic = await countStep(workers, speeds);
-      const megabytes = [traffic.statisticsBytes, traffic.embeddingBytes, traffic.gradientBytes].map(
-        (bytes) => bytes / 1e6,
-      );
-      const { stepSeconds, headWaitSeconds, tailWaitSeconds } = predictStep(workers, speeds);
-      const predicted =
-        columns(
-          [headWaitSeconds, tailWaitSeconds, stepSeconds].map((seconds) => 1000 * seconds),
-          0,
-        ) +
-        columns([cpuSecondsOfNode(traffic, speeds) / stepSeconds], 1) +
-        columns([speeds.deviceSeconds / stepSeconds], 2) +
-        columns([(workers * speeds.images) / stepSeconds], 0);
-      console.log(`${String(workers).padEnd(4)}${columns([traffic.hops], 0)}${columns(megabytes, 2)}${predicted}`);
-    }
+    const { stepSeconds, headWaitSeconds, tailWaitSeconds } = predictStep(workers, speeds);
+    const predicted =
+      columns(
+        [headWaitSeconds, tailWaitSeconds, stepSeconds].map((seconds) => 1000 * seconds),
+        0,
+      ) +
+      columns([cpuSecondsOfNode(traffic, speeds) / stepSeconds], 1) +
+      columns([speeds.deviceSeconds / stepSeconds], 2) +
+      columns([(workers * speeds.images) / stepSeconds], 0);
+    console.log(`${String(workers).padEnd(4)}${columns([traffic.hops], 0)}${columns(megabytes, 2)}${predicted}`);
   }
 });

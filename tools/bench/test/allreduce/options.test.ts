@@ -13,15 +13,8 @@ describe('the options of bench:allreduce', () => {
       security: ['plain'],
       pairs: 5,
       peerPython: null,
-      kernels: false,
-      cpu: false,
-      threads: null,
       json: false,
     });
-  });
-
-  it('default to eight processes with --cpu', () => {
-    expect(parseOptions(['--cpu', '--threads=2'])).toMatchObject({ cpu: true, worlds: [8], threads: 2 });
   });
 
   it('ask for four processes too with --full', () => {

@@ -5,11 +5,7 @@ import { parseOptions } from '../../src/gpu/options.ts';
 describe('the command line of bench:gpu', () => {
   it('times the short table without a peer by default', () => {
     expect(parseOptions([])).toEqual({
-      counts: false,
       bytes: false,
-      timeline: false,
-      deviceTimes: { productUs: 75, kernelUs: 8, copiedMegabyteUs: 40 },
-      reducedMegabyteUs: 120,
       cpuWorkers: null,
       full: false,
       pairs: 20,
@@ -22,10 +18,7 @@ describe('the command line of bench:gpu', () => {
 
   it('takes all that --help names', () => {
     const args = [
-      '--counts',
       '--bytes',
-      '--timeline',
-      '--speeds=4,3,2,0',
       '--cpu-workers=2',
       '--full',
       '--pairs=3',
@@ -35,11 +28,7 @@ describe('the command line of bench:gpu', () => {
       '--json',
     ];
     expect(parseOptions(args)).toEqual({
-      counts: true,
       bytes: true,
-      timeline: true,
-      deviceTimes: { productUs: 4, kernelUs: 3, copiedMegabyteUs: 2 },
-      reducedMegabyteUs: 0,
       cpuWorkers: 2,
       full: true,
       pairs: 3,
@@ -53,7 +42,6 @@ describe('the command line of bench:gpu', () => {
 
   it('says what is wrong', () => {
     expect(() => parseOptions(['--pairs=0'])).toThrow(BenchUsageError);
-    expect(() => parseOptions(['--speeds=75,8'])).toThrow(/four numbers/);
     expect(() => parseOptions(['--device=gpu'])).toThrow(/--device/);
   });
 });

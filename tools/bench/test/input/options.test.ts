@@ -1,19 +1,16 @@
 import { describe, expect, it } from 'vitest';
 import { parseOptions } from '../../src/input/options.ts';
-import { describeWaiting, assertSameWork } from '../../src/input/table.ts';
+import { assertSameWork } from '../../src/input/table.ts';
 import { errorWith, usageError } from '../support/messages.ts';
 
 describe('the options of bench:input', () => {
-  it('have defaults, and more with --full', () => {
-    expect(parseOptions([])).toMatchObject({ images: 2048, batch: 64, processes: 2, pairs: 5, depths: [18] });
-    expect(parseOptions(['--full'])).toMatchObject({ images: 8192, depths: [18, 50, 100] });
-    expect(parseOptions(['--steps=0'])?.steps).toBe(0);
+  it('have defaults', () => {
+    expect(parseOptions([])).toMatchObject({ images: 2048, batch: 64, processes: 2, pairs: 5 });
     expect(parseOptions(['--help', '--pairs=0'])).toBeNull();
   });
 
   it.each([
     [['--images=100'], usageError('--images', '--batch-size', 64, 100)],
-    [['--steps=-1'], usageError('--steps', -1)],
     [['--fast'], usageError('--fast')],
   ])('refuse %j', (args, message) => {
     expect(() => parseOptions(args)).toThrow(message);
@@ -35,10 +32,4 @@ describe('the check of both sides', () => {
     expect(() => assertSameWork(epoch(64, 120), epoch(64, 110), 64)).toThrow(errorWith('Error', 120));
     expect(() => assertSameWork(epoch(64, 120), epoch(64, null), 64)).toThrow(errorWith('Error', 120));
   });
-});
-
-it('says how long a step waits', () => {
-  expect(describeWaiting({ depth: 18, batch: 8, secondsPerStep: 0.5, waitingShare: 0.0042 })).toMatch(
-    /IResNet18, batch 8.*0\.500 s a step, of which 0\.42 % waiting/,
-  );
 });

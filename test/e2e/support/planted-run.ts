@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { startLinkedHosts } from '../links/linked-hosts.ts';
-import { COORDINATOR, kill } from '../run-circlet.ts';
+import { startLinkedHosts } from '../../../tools/bench/src/links/linked-hosts.ts';
+import { COORDINATOR, kill } from '../../../tools/bench/src/run-circlet.ts';
 
 export type Cause = 'none' | keyof typeof PART_OF;
 
