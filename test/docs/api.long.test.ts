@@ -3,8 +3,8 @@ import { basename, join } from 'node:path';
 import ts from 'typescript';
 import { afterAll, describe, expect, it } from 'vitest';
 import { projectFolders } from '../../tools/nx-plugin/workspace.mjs';
-import { API_TSCONFIG, writeApi } from '../../tools/reference/src/api.ts';
-import { REFERENCE_FOLDER, ROOT } from '../../tools/reference/src/markdown.ts';
+import { writeApi } from '../../tools/reference/src/api.ts';
+import { API_TSCONFIG, REFERENCE_FOLDER, ROOT } from '../../tools/reference/src/markdown.ts';
 
 /** The folder is inside the workspace, so that the examples can import its packages. */
 const scratch = mkdtempSync(join(import.meta.dirname, '.api-'));

@@ -1,14 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  graphFunction,
-  type OnnxGraph,
-  type OnnxNode,
-  type OnnxTensor,
-  tensorOf,
-  type Value,
-} from '@circlet/backbone/onnx';
+import { graphFunction, type OnnxGraph, type OnnxNode, type OnnxTensor, tensorOf, type Value } from '@circlet/onnx';
 import { temporaryFolder } from '@circlet/testing/folders';
 import { decodeOnnxGraph, decodeOnnxTensor } from '@circlet/weights';
 import * as tf from '@tensorflow/tfjs-core';

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { registryPage } from '@circlet/security';
+import { registryPage } from '@circlet/common/http';
 import { Gauge, Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { serveRun } from '../src/cluster/job/endpoints.ts';

@@ -16,7 +16,8 @@ import {
   withMemoryPlan,
 } from '@circlet/recipe';
 import { type BatchDivision, dividesAnew, largeHeadNote } from '@circlet/recipe/internal';
-import { isLoopback, type Page, type PageAccess, registryPage, SecurityError, servePage } from '@circlet/security';
+import { registryPage } from '@circlet/common/http';
+import { isLoopback, type Page, type PageAccess, SecurityError, servePage } from '@circlet/security';
 import {
   arithmeticOf,
   compilationNote,

@@ -21,8 +21,7 @@ export {
 } from './errors.ts';
 export { counted, duration, escapeHtml, formatBytes, formatCount } from './format.ts';
 export { type Flag, flagSyntax, integerParser, optionKey, section, typedOptions } from './flags.ts';
-// Released programs know `expandArgument` by its second name.
-export { expandHome, expandArgument, expandArgument as expandHomeInArgument } from './home-path.ts';
+export { expandHome, expandArgument } from './home-path.ts';
 export { pendingCalls } from './pending-calls.ts';
 export {
   type Crash,
@@ -38,9 +37,8 @@ export {
 } from './crash-record.ts';
 export { isAlive, NOTE_PREFIX, POOL_THREADS, programPath, WORKER_PIPES } from './programs.ts';
 export { IGNORES_HANGUP, onStopSignals, resetSignals, STOP_SIGNALS } from './signals.ts';
-export { progressBar, type ProgressDisplay, progressDisplay, type ProgressStream } from './progress.ts';
+export { progressBar, progressDisplay, type ProgressStream } from './progress.ts';
 export { listSome, readable } from './readable.ts';
-export { syncFolder } from './system/index.ts';
 export { type Style, styleFor } from './terminal-style.ts';
 export { isFile, readTextFile } from './text-file.ts';
 export { isCount, isRecord, median, numElements } from './values.ts';

@@ -1,4 +1,3 @@
-// Helpers for Circlet's other packages. Nothing here is promised to users.
 export type { Gallery, GalleryRow, ImageMap, ModelSummary, PairScores, Places, Sheet } from './model-summary.ts';
 export { nearest } from './nearest.ts';
 export { PUBLISHED_THRESHOLD_KEY } from './published-threshold.ts';

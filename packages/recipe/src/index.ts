@@ -1,40 +1,25 @@
-export { resnetFeatures, vitFeatures, type VitRecipe } from '@circlet/backbone/built-ins';
+export { resnetFeatures, vitFeatures } from '@circlet/backbone/built-ins';
 export { resolveAliases } from './aliases.ts';
 export { BF16_BUCKET_MEGABYTES, withBf16Buckets } from './bf16-buckets.ts';
 export { memoryOf } from './cross-checks.ts';
-export {
-  type MemoryPlan,
-  memoryPlans,
-  microBatchCount,
-  microBatchCount as shardCount,
-  withMemoryPlan,
-} from './batch-plan.ts';
+export { type MemoryPlan, memoryPlans, microBatchCount, withMemoryPlan } from './batch-plan.ts';
 export { gpuMemoryAdvice, LESS_MEMORY } from './batch-plan.ts';
-export { RecipeBatchError, RecipeError, RecipeInvalidError, RecipeNotFoundError } from './errors.ts';
+export { RecipeError, RecipeInvalidError } from './errors.ts';
 export { isHeadLayoutOpen, shardedIfLarge } from './head-sharding.ts';
 export { recipeJsonSchema } from './json-schema.ts';
 export { applyOverrides, type OverrideValue, overrideWritten, valuesByKey } from './overrides.ts';
 export { MAX_RECIPE_BYTES, MAX_RECIPE_GRAPH_BYTES } from './limits.ts';
-export {
-  BUILT_IN_LOSSES,
-  type BuiltInLossRecipe,
-  isPairLevel,
-  isPluginLoss,
-  type LossRecipe,
-  type PluginLossRecipe,
-} from './loss-schema.ts';
+export { BUILT_IN_LOSSES, isPairLevel, isPluginLoss, type LossRecipe, type PluginLossRecipe } from './loss-schema.ts';
 export type { PairLossInputs } from './losses/register.ts';
-export type { MemoryRecipe, MiningRecipe } from './losses/shared-options.ts';
+export type { MemoryRecipe } from './losses/shared-options.ts';
 export { ignoredKeys } from './ignored-keys.ts';
 export { MAX_VERIFICATION_SETS } from './validation-schema.ts';
 export { missingWeights } from './missing-weights.ts';
 export { formatRecipe, parseRecipe, parseStoredRecipe, parseWrittenRecipe, withoutGraph } from './parse.ts';
 export { isBuiltIn, mustBeDefined, pretrainedTrunk, resolvePlugins } from './plugins.ts';
-export { paperNames, presetNames, presetText, type PresetName } from './presets.ts';
+export { paperNames, presetNames, presetText } from './presets.ts';
 export type {
   CheckpointsRecipe,
-  CollectiveRecipe,
-  DataKind,
   DataRecipe,
   ModelRecipe,
   OptimizerRecipe,
@@ -42,7 +27,6 @@ export type {
   Recipe,
   ResizeKernel,
   ScheduleRecipe,
-  TeacherRecipe,
   ValidationRecipe,
   WrittenRecipe,
 } from './recipe.ts';

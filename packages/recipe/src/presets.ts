@@ -4,17 +4,7 @@ import { RecipeNotFoundError } from './errors.ts';
 import { nearest } from './nearest.ts';
 
 /** The built-in recipes. {@link paperNames} lists those that reproduce the paper's tables. */
-export const presetNames: readonly [
-  'emoji-quickstart',
-  'face-r34',
-  'face-r100',
-  'face-small',
-  'market-r18',
-  'omniglot',
-  'reid-r50',
-  'retrieval',
-  'photos-quickstart',
-] = [
+export const presetNames: readonly string[] = [
   'emoji-quickstart',
   'face-r34',
   'face-r100',
@@ -25,8 +15,6 @@ export const presetNames: readonly [
   'retrieval',
   'photos-quickstart',
 ];
-
-export type PresetName = (typeof presetNames)[number];
 
 /** The paper's recipes are in this folder, and have it as a prefix. */
 const PAPER = 'paper';

@@ -1,9 +1,6 @@
-import { join } from 'node:path';
 import { Application, TSConfigReader, type TypeDocOptions } from 'typedoc';
 import { MarkdownPageEvent, type PluginOptions } from 'typedoc-plugin-markdown';
-import { generatedNote, ROOT } from './markdown.ts';
-
-export const API_TSCONFIG: string = join(ROOT, 'tools/reference/tsconfig.api.json');
+import { API_TSCONFIG, generatedNote } from './markdown.ts';
 
 const OPTIONS: TypeDocOptions & PluginOptions = {
   name: 'API',

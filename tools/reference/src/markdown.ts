@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 
 export const ROOT: string = join(import.meta.dirname, '../../..');
+export const API_TSCONFIG: string = join(ROOT, 'tools/reference/tsconfig.api.json');
 export const REFERENCE_FOLDER: string = join(ROOT, 'docs/reference');
 
 /** Returns the note that marks a page as generated. It names the `source` to edit instead of the page. */

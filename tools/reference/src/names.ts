@@ -3,13 +3,16 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { projectFolders } from '../../nx-plugin/workspace.mjs';
 import type { CreateNodesV2 } from '@nx/devkit';
+import ts from 'typescript';
 import { exportsOf } from './exports.ts';
-import { ROOT } from './markdown.ts';
+import { API_TSCONFIG, ROOT } from './markdown.ts';
 
 export const NAMES_FILE: string = join(ROOT, 'tools/reference/public-names.txt');
 
-/** These entry points serve Circlet's own packages and fuzzers, and are promised to nobody. */
-const PRIVATE_ENTRY_POINT = /\/(?:internal|parsers)(?:\/|$)/;
+/** Users import the modules that have a page in the API reference, and all of the package `circlet`. */
+const API_FILES = (ts.readConfigFile(API_TSCONFIG, ts.sys.readFile).config as { files: string[] }).files.map((file) =>
+  join(API_TSCONFIG, '..', file),
+);
 const DEVELOPMENT_TARGET = /^(?:build|generate|lint|pictures|snapshot|test|tfjs-suite|typecheck)/;
 
 interface Manifest {
@@ -55,7 +58,7 @@ function exported(): string[] {
     }
   }
   return [...entryPoints]
-    .filter(([specifier]) => !PRIVATE_ENTRY_POINT.test(specifier))
+    .filter(([specifier, file]) => API_FILES.includes(file) || specifier.startsWith('circlet/'))
     .flatMap(([specifier, file]) =>
       exportsOf(file, entryPoints).map(({ name, isType }) => `${isType ? 'type' : 'export'} ${specifier} ${name}`),
     );

@@ -1,6 +1,6 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { parseRecipe, presetText } from '@circlet/recipe';
-import { registryPage } from '@circlet/security';
+import { registryPage } from '@circlet/common/http';
 import { actionRoutes } from '../../src/cluster/dashboard/actions.ts';
 import type { EarlierRun } from '../../src/cluster/dashboard/earlier-run.ts';
 import { type LiveRun, liveRun } from '../../src/cluster/dashboard/live-run.ts';

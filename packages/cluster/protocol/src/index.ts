@@ -12,7 +12,7 @@ export {
   type ControlKind,
   type ControlMessage,
 } from './control.ts';
-export { ProtocolBodyError, ProtocolError, ProtocolMessageError, ProtocolVersionError } from './errors.ts';
+export { ProtocolError, ProtocolMessageError } from './errors.ts';
 export {
   formatFlightRecordFile,
   tellsOfTraining,

@@ -6,9 +6,6 @@ import { escapeHtml } from '@circlet/common/format';
 import type { io } from '@tensorflow/tfjs-core';
 import { PageNotBuiltError, PageWriteError } from './errors.ts';
 
-// This re-export keeps code working that was written for earlier releases.
-export { recognitionPage } from '@circlet/api-page';
-
 /** Weights are inlined in chunks, because browsers limit a string's length. A multiple of 3 needs no base64 padding. */
 const WEIGHT_CHUNK_BYTES = 3 * 2 ** 20;
 

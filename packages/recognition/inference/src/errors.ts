@@ -1,9 +1,5 @@
 import { CircletError } from '@circlet/common';
 
-export { WorkerUsageError } from '@circlet/common';
-export { GpuUnusableError } from '@circlet/tensorflow/hardware';
-export { type DataProblem, TrainingDataError } from '@circlet/training/loader';
-
 /** The embeddings cannot be written. The partial output stays, and the next call resumes it. */
 export class EmbeddingsWriteError extends CircletError {
   readonly code = 'CIRCLET_WORKER_EMBEDDINGS_WRITE';

@@ -1,8 +1,5 @@
 // This package uses trained models: it embeds images, evaluates the embeddings and searches among them.
 export { BLOCK, type Embedded, type EmbeddingOptions, embedItems } from './embed/embed-items.ts';
-export { type HeldOut, openTrainingData, type TrainingData } from '@circlet/training/loader';
-export { defaultDecoders } from '@circlet/tensorflow/hardware';
-export { locateTensorflow, mayUseTf32, startTensorflow } from '@circlet/tensorflow';
 export { embeddingFiles, type EmbeddingSettings } from './embed/about.ts';
 export { openEmbeddings } from './embed/unfinished.ts';
 export { calibrateOnImages } from './evaluate/calibrate.ts';
@@ -14,7 +11,7 @@ export { engineSimilarity } from './evaluate/similarity.ts';
 export { openVerificationSets, type VerificationSet } from './evaluate/verification-set.ts';
 export { faceDetector } from './faces.ts';
 export { findModel, readEmbeddingTensors } from './open-model.ts';
-export { openEmbeddingsFile as openIndex } from './search/embedding-index.ts';
+export { openEmbeddingsFile } from './search/embedding-index.ts';
 export { resultLines } from './search/result-lines.ts';
 export { putInitialWeights } from './load-pretrained.ts';
 export { tryModel } from './try-pictures.ts';

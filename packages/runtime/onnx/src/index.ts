@@ -7,11 +7,9 @@ export {
   dependentsOf,
   MAX_GRAPH_CONSTANT_VALUES,
   nodesFor,
-  type OnnxAttribute,
   type OnnxGraph,
   type OnnxNode,
   type OnnxTensor,
-  type OnnxType,
   producersOf,
 } from './graph.ts';
 export { imagePart, inputRange, type InputRange } from './image-input.ts';

@@ -21,8 +21,6 @@ export interface HashOptions {
   readonly group?: Pick<Group, 'rank' | 'size' | 'allGather'>;
   /** The hash and the copies that an earlier group has agreed on. One of them is read again only to compare a new copy. */
   readonly checked?: { readonly hash: string; readonly copies: readonly string[] } | undefined;
-  /** @deprecated Every copy is checked. */
-  readonly checksCopies?: boolean;
   readonly signal?: AbortSignal;
   /** Receives the fraction of its images that this rank has read. */
   readonly onShare?: (share: number) => void;

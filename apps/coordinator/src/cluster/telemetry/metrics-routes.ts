@@ -1,5 +1,6 @@
 import type { IncomingMessage } from 'node:http';
-import { type PageRoutes, registryText, textPage } from '@circlet/security';
+import { registryText, textPage } from '@circlet/common/http';
+import type { PageRoutes } from '@circlet/security';
 import type { MembershipState } from '../membership/state.ts';
 import { SCRAPE_TIMEOUT_HEADER } from './last-scrape.ts';
 import type { CoordinatorMetrics } from './metrics.ts';

@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
-import { isLoopback, type PageHandler, textPage } from '@circlet/security';
+import { textPage } from '@circlet/common/http';
+import { isLoopback, type PageHandler } from '@circlet/security';
 import type { MembershipState, MemberState } from '../membership/state.ts';
 
 /** One entry of Prometheus's HTTP service discovery (http_sd_config). */

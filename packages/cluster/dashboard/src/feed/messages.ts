@@ -20,7 +20,6 @@ export type StepRow = Row<typeof STEP_COLUMNS>;
 
 /** The validation metrics on held-out classes, from 0 to 1. `step` is the number of steps trained. */
 export const SCORE_COLUMNS = { step: 'last', recallAt1: 'last', recallAt8: 'last', mapAtR: 'last' } as const;
-export type ScoreRow = Row<typeof SCORE_COLUMNS>;
 
 /** The accuracy on each verification set, such as LFW, after a number of steps. */
 export interface VerificationRow {

@@ -1,11 +1,9 @@
 // This entry point exports the reader of Python pickle files to other packages. It is not part of the public API.
 export { fileSource, memorySource } from './byte-source.ts';
-export { NUMPY_NAMES } from './numpy-names.ts';
-export { readPickle, type ReadPickle, type ReadPickleOptions } from './read-pickle.ts';
+export { readPickle } from './read-pickle.ts';
 export {
   isArray,
   OpaqueObject,
-  PickleBytes,
   type PickleFunction,
   type PickleNames,
   type PickleObject,

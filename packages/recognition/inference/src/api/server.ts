@@ -1,12 +1,12 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PortInUseError } from '@circlet/common';
+import { registryPage } from '@circlet/common/http';
 import {
   type AllowedOrigins,
   type PageAccess,
   type PageHandler,
   type PageOptions,
-  registryPage,
   type ResourceRoute,
   SecurityError,
   servePage,

@@ -5,7 +5,7 @@ import {
   type EmbeddingSettings,
   findModel,
   openEmbeddings,
-  openIndex,
+  openEmbeddingsFile,
   resultLines,
 } from '@circlet/worker/parsers';
 import type { Random } from '../../random.ts';
@@ -53,7 +53,7 @@ export const embeddingsParser: FuzzedParser = {
         writeFileSync(files.about, about);
         writeFileSync(path, embeddings);
         if (files.items !== null) writeFileSync(files.items, items);
-        const index = openIndex(path);
+        const index = openEmbeddingsFile(path);
         const { rows, dimension, model } = index.about;
         let values = 0;
         for await (const block of index.blocks()) values += block.length;

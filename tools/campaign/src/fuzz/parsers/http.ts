@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { actionRoutes, livePageRoutes } from '@circlet/coordinator/parsers';
-import { servePage, textPage } from '@circlet/security';
+import { textPage } from '@circlet/common/http';
+import { servePage } from '@circlet/security';
 import type { Random } from '../../random.ts';
 import { mutateBytes } from '../byte-mutations.ts';
 import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';

@@ -1,6 +1,6 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { embeddingFiles, type EmbeddingSettings, openEmbeddings, openIndex } from '@circlet/worker/parsers';
+import { embeddingFiles, type EmbeddingSettings, openEmbeddings, openEmbeddingsFile } from '@circlet/worker/parsers';
 import { mutateBytes } from '../byte-mutations.ts';
 import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
@@ -45,7 +45,7 @@ export const unfinishedEmbeddingsParser: FuzzedParser = {
           readdirSync(folder).every((name) => name.startsWith('e.')),
           'it has written something else',
         );
-        const index = openIndex(path);
+        const index = openEmbeddingsFile(path);
         let values = 0;
         for await (const block of index.blocks()) values += block.length;
         assertInvariant(values === index.about.rows * DIMENSION, 'there are other rows than its description says');

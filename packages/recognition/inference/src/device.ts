@@ -1,1 +1,0 @@
-export { selectDevice, type SelectedDevice, selectedDevice, type SelectOptions } from '@circlet/tensorflow/hardware';
