@@ -1,9 +1,10 @@
 // Follows the flags of `launch` and `train` into a real job, in this process. Only the workers' processes are replaced.
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
 import { writeCheckpoint } from '@circlet/checkpoint';
+import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
 import { CIRCLET_VERSION } from '@circlet/common';
 import { machineId } from '@circlet/common/internal';
 import { applyOverrides, formatRecipe, parseRecipe, presetText } from '@circlet/recipe';
@@ -18,11 +19,13 @@ import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
 import { loadCommand } from '../src/cli/commands.ts';
 import { prepare } from '../src/cli/commands/prepare.ts';
+import * as dashboard from '../src/cluster/dashboard/live-run.ts';
 import { readState } from '../src/cluster/failover/state-file.ts';
 import * as stepTime from '../src/cluster/health/step-time/watch-step-time.ts';
 import * as routing from '../src/cluster/job/route-messages.ts';
 import * as taskGroups from '../src/cluster/launchers/task-group.ts';
 import * as workerProcesses from '../src/cluster/processes/worker-processes.ts';
+import * as locks from '../src/cluster/run-folder/run-lock.ts';
 import { resumePoint } from '../src/cluster/settings/resume-point.ts';
 import * as downloads from '../src/cluster/storage/download-run.ts';
 import * as metrics from '../src/cluster/telemetry/metrics.ts';
@@ -251,6 +254,32 @@ it('keeps the candidate that a run has chosen, when further training replaces it
   expect(readFileSync(join(kept, 'model.safetensors'), 'utf8')).toBe('chosen');
   expect(readFileSync(join(kept, 'recipe.yaml'), 'utf8')).toContain('name: tiny');
   expect(job.said).toContainEqual(naming(kept));
+});
+
+it('gives up on a folder that stays away, but only when nothing is left to do but save the model', async () => {
+  const [lockRun, liveRun] = [vi.spyOn(locks, 'lockRun'), vi.spyOn(dashboard, 'liveRun')];
+  await using job = start({ recipe: at('tiny.yaml') });
+  await job.until(() => started.length > 0);
+  const goneMs = vi.spyOn((await lockRun.mock.results[0]!.value) as locks.RunLock, 'goneMs');
+  const workers = vi.spyOn(liveRun.mock.results[0]!.value as dashboard.LiveRun, 'workers');
+  const pretend = (minutes: number, phase: string) => {
+    goneMs.mockClear().mockReturnValue(60_000 * minutes);
+    workers.mockReturnValue([{ phase }] as never);
+    return job.until(() => goneMs.mock.calls.length > 1);
+  };
+  await pretend(60, 'gradients');
+  await pretend(14, MODEL_WAIT_PHASE);
+  await expect(pretend(15, MODEL_WAIT_PHASE)).rejects.toThrow(failure('CIRCLET_COORDINATOR_NODE_FAULT', at('run')));
+});
+
+it('takes the files of a resumed run whose files are links', async () => {
+  await stoppedRun({});
+  mkdirSync(at('parent/pretrained'));
+  writeFileSync(at('parent/blob'), 'weights');
+  symlinkSync('../blob', at('parent/pretrained/model.safetensors'));
+  await using job = start({ resume: at('parent') });
+  await job.until(() => started.length > 0);
+  expect(readFileSync(at('run/pretrained/model.safetensors'), 'utf8')).toBe('weights');
 });
 
 it('refuses micro-batches of one image before it starts a worker', async () => {

@@ -3,8 +3,8 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runFolderServer } from '@circlet/checkpoint';
 import { ledgerFile } from '@circlet/ledger';
-import { failure } from '@circlet/testing/matchers';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { failure, naming } from '@circlet/testing/matchers';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { stateFile } from '../src/cluster/failover/state-file.ts';
 import { removeFailoverFiles } from '../src/cluster/job/run-files.ts';
 import { LOCK_FILE } from '../src/cluster/run-folder/file-names.ts';
@@ -110,6 +110,39 @@ it('a lock that cannot be read fails the writes of that time, and not the run', 
   fs.renameSync(aside, file);
   directory().write('new', '');
   expect(lock.lostError()).toBeNull();
+});
+
+describe('a run whose disk is away', () => {
+  it('does not make its folder anew, and goes on when it is back', async () => {
+    const [folder, away] = [join(run, 'disk/one'), join(run, 'away')];
+    using lock = await lockRun(folder, NO_HEARTBEAT);
+    const { answer } = runFolderServer({ runDirectory: folder, resumePath: '' });
+    const claim = () => answer({ operation: 'claim', isCheckpoint: true });
+    fs.renameSync(join(run, 'disk'), away);
+    expect(await claim()).toMatchObject({ errorCode: 'EIO', error: naming(folder, 'not mounted') });
+    const gone = runDirectoryAt(folder, null, () => new Date());
+    removeFailoverFiles(stateFile(folder, 1, '', expect.unreachable), gone);
+    gone.discardIfEmpty();
+    expect([fs.readdirSync(run), lock.lostError()]).toEqual([['away'], null]);
+    fs.renameSync(away, join(run, 'disk'));
+    expect(await claim()).toEqual({});
+  });
+
+  it.skipIf(process.platform !== 'linux')('writes nothing into the empty mount point, even after its end', async () => {
+    const [folder, below] = [join(run, 'one'), join(run, 'below')];
+    const disk = fs.mkdtempSync('/dev/shm/circlet-disk-');
+    onTestFinished(() => fs.rmSync(disk, { recursive: true }));
+    fs.mkdirSync(below);
+    fs.symlinkSync(disk, folder);
+    const lock = await lockRun(folder, NO_HEARTBEAT);
+    fs.rmSync(folder);
+    fs.symlinkSync(below, folder);
+    const write = () => runDirectoryAt(folder, null, () => new Date()).write('report.json', '');
+    expect(write).toThrow('not mounted');
+    lock[Symbol.dispose]();
+    expect(write).toThrow('not mounted');
+    expect(fs.readdirSync(below)).toEqual([]);
+  });
 });
 
 it('no writer of a run goes around the fence', () => {

@@ -161,6 +161,20 @@ describe('the holder', () => {
     await expect.poll(() => statSync(lockPath()).mtimeMs, { interval: 5, timeout: 20_000 }).toBeGreaterThan(1_000);
   });
 
+  it('renews its lock on a share where it may not set the times of a file', async () => {
+    const utimes = vi.spyOn(fs.promises, 'utimes').mockRejectedValue(Object.assign(new Error(), { code: 'EPERM' }));
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      utimes.mockRestore();
+      return syncBuiltinESMExports();
+    });
+    using _lock = await lockRun(runDir, 200);
+    const text = readFileSync(lockPath(), 'utf8');
+    utimesSync(lockPath(), 1, 1);
+    await expect.poll(() => statSync(lockPath()).mtimeMs, { interval: 5, timeout: 20_000 }).toBeGreaterThan(1_000);
+    expect(readFileSync(lockPath(), 'utf8')).toBe(text);
+  });
+
   it('names its successor, and stays out even if its own lock returns', async () => {
     using lock = await lockRun(runDir, NO_HEARTBEAT);
     const own = readFileSync(lockPath(), 'utf8');

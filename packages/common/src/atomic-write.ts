@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { closeSync, fchmodSync, fsyncSync, openSync, readdirSync, rmSync, writeSync } from 'node:fs';
+import { closeSync, fchmodSync, fsyncSync, openSync, readdirSync, rmSync, writeFileSync, writeSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { assertMayWrite, confirmMayWrite, rmSync as fencedRmSync } from './guarded-files.ts';
@@ -13,7 +13,7 @@ import { rename, renameSync, syncFolder } from './system/index.ts';
  * @throws The system's error. The previous file is then unchanged.
  */
 export function writeDurably(path: string, bytes: Buffer, mode = 0o644): void {
-  renameSync(writePartial(path, bytes, mode), path);
+  replaceFileSync(path, (partial) => writeFileSync(partial, bytes, { mode, flush: true }));
   syncFolder(dirname(path));
 }
 

@@ -5,12 +5,12 @@ import { resolve, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { lacksRoom } from './passing-faults.ts';
 
-export { lacksRoom, systemErrorName } from './passing-faults.ts';
+export { lacksRoom, systemErrorName, writeRemedy } from './passing-faults.ts';
 
 /** The rules for this process's writes to a folder. */
 export interface FolderGuard {
   /** The fence. It throws if this process may not change the folder now. */
-  readonly assertMayWrite?: () => void;
+  readonly assertMayWrite?: (path: string) => void;
   /** The fence of a process that only writes asynchronously, because a stalled disk must not block its event loop. */
   readonly confirmMayWrite?: () => Promise<void>;
   /** Sees to room for a write that has lacked it, and returns whether another attempt may succeed. */
@@ -37,7 +37,7 @@ function guardsOf(path: string): FolderGuard[] {
 
 /** @throws The error of a fence around `path` */
 export function assertMayWrite(path: string): void {
-  for (const guard of guardsOf(path)) guard.assertMayWrite?.();
+  for (const guard of guardsOf(path)) guard.assertMayWrite?.(path);
 }
 
 /** The form of {@link assertMayWrite} for asynchronous writes. */
@@ -46,10 +46,10 @@ export async function confirmMayWrite(path: string): Promise<void> {
   assertMayWrite(path);
 }
 
-/** Returns the function of `node:fs` behind the fence. `pathIndex` says which of its arguments it changes. */
-function fenced<F extends (...args: never[]) => unknown>(change: F, pathIndex = 0): F {
+/** Returns the function of `node:fs` behind the fence. Its first argument is the path that it changes. */
+function fenced<F extends (...args: never[]) => unknown>(change: F): F {
   return ((...args: Parameters<F>) => {
-    assertMayWrite(String(args[pathIndex]));
+    assertMayWrite(String(args[0]));
     return change(...args);
   }) as F;
 }
@@ -61,7 +61,6 @@ function fencedAsync<F extends (...args: never[]) => Promise<unknown>>(change: F
   }) as F;
 }
 
-export const linkSync: typeof fs.linkSync = fenced(fs.linkSync, 1);
 export const mkdirSync: typeof fs.mkdirSync = fenced(fs.mkdirSync);
 export const rmSync: typeof fs.rmSync = fenced(fs.rmSync);
 export const writeFileSync: typeof fs.writeFileSync = fenced(fs.writeFileSync);

@@ -32,6 +32,13 @@ export function lacksRoom(error: unknown): boolean {
   return ['ENOSPC', 'EDQUOT'].includes(systemErrorName(error) ?? '') || (cause !== undefined && lacksRoom(cause));
 }
 
+/** Says what helps against the error of a write. */
+export function writeRemedy(error: unknown): string {
+  if (lacksRoom(error)) return 'the disk or its quota is full: free some space';
+  const isForbidden = ['EACCES', 'EPERM', 'EROFS'].includes(systemErrorName(error) ?? '');
+  return isForbidden ? 'check the folder and its permissions' : 'check the folder and the file system that holds it';
+}
+
 /**
  * Tells whether an error, or one of its causes, may be gone at the next attempt. A read of the data waits for that, a
  * job does not start without its lock, and no command exits with `USAGE`.

@@ -30,7 +30,6 @@ describe('a fence', () => {
   it.each(
     Object.entries({
       appendRecord: () => files.appendRecord(at('new'), ''),
-      linkSync: () => files.linkSync(import.meta.filename, at('new')),
       mkdirSync: () => files.mkdirSync(at('new')),
       rmSync: () => files.rmSync(run, { recursive: true }),
       writeFileSync: () => files.writeFileSync(at('new'), ''),

@@ -1,10 +1,11 @@
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { guardFolder } from '@circlet/common/internal/files';
 import { newJobKeys } from '@circlet/security';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { DurableState } from '../../src/cluster/failover/durable-state.ts';
 import { readKeys, removeKeys, writeKeys } from '../../src/cluster/failover/keys-file.ts';
 import { claimIncarnation, readState, stateFile } from '../../src/cluster/failover/state-file.ts';
@@ -98,12 +99,12 @@ describe('the failover state file', () => {
 
   it('can be claimed by only one of two coordinators', () => {
     stateFile(folder, 1, RELEASE, silent).write(state(5));
-    claimIncarnation(folder, 2, state(5), RELEASE);
-    expect(() => claimIncarnation(folder, 2, state(5), RELEASE)).toThrow(
+    claimIncarnation(folder, 2);
+    expect(() => claimIncarnation(folder, 2)).toThrow(
       expect.objectContaining({
         code: 'CIRCLET_COORDINATOR_USAGE',
         message: naming(folder),
-        cause: expect.objectContaining({ code: 'EEXIST' }) as Error,
+        cause: expect.objectContaining({ code: 'ENOENT' }) as Error,
       }) as Error,
     );
     expect(names()).toEqual(['coordinator-2.state']);
@@ -113,11 +114,11 @@ describe('the failover state file', () => {
   it('is not written by a superseded coordinator', () => {
     const old = stateFile(folder, 1, RELEASE, silent);
     old.write(state(1));
-    claimIncarnation(folder, 2, state(1), RELEASE);
+    claimIncarnation(folder, 2);
     expect(() => old.write(state(2))).toThrow(failure('CIRCLET_COORDINATOR_SUPERSEDED', 'coordinator 2'));
     expect(readState(folder, RELEASE).state.membership.step).toBe(1);
     // The second one was killed as well, while the first was still stopped.
-    claimIncarnation(folder, 3, state(1), RELEASE);
+    claimIncarnation(folder, 3);
     expect(() => old.write(state(2))).toThrow(failure('CIRCLET_COORDINATOR_SUPERSEDED', 'coordinator 3'));
     expect(names()).toEqual(['coordinator-3.state']);
   });
@@ -128,13 +129,16 @@ describe('the failover state file', () => {
     mkdirSync(run);
     const file = stateFile(run, 1, RELEASE, (text) => warnings.push(text));
     file.write(state(1));
-    // Where the file that is written first would be, there is a folder that cannot be removed as a file.
-    const partial = join(run, `coordinator-1.state.${process.pid}.partial`);
-    mkdirSync(partial);
+    const spoil = () => {
+      throw Object.assign(new Error('EIO'), { code: 'EIO' });
+    };
+    // The fence fails each write, but not the removal that follows it.
+    const assertMayWrite = vi.fn();
+    using _guard = guardFolder(run, { assertMayWrite });
+    assertMayWrite.mockImplementationOnce(spoil).mockReturnValueOnce(undefined).mockImplementationOnce(spoil);
     expect([file.write(state(2)), file.write(state(3))]).toEqual([false, false]);
     expect(existsSync(join(run, 'coordinator-1.state'))).toBe(false);
-    expect(warnings).toEqual([naming(join(run, 'coordinator-1.state'), 'EISDIR')]);
-    rmSync(partial, { recursive: true });
+    expect(warnings).toEqual([naming(join(run, 'coordinator-1.state'), 'EIO')]);
     expect(file.write(state(4))).toBe(true);
     expect(readState(run, RELEASE).state.membership.step).toBe(4);
   });

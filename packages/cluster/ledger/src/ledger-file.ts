@@ -2,7 +2,7 @@ import { appendFileSync, closeSync, fsyncSync, openSync, readFileSync, statSync,
 import { dirname, join } from 'node:path';
 import { CircletError, replaceFileSync, UsageError } from '@circlet/common';
 import { pathExists } from '@circlet/common/internal';
-import { assertMayWrite, withRoomSync, type Writer } from '@circlet/common/internal/files';
+import { assertMayWrite, withRoomSync, writeRemedy, type Writer } from '@circlet/common/internal/files';
 import { syncFolder } from '@circlet/common/system';
 import { readLedger, type StoredLedger } from './format.ts';
 import { MAX_LEDGER_BYTES } from './limits.ts';
@@ -74,7 +74,7 @@ export function ledgerFile(
       // An error of Circlet's own comes from the fence, and ends the job.
       if (!isFailing && !(error instanceof CircletError)) {
         warn(
-          `cannot write ${path}: ${(error as Error).message}; training continues, and the ledger catches up once it can be written: free some space or check the folder's permissions`,
+          `cannot write ${path}: ${(error as Error).message}; training continues, and the ledger catches up once it can be written; ${writeRemedy(error)}`,
         );
       }
       isFailing = true;

@@ -1,4 +1,4 @@
-import { copyFile, link } from 'node:fs/promises';
+import { copyFile, link, realpath } from 'node:fs/promises';
 import { join } from 'node:path';
 import { confirmMayWrite, mkdir, rm } from '@circlet/common/internal/files';
 import { flushPath, rename } from '@circlet/common/system';
@@ -30,5 +30,6 @@ export async function adoptCheckpoint(directory: string, source: string, step: n
 /** Gives a file that is never changed in place a second name, or copies it where there are no hard links. */
 export async function linkOrCopy(from: string, to: string): Promise<void> {
   await confirmMayWrite(to);
-  await link(from, to).catch(() => copyFile(from, to).then(() => flushPath(to)));
+  // A second name of a relative symbolic link, as in the Hub's cache, would lead nowhere.
+  await link(await realpath(from), to).catch(() => copyFile(from, to).then(() => flushPath(to)));
 }

@@ -1,3 +1,4 @@
+import { randomInt } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { mkdir, rm } from '@circlet/common/internal/files';
@@ -109,12 +110,21 @@ export async function pruneCheckpoints(directory: string, options: RetentionOpti
   const removed = checkpoints
     .slice(0, Math.max(0, checkpoints.length - keepLast))
     .filter(({ name, step }) => name !== latest.name && options.isKept?.(step) !== true);
-  for (const { name, path } of removed) {
-    const hidden = join(directory, `.${name}.removed-${process.pid}`);
-    await rename(path, hidden); // A half-removed checkpoint must never be listed.
-    await rm(hidden, { recursive: true, force: true });
-  }
+  for (const { name, path } of removed) await removeCheckpoint(directory, name, path);
   return removed.map(({ name }) => name);
+}
+
+/**
+ * Removes the folder of a checkpoint or a draft. It is renamed first, because a half-removed checkpoint must never be
+ * listed, and the writer of a draft may still be adding files.
+ */
+export async function removeCheckpoint(directory: string, name: string, path: string): Promise<void> {
+  const hidden = join(directory, `.${name}.removed-${randomInt(2 ** 40)}`);
+  await rename(path, hidden);
+  await rm(hidden, { recursive: true, force: true }).catch((error: NodeJS.ErrnoException) => {
+    // A network disk keeps a file as long as another program has it open. A later save removes it.
+    if (error.code !== 'ENOTEMPTY' && error.code !== 'EBUSY') throw error;
+  });
 }
 
 /**
@@ -126,20 +136,14 @@ async function removeLeftovers(directory: string): Promise<void> {
   for (const { name, path } of await listCheckpoints(directory)) {
     if (path !== join(directory, name)) await rename(path, join(directory, name));
   }
-  for (const name of await namesIn(directory)) {
-    if (!/^\.(step-\d{6,}\.(partial|replaced|removed)|latest)-\d+$/.test(name)) continue;
-    const path = join(directory, name);
-    if (!name.includes('.partial-')) {
-      await rm(path, { recursive: true, force: true });
-      continue;
-    }
-    const hidden = join(directory, name.replace('.partial-', '.removed-'));
-    await rm(hidden, { recursive: true, force: true });
-    // A partial checkpoint is renamed first, because its writer may still be adding files while they are removed.
-    await rename(path, hidden).catch((error: unknown) => {
-      if (!isMissing(error)) throw error;
-    });
-    await rm(hidden, { recursive: true, force: true });
+  for (const leftover of await namesIn(directory)) {
+    if (!/^\.(step-\d{6,}\.(partial|replaced|removed)|latest)-\d+$/.test(leftover)) continue;
+    const path = join(directory, leftover);
+    const [, name] = /^\.(step-\d+)\.(?!removed)/.exec(leftover) ?? [];
+    const removal =
+      name === undefined ? rm(path, { recursive: true, force: true }) : removeCheckpoint(directory, name, path);
+    // A leftover that stays only takes space, so it fails no save.
+    await removal.catch(() => undefined);
   }
 }
 

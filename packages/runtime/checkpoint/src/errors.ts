@@ -1,5 +1,5 @@
 import { CircletError, messageOf, readable } from '@circlet/common';
-import { lacksRoom } from '@circlet/common/internal/files';
+import { writeRemedy } from '@circlet/common/internal/files';
 
 /** Messages quote tensor names and file system errors, which may have any length. */
 const MAX_MESSAGE_LENGTH = 1_500;
@@ -40,12 +40,9 @@ export class CheckpointWriteError extends CheckpointError {
   /** @param target - `mirror` if the file is in the run folder, and only its copy to object storage has failed. */
   constructor(path: string, cause: unknown, target: 'disk' | 'mirror' = 'disk') {
     const reason = messageOf(cause);
-    const space = lacksRoom(cause)
-      ? 'the disk or its quota is full: free some space'
-      : 'check the folder and its permissions';
     const remedy = reason.includes('EFBIG')
       ? 'the file is larger than ulimit -f or the file system allows: raise that limit'
-      : space;
+      : writeRemedy(cause);
     const message =
       target === 'disk'
         ? `could not write the checkpoint ${path} (${reason}); the last saved checkpoint is intact; ${remedy}`

@@ -17,3 +17,4 @@ export { LOCK_FILE, MODEL_WAIT_PHASE, PRETRAINED_FILE } from './transfer/message
 export { PERMIT_NAME, revokePermits } from './transfer/permit.ts';
 export type { DownloadOptions } from './transfer/file-transfer.ts';
 export type { DraftOptions } from './write-checkpoint.ts';
+export { linkOrCopy } from './adopt-checkpoint.ts';

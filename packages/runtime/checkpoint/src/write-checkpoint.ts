@@ -9,6 +9,7 @@ import {
   listCheckpoints,
   pointLatestAt,
   prepareForDraft,
+  removeCheckpoint,
   UNVERIFIED_FILE,
 } from './checkpoint-folder.ts';
 import { type CheckpointState, encodeState } from './checkpoint-state.ts';
@@ -184,6 +185,6 @@ async function moveIntoPlace(directory: string, draftPath: string, name: string)
     throw error;
   }
   await flushPath(directory);
-  await rm(replaced, { recursive: true, force: true });
+  if (hasOlder) await removeCheckpoint(directory, name, replaced).catch(() => undefined);
   await pointLatestAt(directory, name);
 }

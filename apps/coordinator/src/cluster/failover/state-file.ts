@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { UsageError, writeDurably, writePartial } from '@circlet/common';
-import { linkSync, rmSync, withRoomSync } from '@circlet/common/internal/files';
-import { syncFolder } from '@circlet/common/system';
+import { join } from 'node:path';
+import { UsageError, writeDurably } from '@circlet/common';
+import { rmSync, withRoomSync, writeRemedy } from '@circlet/common/internal/files';
+import { renameSync, syncFolder } from '@circlet/common/system';
 import { StateDamagedError, SupersededError } from '../../errors.ts';
 import { STATE_FILE_NAME } from '../run-folder/file-names.ts';
 import type { DurableState } from './durable-state.ts';
@@ -54,8 +54,7 @@ export function stateFile(
         if (!isFailing) {
           warn(
             `cannot write ${path}: ${(error as Error).message}. Training continues, ` +
-              'but coordinator failover is impossible until the file can be written. ' +
-              "Free some space or check the folder's permissions.",
+              `but coordinator failover is impossible until the file can be written; ${writeRemedy(error)}.`,
           );
         }
         isFailing = true;
@@ -91,23 +90,16 @@ export function readState(folder: string, circletVersion: string): { incarnation
 }
 
 /** Atomically makes this process the run's next coordinator. @throws UsageError when another was faster */
-export function claimIncarnation(folder: string, incarnation: number, state: DurableState, version: string): void {
-  const path = pathOf(folder, incarnation);
-  const partial = writePartial(path, encodeState(state, version));
+export function claimIncarnation(folder: string, incarnation: number): void {
   try {
-    // Unlike a rename, a link fails when the name exists.
-    linkSync(partial, path);
+    // Only one process can rename the predecessor's file.
+    renameSync(pathOf(folder, incarnation - 1), pathOf(folder, incarnation));
   } catch (cause) {
-    const isTaken = (cause as NodeJS.ErrnoException).code === 'EEXIST';
+    const isTaken = (cause as NodeJS.ErrnoException).code === 'ENOENT';
     const why = isTaken ? 'another coordinator has just taken it over' : (cause as Error).message;
     throw new UsageError(`cannot take over the run in ${folder}: ${why}`, { cause });
-  } finally {
-    rmSync(partial, { force: true });
   }
-  syncFolder(dirname(path));
-  incarnationsIn(folder)
-    .filter((number) => number < incarnation)
-    .forEach((number) => rmSync(pathOf(folder, number), { force: true }));
+  syncFolder(folder);
 }
 
 function pathOf(folder: string, incarnation: number): string {

@@ -1,10 +1,14 @@
+import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
 import { lockPrefix, type PrefixLock } from '@circlet/storage';
-import { SupersededError } from '../../errors.ts';
+import { NodeFaultError, SupersededError } from '../../errors.ts';
 import { makeRoomIn } from '../run-folder/make-room.ts';
 import { seizeLock } from '../run-folder/run-lock.ts';
 import { assembleJob } from './assemble-job.ts';
 import type { Job, JobContext, JobEndpoints } from './job.ts';
 import { rememberEarlierFiles } from './run-files.ts';
+
+/** A finished run keeps its model in memory while its folder is gone, until that has lasted this long. */
+const MAX_GONE_MINUTES = 15;
 
 /** A job's hold on its run. */
 export interface RunHold {
@@ -12,6 +16,8 @@ export interface RunHold {
   readonly prefixLock: PrefixLock | undefined;
   /** Returns the error with which another job has taken the run, or null. */
   readonly lostError: () => Error | null;
+  /** Ends the job if it has nothing left to do but wait for a folder that does not return. */
+  readonly tick: () => void;
   /** Puts back the files that this job has replaced in the folder of a run that it resumes. */
   readonly restoreEarlierFiles: ReturnType<typeof rememberEarlierFiles>;
 }
@@ -49,5 +55,11 @@ export async function holdRun<Result>(
   let superseded: Error | null = null;
   job.whenSuperseded.catch((error: Error) => (superseded = error));
   const lostError = (): Error | null => superseded ?? folderLock?.lostError() ?? null;
-  return await run(job, { prefixLock, lostError, restoreEarlierFiles });
+  const tick = (): void => {
+    if ((folderLock?.goneMs() ?? 0) < 60_000 * MAX_GONE_MINUTES) return;
+    if (!job.live.workers().some(({ phase }) => phase === MODEL_WAIT_PHASE)) return;
+    const text = `The model was not saved, because ${job.mirror?.url ?? job.directory.path} has been gone for ${MAX_GONE_MINUTES} minutes. Mount its disk, and resume the run.`;
+    loseRun(new NodeFaultError(text));
+  };
+  return await run(job, { prefixLock, lostError, tick, restoreEarlierFiles });
 }

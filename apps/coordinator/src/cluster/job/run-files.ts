@@ -3,7 +3,8 @@ import { copyFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { checkpointName, DETECTOR_FILE, TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import { revokePermits } from '@circlet/checkpoint/internal';
-import { messageOf, readTextFile, removePartials } from '@circlet/common';
+import { messageOf, readTextFile, removePartials, replaceFile } from '@circlet/common';
+import { isPassingFault } from '@circlet/common/internal';
 import { mkdir, rmSync } from '@circlet/common/internal/files';
 import { renameSync } from '@circlet/common/system';
 import { removeKeys } from '../failover/keys-file.ts';
@@ -35,7 +36,7 @@ import { createRunDirectory, type RunDirectory, runDirectoryAt, timeStamp } from
  * @throws UsageError
  */
 export function openRunDirectory(
-  { runs, recipe, circletVersion, resumesInPlace, resumedRun, scheduled }: JobOptions,
+  { runs, recipe, resumesInPlace, resumedRun, scheduled }: JobOptions,
   predecessor: Predecessor | null,
 ): RunDirectory {
   const now = (): Date => new Date();
@@ -49,7 +50,7 @@ export function openRunDirectory(
   }
   const { incarnation, state } = predecessor;
   const { runDirectory } = state.membership.settings;
-  claimIncarnation(runDirectory, incarnation + 1, state, circletVersion);
+  claimIncarnation(runDirectory, incarnation + 1);
   // Without --run-dir, `root` holds the `latest` link. This process did not create `root`, so never removes it.
   return runDirectoryAt(runDirectory, runs.path === undefined ? { root: runs.root, isMade: false } : null, now);
 }
@@ -101,7 +102,8 @@ export async function keepChosenModel({ path }: RunDirectory): Promise<string | 
   const folder = join(path, CHOSEN_FOLDER, checkpointName(steps));
   await mkdir(folder, { recursive: true });
   for (const name of ['recipe.yaml', TRAINING_RECORD_FILE, DETECTOR_FILE, 'model.safetensors'])
-    if (existsSync(join(path, name))) await copyFile(join(path, name), join(folder, name));
+    if (existsSync(join(path, name)))
+      await replaceFile(join(folder, name), (partial) => copyFile(join(path, name), partial));
   return folder;
 }
 
@@ -176,8 +178,13 @@ export function writeRunSettings(options: JobOptions, directory: RunDirectory): 
 
 /** Removes the failover state, the keys, the writer's permit and unfinished files of a run that has ended. */
 export function removeFailoverFiles(file: StateFile, { path }: RunDirectory): void {
-  file.remove();
-  removeKeys(path);
-  revokePermits(path);
-  removePartials(path);
+  try {
+    file.remove();
+    removeKeys(path);
+    revokePermits(path);
+    removePartials(path);
+  } catch (error) {
+    // A disk that is away must not hide how the run has ended.
+    if (!isPassingFault(error)) throw error;
+  }
 }

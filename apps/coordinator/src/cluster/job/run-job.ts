@@ -52,7 +52,7 @@ export async function runJob(
 /** Starts the workers, waits for the run's outcome, and records it. */
 async function superviseJob(job: Job, hold: RunHold, caller?: Caller): Promise<number> {
   const { options, reporter, predecessor, origin } = job;
-  const ticking = startTicking(job);
+  const ticking = startTicking(job, hold);
   const reporting = new AbortController();
   using status = statusKeeper(job, hold.prefixLock, (reason) => {
     job.stop.isAsked = true;
@@ -109,7 +109,7 @@ async function writeFirstFiles(job: Job, status: StatusKeeper): Promise<void> {
   const { options, predecessor } = job;
   if (predecessor === null) {
     writeRunSettings(options, job.directory);
-    keepPretrainedModel(options, job.directory.path, job.warn);
+    await keepPretrainedModel(job);
   }
   job.failover.save(job.membership.state);
   // An S3 bucket that cannot be written to is reported now, not at the first checkpoint.
@@ -124,7 +124,7 @@ async function writeFirstFiles(job: Job, status: StatusKeeper): Promise<void> {
 }
 
 /** Starts the periodic work: heartbeats, timeouts, writing buffered logs and plots, and checks for hangs. */
-function startTicking(job: Job): NodeJS.Timeout {
+function startTicking(job: Job, hold: RunHold): NodeJS.Timeout {
   const { membership, live } = job;
   let numTicks = 0;
   return setInterval(() => {
@@ -137,6 +137,7 @@ function startTicking(job: Job): NodeJS.Timeout {
     // This saves the state, and tells the workers which messages they need not resend after a failover.
     job.failover.acknowledge(membership.state);
     if (++numTicks % TICKS_PER_SECOND === 0) job.health.tick();
+    hold.tick();
     live.tick();
     void job.plots.tick();
     job.reporter.workers(live.workers());

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { appendRecord } from '@circlet/common/internal/files';
+import { appendRecord, writeRemedy } from '@circlet/common/internal/files';
 import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { tryParseJson } from '../run-folder/json-file.ts';
@@ -28,7 +28,7 @@ export function skippedBatchLog(folder: string, warn: (text: string) => void, is
       isFailing = false;
     } catch (error) {
       if (!isFailing) {
-        warn(`cannot write ${path}: ${(error as Error).message}; free some space or check the folder's permissions`);
+        warn(`cannot write ${path}: ${(error as Error).message}; ${writeRemedy(error)}`);
       }
       isFailing = true;
     }

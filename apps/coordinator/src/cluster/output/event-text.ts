@@ -168,7 +168,7 @@ const DESCRIBERS: Readonly<Record<string, (fields: Fields) => PartialDescription
     kind: 'failure',
     text: `The checkpoint after step ${asText(step)} could not be saved.`,
     reason: asText(reason),
-    advice: "Training continues. Free some space or fix the folder's permissions before the next checkpoint.",
+    advice: 'Training continues. Remove the cause before the next checkpoint.',
   }),
   'checkpoint left out': ({ step, reason }) => ({
     kind: 'warning',

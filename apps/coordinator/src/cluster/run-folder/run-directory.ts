@@ -9,7 +9,14 @@ import {
 } from '@circlet/checkpoint';
 import { PERMIT_NAME } from '@circlet/checkpoint/internal';
 import { replaceFileSync, UsageError } from '@circlet/common';
-import { appendRecord, mkdirSync, rmSync, withRoomSync, writeFileSync } from '@circlet/common/internal/files';
+import {
+  appendRecord,
+  mkdirSync,
+  rmSync,
+  withRoomSync,
+  writeFileSync,
+  writeRemedy,
+} from '@circlet/common/internal/files';
 import { linkFolder } from '@circlet/common/system';
 import { makeFolder } from '@circlet/common/internal/folders';
 import { LEDGER_FILE } from '@circlet/ledger';
@@ -97,10 +104,7 @@ export function runDirectoryAt(
         withRoomSync(file, () => replaceFileSync(file, (partial) => writeFileSync(partial, contents)));
       } catch (cause) {
         if (cause instanceof SupersededError) throw cause;
-        throw new UsageError(
-          `cannot write ${file}: ${(cause as Error).message}; free some space or check the folder's permissions`,
-          { cause },
-        );
+        throw new UsageError(`cannot write ${file}: ${(cause as Error).message}; ${writeRemedy(cause)}`, { cause });
       }
     },
     log(event, fields = {}) {
@@ -125,13 +129,13 @@ export function runDirectoryAt(
       }
     },
     discardIfEmpty(ending = 'ended') {
-      if (holdsResults(directory, ending, resumedRun)) return;
       try {
+        if (holdsResults(directory, ending, resumedRun)) return;
         rmSync(directory, { recursive: true, force: true });
+        if (runs?.isMade === true && readdirSync(runs.root).length === 0) rmdirSync(runs.root);
       } catch {
-        // Windows keeps a folder with an open file. That must not hide why the run has ended.
+        // The disk may be away, and Windows keeps a folder with an open file. That must not hide why the run has ended.
       }
-      if (runs?.isMade === true && readdirSync(runs.root).length === 0) rmdirSync(runs.root);
     },
   };
 }

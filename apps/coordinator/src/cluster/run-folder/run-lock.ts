@@ -7,11 +7,11 @@ import {
   readFileSync,
   rmdirSync,
   rmSync,
+  statSync,
   truncateSync,
-  utimesSync,
   writeFileSync,
 } from 'node:fs';
-import { utimes } from 'node:fs/promises';
+import { utimes, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -42,6 +42,9 @@ const HEARTBEAT_MS = 1_000;
 /** A lock that stays unchanged for this many heartbeats belongs to a coordinator that was killed. */
 const STALE_HEARTBEATS = 10;
 
+/** All locks begin alike, so writing this over the start renews a lock, and cannot spoil a successor's. */
+const FIRST_BYTE = 'p';
+
 /** The fences of lost runs by lock file. They outlast their locks, because a job still logs and cleans up after that. */
 const fences = new Map<string, Disposable>();
 
@@ -54,6 +57,8 @@ export interface RunLock extends Disposable {
   lostError(): SupersededError | null;
   /** Rejects with SupersededError if another job has taken the lock while this process was suspended. */
   readonly whenLost: Promise<never>;
+  /** Returns the time since the folder was last found, which grows while its disk is away. */
+  goneMs(): number;
   /** Resolves with a warning for the user if the lock could not be taken or renewed. The run goes on. */
   readonly whenFailed: Promise<string>;
 }
@@ -109,7 +114,8 @@ function failedLock(file: string, error: unknown): RunLock {
     throw new NodeFaultError(text, { cause: error });
   }
   const whenFailed = Promise.resolve(unlockedWarning(file, error));
-  return { lostError: () => null, whenLost: new Promise(() => undefined), whenFailed, [Symbol.dispose]() {} };
+  const whenLost = new Promise<never>(() => undefined);
+  return { lostError: () => null, goneMs: () => 0, whenLost, whenFailed, [Symbol.dispose]() {} };
 }
 
 function unlockedWarning(file: string, error: unknown): string {
@@ -150,12 +156,16 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
   let onFailed: (warning: string) => void = () => undefined;
   const whenFailed = new Promise<string>((resolve) => (onFailed = resolve));
   let isReleased = false;
+  let isGone = false;
+  let foundAtMs = leaseClockMs();
   const onError = (error: unknown): void => {
-    // A run that ends without results removes its folder before it releases the lock.
-    const isFolderGone = (error as NodeJS.ErrnoException).code === 'ENOENT' && !existsSync(dirname(file));
-    if (!isReleased && !isFolderGone && tenure.lost === null) onFailed(unlockedWarning(file, error));
+    // The writes report a folder that is gone. A run that ends without results removes its own.
+    if (!isReleased && !isGone && tenure.lost === null) onFailed(unlockedWarning(file, error));
   };
   const folder = dirname(file);
+  // Without its mount, a folder is missing or on another device.
+  const deviceOfFolder = (): number | undefined => statSync(folder, { throwIfNoEntry: false })?.dev;
+  const device = deviceOfFolder();
   const earlierStart = readStatus(folder)?.startedAt;
   /** A job that has replaced this one may have ended already, and removed the lock. */
   const hasHadSuccessor = (): boolean => {
@@ -166,7 +176,7 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
   /** No timer fires while a write waits for room, so its attempts renew the lock. */
   const renewLate = (): void => {
     try {
-      utimesSync(file, new Date(), new Date());
+      writeFileSync(file, FIRST_BYTE, { flag: 'r+' });
     } catch (error) {
       onError(error);
     }
@@ -175,8 +185,11 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
   const assertMayWrite = (): void => {
     if (tenure.lost !== null) throw tenure.lost;
     const found = read(file)?.text ?? null;
-    if (!tenure.holds(found) || (found === null && hasHadSuccessor()))
-      throw tenure.lose(new SupersededError(holderOf(found)));
+    if (found === null && hasHadSuccessor()) throw tenure.lose(new SupersededError(holderOf(found)));
+    isGone = found === null && deviceOfFolder() !== device;
+    if (isGone) throw Object.assign(new Error(`${folder} is gone, or its disk is not mounted`), { isPassing: true });
+    foundAtMs = leaseClockMs();
+    if (!tenure.holds(found)) throw tenure.lose(new SupersededError(holderOf(found)));
     // This gives a blank lock its text once there is room. Until then it renews the lock, even during a blocking wait.
     if (found !== null && found !== text) writeLock(file, text);
     if (found === text && leaseClockMs() - tenure.renewedAtMs > 2 * beatMs) renewLate();
@@ -196,14 +209,16 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
     } finally {
       tenure.renewedAtMs = leaseClockMs();
     }
-    await utimes(file, new Date(), new Date());
+    // Only a file's owner may set its times, and on some shares that is root.
+    await utimes(file, new Date(), new Date()).catch(() => writeFile(file, FIRST_BYTE, { flag: 'r+' }));
   };
   const heartbeat = setInterval(() => void beat().catch(onError), beatMs).unref();
   const release = (): void => {
     isReleased = true;
     clearInterval(heartbeat);
     process.off('exit', release);
-    if (lostError() !== null) return void fences.set(file, fence);
+    // An empty mount point stays fenced too.
+    if (lostError() !== null || (isGone && existsSync(folder))) return void fences.set(file, fence);
     fence[Symbol.dispose]();
     try {
       if ([text, blankOf(text)].includes(read(file)?.text ?? '')) rmSync(file);
@@ -213,7 +228,8 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
     }
   };
   process.on('exit', release);
-  return { lostError, whenLost: tenure.whenLost, whenFailed, [Symbol.dispose]: release };
+  const goneMs = (): number => leaseClockMs() - foundAtMs;
+  return { lostError, goneMs, whenLost: tenure.whenLost, whenFailed, [Symbol.dispose]: release };
 }
 
 function watchedFile(file: string, beatMs: number): WatchedLock {
