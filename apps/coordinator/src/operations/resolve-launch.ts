@@ -13,8 +13,6 @@ import {
 } from '@circlet/tensorflow/hardware';
 import { indexOf } from '@circlet/tensorflow/internal';
 import { type SavedRun, savedRun } from '../cluster/settings/resume-changes.ts';
-import { withBatchOrder } from '../cluster/settings/batch-order.ts';
-import { withMilestoneRule } from '../cluster/settings/milestone-rule.ts';
 import { defaultRecipe, withStoredValues, withStoredWeights } from '../cluster/settings/built-in-recipe.ts';
 import { resumePoint } from '../cluster/settings/resume-point.ts';
 import { autoPrecision, numWorkersOf } from '../cluster/settings/defaults.ts';
@@ -23,8 +21,8 @@ import { flagValues, type RecipeFlags } from '../cluster/settings/recipe-overrid
 import { type FaceFlags, withDetector } from '../cluster/settings/face-detector.ts';
 import { deviceChoice } from '../cluster/settings/parse-values.ts';
 import { withPlugins } from '../cluster/settings/recipe-plugins.ts';
-import { otherSampleNote, withSampleSeed } from '../cluster/settings/sample-seed.ts';
-import { withValidationSplit } from '../cluster/settings/validation-split.ts';
+import { withRunDefaults } from '../cluster/settings/run-defaults.ts';
+import { otherSampleNote } from '../cluster/settings/sample-seed.ts';
 import { withTeacher } from './teacher.ts';
 import type { TimeoutFlags } from './timeout-flags.ts';
 import type { ScheduledJob, TaskGroup } from '../cluster/job/job-options.ts';
@@ -243,10 +241,7 @@ async function loadRecipe(start: Start): Promise<LoadedRecipe> {
   const sampleNote = stored === null ? otherSampleNote(draft, name) : null;
   if (sampleNote !== null) log('note', sampleNote);
   const savedHash = draft.pluginsHash;
-  draft = withSampleSeed(withBatchOrder(await withPlugins(draft, flags), stored), stored);
-  // `train` has chosen its own split.
-  if (start.plan === undefined) draft = withValidationSplit(draft, stored);
-  draft = withMilestoneRule(draft, stored);
+  draft = withRunDefaults(await withPlugins(draft, flags), stored);
   // A resume lists this among its changes.
   if (resume === null && savedHash !== undefined && savedHash !== draft.pluginsHash) {
     log(

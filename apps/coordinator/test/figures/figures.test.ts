@@ -82,6 +82,15 @@ describe('the status of a run', () => {
     expect(runStatusOf(folder, recipe)).toBe('begun');
   });
 
+  it.each([
+    [{ 'validation.maxImages.test': 12 }, { 'validation.sampleSeed': 1 }],
+    [{ 'model.whitening': true }, { 'validation.classEvery': 'auto' }],
+  ])('is kept if the launch has added a default to %j', async (keys, defaults) => {
+    const asked = applyOverrides(recipe, keys);
+    const folder = await put('kept', { recipe: formatRecipe(applyOverrides(asked, defaults)) });
+    expect(runStatusOf(folder, asked)).toBe('kept');
+  });
+
   it('is an error for another recipe or other files, which stay untouched', async () => {
     const folder = await put('other', { recipe: formatRecipe(applyOverrides(recipe, { epochs: 5 })) });
     expect(() => runStatusOf(folder, recipe)).toThrow(usageError('--out', folder, 'epochs', 5, recipe.epochs));

@@ -104,7 +104,7 @@ function recipeOf(
     // The held-out images must not pick the model that they score.
     validation:
       validationSplit?.classEvery === undefined
-        ? { classEvery: validationSplit === null ? undefined : 0, maxImages: test === undefined ? undefined : { test } }
+        ? { classEvery: isLabeled ? 0 : undefined, maxImages: test === undefined ? undefined : { test } }
         : {
             ...length.validation,
             metric: 'mapAtR',

@@ -7,9 +7,8 @@ import { readState } from '../../cluster/failover/state-file.ts';
 import { hostProcessTree } from '../../cluster/processes/process-tree.ts';
 import { readStoredReport } from '../../cluster/report/run-files-format.ts';
 import { STATE_FILE_NAME } from '../../cluster/run-folder/file-names.ts';
-import { withBatchOrder } from '../../cluster/settings/batch-order.ts';
-import { withMilestoneRule } from '../../cluster/settings/milestone-rule.ts';
 import { readStoredRecipe } from '../../cluster/settings/effective-recipe.ts';
+import { withRunDefaults } from '../../cluster/settings/run-defaults.ts';
 import { StateVersionError } from '../../errors.ts';
 
 /**
@@ -30,7 +29,7 @@ export function runStatusOf(folder: string, recipe: Recipe): RunStatus {
     throw new UsageError(`--out: ${folder} holds other files than a run's. Choose another folder.`);
   }
   const [stored, asked] = [withValueRange(readStoredRecipe(path)), withValueRange(recipe)];
-  const [difference] = recipeDifference([stored, withMilestoneRule(withBatchOrder(asked, stored), stored)]);
+  const [difference] = recipeDifference([stored, withRunDefaults(asked, stored)]);
   if (difference !== undefined) {
     const [before, now] = difference.values.map((value) => value ?? 'nothing');
     throw new UsageError(
