@@ -117,7 +117,9 @@ describe('a run of two workers', () => {
     const page = read('../../resumed/report/index.html').replaceAll(/(?:<[^>]*>\s*)+/g, '|');
     expect(page).toContain(`|Images trained|${images}|`);
     expect(page).toContain('|Training classes|6|Training images|24|');
-    expect(lastJson(await run(place, ['audit', 'resumed', '--json']))).toMatchObject({
+    const audit = await run(place, ['audit', 'resumed', '--json']);
+    expect(audit).not.toContain('unseenEvery');
+    expect(lastJson(audit)).toMatchObject({
       isProven: true,
       trainedPositions: images,
       replaced: expect.arrayContaining([expect.objectContaining({ run: 2, image: CORRUPT })]) as unknown,

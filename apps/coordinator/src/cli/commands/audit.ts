@@ -25,6 +25,11 @@ export const command: Command<AuditFlags> = {
 
 const DEFAULT_RUN = 'runs/latest';
 
+/** A ledger has the recipe's rule for holding out, but does not say whether the data's own split has replaced it. */
+function withoutHoldOutRule(key: string, value: unknown): unknown {
+  return key === 'unseenEvery' || key === 'unseenBy' ? undefined : value;
+}
+
 /**
  * Checks a run's ledger, its log of the samples trained in each step, and prints the result. It returns 0 if every
  * planned sample was trained exactly once.
@@ -44,7 +49,7 @@ function audit(flags: AuditFlags, run: string): number {
   const result = auditLedger(parseStoredRecipe(readTextFile('a recipe', recipe, MAX_RECIPE_BYTES)), found.stored);
   process.stdout.write(
     flags.json === true
-      ? `${JSON.stringify({ run: folder, ...result })}\n`
+      ? `${JSON.stringify({ run: folder, ...result }, withoutHoldOutRule)}\n`
       : `${formatAudit(result, styleFor(process.stdout, process.env))}\n`,
   );
   return result.isProven ? EXIT.OK : EXIT.FAILURE;
