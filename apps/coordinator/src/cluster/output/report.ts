@@ -101,6 +101,11 @@ export interface Report {
 export const EARLY_STOP =
   'It stopped early, because its validation score no longer improved (validation.earlyStop.patience).';
 
+/** Only an early stop completes a run before its last step. */
+export function hasStoppedEarly(isComplete: boolean, step: number | null, totalSteps: number | null): boolean {
+  return isComplete && step !== null && totalSteps !== null && step < totalSteps;
+}
+
 /** The accuracies of one step's weights on the verification sets, by the name of the set. */
 export interface VerificationScores {
   readonly step: number;
@@ -151,7 +156,7 @@ export function buildReport(inputs: ReportInputs): Report {
     recipe: recipe.name,
     ...(recipe.plugins === undefined ? {} : { plugins: recipe.plugins }),
     complete: finished.complete,
-    ...(finished.complete && finished.step < plan.totalSteps && { stoppedEarly: true }),
+    ...(hasStoppedEarly(finished.complete, finished.step, plan.totalSteps) && { stoppedEarly: true }),
     steps: finished.step,
     epochs: (finished.step + (plan.offsets?.steps ?? 0)) / plan.stepsPerEpoch,
     workers: inputs.numWorkers,

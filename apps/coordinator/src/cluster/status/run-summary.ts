@@ -1,7 +1,7 @@
 // These pure functions decide what `circlet status` says about a run.
 import { commandLine, duration, EXIT, quotedPath } from '@circlet/common';
 import { resumeLine } from '../membership/describe.ts';
-import { EARLY_STOP } from '../output/report.ts';
+import { EARLY_STOP, hasStoppedEarly } from '../output/report.ts';
 import { ifMeasured, type StepTime } from '../run-folder/step-time.ts';
 import { LOG_FILE } from '../run-folder/file-names.ts';
 import { type JobStatus, SILENCE_MS } from '../run-folder/status-file.ts';
@@ -196,8 +196,8 @@ function verdictOfEviction({ stopRequest, ageMs }: RunFacts, { reason }: JobStat
 function verdictOfEndedJob(view: RunView, facts: RunFacts, status: JobStatus): Verdict {
   const { phase, reason, coordinator } = status;
   const { stopRequest, isProcessAlive, ageMs } = facts;
-  if (phase === 'complete') return ['finished', (status.step ?? Infinity) < (status.totalSteps ?? 0) ? EARLY_STOP : ''];
-  if (facts.recordedEnd?.phase === 'complete') return ['finished', ''];
+  if (hasStoppedEarly(phase === 'complete', status.step, status.totalSteps)) return ['finished', EARLY_STOP];
+  if (phase === 'complete' || facts.recordedEnd?.phase === 'complete') return ['finished', ''];
   if (stopRequest?.resumedIn !== undefined)
     return ['stopped', `Another job has resumed it in ${stopRequest.resumedIn}.`];
   if (phase === 'stopped') {
