@@ -85,7 +85,7 @@ describe('a run that starts from another', () => {
     await run(place, ['launch', ...from, ...QUICK, shuffledData, '--lr=1', '--steps=10', '--workers=1', '--run-dir=a']);
     const output = await run(place, ['launch', '--resume=a', ...QUICK, '--steps=40', '--workers=2', '--run-dir=b']);
     expect(reportIn('b').pretrained.mapAtR).toBeCloseTo(reportIn('first').scores.mapAtR, 3);
-    expect(output).toMatch(/behind the model that it started from in Recall@1 .*keepPretrained/);
+    expect(output).toMatch(/behind the model that it started from in Recall@1 .*using that model/);
 
     rmSync(join(place.path, 'first'), { recursive: true });
     const without = await run(place, ['launch', '--resume=b', ...QUICK, '--steps=41', '--workers=1', '--run-dir=c']);

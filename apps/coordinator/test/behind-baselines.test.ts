@@ -32,7 +32,7 @@ it.each<[string, object, RegExp[]]>([
   [
     'a better start',
     { pretrained: scored(0.4, 0.4) },
-    [/started from in mAP@R \(0.300 against 0.400\).*keepPretrained/],
+    [/started from in mAP@R \(0.300 against 0.400\).*using that model/],
   ],
   ['leads within the intervals', { margins, pretrained: scored(0.53, 0.31), rawPixels: scored(0.6, 0.1) }, []],
   [

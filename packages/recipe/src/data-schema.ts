@@ -111,7 +111,9 @@ const data = z.strictObject({
   classSides: z
     .strictObject({
       train: classNames.describe('Classes that are trained.'),
-      validation: classNames.describe('Classes that validate, with validation.by: name.'),
+      validation: classNames.describe(
+        'Classes that validate, with validation.by: name. With validation.by: image, only these classes give validation images, unless the list is empty.',
+      ),
       test: classNames.describe('Classes that are held out, with unseenBy: name.'),
     })
     .optional()

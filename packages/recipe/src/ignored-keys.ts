@@ -35,7 +35,7 @@ export function ignoredKeys(recipe: Recipe): { readonly key: string; readonly ne
     ['head.initImages', head.initImages !== undefined && head.init !== 'mean-embeddings', 'head.init: mean-embeddings'],
     [
       'data.classSides',
-      data.classSides !== undefined && data.unseenBy !== 'name' && validation.by !== 'name',
+      data.classSides !== undefined && data.unseenBy !== 'name' && (validation.by ?? 'class') === 'class',
       'data.unseenBy: name',
     ],
     [

@@ -19,11 +19,12 @@ function sidesOf(names: readonly string[], inherited?: InheritedSides) {
   const split = chooseSplit(dataset, {}, inherited);
   const { rule, classEvery = 0, by = 'class' } = chooseValidation(split);
   const { train, unseen } = holdOut(dataset, { unseenEvery: 0, unseenBy: 'class', ...rule }, 'test');
-  const validation = holdOut(train, { ...rule, unseenEvery: classEvery, unseenBy: by }, 'validation').unseen;
+  const last = holdOut(train, { ...rule, unseenEvery: classEvery, unseenBy: by }, 'validation');
   return {
     seen: train.classes,
     test: unseen?.classes ?? [],
-    validation: validation?.classes ?? [],
+    validation: last.unseen?.classes ?? [],
+    numTrainedImages: last.train.items.length,
     reason: split.reason,
   };
 }
@@ -65,7 +66,20 @@ it('keeps the sides that the classes inherit, and validates on none that is trai
   expect(test.filter((name) => old.includes(name))).toEqual(heldOut.toSorted());
   expect(validation.length).toBeGreaterThanOrEqual(5);
   expect(validation.filter((name) => old.includes(name))).toEqual([]);
-  expect(sidesOf(numbered(42), inherited).validation).toEqual([]);
+});
+
+it.each([
+  [42, 0],
+  [43, 2],
+  [45, 3],
+])('validates on images of the few new classes, if there are two (%i classes)', (count, numValidated) => {
+  const old = numbered(40);
+  const heldOut = old.filter((_, index) => index % 4 === 3);
+  const inherited = { trained: new Set(old.filter((name) => !heldOut.includes(name))), heldOut: new Set(heldOut) };
+  const { seen, validation, numTrainedImages } = sidesOf(numbered(count), inherited);
+  expect(validation).toHaveLength(numValidated);
+  expect(validation.filter((name) => old.includes(name))).toEqual([]);
+  expect(numTrainedImages).toBe(6 * seen.length - 2 * numValidated);
 });
 
 it('says so if the starting model has trained every class', () => {

@@ -28,7 +28,7 @@ export interface HoldOutRule {
   readonly unseenEvery: number;
   /** `class` picks classes by their sorted position, and `name` by a hash of their name. */
   readonly unseenBy: 'class' | 'name' | 'folder' | 'image';
-  /** With `name`, this pins some classes to train, validation or test. */
+  /** With `name`, this pins some classes to train, validation or test. With `image`, only those of `validation` validate, if it lists any. */
   readonly classSides?: ClassSides | undefined;
   /** Before version 5, `image` holds out the last rows of a table, and not the last names. */
   readonly readerVersion?: ReaderVersion;
@@ -101,13 +101,14 @@ export function holdOut(dataset: ImageDataset, rule: HoldOutRule, side: HeldOutS
   const { unseenEvery: every, unseenBy: by, classSides: pinnedClasses } = rule;
   if (every === 0) return splitClasses(dataset, { kind: 'none' });
   if (by === 'name') return splitClasses(dataset, { kind: 'by-name', every, side, sides: pinnedClasses });
-  return by === 'image' ? splitImages(dataset, rule) : splitClasses(dataset, { kind: 'every-nth', every, by });
+  return by === 'image' ? splitImages(dataset, rule, side) : splitClasses(dataset, { kind: 'every-nth', every, by });
 }
 
 /** Holds out the last n-th of each class. Neighbouring files are often near-duplicates, so they stay together. */
 function splitImages(
   dataset: ImageDataset,
-  { unseenEvery: every, readerVersion = READER_VERSION }: HoldOutRule,
+  { unseenEvery: every, classSides, readerVersion = READER_VERSION }: HoldOutRule,
+  side: HeldOutSide,
 ): DatasetSplit {
   const sizes = new Int32Array(dataset.classes.length);
   const classOfItem = classIndicesOf(dataset.items);
@@ -123,12 +124,14 @@ function splitImages(
     const classIndex = classOfItem[item] as number;
     positions[item] = sizes[classIndex] = (sizes[classIndex] as number) + 1;
   }
-  const isHeldOut = ({ classIndex }: Item, index: number): boolean => {
-    const size = sizes[classIndex] as number;
-    return (positions[index] as number) > size - Math.floor(size / every);
-  };
+  const listed = new Set(side === 'validation' ? classSides?.validation : []);
+  const counts = sizes.map((size, classIndex) =>
+    listed.size === 0 || listed.has(dataset.classes[classIndex] as string) ? Math.floor(size / every) : 0,
+  );
+  const isHeldOut = ({ classIndex }: Item, index: number): boolean =>
+    (positions[index] as number) > (sizes[classIndex] as number) - (counts[classIndex] as number);
   const all = [...sizes.keys()];
-  const evaluated = all.filter((classIndex) => (sizes[classIndex] as number) >= every);
+  const evaluated = all.filter((classIndex) => (counts[classIndex] as number) > 0);
   const note = `split: one image in ${every} of each class is held out`;
   const isTrained = (item: Item, index: number): boolean => !isHeldOut(item, index);
   return {

@@ -1,6 +1,7 @@
 // What a run derives from its images, and how it mends that after the disk has withheld some.
 import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { TRAINING_RECORD_FILE } from '@circlet/checkpoint';
 import type { ImageDataset } from '@circlet/data';
 import { watchDisk } from '@circlet/data/internal';
 import { applyOverrides, parseRecipe } from '@circlet/recipe';
@@ -60,6 +61,30 @@ it("gives micro-batches of unequal sizes the teacher's embeddings of their own i
     [9, 7],
     [3, 4],
   ]);
+});
+
+it('lets the starting model compete only on classes that it was not trained on', async () => {
+  await using folder = await photos('abcdef');
+  await using known = await photos('abc');
+  await using parent = await temporaryFolder();
+  await using run = await temporaryFolder();
+  const whole = applyOverrides(RECIPE, { 'data.unseenEvery': 0 });
+  await using ancestor = await openTrainingData(whole, known.path, 1);
+  const record = JSON.stringify(await ancestor.trainingRecord());
+  writeFileSync(join(parent.path, 'run.json'), '{}');
+  writeFileSync(join(parent.path, TRAINING_RECORD_FILE), record);
+  const validation = { keepPretrained: true, classEvery: 2, by: 'image' };
+  const validatedClasses = async (keys: object) => {
+    const recipe = applyOverrides(whole, { 'model.initialWeights': parent.path, validation, ...keys });
+    await using data = await openTrainingData(recipe, folder.path, 1, undefined, 1, run.path);
+    return data.validation?.dataset.classes.join('');
+  };
+  await expect(validatedClasses({})).rejects.toThrow(/trained on 3 of the 6 validation classes/);
+  expect(await validatedClasses({ 'validation.keepPretrained': false })).toBe('abcdef');
+  expect(await validatedClasses({ 'data.classSides.validation': ['d', 'f'] })).toBe('df');
+  // A run that has begun keeps its split.
+  writeFileSync(join(run.path, TRAINING_RECORD_FILE), record);
+  expect(await validatedClasses({})).toBe('abcdef');
 });
 
 it('looks for faces, copies and leaked classes again, but only after the disk has withheld an image', async () => {

@@ -39,7 +39,7 @@ export function behindBaselines(report: Scored): string[] {
   if (behindStart.length > 0) {
     const remedy = hasCompeted
       ? 'It had the better score on the images that chose it.'
-      : 'Lower --lr, train on more classes, or pass --set=validation.keepPretrained=true to keep the better model.';
+      : 'Go on using that model, or train again with a lower --lr or more classes.';
     remarks.push(`This model is behind the model that it started from in ${list(behindStart)}. ${remedy}`);
   }
 

@@ -88,7 +88,7 @@ function userSplit(dataset: ImageDataset, fixed: Partial<HoldOutRule>, inherited
 /** Holds out whole classes if there are enough, and otherwise images of each class. Each is the other's fallback. */
 function automaticSplit(dataset: ImageDataset, inherited: InheritedSides): SplitChoice {
   const numPaired = countPaired(classSizes(dataset));
-  const [byName, byImage] = [ruleByName(dataset, 'test', inherited), rulesByImage(dataset, 'test')];
+  const [byName, byImage] = [ruleByName(dataset, 'test', inherited), rulesByImage(dataset.items.length, 'test')];
   const hasClassesToSpare = numPaired >= MIN_CLASSES_TO_HOLD_OUT || inherited.heldOut.size > 0;
   const found = firstUsable(dataset, 'test', hasClassesToSpare ? [byName, ...byImage] : [...byImage, byName]);
   if (found === null) throw new NothingToLearnError(dataset.name, numPaired);
@@ -127,17 +127,22 @@ export function unlabeledSplit(dataset: ImageDataset): SplitChoice {
  * the starting model was trained on is never among them, because that model would look unbeatable there.
  */
 export function chooseValidation({ rule: testRule, train, trainSizes, inherited }: SplitChoice): ValidationChoice {
-  const isNew = (index: number): boolean => !inherited.trained.has(train.classes[index] as string);
-  const newSizes = trainSizes.filter((_, index) => isNew(index));
+  const isNew = (name: string): boolean => !inherited.trained.has(name);
+  const newSizes = trainSizes.filter((_, index) => isNew(train.classes[index] as string));
   // Classes that the test split's rule pins to training must not validate either.
   const mustTrain = new Set([...inherited.trained, ...(testRule.classSides?.train ?? [])]);
   const pinnedSides = { trained: mustTrain, heldOut: new Set<string>() };
   const areAllClassesNew = newSizes.length === trainSizes.length;
   const byName = countPaired(newSizes) >= MIN_CLASSES_TO_HOLD_OUT ? [ruleByName(train, 'validation', pinnedSides)] : [];
-  const byImage = areAllClassesNew ? rulesByImage(train, 'validation') : [];
-  const found = firstUsable(train, 'validation', [...byName, ...byImage]);
+  const ofNewClasses = { classSides: { train: [], validation: train.classes.filter(isNew), test: [] } };
+  const byImage = rulesByImage(countImages(newSizes), 'validation').map((rule) =>
+    areAllClassesNew ? rule : { ...rule, ...ofNewClasses },
+  );
+  const found = hasTwoPairedClasses(newSizes) ? firstUsable(train, 'validation', [...byName, ...byImage]) : null;
   if (found === null) {
-    const reason = 'No training image can be spared to pick the best model, so the trained one is kept.';
+    const reason = areAllClassesNew
+      ? 'No training image can be spared to pick the best model, so the trained one is kept.'
+      : 'Picking the best model takes two training classes of four images that the starting model was not trained on, so the trained one is kept. If it scores lower, go on using the starting model.';
     return { classEvery: undefined, by: undefined, rule: testRule, trainSizes, numValidationImages: 0, reason };
   }
   const { unseenEvery, unseenBy, classSides } = found.rule;

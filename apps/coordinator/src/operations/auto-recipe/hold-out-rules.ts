@@ -82,10 +82,10 @@ function pickHeldOut(
 }
 
 /** Returns rules that hold out ever more images of each class, because a small fraction of small classes has no pairs. */
-export function rulesByImage({ items }: ImageDataset, side: HeldOutSide): HoldOutRule[] {
+export function rulesByImage(numImages: number, side: HeldOutSide): HoldOutRule[] {
   const { every, maxImages } = SIDES[side];
   // With `every` = 5, divisorsFrom(24) is [24, 12, 6, 5, 4, 3, 2].
   const divisorsFrom = (first: number): number[] =>
     first <= every ? [...new Set([every, 4, 3, 2])] : [first, ...divisorsFrom(Math.floor(first / 2))];
-  return divisorsFrom(Math.ceil(items.length / maxImages)).map((unseenEvery) => ({ unseenEvery, unseenBy: 'image' }));
+  return divisorsFrom(Math.ceil(numImages / maxImages)).map((unseenEvery) => ({ unseenEvery, unseenBy: 'image' }));
 }
