@@ -31,6 +31,9 @@ describe('the targets', () => {
     const { stdout } = await nx('run', 'coordinator:join', '--help');
     expect(stdout).toContain('--token-file');
     expect(stdout).not.toContain('run-commands');
+    const launch = (await nx('run', 'coordinator:launch', '--help')).stdout.split('\n');
+    expect(launch.slice(0, 40).join('\n')).toMatch(/--recipe=\S+ --data=[^]*npx circlet launch --help/);
+    expect(launch.length).toBeLessThan(120);
     expect(JSON.parse((await nx('show', 'project', 'coordinator', '--json')).stdout)).toMatchObject({
       projectType: 'application',
       targets: { launch: { metadata: { description: naming('Train') } } },

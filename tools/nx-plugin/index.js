@@ -127,7 +127,6 @@ function benchTargets(workspaceRoot) {
   const program = (/** @type {string} */ name) => `${BENCH}/dist/${name}/main.js`;
   const commands = {
     ...Object.fromEntries(names.map((name) => [name, `node ${program(name)}`])),
-    'data-index': `node --expose-gc ${program('data-index')}`,
     embed: `node ${program('step')} --mode=embed`,
   };
   return Object.fromEntries(

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { Flag } from '@circlet/common';
 import type { Command } from '../../../apps/coordinator/src/cli/command.ts';
 import { COMMAND_NAMES, loadCommand } from '../../../apps/coordinator/src/cli/commands.ts';
+import { COMMON_FLAGS } from '../../../apps/coordinator/src/cli/commands/launch.ts';
 import { ROOT } from './markdown.ts';
 
 export const NX_EXECUTORS_FOLDER: string = join(ROOT, 'tools/nx-plugin/executors');
@@ -30,13 +31,15 @@ export async function nxExecutorFiles(): Promise<Record<string, string>> {
 }
 
 function schemaOf(name: string, { description, flags, examples }: Described): object {
+  // An example that saves the output does not work through Nx, which adds its own lines.
+  const nxExamples = examples.flatMap((line) => (/^#| > /.test(line) ? [] : `npx nx run coordinator:${line}`));
+  const fullHelp = `The full help has all flags, by topic: npx circlet ${name} --help`;
   return {
     version: 2,
     // The program writes to the terminal itself. Through Nx's pipe, it would lose its empty lines and all after Ctrl-C.
     outputCapture: 'direct-nodejs',
-    description,
-    // An example that saves the output does not work through Nx, which adds its own lines.
-    examples: examples.flatMap((line) => (/^#| > /.test(line) ? [] : { command: `npx nx run coordinator:${line}` })),
+    // Nx would print the schema's own examples after all flags.
+    description: [description, ['Examples:', ...nxExamples].join('\n'), fullHelp].join('\n\n'),
     title: name,
     type: 'object',
     // Nx turns `--seed=7` into a number and a repeated flag into a list, so only the command can check what was typed.
@@ -48,12 +51,14 @@ function schemaOf(name: string, { description, flags, examples }: Described): ob
   };
 }
 
-function propertyOf({ value, help, isRepeatable, isRequired, default: fallback }: Flag): object {
+function propertyOf({ value, help, isRepeatable, isRequired, section, default: fallback }: Flag): object {
   const note = isRequired === true ? ' (required)' : fallback === undefined ? '' : ` (default ${fallback})`;
   return {
     type: value === undefined ? 'boolean' : isRepeatable === true ? 'array' : 'string',
     description: `${value === undefined ? '' : `${value}: `}${help}${note}`,
     $ref: '#/definitions/unchecked',
+    // Nx sorts the flags by name, so it lists only the main ones.
+    ...((section ?? COMMON_FLAGS) !== COMMON_FLAGS && { hidden: true }),
   };
 }
 

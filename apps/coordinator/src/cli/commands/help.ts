@@ -15,15 +15,17 @@ const FORMAT: HelpConfiguration = {
 };
 
 /** The overview leads with the commands that a newcomer needs. */
-const FIRST_COMMANDS = ['train', 'index', 'identify', 'api', 'launch'];
+const FIRST_COMMANDS = ['launch', 'status', 'stop', 'evaluate', 'train'];
 
 const OVERVIEW_EXAMPLES = [
-  '# Learn from a folder that has a subfolder for each thing, and name a new photo:',
-  'train photos',
-  'index add photos --index=things',
-  'identify new.jpg --index=things',
+  '# Train a ResNet100 on two hosts over ssh, check on the run, and stop it:',
+  'launch --recipe=face-r100 --data=PATH --hosts=a,b --run-dir=runs/face',
+  'status runs/face',
+  'stop runs/face',
   '# The quick start trains emoji retrieval with two workers, in a few minutes on two cores:',
   'launch',
+  '# Fine-tune a pretrained model on a folder that has a subfolder for each class:',
+  'train photos',
   '# These list the flags of one command, or of all:',
   'help launch',
   'help all',
