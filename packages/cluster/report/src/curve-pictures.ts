@@ -19,7 +19,12 @@ export function curvePictures(runs: readonly RunFacts[]): readonly Picture[] {
       band: ['lossLeast', 'lossMost'],
     }),
     ...recallCurve(runs),
-    ...stepCurve(runs, { name: 'speed', title: 'Images per second', column: 'imagesPerSecond', colour: 'speed' }),
+    ...stepCurve(runs, {
+      name: 'speed',
+      title: 'Images per second, without pauses',
+      column: 'imagesPerSecond',
+      colour: 'speed',
+    }),
     ...stepCurve(runs, { name: 'learning-rate', title: 'Learning rate', column: 'learningRate', colour: 'rate' }),
     ...stepCurve(runs, {
       name: 'gradient-norm',

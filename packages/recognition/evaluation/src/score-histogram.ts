@@ -8,7 +8,7 @@ const CELLS_PER_UNIT = 2 ** 21;
 const NUM_CELLS = 2 * CELLS_PER_UNIT + 1;
 
 /** An evaluation that uses the histogram prints this sentence with its results, to say how ties were treated. */
-export const HISTOGRAM_TIES: string = `scores within ${1 / CELLS_PER_UNIT} of each other count as equal`;
+export const HISTOGRAM_TIES: string = `scores within ${(1 / CELLS_PER_UNIT).toFixed(7)} of each other count as equal`;
 
 /** Allocates an empty histogram, which takes 32 MiB. */
 export function emptyHistogram(): Float64Array<ArrayBuffer> {

@@ -208,7 +208,7 @@ function showAnswer(
 function reasonFor({ label, similarity }: Answer, threshold: number): string {
   if (similarity === null) return 'The index has nothing to compare this photo with. Enrol it to begin.';
   if (label === null && similarity >= threshold) return 'The match is not reliable enough for a name.';
-  return `The best similarity, ${similarity.toFixed(3)}, ${label === null ? 'is below' : 'reaches'} the threshold of ${threshold.toFixed(3)}.`;
+  return `The similarity to the best label's weighted mean, ${similarity.toFixed(3)}, ${label === null ? 'is below' : 'reaches'} the threshold of ${threshold.toFixed(3)}.`;
 }
 
 function warningOf({ kind, items, label, box }: Doubt): HTMLElement {

@@ -19,7 +19,13 @@ export function curves(
     hasPoints: true,
     empty: 'No validation has run yet.',
   });
-  const speed = curve({ ...shared, title: 'Images per second', colour: 'speed', format: figure, startsAtZero: true });
+  const speed = curve({
+    ...shared,
+    title: 'Images per second, without pauses',
+    colour: 'speed',
+    format: figure,
+    startsAtZero: true,
+  });
   const rate = curve({ ...shared, title: 'Learning rate', colour: 'rate', format: figure, startsAtZero: true });
   const fixedCurves: readonly Curve[] = [loss, recall, speed, rate];
   byId('curves').append(...fixedCurves.map(({ root }) => root));
