@@ -54,7 +54,7 @@ describe.skipIf(obstacle !== null)(`a run on two hosts${obstacle === null ? '' :
     expect(parts[PART_OF[cause]]).toBe(
       Math.max(...Object.values(ofCores.length > 0 ? { ...parts, network: 0 } : parts)),
     );
-    expect(page).toContain('waiting for the network');
+    expect(page).toContain('waiting for the all-reduce');
     if (cause !== 'slow worker') expect(page).toMatch(verdict);
   });
 });

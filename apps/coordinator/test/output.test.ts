@@ -1,5 +1,6 @@
 import { stripVTControlCharacters } from 'node:util';
 import { duration, styleFor } from '@circlet/common';
+import { withUnfitWarning } from '@circlet/common/threshold';
 import type { WorkerFacts } from '@circlet/dashboard';
 import type { ControlBodies } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
@@ -386,6 +387,30 @@ describe('buildReport', () => {
       expect(formatReport(report, 'runs/1', styleFor({}, {})).includes('validation.earlyStop')).toBe(isEarly);
     },
   );
+
+  it.each([
+    [20, 'with 2 workers, '],
+    [11, 'with 1.1 workers on average, '],
+  ])('counts the workers that have trained for %i seconds in all', (workerSeconds, text) => {
+    const report = buildReport({ ...facts, numWorkers: 2, wholeRun: { trainSeconds: 10, workerSeconds, images: 1 } });
+    expect(formatReport(report, 'runs/1', styleFor({}, {}))).toContain(text);
+  });
+
+  it.each([
+    [40, true],
+    [100, false],
+  ])('after %i of 100 steps, blames the length and not the labels: %s', (step, isCut) => {
+    const rates = { value: 0.5, falseAcceptRate: 0.4, falseRejectRate: 0.4, samePairs: 9, differentPairs: 9 };
+    const report = buildReport({
+      ...facts,
+      recipe: { ...facts.recipe, epochs: 10 },
+      finished: { ...facts.finished, step, complete: true },
+      agreed: { ...facts.agreed, totalSteps: step, stepsPerEpoch: 10 },
+      threshold: withUnfitWarning({ ...rates, crossValidated: false, method: '', stricter: [], warnings: [] }),
+    });
+    const text = formatReport(report, 'runs/1', styleFor({}, {}));
+    expect([/Only 40 of .* 100 steps/.test(text), text.includes('wrong labels')]).toEqual([isCut, !isCut]);
+  });
 
   it('counts the images of this run alone when it was resumed', () => {
     const report = buildReport(facts);

@@ -123,7 +123,7 @@ describe('circlet predict', () => {
     const text = formatPredictions(scenarios, scenarios.map(predictStep), styleFor({}, {}));
     expect(text).toMatch(/^ +1 .* 100 % .* computation$/m);
     expect(text).toMatch(/^ +8 .* link bandwidth$/m);
-    expect(text).toMatch(/^ +1 +nothing: the step is compute-bound$/m);
+    expect(text).toMatch(/^ +1 +nothing in how the gradients are exchanged$/m);
     expect(text).toMatch(/^ +workers +speedup +efficiency +change$/m);
     expect(text).toMatch(/^ +8 +×\d+\.\d\d +[\d.]+ % +(bf16 on the wire|accumulating \d+ micro-batches)$/m);
   });

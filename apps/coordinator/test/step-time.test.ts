@@ -183,7 +183,7 @@ describe('a run', () => {
     );
     expect(notes).toEqual([
       'The gradients travel through eth0 (10.0.0.1) on a, eth0 (10.0.0.2) on b.',
-      'A step takes 1.1 s (mean of the last 11 steps): 91 % computing, 0 % waiting for images, 9 % waiting for the network, 0 % waiting for a slower worker.',
+      'A step takes 1.1 s (mean of the last 11 steps): 91 % computing, 0 % waiting for images, 9 % waiting for the all-reduce, 0 % waiting for a slower worker.',
     ]);
     expect(warnings).toEqual([]);
     expect(total.steps).toBe(99);
@@ -223,7 +223,7 @@ describe('a run', () => {
           ),
     );
     expect(warnings).toEqual([
-      expect.stringMatching(/waiting for the network.*eth0 \(10.0.0.1\) on a.*--rendezvous=ADDRESS/),
+      expect.stringMatching(/waiting for the all-reduce.*eth0 \(10.0.0.1\) on a.*--rendezvous=ADDRESS/),
     ]);
     expect(recent!.network / secondsOf(recent!)).toBe(0.5);
     expect(secondsOf(recent!)).toBeGreaterThanOrEqual(60);
@@ -289,10 +289,19 @@ describe('a run', () => {
   it('counts the pause after its last step, but not the time in which it finishes', () => {
     const { watch, members, sums } = watched(10, () => healthy);
     watch.message({ kind: 'progress', body: emptyProgress });
+    sums.nowMs = 2_000;
     watch.pace({ generation: 1, members }, 'a', { ...paceOf(9, []), checkpointSeconds: 2 });
     sums.nowMs = 60_000;
     watch.message({ kind: 'heartbeat', body: { step: 9, phase: 'checkpoint', residentBytes: 0, shareDone: 0 } });
     expect([sums.total.checkpoint, sums.passed.checkpoint]).toEqual([2, 2]);
+  });
+
+  it('does not count the wait for a take-over as a checkpoint', () => {
+    const { watch, members, sums } = watched(0, () => healthy);
+    sums.nowMs = 3_000;
+    watch.pace({ generation: 1, members }, 'a', { ...paceOf(9, []), checkpointSeconds: 20 });
+    watch.pace({ generation: 1, members }, 'a', { ...paceOf(9, []), checkpointSeconds: 1 });
+    expect(sums.total.checkpoint).toBe(1);
   });
 
   it('tells the log and the pages of a wait, of its cure and of its return', () => {
@@ -317,6 +326,7 @@ describe('a run', () => {
       watch.message({ kind: 'heartbeat', body: { step: 10, phase, residentBytes: 0, shareDone: 0 } });
     }
     expect([sums.passed[part], watch.recent![part], watch.openSeconds]).toEqual([599, 599, openSeconds]);
+    sums.nowMs = 600_000;
     watch.message({ kind: 'progress', body: emptyProgress });
     for (const { id } of members)
       watch.pace({ generation: 1, members }, id, { ...paceOf(10, [healthy[0]!]), ...reported });

@@ -15,7 +15,7 @@ describe('connectionNotes', () => {
     const together = [{ host: 'a' }, { host: 'a' }];
     const reducing = naming('ring', '1 KiB', 2);
     expect(connectionNotes({ size: 2, sharesMemory: false, plan }, together)).toEqual([reducing, naming('memory')]);
-    expect(connectionNotes({ size: 2, sharesMemory: true, plan }, together)).toEqual([reducing]);
+    expect(connectionNotes({ size: 2, sharesMemory: true, plan }, together)).toEqual([naming('shared memory', 2)]);
     expect(connectionNotes({ size: 2, sharesMemory: false, plan }, [{ host: 'a' }, { host: 'b' }])).toEqual([reducing]);
     expect(connectionNotes({ size: 1, sharesMemory: false, plan }, [{ host: 'a' }])).toEqual([]);
   });

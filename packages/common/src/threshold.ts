@@ -62,14 +62,13 @@ const UNFIT_ERROR_RATE = 0.25;
  * change.
  */
 const STORED_UNFIT_PREFIX = 'This model is not fit for use';
+export const UNFIT_ADVICE =
+  ' Look for wrong labels with circlet inspect --model, crop the images to the object, add classes and images, or train longer or from a larger pretrained model.';
 
 /** Returns a warning, with what to try, if either error rate is too high for decisions. Otherwise it returns null. */
 export function unfitWarning(rates: Omit<OperatingPoint, 'value'>): string | null {
   if (Math.max(rates.falseAcceptRate, rates.falseRejectRate) < UNFIT_ERROR_RATE) return null;
-  return (
-    `${STORED_UNFIT_PREFIX} in deciding whether two images match (${formatErrorRates(rates)}); at best it ranks candidates for a person to check. ` +
-    'Look for wrong labels with `circlet inspect --model`, crop the images to the object, add classes and images, or train longer or from a larger pretrained model.'
-  );
+  return `${STORED_UNFIT_PREFIX} in deciding whether two images match (${formatErrorRates(rates)}); at best it ranks candidates for a person to check.${UNFIT_ADVICE}`;
 }
 
 /** Puts {@link unfitWarning} first among a threshold's warnings, if it applies and is missing. */

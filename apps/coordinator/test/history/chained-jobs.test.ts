@@ -143,7 +143,7 @@ it('the report of an older folder leaves out the figures that it lacks', async (
   const pageOf = (): string =>
     composeReport([readRun(run.folder)], { styleSheet: '', made: '', hourlyPrice: null }).page;
   expect(readRun(run.folder).work).toMatchObject({ trainSeconds: 40, flops: 3e12, stepTime: null });
-  expect(pageOf()).not.toMatch(/computing gradients|waiting for the network/);
+  expect(pageOf()).not.toMatch(/computing gradients|waiting for the all-reduce/);
 
   // With several jobs, it has only the longest job's FLOPs and CPU time.
   appendFileSync(join(run.folder, 'events.jsonl'), event('training'));

@@ -7,7 +7,9 @@ export function connectionNotes(
 ): string[] {
   if (group.size === 1) return [];
   const isOneHost = new Set(members.map(({ host }) => host)).size === 1;
+  // The plan's algorithms are for sockets.
+  if (isOneHost && group.sharesMemory) return [`${group.size} ranks on 1 host: all-reduce through shared memory`];
   const sockets =
     "the workers of this host cannot map each other's memory, so gradients travel through sockets, which is slower";
-  return [describePlan(group.plan), ...(isOneHost && !group.sharesMemory ? [sockets] : [])];
+  return [describePlan(group.plan), ...(isOneHost ? [sockets] : [])];
 }

@@ -12,7 +12,7 @@ export interface Prediction extends Pick<SimulatedStep, 'stepSeconds' | 'reduceS
   /** The fraction of the all-reduce time that overlaps the backward pass. It is 1 if there is no all-reduce. */
   readonly hiddenShare: number;
   readonly bottleneck: Bottleneck;
-  /** The suggested changes of strategy that would speed up the step, best first. */
+  /** The suggested changes of strategy that would speed up the step and raise the efficiency, best first. */
   readonly helps: readonly Help[];
 }
 
@@ -44,7 +44,8 @@ export function predict(scenario: Scenario): Prediction {
         efficiency: aloneSeconds(changed) / stepSeconds,
       };
     })
-    .filter(({ speedUp }) => speedUp >= MIN_SPEEDUP)
+    // Accumulation also speeds up a single worker, which is no help in scaling.
+    .filter((help) => help.speedUp >= MIN_SPEEDUP && help.efficiency > efficiency)
     .sort((a, b) => b.speedUp - a.speedUp);
   return {
     workers: cluster.workers,

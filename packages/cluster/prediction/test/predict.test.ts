@@ -41,6 +41,7 @@ describe('predict', () => {
         expect(efficiency).toBeLessThanOrEqual(1 + 1e-9);
         expect(efficiency).toBeGreaterThan(0);
         for (const help of helps) expect(help.efficiency).toBeLessThanOrEqual(1 + 1e-9);
+        for (const help of helps) expect(help.efficiency).toBeGreaterThan(efficiency);
         expect(helps.map(({ speedUp }) => speedUp)).toEqual(
           helps.map(({ speedUp }) => speedUp).toSorted((a, b) => b - a),
         );

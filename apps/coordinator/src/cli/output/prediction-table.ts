@@ -70,7 +70,7 @@ function row(cells: readonly string[], last: string): string {
 }
 
 function suggestionRows({ workers, helps }: Prediction): string[] {
-  if (helps.length === 0) return [row([String(workers), '', ''], 'nothing: the step is compute-bound')];
+  if (helps.length === 0) return [row([String(workers), '', ''], 'nothing in how the gradients are exchanged')];
   return helps
     .slice(0, MAX_SUGGESTIONS)
     .map((help) => row([String(workers), `×${help.speedUp.toFixed(2)}`, percent(help.efficiency, 1)], nameOf(help)));

@@ -97,7 +97,7 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
   const finished = generation === 1 ? reported : { ...reported, trainSeconds: observer.trainSeconds };
   history.ended(finished.trainSeconds);
   await history.save();
-  const { trainSeconds = 0, images, stepTime, jobStepTime } = history.work;
+  const { trainSeconds = 0, workerSeconds, images, stepTime, jobStepTime } = history.work;
   const report = buildReport({
     // The workers' hardware may have decided the recipe's precision since the start.
     recipe: parseStoredRecipe(settings.recipe),
@@ -105,7 +105,8 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
     numWorkers: numWorkers - (settings.badGpus?.length ?? 0),
     threads: local?.threads ?? null,
     finished,
-    wholeRun: firstPlan.firstStep === 0 || coversWholeRun(history.curves) ? { trainSeconds, images } : null,
+    wholeRun:
+      firstPlan.firstStep === 0 || coversWholeRun(history.curves) ? { trainSeconds, workerSeconds, images } : null,
     stepTime: ifMeasured(stepTime),
     jobStepTime: ifMeasured(jobStepTime),
     agreed: firstPlan,

@@ -17,6 +17,7 @@ interface Scored {
   /** The half-widths of the 95% confidence intervals. */
   readonly margins?: Readonly<Record<'scores' | Baseline, Scores>> | undefined;
   readonly modelStep: number;
+  readonly scheduledSteps?: number;
   readonly candidates?: readonly { readonly name: string }[];
 }
 
@@ -45,9 +46,10 @@ export function behindBaselines(report: Scored): string[] {
 
   const withPixels = compare(report, 'rawPixels');
   const behindPixels = withPixels.filter(({ isBehind }) => isBehind);
-  const remedy = hasCompeted
+  const otherRecipe = hasCompeted
     ? 'Train longer, or start from another model (--pretrained).'
     : `With few photos, try ${commandLine('train')} PHOTOS, which chooses how to fine-tune a pretrained model. Otherwise train longer, lower --lr, or lengthen the warm-up.`;
+  const remedy = report.scheduledSteps === undefined ? otherRecipe : 'Train the whole schedule first.';
   if (behindPixels.length > 0) {
     remarks.push(`This model is behind raw pixels, which need no training, in ${list(behindPixels)}. ${remedy}`);
   } else if (withPixels.length > 0 && !withPixels.some(({ isAhead }) => isAhead)) {

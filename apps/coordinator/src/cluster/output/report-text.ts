@@ -1,7 +1,7 @@
 import { checkpointName } from '@circlet/checkpoint';
 import { commandLine, duration, quotedPath, type Style } from '@circlet/common';
 import { counted, formatScore, formatSpeed } from '@circlet/common/format';
-import { thresholdLines } from '@circlet/common/threshold';
+import { thresholdLines, UNFIT_ADVICE } from '@circlet/common/threshold';
 import { COPIES, hasTrainedClasses, REFUSED_FILE, SAMPLE, SELECTION, TRAINED_CLASSES } from '@circlet/protocol';
 import { resumeLine } from '../membership/describe.ts';
 import { describeDevices } from '../run-folder/worker-devices.ts';
@@ -17,7 +17,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   const lines = [
     '',
     `${style.bold(report.complete ? 'Trained' : 'Stopped after')} ${report.steps} step${report.steps === 1 ? '' : 's'} (${counted(Number(report.epochs.toFixed(1)), 'epoch')}) ` +
-      `in ${duration(trainSeconds)} with ${report.workers} worker${report.workers === 1 ? '' : 's'}, ` +
+      `in ${duration(trainSeconds)} with ${describeWorkers(report)}, ` +
       `${report.precision}, ${formatSpeed(imagesPerSecond)} images/s${wholeRun === null ? ' (the time and the speed are those of this job alone)' : ''}`,
   ];
   if (report.stoppedEarly === true) lines.push(EARLY_STOP);
@@ -27,7 +27,7 @@ export function formatReport(report: Report, directory: string, style: Style, pa
   lines.push(...candidateLines(report, style));
   lines.push(...scoreLines(report, style));
   lines.push(...verificationLines(report, style));
-  if (report.threshold !== null) lines.push('', ...thresholdLines(report.threshold));
+  lines.push(...verdictLines(report, style));
   if (report.stragglers.length > 0) {
     lines.push('', style.bold('Stragglers that slowed all workers down'), ...report.stragglers.map(stragglerLine));
   }
@@ -40,6 +40,21 @@ export function formatReport(report: Report, directory: string, style: Style, pa
     '',
   );
   return [...lines, ...nextCommandLines(report, directory)].join('\n');
+}
+
+/** Counts the workers that have trained, which losses and joins make differ from those that the run started with. */
+function describeWorkers({ workers, wholeRun }: Report): string {
+  const { workerSeconds = 0, trainSeconds = 0 } = wholeRun ?? {};
+  const mean = workerSeconds > 0 && trainSeconds > 0 ? Number((workerSeconds / trainSeconds).toFixed(1)) : workers;
+  return `${counted(mean, 'worker')}${mean === workers ? '' : ' on average'}`;
+}
+
+/** Describes the threshold. A run that `--steps` has cut short gets that cause in place of advice on its data. */
+function verdictLines({ threshold, steps, scheduledSteps }: Report, style: Style): string[] {
+  const lines = threshold === null ? [] : ['', ...thresholdLines(threshold)];
+  if (scheduledSteps === undefined) return lines;
+  const cause = `Only ${steps} of the recipe's ${scheduledSteps} steps ran (--steps), so this model does not show what the recipe reaches.`;
+  return [...lines.map((line) => line.replace(UNFIT_ADVICE, '')), '', style.warning(cause)];
 }
 
 /** Says which weights the model has, unless they are the last ones of a complete run. */

@@ -1,5 +1,6 @@
 import type { Threshold } from '@circlet/common/threshold';
 import type { ControlBodies } from '@circlet/protocol';
+import { scheduledSteps } from '@circlet/recipe';
 import type { StepTime } from '../run-folder/step-time.ts';
 import type { WorkerDevice } from '../run-folder/worker-devices.ts';
 
@@ -14,7 +15,10 @@ export interface Report {
   readonly stoppedEarly?: true;
   /** The number of trained steps, including those before a resume. */
   readonly steps: number;
+  /** The length of the learning-rate schedule, if `--steps` has completed the run before its end. */
+  readonly scheduledSteps?: number;
   readonly epochs: number;
+  /** The number of workers that the run was started with. */
   readonly workers: number;
   readonly threadsPerWorker: number | null;
   /** If the run's jobs have differed, it names all their precisions, as in `bf16 and fp32`. */
@@ -28,6 +32,8 @@ export interface Report {
   /** The totals of all of the run's jobs, with any repeated steps. It is null if those of an earlier job are unknown. */
   readonly wholeRun?: {
     readonly trainSeconds: number;
+    /** The same time, summed over the workers that took part. */
+    readonly workerSeconds?: number;
     readonly images: number;
     readonly imagesPerSecond: number;
   } | null;
@@ -118,6 +124,7 @@ export interface VerificationScores {
 export interface ReportInputs {
   readonly recipe: {
     readonly name: string;
+    readonly epochs: number;
     readonly plugins?: readonly string[] | undefined;
     readonly precision: string;
     readonly batch: { readonly global: number };
@@ -128,7 +135,7 @@ export interface ReportInputs {
   readonly finished: ControlBodies['finished'];
   /** The plan that all ranks agreed on before training, such as the data's size and the first step. */
   readonly agreed: ControlBodies['ready'];
-  readonly wholeRun?: { readonly trainSeconds: number; readonly images: number } | null;
+  readonly wholeRun?: Omit<NonNullable<Report['wholeRun']>, 'imagesPerSecond'> | null;
   readonly stepTime?: StepTime | null;
   readonly jobStepTime?: StepTime | null;
   readonly lastLoss: number | null;
@@ -152,12 +159,15 @@ export function buildReport(inputs: ReportInputs): Report {
   const { recipe, finished, agreed: plan, unseen: testEvaluation, rawPixels } = inputs;
   const images = (finished.step - plan.firstStep) * recipe.batch.global;
   const { wholeRun = { trainSeconds: finished.trainSeconds, images } } = inputs;
+  const numScheduled = scheduledSteps(recipe, plan.stepsPerEpoch) - (plan.offsets?.steps ?? 0);
+  const isCutShort = finished.complete && finished.step === plan.totalSteps && finished.step < numScheduled;
   return {
     recipe: recipe.name,
     ...(recipe.plugins === undefined ? {} : { plugins: recipe.plugins }),
     complete: finished.complete,
     ...(hasStoppedEarly(finished.complete, finished.step, plan.totalSteps) && { stoppedEarly: true }),
     steps: finished.step,
+    ...(isCutShort && { scheduledSteps: numScheduled }),
     epochs: (finished.step + (plan.offsets?.steps ?? 0)) / plan.stepsPerEpoch,
     workers: inputs.numWorkers,
     threadsPerWorker: inputs.threads,

@@ -40,7 +40,7 @@ export type StepPart = Exclude<keyof StepTime, 'steps'>;
 export const PART_WORDS: Readonly<Record<StepPart, string>> = {
   computing: 'computing',
   images: 'waiting for images',
-  network: 'waiting for the network',
+  network: 'waiting for the all-reduce',
   slowerWorker: 'waiting for a slower worker',
   validation: 'validating',
   checkpoint: 'saving checkpoints',

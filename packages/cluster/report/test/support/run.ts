@@ -43,7 +43,7 @@ export function runOf(name: string, more: Partial<RunFacts> = {}, numSteps = 40)
         steps: 39,
         parts: [
           { words: 'computing', seconds: 32, percentage: 80 },
-          { words: 'waiting for the network', seconds: 8, percentage: 20 },
+          { words: 'waiting for the all-reduce', seconds: 8, percentage: 20 },
         ],
       },
       phases: [{ phase: 'validating', seconds: 10 }],

@@ -52,6 +52,7 @@ const BACKLOG_SECONDS = 10;
 
 export function watchStepTime(dependencies: StepTimeDependencies): StepTimeWatch {
   const { reporter, log, onSteps, onTimePassed, onBacklog, nowMs } = dependencies;
+  const startMs = nowMs();
   let generation = -1;
   let split = stepSplitter(0);
   let lastReports: TimingReport[] = [];
@@ -122,8 +123,11 @@ export function watchStepTime(dependencies: StepTimeDependencies): StepTimeWatch
       }
       // A report without steps has the pauses after the loop's last step, so no step is under way.
       if (report.steps === 0 && member.rank === 0) openStep = null;
+      // A checkpoint that began before this coordinator has waited for the take-over.
+      const isOutage = 1000 * (report.checkpointSeconds ?? 0) > nowMs() - startMs;
+      const pauses = pausesOf(isOutage ? { ...report, checkpointSeconds: 0 } : report);
       // All ranks pause together, and rank 0 has the most to do meanwhile.
-      const times = member.rank === 0 ? [pausesOf(report), ...split(report)] : split(report);
+      const times = member.rank === 0 ? [pauses, ...split(report)] : split(report);
       if (times.length === 0) return;
       const sum = times.reduce(addStepTimes);
       onSteps(sum);
