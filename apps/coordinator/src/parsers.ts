@@ -6,7 +6,7 @@ export type { LedgerRecord } from '@circlet/ledger';
 export type { DurableState } from './cluster/failover/durable-state.ts';
 export { writeKeys } from './cluster/failover/keys-file.ts';
 export { readPredecessor } from './cluster/failover/predecessor.ts';
-export { stateFile } from './cluster/failover/state-file.ts';
+export { encodeState } from './cluster/failover/state-format.ts';
 export { readGradients } from './operations/figures/gradients-file.ts';
 export { actionRoutes } from './cluster/dashboard/actions.ts';
 export { livePageRoutes } from './cluster/dashboard/page-routes.ts';

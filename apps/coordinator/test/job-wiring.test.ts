@@ -7,6 +7,7 @@ import { writeCheckpoint } from '@circlet/checkpoint';
 import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
 import { CIRCLET_VERSION } from '@circlet/common';
 import { machineId } from '@circlet/common/internal';
+import { guardFolder } from '@circlet/common/internal/files';
 import { applyOverrides, formatRecipe, parseRecipe, presetText } from '@circlet/recipe';
 import { locateRuntime } from '@circlet/tensorflow';
 import { fakeNvidiaSmi, listing } from '@circlet/testing/fake-nvidia-smi';
@@ -22,6 +23,7 @@ import { prepare } from '../src/cli/commands/prepare.ts';
 import * as dashboard from '../src/cluster/dashboard/live-run.ts';
 import { readState } from '../src/cluster/failover/state-file.ts';
 import * as stepTime from '../src/cluster/health/step-time/watch-step-time.ts';
+import type { Job } from '../src/cluster/job/job.ts';
 import * as routing from '../src/cluster/job/route-messages.ts';
 import * as taskGroups from '../src/cluster/launchers/task-group.ts';
 import * as workerProcesses from '../src/cluster/processes/worker-processes.ts';
@@ -270,6 +272,32 @@ it('gives up on a folder that stays away, but only when nothing is left to do bu
   await pretend(60, 'gradients');
   await pretend(14, MODEL_WAIT_PHASE);
   await expect(pretend(15, MODEL_WAIT_PHASE)).rejects.toThrow(failure('CIRCLET_COORDINATOR_NODE_FAULT', at('run')));
+});
+
+it('answers /metrics and a stop while its folder stalls, blames no worker meanwhile, and loses no line', async () => {
+  const router = vi.spyOn(routing, 'messageRouter');
+  const job = start({ recipe: at('tiny.yaml') });
+  await job.until(() => started.length > 0);
+  const { timeMs, failover, membership } = router.mock.calls[0]![0] as unknown as Job;
+  writeFileSync(at('run/result'), '');
+  let resume = (): void => undefined;
+  const stall = new Promise<void>((resolve) => (resume = resolve));
+  const blocking = vi.fn();
+  const guard = guardFolder(at('run'), { confirmMayWrite: () => stall, assertMayWrite: blocking });
+  const body = { circletVersion: CIRCLET_VERSION, host: 'a', pid: 1, slot: -1, instance: 'a' };
+  membership.dispatch({ kind: 'message', id: 'a', nowMs: timeMs(), message: { kind: 'join', body } });
+  await job.until(() => failover.heldMs() > 2_000);
+  const pausedMs = timeMs();
+  const [origin] = /http:\/\/[\d.]+:\d+/.exec(job.said.join('\n')) ?? [];
+  expect(await (await request(`${origin}/metrics`)).body.text()).toContain('circlet_');
+  const disposed = job[Symbol.asyncDispose]();
+  expect([job.said.at(-1), timeMs()]).toEqual([naming('Stopping'), pausedMs]);
+  expect(blocking).not.toHaveBeenCalled();
+  guard[Symbol.dispose]();
+  resume();
+  await disposed;
+  expect(readFileSync(at('run/coordinator.log'), 'utf8')).toContain(job.said.at(-1));
+  expect(JSON.parse(readFileSync(at('run/status.json'), 'utf8'))).toMatchObject({ phase: 'stopped' });
 });
 
 it('takes the files of a resumed run whose files are links', async () => {

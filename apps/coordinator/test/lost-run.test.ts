@@ -2,11 +2,13 @@ import fs from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runFolderServer } from '@circlet/checkpoint';
+import { writesDone } from '@circlet/common/internal';
+import { guardFolder } from '@circlet/common/internal/files';
 import { ledgerFile } from '@circlet/ledger';
 import { failure, naming } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { stateFile } from '../src/cluster/failover/state-file.ts';
-import { removeFailoverFiles } from '../src/cluster/job/run-files.ts';
+import { keepChosenModel, removeFailoverFiles } from '../src/cluster/job/run-files.ts';
 import { LOCK_FILE } from '../src/cluster/run-folder/file-names.ts';
 import { runDirectoryAt } from '../src/cluster/run-folder/run-directory.ts';
 import { lockRun } from '../src/cluster/run-folder/run-lock.ts';
@@ -44,8 +46,9 @@ describe('a coordinator that has lost its run, but not noticed', () => {
   )('changes nothing if its successor %s, even after it has released the lock', async (_when, takeOver) => {
     const lock = await lockRun(run, NO_HEARTBEAT);
     const warn = vi.fn();
-    using ledger = ledgerFile(run, Buffer.alloc(0), warn);
+    await using ledger = ledgerFile(run, Buffer.alloc(0), warn);
     ledger.append('own\n');
+    await ledger.sync();
     put('coordinator-1.state', 'the successor’s');
     takeOver();
     const before = contents();
@@ -62,8 +65,20 @@ describe('a coordinator that has lost its run, but not noticed', () => {
     expect(exitCodeOf(lock.lostError())).toBe(1);
     lock[Symbol.dispose]();
     directory().log('later');
+    await writesDone(run);
     expect(contents()).toEqual(before);
     expect(warn).not.toHaveBeenCalled();
+  });
+
+  it('copies no chosen model, even if it has just made the folder for it', async () => {
+    using _lock = await lockRun(run, NO_HEARTBEAT);
+    put('report.json', JSON.stringify({ steps: 2, candidates: [] }));
+    put('model.safetensors', 'chosen');
+    const kept = join(run, 'chosen/step-000002');
+    // This guard is asked after the lock's, so the run is lost just after the first check.
+    using _rival = guardFolder(kept, { assertMayWrite: () => put(LOCK_FILE, 'process 7 on elsewhere\n') });
+    await expect(keepChosenModel(directory())).rejects.toEqual(SUPERSEDED);
+    expect(fs.readdirSync(kept)).toEqual([]);
   });
 
   it('may write again when it locks the run anew', async () => {

@@ -12,6 +12,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '@circlet/common';
 import { usageError } from '@circlet/testing/matchers';
+import { writesDone } from '@circlet/common/internal';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createRunDirectory } from '../src/cluster/run-folder/run-directory.ts';
 
@@ -41,11 +42,12 @@ describe('createRunDirectory', () => {
     ]);
   });
 
-  it('removes a folder without results, and the runs folder if it created that', () => {
+  it('removes a folder without results, and the runs folder if it created that', async () => {
     const run = create();
     run.write('recipe.yaml', 'name: x');
     run.write('run.json', '{}');
     run.log('failed');
+    await writesDone(run.path);
     mkdirSync(join(run.path, 'checkpoints'));
     run.discardIfEmpty();
     expect(readdirSync(base)).toEqual([]);
@@ -101,10 +103,11 @@ describe('createRunDirectory', () => {
     expect(readdirSync(base)).toEqual(['runs']);
   });
 
-  it('logs one object per line', () => {
+  it('logs one object per line', async () => {
     const run = create();
     run.log('a', { step: 1 });
     run.log('b');
+    await writesDone(run.path);
     const lines = readFileSync(join(run.path, 'events.jsonl'), 'utf8').trimEnd().split('\n');
     expect(lines.map((line) => JSON.parse(line) as unknown)).toEqual([
       { time: '2026-01-02T03:04:05.000Z', event: 'a', step: 1 },

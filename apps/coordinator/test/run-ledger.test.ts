@@ -26,13 +26,13 @@ interface RunOptions {
 }
 
 /** Feeds the ledger the messages of a run with one worker, and returns the warnings. */
-function live(name: string, { resumed, from = 0, to }: RunOptions): string[] {
+async function live(name: string, { resumed, from = 0, to }: RunOptions): Promise<string[]> {
   const folder = join(root, name);
   mkdirSync(folder);
   const warnings: string[] = [];
   const before = resumed === undefined ? null : { run: join(root, resumed), ledger: ledgerOf(join(root, resumed)) };
   const warn = (text: string): void => void warnings.push(text);
-  using ledger = runLedger({ recipe, folder, resumed: before, nowMs: () => 0, warn });
+  await using ledger = runLedger({ recipe, folder, resumed: before, nowMs: () => 0, warn });
   begin(ledger, { ...plan, firstStep: from, firstBatch: from });
   for (let at = from; at < to; at++) {
     ledger.message({ kind: 'progress', body: { ...emptyProgress, step: at, batch: at } });
@@ -63,26 +63,26 @@ function auditOf(name: string) {
 const kindsOf = (name: string): string[] => auditOf(name).findings.map(({ kind }) => kind);
 
 describe('runLedger', () => {
-  it('continues the ledger of the resumed run', () => {
-    expect(live('one', { to: 5 })).toEqual([]);
+  it('continues the ledger of the resumed run', async () => {
+    expect(await live('one', { to: 5 })).toEqual([]);
     expect(kindsOf('one')).toEqual(['unfinished']);
-    expect(live('two', { resumed: 'one', from: 3, to: 6 })).toEqual([]);
+    expect(await live('two', { resumed: 'one', from: 3, to: 6 })).toEqual([]);
     expect(auditOf('two')).toMatchObject({ isProven: true, steps: 6, abandonedPositions: 8 });
   });
 
-  it('records a stop that had nothing to save as a stop', () => {
+  it('records a stop that had nothing to save as a stop', async () => {
     {
-      using ledger = runLedger({ recipe, folder: root, resumed: null, nowMs: () => 0, warn: () => undefined });
+      await using ledger = runLedger({ recipe, folder: root, resumed: null, nowMs: () => 0, warn: () => undefined });
       begin(ledger, plan);
       ledger.end({ kind: 'cancelled', reason: 'SIGINT' });
     }
     expect(ledgerOf(root)?.stored.records.at(-1)).toMatchObject({ kind: 'ended', how: 'stopped' });
   });
 
-  it('counts samples by batches and not by steps, from the offset of a changed batch size', () => {
+  it('counts samples by batches and not by steps, from the offset of a changed batch size', async () => {
     const positions: number[] = [];
     const onPosition = (position: number) => positions.push(position);
-    using ledger = runLedger({
+    await using ledger = runLedger({
       recipe,
       folder: root,
       resumed: null,
@@ -101,6 +101,7 @@ describe('runLedger', () => {
     ledger.message({ kind: 'progress', body: { ...emptyProgress, step: 1, batch: 4 } });
     ledger.account({ batches: 6, refused: [] } as never);
     ledger.end({ kind: 'stopped' } as never);
+    await ledger.flush();
     expect(positions).toEqual([112, 116, 120, 124]);
     expect(ledgerOf(root)?.stored.records.slice(1)).toMatchObject([
       { kind: 'began', workers: 1, step: 1, position: 112 },
@@ -111,26 +112,26 @@ describe('runLedger', () => {
     ]);
   });
 
-  it('drops a partly written record', () => {
-    live('one', { to: 5 });
+  it('drops a partly written record', async () => {
+    await live('one', { to: 5 });
     const path = join(root, 'one/ledger.jsonl');
     writeFileSync(path, readFileSync(path, 'utf8').slice(0, -20));
-    expect(live('two', { resumed: 'one', from: 5, to: 6 })).toEqual([]);
+    expect(await live('two', { resumed: 'one', from: 5, to: 6 })).toEqual([]);
     expect(auditOf('two').isProven).toBe(true);
   });
 
-  it('warns when the resumed run has no ledger, whose steps the audit then lacks', () => {
+  it('warns when the resumed run has no ledger, whose steps the audit then lacks', async () => {
     mkdirSync(join(root, 'one'));
-    expect(live('two', { resumed: 'one', from: 3, to: 6 })).toEqual([naming(join(root, 'one'))]);
+    expect(await live('two', { resumed: 'one', from: 3, to: 6 })).toEqual([naming(join(root, 'one'))]);
     expect(kindsOf('two')).toContain('gap');
   });
 
-  it('warns when the ledger is corrupt, and keeps the records before the damage', () => {
-    live('one', { to: 5 });
+  it('warns when the ledger is corrupt, and keeps the records before the damage', async () => {
+    await live('one', { to: 5 });
     const path = join(root, 'one/ledger.jsonl');
     const [first = '', second = '', third = '', ...rest] = readFileSync(path, 'utf8').split(/(?<=\n)/);
     writeFileSync(path, [first, second, third.replace('[0,5]', '[0,6]'), ...rest].join(''));
-    expect(live('two', { resumed: 'one', from: 5, to: 6 })).toEqual([naming(join(root, 'one'), 'record 3')]);
+    expect(await live('two', { resumed: 'one', from: 5, to: 6 })).toEqual([naming(join(root, 'one'), 'record 3')]);
     expect(kindsOf('two')).toContain('gap');
     expect(auditOf('two').generations.map(({ run }) => run)).toEqual([1, 2]);
   });
@@ -139,21 +140,21 @@ describe('runLedger', () => {
     ['as it was left', (text: string) => text, 0],
     ['damaged', (text: string) => text.replace('"steps"', '"stops"'), 1],
     ['also the resumed one, as after a resume in place', null, 0],
-  ])('misses no step of a resumed run that is taken over, its ledger %s', (_how, change, numWarnings) => {
-    live('one', { to: 3 });
+  ])('misses no step of a resumed run that is taken over, its ledger %s', async (_how, change, numWarnings) => {
+    await live('one', { to: 3 });
     const [before, folder] = [join(root, 'one'), join(root, 'two')];
     mkdirSync(folder);
     const warnings: string[] = [];
     const options = { recipe, folder, nowMs: () => 0, warn: (text: string) => void warnings.push(text) };
     let killed: MembershipState;
     {
-      using ledger = runLedger({ ...options, resumed: { run: before, ledger: ledgerOf(before) } });
+      await using ledger = runLedger({ ...options, resumed: { run: before, ledger: ledgerOf(before) } });
       killed = begin(ledger, { ...plan, firstStep: 3, firstBatch: 3 });
     }
     const own = join(folder, 'ledger.jsonl');
     if (change !== null) writeFileSync(own, change(readFileSync(own, 'utf8')));
     const run = change === null ? folder : before;
-    using ledger = runLedger({ ...options, resumed: { run, ledger: ledgerOf(run) }, takenOver: killed });
+    await using ledger = runLedger({ ...options, resumed: { run, ledger: ledgerOf(run) }, takenOver: killed });
     // The worker trained one step while disconnected, and now trains the last two.
     const waitingReport = { generation: 1, hasState: true, step: 4, batches: 4, refused: [] };
     ledger.account({ ...waitingReport, endpoints: [], arithmetic: [], metricsAddress: '' });
@@ -163,6 +164,7 @@ describe('runLedger', () => {
     expect(warnings).toHaveLength(numWarnings);
     // The warning is not the one for a ledger that is kept up to a damaged record.
     expect(warnings.join()).not.toMatch(/record \d/);
+    await ledger.flush();
     expect(auditOf('two')).toMatchObject({ isProven: true, steps: 6, abandonedPositions: 0 });
   });
 });

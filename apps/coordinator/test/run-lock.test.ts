@@ -11,7 +11,7 @@ import fs, {
 import { syncBuiltinESMExports } from 'node:module';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { assertMayWrite } from '@circlet/common/internal/files';
+import { assertMayWrite, confirmMayWrite } from '@circlet/common/internal/files';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LOCK_FILE } from '../src/cluster/run-folder/file-names.ts';
@@ -173,6 +173,12 @@ describe('the holder', () => {
     utimesSync(lockPath(), 1, 1);
     await expect.poll(() => statSync(lockPath()).mtimeMs, { interval: 5, timeout: 20_000 }).toBeGreaterThan(1_000);
     expect(readFileSync(lockPath(), 'utf8')).toBe(text);
+  });
+
+  it('reads its lock without blocking before a write in the background', async () => {
+    using _lock = await lockRun(runDir, NO_HEARTBEAT);
+    failDisk('openSync');
+    await expect(confirmMayWrite(runDir)).resolves.toBeUndefined();
   });
 
   it('names its successor, and stays out even if its own lock returns', async () => {

@@ -11,8 +11,8 @@ export { lacksRoom, systemErrorName, writeRemedy } from './passing-faults.ts';
 export interface FolderGuard {
   /** The fence. It throws if this process may not change the folder now. */
   readonly assertMayWrite?: (path: string) => void;
-  /** The fence of a process that only writes asynchronously, because a stalled disk must not block its event loop. */
-  readonly confirmMayWrite?: () => Promise<void>;
+  /** The fence of asynchronous writes, because a stalled disk must not block the event loop. By default it is the other. */
+  readonly confirmMayWrite?: (path: string) => Promise<void>;
   /** Sees to room for a write that has lacked it, and returns whether another attempt may succeed. */
   readonly makeRoom?: (writer: Writer) => boolean | Promise<boolean>;
 }
@@ -42,8 +42,7 @@ export function assertMayWrite(path: string): void {
 
 /** The form of {@link assertMayWrite} for asynchronous writes. */
 export async function confirmMayWrite(path: string): Promise<void> {
-  for (const guard of guardsOf(path)) await guard.confirmMayWrite?.();
-  assertMayWrite(path);
+  for (const guard of guardsOf(path)) await (guard.confirmMayWrite ?? guard.assertMayWrite)?.(path);
 }
 
 /** Returns the function of `node:fs` behind the fence. Its first argument is the path that it changes. */
@@ -68,36 +67,25 @@ export const mkdir: typeof fs.promises.mkdir = fencedAsync(fs.promises.mkdir);
 export const openToWrite: typeof fs.promises.open = fencedAsync(fs.promises.open);
 export const rm: typeof fs.promises.rm = fencedAsync(fs.promises.rm);
 
-/** Appends a record to a log. If the disk fills up meanwhile, no part of it stays to spoil the next record. */
-export function appendRecord(path: string, record: string | Uint8Array, options?: { readonly flush: boolean }): void {
-  const size = fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0;
-  try {
-    fenced(fs.appendFileSync)(path, record, options);
-  } catch (error) {
-    if (lacksRoom(error) && fs.existsSync(path)) fenced(fs.truncateSync)(path, size);
-    throw error;
-  }
-}
-
 /** Repeats a write to `path` as long as it lacks room and the folder's guard expects some. */
-export async function withRoom<T>(path: string, write: () => Promise<T>): Promise<T> {
+export async function withRoom<T>(path: string, write: () => Promise<T>, writer: Writer = 'waits'): Promise<T> {
   for (let isFirst = true; ; isFirst = false) {
     try {
       return await write();
     } catch (error) {
-      if (!lacksRoom(error) || !(await makeRoomAt(path))) throw error;
+      if (!lacksRoom(error) || !(await makeRoomAt(path, writer))) throw error;
       if (!isFirst) await sleep(ROOM_POLL_MS);
     }
   }
 }
 
 /** The synchronous form of {@link withRoom}, for a folder whose guard answers at once. A wait blocks the thread. */
-export function withRoomSync<T>(path: string, write: () => T, writer: Writer = 'waits'): T {
+export function withRoomSync<T>(path: string, write: () => T): T {
   for (let isFirst = true; ; isFirst = false) {
     try {
       return write();
     } catch (error) {
-      if (!lacksRoom(error) || makeRoomAt(path, writer) !== true) throw error;
+      if (!lacksRoom(error) || makeRoomAt(path) !== true) throw error;
       if (!isFirst) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ROOM_POLL_MS);
     }
   }

@@ -25,3 +25,4 @@ export { askProgram, MAX_ASKINGS, wasKilled } from './system/ask-program.ts';
 export { addressSpaceLimit } from './system/address-space.ts';
 export { assertOwnOutput, CURVE_MARK, foreignFile, pathsIn, sealOf } from './own-output.ts';
 export { isFromOwnUser } from './system/peer-user.ts';
+export { appendRecord, backgroundLog, backgroundWriter, writesDone } from './background-writes.ts';

@@ -2,6 +2,7 @@ import fs from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { appendRecord } from '../src/background-writes.ts';
 import * as files from '../src/guarded-files.ts';
 import { removePartials, replaceFile, replaceFileSync, writeDurably, writePartial } from '../src/index.ts';
 import { linkFolder, rename, renameSync } from '../src/system/index.ts';
@@ -29,7 +30,7 @@ const refuse = () => {
 describe('a fence', () => {
   it.each(
     Object.entries({
-      appendRecord: () => files.appendRecord(at('new'), ''),
+      appendRecord: () => appendRecord(at('new'), ''),
       mkdirSync: () => files.mkdirSync(at('new')),
       rmSync: () => files.rmSync(run, { recursive: true }),
       writeFileSync: () => files.writeFileSync(at('new'), ''),
@@ -108,22 +109,4 @@ it('a folder may have a fence and a maker of room, from different owners and in 
   using _room = files.guardFolder(run, { makeRoom: () => true });
   await files.mkdir(at('new'));
   expect([fs.existsSync(at('new')), files.makeRoomAt(at('new'))]).toEqual([true, true]);
-});
-
-it('a log that a full disk keeps from being created fails with the disk’s error', () => {
-  const full = systemError({ code: 'ENOSPC' });
-  vi.spyOn(fs, 'appendFileSync').mockImplementationOnce(() => {
-    throw full;
-  });
-  expect(() => files.appendRecord(at('new'), 'first')).toThrow(full);
-});
-
-it('a full disk leaves no half record in a log', () => {
-  vi.spyOn(fs, 'appendFileSync').mockImplementationOnce((path) => {
-    fs.writeFileSync(path, 'old, ha');
-    throw systemError({ code: 'ENOSPC' });
-  });
-  expect(() => files.appendRecord(at('old'), ', half')).toThrow();
-  files.appendRecord(at('old'), ', whole');
-  expect(fs.readFileSync(at('old'), 'utf8')).toBe('old, whole');
 });

@@ -52,14 +52,14 @@ describe('the failover state file', () => {
     );
   });
 
-  it('reads back what was written, and leaves no temporary file', () => {
+  it('reads back what was written, and leaves no temporary file', async () => {
     const file = stateFile(folder, 1, RELEASE, silent);
-    for (const step of [1, 2, 3]) expect(file.write(state(step))).toBe(true);
+    for (const step of [1, 2, 3]) expect(await file.write(state(step))).toBe(true);
     expect(readState(folder, RELEASE)).toEqual({ incarnation: 1, state: state(3) });
     expect(names()).toEqual(['coordinator-1.state']);
     file.remove();
     expect(names()).toEqual([]);
-    expect(file.write(state(4))).toBe(false);
+    expect(await file.write(state(4))).toBe(false);
     expect(names()).toEqual([]);
   });
 
@@ -97,8 +97,8 @@ describe('the failover state file', () => {
     }
   });
 
-  it('can be claimed by only one of two coordinators', () => {
-    stateFile(folder, 1, RELEASE, silent).write(state(5));
+  it('can be claimed by only one of two coordinators', async () => {
+    await stateFile(folder, 1, RELEASE, silent).write(state(5));
     claimIncarnation(folder, 2);
     expect(() => claimIncarnation(folder, 2)).toThrow(
       expect.objectContaining({
@@ -111,24 +111,24 @@ describe('the failover state file', () => {
     expect(readState(folder, RELEASE)).toMatchObject({ incarnation: 2, state: { membership: { step: 5 } } });
   });
 
-  it('is not written by a superseded coordinator', () => {
+  it('is not written by a superseded coordinator', async () => {
     const old = stateFile(folder, 1, RELEASE, silent);
-    old.write(state(1));
+    await old.write(state(1));
     claimIncarnation(folder, 2);
-    expect(() => old.write(state(2))).toThrow(failure('CIRCLET_COORDINATOR_SUPERSEDED', 'coordinator 2'));
+    await expect(old.write(state(2))).rejects.toThrow(failure('CIRCLET_COORDINATOR_SUPERSEDED', 'coordinator 2'));
     expect(readState(folder, RELEASE).state.membership.step).toBe(1);
     // The second one was killed as well, while the first was still stopped.
     claimIncarnation(folder, 3);
-    expect(() => old.write(state(2))).toThrow(failure('CIRCLET_COORDINATOR_SUPERSEDED', 'coordinator 3'));
+    await expect(old.write(state(2))).rejects.toThrow(failure('CIRCLET_COORDINATOR_SUPERSEDED', 'coordinator 3'));
     expect(names()).toEqual(['coordinator-3.state']);
   });
 
-  it('is removed with one warning when a write fails, and returns when writes succeed', () => {
+  it('is removed with one warning when a write fails, and returns when writes succeed', async () => {
     const warnings: string[] = [];
     const run = join(folder, 'run');
     mkdirSync(run);
     const file = stateFile(run, 1, RELEASE, (text) => warnings.push(text));
-    file.write(state(1));
+    await file.write(state(1));
     const spoil = () => {
       throw Object.assign(new Error('EIO'), { code: 'EIO' });
     };
@@ -136,18 +136,18 @@ describe('the failover state file', () => {
     const assertMayWrite = vi.fn();
     using _guard = guardFolder(run, { assertMayWrite });
     assertMayWrite.mockImplementationOnce(spoil).mockReturnValueOnce(undefined).mockImplementationOnce(spoil);
-    expect([file.write(state(2)), file.write(state(3))]).toEqual([false, false]);
+    expect([await file.write(state(2)), await file.write(state(3))]).toEqual([false, false]);
     expect(existsSync(join(run, 'coordinator-1.state'))).toBe(false);
     expect(warnings).toEqual([naming(join(run, 'coordinator-1.state'), 'EIO')]);
-    expect(file.write(state(4))).toBe(true);
+    expect(await file.write(state(4))).toBe(true);
     expect(readState(run, RELEASE).state.membership.step).toBe(4);
   });
 });
 
 describe('partial files of a killed coordinator', () => {
-  it('are removed when the run ends, and no other files are', () => {
+  it('are removed when the run ends, and no other files are', async () => {
     const file = stateFile(folder, 2, RELEASE, silent);
-    file.write(state(1));
+    await file.write(state(1));
     writeKeys(folder, { keys: newJobKeys(), minted: [] });
     for (const name of ['coordinator-1.state', 'coordinator.keys', 'history.json']) {
       writeFileSync(join(folder, `${name}.4711.partial`), 'half');

@@ -69,16 +69,16 @@ describe('the status of a run', () => {
     const folder = await put('training', { recipe: formatRecipe(recipe), hasEnded: false });
     const began = hostProcessTree().info(process.pid)?.began ?? '';
     const state = stateFile(folder, 1, CIRCLET_VERSION, () => undefined);
-    state.write(stateWith([{ slot: 0, pid: process.pid, began }]));
+    await state.write(stateWith([{ slot: 0, pid: process.pid, began }]));
     expect(runStatusOf(folder, recipe)).toBe('training');
     // Another process has reused the pid.
-    state.write(stateWith([{ slot: 0, pid: process.pid, began: 'long ago' }]));
+    await state.write(stateWith([{ slot: 0, pid: process.pid, began: 'long ago' }]));
     expect(runStatusOf(folder, recipe)).toBe('begun');
   });
 
   it('is begun if another release has left the state of a killed coordinator', async () => {
     const folder = await put('earlier', { recipe: formatRecipe(recipe), hasEnded: false });
-    stateFile(folder, 1, '0.3.0', () => undefined).write(stateWith([]));
+    await stateFile(folder, 1, '0.3.0', () => undefined).write(stateWith([]));
     expect(runStatusOf(folder, recipe)).toBe('begun');
   });
 
@@ -163,7 +163,7 @@ it('compares its runs with the commit and the preprocessing that launch takes fr
   const { runs } = planFigures({ recipe: base, level: 'pair', gammas: [80, 256], margins: [0.4] });
   const folder = await put(runs[0]!.name, { recipe: formatRecipe(runs[0]!.recipe), hasEnded: false });
   const began = hostProcessTree().info(process.pid)?.began ?? '';
-  stateFile(folder, 1, CIRCLET_VERSION, () => undefined).write(stateWith([{ slot: 0, pid: process.pid, began }]));
+  await stateFile(folder, 1, CIRCLET_VERSION, () => undefined).write(stateWith([{ slot: 0, pid: process.pid, began }]));
   await expect(figures({ ...flags, ...asked, out })).rejects.toThrow(usageError('still training'));
 });
 

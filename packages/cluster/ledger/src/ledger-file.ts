@@ -1,9 +1,10 @@
-import { appendFileSync, closeSync, fsyncSync, openSync, readFileSync, statSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { CircletError, replaceFileSync, UsageError } from '@circlet/common';
-import { pathExists } from '@circlet/common/internal';
-import { assertMayWrite, withRoomSync, writeRemedy, type Writer } from '@circlet/common/internal/files';
-import { syncFolder } from '@circlet/common/system';
+import { readFileSync, statSync } from 'node:fs';
+import { type FileHandle, open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { CircletError, UsageError, writeWhole } from '@circlet/common';
+import { backgroundWriter, pathExists } from '@circlet/common/internal';
+import { confirmMayWrite, withRoom, writeRemedy, type Writer } from '@circlet/common/internal/files';
+import { flushPath } from '@circlet/common/system';
 import { readLedger, type StoredLedger } from './format.ts';
 import { MAX_LEDGER_BYTES } from './limits.ts';
 
@@ -11,10 +12,15 @@ import { MAX_LEDGER_BYTES } from './limits.ts';
 export const LEDGER_FILE = 'ledger.jsonl';
 
 /** Stores a ledger's lines. It never throws, so that training goes on. A failed write is retried with the next one. */
-export interface LedgerStore extends Disposable {
+export interface LedgerStore {
   append(text: string): void;
-  /** Returns when all appended lines are on the disk, or after a warning that they are not. */
-  sync(): void;
+  /** Starts to put all appended lines on the disk. */
+  sync(): unknown;
+}
+
+export interface LedgerFile extends LedgerStore, AsyncDisposable {
+  /** Resolves when all appended lines are on the disk, or after a warning that they are not. */
+  sync(): Promise<void>;
 }
 
 /**
@@ -30,45 +36,42 @@ export function ledgerFile(
   history: Buffer,
   warn: (text: string) => void,
   fileExists = false,
-): LedgerStore {
+): LedgerFile {
   const path = join(folder, LEDGER_FILE);
   const pieces = [history];
   let numWritten = fileExists ? 1 : 0;
-  let file: number | null = null;
+  let file: FileHandle | null = null;
   let isFailing = false;
-  let needsFsync = false;
 
-  const close = (): void => {
-    const open = file;
+  const close = async (): Promise<void> => {
+    // NFS repeats the error of an earlier write here.
+    await file?.close().catch(() => undefined);
     file = null;
-    try {
-      if (open !== null) closeSync(open);
-    } catch {
-      // NFS repeats the error of an earlier write here.
-    }
   };
-  const write = (isSynced: boolean): void => {
+  const write = async (): Promise<void> => {
+    const [unwritten, numPieces] = [Buffer.concat(pieces.slice(numWritten)), pieces.length];
+    if (unwritten.length === 0) return;
     try {
-      if (pieces.slice(numWritten).some(({ length }) => length > 0)) {
-        assertMayWrite(path);
-        needsFsync = file !== null;
-        if (file !== null) appendFileSync(file, Buffer.concat(pieces.slice(numWritten)));
-        file ??= replaceLedger(path, Buffer.concat(pieces));
-        numWritten = pieces.length;
+      if (file === null) {
+        await writeWhole(path, Buffer.concat(pieces));
+        await flushPath(folder);
+        file = await open(path, 'a');
+      } else {
+        await confirmMayWrite(path);
+        await file.appendFile(unwritten);
+        await file.sync();
       }
-      if (!isSynced || !needsFsync || file === null) return;
-      fsyncSync(file);
-      needsFsync = false;
+      numWritten = numPieces;
     } catch (error) {
       // A failed fsync may have lost earlier records too.
-      close();
+      await close();
       numWritten = 0;
       throw error;
     }
   };
-  const writeOrWarn = (isSynced: boolean, writer: Writer = 'catches up'): void => {
+  const writeOrWarn = async (writer: Writer): Promise<void> => {
     try {
-      withRoomSync(path, () => write(isSynced), writer);
+      await withRoom(path, write, writer);
       isFailing = false;
     } catch (error) {
       // An error of Circlet's own comes from the fence, and ends the job.
@@ -80,24 +83,19 @@ export function ledgerFile(
       isFailing = true;
     }
   };
+  const sync = backgroundWriter(path, () => writeOrWarn('catches up'));
   return {
     append(text) {
       pieces.push(Buffer.from(text));
-      writeOrWarn(/* isSynced */ false);
+      void sync();
     },
-    sync: () => writeOrWarn(/* isSynced */ true),
-    [Symbol.dispose]() {
-      if (isFailing) writeOrWarn(/* isSynced */ true, 'waits');
-      close();
+    sync,
+    async [Symbol.asyncDispose]() {
+      await sync();
+      if (isFailing) await writeOrWarn('waits');
+      await close();
     },
   };
-}
-
-/** Replaces the file durably, and opens it for appending. */
-function replaceLedger(path: string, bytes: Buffer): number {
-  replaceFileSync(path, (partial) => writeFileSync(partial, bytes, { flush: true }));
-  syncFolder(dirname(path));
-  return openSync(path, 'a');
 }
 
 export interface FoundLedger {

@@ -1,12 +1,11 @@
 import fs, { mkdirSync, mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
-import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { UsageError } from '@circlet/common';
 import { guardFolder } from '@circlet/common/internal/files';
 import { Job, planned, recipeOf } from '@circlet/testing/ledger';
 import { naming, usageError } from '@circlet/testing/matchers';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { auditLedger } from '../src/audit.ts';
 import { keepLedger } from '../src/keep-ledger.ts';
 import { ledgerFile, ledgerOf } from '../src/ledger-file.ts';
@@ -16,27 +15,30 @@ describe('ledgerFile', () => {
   beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'circlet-ledger-'))));
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  it('makes no file before there is something to record', () => {
-    using store = ledgerFile(folder, Buffer.from('history'), () => undefined);
-    store.sync();
+  it('makes no file before there is something to record', async () => {
+    await using store = ledgerFile(folder, Buffer.from('history'), () => undefined);
+    await store.sync();
     expect(ledgerOf(folder)).not.toBeNull();
-    using empty = ledgerFile(join(folder, 'not there'), Buffer.alloc(0), () => undefined);
-    empty.sync();
+    await using empty = ledgerFile(join(folder, 'not there'), Buffer.alloc(0), () => undefined);
+    await empty.sync();
     expect(ledgerOf(join(folder, 'not there'))).toBeNull();
   });
 
-  it('is out of the reach of an earlier coordinator that still has it open', () => {
+  it('is out of the reach of an earlier coordinator that still has it open', async () => {
     const earlier = ledgerFile(folder, Buffer.alloc(0), expect.unreachable);
     earlier.append('one ');
-    using store = ledgerFile(folder, Buffer.from('one '), expect.unreachable, true);
+    await earlier.sync();
+    await using store = ledgerFile(folder, Buffer.from('one '), expect.unreachable, true);
     store.append('two ');
+    await store.sync();
     earlier.append('late');
-    earlier[Symbol.dispose]();
+    await earlier[Symbol.asyncDispose]();
     store.append('three');
+    await store.sync();
     expect(readFileSync(join(folder, 'ledger.jsonl'), 'utf8')).toBe('one two three');
   });
 
-  it('is written whole after room was made for it', () => {
+  it('is written whole after room was made for it', async () => {
     let isFull = false;
     const assertMayWrite = () => {
       if (!isFull) return;
@@ -44,14 +46,16 @@ describe('ledgerFile', () => {
       throw Object.assign(new Error('no room'), { code: 'ENOSPC' });
     };
     using _guard = guardFolder(folder, { assertMayWrite, makeRoom: () => !(isFull = false) });
-    using store = ledgerFile(folder, Buffer.alloc(0), expect.unreachable);
+    await using store = ledgerFile(folder, Buffer.alloc(0), expect.unreachable);
     store.append('one ');
+    await store.sync();
     isFull = true;
     store.append('two');
+    await store.sync();
     expect(readFileSync(join(folder, 'ledger.jsonl'), 'utf8')).toBe('one two');
   });
 
-  it('resumes after an earlier release has cut a hole into it, and the audit names the steps in question', () => {
+  it('resumes after an earlier release has cut a hole into it, and the audit names the steps in question', async () => {
     const job = new Job(recipeOf(12));
     const train = (keeper: ReturnType<Job['begin']>, from: number, to: number) => {
       for (let step = from; step < to; step++) keeper.trained({ step, batch: step });
@@ -71,32 +75,33 @@ describe('ledgerFile', () => {
     ]);
 
     const { stored: previous, bytes } = ledgerOf(folder)!;
-    using store = ledgerFile(folder, bytes.subarray(0, previous.wholeBytes), expect.unreachable, true);
+    await using store = ledgerFile(folder, bytes.subarray(0, previous.wholeBytes), expect.unreachable, true);
     const resumed = keepLedger({ store, previous, nowMs: () => 0 });
     resumed.begin({ folder: 'run', workers: 2, generation: 1, step: 8, batches: 8, plan: planned(recipeOf(12)) });
     train(resumed, 8, 12);
     resumed.end('complete');
+    await store.sync();
     expect(findings().filter(({ kind }) => kind !== 'order')).toMatchObject([
       { kind: 'gap', text: naming('steps 2 to 7 cannot be proven') },
     ]);
   });
 
-  it('warns once while it cannot write, and writes everything once it can', () => {
+  it('warns once while it cannot write, and writes everything once it can', async () => {
     const warnings: string[] = [];
     const run = join(folder, 'run');
-    using store = ledgerFile(run, Buffer.from('history '), (text) => warnings.push(text));
+    await using store = ledgerFile(run, Buffer.from('history '), (text) => warnings.push(text));
     store.append('one ');
     store.append('two ');
-    store.sync();
+    await store.sync();
     expect(warnings).toEqual([naming(join(run, 'ledger.jsonl'), 'ENOENT')]);
     mkdirSync(run);
     store.append('three');
-    store.sync();
+    await store.sync();
     expect(readFileSync(join(run, 'ledger.jsonl'), 'utf8')).toBe('history one two three');
     expect(warnings.length).toBe(1);
   });
 
-  it('warns again of a second outage, but never of a fence, which ends the job', () => {
+  it('warns again of a second outage, but never of a fence, which ends the job', async () => {
     let fault: Error | null = null;
     const warnings: string[] = [];
     using _guard = guardFolder(folder, {
@@ -104,51 +109,50 @@ describe('ledgerFile', () => {
         if (fault !== null) throw fault;
       },
     });
-    using store = ledgerFile(folder, Buffer.alloc(0), (text) => warnings.push(text));
-    for (fault of [new Error('first'), null, new UsageError('fenced'), null, new Error('second'), null])
+    await using store = ledgerFile(folder, Buffer.alloc(0), (text) => warnings.push(text));
+    for (fault of [new Error('first'), null, new UsageError('fenced'), null, new Error('second'), null]) {
       store.append('x');
+      await store.sync();
+    }
     expect(warnings).toEqual([naming('first'), naming('second')]);
     expect(readFileSync(join(folder, 'ledger.jsonl'), 'utf8')).toBe('xxxxxx');
   });
 
-  it("leaves a killed coordinator's file alone until there is something to add", () => {
+  it("leaves a killed coordinator's file alone until there is something to add", async () => {
     writeFileSync(join(folder, 'ledger.jsonl'), 'one tor');
-    using store = ledgerFile(folder, Buffer.from('one '), expect.unreachable, true);
-    store.sync();
+    await using store = ledgerFile(folder, Buffer.from('one '), expect.unreachable, true);
+    await store.sync();
     expect(readFileSync(join(folder, 'ledger.jsonl'), 'utf8')).toBe('one tor');
   });
 
-  it('waits for the disk when it is synced, and only if it has grown', () => {
+  it('flushes what it appends, and only if it has grown', async () => {
     const store = ledgerFile(folder, Buffer.alloc(0), expect.unreachable);
     store.append('one ');
-    const [fsync, close] = [spyOnDisk('fsyncSync'), spyOnDisk('closeSync')];
-    const counts = [() => store.sync(), () => store.append('two'), () => store.sync(), () => store.sync()].map(
-      (call) => {
-        call();
-        return fsync.mock.calls.length;
-      },
-    );
-    expect(counts).toEqual([0, 0, 1, 1]);
-    store[Symbol.dispose]();
-    store[Symbol.dispose]();
-    expect(close.mock.calls).toEqual(fsync.mock.calls);
+    await store.sync();
+    using fsync = await spyOnFsync();
+    await store.sync();
+    store.append('two');
+    store.append('three');
+    await store[Symbol.asyncDispose]();
+    expect(fsync.mock.contexts).toMatchObject([{ fd: -1 }]);
   });
 
-  it('is written anew after a failed sync, which may have lost any of its records', () => {
+  it('is written anew after a failed sync, which may have lost any of its records', async () => {
     const warnings: string[] = [];
-    using store = ledgerFile(folder, Buffer.alloc(0), (text) => warnings.push(text));
+    const store = ledgerFile(folder, Buffer.alloc(0), (text) => warnings.push(text));
     store.append('one ');
-    store.append('two');
-    spyOnDisk('fsyncSync').mockImplementationOnce(() => {
+    await store.sync();
+    using fsync = await spyOnFsync();
+    fsync.mockImplementationOnce(() => {
       truncateSync(join(folder, 'ledger.jsonl'), 1);
-      throw new Error('EIO');
+      return Promise.reject(new Error('EIO'));
     });
-    store.sync();
-    store.sync();
+    store.append('two');
+    await store[Symbol.asyncDispose]();
     expect([warnings, readFileSync(join(folder, 'ledger.jsonl'), 'utf8')]).toEqual([[naming('EIO')], 'one two']);
   });
 
-  it('is not read if it is a folder, and is refused beyond 256 MiB', () => {
+  it('is not read if it is a folder, and is refused beyond 256 MiB', async () => {
     const path = join(folder, 'ledger.jsonl');
     mkdirSync(path);
     expect(ledgerOf(folder)).toBeNull();
@@ -159,13 +163,7 @@ describe('ledgerFile', () => {
   });
 });
 
-/** Watches a function of `node:fs` for the rest of the test, also where it is imported by name. */
-function spyOnDisk(name: 'fsyncSync' | 'closeSync') {
-  const spy = vi.spyOn(fs, name);
-  syncBuiltinESMExports();
-  onTestFinished(() => {
-    spy.mockRestore();
-    syncBuiltinESMExports();
-  });
-  return spy;
+async function spyOnFsync() {
+  await using file = await fs.promises.open(import.meta.filename);
+  return vi.spyOn(Object.getPrototypeOf(file) as typeof file, 'sync');
 }

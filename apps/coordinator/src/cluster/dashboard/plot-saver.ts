@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeWhole } from '@circlet/common';
+import { backgroundWriter } from '@circlet/common/internal';
 import { PLOTS_FILE } from '../run-folder/file-names.ts';
 import { formatPlots, NO_PLOTS, type DashboardPlots, readPlots } from './plots-format.ts';
 
@@ -28,12 +29,11 @@ export function plotSaver({ folder, currentPlots, nowMs, warn }: PlotSaverOption
   let saved = NO_PLOTS;
   let savedMs = nowMs();
   let hasFailed = false;
-  /** Writes are chained on this promise, so that only one runs at a time. */
   let written = Promise.resolve();
 
-  const write = async (text: string): Promise<void> => {
+  const write = backgroundWriter(path, async () => {
     try {
-      await writeWhole(path, text);
+      await writeWhole(path, formatPlots(saved));
       hasFailed = false;
     } catch (error) {
       if (!hasFailed) {
@@ -44,13 +44,13 @@ export function plotSaver({ folder, currentPlots, nowMs, warn }: PlotSaverOption
       }
       hasFailed = true;
     }
-  };
+  });
   const save = (): Promise<void> => {
     const plots = currentPlots();
     if (plots.densities !== saved.densities || plots.retrievals !== saved.retrievals) {
       saved = plots;
       savedMs = nowMs();
-      written = written.then(() => write(formatPlots(plots)));
+      written = write();
     }
     return written;
   };

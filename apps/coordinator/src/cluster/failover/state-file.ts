@@ -1,8 +1,9 @@
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { UsageError, writeDurably } from '@circlet/common';
-import { rmSync, withRoomSync, writeRemedy } from '@circlet/common/internal/files';
-import { renameSync, syncFolder } from '@circlet/common/system';
+import { UsageError, writeWhole } from '@circlet/common';
+import { rm, rmSync, withRoom, writeRemedy } from '@circlet/common/internal/files';
+import { flushPath, renameSync, syncFolder } from '@circlet/common/system';
 import { StateDamagedError, SupersededError } from '../../errors.ts';
 import { STATE_FILE_NAME } from '../run-folder/file-names.ts';
 import type { DurableState } from './durable-state.ts';
@@ -14,10 +15,9 @@ import { decodeState, encodeState } from './state-format.ts';
  * run has its own, named by its number.
  */
 export interface StateFile {
-  /** How many coordinators the run has had, this one included. */
-  readonly incarnation: number;
+  readonly path: string;
   /** Saves the state, or warns and returns false: training then continues without failover. @throws SupersededError */
-  write(state: DurableState): boolean;
+  write(state: DurableState): Promise<boolean>;
   /** Removes the state files of a run that has ended. */
   remove(): void;
 }
@@ -33,24 +33,22 @@ export function stateFile(
   let isFailing = false;
   let isRemoved = false;
   return {
-    incarnation,
-    write(state) {
+    path,
+    async write(state) {
       if (isRemoved) return false;
       try {
         // Any higher number counts, because the next coordinator's file may have been removed by its own successor.
-        const newest = Math.max(0, ...incarnationsIn(folder));
+        const newest = Math.max(0, ...incarnationsOf(await readdir(folder)));
         if (newest > incarnation) throw new SupersededError(`coordinator ${newest}`);
-        withRoomSync(path, () => writeDurably(path, encodeState(state, circletVersion)), 'catches up');
+        await withRoom(path, () => writeWhole(path, encodeState(state, circletVersion)), 'catches up');
+        await flushPath(folder);
         isFailing = false;
         return true;
       } catch (error) {
         if (error instanceof SupersededError) throw error;
-        try {
-          // A stale state would be worse than none, because workers have been sent messages that it lacks.
-          rmSync(path, { force: true });
-        } catch {
-          // A disk that is away must not end the run, and the next write tries again.
-        }
+        // A stale state would be worse than none, because workers have been sent messages that it lacks. A disk that is
+        // away must not end the run, and the next write tries again.
+        await rm(path, { force: true }).catch(() => undefined);
         if (!isFailing) {
           warn(
             `cannot write ${path}: ${(error as Error).message}. Training continues, ` +
@@ -107,8 +105,11 @@ function pathOf(folder: string, incarnation: number): string {
 }
 
 function incarnationsIn(folder: string): number[] {
-  if (!existsSync(folder) || !statSync(folder).isDirectory()) return [];
-  return readdirSync(folder).flatMap((name) => {
+  return existsSync(folder) && statSync(folder).isDirectory() ? incarnationsOf(readdirSync(folder)) : [];
+}
+
+function incarnationsOf(names: readonly string[]): number[] {
+  return names.flatMap((name) => {
     const [, number] = STATE_FILE_NAME.exec(name) ?? [];
     return number === undefined ? [] : [Number(number)];
   });

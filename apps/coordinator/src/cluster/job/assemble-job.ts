@@ -75,7 +75,7 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3Fold
     },
     // `begin` records a new process group in the ledger, and `keep` saves the state before any message is sent.
     begin: (before, after) => ledger.changed(before, after),
-    keep: failover.saveSoon,
+    keep: failover.save,
     changed(before, after) {
       [observer, history, live, metrics.run].forEach((part) => part.changed(before, after));
       const overSsh = options.scheduled?.overSsh;
@@ -100,7 +100,10 @@ export function assembleJob(context: JobContext, endpoints: JobEndpoints, s3Fold
     ...endpoints,
     workers: null,
     receive: messageRouter({ ...parts, files, send: endpoints.control.send, address: endpoints.control.address }),
-    [Symbol.dispose]: () => [live, ledger].forEach((part) => part[Symbol.dispose]()),
+    [Symbol.asyncDispose]() {
+      live[Symbol.dispose]();
+      return ledger[Symbol.asyncDispose]();
+    },
   };
   return context.job;
 }

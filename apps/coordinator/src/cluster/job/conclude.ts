@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { writeModelMetadata } from '@circlet/checkpoint';
 import { commandLine, EXIT, UsageError } from '@circlet/common';
+import { writesDone } from '@circlet/common/internal';
 import { parseThreshold, type Threshold, thresholdMetadata } from '@circlet/common/threshold';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { StorageError } from '@circlet/storage';
@@ -34,7 +35,7 @@ type Trained = Extract<Outcome, { kind: 'complete' | 'stopped' }>;
 export async function conclude(job: Job, outcome: Outcome, { waitForWorkers, stop }: ReportOptions): Promise<number> {
   const { options, reporter, metrics, observer } = job;
   job.ledger.end(outcome);
-  await Promise.all([job.history.save(), job.plots.save()]);
+  await Promise.all([job.ledger.flush(), job.history.save(), job.plots.save()]);
   job.live.ended(outcome);
   // A failed run still receives traces while its workers leave, so `recordFailure` writes its timeline.
   if (outcome.kind !== 'failed') writeTimeline(job);
@@ -131,6 +132,7 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
   directory.publish(job.warn);
   directory.log('ended', { complete: report.complete, steps: report.steps, stoppedEarly: report.stoppedEarly });
   const folder = directory.path;
+  await writesDone(folder);
   const { members } = job.membership.state;
   const page = await writeFinalReport(report, options, { folder, reporter, waitForWorkers, members, stop });
   await Promise.all([uploadRunFolder(job), job.mlflow?.close(report.complete ? 'FINISHED' : 'KILLED')]);
@@ -168,6 +170,7 @@ export async function recordFailure(job: Job, error: Error): Promise<void> {
  * written, so a failure here loses only logs and reports, and is a warning.
  */
 async function uploadRunFolder({ mirror, directory, reporter }: Job): Promise<void> {
+  await writesDone(directory.path);
   await mirror?.saveAll().catch((error: Error) => {
     reporter.warn(`${error.message}. The bucket lacks the newest files of ${directory.path}`);
   });

@@ -1,9 +1,10 @@
+import { backgroundWriter } from '@circlet/common/internal';
 import type { ControlServer } from './control-server.ts';
 import type { RunObserver } from './observe-run.ts';
 import type { RunLedger } from './run-ledger.ts';
 import type { WorkerProcesses } from '../processes/worker-processes.ts';
 import type { MembershipState } from '../membership/state.ts';
-import type { DurableJob } from '../failover/durable-state.ts';
+import type { DurableJob, DurableState } from '../failover/durable-state.ts';
 import type { StateFile } from '../failover/state-file.ts';
 
 /**
@@ -11,12 +12,12 @@ import type { StateFile } from '../failover/state-file.ts';
  * the `membership` (which workers train). Each write first flushes the ledger, the log of trained samples.
  */
 export interface FailoverWriter {
-  /** Saves the state. Call it before telling workers of a change. Returns false if another coordinator took over. */
+  /** Starts to save the state. In a large run it may wait a moment. Returns false if another coordinator took over. */
   save(state: MembershipState): boolean;
-  /** Saves the state as `save` does. In a large run it may wait a moment, so that one write covers many changes. */
-  saveSoon(state: MembershipState): boolean;
-  /** Sends a message as soon as the state that was last given is on disk. */
+  /** Sends a message as soon as the state that was just given to `save` is on disk. */
   readonly send: ControlServer['send'];
+  /** Returns for how long the oldest of these messages has been waiting, or 0. */
+  heldMs(): number;
   /** Saves the state and acknowledges the workers' messages, which they then no longer keep for resending. */
   acknowledge(state: MembershipState): void;
 }
@@ -41,64 +42,55 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
   const { file, job, ledger, observer, workers, send, superseded } = dependencies;
   const acknowledged = new Map<string, number>();
   let isSuperseded = false;
-  let written: MembershipState | null = null;
-  /** The current batch: the newest unwritten state, and the messages that are queued until it is written. */
-  let pending: { state: MembershipState; readonly sends: (() => void)[]; readonly timer: NodeJS.Timeout } | null = null;
+  let isAcknowledgeDue = false;
+  let latest: Pick<DurableState, 'membership' | 'observed'> | undefined;
+  let batchTimer: NodeJS.Timeout | undefined;
+  const held: { readonly sinceMs: number; readonly send: () => void }[] = [];
+  const unacknowledged = ({ members }: MembershipState): MembershipState['members'] =>
+    members.filter(({ id, heard, isDisconnected }) => !isDisconnected && heard > (acknowledged.get(id) ?? 0));
 
-  /** Writes the state and sends the queued messages, even after a disk error. Returns whether the state is on disk. */
-  const tryWriteToDisk = (membership: MembershipState): boolean => {
-    const sends = pending?.sends ?? [];
-    clearTimeout(pending?.timer);
-    pending = null;
-    // Messages must be in the ledger before the state marks them as received.
-    ledger.flush();
+  /** Writes the latest state, and sends the messages that follow from it, even after a disk error. */
+  const write = backgroundWriter(file.path, async () => {
+    clearTimeout(batchTimer);
+    batchTimer = undefined;
+    const [state, numHeld, acknowledges] = [latest, held.length, isAcknowledgeDue];
+    isAcknowledgeDue = false;
+    if (isSuperseded || state === undefined) return;
     try {
-      const isWritten = file.write({ job, processes: workers().started, membership, observed: observer.observed });
-      written = membership;
-      sends.forEach((sendNow) => sendNow());
-      return isWritten;
+      // Messages must be in the ledger before the state marks them as received.
+      await ledger.flush();
+      const isWritten = await file.write({ job, processes: workers().started, ...state });
+      held.splice(0, numHeld).forEach((message) => message.send());
+      for (const { id, heard } of isWritten && acknowledges ? unacknowledged(state.membership) : []) {
+        acknowledged.set(id, heard);
+        send(id, 'heard', { sequence: heard });
+      }
     } catch (error) {
       // `file.write` throws when another coordinator has taken over.
       isSuperseded = true;
       superseded(error as Error);
-      return false;
     }
-  };
-  const saveUnlessSuperseded = (state: MembershipState): boolean => {
-    if (!isSuperseded) tryWriteToDisk(state);
+  });
+  const save = (membership: MembershipState): boolean => {
+    // A new phase or generation is written at once, because the ledger and the end of the run follow from it.
+    const { phase, generation, members } = membership;
+    const isSamePhase = phase === latest?.membership.phase && generation === latest.membership.generation;
+    // The observer goes on counting while the state waits to be written.
+    latest = { membership, observed: structuredClone(observer.observed) };
+    if (!isSamePhase || phase === 'ended' || members.length <= MAX_UNBATCHED_MEMBERS) void write();
+    else batchTimer ??= setTimeout(() => void write(), BATCH_MS).unref();
     return !isSuperseded;
   };
   return {
-    save: saveUnlessSuperseded,
-    saveSoon(state) {
-      // A new phase or generation is written at once, because the ledger and the end of the run follow from it.
-      const isSamePhase = state.phase === written?.phase && state.generation === written.generation;
-      const canWait = isSamePhase && state.phase !== 'ended' && state.members.length > MAX_UNBATCHED_MEMBERS;
-      if (isSuperseded || !canWait) return saveUnlessSuperseded(state);
-      pending ??= {
-        state,
-        sends: [],
-        timer: setTimeout(() => pending !== null && saveUnlessSuperseded(pending.state), BATCH_MS).unref(),
-      };
-      pending.state = state;
-      return true;
-    },
-    send(to, kind, body) {
-      if (pending === null) send(to, kind, body);
-      else pending.sends.push(() => send(to, kind, body));
-    },
+    save,
+    send: (to, kind, body) => void held.push({ sinceMs: performance.now(), send: () => send(to, kind, body) }),
+    heldMs: () => (held[0] === undefined ? 0 : performance.now() - held[0].sinceMs),
     acknowledge(state) {
       // While a large group forms, every tick would bring new messages, and each write would delay the group.
       const isForming = state.phase === 'forming' || state.phase === 'preparing';
-      if (isForming && state.members.length > MAX_UNBATCHED_MEMBERS) return;
-      const due = state.members.filter(
-        ({ id, heard, isDisconnected }) => !isDisconnected && heard > (acknowledged.get(id) ?? 0),
-      );
-      if (isSuperseded || due.length === 0 || !tryWriteToDisk(state)) return;
-      for (const { id, heard } of due) {
-        acknowledged.set(id, heard);
-        send(id, 'heard', { sequence: heard });
-      }
+      if ((isForming && state.members.length > MAX_UNBATCHED_MEMBERS) || unacknowledged(state).length === 0) return;
+      isAcknowledgeDue = true;
+      save(state);
     },
   };
 }

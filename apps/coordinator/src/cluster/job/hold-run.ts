@@ -1,4 +1,5 @@
 import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
+import { writesDone } from '@circlet/common/internal';
 import { lockPrefix, type PrefixLock } from '@circlet/storage';
 import { NodeFaultError, SupersededError } from '../../errors.ts';
 import { makeRoomIn } from '../run-folder/make-room.ts';
@@ -40,7 +41,7 @@ export async function holdRun<Result>(
   const roomIn = (folder: string): Disposable => makeRoomIn(folder, context.warn, options.recipe);
   using roomInPlace = options.runs.path === undefined ? null : roomIn(options.runs.path);
   const restoreEarlierFiles = rememberEarlierFiles(options, context.warn);
-  using job = assembleJob(context, endpoints, prefixLock);
+  await using job = assembleJob(context, endpoints, prefixLock);
   using _room = roomInPlace === null ? roomIn(job.directory.path) : null;
   using ownLock = options.folderLock == null ? seizeLock(job.directory.path) : null;
   const folderLock = options.folderLock ?? ownLock;
@@ -61,5 +62,7 @@ export async function holdRun<Result>(
     const text = `The model was not saved, because ${job.mirror?.url ?? job.directory.path} has been gone for ${MAX_GONE_MINUTES} minutes. Mount its disk, and resume the run.`;
     loseRun(new NodeFaultError(text));
   };
-  return await run(job, { prefixLock, lostError, tick, restoreEarlierFiles });
+  return await run(job, { prefixLock, lostError, tick, restoreEarlierFiles }).finally(() =>
+    writesDone(job.directory.path),
+  );
 }

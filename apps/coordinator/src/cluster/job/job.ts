@@ -71,7 +71,7 @@ export interface JobEndpoints {
 }
 
 /** A job with its run folder, its `membership` and everything that observes it. */
-export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, Disposable {
+export interface Job extends Omit<JobContext, 'job'>, JobEndpoints, AsyncDisposable {
   readonly directory: RunDirectory;
   /** Null unless the run is kept in object storage. */
   readonly mirror: RunMirror | null;
@@ -124,7 +124,11 @@ export function createJobContext(options: JobOptions, reporter: Reporter, predec
     }),
     stop: options.scheduled?.stop ?? { isAsked: false },
     warn: (text) => reporter.warn(text),
-    timeMs: membershipClock(monotonicMs(), () => performance.now()),
+    timeMs: membershipClock(
+      monotonicMs(),
+      () => performance.now(),
+      () => context.job?.failover.heldMs() ?? 0,
+    ),
     job: null,
   };
   return context;
@@ -135,17 +139,18 @@ const MAX_GAP_MS = 2_000;
 
 /**
  * Returns the clock that decides when workers time out, in ms. It ignores changes of the wall clock, and pauses while
- * this process is stopped, suspended or blocked on a disk, so that no worker is blamed for that.
+ * this process is stopped or suspended, or its messages wait for a disk, so that no worker is blamed for that.
  *
  * @param startMs - The first reading. A process that replaces a crashed one must continue that one's times.
  * @param nowMs - A monotonic clock.
+ * @param heldMs - Returns for how long a message to the workers has been waiting for the disk.
  */
-export function membershipClock(startMs: number, nowMs: () => number): () => number {
+export function membershipClock(startMs: number, nowMs: () => number, heldMs = (): number => 0): () => number {
   let timeMs = startMs;
   let lastMs = nowMs();
   return () => {
     const now = nowMs();
-    timeMs += Math.min(now - lastMs, MAX_GAP_MS);
+    if (heldMs() < MAX_GAP_MS) timeMs += Math.min(now - lastMs, MAX_GAP_MS);
     lastMs = now;
     return timeMs;
   };

@@ -1,21 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import { statSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
-import { replaceFileSync } from '@circlet/common';
-import { writeFileSync } from '@circlet/common/internal/files';
+import { replaceFileSync, writeWhole } from '@circlet/common';
+import { lacksRoom, writeFileSync } from '@circlet/common/internal/files';
 import { type PrefixLock, s3Folder } from '@circlet/storage';
 import { rateNow } from '../output/rate-meter.ts';
 import { ifMeasured } from '../run-folder/step-time.ts';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
-import {
-  type JobStatus,
-  parseStopRequest,
-  readStatus,
-  readStopRequest,
-  thisProcess,
-} from '../run-folder/status-file.ts';
+import { type JobStatus, parseStopRequest, readStatus, thisProcess } from '../run-folder/status-file.ts';
 import { isInContact } from '../status/run-facts.ts';
 import { countByHost } from '../telemetry/host-metrics.ts';
 import { isWorking } from '../telemetry/run-state.ts';
@@ -37,8 +32,8 @@ const SHOWN_SCORES: Readonly<Record<string, string>> = {
 export interface StatusKeeper extends Disposable {
   /** Writes the first status, also to the run's bucket. @throws UsageError, StorageError */
   open(): Promise<void>;
-  /** Writes how the job has ended. The file is written before this returns, and only its upload is awaited. */
-  close(failure?: string): Promise<void>;
+  /** Writes how the job has ended. With `atOnce`, the file is written before this returns. */
+  close(failure?: string, atOnce?: boolean): Promise<void>;
 }
 
 /**
@@ -55,6 +50,7 @@ export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (re
   const bucket = mirror === null ? null : s3Folder(mirror.url, disposed.signal, lock);
   let status = currentStatus();
   let [isOpen, isClosed, isStopped] = [false, false, false];
+  let writing: Promise<unknown> = Promise.resolve();
   let uploading: Promise<unknown> = Promise.resolve();
 
   const text = (): string => `${JSON.stringify(status, null, 2)}\n`;
@@ -65,10 +61,11 @@ export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (re
   };
   const tryWriting = (): void => writeEvenIfFull(join(directory.path, STATUS_FILE), text());
   const upload = async (): Promise<void> => await bucket?.write(STATUS_FILE, text());
-  const onDisk = (): void => {
-    obey(readStopRequest(directory.path, id));
+  const onDisk = async (): Promise<void> => {
+    obey(parseStopRequest(await readFile(join(directory.path, STOP_FILE), 'utf8').catch(() => null), id));
+    if (isClosed) return;
     status = currentStatus();
-    tryWriting();
+    await writeWhole(join(directory.path, STATUS_FILE), text()).catch((error) => lacksRoom(error) && tryWriting());
     // A host that shuts down loses its connection to the launcher, which says nothing about the launcher.
     const { stopping, ended } = job.membership.state;
     if (overSsh !== null && !stopping && ended === null) job.metrics.run.hasLauncher(status.hasLauncher !== false);
@@ -79,7 +76,7 @@ export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (re
     if (hasStopFile) obey(parseStopRequest((await bucket.read(STOP_FILE)).toString('utf8'), id));
     await upload();
   };
-  const repeat = async (intervalMs: number, action: () => void | Promise<unknown>): Promise<void> => {
+  const repeat = async (intervalMs: number, action: () => Promise<unknown>): Promise<void> => {
     for (;;) {
       await sleep(intervalMs, undefined, { ref: false });
       if (isClosed) return;
@@ -90,15 +87,17 @@ export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (re
     async open() {
       directory.write(STATUS_FILE, text());
       isOpen = true;
-      void repeat(DISK_INTERVAL_MS, onDisk);
+      void repeat(DISK_INTERVAL_MS, () => (writing = onDisk()));
       if (bucket === null) return;
       // After a failover the workers must hear from their coordinator at once, and the lock may take a while.
       if (job.predecessor === null) await upload();
       void repeat(BUCKET_INTERVAL_MS, () => (uploading = inBucket().catch(() => undefined)));
     },
-    async close(failure) {
+    async close(failure, atOnce = false) {
       if (!isOpen || isClosed) return;
       isClosed = true;
+      // A status that is still on its way would replace the last one.
+      if (!atOnce) await writing;
       status = currentStatus({ failure });
       tryWriting();
       if (bucket === null) return;

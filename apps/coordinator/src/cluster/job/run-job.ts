@@ -1,4 +1,5 @@
 import { EXIT, messageOf } from '@circlet/common';
+import { writesDone } from '@circlet/common/internal';
 import { RAISE_LIMIT, resourceLimits } from '@circlet/common/system';
 import { pageToken } from '@circlet/security/internal';
 import type { Caller } from '../../caller.ts';
@@ -72,8 +73,10 @@ async function superviseJob(job: Job, hold: RunHold, caller?: Caller): Promise<n
     // If this process starts no workers itself, the user starts them on other hosts.
     using _tokenFile = options.local === null ? inviteWorkers(job) : null;
     startOrAdoptWorkers(job);
+    // The outcome counts once the state that has it is saved, and the workers have been told.
+    const ended = job.membership.outcome.finally(() => writesDone(job.directory.path));
     // The second promise only rejects: when another coordinator takes over, or when a lock is lost.
-    const outcome = await Promise.race([job.membership.outcome, job.whenSuperseded]);
+    const outcome = await Promise.race([ended, job.whenSuperseded]);
     job.metrics.lastScrape.ended();
     return await conclude(job, outcome, { waitForWorkers, stop: reporting.signal });
   } catch (error) {
@@ -97,6 +100,7 @@ async function superviseJob(job: Job, hold: RunHold, caller?: Caller): Promise<n
       const isRetried =
         options.scheduled?.overSsh != null && !job.stop.isAsked && exitCodeOf(failure ?? {}) !== EXIT.USAGE;
       if (!job.membership.state.hasTrained && !isRetried) await withdrawCancel?.();
+      await writesDone(job.directory.path);
       removeFailoverFiles(job.stateFile, job.directory);
       job.directory.discardIfEmpty();
       await job.metrics.lastScrape.wait(() => reporter.note('Waiting for Prometheus to read how the run has ended.'));
@@ -112,8 +116,12 @@ async function writeFirstFiles(job: Job, status: StatusKeeper): Promise<void> {
     await keepPretrainedModel(job);
   }
   job.failover.save(job.membership.state);
-  // An S3 bucket that cannot be written to is reported now, not at the first checkpoint.
-  if (predecessor === null) await job.mirror?.saveAll();
+  // A successor must not wait, because no worker's message may arrive before it has adopted the workers.
+  if (predecessor === null) {
+    await writesDone(job.directory.path);
+    // A bucket that cannot be written to is reported now, not at the first checkpoint.
+    await job.mirror?.saveAll();
+  }
   await status.open();
   const { minWorkers, waitMs } = options.membership;
   options.scheduled?.overSsh?.record({

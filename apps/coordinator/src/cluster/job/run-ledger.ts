@@ -21,14 +21,14 @@ export interface LedgerEvents {
   /** Adds the steps that a surviving worker has trained but that were never reported. */
   account(report: ControlBodies['available']): void;
   tick(): void;
-  /** Writes the steps that are still buffered in memory, and fsyncs the file. */
+  /** Starts to write the steps that are still buffered in memory. */
   record(): void;
   end(outcome: Outcome): void;
 }
 
-export interface RunLedger extends LedgerEvents, Disposable {
-  /** Only fsyncs the file. The buffered steps stay in memory, because the workers can resend them. */
-  flush(): void;
+export interface RunLedger extends LedgerEvents, AsyncDisposable {
+  /** Waits until the records are on disk. The buffered steps stay in memory, because the workers can resend them. */
+  flush(): Promise<void>;
 }
 
 export interface RunLedgerOptions {
@@ -72,7 +72,7 @@ export function runLedger(options: RunLedgerOptions): RunLedger {
   return {
     ...ledgerEventHandlers(keeper, recipe, basename(folder)),
     flush: () => store.sync(),
-    [Symbol.dispose]: () => store[Symbol.dispose](),
+    [Symbol.asyncDispose]: () => store[Symbol.asyncDispose](),
   };
 }
 

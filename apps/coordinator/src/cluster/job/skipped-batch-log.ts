@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { appendRecord, writeRemedy } from '@circlet/common/internal/files';
+import { backgroundLog } from '@circlet/common/internal';
+import { writeRemedy } from '@circlet/common/internal/files';
 import { notFiniteOf } from '@circlet/ledger';
 import { type ControlBodies, REFUSED_FILE } from '@circlet/protocol';
 import { tryParseJson } from '../run-folder/json-file.ts';
@@ -21,18 +22,8 @@ export function skippedBatchLog(folder: string, warn: (text: string) => void, is
   const before = isTakenOver && existsSync(path) ? readFileSync(path, 'utf8').split(/(?<=\n)/) : [];
   const lines = new Set(before);
   const batches = new Set(before.flatMap(batchOf));
-  let isFailing = false;
-  const write = (line: string): void => {
-    try {
-      appendRecord(path, line, { flush: true });
-      isFailing = false;
-    } catch (error) {
-      if (!isFailing) {
-        warn(`cannot write ${path}: ${(error as Error).message}; ${writeRemedy(error)}`);
-      }
-      isFailing = true;
-    }
-  };
+  const onFailing = (error: Error): void => warn(`cannot write ${path}: ${error.message}; ${writeRemedy(error)}`);
+  const write = backgroundLog(path, { flush: true, onFailing });
   // A killed coordinator may have left half a line, which must not spoil the next one.
   if (/[^\n]$/.test(before.at(-1) ?? '')) write('\n');
   return {

@@ -29,7 +29,10 @@ export function listenForStop(job: Job, reporting: AbortController, status: Stat
   const onStop = (reason: string): void => beginStop(job, reporting, reason, hint);
   const onForce = (): void => {
     job.workers?.kill();
-    void status.close('a second request has ended the job at once, before it had written its last files');
+    void status.close(
+      'a second request has ended the job at once, before it had written its last files',
+      /* atOnce */ true,
+    );
     removeFailoverFiles(job.stateFile, directory);
     directory.discardIfEmpty('stopped');
     reporter[Symbol.dispose]();

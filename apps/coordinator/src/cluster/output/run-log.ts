@@ -1,5 +1,5 @@
 import { errorText, styleFor } from '@circlet/common';
-import { appendRecord } from '@circlet/common/internal/files';
+import { backgroundLog } from '@circlet/common/internal';
 import { monotonicMs } from '@circlet/common/internal/clocks';
 import type { Reporter } from './reporter.ts';
 import { textReporter } from './text-reporter.ts';
@@ -12,16 +12,9 @@ const MAX_HELD_MESSAGES = 1_000;
  * so the lines are held until `logTo` names the file.
  */
 export function withRunLog(shown: Reporter): Reporter {
-  let file: string | null = null;
   let held: string[] = [];
-  const append = (text: string): void => {
-    try {
-      if (file === null) held = [...held.slice(-MAX_HELD_MESSAGES), text];
-      else appendRecord(file, text);
-    } catch {
-      // A full disk must not end the run, and `shown` has the same lines.
-    }
-  };
+  // A failed write needs no warning, because `shown` has the same lines.
+  let append = (text: string): void => void (held = [...held.slice(-MAX_HELD_MESSAGES), text]);
   const stream = { write: (text: string) => append(text.replaceAll(/^(?=.)/gm, `${new Date().toISOString()} `)) };
   const logged = textReporter({ stream, style: styleFor({ isTTY: false }, {}), quiet: false, nowMs: monotonicMs });
   const both = [shown, logged];
@@ -38,7 +31,7 @@ export function withRunLog(shown: Reporter): Reporter {
       shown.failed(error);
     },
     logTo(path) {
-      file = path;
+      append = backgroundLog(path);
       append(held.splice(0).join(''));
     },
     [Symbol.dispose]: () => both.forEach((reporter) => reporter[Symbol.dispose]()),

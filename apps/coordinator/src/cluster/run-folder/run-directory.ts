@@ -9,14 +9,8 @@ import {
 } from '@circlet/checkpoint';
 import { PERMIT_NAME } from '@circlet/checkpoint/internal';
 import { replaceFileSync, UsageError } from '@circlet/common';
-import {
-  appendRecord,
-  mkdirSync,
-  rmSync,
-  withRoomSync,
-  writeFileSync,
-  writeRemedy,
-} from '@circlet/common/internal/files';
+import { backgroundLog } from '@circlet/common/internal';
+import { mkdirSync, rmSync, withRoomSync, writeFileSync, writeRemedy } from '@circlet/common/internal/files';
 import { linkFolder } from '@circlet/common/system';
 import { makeFolder } from '@circlet/common/internal/folders';
 import { LEDGER_FILE } from '@circlet/ledger';
@@ -47,7 +41,7 @@ export interface RunDirectory {
   readonly path: string;
   /** Writes a file atomically. @throws UsageError when that fails, for example on a full disk */
   write(name: string, contents: string | Uint8Array): void;
-  /** Appends a line to events.jsonl. It never throws, because a full disk must not hide the error being logged. */
+  /** Appends a line to events.jsonl in the background. A failure is silent, because the terminal shows the event too. */
   log(event: string, fields?: Readonly<Record<string, unknown>>): void;
   /** Points the `latest` link beside the folder to this run. If that fails, it warns once. */
   publish(warn?: (text: string) => void): void;
@@ -96,6 +90,7 @@ export function runDirectoryAt(
   resumedRun: string | null = null,
 ): RunDirectory {
   let hasWarnedOfLink = false;
+  const appendEvent = backgroundLog(join(directory, 'events.jsonl'));
   return {
     path: directory,
     write(name, contents) {
@@ -107,14 +102,7 @@ export function runDirectoryAt(
         throw new UsageError(`cannot write ${file}: ${(cause as Error).message}; ${writeRemedy(cause)}`, { cause });
       }
     },
-    log(event, fields = {}) {
-      const line = `${JSON.stringify({ time: now().toISOString(), event, ...fields })}\n`;
-      try {
-        appendRecord(join(directory, 'events.jsonl'), line);
-      } catch {
-        // The event is printed on the terminal too.
-      }
-    },
+    log: (event, fields = {}) => appendEvent(`${JSON.stringify({ time: now().toISOString(), event, ...fields })}\n`),
     publish(warn) {
       if (runs === null) return;
       const link = join(runs.root, 'latest');

@@ -11,13 +11,14 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs';
-import { utimes, writeFile } from 'node:fs/promises';
+import { readFile, utimes, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { revokePermits } from '@circlet/checkpoint/internal';
 import { messageOf, UsageError } from '@circlet/common';
 import {
+  backgroundWriter,
   holderOf,
   isPassingFault,
   leaseClockMs,
@@ -202,17 +203,24 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
     }
     return tenure.lost;
   };
-  const fence = guardFolder(folder, { assertMayWrite });
-  const beat = async (): Promise<void> => {
-    try {
-      assertMayWrite();
-    } finally {
-      tenure.renewedAtMs = leaseClockMs();
-    }
+  const confirmMayWrite = async (): Promise<void> => {
+    const readText = (): Promise<string | null> => readFile(file, 'utf8').catch(() => null);
+    const beginMs = leaseClockMs();
+    let found = await readText();
+    // A read takes several turns of the event loop, between which the process may have been suspended and replaced.
+    if (leaseClockMs() - beginMs > beatMs) found = await readText();
+    if (found !== text || tenure.lost !== null) return assertMayWrite();
+    isGone = false;
+    foundAtMs = leaseClockMs();
+  };
+  const fence = guardFolder(folder, { assertMayWrite, confirmMayWrite });
+  const renew = async (): Promise<void> => {
+    await confirmMayWrite().finally(() => (tenure.renewedAtMs = leaseClockMs()));
     // Only a file's owner may set its times, and on some shares that is root.
     await utimes(file, new Date(), new Date()).catch(() => writeFile(file, FIRST_BYTE, { flag: 'r+' }));
   };
-  const heartbeat = setInterval(() => void beat().catch(onError), beatMs).unref();
+  const beat = backgroundWriter(file, () => renew().catch(onError));
+  const heartbeat = setInterval(() => void beat(), beatMs).unref();
   const release = (): void => {
     isReleased = true;
     clearInterval(heartbeat);

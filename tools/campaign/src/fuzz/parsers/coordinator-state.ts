@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { type DurableState, KEYS_FILE, readPredecessor, stateFile, writeKeys } from '@circlet/coordinator/parsers';
+import { type DurableState, encodeState, KEYS_FILE, readPredecessor, writeKeys } from '@circlet/coordinator/parsers';
 import { mutateBytes } from '../byte-mutations.ts';
 import { type FuzzedParser, assertInvariant, SMALL } from '../fuzzed-parser.ts';
 import { joinParts, splitParts } from '../parts.ts';
@@ -44,7 +44,7 @@ export const coordinatorStateParser: FuzzedParser = {
   limits: SMALL,
   open(place) {
     const [state, keys] = [join(place, 'coordinator-1.state'), join(place, KEYS_FILE)];
-    stateFile(place, 1, RELEASE, () => undefined).write(STATE);
+    writeFileSync(state, encodeState(STATE, RELEASE));
     writeKeys(place, {
       keys: { coordinator: PAIR, member: PAIR },
       minted: [{ publicKey: PAIR.publicKey, expiresAtMs: 1 }],

@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { writeWhole } from '@circlet/common';
+import { backgroundWriter } from '@circlet/common/internal';
 import { MAX_SCORE_ROWS, SCORE_COLUMNS, thinnedSeries } from '@circlet/dashboard';
 import type { ControlBodies, ControlMessage } from '@circlet/protocol';
 import { hasCommitted, isInGeneration, type MembershipState } from '../../membership/state.ts';
@@ -45,7 +46,7 @@ const SAVE_MS = 10_000;
 
 export function keepHistory(options: HistoryOptions): HistoryKeeper {
   const { folder, before: stateAtFailover, resumedRun = null, totals, nowMs, warn } = options;
-  const write = historyWriter(join(folder, HISTORY_FILE), warn);
+  const write = historyWriter(join(folder, HISTORY_FILE), () => ({ ...curves(), work: counter.work(totals) }), warn);
   const ofThisJob = stateAtFailover === null ? null : earlierHistory(folder, warn);
   const earlier = ofThisJob ?? (resumedRun === null ? null : earlierHistory(resumedRun, warn));
   const steps = thinnedSeries(HISTORY_COLUMNS, MAX_HISTORY_ROWS, earlier?.steps);
@@ -100,7 +101,7 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
   const save = (): Promise<void> => {
     if (steps.length === 0) return Promise.resolve();
     [savedMs, savedStep] = [nowMs(), lastStep()];
-    return write({ ...curves(), work: counter.work(totals) });
+    return write();
   };
   return {
     message({ kind, body }) {
@@ -130,20 +131,17 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
 }
 
 /** Returns a function that saves the history. Of several failures in a row, only the first causes a warning. */
-function historyWriter(path: string, warn: HistoryOptions['warn']): (history: RunHistory) => Promise<void> {
+function historyWriter(path: string, history: () => RunHistory, warn: HistoryOptions['warn']): () => Promise<void> {
   let hasFailed = false;
-  /** Writes are chained on this promise, so that only one runs at a time. */
-  let written = Promise.resolve();
-  const write = async (history: RunHistory): Promise<void> => {
+  return backgroundWriter(path, async () => {
     try {
-      await writeWhole(path, await formatHistory(history));
+      await writeWhole(path, await formatHistory(history()));
       hasFailed = false;
     } catch (error) {
       if (!hasFailed) warn(`cannot write ${path}: ${(error as Error).message}; the report will lack curves`);
       hasFailed = true;
     }
-  };
-  return (history) => (written = written.then(() => write(history)));
+  });
 }
 
 function worldSizeOf({ members }: MembershipState): number {
