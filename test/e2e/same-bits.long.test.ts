@@ -11,6 +11,7 @@ import {
   JSON_LOG,
   launch,
   originOf,
+  recorded,
   savedFrom,
   stop,
   succeeded,
@@ -52,7 +53,7 @@ it('a run has the bits of an undisturbed one after two coordinators and then all
   await using second = (await failOver(place, first))[0];
 
   // While it trains.
-  await second.logged(savedFrom(15));
+  await recorded(place, 'disturbed', second, savedFrom(15));
   const [successor, { state, steps }] = await failOver(place, second);
   await using third = successor;
   expect(state.run?.name).toBeDefined();

@@ -28,7 +28,7 @@ async function joined(numWorkers: number, stall?: Promise<void>) {
   const sent: string[] = [];
   const superseded = vi.fn();
   const writer = failoverWriter({
-    ...{ file, superseded, job: {}, observer: {}, ledger: { flush: () => stall } },
+    ...{ file, superseded, job: {}, observer: {}, flushLogs: () => stall },
     workers: () => ({ started: [] }),
     send(to: string, kind: string) {
       expect(readState(folder, circletVersion).state.membership.members.map(({ id }) => id)).toContain(to);

@@ -283,7 +283,11 @@ it('answers /metrics and a stop while its folder stalls, blames no worker meanwh
   let resume = (): void => undefined;
   const stall = new Promise<void>((resolve) => (resume = resolve));
   const blocking = vi.fn();
-  const guard = guardFolder(at('run'), { confirmMayWrite: () => stall, assertMayWrite: blocking });
+  const guard = guardFolder(at('run'), {
+    // The state of a coordinator waits for its events.
+    confirmMayWrite: (path) => (/(jsonl|log)$/.test(path) ? stall : Promise.resolve()),
+    assertMayWrite: blocking,
+  });
   const body = { circletVersion: CIRCLET_VERSION, host: 'a', pid: 1, slot: -1, instance: 'a' };
   membership.dispatch({ kind: 'message', id: 'a', nowMs: timeMs(), message: { kind: 'join', body } });
   await job.until(() => failover.heldMs() > 2_000);

@@ -42,10 +42,10 @@ export function backgroundWriter(path: string, write: () => Promise<void>): () =
   };
 }
 
-/** Waits for the background writes in a folder that have been asked for so far. */
-export async function writesDone(folder: string): Promise<void> {
-  const inFolder = [...backgroundWrites].filter(([, path]) => path.startsWith(resolve(folder) + sep));
-  await Promise.all(inFolder.map(([written]) => written));
+/** Waits for the background writes to a file or folder that have been asked for so far. */
+export async function writesDone(place: string): Promise<void> {
+  const inPlace = [...backgroundWrites].filter(([, path]) => (path + sep).startsWith(resolve(place) + sep));
+  await Promise.all(inPlace.map(([written]) => written));
 }
 
 /**

@@ -42,7 +42,10 @@ export function assertMayWrite(path: string): void {
 
 /** The form of {@link assertMayWrite} for asynchronous writes. */
 export async function confirmMayWrite(path: string): Promise<void> {
-  for (const guard of guardsOf(path)) await (guard.confirmMayWrite ?? guard.assertMayWrite)?.(path);
+  for (const guard of guardsOf(path)) {
+    if (guard.confirmMayWrite === undefined) guard.assertMayWrite?.(path);
+    else await guard.confirmMayWrite(path);
+  }
 }
 
 /** Returns the function of `node:fs` behind the fence. Its first argument is the path that it changes. */

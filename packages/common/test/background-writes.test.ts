@@ -30,7 +30,10 @@ it('has one write under way, and lets all later calls share the next', async () 
 it('keeps up to 8 MiB of a log that cannot be written, and reports each outage once', async () => {
   const [run, onFailing] = [join(folder, 'run'), vi.fn()];
   const append = backgroundLog(join(run, 'log'), { onFailing });
-  const log = (text: string) => (append(text), writesDone(folder));
+  const log = (text: string) => {
+    append(text);
+    return writesDone(folder);
+  };
   for (const digit of '0123456789') await log(digit.repeat(2 ** 20));
   fs.mkdirSync(run);
   await log('dropped');

@@ -152,7 +152,7 @@ describe('ledgerFile', () => {
     expect([warnings, readFileSync(join(folder, 'ledger.jsonl'), 'utf8')]).toEqual([[naming('EIO')], 'one two']);
   });
 
-  it('is not read if it is a folder, and is refused beyond 256 MiB', async () => {
+  it('is not read if it is a folder, and is refused beyond 256 MiB', () => {
     const path = join(folder, 'ledger.jsonl');
     mkdirSync(path);
     expect(ledgerOf(folder)).toBeNull();

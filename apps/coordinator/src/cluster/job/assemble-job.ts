@@ -1,9 +1,9 @@
 import { basename, join } from 'node:path';
 import { type RunFolderServer, runFolderServer } from '@circlet/checkpoint';
 import { messageOf } from '@circlet/common';
-import { monotonicMs, networkTest } from '@circlet/common/internal';
+import { monotonicMs, networkTest, writesDone } from '@circlet/common/internal';
 import { makeRoomAt } from '@circlet/common/internal/files';
-import { hostAndPort } from '@circlet/protocol';
+import { hostAndPort, REFUSED_FILE } from '@circlet/protocol';
 import { parseStoredRecipe } from '@circlet/recipe';
 import type { PrefixLock } from '@circlet/storage';
 import { type EarlierRun, resumedRun, takenOverRun } from '../dashboard/earlier-run.ts';
@@ -27,7 +27,7 @@ import type { Job, JobContext, JobEndpoints } from './job.ts';
 import { formatJobRecipe } from './job-options.ts';
 import { driveMembership } from './membership-driver.ts';
 import { observeRun, updateRunJson } from './observe-run.ts';
-import { LOG_FILE } from '../run-folder/file-names.ts';
+import { EVENTS_FILE, LOG_FILE } from '../run-folder/file-names.ts';
 import type { RunDirectory } from '../run-folder/run-directory.ts';
 import { SUMMARY_FILE } from '../report/summary-file.ts';
 import { type StoredModel, storedTeacher } from '../settings/stored-model.ts';
@@ -185,7 +185,9 @@ function prepareFailover(
   };
   const workers: FailoverWriterDependencies['workers'] = () =>
     context.job?.workers ?? { started: predecessor?.state.processes ?? [] };
-  const failover = failoverWriter({ file, job: saved, workers, ledger, observer, send: control.send, superseded });
+  const logs = [EVENTS_FILE, REFUSED_FILE].map((name) => join(directory.path, name));
+  const flushLogs = (): Promise<unknown> => Promise.all([ledger.flush(), ...logs.map(writesDone)]);
+  const failover = failoverWriter({ file, job: saved, workers, flushLogs, observer, send: control.send, superseded });
   return { failover, stateFile: file };
 }
 

@@ -1,7 +1,6 @@
 import { backgroundWriter } from '@circlet/common/internal';
 import type { ControlServer } from './control-server.ts';
 import type { RunObserver } from './observe-run.ts';
-import type { RunLedger } from './run-ledger.ts';
 import type { WorkerProcesses } from '../processes/worker-processes.ts';
 import type { MembershipState } from '../membership/state.ts';
 import type { DurableJob, DurableState } from '../failover/durable-state.ts';
@@ -25,7 +24,8 @@ export interface FailoverWriter {
 export interface FailoverWriterDependencies {
   readonly file: StateFile;
   readonly job: DurableJob;
-  readonly ledger: Pick<RunLedger, 'flush'>;
+  /** Waits until the ledger and the other logs of the workers' messages are written. */
+  readonly flushLogs: () => Promise<unknown>;
   readonly observer: Pick<RunObserver, 'observed'>;
   /** Returns the worker processes of this host. */
   readonly workers: () => Pick<WorkerProcesses, 'started'>;
@@ -39,7 +39,7 @@ const MAX_UNBATCHED_MEMBERS = 64;
 const BATCH_MS = 250;
 
 export function failoverWriter(dependencies: FailoverWriterDependencies): FailoverWriter {
-  const { file, job, ledger, observer, workers, send, superseded } = dependencies;
+  const { file, job, flushLogs, observer, workers, send, superseded } = dependencies;
   const acknowledged = new Map<string, number>();
   let isSuperseded = false;
   let isAcknowledgeDue = false;
@@ -57,8 +57,8 @@ export function failoverWriter(dependencies: FailoverWriterDependencies): Failov
     isAcknowledgeDue = false;
     if (isSuperseded || state === undefined) return;
     try {
-      // Messages must be in the ledger before the state marks them as received.
-      await ledger.flush();
+      // Messages must be in the logs before the state marks them as received.
+      await flushLogs();
       const isWritten = await file.write({ job, processes: workers().started, ...state });
       held.splice(0, numHeld).forEach((message) => message.send());
       for (const { id, heard } of isWritten && acknowledges ? unacknowledged(state.membership) : []) {
