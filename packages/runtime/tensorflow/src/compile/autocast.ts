@@ -86,7 +86,10 @@ export class Autocast {
     if (halfType === null || operands[0]?.dtype === DT.FLOAT) return attributes;
     // The first operand may be a shape or a condition, as in Select, so the others are checked too.
     if (!operands.some(({ dtype }) => dtype === halfType)) return attributes;
-    return attributes.map((a) => (a.name === 'T' && a.value === DT.FLOAT ? typeAttribute('T', halfType) : a));
+    const isFloatType = ({ name, value }: OpAttribute) => (name === 'T' || name === 'Tparams') && value === DT.FLOAT;
+    return attributes.map((attribute) =>
+      isFloatType(attribute) ? typeAttribute(attribute.name, halfType) : attribute,
+    );
   }
 
   /** Returns a tensor as float32, which outputs, variables and collective ops need. */

@@ -45,6 +45,9 @@ const FOLLOWING_OPS: ReadonlySet<string> = new Set([
   'Transpose',
 ]);
 
+/** These ops only move values, so they keep 16 bits if all their operands have them. */
+const MOVING_OPS: ReadonlySet<string> = new Set(['ConcatV2', 'GatherV2', 'SplitV']);
+
 /** Batch norm takes its statistics in fp32. These are the positions of the inputs that may have 16 bits. */
 const LOW_PRECISION_INPUTS: Readonly<Record<string, readonly number[]>> = {
   FusedBatchNormV3: [0],
@@ -70,7 +73,8 @@ export function inputTypes(
   const isFloat = (node: GraphNode) => node.dtype === DT.FLOAT || node.dtype === lowType;
   const isLow = (index: number) => inputs[index]?.dtype === lowType;
   const all = [...inputs.keys()];
-  const castableIndices = PRODUCT_OPS.has(op) || FOLLOWING_OPS.has(op) ? all : (LOW_PRECISION_INPUTS[op] ?? []);
+  const follows = FOLLOWING_OPS.has(op) || (MOVING_OPS.has(op) && inputs.every(({ dtype }) => dtype !== DT.FLOAT));
+  const castableIndices = PRODUCT_OPS.has(op) || follows ? all : (LOW_PRECISION_INPUTS[op] ?? []);
   const indicesIn16Bits = !fp32Scope && (PRODUCT_OPS.has(op) || castableIndices.some(isLow)) ? castableIndices : [];
   return inputs.map((node, index) => {
     if (!isFloat(node)) return null;

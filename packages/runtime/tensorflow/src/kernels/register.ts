@@ -15,9 +15,9 @@ import { batchNormKernels } from './batch-norm.ts';
 import { bitHashKernel } from './bit-hash.ts';
 import { collectiveKernels } from './collectives.ts';
 import { explicitPaddingKernels } from './explicit-padding.ts';
+import { filterGradientKernel } from './filter-gradient.ts';
 import { fusedReluKernels } from './fused-relu.ts';
 import { backendType, type Kernel, kernelFunction, overrideKernel } from './kernel.ts';
-import { stridedPointwiseKernels } from './strided-pointwise.ts';
 import { winogradKernels } from './winograd.ts';
 
 /** Registers TensorFlow's fast kernels for @circlet/ops, and replaces tfjs-node's kernels that cannot be traced. */
@@ -58,7 +58,7 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   });
   // Each of these calls registers wrappers around the kernels so far, so the last one's wrappers run first.
   overrideDepthwiseKernel();
-  stridedPointwiseKernels();
+  filterGradientKernel(runtime);
   explicitPaddingKernels();
   winogradKernels(runtime, tfjs);
   fusedReluKernels(tfjs);
