@@ -224,9 +224,10 @@ describe('forward', () => {
         ...network.forward(images, { ...context, ...how }).embeddings_BD.dataSync(),
       ];
       const recordStatistics = vi.fn();
-      expect(embed({ training: true, batchNorm: 'frozen', recordStatistics })).toEqual(embed({}));
+      const evaluated = embed({}).map((value) => expect.closeTo(value, 4));
+      expect(embed({ training: true, batchNorm: 'frozen', recordStatistics })).toEqual(evaluated);
       expect(recordStatistics).not.toHaveBeenCalled();
-      expect(embed({ training: true })).not.toEqual(embed({}));
+      expect(embed({ training: true })).not.toEqual(evaluated);
     });
   });
 });

@@ -5,6 +5,7 @@ import { ops, tf } from '../runtime.ts';
 import {
   batchNorm,
   type BatchNormOptions,
+  bufferOf,
   convolution,
   convolutionGeometry,
   type ConvolutionOptions,
@@ -30,7 +31,8 @@ export interface ConvBatchNormOptions extends ConvolutionOptions {
 }
 
 /**
- * Builds a convolution and a batch norm, which evaluation folds into one convolution with a bias.
+ * Builds a convolution and a batch norm, which evaluation folds into one convolution with a bias. Training does so in
+ * each step if the statistics are frozen, so that the batch norm and its gradients read weights instead of activations.
  *
  * Folding can also speed up a PReLU between two such layers. Their weights negate the channels whose slope is above 1,
  * before the PReLU and again after it. The PReLU is then max(x, slope · x) on every channel, which takes two passes
@@ -53,27 +55,34 @@ export function convBatchNorm(
     ...(hasBias ? [`${path}.bias`] : []),
   ]);
 
+  function scaledFilter(tensorOf: TensorOf): Tensor {
+    return tf.mul(tensorOf(`${path}.weight`), normScale(tensorOf, normPath));
+  }
+
+  function shift(tensorOf: TensorOf): Tensor {
+    const shift_C = normShift(tensorOf, normPath);
+    return hasBias ? tf.add(shift_C, tf.mul(tensorOf(`${path}.bias`), normScale(tensorOf, normPath))) : shift_C;
+  }
+
   function foldedFilter(tensorOf: TensorOf): Tensor {
-    const factor_O = tf.mul(normScale(tensorOf, normPath), preluSigns(tensorOf, followingPRelu));
-    const scaled_HWIO = tf.mul(tensorOf(`${path}.weight`), factor_O);
+    const scaled_HWIO = tf.mul(scaledFilter(tensorOf), preluSigns(tensorOf, followingPRelu));
     return precedingPRelu === undefined
       ? scaled_HWIO
       : tf.mul(scaled_HWIO, tf.reshape(preluSigns(tensorOf, precedingPRelu), [inChannels, 1]));
   }
 
   function foldedBias(tensorOf: TensorOf): Tensor {
-    const shift_C = normShift(tensorOf, normPath);
-    const biased_C = hasBias
-      ? tf.add(shift_C, tf.mul(tensorOf(`${path}.bias`), normScale(tensorOf, normPath)))
-      : shift_C;
-    return tf.mul(biased_C, preluSigns(tensorOf, followingPRelu));
+    return tf.mul(shift(tensorOf), preluSigns(tensorOf, followingPRelu));
   }
 
   return (x_BHWC, context) => {
-    if (context.folded !== true) return normalise(convolve(x_BHWC, context), context);
-    const filter_HWIO = parameterOf(context, filter) as Tensor4D;
-    const y_BHWC = ops.conv2d(x_BHWC, filter_HWIO, convOptions);
-    return ops.biasAdd(y_BHWC, parameterOf(context, bias) as Tensor1D);
+    const apply = (filter_HWIO: Tensor, bias_C: Tensor): Tensor4D =>
+      ops.biasAdd(ops.conv2d(x_BHWC, filter_HWIO as Tensor4D, convOptions), bias_C as Tensor1D);
+    if (context.folded === true) return apply(parameterOf(context, filter), parameterOf(context, bias));
+    const isFrozen = context.training && !ops.usesBatchStatistics(context, `${normPath}.running_mean`);
+    if (!isFrozen) return normalise(convolve(x_BHWC, context), context);
+    const tensorOf: TensorOf = (name) => (name.includes('.running_') ? bufferOf : parameterOf)(context, name);
+    return apply(...ops.fp32((): [Tensor, Tensor] => [scaledFilter(tensorOf), shift(tensorOf)]));
   };
 }
 

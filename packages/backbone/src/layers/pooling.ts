@@ -1,4 +1,4 @@
-import type { Rank, Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
+import type { Rank, Tensor, Tensor2D, Tensor4D } from '@tensorflow/tfjs-core';
 import * as z from 'zod';
 import type { NetworkTable } from '../network-table.ts';
 import type { ForwardContext } from '../network.ts';
@@ -39,19 +39,18 @@ export type Pool = (x_BHWC: Tensor4D, context: ForwardContext) => Tensor2D;
 export function globalPool(table: NetworkTable, kind: Pooling): Pool {
   if (kind === 'average') return (x_BHWC) => tf.mean(x_BHWC, [1, 2]);
   if (kind === 'maximum') return (x_BHWC) => tf.reshape<Rank.R2>(maxPoolStripes(x_BHWC, 1), [x_BHWC.shape[0], -1]);
-  if (kind === 'gem') {
-    return (x_BHWC) =>
-      ops.fp32(() =>
-        tf.pow<Tensor2D>(tf.mean(tf.pow(tf.maximum(x_BHWC, GEM_FLOOR), GEM_POWER), [1, 2]), 1 / GEM_POWER),
-      );
-  }
+  if (kind === 'gem') return (x_BHWC) => generalizedMean(x_BHWC, GEM_POWER);
   // The power has the role of a bias, because weight decay would pull it to 0, where GeM is undefined.
   const power = table.parameter('pool.p', [1], 'bias', { kind: 'constant', value: GEM_POWER });
-  return (x_BHWC, context) =>
-    ops.fp32(() => {
-      const p = parameterOf(context, power);
-      return tf.pow(tf.mean(tf.pow(tf.maximum(x_BHWC, GEM_FLOOR), p), [1, 2]), tf.div(1, p));
-    });
+  return (x_BHWC, context) => generalizedMean(x_BHWC, parameterOf(context, power));
+}
+
+function generalizedMean(x_BHWC: Tensor4D, power: Tensor | number): Tensor2D {
+  return ops.fp32(() => {
+    // With its gradients, `tf.pow` takes several times as long as this.
+    const powers_BHWC = tf.exp(tf.mul(tf.log(tf.maximum(x_BHWC, GEM_FLOOR)), power));
+    return tf.pow(tf.mean(powers_BHWC, [1, 2]), tf.div(1, power));
+  });
 }
 
 /**

@@ -1,5 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { compiledLayer, fusedLayer, fusedPreluGradient, fusible } from './fusible.ts';
+import { channelSums } from './channel-sums.ts';
+import { compiledLayer, fusedLayer, type FusedLayer, fusedPreluGradient, fusible } from './fusible.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 // Each `KernelDefinition` is like a `torch.autograd.Function`. `composed` is its forward pass from tfjs ops, unless the
@@ -29,16 +30,19 @@ const PRELU: KernelDefinition<'x' | 'alpha'> = {
     fusible(() => preluForward(x, alpha)),
   gradient: {
     inputsToSave: ['x', 'alpha'],
-    // This takes three passes over memory, where tfjs's own gradient takes seven. XLA's CPU kernel for it is slower.
     gradFunc: (dys, saved) => {
       const [x, alpha] = saved as [tf.Tensor, tf.Tensor];
       const dy = firstGradient(dys);
-      const axes = Array.from({ length: x.rank - 1 }, (_, axis) => axis);
+      const onePass = (name: string, body: FusedLayer['body']): tf.Tensor =>
+        (compiledLayer({ name, inputs: [dy, x, alpha], feedsProducts: true, body }) ??
+          body(dy, x, alpha))[0] as tf.Tensor;
       const [dx, dAlpha] =
         fusedPreluGradient(dy, x, alpha) ??
         fusible((): [tf.Tensor, tf.Tensor] => [
-          tf.tidy(() => tf.where(tf.greater(x, 0), dy, tf.mul(dy, alpha))),
-          tf.tidy(() => tf.sum(tf.mul(dy, tf.minimum(x, 0)), axes)),
+          tf.tidy(() =>
+            onePass('prelu_gradient', (dy, x, alpha) => [tf.where(tf.greater(x, 0), dy, tf.mul(dy, alpha))]),
+          ),
+          tf.tidy(() => channelSums(onePass('prelu_slope_terms', (dy, x) => [tf.mul(dy, tf.minimum(x, 0))]))),
         ]);
       return { x: () => dx, alpha: () => dAlpha };
     },

@@ -1,5 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { asImages, type BatchNormOptions, assertRank2Or4 } from './batch-norm.ts';
+import { batchNormSums } from './channel-sums.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 /**
@@ -23,8 +24,6 @@ export function batchNormInference<X extends tf.Tensor>(
   return tf.reshape(y as tf.Tensor, x.shape) as X;
 }
 
-const AXES = [0, 1, 2];
-
 const BATCH_NORM_INFERENCE: KernelDefinition<'x' | 'scale' | 'offset' | 'mean' | 'variance'> = {
   name: 'CircletBatchNormInference',
   composed: ({ x, scale, offset, mean, variance }, attributes) => {
@@ -36,11 +35,12 @@ const BATCH_NORM_INFERENCE: KernelDefinition<'x' | 'scale' | 'offset' | 'mean' |
     gradFunc: (dys, saved, attributes) => {
       const [x, scale, mean, variance] = saved as [tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor];
       const dy = firstGradient(dys);
-      const inverse = () => tf.rsqrt(tf.add(variance, attributes['epsilon'] as number));
+      const epsilon = attributes['epsilon'] as number;
+      const [dScale, dOffset] = batchNormSums(dy, x, mean, variance, epsilon);
       return {
-        x: () => tf.mul(dy, tf.mul(scale, inverse())),
-        scale: () => tf.sum(tf.mul(dy, tf.mul(tf.sub(x, mean), inverse())), AXES),
-        offset: () => tf.sum(dy, AXES),
+        x: () => tf.mul(dy, tf.mul(scale, tf.rsqrt(tf.add(variance, epsilon)))),
+        scale: () => dScale,
+        offset: () => dOffset,
         mean: () => tf.zerosLike(mean),
         variance: () => tf.zerosLike(variance),
       };

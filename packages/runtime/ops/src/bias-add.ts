@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { compiledLayer } from './fusible.ts';
+import { channelSums } from './channel-sums.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 /**
@@ -18,11 +18,7 @@ const BIAS_ADD: KernelDefinition<'x' | 'bias'> = {
   gradient: {
     gradFunc: (dys) => {
       const dy = firstGradient(dys);
-      const body = (x: tf.Tensor): tf.Tensor[] => [tf.sum(x, [...x.shape.keys()].slice(0, -1))];
-      const layer = { name: 'bias_gradient', inputs: [dy], feedsProducts: false, body };
-      // Only a linear layer's sum is compiled by XLA, because convolutions have too many shapes to compile each.
-      const sum = (): tf.Tensor[] => (dy.rank === 2 ? compiledLayer(layer) : null) ?? body(dy);
-      return { x: () => tf.clone(dy), bias: () => sum()[0] as tf.Tensor };
+      return { x: () => tf.clone(dy), bias: () => channelSums(dy) };
     },
   },
 };

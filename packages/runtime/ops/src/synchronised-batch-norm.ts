@@ -1,4 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
+import { batchNormSums } from './channel-sums.ts';
 import { allGather, allReduce, worldSize } from './collectives.ts';
 import { fusedLayer, type FusedLayer } from './fusible.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
@@ -60,7 +61,7 @@ const SYNCHRONISED_BATCH_NORM: KernelDefinition<'x' | 'scale' | 'offset'> = {
       const [x, scale, mean, variance, count] = saved as [tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor, tf.Tensor];
       const epsilon = attributes['epsilon'] as number;
       const dy = firstGradient(dys);
-      const [dScale, dOffset] = parameterGradients(dy, x, mean, variance, epsilon);
+      const [dScale, dOffset] = batchNormSums(dy, x, mean, variance, epsilon);
       const sums = allReduce(tf.concat([dScale, dOffset]), { name: 'batchNorm/gradient' });
       const [meanProduct, meanDy] = tf.split(tf.div(sums, count), 2) as [tf.Tensor, tf.Tensor];
       const inverseStd = tf.rsqrt(tf.add(variance, epsilon));
@@ -116,22 +117,6 @@ function normalize(
   ];
   const inputs = [x, scale, offset, mean, variance];
   return fusedLayer({ name: 'batch_norm', epsilon, inputs, feedsProducts: true, body })[0] as tf.Tensor;
-}
-
-/** Returns Σ dy · x̂ and Σ dy over this rank's batch, which are the gradients of scale and offset. */
-function parameterGradients(
-  dy: tf.Tensor,
-  x: tf.Tensor,
-  mean: tf.Tensor,
-  variance: tf.Tensor,
-  epsilon: number,
-): [tf.Tensor, tf.Tensor] {
-  const body: FusedLayer['body'] = (dy, x, mean, variance) => [
-    tf.mul(tf.sum(tf.mul(dy, tf.sub(x, mean)), AXES), tf.rsqrt(tf.add(variance, epsilon))),
-    tf.sum(dy, AXES),
-  ];
-  const inputs = [dy, x, mean, variance];
-  return fusedLayer({ name: 'batch_norm_sums', epsilon, inputs, feedsProducts: false, body }) as [tf.Tensor, tf.Tensor];
 }
 
 const inputGradient: FusedLayer['body'] = (x, dy, mean, meanDy, slope, factor) => [

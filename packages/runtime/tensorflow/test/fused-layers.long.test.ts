@@ -67,8 +67,9 @@ it('a CPU graph calls one function for each activation and gradient, on bf16 act
     ['gelu', 'bf16', 'bf16'],
     ['prelu', 'bf16', 'bf16'],
     ['softmax_gradient', 'bf16', 'bf16'],
+    ['prelu_gradient', 'bf16', 'bf16'],
+    ['prelu_slope_terms', 'bf16', 'bf16'],
     ['gelu_gradient', 'bf16', 'bf16'],
-    ['bias_gradient', 'bf16', 'fp32'],
     ['layer_norm_gradient', 'bf16', 'fp32'],
   ]);
 });

@@ -4,7 +4,7 @@ import type { TfjsBackend } from '../backend/backend-contract.ts';
 import type { FusedFunctions } from '../compile/fused-functions.ts';
 import { floatAttribute, type GraphNode, typeAttribute } from '../compile/graph.ts';
 import type { Trace } from '../compile/trace.ts';
-import { DT } from '../dtypes.ts';
+import { DT, numElements } from '../dtypes.ts';
 import { FUSED_ACTIVATIONS } from '../freeze/rules.ts';
 import { gpusOf, type Runtime, usesOneDnn } from '../runtime.ts';
 import { batchNormAttributes } from './batch-norm.ts';
@@ -27,6 +27,17 @@ const ONEDNN_LAYERS: Readonly<Record<string, OneDnnLayer>> = {
   // TensorFlow replaces this op with oneDNN's, which has no fp16 kernel on most CPUs.
   softmax: (trace, inputs) =>
     inputs[0]?.dtype === DT.BFLOAT16 ? trace.runUncast('Softmax', [typeAttribute('T', DT.BFLOAT16)], inputs, 1) : null,
+  // This is a product with a row of ones. TensorFlow's Sum is four times as slow, and its BiasAddGrad adds in bf16.
+  channel_sums: (trace, [x]) => {
+    const { shape, dtype } = x as GraphNode;
+    if (dtype === DT.HALF) return null;
+    const channels = shape.at(-1) ?? 0;
+    const rows = numElements(shape) / channels;
+    const ones = trace.node(trace.createTensor([1, rows], DT.FLOAT, new Float32Array(rows).fill(1)));
+    const operands = [trace.cast(ones, dtype), trace.graph.reshape(x as GraphNode, [rows, channels])];
+    const [sums] = trace.runUncast('MatMul', [typeAttribute('T', dtype)], operands, 1);
+    return [trace.graph.reshape(sums as GraphNode, [channels])];
+  },
   // The next three are the parts of SyncBatchNorm. XLA takes ten times as long for their sums over all but the last axis.
   batch_norm: (trace, inputs, { epsilon = 0 }) =>
     trace.run('FusedBatchNormV3', batchNormAttributes(epsilon, false), inputs, 6).slice(0, 1),
