@@ -19,11 +19,22 @@ it.each([
   expect(defaultRecipe(flags, { ...emoji, name: 'mine' })).toBe(emoji.name);
 });
 
+/** The values of Table 4's recipes in version 0.5.0. */
+const TABLE_4 = {
+  losses: [{ kind: 'class-circle', gamma: 128, margin: 0.25 }],
+  'data.sampler': { P: 16, K: 4, everyImage: true },
+  schedule: { kind: 'step', milestones: [0.333, 0.583], warmupEpochs: 10, warmupFrom: 0.01 },
+  freezeBackbone: { steps: 0 },
+  epochs: 120,
+};
+
 it.each([
   ['market-r18', { 'batch.shardSize': 30 }],
   ['market-r18', {}],
-  ['paper/table4-market-r50-circle', { 'data.sampler.P': 4, 'data.sampler.K': 16 }],
-  ['paper/table4-msmt17-mgn-circle', { 'freezeBackbone.steps': 2000 }],
+  ['paper/table4-market-r50-circle', { ...TABLE_4, 'model.pooling': null, 'model.initialWeights': null }],
+  ['paper/table4-market-r50-am-softmax', { ...TABLE_4, losses: [{ kind: 'am-softmax', scale: 64, margin: 0.35 }] }],
+  ['paper/table4-msmt17-mgn-circle', { ...TABLE_4, 'freezeBackbone.steps': 2000 }],
+  ['paper/table4-msmt17-mgn-circle', {}],
   ['paper/table5-cars-hdc', { 'losses.0.negativeWeight': 1, 'optimizer.learningRate': 0.001 }],
   ['paper/table5-cub-abe', { 'optimizer.rateFactors': [], 'optimizer.clipNorm': null }],
 ])('restarts a run of %s that began with %o, and still follows a flag', (name, earlierValues) => {

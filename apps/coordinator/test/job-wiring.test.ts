@@ -128,10 +128,10 @@ it.each([
   ['paper/table5-cub-circle', '--pretrained=bn_inception'],
 ])('refuses %s without its weights, and names the flag for random ones', async (recipe, weights) => {
   vi.stubEnv('HF_HUB_OFFLINE', '1').stubEnv('HF_HUB_CACHE', at('hub'));
-  const flags = { recipe, data: at('photos'), batchSize: 20, precision: 'fp32' };
+  const flags = { recipe, data: at('photos'), batchSize: 20, precision: 'fp32', set: ['data.sampler.K=4'] };
   await expect(start(flags).ended).rejects.toThrow(failure({}, weights, '--set=model.initialWeights=null'));
   await expect(start({ ...flags, check: true }).ended).rejects.toThrow(failure({}, weights));
-  await using job = start({ ...flags, set: ['model.initialWeights=null'] });
+  await using job = start({ ...flags, set: [...flags.set, 'model.initialWeights=null'] });
   await job.until(() => started.length > 0);
   expect(readFileSync(at('run/recipe.yaml'), 'utf8')).toContain('pretrainedOn: null');
 });

@@ -56,8 +56,8 @@ describe.each(paperNames().map((name) => [name, presetText(name)] as const))('%s
     const { optimizer, data, freezeBackbone } = parseRecipe(text);
     const isComparedReid = /table4-.*-(circle|am-softmax)/.test(name);
     expect(optimizer.clipHead).toBe(/table[123]/.test(name) ? true : undefined);
-    expect(freezeBackbone.steps).toBe(0);
-    if (isComparedReid) expect(data.sampler).toMatchObject({ P: 16, K: 4 });
+    expect(freezeBackbone.steps).toBe(isComparedReid ? 1000 : 0);
+    if (isComparedReid) expect(data.sampler).toMatchObject({ P: 4, K: 16 });
   });
 
   it('has the loss that its name and the paper say', () => {

@@ -13,7 +13,7 @@ import {
 } from '@circlet/tensorflow/hardware';
 import { indexOf } from '@circlet/tensorflow/internal';
 import { type SavedRun, savedRun } from '../cluster/settings/resume-changes.ts';
-import { defaultRecipe, withStoredValues, withStoredWeights } from '../cluster/settings/built-in-recipe.ts';
+import { defaultRecipe, withStoredValues } from '../cluster/settings/built-in-recipe.ts';
 import { resumePoint } from '../cluster/settings/resume-point.ts';
 import { autoPrecision, numWorkersOf } from '../cluster/settings/defaults.ts';
 import { assertMounted, effectiveRecipe, readStoredRecipe, recipeText } from '../cluster/settings/effective-recipe.ts';
@@ -221,9 +221,7 @@ async function loadRecipe(start: Start): Promise<LoadedRecipe> {
   const resumedFile = flags.resume === undefined ? undefined : resume?.recipe;
   const name = flags.recipe ?? resumedFile ?? defaultRecipe(flags, stored);
   const text = flags.recipeText ?? recipeText(name);
-  const isRestart = stored !== null && earlier !== null && resume?.run === earlier.resume?.run;
-  const recipeFlags = isRestart ? withStoredValues(flags, name, stored) : flags;
-  let draft = await recipeWithPretrained(text, stored ? withStoredWeights(recipeFlags, name, stored) : recipeFlags, {
+  let draft = await recipeWithPretrained(text, stored ? withStoredValues(flags, name, stored) : flags, {
     resumed: storedRecipeFile,
     // Rank 0 loads the weights, and downloads them itself if it runs on another host.
     withWeights: command === 'launch' && flags.check !== true,

@@ -13,6 +13,7 @@ losses:
   - kind: am-softmax # paper
     scale: 64 # ours: that of the paper's AM-Softmax for faces; for re-ID it names none
     margin: 0.35 # ours: that of the paper's AM-Softmax for faces; for re-ID it names none
+    labelSmoothing: 0.1 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
 data:
   resize:
     kernel: pil-bicubic # borrowed: seathiefwang/MGN-pytorch, data/__init__.py
@@ -25,8 +26,8 @@ data:
     cropPadding: 10 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
     erase: 0.5 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
   sampler:
-    P: 16 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-    K: 4 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
+    P: 4 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml; Circle loss needs few identities in a batch (its issues 41 and 350)
+    K: 16 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
     everyImage: true # borrowed: michuanhaohao/reid-strong-baseline, data/samplers/triplet_sampler.py
 batch:
   global: 64 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
@@ -36,10 +37,14 @@ optimizer:
   weightDecay: 5.0e-4 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
   decayed: [weight, bias, norm-scale, norm-offset, head] # borrowed: michuanhaohao/reid-strong-baseline, solver/build.py
 schedule:
-  kind: step # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-  milestones: [0.333, 0.583] # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml, epochs 40 and 70 of 120
-  factor: 0.1 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-  warmupEpochs: 10 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-  warmupFrom: 0.01 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-epochs: 120 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
+  kind: cosine # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
+  warmupEpochs: 10 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml, 2,000 steps on Market-1501
+  warmupFrom: 0.1 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
+  holdUntil: 0.5 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml, epoch 30 of 60
+  final: 0.002 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml, a rate of 7e-7
+freezeBackbone:
+  steps: 1000 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
+  except: [b1_head, b2_head, b21_head, b22_head, b3_head, b31_head, b32_head, b33_head] # borrowed: JDAI-CV/fast-reid, configs/Base-MGN.yml
+  keepStatistics: true # borrowed: JDAI-CV/fast-reid, fastreid/engine/hooks.py
+epochs: 60 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
 precision: auto # ours: of the hardware; the paper does not say

@@ -1,14 +1,12 @@
 # yaml-language-server: $schema=../../recipe.schema.json
 name: table4-msmt17-r50-circle
 description: Table 4, ResNet50, Circle loss. MSMT17 in the paper, R-1 / mAP, 76.3 / 50.2.
-# This recipe may fall short of the score above. To reach the paper's ResNet50 on Market-1501, the maintainer of JDAI-CV/fast-reid
-# needed batches of 4 × 4 images and a frozen start (its issue 41). For those, pass
-# --batch-size=16 --set=freezeBackbone.steps=2000
 model:
   backbone: resnet50 # paper: ResNet50; last stride 1 and BNNeck are those of michuanhaohao/reid-strong-baseline
   depth: 50 # paper
   inputShape: [256, 128, 3] # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
   embeddingDimension: 2048 # borrowed: michuanhaohao/reid-strong-baseline, modeling/baseline.py
+  pooling: gem-learned # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
   batchNorm: synchronised # borrowed: michuanhaohao/reid-strong-baseline, engine/trainer.py: one device, and so statistics of the whole batch
   initialWeights: hf://timm/resnet50.tv_in1k # borrowed: pytorch/vision, IMAGENET1K_V1; timm's a1 weights probably need a higher rate
   pretrainedOn: ImageNet # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
@@ -16,6 +14,7 @@ losses:
   - kind: class-circle # paper
     gamma: 128 # paper
     margin: 0.25 # paper
+    labelSmoothing: 0.1 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
 data:
   resize:
     kernel: pil-bilinear # borrowed: michuanhaohao/reid-strong-baseline, data/transforms/build.py
@@ -28,8 +27,8 @@ data:
     cropPadding: 10 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
     erase: 0.5 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
   sampler:
-    P: 16 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-    K: 4 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
+    P: 4 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml; Circle loss needs few identities in a batch (its issues 41 and 350)
+    K: 16 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
     everyImage: true # borrowed: michuanhaohao/reid-strong-baseline, data/samplers/triplet_sampler.py
 batch:
   global: 64 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
@@ -39,10 +38,14 @@ optimizer:
   weightDecay: 5.0e-4 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
   decayed: [weight, bias, norm-scale, norm-offset, head] # borrowed: michuanhaohao/reid-strong-baseline, solver/build.py
 schedule:
-  kind: step # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-  milestones: [0.333, 0.583] # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml, epochs 40 and 70 of 120
-  factor: 0.1 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-  warmupEpochs: 10 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-  warmupFrom: 0.01 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
-epochs: 120 # borrowed: michuanhaohao/reid-strong-baseline, configs/softmax_triplet_with_center.yml
+  kind: cosine # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
+  warmupEpochs: 10 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml, 2,000 steps on Market-1501
+  warmupFrom: 0.1 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
+  holdUntil: 0.5 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml, epoch 30 of 60
+  final: 0.002 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml, a rate of 7e-7
+freezeBackbone:
+  steps: 1000 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
+  except: [bottleneck] # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml, which trains the power of GeM too
+  keepStatistics: true # borrowed: JDAI-CV/fast-reid, fastreid/engine/hooks.py
+epochs: 60 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
 precision: auto # ours: of the hardware; the paper does not say

@@ -8,9 +8,19 @@ interface Size {
   readonly width?: number;
 }
 
+/** A miniature has too few steps for a frozen start, so it trains such a recipe as reid-strong-baseline does. */
+const SHORT_REID: Overrides = {
+  'losses.0.labelSmoothing': 0,
+  'data.sampler': { P: 16, K: 4, everyImage: true },
+  schedule: { kind: 'step', milestones: [0.333, 0.583], warmupEpochs: 10, warmupFrom: 0.01 },
+  freezeBackbone: { steps: 0 },
+  epochs: 120,
+};
+
 /** Keeps a recipe's loss, batches, optimizer and rate. Its warm-up and padding keep their proportions. */
 function miniature(name: string, { epochs, height = 64, width = 32 }: Size, network: Overrides): Recipe {
-  const recipe = builtIn(name);
+  const shipped = builtIn(name);
+  const recipe = shipped.freezeBackbone.steps > 0 ? applyOverrides(shipped, SHORT_REID) : shipped;
   const { model, data, schedule } = recipe;
   const shareOfEpochs = epochs / recipe.epochs;
   return applyOverrides(recipe, {
@@ -20,6 +30,7 @@ function miniature(name: string, { epochs, height = 64, width = 32 }: Size, netw
     // With one micro-batch, plain batch norm has SyncBatchNorm's statistics, and is faster.
     ...(model.batchNorm === 'synchronised' && { 'model.batchNorm': 'per-shard' }),
     'data.augmentation.cropPadding': Math.floor((data.augmentation.cropPadding * width) / model.inputShape[1]),
+    ...(model.pooling === 'gem-learned' && { 'model.pooling': 'average' }),
     // The order within one micro-batch does not matter.
     'batch.shuffle': false,
     checkpoints: { everySteps: 1e6, everyMinutes: 0 },
@@ -84,27 +95,7 @@ function onNarrowInception(name: string, size: Size = GROCERIES, changes: Overri
   };
 }
 
-function withBatches(P: number, K: number, epochs: number, frozenSteps: number): Variant {
-  return onResNet18(
-    CIRCLE,
-    { epochs },
-    { 'data.sampler.P': P, 'data.sampler.K': K, 'freezeBackbone.steps': frozenSteps },
-  );
-}
-
 export const MINIATURES: Readonly<Record<string, Study>> = {
-  // The frozen steps are fast-reid's 2,000, in proportion to the identities and the epochs.
-  batches: {
-    numIdentities: 100,
-    isTuning: true,
-    variants: {
-      '4x16': withBatches(4, 16, 8, 18),
-      '16x4': withBatches(16, 4, 8, 18),
-      '16x4-unfrozen': withBatches(16, 4, 8, 0),
-      '4x16-long': withBatches(4, 16, 40, 89),
-      '16x4-long': withBatches(16, 4, 40, 89),
-    },
-  },
   methods: {
     numIdentities: 200,
     hasControls: true,

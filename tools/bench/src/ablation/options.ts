@@ -21,7 +21,6 @@ The study of the losses first tunes each variant on 100 further identities. A re
 
   --study=NAME       losses: Circle loss, softmax and AM-Softmax
                      clipping: the face recipes with and without gradient clipping
-                     batches: Table 4's Circle recipe with 4 or 16 identities in a batch, in short and long runs
                      methods: a miniature of each method of Tables 4 and 5, beside its control at a rate of 0
   --data=FOLDER      Market-1501, with bounding_box_train, query and bounding_box_test
   --grocery=FOLDER   The Grocery Store data set, with train and test, for the retrieval methods
@@ -59,7 +58,7 @@ export function parseOptions(args: readonly string[]): AblationOptions | null {
     variants,
     data: data as string,
     groceries,
-    isTuning: flags.isSet('tuning') || study?.isTuning === true,
+    isTuning: flags.isSet('tuning'),
     out: flags.text('out') ?? 'runs/ablation',
     seeds,
     pretrained,

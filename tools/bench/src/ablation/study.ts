@@ -15,8 +15,6 @@ export interface Study {
   readonly variants: Readonly<Record<string, Variant>>;
   /** The number of Market-1501's identities that a variant trains on. */
   readonly numIdentities: number;
-  /** Whether the study chooses a setting. It is then scored on further training identities, and not on test identities. */
-  readonly isTuning?: boolean;
   /** Whether each variant also runs with a learning rate of 0. */
   readonly hasControls?: boolean;
   /** Returns the changes that are tried on a variant before it is reported. Every variant gets equally many. */

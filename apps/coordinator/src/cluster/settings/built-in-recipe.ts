@@ -22,28 +22,28 @@ export function defaultRecipe(flags: RecipeFlags, stored: Recipe | null = null):
 /** These keys of built-in recipes have other values in an earlier release. */
 const REVISED_KEYS: readonly (readonly [recipes: RegExp, keys: readonly string[]])[] = [
   [/^market-r18$/, ['batch.shardSize']],
-  [/^paper\/table4-.*-circle$/, ['data.sampler', 'freezeBackbone.steps']],
+  [
+    /^paper\/table4-.*-(circle|am-softmax)$/,
+    ['model.pooling', 'losses', 'data.sampler', 'schedule', 'freezeBackbone', 'epochs'],
+  ],
   [/^paper\/table5-.*-(abe|hdc)$/, ['losses', 'optimizer.learningRate', 'optimizer.rateFactors', 'optimizer.clipNorm']],
 ];
 
 /**
- * Adds the stored values of a built-in recipe's revised keys to the flags of a restarted command, which would otherwise
- * be refused for having another recipe than its run.
+ * Adds stored values to the flags of a command that continues a run of a built-in recipe. The run thus keeps the weights
+ * and the settings that it began with, whichever the recipe has today, and is not refused for having another recipe.
  */
 export function withStoredValues<F extends RecipeFlags>(flags: F, name: string, stored: Recipe): F {
-  const [, keys] = REVISED_KEYS.find(([recipes]) => recipes.test(name)) ?? [];
-  const given = flagValues(flags);
-  if (keys === undefined || stored.name !== (given['name'] ?? readRecipe(name).name)) return flags;
-  const { batch, data, freezeBackbone, losses, optimizer } = stored;
-  const values = valuesByKey({ batch, data, freezeBackbone, losses, optimizer });
-  const kept = keys.filter((key) => !(key in given)).map((key) => `${key}=${JSON.stringify(values[key])}`);
-  return { ...flags, set: [...kept, ...(flags.set ?? [])] };
-}
-
-/** A run of a built-in recipe keeps the weights that it began with, whichever the recipe names today. */
-export function withStoredWeights<F extends RecipeFlags>(flags: F, name: string, { model }: Recipe): F {
-  if (!isBuiltInRecipe(name) || 'model.initialWeights' in flagValues(flags)) return flags;
-  if (readRecipe(name).model.initialWeights === null) return flags;
-  const kept = (['initialWeights', 'pretrainedOn'] as const).map((key) => `model.${key}=${JSON.stringify(model[key])}`);
+  if (!isBuiltInRecipe(name)) return flags;
+  const [given, shipped] = [flagValues(flags), readRecipe(name)];
+  const [, revised = []] = REVISED_KEYS.find(([recipes]) => recipes.test(name)) ?? [];
+  const namesWeights = shipped.model.initialWeights !== null && !('model.initialWeights' in given);
+  const keys = [
+    ...(stored.name === (given['name'] ?? shipped.name) ? revised.filter((key) => !(key in given)) : []),
+    ...(namesWeights ? ['model.initialWeights', 'model.pretrainedOn'] : []),
+  ];
+  const { model, batch, data, freezeBackbone, losses, optimizer, schedule, epochs } = stored;
+  const values = valuesByKey({ model, batch, data, freezeBackbone, losses, optimizer, schedule, epochs });
+  const kept = keys.map((key) => `${key}=${JSON.stringify(values[key] ?? null)}`);
   return { ...flags, set: [...kept, ...(flags.set ?? [])] };
 }
