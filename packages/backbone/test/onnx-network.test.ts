@@ -1,17 +1,10 @@
+import { graphFunction, type OnnxGraph, onnxWeights, tensorOf, type Value } from '@circlet/onnx';
 import type { RecomputingBackend } from '@circlet/ops';
 import { pattern } from '@circlet/testing/golden-values';
 import * as tf from '@tensorflow/tfjs-core';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { type ForwardContext, initialBuffers, initialParameters } from '../src/index.ts';
-import {
-  graphFunction,
-  type OnnxGraph,
-  type OnnxNetwork,
-  onnxNetwork,
-  onnxWeights,
-  tensorOf,
-  type Value,
-} from '../src/onnx/index.ts';
+import { type OnnxNetwork, onnxNetwork } from '../src/onnx/index.ts';
 import { buildGraph, type GraphBuilder } from './support/onnx-graph.ts';
 
 // test/onnx checks the ops and whole models against ONNX Runtime and PyTorch. These tests check what a network adds to
