@@ -224,7 +224,7 @@ describe('forward', () => {
         ...network.forward(images, { ...context, ...how }).embeddings_BD.dataSync(),
       ];
       const recordStatistics = vi.fn();
-      const evaluated = embed({}).map((value) => expect.closeTo(value, 4));
+      const evaluated = embed({}).map((value) => expect.closeTo(value, 4) as number);
       expect(embed({ training: true, batchNorm: 'frozen', recordStatistics })).toEqual(evaluated);
       expect(recordStatistics).not.toHaveBeenCalled();
       expect(embed({ training: true })).not.toEqual(evaluated);
