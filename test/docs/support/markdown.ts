@@ -49,13 +49,19 @@ function shellWords(line: string): string[] {
   return words.slice(0, end < 0 ? undefined : end).map((word) => word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'));
 }
 
+/** The pages of all launchers use the variable that this page sets. */
+const SHARED_VARIABLE = /^BATCH=.*$/m.exec(read('docs/scale/multi-node.md'))?.[0] ?? '';
+
 /** Returns the lines of a page's fenced and indented shell blocks, with continued lines joined and variables replaced. */
 export function shellLines(text: string): string[] {
   const indented = text.replaceAll(/^```.*?^```/gms, '').match(/^ {4}.*\n/gm) ?? [];
   return [...codeBlocks(text, 'sh'), ...codeBlocks(text, 'bash'), indented.join('')].flatMap((block) => {
     const joined = block.replaceAll(/\\\n */g, ' ');
     // A loop's variable stands for its first value.
-    const assignments = [...joined.matchAll(/^(\w+)="(.*)"$/gm), ...joined.matchAll(/\bfor (\w+) in ([^\s;]+)/g)];
+    const assignments = [
+      ...`${SHARED_VARIABLE}\n${joined}`.matchAll(/^(\w+)="(.*)"$/gm),
+      ...joined.matchAll(/\bfor (\w+) in ([^\s;]+)/g),
+    ];
     const variables = new Map(assignments.map(([, name, value]) => [name, value]));
     return joined.replaceAll(/\$(\w+)/g, (all, name: string) => variables.get(name) ?? all).split('\n');
   });
