@@ -1,6 +1,6 @@
 import { numElements } from '@circlet/common/values';
 import { pattern } from '@circlet/testing/golden-values';
-import type { OnnxGraph, OnnxNode, OnnxTensor } from '../../src/onnx/index.ts';
+import type { OnnxGraph, OnnxNode, OnnxTensor } from '@circlet/onnx';
 
 /** Adds to a graph. Each function returns the name of the new tensor. */
 export interface GraphBuilder {

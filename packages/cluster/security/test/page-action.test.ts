@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { type PageOptions, servePage, textPage } from '../src/index.ts';
+import { textPage } from '@circlet/common/http';
+import { type PageOptions, servePage } from '../src/index.ts';
 import { PATIENT_LIMITS } from './support/limits.ts';
 
 const TOKEN = 'a-token-of-this-test-0123456789';

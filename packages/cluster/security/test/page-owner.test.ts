@@ -5,7 +5,8 @@ import { networkInterfaces } from 'node:os';
 import { promisify } from 'node:util';
 import { isFromOwnUser } from '@circlet/common/internal';
 import { describe, expect, it } from 'vitest';
-import { type PageOptions, servePage, textPage } from '../src/index.ts';
+import { textPage } from '@circlet/common/http';
+import { type PageOptions, servePage } from '../src/index.ts';
 
 const TOKEN = 'the-token-of-the-owner-0123';
 const OTHER_USER = 4242;

@@ -8,7 +8,8 @@ import { join } from 'node:path';
 import { failure } from '@circlet/testing/matchers';
 import { beforeDeadline } from '@circlet/testing/waits';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { type PageOptions, type PageRoutes, servePage, textPage } from '../src/index.ts';
+import { textPage } from '@circlet/common/http';
+import { type PageOptions, type PageRoutes, servePage } from '../src/index.ts';
 import { PATIENT_LIMITS } from './support/limits.ts';
 
 const TOKEN = 'a-token-of-this-test-0123456789';
