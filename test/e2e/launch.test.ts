@@ -1,9 +1,8 @@
 import { existsSync, readFileSync, readlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { readCheckpoint } from '@circlet/checkpoint';
+import { readCheckpoint, readSafetensors } from '@circlet/checkpoint';
 import { formatScore } from '@circlet/common/format';
 import { naming } from '@circlet/testing/matchers';
-import { readSafetensors } from '@circlet/training/checkpoint';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { temporaryPlace } from './support/place.ts';
 import { circlet, untilAllGone } from './support/program.ts';

@@ -5,7 +5,7 @@ import '@tensorflow/tfjs'; // the cpu backend
 import { parseRecipe } from '@circlet/recipe';
 import { embed } from '@circlet/testing/embed';
 import { pattern } from '@circlet/testing/golden-values';
-import { readSafetensors, writeSafetensors } from '@circlet/training/checkpoint';
+import { readSafetensors, writeSafetensors } from '@circlet/checkpoint';
 import { buildNetwork } from '@circlet/training/network';
 import * as tf from '@tensorflow/tfjs-core';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';

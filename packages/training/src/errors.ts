@@ -1,7 +1,7 @@
 import { CircletError, commandLine } from '@circlet/common';
 
 /** The base class of this package's errors. docs/reference/errors.md gives the remedy for each code. */
-export abstract class TrainingError extends CircletError {
+abstract class TrainingError extends CircletError {
   abstract override readonly code: `CIRCLET_TRAINING_${string}`;
 }
 

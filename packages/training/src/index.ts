@@ -5,25 +5,17 @@ export * from '@circlet/checkpoint';
 export { copyState } from './replica/copy-state.ts';
 export { type FrozenEmbedder, frozenEmbedder } from './frozen-embedder.ts';
 export { createTrainer } from './create-trainer.ts';
-export {
-  AllReduceCheckError,
-  BatchShapeError,
-  ReplicasDifferError,
-  StateCopyError,
-  TrainingError,
-  TrainingPlanError,
-  TrainingStateError,
-} from './errors.ts';
+export { TrainingPlanError } from './errors.ts';
 export { initializeHeadFromEmbeddings } from './state/mean-embedding-head.ts';
 export { estimateMemory } from './plan/estimate-memory.ts';
 export { HEAD, rateFactorOf } from './plan/model.ts';
 export { compareReplicas, type ReplicaComparison } from './replica/replica-comparison.ts';
 export type { TensorRange } from './replica/replica-slices.ts';
-export { scheduleFactor, type TrainingLength } from './optimizer/schedule.ts';
-export { assignMicroBatches, type MicroBatchRange } from './plan/micro-batch-plan.ts';
+export { scheduleFactor } from './optimizer/schedule.ts';
+export { assignMicroBatches } from './plan/micro-batch-plan.ts';
 export { modelTensors, mustHaveEqualReplicas } from './state/trainer-state.ts';
 export { restoreCheckpoint } from './state/restore-checkpoint.ts';
-export { beginCheckpoint, type CheckpointWriting, saveCheckpoint, saveModel } from './state/trainer-checkpoint.ts';
+export { beginCheckpoint, saveCheckpoint, saveModel } from './state/trainer-checkpoint.ts';
 export type * from './trainer.ts';
 export type { TrainerOptions } from './plan/training-plan.ts';
 export {
@@ -34,13 +26,3 @@ export {
   type StepRequests,
 } from './step/commit-flags.ts';
 export { projectionWeights, readWeightsOf, type Weights } from './state/model-weights.ts';
-
-// These are other names for the exports above.
-export { assignMicroBatches as planShards, type MicroBatchRange as RankShards } from './plan/micro-batch-plan.ts';
-export {
-  createCommitFlags as stepBallot,
-  type StepCommitFlags as StepBallot,
-  type StepDecisions as Vote,
-  type StepRequests as Wishes,
-} from './step/commit-flags.ts';
-export type { CommitFlags as Ballot } from './trainer.ts';

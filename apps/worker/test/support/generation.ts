@@ -9,7 +9,7 @@ import { applyOverrides, parseRecipe } from '@circlet/recipe';
 import { tensorflowEngine } from '@circlet/tensorflow';
 import { testRuntime } from '@circlet/testing/runtime';
 import { createTrainer, type StepRequests, type Trainer } from '@circlet/training';
-import { readSafetensors } from '@circlet/training/checkpoint';
+import { readSafetensors } from '@circlet/checkpoint';
 import { openTrainingData, type TrainingData } from '@circlet/training/loader';
 import { afterAll, beforeAll, type Mock, vi } from 'vitest';
 import { checkpointSaves } from '../../src/checkpoint/checkpoints.ts';

@@ -1,6 +1,5 @@
 // The data loader of a training run: it splits a data set as the recipe says, and gives each rank its micro-batches.
 export { suggestUnlabeled } from './check-training-data.ts';
-export { type DataProblem, TrainingDataError } from '../errors.ts';
 export { featureCache } from './feature-cache.ts';
 export { datasetOptionsOf, pluginOptionsOf, rememberedLabels, shapeOf } from './recipe-options.ts';
 export type { HeldOut } from './held-out.ts';
