@@ -44,7 +44,7 @@ function runWith(projection: Weights) {
     loadWeights: (weights: Weights) => void (state.projection = new Map([...state.projection, ...weights])),
   };
   const dataset = { classes: ['a', 'b'], items: [0, 0, 1, 1].map((classIndex) => ({ classIndex })) };
-  const data = { validation: null, trainSample: { dataset }, test: { preparedFor: () => ({}) } };
+  const data = { validation: null, trainSample: { dataset }, test: { preparedFor: () => ({ items: [] }) } };
   const group = memoryGroups(1, { generation: 1 })[0] as Group;
   const context = { trainer, group, data, recipe, createEmbedder: () => trainer, log: expect.fail };
   const embeddings_ND = Float32Array.from({ length: 4 * DIMENSION }, (_, at) => Math.sin(at * at));

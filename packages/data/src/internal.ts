@@ -11,4 +11,4 @@ export { currentDiskFault, dataExists, retryRead, retryReadSync, watchDisk } fro
 export { RunCache } from './core/run-cache.ts';
 export { openForRun } from './formats/open-for-run.ts';
 export { MAX_COMPARED_IMAGES } from './limits.ts';
-export { isLarge } from './core/index-cache.ts';
+export { isLarge, storedValue } from './core/index-cache.ts';

@@ -24,6 +24,7 @@ import type { Trainer } from '@circlet/training';
 import type { HeldOut, TrainingData } from '@circlet/training/loader';
 import type { RunLogger } from '../checkpoint/restore.ts';
 import type { ControlLink } from '../control/control-link.ts';
+import { announcePass } from './announce-pass.ts';
 import { broadcastFlag } from './broadcast-scalar.ts';
 import { interruptibly } from './failed-reads.ts';
 import { ValidationStopped } from './validation.ts';
@@ -83,7 +84,7 @@ export function untilStopped({ onProgress, isStopped }: EvaluationContext): (fra
  * Returns the backbone's outputs for a split, which the ranks compute together unless rank 0 has them already. Every
  * rank must call it. The result is null on other ranks than 0, and if images could not be embedded.
  *
- * @param backboneKey - The key of the weights that `embedder` holds.
+ * @param backboneKey - The key of the weights that `embedder` holds. The user reads it too.
  */
 export async function featuresOf(
   context: EvaluationContext,
@@ -97,7 +98,8 @@ export async function featuresOf(
   if (!isCachedOnRankZero) {
     const backbone: Pick<Trainer, 'embed'> = { embed: (input, count) => embedder.features(input, count) };
     const dimension = context.recipe.model.embeddingDimension;
-    const features = await embedOnAllRanks(context, images, (items, options) =>
+    const purpose = `${images.name} images to ${images.name === 'train' ? 'whiten' : 'score'} ${backboneKey}`;
+    const features = await embedOnAllRanks(context, images, purpose, (items, options) =>
       embedItems(backbone, (wanted) => images.load(wanted), items, dimension, options),
     );
     if (features !== null && images.name !== 'train') await interruptibly(context, () => findCopies(context, images));
@@ -142,6 +144,7 @@ type ScoredImages = Pick<HeldOut, 'dataset' | 'items'> & { readonly name?: HeldO
 export async function embedOnAllRanks(
   context: EvaluationContext,
   images: ScoredImages,
+  purpose: string,
   embedLocally: (items: Int32Array, options: EmbeddingOptions) => Promise<Embedded>,
 ): Promise<Embedded | null> {
   const { trainer, recipe, group, link, signal } = context;
@@ -154,10 +157,13 @@ export async function embedOnAllRanks(
   const numBlocks = Math.ceil(items.length / blockSize);
   const firstItemOf = (rank: number): number => blockSize * Math.floor((rank * numBlocks) / group.size);
   const localItems = items.subarray(firstItemOf(group.rank), firstItemOf(group.rank + 1));
+  const announce = announcePass(items.length, purpose, (text) => context.log('note', text));
+  const onShare = (share: number): void => {
+    if (group.rank === 0) announce(share);
+    untilStopped(context)(share);
+  };
   const local = await interruptibly(context, () =>
-    embedLocally(localItems, { signal, onShare: untilStopped(context) }).catch(
-      skipEvaluation(({ message }) => warnOfSkip(context, message)),
-    ),
+    embedLocally(localItems, { signal, onShare }).catch(skipEvaluation(({ message }) => warnOfSkip(context, message))),
   );
   const options = { name: 'evaluation', signal };
   const oneValuePerRank = Array.from({ length: group.size }, () => 1);

@@ -3,7 +3,7 @@ import { readsOf } from '@circlet/data/internal';
 import type { VerificationSet } from '@circlet/inference';
 import type { ControlBodies } from '@circlet/protocol';
 import { isSetOnAnyRank } from './broadcast-scalar.ts';
-import { embedOnAllRanks, type EvaluationContext } from './evaluation.ts';
+import { embedOnAllRanks, type EvaluationContext, stepKey } from './evaluation.ts';
 import { type Progress, scheduleStep } from './progress.ts';
 import { isMultiple, type Validation, validationInterval, ValidationStopped } from './validation.ts';
 
@@ -86,7 +86,10 @@ async function verify(sets: readonly VerificationSet[], context: EvaluationConte
   let numImages = 0;
   for (const set of sets) {
     const images = { dataset: set.dataset, items: set.items };
-    const embedded = await embedOnAllRanks(context, images, (items, options) => set.embed(trainer, items, options));
+    const purpose = `images of ${set.name} to score ${stepKey(step)}`;
+    const embedded = await embedOnAllRanks(context, images, purpose, (items, options) =>
+      set.embed(trainer, items, options),
+    );
     if (embedded === null || group.rank !== 0) continue;
     try {
       const { accuracy, accuracyStandardError } = await set.score(embedded);

@@ -52,8 +52,8 @@ export interface Choice {
 }
 
 /** The key of the pretrained backbone at its native input size and crop. */
-export const NATIVE_SIZE_KEY = 'own input';
-const MEAN_KEY = 'interpolated';
+export const NATIVE_SIZE_KEY = 'the pretrained model at its own size';
+const MEAN_KEY = 'the half-trained model';
 const TRAINED_NAME = 'trained';
 
 interface Selection extends EvaluationContext {

@@ -5,8 +5,9 @@ import { type EvaluationContext, featuresOf, type HeldOutScores, scoreFeatures }
 import type { Progress } from '../loop/progress.ts';
 import { originalEmbeddingProjection } from './candidates.ts';
 import { readPretrained } from './pretrained-weights.ts';
+import { storedFeatures } from './stored-features.ts';
 
-const FEATURES_KEY = 'starting model';
+const FEATURES_KEY = 'the starting weights';
 
 /**
  * Scores the pretrained weights that a run started from on its held-out images, so that the report shows what training
@@ -38,5 +39,9 @@ export async function scoreStartingModel(
   // These images are loaded as pixels, because the cached features are those of the trainer's frozen layers.
   const images = data.test.preparedFor(startingRecipe);
   const starting = { ...context, trainer };
-  return await scoreFeatures(starting, images, await featuresOf(starting, images, FEATURES_KEY));
+  const stored = group.rank === 0 ? await storedFeatures(starting, startingRecipe, images) : null;
+  if (stored?.features !== undefined) context.memory.features.set(FEATURES_KEY, { test: stored.features });
+  const features = await featuresOf(starting, images, FEATURES_KEY);
+  if (features !== null) await stored?.keep(features);
+  return await scoreFeatures(starting, images, features);
 }

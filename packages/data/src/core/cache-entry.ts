@@ -14,7 +14,7 @@ const MAX_UNUSED_MS = 30 * 24 * 3_600_000;
 /** Sorting or hashing millions of entries blocks the builder's event loop, and with it the heartbeat of its lock. */
 const LOCK_OPTIONS = { busyMs: 15 * 60_000 };
 const DIGEST_BYTES = 20;
-const ARRAY_TYPES = [Buffer, Uint8Array, Uint16Array, Int32Array, Uint32Array, Float64Array] as const;
+const ARRAY_TYPES = [Buffer, Uint8Array, Uint16Array, Int32Array, Uint32Array, Float64Array, Float32Array] as const;
 
 interface CacheEntry<T> {
   /** The entry's file, whose name ends with `.index`. */

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { type Stats, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { timestampMs } from '@circlet/common/internal/clocks';
+import { defaultCacheDir } from './cache-dir.ts';
 import { cachedValue } from './cache-entry.ts';
 import { readOr } from './disk-faults.ts';
 import { systemPath } from './file-names.ts';
@@ -40,6 +41,17 @@ export async function cachedIndex<Index>({
   if (!isSettled(stamp, timestampMs())) return await build();
   const path = entryPath(cacheDir, format, [paths, stamp.digest]);
   return await cachedValue({ path, build, isWorthKeeping: (index) => isLarge(countImages(index), stamp) });
+}
+
+/** Opens an entry of the default cache, for a value that takes so long to compute that no other process may wait for it. */
+export function storedValue<T>(
+  format: string,
+  key: unknown,
+): { read(): Promise<T | undefined>; write(value: T): Promise<void> } {
+  const path = entryPath(defaultCacheDir(), format, key);
+  const getOrSet = (value: T | undefined): Promise<T | undefined> =>
+    cachedValue({ path, build: () => Promise.resolve(value), isWorthKeeping: () => value !== undefined });
+  return { read: () => getOrSet(undefined), write: async (value) => void (await getOrSet(value)) };
 }
 
 export function entryPath(cacheDir: string, format: string, key: unknown): string {
