@@ -6,8 +6,8 @@ export interface LineProcess extends AsyncDisposable {
   send(line: string): void;
   /** Waits for the next answer. If the process exits instead, it rejects with the process's error output. */
   next(): Promise<Record<string, unknown>>;
-  /** Kills a process that does not exit when its stdin closes. */
-  kill(): void;
+  /** Ends a process that does not exit when its stdin closes. The default signal is SIGKILL. */
+  kill(signal?: NodeJS.Signals): void;
 }
 
 /** Skips the lines of a run's JSON log until this event. */
@@ -49,7 +49,7 @@ export function startLineProcess(
       if (line.done === true) return failed;
       return JSON.parse(line.value) as Record<string, unknown>;
     },
-    kill: () => void child.kill('SIGKILL'),
+    kill: (signal = 'SIGKILL') => void child.kill(signal),
     async [Symbol.asyncDispose]() {
       child.stdin.end();
       await ended;

@@ -1,0 +1,94 @@
+import { readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { numElements } from '@circlet/common';
+import { applyOverrides, parseRecipe, presetText, type Recipe } from '@circlet/recipe';
+import { processorHasBf16 } from '@circlet/tensorflow';
+import { buildNetwork } from '@circlet/training';
+import { readFlags, runBench } from '../command-line.ts';
+import { startLineProcess } from '../line-process.ts';
+import { columns } from '../report.ts';
+import { type Speeds, TASKS, timeLaunch } from './time-launch.ts';
+
+const shipped = (name: string): Recipe => parseRecipe(presetText(name));
+
+/** There is one recipe for each family of network, and one more for ResNet50 with frozen batch norms. */
+const RECIPES: Readonly<Record<string, () => Recipe>> = {
+  // Its batch of 512 is meant for eight GPUs.
+  iresnet: () => applyOverrides(shipped('face-r100'), { 'batch.global': 64 }),
+  resnet50: () => shipped('paper/table4-market-r50-circle'),
+  retrieval: () => shipped('retrieval'),
+  pcb: () => shipped('paper/table4-market-pcb-softmax'),
+  mgn: () => shipped('paper/table4-market-mgn-circle'),
+  'bn-inception': () => shipped('paper/table5-cub-circle'),
+  vit: () => parseRecipe(readFileSync(join(import.meta.dirname, '../../src/recipes/vit.yaml'), 'utf8')),
+};
+
+const USAGE = `Times real launches of the shipped recipes on one worker and on two, in turn with the faster of eager and compiled PyTorch on the
+same cores. A speedup above 1 means that Circlet is faster.
+
+  npx nx run bench:recipes --data=Market-1501 --peer-python=python3
+
+  --data=FOLDER       images with thousands of test images, such as Market-1501
+  --peer-python=PATH  a Python with torch and numpy; torch.compile needs a C++ compiler
+  --recipes=A,B       some of ${Object.keys(RECIPES).join(', ')} (default: all)
+  --precision=P       fp32 or bf16 (default: bf16 if the CPU has it, as for a user)
+  --threads=N         the threads of each side, which two workers share (default 2)
+  --help              this text`;
+
+interface Options {
+  readonly data: string;
+  readonly python: string;
+  readonly names: readonly string[];
+  readonly precision: string;
+  readonly threads: number;
+}
+
+function parseOptions(args: readonly string[]): Options | null {
+  const texts = ['data', 'peer-python', 'recipes', 'precision', 'threads'];
+  const flags = readFlags(args, { texts, switches: [], usage: USAGE });
+  if (flags === null) return null;
+  const names = flags.text('recipes')?.split(',') ?? Object.keys(RECIPES);
+  for (const name of names) if (!(name in RECIPES)) flags.problems.push(`--recipes does not know ${name}`);
+  for (const name of ['data', 'peer-python']) if (!flags.isSet(name)) flags.problems.push(`--${name} is required`);
+  const threads = flags.count('threads', 2);
+  flags.mustBeRight();
+  const precision = flags.text('precision') ?? (processorHasBf16() ? 'bf16' : 'fp32');
+  return { data: resolve(flags.text('data') ?? ''), python: flags.text('peer-python') ?? '', names, precision, threads };
+}
+
+/** The peer's head has Market-1501's classes. */
+const NUM_CLASSES = 751;
+
+/** Prints a recipe's rows. PyTorch is timed before and after each launch, and idles during it. */
+async function timeRecipe(name: string, { data, python, precision, threads }: Options): Promise<void> {
+  const source = { 'data.source': data, 'data.unseenEvery': 2, 'model.initialWeights': null, 'model.pretrainedOn': null };
+  const recipe = applyOverrides((RECIPES[name] as () => Recipe)(), { ...source, precision });
+  const script = join(import.meta.dirname, '../../peers/torch_recipe.py');
+  const settings = JSON.stringify({ ...recipe, threads, numClasses: NUM_CLASSES });
+  await using peer = startLineProcess(`the peer of ${name}`, python, [script, settings]);
+  const { modes, numParameters } = (await peer.next()) as { modes: Record<string, string>; numParameters: number };
+  const expected = buildNetwork(recipe.model).parameters.reduce((sum, { shape }) => sum + numElements(shape), 0);
+  if (numParameters !== expected) throw new Error(`The peer has ${numParameters} parameters, and Circlet ${expected}.`);
+  const timePeer = async (): Promise<Record<string, number>> => {
+    peer.send('time');
+    return (await peer.next()) as Record<string, number>;
+  };
+  let before = await timePeer();
+  for (const workers of threads > 1 ? [1, 2] : [1]) {
+    const speeds: Speeds = await timeLaunch(recipe, workers, Math.floor(threads / workers));
+    const after = await timePeer();
+    for (const task of TASKS) {
+      const [own, peers] = [speeds[task], ((before[task] ?? NaN) + (after[task] ?? NaN)) / 2];
+      if (own === null) continue;
+      const title = `${name.padEnd(14)}${task.padEnd(12)}${String(workers).padStart(7)}`;
+      console.log(`${title}${columns([own, peers], 1)}${columns([own / peers], 2)}  ${modes[task]}`);
+    }
+    before = after;
+  }
+}
+
+await runBench(parseOptions, USAGE, async (options) => {
+  console.log(`Images per second in ${options.precision}${processorHasBf16() ? '' : ', on a CPU without bf16'}`);
+  console.log('recipe        task        workers   Circlet   PyTorch   speedup  PyTorch is');
+  for (const name of options.names) await timeRecipe(name, options);
+});
