@@ -53,7 +53,13 @@ function parseOptions(args: readonly string[]): Options | null {
   const threads = flags.count('threads', 2);
   flags.mustBeRight();
   const precision = flags.text('precision') ?? (processorHasBf16() ? 'bf16' : 'fp32');
-  return { data: resolve(flags.text('data') ?? ''), python: flags.text('peer-python') ?? '', names, precision, threads };
+  return {
+    data: resolve(flags.text('data') ?? ''),
+    python: flags.text('peer-python') ?? '',
+    names,
+    precision,
+    threads,
+  };
 }
 
 /** The peer's head has Market-1501's classes. */
@@ -61,7 +67,12 @@ const NUM_CLASSES = 751;
 
 /** Prints a recipe's rows. PyTorch is timed before and after each launch, and idles during it. */
 async function timeRecipe(name: string, { data, python, precision, threads }: Options): Promise<void> {
-  const source = { 'data.source': data, 'data.unseenEvery': 2, 'model.initialWeights': null, 'model.pretrainedOn': null };
+  const source = {
+    'data.source': data,
+    'data.unseenEvery': 2,
+    'model.initialWeights': null,
+    'model.pretrainedOn': null,
+  };
   const recipe = applyOverrides((RECIPES[name] as () => Recipe)(), { ...source, precision });
   const script = join(import.meta.dirname, '../../peers/torch_recipe.py');
   const settings = JSON.stringify({ ...recipe, threads, numClasses: NUM_CLASSES });
