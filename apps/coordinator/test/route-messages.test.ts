@@ -27,18 +27,35 @@ it('distinguishes a worker that was declared lost from an unauthorized peer', ()
 });
 
 it.each([
-  ['mirror', 1],
-  ['commit', 0],
-])(
-  "tells the membership of a writer's request to %s a checkpoint only if that frees the writer",
-  (operation, times) => {
-    const membership = { state: { members: [{ id: 'a', heard: 0 }] }, dispatch: vi.fn() };
-    const files = { answer: () => new Promise(() => undefined) };
-    const hear = messageRouter({ incarnation: 1, timeMs: () => 0, membership, files } as unknown as MessageReceivers);
-    hear('a', { kind: 'fileRequest', body: { id: 1, operation, step: 4 } }, { incarnation: 1, sequence: 1 });
-    expect(membership.dispatch).toHaveBeenCalledTimes(times);
-  },
-);
+  ['mirror', 'a checkpoint', 1],
+  ['mirror', 'the model', 0],
+  ['commit', 'a checkpoint', 0],
+])("tells the membership of a writer's request to %s %s only if that frees the writer", (operation, what, times) => {
+  const membership = { state: { members: [{ id: 'a', heard: 0 }] }, dispatch: vi.fn() };
+  const files = { answer: () => new Promise(() => undefined) };
+  const hear = messageRouter({ incarnation: 1, timeMs: () => 0, membership, files } as unknown as MessageReceivers);
+  hear(
+    'a',
+    { kind: 'fileRequest', body: { id: 1, operation, step: 4, isCheckpoint: what !== 'the model' } },
+    { incarnation: 1, sequence: 1 },
+  );
+  expect(membership.dispatch).toHaveBeenCalledTimes(times);
+});
+
+it.each([
+  ['a former rank 0 during a stop', -1, true, false],
+  ['a former rank 0 while training goes on', -1, false, true],
+  ['rank 0 during a stop', 0, true, true],
+])('tells whether the failed write of %s is a failure', (_whose, rank, stopping, hasFailed) => {
+  const membership = { state: { stopping, members: [{ id: 'a', heard: 0, rank }] }, dispatch: vi.fn() };
+  const consumer = { message: vi.fn() };
+  const names = ['stepTime', 'live', 'health', 'observer', 'history', 'tensorboard', 'ledger'];
+  const receivers = { ...Object.fromEntries(names.map((name) => [name, consumer])), membership };
+  const hear = messageRouter({ ...receivers, incarnation: 1, timeMs: () => 0 } as unknown as MessageReceivers);
+  const body = { step: 4, hasFailed: true, reason: 'no permit' };
+  hear('a', { kind: 'checkpointMissed', body }, { incarnation: 1, sequence: 1 });
+  expect(consumer.message.mock.lastCall).toMatchObject([{ body: { step: 4, hasFailed } }]);
+});
 
 /** Passes joins through the router into the real membership, and returns what that has recorded of them. */
 function joinsAt(address: string, joins: readonly Partial<ControlBodies['join'] & { isAway: true }>[]): object[] {

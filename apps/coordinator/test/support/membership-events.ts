@@ -116,7 +116,10 @@ export function eventOf(verb: string, words: readonly string[], nowMs: number, c
     case 'settled':
       return message({ kind: 'settled', body: { batches: Number(rest[0]), generation } });
     case 'mirror':
-      return message({ kind: 'fileRequest', body: { id: 1, operation: 'mirror', step: Number(rest[0]) } });
+      return message({
+        kind: 'fileRequest',
+        body: { id: 1, operation: 'mirror', isCheckpoint: true, step: Number(rest[0]) },
+      });
     case 'saved':
       return message({
         kind: 'checkpointSaved',

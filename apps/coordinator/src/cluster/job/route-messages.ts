@@ -60,10 +60,7 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
   const { incarnation, superseded, onStranger, membership, ledger, observer, history, live } = receivers;
   const { metrics, targets, stragglers, timeline, health, send, timeMs } = receivers;
   return (from, received, header) => {
-    const message: ControlMessage =
-      received.kind === 'join'
-        ? { kind: 'join', body: identifyHost(received.body, membership.state.members, receivers.address) }
-        : received;
+    const message = inContext(received, from, receivers);
     if (header.incarnation > incarnation) return superseded(new SupersededError(`coordinator ${header.incarnation}`));
     // The sender is no member, but the parent process of one. Like any peer, it has passed the socket's authentication.
     if (message.kind === 'crashed') {
@@ -84,9 +81,9 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
     const isDuplicate = sequence > 0 && sequence <= (member?.heard ?? 0);
     if (isDuplicate) return;
     if (message.kind === 'fileRequest') {
-      const { id, operation } = message.body;
+      const { id, operation, isCheckpoint } = message.body;
       // The coordinator itself copies a checkpoint to S3, so its writer is then free to leave.
-      if (operation === 'mirror') membership.dispatch(event);
+      if (operation === 'mirror' && isCheckpoint === true) membership.dispatch(event);
       return void receivers.files.answer(message.body).then((answer) => send(from, 'fileAnswer', { ...answer, id }));
     }
     receivers.stepTime.message(message);
@@ -127,4 +124,15 @@ export function messageRouter(receivers: MessageReceivers): ControlHandlers['mes
     ledger.message(message);
     membership.dispatch({ ...event, sequence });
   };
+}
+
+/** Adds to a message what only the coordinator knows. */
+function inContext(message: ControlMessage, from: string, { membership, address }: MessageReceivers): ControlMessage {
+  const { state } = membership;
+  if (message.kind === 'join') return { kind: 'join', body: identifyHost(message.body, state.members, address) };
+  if (message.kind !== 'checkpointMissed' || !state.stopping || memberOf(state, from)?.rank === 0) return message;
+  // A stop's checkpoint takes the folder from a former rank 0, whose write then fails.
+  const { step } = message.body;
+  const reason = `the checkpoint of step ${step} gives way to that of the stop`;
+  return { kind: message.kind, body: { step, hasFailed: false, reason } };
 }

@@ -11,9 +11,9 @@ import {
   andThen,
   type Decision,
   type FailedGroups,
-  hasLeaver,
   isInGeneration,
   isTraining,
+  isUrgent,
   log,
   type MembershipState,
   type MemberState,
@@ -34,7 +34,7 @@ export function onSuspect(
   const isAboutCurrentGroup = generation === state.generation && isInGeneration(reporter);
   if (!isAboutCurrentGroup || state.phase === 'forming') return { state, effects: [] };
   // A rank may give up a slow step for a leaver or a stop. Its peers see a failure, and may report that first.
-  const isPlanned = isTraining(state) && state.prepared?.purpose !== 'save' && (state.stopping || hasLeaver(state));
+  const isPlanned = isTraining(state) && state.prepared?.purpose !== 'save' && isUrgent(state);
   if (isPlanned) return abandon(state, nowMs, state.cause, isPlanned);
   const peer = state.members.find((other) => isInGeneration(other) && other.rank === rank);
   const failedGroups = countFailure(state, nowMs);

@@ -1,6 +1,13 @@
 import { SHARD_PATIENCE_MS } from '@circlet/protocol/internal';
 import { isShardNeeded } from './sharded-head.ts';
-import { hasLeaver, isInGeneration, isTraining, type Loss, type MembershipState, type MemberState } from './state.ts';
+import {
+  isInGeneration,
+  isTraining,
+  isUrgent,
+  type WorkerLoss,
+  type MembershipState,
+  type MemberState,
+} from './state.ts';
 import { DEFAULT_TIMEOUTS, pingIntervalMs } from './timeouts.ts';
 
 /** Returns the time within which one outage ends all connections. It is just over a heartbeat's interval. */
@@ -9,18 +16,18 @@ export function outageWindowMs(settings: Pick<MembershipState['settings'], 'ping
 }
 
 /** Why a worker counts as lost. `how` continues "rank 1 …", and `isGone` means that its process is known to be dead. */
-export const CUT_OFF: Loss = {
+export const CUT_OFF: WorkerLoss = {
   code: 'CIRCLET_COORDINATOR_WORKER_LOST',
   how: 'does not answer: its process is stopped or gone, or its link is dead',
   isGone: false,
 };
 
 /**
- * Decides whether to give up on a disconnected worker, and returns the reason as a `Loss`. If a worker that
+ * Decides whether to give up on a disconnected worker, and returns the reason as a `WorkerLoss`. If a worker that
  * can continue without it has stayed connected, the fault is this worker's. Otherwise the coordinator itself was cut
  * off, stopped or replaced, and all workers get time to reconnect.
  */
-export function lossOfDisconnected(state: MembershipState, member: MemberState, nowMs: number): Loss | null {
+export function lossOfDisconnected(state: MembershipState, member: MemberState, nowMs: number): WorkerLoss | null {
   const { members, settings } = state;
   const { silenceMs, buildingSilenceMs, coordinatorWaitMs } = settings;
   const { connectionMs: disconnectedAtMs, rank, waitingReport } = member;
@@ -65,10 +72,10 @@ const MAX_LATE_RESET_MS = 10_000;
  * A local worker gets the most, because its parent reports its exit anyway.
  */
 function reconnectWaitMs(state: MembershipState, member: MemberState): number {
-  const { settings, stopping } = state;
+  const { settings } = state;
   const { reconnectMs, heartbeatTimeoutMs = 0 } = settings;
   if (reconnectMs === undefined || !hasClosedItself(settings, member)) return outageWindowMs(settings);
-  if (!settings.hasShardedHead || stopping || hasLeaver(state)) return reconnectMs;
+  if (!settings.hasShardedHead || isUrgent(state)) return reconnectMs;
   const lateMs = Math.min(member.connectionMs - member.lastHeartbeatMs, MAX_LATE_RESET_MS);
   return Math.max(reconnectMs, member.join.slot >= 0 ? heartbeatTimeoutMs : lateMs);
 }

@@ -1,5 +1,5 @@
-// The run's folder has one writer, which is rank 0. A checkpoint that has all its rows is always finished, also when its
-// writer leaves. The others train on meanwhile, and the next rank 0 begins no checkpoint until it hears of the end.
+// The run's folder has one writer, which is rank 0. A checkpoint that has all its rows is finished also when its writer
+// leaves, unless the run stops. The others train on, and the next rank 0 begins no checkpoint until it hears of the end.
 import type { ControlBodies } from '@circlet/protocol';
 import { withMember } from './members.ts';
 import { type Decision, log, type MembershipState, type MemberState, send, type WorkerMessage } from './state.ts';
@@ -21,15 +21,18 @@ export function onCheckpointEnded(
 ): Decision {
   const { step = 0 } = body;
   const next = member.writingStep === step ? withMember(state, { ...member, writingStep: undefined }) : state;
-  if (kind === 'fileRequest') return { state: next, effects: [] };
-  if (kind === 'checkpointMissed') {
-    const event = `checkpoint ${body.hasFailed ? 'failed' : 'left out'}`;
-    return { state: next, effects: [log(event, { step, reason: body.reason })] };
-  }
-  const { path } = body;
+  const saved = { ...next, formerCheckpoint: state.lastCheckpoint, savedStep: step };
+  if (kind === 'fileRequest') return { state: saved, effects: [] };
+  if (kind === 'checkpointSaved')
+    return {
+      state: { ...saved, lastCheckpoint: body.path },
+      effects: [log('checkpoint saved', { step, path: body.path })],
+    };
+  // A stop's checkpoint counts as saved before it is read back, and is withdrawn if it is damaged.
+  const withdrawn = { ...next, lastCheckpoint: state.formerCheckpoint ?? null, savedStep: undefined };
   return {
-    state: { ...next, lastCheckpoint: path, savedStep: step },
-    effects: [log('checkpoint saved', { step, path })],
+    state: body.hasFailed && step === state.savedStep ? withdrawn : next,
+    effects: [log(`checkpoint ${body.hasFailed ? 'failed' : 'left out'}`, { step, reason: body.reason })],
   };
 }
 

@@ -16,9 +16,9 @@ import {
   andThen,
   type Candidate,
   type Decision,
-  hasLeaver,
   isInGeneration,
   isPreparing,
+  isUrgent,
   log,
   type MembershipState,
   type MemberState,
@@ -30,11 +30,10 @@ export function formIfPossible(state: MembershipState, nowMs: number): Decision 
   const isBetweenGenerations =
     state.phase === 'forming' || state.phase === 'draining' || isPreparing(state, 'handOver');
   // A candidate that is disconnected could join as soon as it is back, but a leaver or a stop waits only for weights.
-  const isUrgent = (): boolean => state.stopping || hasLeaver(state);
   const isAwaited = (member: MemberState): boolean =>
     // A stop with nothing to save waits only for rank 0, which may be writing a checkpoint.
     (isInGeneration(member) && (state.isStopTooLate !== true || member.rank === 0)) ||
-    (member.isDisconnected && isCandidate(member) && (hasWeights(member) || !isUrgent()));
+    (member.isDisconnected && isCandidate(member) && (hasWeights(member) || !isUrgent(state)));
   if (!isBetweenGenerations || state.members.some(isAwaited)) return { state, effects: [] };
   // If one worker has finished, all have done the last step, and the others were only delayed while exiting.
   if (state.members.some(({ finished }) => finished !== null)) return concludeIfFinished(state);

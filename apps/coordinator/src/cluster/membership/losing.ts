@@ -10,11 +10,11 @@ import {
   andThen,
   type Decision,
   type Effect,
-  hasLeaver,
   isInGeneration,
   isPreparing,
+  isUrgent,
   log,
-  type Loss,
+  type WorkerLoss,
   type MembershipEvent,
   type MembershipState,
   type MemberState,
@@ -53,8 +53,7 @@ export function abandon(state: MembershipState, nowMs: number, reason: string, i
 
 /** Lets a stop or a leaver go ahead between generations. One that is being prepared to train gives way at once. */
 export function makeWay(state: MembershipState, nowMs: number): Decision {
-  const isInTheWay =
-    state.hasTrained && isPreparing(state, 'start', 'continue') && (state.stopping || hasLeaver(state));
+  const isInTheWay = state.hasTrained && isPreparing(state, 'start', 'continue') && isUrgent(state);
   if (!isInTheWay) return formIfPossible(state, nowMs);
   // A join that gives way is no setback.
   return abandon({ ...state, growth: undefined }, nowMs, state.stopping ? state.cause : ASKED, /* isPlanned */ true);
@@ -82,7 +81,7 @@ export function onDisconnected(state: MembershipState, id: string, nowMs: number
 }
 
 /** Removes a worker that has died or stopped answering, and continues without it if possible. */
-export function lose(state: MembershipState, member: MemberState, nowMs: number, loss: Loss): Decision {
+export function lose(state: MembershipState, member: MemberState, nowMs: number, loss: WorkerLoss): Decision {
   const { code, how } = loss;
   const { hasTrained: hasRunStarted } = state;
   const { rank, join } = member;
@@ -122,7 +121,7 @@ function countAndScheduleRestart(
   state: MembershipState,
   member: MemberState,
   nowMs: number,
-  loss: Loss,
+  loss: WorkerLoss,
   reason: string,
 ): MembershipState {
   const { join, isLeaving } = member;

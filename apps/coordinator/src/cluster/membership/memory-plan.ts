@@ -79,7 +79,7 @@ export function onShareFailed(
 }
 
 /** Makes the run wait for more workers, because a step with a shard of the head does not fit. The workers keep their rows. */
-export function onShardTooLarge(
+export function onHeadTooLarge(
   state: MembershipState,
   reporter: MemberState,
   nowMs: number,

@@ -79,8 +79,10 @@ export interface MembershipState {
   /** The number of applied steps: the highest that a worker has reported since the last generation started. */
   readonly step: number;
   readonly lastCheckpoint: string | null;
-  /** The step of that checkpoint. */
-  readonly savedStep?: number;
+  /** The checkpoint before that one, which is the last again if that one is withdrawn. */
+  readonly formerCheckpoint?: string | null;
+  /** The step of the last checkpoint that has reached the run's folder, unless it is being written again. */
+  readonly savedStep?: number | undefined;
   /** The number of training classes, which is known once a generation has trained. */
   readonly numClasses?: number;
   /** The size of the smallest generation that has applied a step. */
@@ -199,8 +201,8 @@ export type MembershipEvent =
 /** The cause of a hang: the rank that the others wait for, all workers, or null if a message was lost. */
 export type StuckRanks = number | 'all' | null;
 
-/** How a worker died or became unreachable. It is unrelated to the training loss. */
-export interface Loss {
+/** How a worker died or became unreachable. */
+export interface WorkerLoss {
   readonly code: string;
   /** Completes the sentence "rank 1 …". */
   readonly how: string;
@@ -334,6 +336,11 @@ export function isPreparing(
 /** Tells whether a leaver is waiting: it was asked to leave, and has a rank in the current or the last generation. */
 export function hasLeaver({ members }: MembershipState): boolean {
   return members.some(({ isLeaving, rank }) => isLeaving && rank >= 0);
+}
+
+/** Tells whether a worker is about to be killed, because it leaves or the run stops. All other work then gives way. */
+export function isUrgent(state: MembershipState): boolean {
+  return state.stopping || hasLeaver(state);
 }
 
 /** Returns the training plan that the generation's ranks agreed on, or null before the first rank is ready. */

@@ -6,7 +6,7 @@ import { onCheckpointEnded } from './former-writer.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
 import { makeWay, onDisconnected, onExited, onFailed } from './losing.ts';
 import {
-  onShardTooLarge,
+  onHeadTooLarge,
   onShareFailed,
   retryWithLessMemory,
   retryWithMoreWorkers,
@@ -84,7 +84,7 @@ function onMessage(
     case 'ready':
       return onReady(updated, member, nowMs, message.body);
     case 'suspect': {
-      if (message.body.shardTooLarge === true) return onShardTooLarge(updated, member, nowMs, message.body);
+      if (message.body.shardTooLarge === true) return onHeadTooLarge(updated, member, nowMs, message.body);
       const isAboutShare = message.body.lacksMemory === true || message.body.needsPlannedSize === true;
       return (isAboutShare ? onShareFailed : onSuspect)(updated, member, nowMs, message.body);
     }
@@ -164,6 +164,8 @@ function onSettled(
   const members = updated.members.map((other) => ({ ...other, hasSettled: false }));
   const recorded = { batches, generation };
   const answers = ranks.map(({ id }) => send(id, 'recorded', recorded));
+  // A checkpoint of this step is written anew, so an earlier one must not pass for it.
+  const savedStep = state.savedStep === state.step ? undefined : state.savedStep;
   // `updated` differs from `state` only in its members, which are replaced here.
-  return { state: { ...state, members, recorded }, effects: [{ kind: 'record' }, ...answers] };
+  return { state: { ...state, members, recorded, savedStep }, effects: [{ kind: 'record' }, ...answers] };
 }

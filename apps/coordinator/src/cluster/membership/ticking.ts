@@ -11,7 +11,7 @@ import {
   type Decision,
   isInGeneration,
   log,
-  type Loss,
+  type WorkerLoss,
   type MembershipState,
   type MemberState,
   andThen,
@@ -34,7 +34,7 @@ export function onTick(state: MembershipState, nowMs: number, lostSlots: readonl
 }
 
 /** Returns why a worker counts as dead, or null. A timeout sets `isGone: false`, because the process may still run. */
-function whyLost(state: MembershipState, member: MemberState, nowMs: number): Loss | null {
+function whyLost(state: MembershipState, member: MemberState, nowMs: number): WorkerLoss | null {
   const { settings, phase, generation, sinceMs: phaseStartMs } = state;
   const { finished, isDisconnected, rank, lastHeartbeatMs, activity } = member;
   if (finished !== null || isShardAwaited(state, member, nowMs)) return null;
