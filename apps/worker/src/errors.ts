@@ -110,7 +110,7 @@ export class OutOfMemoryError extends CircletError {
 export class ShareTooLarge extends Error {}
 
 /** A step with this worker's shard of the head does not fit into its memory. It keeps its rows for a generation with more workers. */
-export class ShardTooLarge extends Error {}
+export class HeadTooLarge extends Error {}
 
 /** The model fails on the size of this generation's micro-batches. The worker keeps its weights for a generation with the planned ones. */
 export class ShareUnsupported extends Error {

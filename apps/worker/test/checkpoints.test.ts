@@ -7,11 +7,11 @@ import { type Group, memoryGroups } from '@circlet/collective';
 import type { Recipe } from '@circlet/recipe';
 import { naming } from '@circlet/testing/matchers';
 import { readCheckpoint, readCheckpointState, type Trainer } from '@circlet/training';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import {
   type CheckpointDependencies,
   checkpointSaves,
-  generationCheckpoints,
+  checkpointSchedule,
   type SavesDependencies,
   sparedOnResume,
 } from '../src/checkpoint/checkpoints.ts';
@@ -19,6 +19,7 @@ import { isUserError } from '../src/errors.ts';
 import { decodeProgress, initialProgress, type Progress } from '../src/loop/progress.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
+import { checkpointsOf } from './support/saving.ts';
 
 let folder = '';
 beforeEach(() => (folder = mkdtempSync(join(tmpdir(), 'circlet-worker-'))));
@@ -27,7 +28,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 type HeldState = ReturnType<Trainer['hold']>;
 
 const keeping = { everySteps: 2, keep: 2, keepEverySteps: 0, keepEveryEpochs: 0 };
-const recipe = { seed: 3, checkpoints: keeping, validation: { bestCheckpoint: true } };
+const recipe = { seed: 3, checkpoints: keeping, validation: { bestCheckpoint: true, earlyStop: null } };
 const STEPS_PER_EPOCH = 4;
 
 function writer(changed: Partial<CheckpointDependencies & SavesDependencies> = {}) {
@@ -51,10 +52,9 @@ function writer(changed: Partial<CheckpointDependencies & SavesDependencies> = {
     ended: new AbortController().signal,
     runFolder: sharedRunFolder(folder),
     nowMs: () => clock.nowMs,
+    onProgress: () => undefined,
     flushLedger: () => Promise.resolve(),
     folder: () => ({ isBusy: false, savedStep: 0 }),
-    hasLeaver: () => false,
-    isStopped: () => false,
     events: {
       saved: (_step: number, path: string) => saved.push(path),
       missed: (step: number, hasFailed: boolean, reason: string) => missed.push({ step, hasFailed, reason }),
@@ -64,10 +64,10 @@ function writer(changed: Partial<CheckpointDependencies & SavesDependencies> = {
   };
   const saves = checkpointSaves(whole);
   /** Of another generation of the same worker. */
-  const inGeneration = (ended: AbortSignal) => generationCheckpoints({ ...whole, saves, ended });
+  const inGeneration = (ended: AbortSignal) => checkpointsOf({ ...whole, saves, ended });
   const checkpoints = inGeneration(whole.ended);
   const advance = async (steps: number): Promise<void> => {
-    for (let i = 0; i < steps; i++) await trainer.apply(await trainer.gradients([]));
+    for (let i = 0; i < steps; i++) await whole.trainer.apply(await whole.trainer.gradients([]));
     progress.position += steps;
   };
   return { trainer, progress, checkpoints, inGeneration, saved, missed, warnings, clock, advance };
@@ -96,7 +96,7 @@ it('a resume spares the permanent checkpoints of its earlier recipe', async () =
   expect([await sparedBy(recipe as Recipe), await sparedBy(permanent)]).toEqual([[2, 4], []]);
 });
 
-describe('generationCheckpoints', () => {
+describe('checkpoints', () => {
   it.each([true, false])(
     'writes the last one to the disk during an outage of object storage (shared disk: %s)',
     async (isShared) => {
@@ -130,7 +130,8 @@ describe('generationCheckpoints', () => {
     const saved = (step: number, path: string): void => {
       if (step === 4 && state === 'damaged') writeFileSync(join(path, 'model.safetensors'), 'x', { flag: 'r+' });
     };
-    const { checkpoints, advance } = writer({ events: { saved, missed: () => undefined, warn: () => undefined } });
+    const missed = vi.fn();
+    const { checkpoints, advance } = writer({ events: { saved, missed, warn: () => undefined } });
     for (let step = 1; step < 4; step++) {
       await advance(1);
       await checkpoints.save('asked');
@@ -141,6 +142,8 @@ describe('generationCheckpoints', () => {
       ({ code }: NodeJS.ErrnoException) => code,
     );
     expect([ended, names().toSorted()]).toEqual([outcome, kept]);
+    // The coordinator must hear that it is withdrawn.
+    expect(missed.mock.calls).toEqual(state === 'damaged' ? [[4, true, expect.any(String)]] : []);
   });
 
   it("keeps the newest and the best checkpoint, each with the loop's progress", async () => {
@@ -148,7 +151,7 @@ describe('generationCheckpoints', () => {
     for (let i = 1; i <= 4; i++) {
       await advance(1);
       if (i === 1) progress.best = { step: 1, score: 0.5 };
-      await checkpoints.save(i === 1 ? 'best' : 'due');
+      await checkpoints.save('due');
       await checkpoints.finish();
     }
     expect(names().toSorted()).toEqual(['step-000001', 'step-000003', 'step-000004']);
@@ -157,7 +160,7 @@ describe('generationCheckpoints', () => {
     const best = { step: 1, score: 0.5 };
     expect(decodeProgress(state.metadata['progress'], 4)).toEqual({
       ...{ ...initialProgress(), position: 4, best, checkpointedBest: best },
-      ...{ lastValidatedStep: 4, lastFollowedUpStep: 4 },
+      ...{ validatedStep: 4, checkpointedStep: 4 },
     });
   });
 
@@ -173,9 +176,49 @@ describe('generationCheckpoints', () => {
     await run.checkpoints.finish();
     expect(names().toSorted()).toEqual(['step-000001', 'step-000002', 'step-000003']);
     await run.advance(1);
-    await run.checkpoints.save('best');
+    await run.checkpoints.save('asked');
     await run.checkpoints.finish();
     expect(names().toSorted()).toEqual(['step-000001', 'step-000004']);
+  });
+
+  it('keeps only the previous best checkpoint if a better one, found during a write, cannot be written', async () => {
+    let failsAt = 0;
+    const real = sharedRunFolder(folder);
+    const beginCheckpoint: typeof real.beginCheckpoint = async (step) => {
+      const upload = await real.beginCheckpoint(step);
+      return step === failsAt ? { ...upload, directory: join(folder, 'obstacle') } : upload;
+    };
+    writeFileSync(join(folder, 'obstacle'), '');
+    const keepingOne = { ...recipe, checkpoints: { ...keeping, keep: 1 } } as Recipe;
+    const { checkpoints, advance, progress } = writer({ recipe: keepingOne, runFolder: { ...real, beginCheckpoint } });
+    for (let step = 1; step <= 4; step++) {
+      await advance(1);
+      if (step === 1) progress.best = { step, score: 0.5 };
+      await checkpoints.save('asked');
+      if (step !== 2) continue;
+      progress.best = { step: 3, score: 0.6 };
+      failsAt = 3;
+    }
+    await checkpoints.finish();
+    expect(names().toSorted()).toEqual(['step-000001', 'step-000004']);
+  });
+
+  it('removes no checkpoint while it is cut off from the coordinator, which has not heard of the new one', async () => {
+    const { answer } = runFolderServer({ runDirectory: folder, resumePath: '' });
+    let isCutOff = false;
+    const runFolder = runFolderClient(folder, (request) =>
+      isCutOff ? Promise.reject(new Error('cut off')) : answer(request),
+    );
+    const { checkpoints, advance } = writer({
+      recipe: { ...recipe, checkpoints: { ...keeping, keep: 1 } } as Recipe,
+      runFolder,
+    });
+    for (isCutOff of [false, true]) {
+      await advance(1);
+      await checkpoints.save('asked');
+      await checkpoints.finish();
+    }
+    expect(names().toSorted()).toEqual(['step-000001', 'step-000002']);
   });
 
   it('keeps the previous best checkpoint if rank 0 has died while it wrote a better one', async () => {
@@ -198,7 +241,7 @@ describe('generationCheckpoints', () => {
     const { progress, checkpoints, saved, advance } = writer();
     await advance(2);
     await checkpoints.save('stopped');
-    Object.assign(progress, { restoredStep: 2, position: 5 });
+    Object.assign(progress, { begunCheckpoint: null, position: 5 });
     await checkpoints.save('stopped');
     expect(saved).toHaveLength(1);
     expect((await readCheckpointState(saved[0] ?? '')).random).toMatchObject({ position: 2 });
@@ -207,11 +250,12 @@ describe('generationCheckpoints', () => {
   it('saves and never deletes the checkpoints of every n-th step or epoch', async () => {
     const checkpoints = { everySteps: 5, keep: 1, keepEverySteps: 3, keepEveryEpochs: 2 };
     const run = writer({ recipe: { ...recipe, checkpoints } as Recipe });
-    const due = Array.from({ length: 20 }, (_, step) => step + 1).filter((step) => run.checkpoints.isDue(step));
+    const { isDue, isPermanent } = checkpointSchedule(checkpoints, STEPS_PER_EPOCH, run.progress);
+    const due = Array.from({ length: 21 }, (_, step) => step).filter((step) => isDue(step) || isPermanent(step));
     expect(due).toEqual([3, 5, 6, 8, 9, 10, 12, 15, 16, 18, 20]);
     for (let step = 1; step <= 11; step++) {
       await run.advance(1);
-      if (!run.checkpoints.isDue(step)) continue;
+      if (!due.includes(step)) continue;
       await run.checkpoints.save('due');
       await run.checkpoints.finish();
     }
@@ -219,8 +263,8 @@ describe('generationCheckpoints', () => {
   });
 
   it('saves after every epoch when the recipe gives no interval in steps', () => {
-    const { checkpoints } = writer({ recipe: { ...recipe, checkpoints: { ...keeping, everySteps: 0 } } as Recipe });
-    expect([1, 2, 3, 4, 5, 6, 7, 8].filter((step) => checkpoints.isDue(step))).toEqual([4, 8]);
+    const { isDue } = checkpointSchedule({ ...keeping, everySteps: 0 }, STEPS_PER_EPOCH, initialProgress());
+    expect([1, 2, 3, 4, 5, 6, 7, 8].filter(isDue)).toEqual([4, 8]);
   });
 
   it('waits for the ledger before it writes the weights', async () => {
@@ -282,9 +326,11 @@ describe('generationCheckpoints', () => {
     let go: () => void = () => undefined;
     const slow = new Promise<void>((resolve) => (go = resolve));
     const trainer = fakeTrainer();
-    const slowly = { ...trainer, hold: () => readAfter(slow, trainer.hold()) };
-    const { checkpoints, inGeneration, saved } = writer({ trainer: slowly });
+    const slowly = Object.create(trainer, { hold: { value: () => readAfter(slow, trainer.hold()) } }) as Trainer;
+    const { checkpoints, inGeneration, saved, advance } = writer({ trainer: slowly });
+    await advance(1);
     await checkpoints.save('due');
+    await advance(1);
     const abandoned = new AbortController();
     const last = inGeneration(abandoned.signal).save('stopped');
     abandoned.abort(new Error('rank 1 is lost'));
@@ -323,7 +369,7 @@ describe('generationCheckpoints', () => {
     expect(saved.length).toBe(2);
   });
 
-  it.each(['best', 'asked', 'stopped'] as const)(
+  it.each(['asked', 'stopped'] as const)(
     "saves for the reason '%s' during the backoff after a failed write",
     async (reason) => {
       const { checkpoints, saved, advance } = writer();
@@ -367,12 +413,13 @@ describe('generationCheckpoints', () => {
         runFolder: sharedRunFolder(join(folder, String(rank))),
       }),
     );
-    const all = (occasion: 'due' | 'best') => Promise.all(ranks.map(({ checkpoints }) => checkpoints.save(occasion)));
+    const all = (occasion: 'due' | 'asked') => Promise.all(ranks.map(({ checkpoints }) => checkpoints.save(occasion)));
     for (const { progress, advance } of ranks) {
       await advance(1);
       progress.best = { step: 1, score: 0.5 };
     }
-    await all('best');
+    await all('asked');
+    for (const { advance } of ranks) await advance(1);
     // Rank 1 is not writing, but skips the checkpoint that rank 0 skips.
     await all('due');
     expect(flushedRanks.toSorted()).toEqual([0, 1]);

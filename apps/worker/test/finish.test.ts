@@ -90,6 +90,20 @@ describe('a run that is stopped', () => {
     expect(readFileSync(model, 'utf8')).toBe('the first model');
   });
 
+  it.each([
+    ['an earlier validation', { best: { step: 8, score: 0.5 } }],
+    ['the first model', { firstModel: { sha256: 'a1', score: 0.5 } }],
+  ])('saves the last weights, and not those of %s, if a better checkpoint has given way', async (_what, former) => {
+    const logged: string[] = [];
+    const changes = {
+      recipe: { model: {}, validation: { bestCheckpoint: true } },
+      progress: { ...initialProgress(), ...former, isValidationOwed: true },
+    };
+    const model = await finishTraining(stopped(changes, (_level, text) => logged.push(text)));
+    expect(model).toEqual({ path: join(root, 'model.safetensors'), step: 12, bestStep: 0, complete: false });
+    expect(logged).toEqual([naming('last step', 'not finished')]);
+  });
+
   it("saves the last weights without the best step's scores if its checkpoint needs a download", async () => {
     const best = { step: 8, score: 0.5 };
     const state = { step: 8, epoch: 1, recipe: '', sampler: null, random: null, metadata: { progress: { best } } };

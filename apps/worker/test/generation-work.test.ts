@@ -158,9 +158,10 @@ it('drops a shard that the coordinator does not name, even if the generation the
 
 it('restores nothing if the generation ends while it waits for a checkpoint', async () => {
   const { form, ending, saves, worker } = await newWorker();
-  vi.spyOn(saves, 'waitUntil').mockImplementation(() => {
+  vi.spyOn(saves, 'stage', 'get').mockReturnValue('writing');
+  vi.spyOn(saves, 'nextChange').mockImplementation(() => {
     ending.abort(new Error('abandoned'));
-    return Promise.resolve(false);
+    return new Promise(() => undefined);
   });
   await expect(form()).rejects.toThrow('abandoned');
   expect(worker.trainerAt).not.toHaveBeenCalled();

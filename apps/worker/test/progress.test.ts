@@ -2,6 +2,8 @@ import type { JsonValue } from '@circlet/training';
 import { describe, expect, it } from 'vitest';
 import { decodeProgress, encodeProgress, initialProgress } from '../src/loop/progress.ts';
 
+const RESTORED = { ...initialProgress(), checkpointedStep: 0 };
+
 describe('decodeProgress', () => {
   it('inverts encodeProgress', () => {
     const best = { step: 3, score: 0.5, fingerprint: { 'validation.metric': '"map"' } };
@@ -14,17 +16,16 @@ describe('decodeProgress', () => {
       best,
       checkpointedBest: best,
       validationsSinceBest: 2,
-      lastValidatedStep: 8,
-      lastFollowedUpStep: 8,
+      validatedStep: 8,
+      checkpointedStep: 8,
       clock: { stepOffset: -4, sampleOffset: 8, warmupScale: 0.5, headStart: 2, backboneStart: 3 },
     };
-    expect(decodeProgress(encodeProgress(progress), 8)).toEqual(progress);
-    expect(decodeProgress(encodeProgress(initialProgress()), 0)).toEqual(initialProgress());
+    expect(decodeProgress(encodeProgress(progress, 8), 8)).toEqual(progress);
+    expect(decodeProgress(encodeProgress(initialProgress(), 0), 0)).toEqual(RESTORED);
   });
 
-  it('begins a resumed run with a validation that was owed at its stop', () => {
-    const stored = encodeProgress({ ...initialProgress(), isValidationOwed: true });
-    expect(decodeProgress(stored, 8)).toMatchObject({ isValidationOwed: true, lastValidatedStep: 7 });
+  it.each(['isValidationOwed', 'isValidationPostponed'])('begins a resumed run with a validation if %s', (key) => {
+    expect(decodeProgress({ [key]: true }, 8).validatedStep).toBe(7);
   });
 
   it('leaves the best score of an earlier release without a fingerprint, so that it is migrated', () => {
@@ -45,6 +46,6 @@ describe('decodeProgress', () => {
     { firstModel: { sha256: 'b2', promisingScore: 0.2 } },
     { firstModel: { sha256: 'b2', score: 0.25 } },
   ])('ignores the malformed fields of %j', (value) => {
-    expect(decodeProgress(value, 0)).toEqual(initialProgress());
+    expect(decodeProgress(value, 0)).toEqual(RESTORED);
   });
 });

@@ -18,6 +18,7 @@ import { train } from '../src/loop/train.ts';
 import type { LoopExit } from '../src/loop/training-loop.ts';
 import { LINEAR, WEIGHT } from './support/linear-network.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
+import { savingWithoutFiles } from './support/saving.ts';
 
 // Workers with real engines over real sockets, in one process so that a test can reach the memory of one of them: a bit of it is
 // flipped through the trainer's own snapshot and restore.
@@ -96,6 +97,17 @@ async function training(
           await flipBit(trainer, flip.tensor);
         }
       };
+      const replicas = replicaCheck({
+        trainer,
+        group,
+        rankState: initialRankState(),
+        gpuName: gpuNames[rank] ?? '',
+        ended: ended.signal,
+        onDifference: (difference) => differences.push(difference),
+        keepEvidence: replicaEvidence(sharedRunFolder(folder)),
+      });
+      const progress = initialProgress();
+      const validation = { isDue: () => true, run: () => flipWhat('after', trainer.step) };
       try {
         return await train({
           trainer,
@@ -106,7 +118,7 @@ async function training(
               return [batchOf(position, rank, RECIPE.batch.global / numWorkers)];
             },
           } as unknown as TrainingData,
-          progress: initialProgress(),
+          progress,
           phases: stepPhases(() => undefined),
           barrier: () => Promise.resolve(),
           watchWait: () => ({ [Symbol.dispose]: () => undefined }),
@@ -115,31 +127,12 @@ async function training(
           onCheckpointAgreed: () => undefined,
           nextCommitFlags: () =>
             createCommitFlags(group.size, trainer, () => ({ stop: false, regroup: false, save: false })),
-          replicas: replicaCheck({
-            trainer,
-            group,
-            rankState: initialRankState(),
-            gpuName: gpuNames[rank] ?? '',
-            ended: ended.signal,
-            onDifference: (difference) => differences.push(difference),
-            keepEvidence: replicaEvidence(sharedRunFolder(folder)),
-          }),
-          validation: {
-            isDue: () => true,
-            run: () => flipWhat('after', trainer.step),
-            isBestAt: () => false,
-            hasStalled: false,
-          },
-          checkpoints: {
-            isDue: (step) => step % 4 === 0,
-            async save() {
-              saved.push(`${trainer.step}: ${await trainer.weightsHash()}`);
-              return true;
-            },
-            isOwed: () => Promise.resolve(false),
-            finish: () => Promise.resolve(),
-            giveWay: () => Promise.resolve(),
-          },
+          replicas,
+          saving: savingWithoutFiles(
+            { trainer, progress, group, replicas, validation },
+            { totalSteps: STEPS, savesEvery: 4 },
+            async () => saved.push(`${trainer.step}: ${await trainer.weightsHash()}`),
+          ),
           signal: ended.signal,
           onStep: () => undefined,
           onSkipped: () => undefined,

@@ -236,7 +236,7 @@ it('drops an interrupted checkpoint if rows must move, and frees its copies', as
   const { holders, written, writing, freed } = await withInterruptedCheckpoint(1);
   await form(holders.slice(0, 1), holders, undefined, undefined, freed);
   await expect(written).rejects.toThrow();
-  expect([writing.signal.aborted, holders[0]!.saves.isLost(1)]).toEqual([true, true]);
+  expect([writing.signal.aborted, holders[0]!.saves.factsOf(1).isLost]).toEqual([true, true]);
 });
 
 it('gives no rows to a newcomer with other classes, and takes none from an outdated worker', async () => {

@@ -6,9 +6,9 @@ import { OperationError } from '@circlet/tensorflow';
 import { naming } from '@circlet/testing/matchers';
 import { Gathering } from '@circlet/training/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { generationCheckpoints } from '../src/checkpoint/checkpoints.ts';
-import { ShardTooLarge } from '../src/errors.ts';
+import { HeadTooLarge } from '../src/errors.ts';
 import { type Rank, twoWorkers, useWorkers } from './support/generation.ts';
+import { savingOf } from './support/saving.ts';
 
 const SHARDED = { 'head.sharded': true };
 useWorkers(SHARDED);
@@ -62,7 +62,7 @@ it('takes a permanent checkpoint again that has given way to a leaver, and keeps
   // The hand-over does this.
   for (const { saves } of run.ranks) saves!.drop();
   finishWrite();
-  await first.saves!.settled();
+  await first.saves!.delivered();
   expect(await run.train()).toMatchObject([{ complete: true }, { complete: true }]);
   expect([stepsOf(first, 'checkpointMissed'), run.checkpoints().map(([step]) => step)]).toEqual([[4], [5, 6]]);
 });
@@ -78,14 +78,7 @@ it('finishes a checkpoint in the next group if a connection breaks', async () =>
   };
   expect(await run.train()).toEqual(Array(2).fill(expect.any(Error)));
   const markProgress = vi.spyOn(first.flight, 'markProgress');
-  const next = {
-    recipe: { checkpoints: {} },
-    data: { sampler: {} },
-    group: { rank: 0 },
-    saves: first.saves,
-    ended: new AbortController().signal,
-  };
-  const waiting = generationCheckpoints(next as never).finish();
+  const waiting = savingOf({ ...first, progress: first.rankState.progress } as never).finish();
   finishWrite();
   await Promise.all(
     memoryGroups(2, { generation: 9 }).map((group) =>
@@ -93,30 +86,28 @@ it('finishes a checkpoint in the next group if a connection breaks', async () =>
     ),
   );
   await waiting;
-  expect([await first.saves!.settled(), run.checkpoints()]).toEqual([null, [[2, 2]]]);
+  expect(run.checkpoints()).toEqual([[2, 2]]);
   // The coordinator would otherwise take the next generation's wait for a hang.
   expect(markProgress).toHaveBeenCalled();
 });
 
-it.each<[string, object, { at: number; restoredStep?: number }, number]>([
+it.each<[string, object, { at: number; isRestored?: true }, number]>([
   ['gives up a slow first step for a leaver', { urgentlyDrained: 2 }, { at: 1 }, 1],
   ['gives it up for a stop', { stopRequested: true }, { at: 1 }, 1],
   ['finishes it for a newcomer', {}, { at: 1 }, 3],
-  ['finishes it if a checkpoint has its weights', { urgentlyDrained: 2 }, { at: 1, restoredStep: 1 }, 3],
+  ['finishes it if a checkpoint has its weights', { urgentlyDrained: 2 }, { at: 1, isRestored: true }, 3],
   ['finishes it once a rank has sent its commit flags', { urgentlyDrained: 2 }, { at: 2 }, 3],
-])('%s', async (_what, link, { at, restoredStep = null }, lastStep) => {
+])('%s', async (_what, link, { at, isRestored }, lastStep) => {
   const run = twoWorkers(SHARDED);
   for (const rank of run.ranks) rank.requests = () => ({ regroup: rank.trainer.step !== 1 });
   await run.train();
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   onTestFinished(() => void vi.useRealTimers());
   const [{ trainer }] = run.ranks;
-  for (const rank of run.ranks) {
-    Object.assign(rank.link, link);
-    rank.rankState.progress.restoredStep = restoredStep;
-  }
+  if (isRestored) for (const { rankState } of run.ranks) rankState.progress.checkpointedStep = 1;
   const { gradients } = trainer;
   trainer.gradients = (...args) => {
+    for (const rank of run.ranks) if (trainer.step === at) Object.assign(rank.link, link);
     if (trainer.step === at) vi.advanceTimersByTime(60_000);
     return gradients(...args);
   };
@@ -147,7 +138,7 @@ it('keeps shards that are too large for a step, and can save them without one', 
     trainer.gradients = () => Promise.reject(new OperationError('MatMul', 8, 'OOM when allocating tensor'));
   expect(await run.train()).toEqual(Array(2).fill(expect.any(OperationError)));
   expect(await run.train(undefined, { purpose: 'start', hasLargerShards: true })).toEqual(
-    Array(2).fill(expect.any(ShardTooLarge)),
+    Array(2).fill(expect.any(HeadTooLarge)),
   );
   expect(await run.train(undefined, { purpose: 'save' })).toMatchObject(Array(2).fill({ complete: false, step: 1 }));
   expect(run.checkpoints()).toEqual([[1, 1]]);

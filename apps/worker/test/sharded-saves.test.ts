@@ -12,11 +12,11 @@ import { testRuntime } from '@circlet/testing/runtime';
 import { beginCheckpoint, createTrainer, HEAD, type Trainer } from '@circlet/training';
 import { restoreTensors } from '@circlet/training/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { checkpointSaves, generationCheckpoints, type SaveReason } from '../src/checkpoint/checkpoints.ts';
-import { noteBegun } from '../src/checkpoint/owed-checkpoints.ts';
+import { checkpointSaves } from '../src/checkpoint/checkpoints.ts';
 import { initialProgress } from '../src/loop/progress.ts';
 import { MODEL_FILE, writeModel } from '../src/loop/write-model.ts';
 import { LINEAR, WEIGHT } from './support/linear-network.ts';
+import { checkpointsOf, type SaveReason } from './support/saving.ts';
 
 const recipe = parseRecipe(`
 name: linear
@@ -52,7 +52,6 @@ async function twoRanks({ mirror, onRemoteRequest }: Storage = {}) {
   });
   const [groups, { signal }] = [memoryGroups(2, { generation: 1 }), new AbortController()];
   const [events, onProgress] = [{ saved: vi.fn(), missed: vi.fn(), warn: vi.fn() }, vi.fn()];
-  const signals = { hasLeaver: false };
   const ranks = groups.map((group) => {
     const trainer = createTrainer({
       ...{ engine: tensorflowEngine(testRuntime()), recipe, network: LINEAR, group },
@@ -70,7 +69,7 @@ async function twoRanks({ mirror, onRemoteRequest }: Storage = {}) {
       onProgress,
       folder: () => FREE,
     });
-    const checkpoints = generationCheckpoints({
+    const checkpoints = checkpointsOf({
       ...shared,
       trainer,
       group,
@@ -82,8 +81,6 @@ async function twoRanks({ mirror, onRemoteRequest }: Storage = {}) {
       arithmetic: [],
       ended: signal,
       flushLedger: () => Promise.resolve(),
-      hasLeaver: () => signals.hasLeaver,
-      isStopped: () => false,
     });
     return { ...shared, trainer, dispose, group, signal, onProgress, saves, checkpoints };
   });
@@ -93,7 +90,7 @@ async function twoRanks({ mirror, onRemoteRequest }: Storage = {}) {
       await checkpoints.save(reason);
     });
   const stepsOf = (event: 'saved' | 'missed') => events[event].mock.calls.map(([step]) => step as number);
-  return { ranks, writer: ranks[0]!, saveAt, stepsOf, signals, folder: folder.path };
+  return { ranks, writer: ranks[0]!, saveAt, stepsOf, folder: folder.path };
 }
 
 /** Holds up the trainer's next write at a tensor. `reached` resolves when it has come that far. */
@@ -114,19 +111,18 @@ function stallAt(trainer: Trainer, name: string) {
 }
 
 it.each([
-  ['drops a checkpoint that has half of its rows', 'due', 0.5, [1], [2]],
-  ['drops the best one too', 'best', 0.25, [1], [2]],
-  ['finishes one that has most of them', 'due', 0.75, [], [1, 2]],
-] as const)('a stop %s', async (_what, reason, fraction, missed, saved) => {
+  ['drops a checkpoint that has half of its rows', 0.5, [1], [2]],
+  ['finishes one that has most of them', 0.75, [], [1, 2]],
+] as const)('a stop %s', async (_what, fraction, missed, saved) => {
   const { writer, saveAt, stepsOf } = await twoRanks();
   const disk = stallAt(writer.trainer, AT_START);
-  await Promise.all([...saveAt(1, reason), disk.reached]);
+  await Promise.all([...saveAt(1, 'due'), disk.reached]);
   vi.spyOn(writer.saves.gathering!, 'fraction', 'get').mockReturnValue(fraction);
   // The disk goes on when the stop begins to wait for it.
-  const waitUntil = writer.saves.waitUntil.bind(writer.saves);
-  writer.saves.waitUntil = (goal, ...rest) => {
-    if (goal === 'on disk') disk.resume();
-    return waitUntil(goal, ...rest);
+  const nextChange = writer.saves.nextChange.bind(writer.saves);
+  writer.saves.nextChange = () => {
+    disk.resume();
+    return nextChange();
   };
   await Promise.all(saveAt(2, 'stopped'));
   expect([stepsOf('missed'), stepsOf('saved'), await writer.runFolder.checkpointSteps()]).toEqual([
@@ -134,56 +130,6 @@ it.each([
     saved,
     saved,
   ]);
-});
-
-it('keeps the group for a newcomer until a checkpoint has its rows, and only then counts their arrival as progress', async () => {
-  const { writer, saveAt } = await twoRanks();
-  const disk = stallAt(writer.trainer, AT_START);
-  await Promise.all([...saveAt(1, 'best'), disk.reached]);
-  expect(writer.onProgress).not.toHaveBeenCalled();
-  const waitUntil = vi.spyOn(writer.saves, 'waitUntil');
-  const givingWay = writer.checkpoints.giveWay(/* isWanted */ false);
-  await expect.poll(() => waitUntil).toHaveBeenCalledTimes(2);
-  disk.resume();
-  await givingWay;
-  expect([writer.saves.isFetching, writer.progress.owedCheckpoint]).toEqual([false, null]);
-  expect(writer.onProgress).toHaveBeenCalled();
-  await writer.saves.settled();
-});
-
-it('does not keep it for a leaver, and owes the next group a checkpoint that was wanted', async () => {
-  const { ranks, writer, saveAt, signals } = await twoRanks();
-  const disk = stallAt(writer.trainer, AT_START);
-  await Promise.all([...saveAt(1, 'best'), disk.reached]);
-  signals.hasLeaver = true;
-  for (const { checkpoints } of ranks) await checkpoints.giveWay(/* isWanted */ true);
-  expect(writer.saves.isFetching).toBe(true);
-  // The write under way holds the owed one back.
-  const areOwed = () => Promise.all(ranks.map(({ checkpoints }) => checkpoints.isOwed()));
-  expect(await areOwed()).toEqual([false, false]);
-  disk.resume();
-  await writer.saves.settled();
-  expect(await areOwed()).toEqual([true, true]);
-});
-
-it.each([
-  ['is in the folder', 1, null, false, null],
-  ['is not in the folder', 2, null, false, 'ordinary'],
-  ['cannot be read, but was reported as saved', 2, null, true, null],
-  ['has only an older one of its step in the folder', 1, { step: 1, score: 1 }, true, 'ordinary'],
-])("judges a former writer's checkpoint that %s", async (_where, step, best, isReported, owed) => {
-  const { ranks, writer, saveAt } = await twoRanks();
-  await Promise.all(saveAt(1, 'asked'));
-  await writer.saves.settled();
-  for (const { progress } of ranks) noteBegun(Object.assign(progress, { best }), step, /* isPermanent */ false);
-  vi.spyOn(writer.saves, 'mayBeLost').mockReturnValue(true);
-  vi.spyOn(writer.saves, 'isLost').mockReturnValue(!isReported);
-  // The state is read ahead, so that a busy machine does not miss the deadline.
-  const state = writer.runFolder.checkpointState(step, /* verifies */ false);
-  await state.catch(() => undefined);
-  vi.spyOn(writer.runFolder, 'checkpointState').mockReturnValue(state);
-  await Promise.all(ranks.map(({ checkpoints }) => checkpoints.isOwed()));
-  expect(ranks.map(({ progress }) => progress.owedCheckpoint)).toEqual([owed, owed]);
 });
 
 it.each(['S3', 'the coordinator'])(
@@ -203,7 +149,8 @@ it.each(['S3', 'the coordinator'])(
     if (target === 'S3') await writer.saves.delivered();
     expect(writer.saves.writingStep).toBe(target === 'S3' ? 0 : 1);
     upload.emit('resumed');
-    expect([await writer.saves.settled(), stepsOf('saved'), writer.saves.writingStep]).toEqual([null, [1], 0]);
+    await writer.checkpoints.finish();
+    expect([stepsOf('saved'), stepsOf('missed'), writer.saves.writingStep]).toEqual([[1], [], 0]);
   },
 );
 
@@ -211,14 +158,16 @@ it("blames the group and not the disk if it fails during a stop's checkpoint, wh
   const { ranks, writer, saveAt } = await twoRanks({ onRemoteRequest: vi.fn() });
   const freeReserve = vi.spyOn(writer.trainer.head!, 'freeReserve');
   const disk = stallAt(writer.trainer, AT_START);
-  const [saving, other] = saveAt(1, 'stopped');
-  await Promise.all([other, disk.reached]);
+  const saving = Promise.allSettled(saveAt(1, 'stopped'));
+  await disk.reached;
+  await expect.poll(() => ranks[1]!.saves.gathering).not.toBeNull();
   expect(freeReserve).toHaveBeenCalled();
   ranks[1]!.group.abort('reset');
   disk.resume();
-  await expect(saving).rejects.toMatchObject({ code: 'CIRCLET_COLLECTIVE_ABORTED' });
+  expect(await saving).toMatchObject(Array(2).fill({ reason: { code: 'CIRCLET_COLLECTIVE_ABORTED' } }));
   // The next attempt waits for its pause.
-  expect([writer.saves.isLost(1), writer.saves.isReady]).toEqual([true, false]);
+  await writer.checkpoints.finish();
+  expect(writer.saves.factsOf(1)).toMatchObject({ isLost: true, isBackingOff: true });
 });
 
 it("lets the library's beginCheckpoint wait for the rows, and fail with the group's error", async () => {

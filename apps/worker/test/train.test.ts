@@ -1,6 +1,7 @@
 import { failure } from '@circlet/testing/matchers';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { NotFiniteError } from '../src/errors.ts';
+import { ReadsFailed } from '../src/loop/failed-reads.ts';
 import { trainOneAtATime as train } from './support/one-at-a-time.ts';
 import { rehearse } from './support/rehearsal.ts';
 
@@ -16,7 +17,7 @@ describe('the training loop', () => {
     const { loop, saved, occasions } = rehearse({ totalSteps: 5, asksAfter: 2 });
     expect(await train(loop)).toBe('complete');
     expect(saved).toEqual([2, 5]);
-    expect(occasions).toEqual(['granted', 'asked', 'complete']);
+    expect(occasions).toEqual(['granted', 'save', 'save last']);
   });
 
   it('skips a batch that is not finite, and repeats the step with the next batch', async () => {
@@ -66,13 +67,13 @@ describe('the training loop', () => {
     expect(trainer.log).toEqual(['apply 0', 'discard 1', 'discard 1']);
   });
 
-  it('passes the reason for each checkpoint', async () => {
+  it('marks the last checkpoint, and that of a stop', async () => {
     const complete = rehearse({ totalSteps: 5, savesEvery: 2, best: [3] });
     await train(complete.loop);
-    expect(complete.occasions).toEqual(['due', 'best', 'due', 'complete']);
+    expect(complete.occasions).toEqual(['save', 'save', 'save', 'save last']);
     const stopped = rehearse({ totalSteps: 5, savesEvery: 2, stopsAfter: 4 });
     await train(stopped.loop);
-    expect(stopped.occasions).toEqual(['due', 'stopped']);
+    expect(stopped.occasions).toEqual(['save', 'save for stop']);
   });
 
   it('discards gradients from unequal weights, repairs the replicas and repeats the batch', async () => {
@@ -144,5 +145,50 @@ describe('the training loop', () => {
     await train(loop);
     expect(await train(loop)).toBe('complete');
     expect(trainer.step).toBe(2);
+  });
+});
+
+it('neither counts a validation twice nor forgets its checkpoint, when a lost worker interrupts that', async () => {
+  const [validate, onSave] = [vi.fn(), vi.fn().mockRejectedValueOnce(new Error('abandoned'))];
+  const { loop, saved } = rehearse({ totalSteps: 3, savesEvery: 2, validate, onSave });
+  await expect(train(loop)).rejects.toThrow('abandoned');
+  expect(await train(loop)).toBe('complete');
+  expect({ validated: validate.mock.calls.flat(), saved }).toEqual({ validated: [1, 2, 3], saved: [2, 3] });
+});
+
+describe('a validation that fails', () => {
+  const outage = new Error('/data does not answer');
+  const failing = (error: Error, more: object = {}) =>
+    rehearse({ totalSteps: 4, validate: (step) => (step === 2 ? Promise.reject(error) : undefined), ...more });
+
+  it('saves the step if a disk is at fault, and is left to the resumed run', async () => {
+    const { loop, occasions, settled } = failing(new ReadsFailed(outage));
+    await expect(train(loop)).rejects.toMatchObject({ fault: outage });
+    expect([settled, occasions, loop.progress.validatedStep]).toEqual([[2], ['save'], 1]);
+  });
+
+  it('saves that step even if a leaver waits', async () => {
+    let hasLeaver = false;
+    const validate = (): Promise<void> => {
+      hasLeaver = true;
+      return Promise.reject(new ReadsFailed(outage));
+    };
+    const { loop, occasions } = rehearse({ totalSteps: 4, validate, hasLeaver: () => hasLeaver });
+    await expect(train(loop)).rejects.toMatchObject({ fault: outage });
+    expect(occasions).toEqual(['save for stop']);
+  });
+
+  it('saves nothing after any other error', async () => {
+    const { loop, saved } = failing(new TypeError('no fault of a disk'));
+    await expect(train(loop)).rejects.toThrow(TypeError);
+    expect(saved).toEqual([]);
+  });
+
+  it.each([
+    ["its own disk's fault", outage, outage.message],
+    ["the checkpoint's error, if another rank's disk is at fault", null, 'no room'],
+  ])('and whose checkpoint fails too reports %s', async (_what, fault, message) => {
+    const { loop } = failing(new ReadsFailed(fault), { onSave: () => Promise.reject(new Error('no room')) });
+    await expect(train(loop)).rejects.toThrow(message);
   });
 });

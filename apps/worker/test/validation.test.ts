@@ -2,7 +2,7 @@ import { memoryGroups } from '@circlet/collective';
 import type { RetrievalScores } from '@circlet/evaluation';
 import { describe, expect, it } from 'vitest';
 import { initialProgress } from '../src/loop/progress.ts';
-import { isWorseThan, periodicValidation, ValidationStopped } from '../src/loop/validation.ts';
+import { hasStalled, isBestAt, isWorseThan, periodicValidation, ValidationStopped } from '../src/loop/validation.ts';
 import { withVerification } from '../src/loop/verification.ts';
 
 describe('validation', () => {
@@ -34,7 +34,14 @@ describe('validation', () => {
           return Promise.resolve(group.rank === 0 ? ({ recallAt1 } as RetrievalScores) : null);
         },
       });
-      return { progress, validation };
+      const all = { ...settings, ...changed };
+      return {
+        group,
+        progress,
+        validation,
+        isBestAt: (step: number) => isBestAt(all, progress, step),
+        isStalled: () => hasStalled(all, progress),
+      };
     });
   }
 
@@ -42,7 +49,7 @@ describe('validation', () => {
     const isBest: boolean[][] = [];
     for (let i = 1; i <= times; i++) {
       await Promise.all(of.map(({ validation }) => validation.run()));
-      isBest.push(of.map(({ validation }) => validation.isBestAt(10 * i)));
+      isBest.push(of.map((rank) => rank.isBestAt(10 * i)));
     }
     return isBest;
   }
@@ -50,10 +57,10 @@ describe('validation', () => {
   it.each([
     [[0.45, 0.45], false],
     [[0.35, 0.4], true],
-  ])('goes on below the starting score only while the scores %j are promising', async (scores, hasStalled) => {
+  ])('goes on below the starting score only while the scores %j are promising', async (scores, stalls) => {
     const ranks = validations(scores, {}, 0.5, 0.4);
     await runAll(ranks, 2);
-    expect(ranks.map(({ validation }) => validation.hasStalled)).toEqual([hasStalled, hasStalled]);
+    expect(ranks.map((rank) => rank.isStalled())).toEqual([stalls, stalls]);
     expect(ranks.map(({ progress }) => progress.best)).toEqual([null, null]);
   });
 
@@ -74,9 +81,9 @@ describe('validation', () => {
   it('stops early after `patience` validations without improvement', async () => {
     const both = validations([0.5, 0.25, 0.25, 0.25]);
     await runAll(both, 2);
-    expect(both.map(({ validation }) => validation.hasStalled)).toEqual([false, false]);
+    expect(both.map((rank) => rank.isStalled())).toEqual([false, false]);
     await runAll(both, 1);
-    expect(both.map(({ validation }) => validation.hasStalled)).toEqual([true, true]);
+    expect(both.map((rank) => rank.isStalled())).toEqual([true, true]);
   });
 
   it('counts a validation that was skipped neither as the best nor towards an early stop', async () => {
@@ -90,7 +97,7 @@ describe('validation', () => {
   it('counts promising scores towards an early stop once the starting score is beaten', async () => {
     const both = validations([0.75, 0.45, 0.45], {}, 0.5, 0.4);
     await runAll(both, 3);
-    expect(both.map(({ validation }) => validation.hasStalled)).toEqual([true, true]);
+    expect(both.map((rank) => rank.isStalled())).toEqual([true, true]);
   });
 
   it.each([
@@ -103,10 +110,9 @@ describe('validation', () => {
       data: { sampler: { stepsPerEpoch: 10 } },
       recipe: { validation: settings },
     };
-    const ranks = validations([0.5]).map(async ({ validation, progress }) => {
-      const both = withVerification(validation, interrupted, context as never, progress, () =>
-        Promise.resolve(isHandOver ? 'drained' : 'stopped'),
-      );
+    const ranks = validations([0.5]).map(async ({ validation, progress, group }) => {
+      const link = { stopRequested: !isHandOver && group.rank === 1 };
+      const both = withVerification(validation, interrupted, { ...context, group, link } as never, progress);
       const error = await both.run().catch((thrown: unknown) => thrown);
       return [error instanceof ValidationStopped, progress.best];
     });
@@ -116,19 +122,19 @@ describe('validation', () => {
   it('is patient anew after each improvement', async () => {
     const both = validations([0.5, 0.25, 0.75, 0.25]);
     await runAll(both, 4);
-    expect(both.map(({ validation }) => validation.hasStalled)).toEqual([false, false]);
+    expect(both.map((rank) => rank.isStalled())).toEqual([false, false]);
   });
 
   it('stops early if training does not beat the model that it started from', async () => {
     const both = validations([0.25, 0.5], {}, 0.75);
     expect((await runAll(both, 2)).flat()).not.toContain(true);
-    expect(both.map(({ validation }) => validation.hasStalled)).toEqual([true, true]);
+    expect(both.map((rank) => rank.isStalled())).toEqual([true, true]);
   });
 
   it('never stops early or keeps the best checkpoint unless the recipe asks', async () => {
     const both = validations([0.5, 0.25, 0.25, 0.25], { earlyStop: null, bestCheckpoint: false });
     expect((await runAll(both, 4)).flat()).not.toContain(true);
-    expect(both[0]?.validation.hasStalled).toBe(false);
+    expect(both[0]?.isStalled()).toBe(false);
   });
 
   it.each([

@@ -121,8 +121,9 @@ it('takes the best checkpoint again before a spare enters, and validates it', as
   expect(stepsOf(log, 'left out')).toEqual([12]);
   // No validation is scheduled at step 14, and its checkpoint has its rows before the spare enters.
   expect(log).toMatch(
-    /"workers":2,"step":14(?:(?!applied step)[^])*says evaluation[^]*checkpoint saved {"step":14[^]*"workers":3/,
+    /"workers":2,"step":14(?:(?!applied step)[^])*says evaluation[^]*applied step 20 of generation 3[^]*"workers":3/,
   );
+  expect(stepsOf(log, 'saved')[0]).toBe(14);
 });
 
 it('takes the best checkpoint again at its own step, if a second leaver has interrupted it there', async () => {
@@ -146,12 +147,10 @@ it('hands the only replicated head over to a spare that training had left behind
 });
 
 it('takes the best checkpoint again if it was to replace a restored one of its step, and has given way', async () => {
-  const disk = { valuesMs: 10_000, flushMs: 40_000 };
-  const settings = { numWorkers: 4, maxWorkers: 4, disk, validateEvery: 40, totalSteps: 79, computeMs: 5_000 };
-  const faults = [at(245, 'drain', 1), at(309, 'kill', 0), at(310, 'drain', 1, 'recorded')];
-  const log = await play(settings, ...faults.map((fault) => ({ ...fault, forMs: 300_000 })));
-  expect(stepsOf(log, 'left out')).toEqual([45]);
-  expect(stepsOf(log, 'saved')).toEqual([45, 45, 79]);
+  const settings = { disk: SLOW_ROWS, validateEvery: 3, validationMs: 10_000, totalSteps: 4 };
+  const log = await play(settings, at(12, 'end the run'), at(80, 'drain', RANK_0, 'recorded'));
+  expect(stepsOf(log, 'left out')).toEqual([3]);
+  expect(stepsOf(log, 'saved')).toEqual([3, 3, 4]);
 });
 
 it('lets a newcomer wait for a checkpoint that is due at its step', async () => {
@@ -198,6 +197,27 @@ describe('a stop saves within its notice', () => {
   ])('%s', async (_when, settings, saved, ...faults) => {
     expect(stepsOf(await play(settings, ...faults), 'saved').slice(0, saved.length)).toEqual(saved);
   });
+});
+
+it.each([
+  ['drops the best checkpoint, and then delivers the last weights', 31, false],
+  ['finishes the best checkpoint that has most of its rows, and delivers it', 54, true],
+])('a stop %s', async (_what, seconds, isBestSaved) => {
+  const log = await play({ disk: SLOW_ROWS, validateEvery: 12 }, at(seconds, 'end the run'));
+  const [first = ''] = log.split('run 2 begins');
+  expect([stepsOf(first, 'saved').includes(12), first.includes('says note')]).toEqual([isBestSaved, !isBestSaved]);
+});
+
+it("lets a stop go ahead of a leaver's slow checkpoint", async () => {
+  const settings = { disk: { valuesMs: 200, flushMs: 6_000 }, keepEvery: 12, computeMs: 300, totalSteps: 99 };
+  const log = await play(settings, at(6, 'drain', RANK_0), at(8, 'end the run'));
+  expect(log).toContain('run 1 ended: stopped');
+  expect(stepsOf(log, 'saved')).not.toContain(12);
+});
+
+it('writes the last checkpoint only once, if a leaver comes when it has all its rows', async () => {
+  const log = await play({ disk: SLOW_FLUSH, totalSteps: 4 }, at(14, 'drain', 0));
+  expect(stepsOf(log, 'saved')).toEqual([4]);
 });
 
 it("keeps a stop's checkpoint that has all its rows when another rank dies", async () => {

@@ -2,6 +2,7 @@ import { backOffMs, within } from '@circlet/common/internal/waiting';
 import type { ControlBodies } from '@circlet/protocol';
 import type { CheckpointReference } from '@circlet/training';
 import type { Gathering } from '@circlet/training/internal';
+import type { WriterFacts } from '../loop/decide-saving.ts';
 
 /** A checkpoint that rank 0 has begun to write. */
 export interface Write {
@@ -16,10 +17,13 @@ export interface Write {
 
 interface RunningWrite extends Write {
   readonly beganMs: number;
-  /** This resolves when the write and any upload have succeeded or failed, and that has been reported. */
+  /** This resolves when the write and any upload have succeeded or failed, and old checkpoints are removed. */
   readonly ended: Promise<unknown>;
-  stage: 'writing' | 'dropped' | 'reported';
-  isOnDisk: boolean;
+  stage: 'writing' | 'uploading' | 'idle';
+  /** Whether the coordinator has been told of its outcome. */
+  isReported?: boolean;
+  isLost: boolean;
+  failure?: Error;
 }
 
 export interface BackgroundSavesDependencies {
@@ -41,24 +45,27 @@ export const PATIENCE_MS = 1_000;
 /** After a failure, periodic checkpoints pause this long. The pause doubles with each failure in a row. */
 const FIRST_RETRY_MS = 5_000;
 const LONGEST_RETRY_MS = 320_000;
-/** A wait looks this often whether it must give way. */
+/** The coordinator's messages wake no wait, so a wait looks for them this often. */
 const POLL_MS = 200;
 
 /** Owns this rank's part in the checkpoint that is written while training continues. It outlives each generation. */
 export class BackgroundSaves {
   /** This rank's copy of a sharded head for the latest checkpoint. */
   gathering: Gathering | null = null;
+  readonly patienceMs: number;
   readonly #dependencies: BackgroundSavesDependencies;
+  /** The latest checkpoint, if this worker has begun it as rank 0. */
   #write: RunningWrite | null = null;
-  /** The step of the last checkpoint that was saved here, or that failed through the disk's fault. */
-  #settledStep: number | null = null;
-  #failure: Error | null = null;
+  /** The coordinator's word of a former rank 0 whose checkpoint a stop has given up. */
+  #droppedFolder: ControlBodies['folderState'] | null = null;
+  #wake = (): void => undefined;
   #failuresInRow = 0;
   #notBeforeMs = -Infinity;
   #unsavedSinceMs: number;
 
   constructor(dependencies: BackgroundSavesDependencies) {
     this.#dependencies = dependencies;
+    this.patienceMs = dependencies.patienceMs;
     this.#unsavedSinceMs = dependencies.nowMs();
   }
 
@@ -71,117 +78,103 @@ export class BackgroundSaves {
     this.#unsavedSinceMs = this.#dependencies.nowMs() - ms;
   }
 
-  /** Whether a checkpoint still needs the other ranks' rows. */
-  get isFetching(): boolean {
-    return this.gathering?.hasEnded === false;
+  get stage(): WriterFacts['stage'] {
+    if (this.gathering?.hasEnded === false) return 'fetching';
+    const folder = this.#dependencies.folder();
+    return folder.isBusy && folder !== this.#droppedFolder ? 'former' : (this.#write?.stage ?? 'idle');
   }
 
   /** The step of a checkpoint that needs only this worker to be finished, or 0. */
   get writingStep(): number {
     const write = this.#write;
     const isWhole = (this.gathering?.fraction ?? 1) === 1;
-    return isWhole && write?.stage === 'writing' && !write.isOnDisk ? write.step : 0;
+    return isWhole && write?.stage === 'writing' && !write.isReported ? write.step : 0;
   }
 
-  /** Whether a periodic checkpoint may begin, because none is being written and none has failed recently. */
-  get isReady(): boolean {
-    return this.#hasReached('idle') && this.#dependencies.nowMs() >= this.#notBeforeMs;
-  }
-
-  /** Tells on rank 0 whether the latest checkpoint, of this step, has given way or was lost with a worker or a connection. */
-  isLost(step: number): boolean {
-    return this.mayBeLost(step) && step !== this.#dependencies.folder().savedStep;
-  }
-
-  /** Tells the same without the coordinator's word, which may be about an older checkpoint of that step. */
-  mayBeLost(step: number): boolean {
-    const isWriting = this.#write?.step === step && this.#write.stage !== 'dropped';
-    return !isWriting && !this.#dependencies.folder().isBusy && step !== this.#settledStep;
+  /** Tells on rank 0 how the latest checkpoint is doing. `step` is undefined if there is none. */
+  factsOf(step: number | undefined): WriterFacts {
+    const { nowMs, folder } = this.#dependencies;
+    const { stage } = this;
+    const own = this.#write?.step === step ? this.#write : null;
+    return {
+      stage,
+      hasMostRows: (this.gathering?.fraction ?? 1) > 0.5,
+      // Of another worker's checkpoint, only the coordinator can tell.
+      isLost: own?.isLost ?? (step !== undefined && stage !== 'former' && step !== folder().savedStep),
+      failure: own?.failure,
+      isBackingOff: nowMs() < this.#notBeforeMs,
+    };
   }
 
   /** Registers a checkpoint that has begun. Only rank 0 has a `write`, and only a sharded head a `gathering`. */
   begin(gathering: Gathering | null, write: Write | null): void {
     const formerSinceMs = this.#unsavedSinceMs;
+    const previous = this.#write;
     void this.gathering?.end();
     this.gathering = gathering;
-    this.#settledStep = null;
+    this.#write = null;
     this.ageMs = 0;
+    void gathering?.ended.then(() => this.#wake());
     if (write === null) return;
     const { nowMs, onSaved } = this.#dependencies;
     // Outcomes are reported in order, even when the previous checkpoint is still being uploaded.
-    const inOrder = Promise.allSettled([this.#write?.ended, write.uploaded]).then(() => write.uploaded);
-    const reported = inOrder.then(
-      (saved) => {
-        running.stage = 'reported';
-        this.#settledStep = write.step;
-        this.#failure = null;
+    const inOrder = Promise.allSettled([previous?.ended, write.uploaded]).then(() => write.uploaded);
+    const ended = inOrder
+      .then((saved) => {
+        running.isReported = true;
         this.#failuresInRow = 0;
         this.#notBeforeMs = -Infinity;
-        return onSaved(saved, (nowMs() - running.beganMs) / 1000).catch((error: Error) => (this.#failure = error));
-      },
-      (error: unknown) => {
+        return onSaved(saved, (nowMs() - running.beganMs) / 1000);
+      })
+      .catch((error: Error) => {
         this.#unsavedSinceMs = formerSinceMs;
-        if (running.stage === 'dropped') return;
-        running.stage = 'reported';
-        this.#reportFailure(write, gathering?.failure ?? null, error);
-      },
-    );
-    // The run's last checkpoint may have replaced this one.
-    const ended = reported.finally(() => this.#write === running && (this.#write = null));
-    const running: RunningWrite = { ...write, beganMs: nowMs(), ended, stage: 'writing', isOnDisk: false };
-    void write.onDisk.then(() => (running.isOnDisk = true));
+        if (!running.isLost) this.#reportFailure(running, gathering?.failure ?? null, error);
+      })
+      .finally(() => enter('idle'));
+    const running: RunningWrite = { ...write, beganMs: nowMs(), ended, stage: 'writing', isLost: false };
+    const enter = (stage: RunningWrite['stage']): void => {
+      running.stage = stage;
+      this.#wake();
+    };
+    void write.onDisk.then(() => enter('uploading'));
     this.#write = running;
   }
 
-  /** Waits a moment for the previous write, and returns whether a periodic checkpoint may begin. */
-  async mayBegin(step: number): Promise<boolean> {
-    if (await this.waitBriefly('idle')) return this.isReady;
+  /** Waits until the latest checkpoint has reached its next stage, but only for a moment. */
+  async nextChange(): Promise<void> {
+    const fraction = this.gathering?.fraction;
+    await within(new Promise<void>((resolve) => (this.#wake = resolve)), POLL_MS, undefined);
+    if (this.stage === 'former' || this.gathering?.fraction !== fraction) this.#dependencies.onProgress();
+  }
+
+  /** Reports that the checkpoint of this step is left out, because the previous one takes too long. */
+  skip(step: number): void {
     const { nowMs, onMissed } = this.#dependencies;
-    const write = this.#write;
+    const write = this.#write as RunningWrite;
     const cause =
-      write === null
+      this.stage === 'former'
         ? 'the former rank 0 is still writing one'
         : `that of step ${write.step} is still being written after ${((nowMs() - write.beganMs) / 1000).toFixed(1)} s`;
     const advice = 'Save less often (checkpoints.everySteps) or to a faster disk.';
     onMissed(step, /* hasFailed */ false, `the checkpoint of step ${step} was skipped, because ${cause}. ${advice}`);
-    return false;
-  }
-
-  /** Waits until the latest checkpoint has come so far. Returns false if `mustGiveWay` has ended the wait. */
-  async waitUntil(goal: Goal, mustGiveWay: () => boolean, pollMs: number = POLL_MS): Promise<boolean> {
-    while (!this.#hasReached(goal)) {
-      if (mustGiveWay()) return false;
-      const [write, fraction] = [this.#write, this.gathering?.fraction];
-      const events = goal === 'fetched' ? [this.gathering?.ended] : [write?.ended];
-      if (goal === 'on disk' && write?.isOnDisk === false) events.push(write.onDisk);
-      await within(Promise.race(events.filter((event) => event !== undefined)), pollMs, undefined);
-      if (this.#dependencies.folder().isBusy || this.gathering?.fraction !== fraction) this.#dependencies.onProgress();
-    }
-    return true;
-  }
-
-  /** Waits for `patienceMs` at most, and returns whether the latest checkpoint has come so far. */
-  waitBriefly(goal: Goal): Promise<boolean> {
-    let numWaits = 0;
-    return this.waitUntil(goal, () => numWaits++ > 0, this.#dependencies.patienceMs);
   }
 
   /** Gives up a checkpoint that lacks some of its rows, and frees this rank's copy. */
   drop(): void {
-    if (!this.isFetching) return;
+    if (this.stage !== 'fetching') return;
     void this.gathering?.end();
     const write = this.#write;
     if (write?.stage !== 'writing') return;
-    write.stage = 'dropped';
+    write.isLost = true;
     write.cancel();
     const reason = `the checkpoint of step ${write.step} gives way to a later one, because the workers change or stop`;
     this.#dependencies.onMissed(write.step, /* hasFailed */ false, reason);
   }
 
-  /** Waits until this worker writes no checkpoint. Returns the error of the last write, or null if it succeeded. */
-  async settled(): Promise<Error | null> {
-    await this.#write?.ended;
-    return this.#failure;
+  /** Also gives up the checkpoint of a former rank 0, which loses its permit to write when the next one begins. */
+  dropForStop(): void {
+    this.drop();
+    this.#droppedFolder = this.#dependencies.folder();
   }
 
   /** Waits until this worker's checkpoint no longer needs it. The coordinator makes the copy in S3. */
@@ -189,29 +182,20 @@ export class BackgroundSaves {
     await Promise.race([this.#write?.ended, this.#write?.onDisk]);
   }
 
-  #hasReached(goal: Goal): boolean {
-    if (goal === 'fetched') return !this.isFetching;
-    const isDone = this.#write === null || (goal === 'on disk' && this.#write.isOnDisk);
-    return isDone && !this.#dependencies.folder().isBusy;
-  }
-
   /** @param lackOfRows - Why the rows did not arrive. The disk is then not at fault, and the checkpoint counts as lost. */
-  #reportFailure({ step, isLast }: Write, lackOfRows: Error | null, error: unknown): void {
+  #reportFailure(write: RunningWrite, lackOfRows: Error | null, error: Error): void {
+    const { step, isLast } = write;
     const { nowMs, onMissed } = this.#dependencies;
     const retryMs = backOffMs(this.#failuresInRow++, FIRST_RETRY_MS, LONGEST_RETRY_MS);
     this.#notBeforeMs = nowMs() + retryMs;
-    this.#failure = lackOfRows ?? (error instanceof Error ? error : new Error(String(error)));
-    let reason = this.#failure.message;
+    write.isLost = lackOfRows !== null;
+    write.failure = lackOfRows ?? error;
+    let reason = write.failure.message;
     let next = `Training continues, and the first checkpoint that is due after ${retryMs / 1000} s is attempted`;
-    if (lackOfRows === null) {
-      this.#settledStep = step;
-    } else {
+    if (write.isLost) {
       reason = `the checkpoint of step ${step} did not get all class weights: ${reason}`;
       next = `The next workers save their own step, ${retryMs / 1000} s from now at the earliest`;
     }
     onMissed(step, /* hasFailed */ true, isLast ? reason : `${reason}. ${next}`);
   }
 }
-
-/** A checkpoint has `fetched` its rows, is then `on disk`, and the folder is `idle` once any upload has ended too. */
-type Goal = 'fetched' | 'on disk' | 'idle';

@@ -2,37 +2,43 @@
 // keep this account in their progress, so it outlives rank 0.
 import type { Progress } from '../loop/progress.ts';
 
-/** Records that a checkpoint begins. It pays what is owed, so it is permanent if a lost one was. */
-export function noteBegun(progress: Progress, step: number, isPermanent: boolean): void {
+/** Returns the progress once a checkpoint has begun. It pays what is owed, so it is permanent if a lost one was. */
+export function withBegun(progress: Progress, step: number, isPermanent: boolean): Progress {
   const inherits = progress.owedCheckpoint === 'permanent';
-  if (inherits) progress.sparedSteps = [...progress.sparedSteps, step];
-  progress.begunCheckpoint = { step, isPermanent: isPermanent || inherits, formerBest: progress.checkpointedBest };
-  progress.checkpointedBest = progress.best;
-  progress.owedCheckpoint = null;
+  return {
+    ...progress,
+    sparedSteps: inherits ? [...progress.sparedSteps, step] : progress.sparedSteps,
+    begunCheckpoint: { step, isPermanent: isPermanent || inherits, formerBest: progress.checkpointedBest },
+    checkpointedStep: step,
+    checkpointedBest: progress.best,
+    owedCheckpoint: null,
+  };
 }
 
 /**
- * Records that the latest checkpoint is lost. If it had the best validation, it is taken again before the next step. If
- * those weights are gone, the previous best counts again and a validation is owed too.
- *
- * @param step - The present step, whose weights can still be saved.
+ * Returns the progress once the latest checkpoint is lost. If the weights of the best validation are gone with it, the
+ * previous best counts again, and the present `step` is validated in its place.
  */
-export function noteLost(progress: Progress, step: number, keepsBest: boolean): void {
-  const lost = progress.begunCheckpoint;
-  if (lost === null) return;
-  progress.begunCheckpoint = null;
-  progress.checkpointedBest = lost.formerBest;
-  progress.owedCheckpoint = lost.isPermanent ? 'permanent' : 'ordinary';
-  if (!keepsBest || progress.best?.step !== lost.step) return;
-  progress.lastFollowedUpStep = Math.min(progress.lastFollowedUpStep, step - 1);
-  if (lost.step === step) return;
-  progress.best = lost.formerBest;
-  progress.isValidationOwed = true;
-  progress.lastValidatedStep = Math.min(progress.lastValidatedStep, step - 1);
+export function withLost(progress: Progress, step: number, keepsBest: boolean): Progress {
+  const lost = progress.begunCheckpoint as NonNullable<Progress['begunCheckpoint']>;
+  const owing: Progress = {
+    ...progress,
+    begunCheckpoint: null,
+    checkpointedStep: null,
+    checkpointedBest: lost.formerBest,
+    owedCheckpoint: lost.isPermanent ? 'permanent' : 'ordinary',
+  };
+  const isBestGone = keepsBest && progress.best?.step === lost.step && lost.step < step;
+  return isBestGone ? { ...owing, best: lost.formerBest, isValidationOwed: true, validatedStep: step - 1 } : owing;
+}
+
+/** Tells whether the weights are those of the checkpoint that they were restored from. */
+export function isAsRestored({ checkpointedStep, begunCheckpoint }: Progress, step: number): boolean {
+  return checkpointedStep === step && begunCheckpoint === null;
 }
 
 /** Returns the latest step at which a checkpoint or a validation was put off, or a checkpoint of a sharded head begun. */
 export function dueStep(progress: Progress, step: number, hasShard: boolean): number {
-  if (progress.owedCheckpoint !== null || progress.isValidationPostponed) return step;
+  if (progress.owedCheckpoint !== null || progress.validatedStep < step) return step;
   return hasShard ? (progress.begunCheckpoint?.step ?? 0) : 0;
 }

@@ -54,20 +54,14 @@ const EMPTY_FOLDER: ControlBodies['folderState'] = { isBusy: false, savedStep: 0
 export function controlInbox(): WritableInbox {
   const ended = new AbortController();
   const replies = pendingReplies(ended.signal);
-  let stopRequested = false;
-  let checkpointRequested = false;
-  let urgentlyDrained = -1;
-  let folderState = EMPTY_FOLDER;
+  const listeners: { [K in ControlKind]?: (body: ControlBodies[K]) => void } = {};
   let membershipListener: (message: MembershipMessage) => void = () => undefined;
-  let clockListener: (answer: ControlBodies['clockAnswer']) => void = () => undefined;
-  let flightListener = (): void => undefined;
-  let timelineListener: (step: number) => void = () => undefined;
-  let fileListener: (answer: ControlBodies['fileAnswer']) => void = () => undefined;
-  let metricsListener = (_isSummary: boolean): void => undefined;
-  let acknowledgedListener: (sequence: number) => void = () => undefined;
-  let welcomeBackListener: (body: ControlBodies['welcomeBack']) => void = () => undefined;
   const end = (error: Error): void => ended.abort(error);
-  return {
+  const inbox: { -readonly [K in keyof WritableInbox]: WritableInbox[K] } = {
+    stopRequested: false,
+    checkpointRequested: false,
+    urgentlyDrained: -1,
+    folderState: EMPTY_FOLDER,
     end,
     receive(message) {
       switch (message.kind) {
@@ -78,45 +72,25 @@ export function controlInbox(): WritableInbox {
           end(new JoinRefusedError(message.body.message));
           break;
         case 'stop':
-          stopRequested = true;
+          inbox.stopRequested = true;
           break;
         case 'leftBehind':
           end(new LeftBehindError(message.body.reason));
-          break;
-        case 'welcomeBack':
-          welcomeBackListener(message.body);
-          break;
-        case 'heard':
-          acknowledgedListener(message.body.sequence);
           break;
         case 'prepare':
         case 'commit':
         case 'abandon':
         case 'drain':
-          if (message.kind === 'drain' && message.body.isUrgent === true) urgentlyDrained = message.body.generation;
-          if (message.kind === 'prepare') folderState = message.body.folder ?? EMPTY_FOLDER;
+          if (message.kind === 'drain' && message.body.isUrgent === true)
+            inbox.urgentlyDrained = message.body.generation;
+          if (message.kind === 'prepare') inbox.folderState = message.body.folder ?? EMPTY_FOLDER;
           membershipListener(message);
           break;
         case 'folderState':
-          folderState = message.body;
-          break;
-        case 'clockAnswer':
-          clockListener(message.body);
-          break;
-        case 'fileAnswer':
-          fileListener(message.body);
-          break;
-        case 'metricsWanted':
-          metricsListener(message.body.isSummary === true);
-          break;
-        case 'flightWanted':
-          flightListener();
+          inbox.folderState = message.body;
           break;
         case 'checkpointWanted':
-          checkpointRequested = true;
-          break;
-        case 'timelineWanted':
-          timelineListener(message.body.step);
+          inbox.checkpointRequested = true;
           break;
         case 'welcome':
         case 'recorded': // The coordinator has flushed its log of trained samples.
@@ -125,32 +99,21 @@ export function controlInbox(): WritableInbox {
           if (message.kind === 'goodbye') membershipListener(message);
           replies.deliver(message.kind, message.body);
           break;
-        default: // The coordinator's heartbeats need no answer.
-          break;
+        default:
+          listeners[message.kind]?.(message.body as never);
       }
     },
     expect: replies.expect,
     ended: ended.signal,
-    get stopRequested() {
-      return stopRequested;
-    },
-    get checkpointRequested() {
-      return checkpointRequested;
-    },
-    get urgentlyDrained() {
-      return urgentlyDrained;
-    },
-    get folderState() {
-      return folderState;
-    },
-    checkpointGranted: () => void (checkpointRequested = false),
+    checkpointGranted: () => void (inbox.checkpointRequested = false),
     onMembership: (listener) => (membershipListener = listener),
-    onClockAnswer: (listener) => (clockListener = listener),
-    onFlightWanted: (listener) => (flightListener = listener),
-    onTimelineWanted: (listener) => (timelineListener = listener),
-    onFileAnswer: (listener) => (fileListener = listener),
-    onMetricsWanted: (listener) => (metricsListener = listener),
-    onAcknowledged: (listener) => (acknowledgedListener = listener),
-    onWelcomeBack: (listener) => (welcomeBackListener = listener),
+    onClockAnswer: (listener) => (listeners.clockAnswer = listener),
+    onFlightWanted: (listener) => (listeners.flightWanted = () => listener()),
+    onTimelineWanted: (listener) => (listeners.timelineWanted = ({ step }) => listener(step)),
+    onFileAnswer: (listener) => (listeners.fileAnswer = listener),
+    onMetricsWanted: (listener) => (listeners.metricsWanted = ({ isSummary }) => listener(isSummary === true)),
+    onAcknowledged: (listener) => (listeners.heard = ({ sequence }) => listener(sequence)),
+    onWelcomeBack: (listener) => (listeners.welcomeBack = listener),
   };
+  return inbox;
 }

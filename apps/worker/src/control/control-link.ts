@@ -75,7 +75,7 @@ function startLink(channel: ControlChannel): { link: ControlLink; heartbeatTimer
   const cpuSeconds = cpuMeter();
   let phaseOverride = (): string | null => null;
   let wait: string | null = null;
-  const link: ControlLink = {
+  const own: Omit<ControlLink, keyof ControlInbox> = {
     send(kind, body) {
       channel.send(kind, body);
       hasSentFinalMessage ||= kind === 'failed' || kind === 'finished';
@@ -83,28 +83,7 @@ function startLink(channel: ControlChannel): { link: ControlLink; heartbeatTimer
     get peerTimeoutMs() {
       return channel.peerTimeoutMs;
     },
-    expect: inbox.expect,
-    onMembership: inbox.onMembership,
-    onClockAnswer: inbox.onClockAnswer,
-    onFlightWanted: inbox.onFlightWanted,
-    onTimelineWanted: inbox.onTimelineWanted,
-    onFileAnswer: inbox.onFileAnswer,
-    onMetricsWanted: inbox.onMetricsWanted,
     onReconnected: (listener) => (channel.onReconnected = listener),
-    ended: inbox.ended,
-    get stopRequested() {
-      return inbox.stopRequested;
-    },
-    get checkpointRequested() {
-      return inbox.checkpointRequested;
-    },
-    get urgentlyDrained() {
-      return inbox.urgentlyDrained;
-    },
-    get folderState() {
-      return inbox.folderState;
-    },
-    checkpointGranted: inbox.checkpointGranted,
     setPhase(step, phase) {
       status = { step, phase, shareDone: 0 };
       recordPhase(phase, step);
@@ -128,6 +107,7 @@ function startLink(channel: ControlChannel): { link: ControlLink; heartbeatTimer
       await channel.close();
     },
   };
+  const link = Object.setPrototypeOf(own, inbox) as ControlLink;
   const heartbeatTimer = setInterval(() => link.sendHeartbeat(), HEARTBEAT_MS);
   return { link, heartbeatTimer };
 }

@@ -3,7 +3,7 @@
 import type { JsonValue } from '@circlet/checkpoint';
 import type { BoundLanes, Group } from '@circlet/collective';
 import { windowsOf } from '@circlet/collective/internal';
-import { within } from '@circlet/common/internal/waiting';
+import { unlessAborted, within } from '@circlet/common/internal/waiting';
 import type { ControlBodies } from '@circlet/protocol';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { dividesAnew } from '@circlet/recipe/internal';
@@ -140,7 +140,8 @@ async function finishCheckpoint({ trainer, saves }: Participant, { group, signal
   if (trainer.head !== undefined) await Gathering.continueIn(group, saves.gathering);
   // The gathering outlives this group too, so its end does not tell of a second break.
   const broken = AbortSignal.any([signal, windowsOf(group).signal]);
-  await saves.waitUntil(group.rank === 0 ? 'idle' : 'fetched', () => broken.aborted);
+  while (group.rank === 0 ? saves.stage !== 'idle' : saves.stage === 'fetching')
+    await unlessAborted(saves.nextChange(), broken);
   broken.throwIfAborted();
 }
 
@@ -219,7 +220,7 @@ async function restoreCheckpoint(self: Participant, generation: Generation): Pro
     for (const text of [headNote, prepare.data == null ? note : null]) if (text !== null) log('note', text);
     await adoptCheckpoints(context, step, progress);
   }
-  return { ...restored, progress: encodeProgress(progress) };
+  return { ...restored, progress: encodeProgress(progress, step) };
 }
 
 /** Asserts that a checkpoint was trained on this data. @throws DataChangedError */

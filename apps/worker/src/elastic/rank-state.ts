@@ -91,9 +91,7 @@ export async function syncRankState(
   } else {
     const restored = await restoreCheckpoint();
     if (restored !== null) {
-      Object.assign(rankState.progress, decodeProgress(restored.progress, trainer.step), {
-        restoredStep: trainer.step,
-      });
+      Object.assign(rankState.progress, decodeProgress(restored.progress, trainer.step));
     } else {
       // No checkpoint exists, so the steps so far are lost. A trainer that expected one has drawn no weights, and neither
       // has one that could not know its shard yet.

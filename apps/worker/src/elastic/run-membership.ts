@@ -1,7 +1,7 @@
 import type { ControlBodies } from '@circlet/protocol';
 import type { StepRequests } from '@circlet/training';
 import type { ControlLink } from '../control/control-link.ts';
-import { AbandonedError, ShardTooLarge, ShareTooLarge, ShareUnsupported } from '../errors.ts';
+import { AbandonedError, HeadTooLarge, ShareTooLarge, ShareUnsupported } from '../errors.ts';
 import { ReadsFailed } from '../loop/failed-reads.ts';
 import { initialMembership, type MembershipEffect, type MembershipEvent, step } from './state-machine.ts';
 
@@ -147,7 +147,7 @@ export async function runMembership(dependencies: MembershipDependencies): Promi
       if (code.startsWith('CIRCLET_COLLECTIVE_')) dispatch({ kind: 'broken', rank: peer, reason: message });
       else if (error instanceof ShareTooLarge)
         dispatch({ kind: 'broken', rank: -1, reason: message, lacksMemory: true });
-      else if (error instanceof ShardTooLarge)
+      else if (error instanceof HeadTooLarge)
         dispatch({ kind: 'broken', rank: -1, reason: message, shardTooLarge: true });
       else if (error instanceof ShareUnsupported)
         dispatch({ kind: 'broken', rank: -1, reason: message, needsPlannedSize: true });

@@ -135,7 +135,13 @@ async function finishStopped(
   context: FinishContext,
   best: Best | null,
 ): Promise<Omit<SavedModel, 'bestStep'> & { bestStep?: 0 }> {
-  const { trainer } = context;
+  const { trainer, group, progress, log } = context;
+  if (progress.isValidationOwed) {
+    const text =
+      "The model has the last step's weights, because the checkpoint of the best validation was not finished.";
+    if (group.rank === 0) log('note', text);
+    return { path: await writeModel(context), step: trainer.step, bestStep: 0 };
+  }
   const firstModelPath = await keepFirstModel(context);
   if (firstModelPath !== null) return { path: firstModelPath, step: 0 };
   // Without the download, the trainer's weights would bear the best step's number, and may not be those that it scored.

@@ -18,8 +18,8 @@ export interface Progress {
   /** The recipe's `initialWeights` when they were read, and the hash of their tensors. */
   pretrained: { readonly source: string; readonly sha256: string } | null;
   firstModel: FirstModel | null;
-  /** Whether a stop has put off the validation of the present step. The resumed run begins with it. */
-  isValidationPostponed: boolean;
+  /** The last step whose validation is done, or was not due. A checkpoint stores whether that is its own. */
+  validatedStep: number;
   /** Whether a validation is due at once, because the checkpoint of the best one was lost. */
   isValidationOwed: boolean;
   /** The kind of checkpoint that has given way or was lost. Neither it nor the next three fields are stored. */
@@ -32,11 +32,8 @@ export interface Progress {
   } | null;
   /** The best validation that the latest checkpoint names. */
   checkpointedBest: Progress['best'];
-  /** The step of the checkpoint that the state was restored from. */
-  restoredStep: number | null;
-  lastValidatedStep: number;
-  /** The last step whose follow-up (any due validation and checkpoint) is done. An interrupted one is repeated. */
-  lastFollowedUpStep: number;
+  /** The step of the checkpoint that was last begun or restored, unless it is lost or must be written again. */
+  checkpointedStep: number | null;
   /** Only a run that was resumed with another batch size or optimizer has this. */
   clock?: StepClock;
 }
@@ -60,18 +57,16 @@ export function initialProgress(): Progress {
     sparedSteps: [],
     pretrained: null,
     firstModel: null,
-    isValidationPostponed: false,
+    validatedStep: 0,
     isValidationOwed: false,
     owedCheckpoint: null,
     begunCheckpoint: null,
     checkpointedBest: null,
-    restoredStep: null,
-    lastValidatedStep: 0,
-    lastFollowedUpStep: 0,
+    checkpointedStep: null,
   };
 }
 
-export function encodeProgress(progress: Progress): JsonValue {
+export function encodeProgress(progress: Progress, step: number): JsonValue {
   const { position, best, validationsSinceBest, sparedSteps, pretrained, firstModel, clock } = progress;
   return {
     position,
@@ -80,7 +75,7 @@ export function encodeProgress(progress: Progress): JsonValue {
     ...(sparedSteps.length > 0 && { sparedSteps }),
     ...(pretrained && { pretrained }),
     ...(firstModel && { firstModel: { ...firstModel } }),
-    ...(progress.isValidationPostponed && { isValidationPostponed: true }),
+    ...(progress.validatedStep < step && { isValidationPostponed: true }),
     ...(progress.isValidationOwed && { isValidationOwed: true }),
     ...(clock && { clock }),
   };
@@ -89,13 +84,12 @@ export function encodeProgress(progress: Progress): JsonValue {
 /**
  * Reads the progress from a checkpoint's metadata. A missing or malformed field gets its initial value.
  *
- * @param step - The checkpoint's step, whose validation and checkpoint count as done unless a stop has put them off.
+ * @param step - The checkpoint's step, whose validation counts as done unless a stop has put it off.
  */
 export function decodeProgress(value: JsonValue | undefined, step: number): Progress {
   const { position, best, validationsSinceBest, sparedSteps, pretrained, firstModel, clock } = fieldsOf(value);
   const isValidationPostponed = fieldsOf(value)['isValidationPostponed'] === true;
   const isValidationOwed = fieldsOf(value)['isValidationOwed'] === true;
-  const lastFollowedUpStep = isValidationPostponed || isValidationOwed ? step - 1 : step;
   return {
     ...initialProgress(),
     position: isCount(position) ? position : 0,
@@ -104,11 +98,10 @@ export function decodeProgress(value: JsonValue | undefined, step: number): Prog
     sparedSteps: Array.isArray(sparedSteps) ? sparedSteps.filter(isCount) : [],
     pretrained: decodePretrained(pretrained),
     firstModel: decodeFirstModel(firstModel),
-    isValidationPostponed,
+    validatedStep: isValidationPostponed || isValidationOwed ? step - 1 : step,
     isValidationOwed,
     checkpointedBest: decodeBest(best),
-    lastValidatedStep: lastFollowedUpStep,
-    lastFollowedUpStep,
+    checkpointedStep: step,
     ...decodeClock(clock),
   };
 }

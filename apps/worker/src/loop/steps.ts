@@ -5,7 +5,7 @@ import {
   describeOutOfMemory,
   NotFiniteError,
   ReplicasUnsteadyError,
-  ShardTooLarge,
+  HeadTooLarge,
   ShareTooLarge,
   ShareUnsupported,
 } from '../errors.ts';
@@ -79,7 +79,7 @@ export class Steps {
           throw new ShareUnsupported(error);
         if (canShrink && isOutOfMemory(error)) throw new ShareTooLarge(describeOutOfMemory(error));
         throw this.#loop.hasLargerShards === true && isOutOfMemory(error)
-          ? new ShardTooLarge(describeOutOfMemory(error))
+          ? new HeadTooLarge(describeOutOfMemory(error))
           : error;
       });
       return { pending, agreed: commitFlags.outcome() };
@@ -112,11 +112,11 @@ export class Steps {
 
   /** Passes over a batch whose gradients are not finite, because it would fail again. */
   async #skip({ batch: { step, index, microBatches }, pending }: Gradients): Promise<void> {
-    const { progress, checkpoints, maxSkipped, precision, onSkipped, flushSkippedBatches } = this.#loop;
+    const { progress, saving, maxSkipped, precision, onSkipped, flushSkippedBatches } = this.#loop;
     this.#nextBatch();
     onSkipped({ step, batch: index, pending, microBatches });
     if (++progress.skippedInRow < maxSkipped) return;
-    await checkpoints.finish();
+    await saving.finish();
     throw new NotFiniteError(step, progress.skippedInRow, await flushSkippedBatches(), precision);
   }
 

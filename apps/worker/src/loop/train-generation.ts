@@ -6,8 +6,7 @@ import { canShrink, dividesAnew, microBatchesAt, unevenDealCost } from '@circlet
 import { assignMicroBatches, deferredCommitFlags, type TrainingBatch, type StepRequests } from '@circlet/training';
 import { countRows, microBatchRows, type Rows } from '@circlet/training/internal';
 import { scoreFingerprint } from '../checkpoint/best-score.ts';
-import { type Checkpoints, generationCheckpoints } from '../checkpoint/checkpoints.ts';
-import { timedRequests } from '../checkpoint/timed-requests.ts';
+import { isAsRestored } from '../checkpoint/owed-checkpoints.ts';
 import { announceCompiling } from '../control/heartbeat-status.ts';
 import { untilRecorded } from '../control/until-recorded.ts';
 import type { Participant } from '../elastic/participant.ts';
@@ -21,13 +20,14 @@ import { generationTelemetry } from '../telemetry/generation-telemetry.ts';
 import { totalsOf } from '../telemetry/send-totals.ts';
 import type { StepObservers, StepReporting } from '../telemetry/step-reports.ts';
 import { isSetOnAnyRank } from './broadcast-scalar.ts';
+import type { LoopExit } from './decide-saving.ts';
 import { evaluateStep, type EvaluationContext, forgetSteps, type HeldOutScores } from './evaluation.ts';
 import { shareInterruption } from './failed-reads.ts';
 import { finishTraining } from './finish.ts';
 import { stepPhases } from './phases.ts';
 import { watchSlowSteps } from './slow-steps.ts';
 import { train } from './train.ts';
-import type { LoopExit, TrainingLoop } from './training-loop.ts';
+import { generationSaving } from './validate-and-save.ts';
 import { periodicValidation, type Validation } from './validation.ts';
 import { type Verifier, verifier, withVerification } from './verification.ts';
 
@@ -61,7 +61,6 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   const evaluation = createEvaluationContext(options);
   // An earlier generation may have had other weights at the same step, so cached features are dropped.
   forgetSteps(evaluationCache);
-  const checkpoints = createCheckpoints(options);
   await worker.runCache.adopt();
   // A write would revoke the permit of a former rank 0 that is finishing a checkpoint. That worker has saved the record.
   if (group.rank === 0 && !options.link.folderState.isBusy) await saveTrainingRecord(evaluation);
@@ -78,7 +77,7 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
   });
   const validation = createValidation(options, evaluation, reporting, verification);
 
-  const ending = await runLoop(options, reporting, { validation, checkpoints }, ownRows);
+  const ending = await runLoop(options, reporting, validation, ownRows);
   // `drained` means that the ranks stopped after a step, to form the next generation.
   if (ending === 'drained') return null;
 
@@ -121,49 +120,53 @@ function takeShare({ worker, welcome: { numShards }, orders: { shares }, log, gr
   return rows;
 }
 
-type PeriodicTasks = Pick<TrainingLoop, 'validation' | 'checkpoints'>;
-
 /** Runs the training loop, with its callbacks connected to the coordinator and the process group. */
 async function runLoop(
   options: GenerationOptions,
   reporting: StepReporting,
-  tasks: PeriodicTasks,
+  validation: Validation,
   ownRows: readonly Rows[],
 ): Promise<LoopExit> {
   const { worker, trainer, welcome, link, observers, rankState, group, replicas, signal } = options;
   const { data, recipe } = worker;
   const world = { size: group.size, numMicroBatches: welcome.numShards, hasShardedHead: recipe.head.sharded };
   const { progress } = rankState;
-  const readRequests = timedRequests({
-    recipe,
-    rank: group.rank,
-    trainer,
-    progress,
-    saves: options.saves,
-    isScheduled: (step) => tasks.checkpoints.isDue(step) || tasks.validation.isDue(step),
-    readRequests: options.readRequests,
-    hasLeaver: () => hasLeaver(options),
-  });
   const { purpose, shares, hasLargerShards } = options.orders;
   const mayLackMemory =
     purpose === 'continue' &&
     hasLargerShards === true &&
     (await isSetOnAnyRank(group, 'memory', worker.mayLackMemory()));
   if (purpose !== 'save' && !mayLackMemory && worker.compute.device === 'cpu') trainer.head?.reserveCopy();
-  const withStop = (): StepRequests => ({ ...readRequests(), stop: true });
   const phases = stepPhases((step, phase) => reportPhase(options, step, phase), observers.timeline?.phase);
+  const flushLedger = (batches: number): Promise<void> => untilRecorded(link, group.generation, batches, signal);
+  const saving = generationSaving({
+    ...options,
+    recipe,
+    data,
+    arithmetic: worker.arithmetic,
+    progress,
+    phases,
+    validation,
+    mayLackMemory,
+    // A checkpoint's rows wait for the next group if this one fails, so a wait for them would not end by itself.
+    ended: AbortSignal.any([signal, windowsOf(group).signal]),
+    isStopped: () => link.stopRequested || purpose === 'save',
+    hasLeaver: () => hasLeaver(options),
+    flushLedger,
+  });
+  const requestsOf = (mustStop: boolean) => (): StepRequests => {
+    const { stop, save, regroup } = options.readRequests();
+    return { stop: stop || mustStop, save: save || saving.asksToSave(), regroup };
+  };
   const hasUnsavedShard = (): boolean =>
-    trainer.head !== undefined && trainer.step > 0 && trainer.step !== progress.restoredStep;
+    trainer.head !== undefined && trainer.step > 0 && !isAsRestored(progress, trainer.step);
   using slowSteps = watchSlowSteps(() => hasUnsavedShard() && isUrgent(options), options.giveUp);
   return await train({
-    ...tasks,
+    saving,
     trainer: withSketchForDoctor(trainer, recipe, group, signal),
     data,
     progress,
     hasLargerShards,
-    onlySaves: purpose === 'save',
-    mayLackMemory,
-    interruption: () => interruption(options),
     watchWait: slowSteps.watch,
     canShrink: canShrink(recipe, { numShards: welcome.numShards, shares }, group.size),
     dividesAnew: dividesAnew(shares, group.size),
@@ -179,7 +182,7 @@ async function runLoop(
     maxSkipped: recipe.optimizer.maxRefused,
     precision: recipe.precision,
     async flushSkippedBatches() {
-      await untilRecorded(link, group.generation, progress.position, signal);
+      await flushLedger(progress.position);
       return join(welcome.runDirectory, REFUSED_FILE);
     },
     precompileForResize: precompileForResize(trainer, world, signal, () => announceCompiling(link, observers.flight)),
@@ -188,7 +191,7 @@ async function runLoop(
     barrier: () => group.barrier({ name: 'drained', lane: 'urgent', signal }),
     // Each step all-reduces these flags, so that all ranks act on any rank's requests after the same step.
     nextCommitFlags: (mustStop) =>
-      Promise.resolve(deferredCommitFlags(group.size, trainer, slowSteps.begin(mustStop ? withStop : readRequests))),
+      Promise.resolve(deferredCommitFlags(group.size, trainer, slowSteps.begin(requestsOf(mustStop)))),
     shareInterruption: (own) => shareInterruption({ group, signal, isStopped: () => link.stopRequested }, own),
     blankBatches: () => blankBatches(options, ownRows),
   }).finally(() => observers.stepTiming.flush(phases.take()));
@@ -218,22 +221,6 @@ function createEvaluationContext(options: GenerationOptions): EvaluationContext 
     observers.flight.markProgress();
   };
   return { trainer, createEmbedder, data, recipe, group, link, runFolder, memory, log, onProgress, signal };
-}
-
-function createCheckpoints(options: GenerationOptions): Checkpoints {
-  const { worker, link, rankState, group, signal } = options;
-  return generationCheckpoints({
-    ...options,
-    recipe: worker.recipe,
-    data: worker.data,
-    arithmetic: worker.arithmetic, // These properties of the host affect rounding.
-    progress: rankState.progress,
-    // A checkpoint's rows wait for the next group if this one fails, so a wait for them would not end by itself.
-    ended: AbortSignal.any([signal, windowsOf(group).signal]),
-    hasLeaver: () => hasLeaver(options),
-    isStopped: () => link.stopRequested,
-    flushLedger: (batches) => untilRecorded(link, group.generation, batches, signal),
-  });
 }
 
 /** Periodically scores the validation split or else watches the test split, and scores verification sets such as LFW. */
@@ -268,7 +255,7 @@ function createValidation(
     promisingScore: progress.firstModel?.promisingScore,
     evaluate: validate,
   });
-  return withVerification(heldOutValidation, verification, evaluation, progress, () => interruption(options));
+  return withVerification(heldOutValidation, verification, evaluation, progress);
 }
 
 function hasLeaver({ link, group }: GenerationOptions): boolean {
@@ -278,8 +265,4 @@ function hasLeaver({ link, group }: GenerationOptions): boolean {
 /** Tells whether a worker is about to be killed, because it leaves or the run stops. All other work then gives way. */
 function isUrgent(options: GenerationOptions): boolean {
   return options.link.stopRequested || hasLeaver(options);
-}
-
-async function interruption({ group, link }: GenerationOptions): Promise<'stopped' | 'drained'> {
-  return (await isSetOnAnyRank(group, 'stop', link.stopRequested)) ? 'stopped' : 'drained';
 }

@@ -1,12 +1,11 @@
 import type { Recipe } from '@circlet/recipe';
 import type { StepCommitFlags, Trainer, TrainingBatch } from '@circlet/training';
 import type { TrainingData } from '@circlet/training/loader';
-import type { Checkpoints } from '../checkpoint/checkpoints.ts';
 import type { ReplicaCheck } from '../elastic/replica-check.ts';
 import type { Phases } from './phases.ts';
 import type { Progress } from './progress.ts';
 import type { SkippedBatch, StepResult } from './step-result.ts';
-import type { Validation } from './validation.ts';
+import type { Saving } from './validate-and-save.ts';
 
 /** The collaborators of the training loop. Tests pass their own. */
 export interface TrainingLoop {
@@ -23,16 +22,10 @@ export interface TrainingLoop {
   readonly blankBatches: () => TrainingBatch[] | undefined;
   /** Resolves when all ranks have called it. */
   readonly barrier: () => Promise<void>;
-  readonly validation: Validation;
-  readonly checkpoints: Checkpoints;
+  /** Validates and saves between two steps, and says whether training goes on. */
+  readonly saving: Saving;
   /** Whether the run would wait for more workers, if a step with these shards does not fit into memory. */
   readonly hasLargerShards?: boolean | undefined;
-  /** Whether the run stops without a step, which its shards may be too large for. */
-  readonly onlySaves?: boolean | undefined;
-  /** Whether a rank may be killed for lack of memory in its first step, so that the weights are saved before it. */
-  readonly mayLackMemory?: boolean;
-  /** Tells all ranks whether a stop or only a leaver has interrupted their work. All must call it. */
-  readonly interruption: () => Promise<'stopped' | 'drained'>;
   /** Lets a leaver or a stop end a long wait for the images, until the result is disposed of. */
   readonly watchWait: () => Disposable;
   /** Whether the next generation would have smaller micro-batches, if these do not fit into memory. */
@@ -57,12 +50,3 @@ export interface TrainingLoop {
   /** Waits until the skipped batches are recorded on disk, and returns the file that lists them. */
   readonly flushSkippedBatches: () => Promise<string>;
 }
-
-/** The reason why the loop returned. */
-export type LoopExit =
-  /** All steps were trained. */
-  | 'complete'
-  /** The user or the scheduler stopped the run. */
-  | 'stopped'
-  /** A worker joins or leaves, and the next process group continues from this step. */
-  | 'drained';

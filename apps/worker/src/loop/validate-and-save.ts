@@ -1,81 +1,163 @@
-import type { SaveReason } from '../checkpoint/checkpoints.ts';
-import { ReadsFailed } from './failed-reads.ts';
-import type { LoopExit, TrainingLoop } from './training-loop.ts';
-import { ValidationStopped } from './validation.ts';
+// Gathers the facts for `decideSaving`, and carries out its actions. Only rank 0 knows how its checkpoints are doing, so
+// it decides and broadcasts.
+import { unlessAborted } from '@circlet/common/internal/waiting';
+import { broadcastJson } from '@circlet/training';
+import { beginCheckpoint, type CheckpointDependencies, checkpointSchedule } from '../checkpoint/checkpoints.ts';
+import { isAsRestored, withBegun, withLost } from '../checkpoint/owed-checkpoints.ts';
+import type { ReplicaCheck } from '../elastic/replica-check.ts';
+import { isSetOnAnyRank } from './broadcast-scalar.ts';
+import { decideSaving } from './decide-saving.ts';
+import type { LoopExit, SaveAction, SavingAction, SharedFacts, WriterFacts } from './decide-saving.ts';
+import type { StepVerdict } from './decide-step.ts';
+import type { Phases } from './phases.ts';
+import { hasStalled, isBestAt, type Validation, ValidationStopped } from './validation.ts';
 
-interface Requests {
-  readonly stop: boolean;
-  readonly regroup?: boolean;
-  /** The reason to save a checkpoint although none may be due. */
-  readonly save: Extract<SaveReason, 'asked' | 'precaution'> | null;
+/** The work between the steps of one generation. All ranks call it together, and get null if they train on. */
+export interface Saving {
+  /** @throws CheckpointWriteError on rank 0, if the checkpoint of a stop fails */
+  run(occasion: Occasion): Promise<LoopExit | null>;
+  /** Tells whether this rank's commit flags ask for a checkpoint. Clocks differ, so only those of rank 0 do. */
+  asksToSave(): boolean;
+  /** Waits until no checkpoint is being written. */
+  finish(): Promise<void>;
 }
 
-/**
- * Runs the validation and saves the checkpoint if they are due at this step. Both give way to a leaver or a stop, and
- * the next generation or the resumed run then begins with them. Returns null if training goes on.
- */
-export async function validateAndSave(loop: TrainingLoop, { stop, save, regroup }: Requests): Promise<LoopExit | null> {
-  const { trainer, data, progress, phases, validation, checkpoints, replicas } = loop;
-  // `step` counts the applied steps, so the phases below belong to the step numbered `step - 1`.
-  const { step } = trainer;
-  const needsFollowUp = progress.lastFollowedUpStep < step;
-  const needsValidation = needsFollowUp && validation.isDue(step) && progress.lastValidatedStep < step;
-  progress.isValidationPostponed = needsValidation && (stop || !(await validate(loop)));
-  // A stalled validation score stops training early.
-  const isDone = validation.hasStalled || step === data.totalSteps;
-  let exit: LoopExit | null = regroup === true ? 'drained' : null;
-  if (stop) exit = 'stopped';
-  else if (progress.isValidationPostponed) exit = await loop.interruption();
-  else if (isDone) exit = 'complete';
+/** A generation is about to `start`, a rank cannot read its images, or a step has ended with this verdict. */
+type Occasion = 'start' | 'failed reads' | Omit<StepVerdict, 'action'>;
 
-  let reason: SaveReason | null = save;
-  if (exit === 'stopped' || (exit === 'complete' && (needsFollowUp || save !== null))) reason = exit;
-  else if (needsFollowUp && validation.isBestAt(step)) reason ??= 'best';
-  else if (needsFollowUp && checkpoints.isDue(step)) reason ??= 'due';
-  const trySave = (why: SaveReason): Promise<boolean> =>
-    phases.run('checkpoint', step - 1, () => checkpoints.save(why));
-  if (reason !== null && exit !== 'drained') {
-    // The replicas are compared first, so that diverged weights are never saved.
-    await phases.run('replica audit', step - 1, () => replicas.settle());
-    if (!(await trySave(reason))) {
-      exit = await loop.interruption();
-      if (exit === 'stopped') await trySave(exit);
+export interface SavingDependencies extends CheckpointDependencies {
+  readonly phases: Phases;
+  readonly validation: Validation;
+  readonly replicas: ReplicaCheck;
+  /** Whether a rank may be killed for lack of memory in its first step, so that the weights are saved before it. */
+  readonly mayLackMemory: boolean;
+  /** These two tell what this rank has heard from the coordinator. */
+  readonly isStopped: () => boolean;
+  readonly hasLeaver: () => boolean;
+}
+
+const DEFAULT_EVERY_MINUTES = 5;
+
+export function generationSaving(dependencies: SavingDependencies): Saving {
+  const { trainer, recipe, data, progress, group, ended, runFolder, saves } = dependencies;
+  const { phases, validation, replicas, mayLackMemory, isStopped, hasLeaver } = dependencies;
+  const { isDue, isPermanent } = checkpointSchedule(recipe.checkpoints, data.sampler.stepsPerEpoch, progress);
+  let newcomer: SharedFacts['newcomer'] = 'new';
+
+  function sharedFacts(occasion: Occasion): SharedFacts {
+    const { step } = trainer;
+    const flags = typeof occasion === 'string' ? null : occasion;
+    return {
+      isValidationDue: validation.isDue(step) && progress.validatedStep < step,
+      isDone: step === data.totalSteps || hasStalled(recipe.validation, progress),
+      hasCheckpoint: progress.checkpointedStep === step,
+      isCheckpointDue: isDue(step),
+      isCheckpointRequired: flags?.save === true || isPermanent(step) || isBestAt(recipe.validation, progress, step),
+      isCheckpointOwed: progress.owedCheckpoint !== null,
+      mayLackMemory: mayLackMemory && occasion === 'start',
+      cannotRead: occasion === 'failed reads',
+      hasAgreedToStop: flags?.stop === true,
+      newcomer: flags?.regroup === true ? newcomer : null,
+    };
+  }
+
+  /** Rank 0 decides, and itself carries out the actions that need no other rank. */
+  async function decide(facts: SharedFacts, known: Omit<WriterFacts, 'stage'>): Promise<SavingAction> {
+    const patientUntilMs = performance.now() + saves.patienceMs;
+    for (;;) {
+      const action = decideSaving(facts, {
+        ...known,
+        ...saves.factsOf(progress.begunCheckpoint?.step),
+        hasWaited: performance.now() >= patientUntilMs,
+        hasHeardStop: known.hasHeardStop || isStopped(),
+        hasLeaver: known.hasLeaver || hasLeaver(),
+      });
+      if (action === 'skip') saves.skip(trainer.step);
+      if (action === 'drop') saves.dropForStop();
+      else if (action !== 'wait') return action;
+      await unlessAborted(saves.nextChange(), ended);
     }
   }
-  if (exit === 'drained') await phases.run('checkpoint', step - 1, () => checkpoints.giveWay(reason !== null));
-  else if (!progress.isValidationPostponed) progress.lastFollowedUpStep = step;
-  return exit;
-}
 
-/** Validates the present step. Returns false if a request to stop or to regroup has interrupted that. */
-async function validate({ trainer: { step }, progress, phases, validation }: TrainingLoop): Promise<boolean> {
-  try {
-    await phases.run('validation', step - 1, () => validation.run());
-  } catch (error) {
-    if (error instanceof ReadsFailed) progress.isValidationPostponed = true;
-    if (error instanceof ValidationStopped) return false;
-    throw error;
+  /** Returns the same action on all ranks. */
+  async function agree(facts: SharedFacts, hasJustBegun: boolean): Promise<SavingAction> {
+    // A notice may have reached only some ranks, and have interrupted their validation.
+    const hasHeardStop = await isSetOnAnyRank(group, 'stop', isStopped());
+    const known = { hasJustBegun, hasHeardStop, hasLeaver: await isSetOnAnyRank(group, 'leaver', hasLeaver()) };
+    return await phases.run('checkpoint', trainer.step - 1, async () =>
+      broadcastJson(group, 0, group.rank === 0 ? await decide(facts, known) : null, 'checkpoint'),
+    );
   }
-  progress.lastValidatedStep = step;
-  // A restored checkpoint lacks this validation, so it is written again if that has made it the best or the last one.
-  if (validation.isBestAt(step) || validation.hasStalled) progress.restoredStep = null;
-  return true;
-}
 
-/** Saves a checkpoint before the ranks leave because one of them cannot read its images. */
-export async function saveAfterFailedReads(loop: TrainingLoop, { fault }: ReadsFailed): Promise<void> {
-  const { trainer, phases, replicas, checkpoints, barrier } = loop;
-  if (trainer.step === 0) return;
-  try {
-    await phases.run('replica audit', trainer.step - 1, () => replicas.settle());
-    await phases.run('checkpoint', trainer.step - 1, async () => {
-      // A rank is about to fail with its weights, so no later generation could make up for this checkpoint.
-      if (!(await checkpoints.save('asked'))) await checkpoints.save('stopped');
-      await checkpoints.finish();
-      await barrier();
-    });
-  } catch (failure) {
-    // The disk's fault is the error to report, also if it makes the checkpoint fail.
-    if (fault === null) throw failure;
+  // `step` counts the applied steps, so the phases belong to the step numbered `step - 1`.
+  async function validate(step: number): Promise<void> {
+    try {
+      await phases.run('validation', step - 1, () => validation.run());
+    } catch (error) {
+      // The next decision sees the stop or the leaver too.
+      if (error instanceof ValidationStopped) return;
+      throw error;
+    }
+    progress.validatedStep = step;
+    // A checkpoint of this step lacks the validation, so it is written again if that has made it the best or the last one.
+    if (isBestAt(recipe.validation, progress, step) || hasStalled(recipe.validation, progress))
+      progress.checkpointedStep = null;
   }
+
+  async function save(step: number, action: SaveAction): Promise<void> {
+    // The replicas are compared first, so that diverged weights are never saved.
+    await phases.run('replica audit', step - 1, () => replicas.settle());
+    const next = withBegun(progress, step, isPermanent(step));
+    await phases.run('checkpoint', step - 1, () => beginCheckpoint({ ...dependencies, progress: next }, action));
+    Object.assign(progress, next);
+  }
+
+  /** A stopped run needs its checkpoint in its own folder, whereas a complete one goes on to save its model. */
+  async function confirmStop(step: number): Promise<void> {
+    const { failure } = saves.factsOf(step);
+    if (isAsRestored(progress, step)) await runFolder.adoptCheckpoints([step], ended);
+    else if (failure) throw failure;
+  }
+
+  return {
+    async run(occasion) {
+      const { step } = trainer;
+      // Before its first step, a run has nothing to validate or save.
+      if (step === 0 && typeof occasion === 'string') return null;
+      if (!validation.isDue(step)) progress.validatedStep = step;
+      // After most steps, all ranks can tell without a message that there is nothing to do.
+      if (typeof occasion !== 'string' && decideSaving(sharedFacts(occasion), { stage: 'idle' }) === 'train')
+        return null;
+      let hasJustBegun = false;
+      for (;;) {
+        const facts = sharedFacts(occasion);
+        const action = await agree(facts, hasJustBegun);
+        if (action === 'stopped' && group.rank === 0) await confirmStop(step);
+        if (action === 'stopped' || action === 'complete' || action === 'drained') return action;
+        if (action === 'give way') {
+          progress.owedCheckpoint ??= 'ordinary';
+          return 'drained';
+        }
+        if (action === 'train' || action === 'skip') {
+          if (facts.newcomer !== null) newcomer = 'waited';
+          return null;
+        }
+        if (action === 'owe') Object.assign(progress, withLost(progress, step, recipe.validation.bestCheckpoint));
+        else if (action === 'validate') await validate(step);
+        else {
+          await save(step, action as SaveAction);
+          hasJustBegun = true;
+        }
+      }
+    },
+    asksToSave() {
+      const { everyMinutes = DEFAULT_EVERY_MINUTES } = recipe.checkpoints;
+      const { stage, isBackingOff, isLost } = saves.factsOf(progress.begunCheckpoint?.step);
+      const isOverdue = everyMinutes > 0 && saves.ageMs >= 60_000 * everyMinutes;
+      return group.rank === 0 && stage === 'idle' && !isBackingOff && (isLost || isOverdue);
+    },
+    async finish() {
+      while (group.rank === 0 && saves.stage !== 'idle') await unlessAborted(saves.nextChange(), ended);
+    },
+  };
 }

@@ -19,10 +19,6 @@ export interface Validation {
    * @throws ValidationStopped
    */
   run(): Promise<void>;
-  /** Returns whether this step has the best score so far, and the recipe keeps the best checkpoint. */
-  isBestAt(step: number): boolean;
-  /** Whether early stopping has run out of patience. */
-  readonly hasStalled: boolean;
 }
 
 export interface ValidationDependencies {
@@ -68,11 +64,12 @@ export function periodicValidation(dependencies: ValidationDependencies): Valida
         progress.best !== null || score <= (await broadcastScalar(group, 'promising score', promisingScore));
       if (countsTowardsStop && step() > numFrozenSteps) progress.validationsSinceBest++;
     },
-    isBestAt: (at) => settings.bestCheckpoint && progress.best?.step === at,
-    get hasStalled() {
-      return hasStalled(settings, progress);
-    },
   };
+}
+
+/** Tells whether this step has the best score so far, and the recipe keeps the best checkpoint. */
+export function isBestAt({ bestCheckpoint }: Recipe['validation'], { best }: Progress, step: number): boolean {
+  return bestCheckpoint && best?.step === step;
 }
 
 /** Tells whether early stopping has run out of patience. */

@@ -53,9 +53,8 @@ export function verifier(sets: readonly VerificationSet[], context: EvaluationCo
 export function withVerification(
   validation: Validation,
   verification: Verifier,
-  { trainer, data, recipe, link, isStopped }: EvaluationContext,
+  { trainer, data, recipe, group, link, isStopped }: EvaluationContext,
   progress: Progress,
-  interruption: () => Promise<'stopped' | 'drained'>,
 ): Validation {
   if (!verification.hasSets) return validation;
   const { stepsPerEpoch } = data.sampler;
@@ -65,14 +64,11 @@ export function withVerification(
     isDue: (step) => (hasInterval ? validation.isDue(step) : isEpochEnd(step)) || step === data.totalSteps,
     async run() {
       const accuracies = await verification.score(isStopped);
-      if (!verification.scored.has(trainer.step) && (await interruption()) === 'drained') throw new ValidationStopped();
+      const isInterrupted = !verification.scored.has(trainer.step);
+      if (isInterrupted && !(await isSetOnAnyRank(group, 'stop', link.stopRequested))) throw new ValidationStopped();
       // No score is reported until both parts are done, because an interrupted validation is repeated.
       if (validation.isDue(trainer.step)) await validation.run();
       if (accuracies !== null) link.send('evaluation', accuracies);
-    },
-    isBestAt: (step) => validation.isBestAt(step),
-    get hasStalled() {
-      return validation.hasStalled;
     },
   };
 }

@@ -1,7 +1,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect } from 'vitest';
+import type { LoopExit } from '../../src/loop/decide-saving.ts';
 import { train } from '../../src/loop/train.ts';
-import type { LoopExit, TrainingLoop } from '../../src/loop/training-loop.ts';
+import type { TrainingLoop } from '../../src/loop/training-loop.ts';
 
 /** Returns a view of a part, in which the named methods take a while. */
 export type Slow = <Part extends object>(part: Part, ...methods: (keyof Part & string)[]) => Part;
@@ -41,8 +42,7 @@ export function trainOneAtATime(loop: TrainingLoop): Promise<LoopExit> {
   return oneAtATime((slow) => {
     const parts = {
       trainer: slow(loop.trainer, 'gradients', 'apply'),
-      validation: slow(loop.validation, 'run'),
-      checkpoints: slow(loop.checkpoints, 'save', 'finish'),
+      saving: slow(loop.saving, 'run', 'finish'),
       replicas: slow(loop.replicas, 'settle'),
     };
     return train(slow({ ...loop, ...parts }, 'barrier', 'shareInterruption', 'flushSkippedBatches'));

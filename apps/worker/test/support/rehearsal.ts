@@ -3,6 +3,7 @@ import { stepPhases } from '../../src/loop/phases.ts';
 import { initialProgress } from '../../src/loop/progress.ts';
 import type { TrainingLoop } from '../../src/loop/training-loop.ts';
 import { type FakeTrainer, fakeTrainer } from './fake-trainer.ts';
+import { savingWithoutFiles } from './saving.ts';
 
 interface Script {
   readonly totalSteps: number;
@@ -22,6 +23,10 @@ interface Script {
   readonly savesEvery?: number;
   /** Whether hashes of replicas differ at the n-th vote. */
   readonly differs?: (vote: number) => boolean;
+  /** These two may fail a validation or the beginning of a checkpoint. */
+  readonly validate?: (step: number) => Promise<void> | undefined;
+  readonly onSave?: () => Promise<void> | undefined;
+  readonly hasLeaver?: () => boolean;
   /** Default: 5. */
   readonly maxRefused?: number;
 }
@@ -31,7 +36,7 @@ interface Rehearsal {
   readonly loop: TrainingLoop;
   /** Steps at which a checkpoint was saved. */
   readonly saved: number[];
-  /** Why each was saved; `finish` where the loop waited for the writing. */
+  /** How each was saved; `finish` where the loop waited for the writing. */
   readonly occasions: string[];
   /** Positions of the global order that were asked for. */
   readonly positions: number[];
@@ -57,6 +62,9 @@ export function rehearse(script: Script): Rehearsal {
     savesEvery = 100,
     maxRefused = 5,
     differs = () => false,
+    validate,
+    onSave,
+    hasLeaver = () => false,
   } = script;
   const trainer = fakeTrainer(isFinite);
   const saved: number[] = [];
@@ -73,14 +81,29 @@ export function rehearse(script: Script): Rehearsal {
       return Promise.resolve([]);
     },
   } as unknown as TrainingData;
+  const progress = initialProgress();
+  const replicas = { settle: () => Promise.resolve(void settled.push(trainer.step)) };
+  const validation = {
+    isDue: () => true,
+    async run() {
+      await validate?.(trainer.step);
+      if (best.includes(trainer.step)) progress.best = { step: trainer.step, score: 1 };
+      if (trainer.step === stallsAt) progress.validationsSinceBest = Infinity;
+    },
+  };
+  const parts = { trainer, progress, replicas, validation, hasLeaver };
+  const saving = savingWithoutFiles(parts, { totalSteps, savesEvery }, async (action) => {
+    await onSave?.();
+    saved.push(trainer.step);
+    occasions.push(action);
+  });
   const loop: TrainingLoop = {
     trainer,
     data,
-    progress: initialProgress(),
+    progress,
     phases: stepPhases(() => undefined),
     shareInterruption: () => Promise.resolve(false),
     blankBatches: () => undefined,
-    interruption: () => Promise.resolve('stopped'),
     watchWait: () => ({ [Symbol.dispose]: () => undefined }),
     nextCommitFlags: () =>
       Promise.resolve({
@@ -95,31 +118,8 @@ export function rehearse(script: Script): Rehearsal {
           differ: differs(votes++),
         }),
       }),
-    validation: {
-      isDue: () => true,
-      run: () => Promise.resolve(),
-      isBestAt: (step) => best.includes(step),
-      get hasStalled() {
-        return trainer.step === stallsAt;
-      },
-    },
-    checkpoints: {
-      isDue: (step) => step % savesEvery === 0,
-      isOwed: () => Promise.resolve(false),
-      save(occasion) {
-        saved.push(trainer.step);
-        occasions.push(occasion);
-        return Promise.resolve(true);
-      },
-      giveWay: (isWanted) => Promise.resolve(void occasions.push(isWanted ? 'owe' : 'give way')),
-      finish: () => Promise.resolve(void occasions.push('finish')),
-    },
-    replicas: {
-      settle() {
-        settled.push(trainer.step);
-        return Promise.resolve();
-      },
-    },
+    saving: { ...saving, finish: () => Promise.resolve(void occasions.push('finish')) },
+    replicas,
     barrier: () => Promise.resolve(),
     onLoaded: () => undefined,
     precompileForResize: () => undefined,

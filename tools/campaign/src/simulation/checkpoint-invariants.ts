@@ -70,7 +70,10 @@ export function watchCheckpoints(cluster: WatchedCluster & { readonly history: H
     },
     began: (next) => void (draft = next),
     lost(lost) {
-      if (mustFinish(lost, state()) && state().phase !== 'ended')
+      // A stop's checkpoint replaces that of a former rank 0.
+      const { stopping, phase, members } = state();
+      const isReplaced = stopping && members.some(({ rank, join }) => rank === 0 && join.pid !== lost.writer.pid);
+      if (mustFinish(lost, state()) && phase !== 'ended' && !isReplaced)
         fail('finished checkpoint', `the checkpoint of step ${lost.step} had all its rows, and was given up`);
     },
     saved(saved, { tensors, state: { step } }) {
@@ -89,8 +92,8 @@ export function watchCheckpoints(cluster: WatchedCluster & { readonly history: H
       if (permanentSteps.has(step) && !isHarmed())
         fail('owed checkpoint', `the checkpoint of step ${step} was to be permanent, and was removed`);
     },
-    noted({ text }) {
-      if (text.includes('best validation') && !isHarmed()) fail('owed checkpoint', text);
+    noted({ level, text }) {
+      if (level === 'warn' && text.includes('best validation') && !isHarmed()) fail('owed checkpoint', text);
     },
     decided(before, after) {
       if (hasCommitted(before, after) && after.prepared?.source === -1) {

@@ -5,7 +5,6 @@ import {
   checkpointFolder,
   checkpointName,
   type CheckpointReference,
-  listCheckpoints,
   pruneCheckpoints,
   type RetentionOptions,
 } from '../checkpoint-folder.ts';
@@ -293,8 +292,6 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
       return await mirror(MODEL_FILE, { name: MODEL_FILE }, signal);
     },
     async checkpointSteps() {
-      const { isShared, url } = await storage();
-      if (isShared && url === '') return (await listCheckpoints(checkpoints)).map(({ step }) => step);
       return (await request('list')).steps ?? [];
     },
     async prune(retention) {
