@@ -16,5 +16,5 @@ export async function broadcastFlag(group: Group, name: string, flag: boolean): 
 /** Returns on every rank whether any rank's `flag` is set. */
 export async function isSetOnAnyRank(group: Group, name: string, flag: boolean): Promise<boolean> {
   const counts = new Array<number>(group.size).fill(1);
-  return (await group.allGather(Int32Array.of(flag ? 1 : 0), counts, { name })).includes(1);
+  return (await group.allGather(Int32Array.of(flag ? 1 : 0), counts, { name, lane: 'urgent' })).includes(1);
 }
