@@ -12,6 +12,11 @@ export function markup(pieces: TemplateStringsArray, ...parts: readonly Part[]):
   return { markup: pieces.map((piece, index) => piece + (index < parts.length ? render(parts[index]) : '')).join('') };
 }
 
+/** Makes a list item of a sentence for the terminal, whose backticks enclose commands. */
+export function listItem(sentence: string): Markup {
+  return markup`<li>${sentence.split('`').map((text, at) => (at % 2 === 0 ? text : markup`<code>${text}</code>`))}</li>`;
+}
+
 /** Marks a string from this package, such as a style sheet, as safe. Never pass it untrusted text. */
 export function trusted(markup: string): Markup {
   return { markup };

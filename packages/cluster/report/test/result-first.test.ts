@@ -21,9 +21,11 @@ describe('the report', () => {
         'loneQueries: left out of all means',
         'trainedClasses: 2 of the 5 evaluated classes were also trained, on other images',
         'someNewRule: keeps its text',
+        'copies: `circlet inspect` lists copies',
       ],
     });
-    expect(page).not.toMatch(/loneQueries|trainedClasses|someNewRule/);
+    expect(page).not.toMatch(/loneQueries|trainedClasses|someNewRule|`/);
+    expect(page).toContain('<code>circlet inspect</code> lists');
     for (const text of ['no gallery image of its class', '2 of the 5', 'Some new rule: keeps its text']) {
       expect(page).toContain(text);
     }

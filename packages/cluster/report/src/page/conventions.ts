@@ -1,4 +1,4 @@
-import { markup, type Markup } from '../markup.ts';
+import { listItem, type Markup } from '../markup.ts';
 
 /** A convention in report.json says how a metric was computed. This maps its start to the sentence shown for it. */
 const SENTENCES: readonly (readonly [start: string, sentence: string])[] = [
@@ -32,7 +32,7 @@ const WHOLE_SENTENCE = /^(?:trainedClasses|selection|copies|margins): /;
 
 /** Lists how the metrics were computed, with one sentence for each convention. */
 export function conventionItems(conventions: readonly string[]): Markup[] {
-  return [...new Set(conventions.map(sentenceOf))].map((sentence) => markup`<li>${sentence}</li>`);
+  return [...new Set(conventions.map(sentenceOf))].map(listItem);
 }
 
 function sentenceOf(convention: string): string {

@@ -2,7 +2,7 @@ import { counted } from '@circlet/common/format';
 import { formatPairCounts, formatRate, type OperatingPoint, type Threshold } from '@circlet/common/threshold';
 import type { Picture } from '../chart/picture.ts';
 import { sheetsOf } from '../chart/svg.ts';
-import { markup, type Markup } from '../markup.ts';
+import { listItem, markup, type Markup } from '../markup.ts';
 import { duration, score } from '../numbers.ts';
 import { rawPixelsOf } from '../raw-pixels.ts';
 import { recipeDifference } from '../recipe-difference.ts';
@@ -174,5 +174,5 @@ function thresholdTable(threshold: Threshold, run: string | null): Markup {
     ...threshold.stricter.map((point) => row(`For ${formatRate(point.targetFalseAcceptRate)} false accepts`, point)),
   ]);
   const notes = [`It was calibrated on ${formatPairCounts(threshold)}.`, threshold.method, ...threshold.warnings];
-  return markup`${run === null ? null : markup`<h3 class="aside">${run}</h3>`}${table}<ul class="aside">${notes.map((text) => markup`<li>${text}</li>`)}</ul>`;
+  return markup`${run === null ? null : markup`<h3 class="aside">${run}</h3>`}${table}<ul class="aside">${notes.map(listItem)}</ul>`;
 }
