@@ -25,7 +25,7 @@ const SET = Object.entries(KEYS).flatMap(([section, keys]) =>
 it.each([
   {
     flags: [],
-    expected: { numShards: 3, maxWorkers: 4, shares: { globalBatch: 64, plannedWorkers: 3, tooLarge: 0 } },
+    expected: { numMicroBatches: 3, maxWorkers: 4, shares: { globalBatch: 64, plannedWorkers: 3, tooLarge: 0 } },
     plans: [
       [3, false],
       [3, true],
@@ -34,7 +34,7 @@ it.each([
   },
   {
     flags: ['--set=batch.microBatchSize=8', '--set=model.recompute=[]'],
-    expected: { numShards: 8, maxWorkers: 8 },
+    expected: { numMicroBatches: 8, maxWorkers: 8 },
     plans: [[8, false]],
   },
 ])('with $flags, the workers get the recipe and the division of the batch', async ({ flags, expected, plans }) => {
@@ -48,10 +48,10 @@ it.each([
     () => readdirSync(folder),
     (names) => names.some((name) => name.endsWith('.state')),
   );
-  const { numShards, maxWorkers, shares, memoryPlans, recipe, autoRecipes } = readState(folder, CIRCLET_VERSION).state
-    .membership.settings;
-  expect({ numShards, maxWorkers, shares }).toEqual(expected);
-  expect(memoryPlans).toEqual(plans.map(([numShards, checkpointing]) => ({ numShards, checkpointing })));
+  const { numMicroBatches, maxWorkers, shares, memoryPlans, recipe, autoRecipes } = readState(folder, CIRCLET_VERSION)
+    .state.membership.settings;
+  expect({ numMicroBatches, maxWorkers, shares }).toEqual(expected);
+  expect(memoryPlans).toEqual(plans.map(([numMicroBatches, checkpointing]) => ({ numMicroBatches, checkpointing })));
   expect(parseStoredRecipe(recipe)).toMatchObject(KEYS);
   expect(parseStoredRecipe(autoRecipes!.bf16)).toMatchObject({ ...KEYS, precision: 'bf16' });
 });

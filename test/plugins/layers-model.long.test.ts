@@ -73,7 +73,7 @@ epochs: 1`);
     recipe,
     network,
     numClasses: 4,
-    numShards: 1,
+    numMicroBatches: 1,
     totalSteps: 9,
     stepsPerEpoch: 9,
   });

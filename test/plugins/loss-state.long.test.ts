@@ -58,10 +58,10 @@ epochs: 1`;
 
 type Settings = Readonly<Record<string, OverrideValue>>;
 
-function workers(numWorkers: number, numShards: number, settings: Settings = {}): Cluster {
+function workers(numWorkers: number, numMicroBatches: number, settings: Settings = {}): Cluster {
   const set = { losses: [{ kind: 'pairs' }, { kind: 'centers' }], ...settings };
   const recipe = applyOverrides(resolvePlugins(overrideWritten(parseWrittenRecipe(RECIPE, files), set), plugins), {});
-  return cluster({ recipe, network, numWorkers, numShards, numClasses: CLASSES });
+  return cluster({ recipe, network, numWorkers, numMicroBatches, numClasses: CLASSES });
 }
 
 /** Trains up to step 3, and returns the state after checking that all ranks have the same bits. */
@@ -83,18 +83,22 @@ describe('the AdaFace example', () => {
     [1, 1, {}],
     [3, 4, {}],
     [2, 4, { 'batch.keepActivations': true }],
-  ])("trains as its authors' code does, with %i workers and %i micro-batches", async (numWorkers, numShards, set) => {
-    await using some = workers(numWorkers, numShards, {
-      losses: [{ kind: 'adaface', scale: 16, momentum: 0.9 }],
-      ...set,
-    });
-    const head = { shape: [CLASSES, DIMENSION], values: waves(2, CLASSES * DIMENSION) };
-    for (const trainer of some.trainers) trainer.loadWeights(new Map([['head.weight', head]]));
-    const { losses = [], ...tensors } = golden[numShards] ?? {};
-    for (const step of [0, 1, 2]) expect((await some.step(batchOf(step)))[0]?.loss).toBeCloseTo(losses[step] ?? NaN, 4);
-    const state = await trained(some);
-    for (const [name, values] of Object.entries(tensors)) expect(valuesOf(state, name), name).toEqual(near(values));
-  });
+  ])(
+    "trains as its authors' code does, with %i workers and %i micro-batches",
+    async (numWorkers, numMicroBatches, set) => {
+      await using some = workers(numWorkers, numMicroBatches, {
+        losses: [{ kind: 'adaface', scale: 16, momentum: 0.9 }],
+        ...set,
+      });
+      const head = { shape: [CLASSES, DIMENSION], values: waves(2, CLASSES * DIMENSION) };
+      for (const trainer of some.trainers) trainer.loadWeights(new Map([['head.weight', head]]));
+      const { losses = [], ...tensors } = golden[numMicroBatches] ?? {};
+      for (const step of [0, 1, 2])
+        expect((await some.step(batchOf(step)))[0]?.loss).toBeCloseTo(losses[step] ?? NaN, 4);
+      const state = await trained(some);
+      for (const [name, values] of Object.entries(tensors)) expect(valuesOf(state, name), name).toEqual(near(values));
+    },
+  );
 });
 
 /** Trains the formulas of stateful-losses.mjs with tfjs's own optimizer, on whole batches. */
@@ -145,29 +149,32 @@ describe("a loss's parameters and buffers", () => {
     ['kept activations', 2, 4, { 'batch.keepActivations': true }],
     ['unequal micro-batches', 1, 5, {}],
     ['pairs alone', 2, 4, { losses: [{ kind: 'pairs' }] }],
-  ])('train as in plain tfjs with %s', async (_, numWorkers, numShards, settings) => {
-    await using some = workers(numWorkers, numShards, settings);
+  ])('train as in plain tfjs with %s', async (_, numWorkers, numMicroBatches, settings) => {
+    await using some = workers(numWorkers, numMicroBatches, settings);
     const expected = reference((await some.snapshots())[0] as TrainerState, !('losses' in settings));
     const state = await trained(some);
     for (const [name, values] of Object.entries(expected)) expect(valuesOf(state, name), name).toEqual(near(values));
     expect(valuesOf(state, 'loss/0.calls')).toEqual([3]);
     // A class-level buffer changes by the mean over the micro-batches, weighted by their sizes.
-    const meanSize = numShards === 5 ? (2 * 3 ** 2 + 3 * 2 ** 2) / 12 : 12 / numShards;
-    if (!('losses' in settings) && numShards !== 5)
+    const meanSize = numMicroBatches === 5 ? (2 * 3 ** 2 + 3 * 2 ** 2) / 12 : 12 / numMicroBatches;
+    if (!('losses' in settings) && numMicroBatches !== 5)
       expect(valuesOf(state, 'loss/1.counts')).toEqual(near(Array(CLASSES).fill(meanSize)));
-    if (numShards === 5)
+    if (numMicroBatches === 5)
       expect([...valuesOf(state, 'loss/1.counts')].reduce((a, b) => a + b)).toBeCloseTo(CLASSES * meanSize, 4);
   });
 
-  it.each([2, 4])('train beside a sharded head as beside a whole one, with %i micro-batches', async (numShards) => {
-    const losses = [{ kind: 'pairs' }, { kind: 'normface', scale: 8 }];
-    await using sharded = workers(2, numShards, { losses, 'head.sharded': true });
-    await using whole = workers(1, 1, { losses });
-    const [ours, expected] = [await trained(sharded), await trained(whole)];
-    for (const name of ['fc', 'loss/0.temperature', 'loss/0.center']) {
-      expect(valuesOf(ours, name), name).toEqual(near(valuesOf(expected, name)));
-    }
-  });
+  it.each([2, 4])(
+    'train beside a sharded head as beside a whole one, with %i micro-batches',
+    async (numMicroBatches) => {
+      const losses = [{ kind: 'pairs' }, { kind: 'normface', scale: 8 }];
+      await using sharded = workers(2, numMicroBatches, { losses, 'head.sharded': true });
+      await using whole = workers(1, 1, { losses });
+      const [ours, expected] = [await trained(sharded), await trained(whole)];
+      for (const name of ['fc', 'loss/0.temperature', 'loss/0.center']) {
+        expect(valuesOf(ours, name), name).toEqual(near(valuesOf(expected, name)));
+      }
+    },
+  );
 
   const ADAM = {
     optimizer: { kind: 'adamw', learningRate: 0.01 },

@@ -22,7 +22,7 @@ async function attempt({ files, set }) {
 }
 
 async function step(recipe) {
-  const sizes = { numClasses: 2, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 };
+  const sizes = { numClasses: 2, numMicroBatches: 1, totalSteps: 1, stepsPerEpoch: 1 };
   const trainer = createTrainer({ engine: eagerEngine('cpu'), group: null, recipe, ...sizes });
   const images = Uint8Array.from({ length: 4 * 256 }, (_, at) => Math.imul(at * at, 0x9e3779b1) >>> 24);
   const labels = Int32Array.of(0, 0, 1, 1);

@@ -191,7 +191,7 @@ epochs: 1
         recipe: applyOverrides(recipe, { precision, losses: [loss] }),
         network: pixels,
         numClasses: C,
-        numShards: 1,
+        numMicroBatches: 1,
         totalSteps: 10,
         stepsPerEpoch: 10,
       });

@@ -41,7 +41,9 @@ async function train(numWorkers: number, losses: string): Promise<Outcome[]> {
       );
     const endpoints = (await messages<{ endpoints: string[] }>()).map((message) => message.endpoints);
     const outcomes = messages<Outcome>();
-    ranks.forEach((child, rank) => child.send({ rank, endpoints, numShards: 4, steps: 3, recipe: recipe(losses) }));
+    ranks.forEach((child, rank) =>
+      child.send({ rank, endpoints, numMicroBatches: 4, steps: 3, recipe: recipe(losses) }),
+    );
     return await outcomes;
   } finally {
     ranks.forEach((child) => child.kill('SIGKILL'));

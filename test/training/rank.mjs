@@ -1,5 +1,5 @@
 // One rank of processes.long.test.ts, in a process of its own, from the packages' builds. Talks to its parent by IPC:
-// → { endpoints }, ← { rank, endpoints, recipe, numShards, steps }, → { losses, hashes }.
+// → { endpoints }, ← { rank, endpoints, recipe, numMicroBatches, steps }, → { losses, hashes }.
 import { bindLanes, connectGroup } from '@circlet/collective';
 import { parseRecipe } from '@circlet/recipe';
 import { locateRuntime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
@@ -10,7 +10,7 @@ const job = await new Promise((resolve) => {
   process.once('message', resolve);
   process.send({ endpoints: [...lanes.endpoints] });
 });
-const { rank, endpoints, numShards, steps } = job;
+const { rank, endpoints, numMicroBatches, steps } = job;
 const group = await connectGroup(lanes, { job: 'processes', generation: 1, rank, endpoints });
 const recipe = parseRecipe(job.recipe);
 const trainer = createTrainer({
@@ -18,13 +18,13 @@ const trainer = createTrainer({
   group,
   recipe,
   numClasses: 4,
-  numShards,
+  numMicroBatches,
   totalSteps: steps,
   stepsPerEpoch: steps,
 });
 await mustHaveEqualReplicas(trainer, group);
 
-const { first, count } = assignMicroBatches(numShards, endpoints.length)[rank];
+const { first, count } = assignMicroBatches(numMicroBatches, endpoints.length)[rank];
 const losses = [];
 const hashes = [];
 for (let step = 0; step < steps; step += 1) {
@@ -45,7 +45,7 @@ async function finish() {
 
 /** Images of class-coloured noise: a function of step and shard alone. */
 function batchOf(step, shard) {
-  const size = recipe.batch.global / numShards;
+  const size = recipe.batch.global / numMicroBatches;
   const [height, width, channels] = recipe.model.inputShape;
   const pixels = height * width * channels;
   const labels = Int32Array.from({ length: size }, (_, sample) => (shard * size + sample) % 4);

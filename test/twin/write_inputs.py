@@ -38,11 +38,11 @@ def write_folders(folder: Path, samples: Iterator[tuple[str, str, bytes]]) -> No
         (folder / label / name).write_bytes(contents)
 
 
-def write_shards(folder: Path, samples: list[tuple[str, str, bytes]], num_shards: int = 3) -> None:
+def write_shards(folder: Path, samples: list[tuple[str, str, bytes]], num_micro_batches: int = 3) -> None:
     folder.mkdir()
-    for shard in range(num_shards):
+    for shard in range(num_micro_batches):
         with tarfile.open(folder / f"shard-{shard}.tar", "w") as tar:
-            for label, name, image in samples[shard::num_shards]:
+            for label, name, image in samples[shard::num_micro_batches]:
                 for member_name, contents in [(name, image), (f"{Path(name).stem}.cls", label.encode())]:
                     member = tarfile.TarInfo(member_name)
                     member.size = len(contents)

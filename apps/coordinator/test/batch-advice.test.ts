@@ -19,12 +19,12 @@ const recipeOf = (name: string, batchSize: number | undefined, set: string[] = [
 const faces = recipeOf('face-r100', undefined);
 
 it('says that six GPUs lose a third of their speed to the eight micro-batches of a stored run', () => {
-  const warning = unevenBatchWarning(faces, { numWorkers: 6, numShards: microBatchCount(faces, 6) });
+  const warning = unevenBatchWarning(faces, { numWorkers: 6, numMicroBatches: microBatchCount(faces, 6) });
   expect(warning).toMatch(/33%.*--set=batch.microBatchSize=null/);
 });
 
 it('asks for twice the images on several nodes', () => {
-  const eight = { numWorkers: 8, numShards: 8 };
+  const eight = { numWorkers: 8, numMicroBatches: 8 };
   expect(idleGpusWarning(faces, faces, eight)).toBeNull();
   expect(idleGpusWarning(faces, faces, eight, 2)).toMatch(/--workers=4 on one node.*--batch-size=1024 --lr=0.1\./);
 });
@@ -70,7 +70,7 @@ it.each(firstInTest(3, [...new Set(['face-r100', 'emoji-quickstart', ...presetNa
     const check = (numWorkers: number, batchSize?: number, set: string[] = []) => {
       const flags = { ...(batchSize !== undefined && { batchSize }), set: ['batch.spreadClasses=true', ...set] };
       const recipe = overriddenRecipe(original, flags, 'fp32');
-      const division = { numWorkers, numShards: microBatchesFor(recipe, numWorkers) };
+      const division = { numWorkers, numMicroBatches: microBatchesFor(recipe, numWorkers) };
       return batchWarnings(() => original, recipe, division, assumedNodes(numWorkers)).then((warnings) =>
         [...warnings, rateNote(original, recipe) ?? ''].join(' ').trim(),
       );
@@ -102,7 +102,7 @@ it.each([
   const recipe = recipeOf('face-r100', undefined, [setting]);
   const launch = { flags: { set: [setting] }, text: recipeText('face-r100'), written: recipe, recipe };
   const original = batchAdvice(launch as never).original();
-  expect(idleGpusWarning(original, recipe, { numWorkers: 64, numShards: 64 })).toContain(flags);
+  expect(idleGpusWarning(original, recipe, { numWorkers: 64, numMicroBatches: 64 })).toContain(flags);
 });
 
 it('advises on a recipe that only its flags complete', () => {
@@ -112,7 +112,7 @@ it('advises on a recipe that only its flags complete', () => {
 });
 
 it('counts the images of the busiest GPU', () => {
-  expect(idleGpusWarning(faces, faces, { numWorkers: 24, numShards: microBatchCount(faces, 24) })).toContain(
+  expect(idleGpusWarning(faces, faces, { numWorkers: 24, numMicroBatches: microBatchCount(faces, 24) })).toContain(
     ' 32 images',
   );
 });
@@ -123,9 +123,9 @@ it('names only batch sizes that the recipe accepts and that divide among the wor
     fc.property(names, fc.integer({ min: 1, max: 16 }), fc.constantFrom(2, 8), (name, numWorkers, size) => {
       const warningFor = (batchSize?: number): string | null => {
         const recipe = recipeOf(name, batchSize, [`batch.shardSize=${size}`]);
-        const numShards = microBatchCount(recipe, numWorkers);
-        const warning = unevenBatchWarning(recipe, { numWorkers, numShards });
-        expect(warning === null).toBe(numShards % numWorkers === 0);
+        const numMicroBatches = microBatchCount(recipe, numWorkers);
+        const warning = unevenBatchWarning(recipe, { numWorkers, numMicroBatches });
+        expect(warning === null).toBe(numMicroBatches % numWorkers === 0);
         return warning;
       };
       const warning = warningFor();
@@ -146,9 +146,12 @@ it.each([
   [16, ['data.sampler=shuffled', 'losses=[{ kind: softmax }]'], /only 8 images/],
   [16, ['model.batchNorm=synchronised'], null],
   [16, ['model.batchNorm=frozen'], null],
-])('tells whether %i micro-batches of 128 images cost accuracy with %j', async (numShards, set, warning) => {
+])('tells whether %i micro-batches of 128 images cost accuracy with %j', async (numMicroBatches, set, warning) => {
   expect(
-    await batchNormWarning(recipeOf('emoji-quickstart', undefined, set), { numWorkers: numShards, numShards }),
+    await batchNormWarning(recipeOf('emoji-quickstart', undefined, set), {
+      numWorkers: numMicroBatches,
+      numMicroBatches,
+    }),
   ).toEqual(warning && expect.stringMatching(warning));
 });
 
@@ -163,7 +166,7 @@ it.each<[batchSize: number, numWorkers: number, set: string[]]>([
   async (batchSize, numWorkers, set) => {
     const warningWith = (more: string[], images: number, workers: number) => {
       const recipe = recipeOf('emoji-quickstart', images, [...set, ...more]);
-      return batchNormWarning(recipe, { numWorkers: workers, numShards: microBatchesFor(recipe, workers) });
+      return batchNormWarning(recipe, { numWorkers: workers, numMicroBatches: microBatchesFor(recipe, workers) });
     };
     for (const remedy of (await warningWith([], batchSize, numWorkers))!.split(', or ')) {
       const more = remedy.match(/(?<=--set=)[\w.]+=\w+/g) ?? [];

@@ -16,7 +16,11 @@ function watched(
   onPermanentHang: HealthMonitorDependencies['onPermanentHang'] = (reason) => expect.fail(reason),
   numWorkers = 2,
 ) {
-  let state: MembershipState = initialState({ ...settingsOf(numWorkers), maxWorkers: 99, numShards: 8 * numWorkers });
+  let state: MembershipState = initialState({
+    ...settingsOf(numWorkers),
+    maxWorkers: 99,
+    numMicroBatches: 8 * numWorkers,
+  });
   const files = new Map<string, string>();
   const warnings: string[] = [];
   const wanted: string[] = [];

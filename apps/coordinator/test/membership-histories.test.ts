@@ -49,7 +49,7 @@ const INTERRUPTIONS = [
   'wait 40000 $w',
 ];
 
-const PLANS = '{"memoryPlans":[{"numShards":8},{"numShards":16}]}';
+const PLANS = '{"memoryPlans":[{"numMicroBatches":8},{"numMicroBatches":16}]}';
 const STARTS = [
   '',
   'min=2',

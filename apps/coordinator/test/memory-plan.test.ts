@@ -9,9 +9,9 @@ import { step } from '../src/cluster/membership/step.ts';
 import { settingsOf } from './support/membership-events.ts';
 
 const PLANS = [
-  { numShards: 2, checkpointing: false },
-  { numShards: 2, checkpointing: true },
-  { numShards: 4, checkpointing: true },
+  { numMicroBatches: 2, checkpointing: false },
+  { numMicroBatches: 2, checkpointing: true },
+  { numMicroBatches: 4, checkpointing: true },
 ];
 const OUT_OF_MEMORY = 'CIRCLET_WORKER_OUT_OF_MEMORY';
 
@@ -33,13 +33,15 @@ function sent({ effects }: Decision): string[] {
   return effects.flatMap((effect) => (effect.kind === 'send' ? `${effect.to} ${effect.message}` : []));
 }
 
-const start = initialState({ ...settingsOf(2), restartsWorkers: false, numShards: 2, memoryPlans: PLANS });
+const start = initialState({ ...settingsOf(2), restartsWorkers: false, numMicroBatches: 2, memoryPlans: PLANS });
 const joined = join(join(start, 'large').state, 'small').state;
 
 it('sends all workers away, and gives them the plan of the smallest GPU when they rejoin', () => {
   const retry = runOut(joined, 'small', 2);
   expect(sent(retry)).toEqual(['large leftBehind', 'small leftBehind']);
-  expect(join(retry.state, 'large').effects[0]).toMatchObject({ body: { numShards: 4, memoryPlans: [PLANS[2]] } });
+  expect(join(retry.state, 'large').effects[0]).toMatchObject({
+    body: { numMicroBatches: 4, memoryPlans: [PLANS[2]] },
+  });
 });
 
 it('moves only once when two workers report the same plan', () => {
@@ -78,7 +80,7 @@ describe('a failure of XLA', () => {
     expect(sent(retry)).toEqual(['large leftBehind', 'small leftBehind']);
     expect(retry.state.settings).toMatchObject({ recipe: start.settings.recipe, xlaFailure: { error: 'no engine' } });
     const rejoined = join(failXla(retry.state, 'large').state, 'large');
-    expect(rejoined.effects[0]).toMatchObject({ body: { withoutXla: true, numShards: 2, memoryPlans: PLANS } });
+    expect(rejoined.effects[0]).toMatchObject({ body: { withoutXla: true, numMicroBatches: 2, memoryPlans: PLANS } });
     expect(failXla(rejoined.state, 'large').state.ended?.outcome).toMatchObject({ kind: 'failed' });
   });
 

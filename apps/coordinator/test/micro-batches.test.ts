@@ -25,14 +25,14 @@ it.each([
 ])('refuses a share of one image only where batch norm fails on it: %s, %j', async (name, overrides, fails) => {
   const recipe = applyOverrides(readRecipe(name), { ...batchOf(5), ...overrides });
   const check = (count: number) =>
-    assertBatchNormHasImages(recipe, { numWorkers: count, numShards: count }).catch((error: unknown) => error);
+    assertBatchNormHasImages(recipe, { numWorkers: count, numMicroBatches: count }).catch((error: unknown) => error);
   expect(await check(3)).toEqual(fails ? usageError('--batch-size=6', '--workers=2') : undefined);
   expect(await check(2)).toBeUndefined();
 });
 
 it('warns of a micro-batch of one image', async () => {
   const recipe = applyOverrides(quickstart, batchOf(5));
-  expect(await batchNormWarning(recipe, { numWorkers: 5, numShards: 5 })).toContain('--workers=2');
+  expect(await batchNormWarning(recipe, { numWorkers: 5, numMicroBatches: 5 })).toContain('--workers=2');
 });
 
 it('refuses more workers than samples', () => {

@@ -169,7 +169,7 @@ export async function buildWorker(
   const data = await openTrainingData(
     recipe,
     source,
-    welcome.numShards,
+    welcome.numMicroBatches,
     link.setProgress,
     decoders,
     welcome.runDirectory,
@@ -212,7 +212,7 @@ export async function buildWorker(
     stepsPerEpoch: data.sampler.stepsPerEpoch,
     clock: () => clock,
   };
-  const division = { numShards: welcome.numShards, shares: () => shares };
+  const division = { numMicroBatches: welcome.numMicroBatches, shares: () => shares };
   return {
     recipe,
     data,
@@ -272,7 +272,7 @@ export async function buildWorker(
     mayLackMemory: () => cpuMemory?.fits(trainer?.estimateBytes?.() ?? 0) === false,
     // Embedding uses neither classes nor micro-batches, so both counts are placeholders.
     createEmbedder: (other) =>
-      createTrainer({ ...trainerOptions, recipe: other, numClasses: 1, group: null, numShards: 1 }),
+      createTrainer({ ...trainerOptions, recipe: other, numClasses: 1, group: null, numMicroBatches: 1 }),
     async trainerAt(place, skipInit = false, rows) {
       const isSamePlace = lastPlace !== undefined && place.rank === lastPlace.rank && place.size === lastPlace.size;
       if (recipe.head.sharded && !isSamePlace) {

@@ -50,7 +50,7 @@ export async function availableGpuBytes(runtime: Runtime, uuid: string | undefin
  * @throws PlanTooLargeError naming the plan that the run should move to
  */
 export function assertPlanFits(
-  options: Omit<TrainerOptions, 'group' | 'numShards'>,
+  options: Omit<TrainerOptions, 'group' | 'numMicroBatches'>,
   plans: readonly MemoryPlan[],
   availableBytes: number,
 ): number {
@@ -58,7 +58,7 @@ export function assertPlanFits(
   for (const plan of plans) {
     try {
       const recipe = withMemoryPlan(options.recipe, plan);
-      estimates.push(estimateMemory({ ...options, recipe, numShards: plan.numShards }));
+      estimates.push(estimateMemory({ ...options, recipe, numMicroBatches: plan.numMicroBatches }));
     } catch (error) {
       // Some combinations of losses cannot use gradient accumulation.
       if (error instanceof TrainingPlanError && estimates.length > 0) break;
@@ -94,8 +94,8 @@ export function assertShareFits(
 
 /** Returns how many times larger the micro-batches are than the planned ones, or 1 if the run has no smaller ones to take. */
 export function avoidableGrowth(options: Omit<TrainerOptions, 'group'>): number {
-  const { recipe, numShards, place: { size } = { size: 1 } } = options;
-  const division = { numShards, shares: options.shares?.() };
+  const { recipe, numMicroBatches, place: { size } = { size: 1 } } = options;
+  const division = { numMicroBatches, shares: options.shares?.() };
   if (!canShrink(recipe, division, size)) return 1;
-  return largestMicroBatch(recipe.batch.global, division, size) / Math.ceil(recipe.batch.global / numShards);
+  return largestMicroBatch(recipe.batch.global, division, size) / Math.ceil(recipe.batch.global / numMicroBatches);
 }

@@ -36,7 +36,7 @@ async function build(recipe: Recipe, numClasses: number) {
   const welcome = {
     rank: 1,
     worldSize: 3,
-    numShards: 3,
+    numMicroBatches: 3,
     isHeadOpen: true,
     runDirectory: folder.path,
     recipe: formatRecipe(recipe),

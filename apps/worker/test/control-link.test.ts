@@ -264,7 +264,7 @@ const WELCOME: ControlBodies['welcome'] = {
   recipe: '',
   dataPath: '',
   runDirectory: '',
-  numShards: 1,
+  numMicroBatches: 1,
   trace: false,
   memberToken: '',
   coordinatorWaitSeconds: 0,

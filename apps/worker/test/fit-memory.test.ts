@@ -23,11 +23,11 @@ const optionsAt = (size: number) => ({
   place: { rank: 0, size },
   ...length,
 });
-const bytesOf = (numShards: number, size = 4) => estimateMemory({ ...optionsAt(size), numShards });
+const bytesOf = (numMicroBatches: number, size = 4) => estimateMemory({ ...optionsAt(size), numMicroBatches });
 
 it('accumulates no more micro-batches than the memory needs', () => {
   const plans = memoryPlans(recipe, 4, true, 4);
-  const [first, , third] = plans.slice(0, 3).map(({ numShards }) => bytesOf(numShards));
+  const [first, , third] = plans.slice(0, 3).map(({ numMicroBatches }) => bytesOf(numMicroBatches));
   expect(assertPlanFits(optionsAt(4), plans, first!)).toBe(first);
   expect(() => assertPlanFits(optionsAt(4), plans, third!)).toThrow(
     expect.objectContaining({ nextMemoryPlan: 2, fitsNoPlan: false }),
@@ -41,7 +41,7 @@ it('refuses the larger share of fewer workers only if it does not fit', () => {
   const [planned, larger] = [bytesOf(4), bytesOf(3, 3)];
   const check = (availableBytes: number, tooLarge: number) => () => {
     const shares = () => ({ globalBatch: 1536, plannedWorkers: 4, tooLarge });
-    assertShareFits({ ...optionsAt(3), numShards: 4, shares }, planned, availableBytes);
+    assertShareFits({ ...optionsAt(3), numMicroBatches: 4, shares }, planned, availableBytes);
   };
   expect(check(larger, 0)).not.toThrow();
   expect(check(planned, 0)).toThrow(ShareTooLarge);

@@ -37,7 +37,7 @@ async function newWorker(isSharded = true) {
   const [recipe, engine] = [applyOverrides(RECIPE, { 'head.sharded': isSharded }), tensorflowEngine(testRuntime())];
   const blank = createTrainer({
     ...{ engine, recipe, network: LINEAR, group: null, skipInit: true },
-    ...{ numShards: 1, numClasses: 4, totalSteps: 9, stepsPerEpoch: 9 },
+    ...{ numMicroBatches: 1, numClasses: 4, totalSteps: 9, stepsPerEpoch: 9 },
   });
   onTestFinished(() => blank[Symbol.asyncDispose]());
   const trainer = Object.create(blank, { planHash: { value: '' } }) as Trainer;

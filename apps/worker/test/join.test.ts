@@ -42,7 +42,7 @@ describe('a worker that fails', () => {
     const [worker] = await heard('join');
     const answer = <K extends ControlKind>(kind: K, body: ControlBodies[K]): Promise<void> =>
       router.send([worker, encodeControl(kind, body)]);
-    const place = { rank: 0, worldSize: 2, numShards: 2 };
+    const place = { rank: 0, worldSize: 2, numMicroBatches: 2 };
     await answer('welcome', {
       job: 'job',
       ...place,

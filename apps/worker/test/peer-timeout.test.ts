@@ -21,7 +21,7 @@ async function join(peerTimeoutMs: number, expectedMs?: number) {
   const joining = joinCoordinator(router.lastEndpoint ?? '', self, 30_000, null, expectedMs);
   await receive();
   await send('welcome', {
-    ...{ rank: 0, worldSize: 1, job: 'job', recipe: '', dataPath: '', runDirectory: '', numShards: 1 },
+    ...{ rank: 0, worldSize: 1, job: 'job', recipe: '', dataPath: '', runDirectory: '', numMicroBatches: 1 },
     ...{ trace: false, memberToken: '', coordinatorWaitSeconds: 0, peerTimeoutMs },
   });
   const { link } = await joining;

@@ -77,7 +77,7 @@ async function training(
       recipe: RECIPE,
       network: LINEAR,
       numClasses: 4,
-      numShards: numWorkers,
+      numMicroBatches: numWorkers,
       totalSteps: STEPS,
       stepsPerEpoch: STEPS,
       numReplicaSlices,

@@ -41,7 +41,14 @@ function newWorker(fingerprint = 'classes'): Worker {
   const engine = tensorflowEngine(testRuntime());
   const options = { engine, recipe, network: LINEAR, numClasses: NUM_CLASSES, group: null, skipInit: true };
   const build = (place: { rank: number; size: number }, rows?: never): Trainer => {
-    const trainer = createTrainer({ ...options, place, rows, numShards: place.size, totalSteps: 9, stepsPerEpoch: 9 });
+    const trainer = createTrainer({
+      ...options,
+      place,
+      rows,
+      numMicroBatches: place.size,
+      totalSteps: 9,
+      stepsPerEpoch: 9,
+    });
     // Tracing the graphs would take most of the test's time.
     return Object.create(trainer, { planHash: { value: '' } }) as Trainer;
   };

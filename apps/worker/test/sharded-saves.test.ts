@@ -55,7 +55,7 @@ async function twoRanks({ mirror, onRemoteRequest }: Storage = {}) {
   const ranks = groups.map((group) => {
     const trainer = createTrainer({
       ...{ engine: tensorflowEngine(testRuntime()), recipe, network: LINEAR, group },
-      ...{ numShards: 2, numClasses: 16, totalSteps: 9, stepsPerEpoch: 9 },
+      ...{ numMicroBatches: 2, numClasses: 16, totalSteps: 9, stepsPerEpoch: 9 },
     });
     const dispose = vi.fn(() => trainer[Symbol.asyncDispose]());
     onTestFinished(() => (dispose.mock.calls.length === 0 ? dispose() : undefined));

@@ -32,7 +32,7 @@ epochs: 1
   await using data = await openTrainingData(recipe, images, 1);
   data.deal({ first: 0, count: 1 });
   const engine = tensorflowEngine(startTensorflow({ directory: locateTensorflow().directory, threads: 1 }));
-  const sizes = { numClasses: data.split.train.classes.length, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 };
+  const sizes = { numClasses: data.split.train.classes.length, numMicroBatches: 1, totalSteps: 1, stepsPerEpoch: 1 };
   await using trainer = createTrainer({ engine, recipe, group: null, ...sizes });
   const group = memoryGroups(1, { generation: 1 })[0] as Group;
   await saveModel(trainer, group, pretrained);

@@ -33,7 +33,7 @@ export function microBatchCount(
 /** One way to compute the global batch. The plans of a run differ in the GPU memory that they need. */
 export interface MemoryPlan {
   /** The number of micro-batches in the global batch. Recipes call a micro-batch a shard, as in `batch.shardSize`. */
-  readonly numShards: number;
+  readonly numMicroBatches: number;
   /** Whether all stages of the backbone use activation checkpointing, although the recipe names none. */
   readonly checkpointing: boolean;
 }
@@ -56,10 +56,10 @@ export function memoryPlans(
   numWorkers?: number,
 ): MemoryPlan[] {
   const { model, batch } = recipe;
-  const plans = [{ numShards: numMicroBatches, checkpointing: false }];
+  const plans = [{ numMicroBatches, checkpointing: false }];
   if (model.linearProbe === true) return plans;
   const checkpointing = !isRecomputeSet && model.recompute.length === 0 && !needsPlugin('backbone', model.backbone);
-  if (checkpointing) plans.push({ numShards: numMicroBatches, checkpointing });
+  if (checkpointing) plans.push({ numMicroBatches, checkpointing });
   // Micro-batches keep their size if the user has chosen it, or if smaller ones would save nothing.
   if (batch.shardSize !== null || allAtOnceSetting(recipe) !== null) return plans;
   const minSize = minMicroBatch(recipe);
@@ -67,7 +67,7 @@ export function memoryPlans(
   for (let count = 2 * numMicroBatches; count * minSize <= batch.global; count += 1) {
     const divides = numWorkers === undefined ? batch.global % count === 0 : count % numWorkers === 0;
     if (count < 2 * lastPlannedCount || !divides) continue;
-    plans.push({ numShards: count, checkpointing });
+    plans.push({ numMicroBatches: count, checkpointing });
     lastPlannedCount = count;
   }
   return plans;
@@ -89,7 +89,7 @@ export function gpuMemoryAdvice(recipe: Recipe, plan: MemoryPlan): string {
   const stages = withMemoryPlan(recipe, { ...plan, checkpointing: true }).model.recompute;
   const canCheckpoint =
     !plan.checkpointing && model.recompute.length < stages.length && !needsPlugin('backbone', model.backbone);
-  const size = Math.ceil(batch.global / plan.numShards);
+  const size = Math.ceil(batch.global / plan.numMicroBatches);
   const setting = allAtOnceSetting(recipe);
   return [
     setting !== null && `turn off ${setting}, which runs all micro-batches at once`,

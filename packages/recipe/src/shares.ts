@@ -14,7 +14,7 @@ export interface Shares {
 
 export interface BatchDivision {
   /** The number of micro-batches in the memory plan. Without `shares`, it holds for any number of workers. */
-  readonly numShards: number;
+  readonly numMicroBatches: number;
   readonly shares?: Shares | undefined;
 }
 
@@ -28,12 +28,12 @@ export function dividesAnew(shares: Shares | undefined, numWorkers: number): boo
  * unless that is known not to fit. It then accumulates micro-batches of at most the planned size, or of half the size
  * that has failed if even those are too large.
  */
-export function microBatchesAt({ numShards, shares }: BatchDivision, numWorkers: number): number {
-  if (shares === undefined || !dividesAnew(shares, numWorkers)) return numShards;
+export function microBatchesAt({ numMicroBatches, shares }: BatchDivision, numWorkers: number): number {
+  if (shares === undefined || !dividesAnew(shares, numWorkers)) return numMicroBatches;
   const { globalBatch, tooLarge } = shares;
   const share = Math.ceil(globalBatch / numWorkers);
   if (tooLarge === 0 || share < tooLarge) return numWorkers;
-  const planned = Math.ceil(globalBatch / numShards);
+  const planned = Math.ceil(globalBatch / numMicroBatches);
   return numWorkers * Math.ceil(share / (planned < tooLarge ? planned : Math.ceil(tooLarge / 2)));
 }
 
@@ -51,13 +51,15 @@ export function minMicroBatch({ model }: Recipe): number {
 
 /** Tells whether this many workers get smaller micro-batches if theirs do not fit. */
 export function canShrink(recipe: Recipe, division: BatchDivision, numWorkers: number): boolean {
-  const { numShards, shares } = division;
+  const { numMicroBatches, shares } = division;
   if (shares === undefined || !dividesAnew(shares, numWorkers)) return false;
   const { globalBatch, plannedWorkers } = shares;
   const tooLarge = largestMicroBatch(globalBatch, division, numWorkers);
-  const next = Math.floor(globalBatch / microBatchesAt({ numShards, shares: { ...shares, tooLarge } }, numWorkers));
+  const next = Math.floor(
+    globalBatch / microBatchesAt({ numMicroBatches, shares: { ...shares, tooLarge } }, numWorkers),
+  );
   const minSize = minMicroBatch(recipe);
-  if (tooLarge > Math.ceil(globalBatch / numShards)) return next >= Math.min(2, minSize);
+  if (tooLarge > Math.ceil(globalBatch / numMicroBatches)) return next >= Math.min(2, minSize);
   // Fewer workers hold more of a sharded head. In a run that has grown, the fault is a newcomer's, which must not slow all.
   return numWorkers < plannedWorkers && next < tooLarge && next >= minSize;
 }

@@ -12,9 +12,9 @@ import {
 const face = parseRecipe(presetText('face-r100'));
 
 /** Lists the plans as their numbers of micro-batches, with `+` for activation checkpointing. */
-function plansOf(overrides: Record<string, OverrideValue>, numShards = 1, isRecomputeSet = false): string {
-  const plans = memoryPlans(applyOverrides(face, overrides), numShards, isRecomputeSet);
-  return plans.map((plan) => `${plan.numShards}${plan.checkpointing ? '+' : ''}`).join(' ');
+function plansOf(overrides: Record<string, OverrideValue>, numMicroBatches = 1, isRecomputeSet = false): string {
+  const plans = memoryPlans(applyOverrides(face, overrides), numMicroBatches, isRecomputeSet);
+  return plans.map((plan) => `${plan.numMicroBatches}${plan.checkpointing ? '+' : ''}`).join(' ');
 }
 
 it('tries checkpointing first, and then halves the micro-batches down to eight images', () => {
@@ -39,18 +39,20 @@ it('offers no smaller micro-batches where a worker runs all of them at once', ()
 
 it("offers only micro-batches for a plugin's backbone", () => {
   const recipe = { ...face, model: { ...face.model, backbone: 'my-network' } };
-  expect(memoryPlans(recipe, 32, false)).toEqual([32, 64].map((numShards) => ({ numShards, checkpointing: false })));
+  expect(memoryPlans(recipe, 32, false)).toEqual(
+    [32, 64].map((numMicroBatches) => ({ numMicroBatches, checkpointing: false })),
+  );
 });
 
 it('changes nothing in the recipe but model.recompute', () => {
-  expect(withMemoryPlan(face, { numShards: 4, checkpointing: true })).toEqual(
+  expect(withMemoryPlan(face, { numMicroBatches: 4, checkpointing: true })).toEqual(
     applyOverrides(face, { 'model.recompute': [1, 2, 3, 4] }),
   );
 });
 
 it('advises only settings that would save memory', () => {
   const keysOf = (overrides: Record<string, OverrideValue>, checkpointing: boolean) =>
-    gpuMemoryAdvice(applyOverrides(face, overrides), { numShards: 1, checkpointing }).match(/\w+\.\w+/g);
+    gpuMemoryAdvice(applyOverrides(face, overrides), { numMicroBatches: 1, checkpointing }).match(/\w+\.\w+/g);
   expect(keysOf({ 'model.recompute': [1] }, false)).toEqual(['batch.microBatchSize', 'model.recompute']);
   expect(keysOf({ 'model.batchNorm': 'synchronised' }, true)).toEqual(['model.batchNorm']);
 });

@@ -3,15 +3,15 @@ import { memoryPlans, parseRecipe, presetText } from '../src/index.ts';
 import { canShrink, largestMicroBatch, microBatchesAt } from '../src/shares.ts';
 
 const faces = parseRecipe(presetText('face-r100'));
-const ofEight = (tooLarge: number, numShards = 8) => ({
-  numShards,
+const ofEight = (tooLarge: number, numMicroBatches = 8) => ({
+  numMicroBatches,
   shares: { globalBatch: 512, plannedWorkers: 8, tooLarge },
 });
 
 it.each([
   ['gives each worker one pass', ofEight(0), 7, 7],
   ['keeps the plan for its own workers', ofEight(32, 16), 8, 16],
-  ['keeps fixed micro-batches', { numShards: 8 }, 7, 8],
+  ['keeps fixed micro-batches', { numMicroBatches: 8 }, 7, 8],
   ['returns to at most the planned size', ofEight(74), 7, 14],
   ['does not try a still larger share', ofEight(74), 2, 8],
   ['tries a share below the one that has failed', ofEight(128), 7, 7],
@@ -34,5 +34,5 @@ it.each([
 });
 
 it('gives all workers equally many micro-batches in every memory plan', () => {
-  expect(memoryPlans(faces, 6, true, 6).map(({ numShards }) => numShards)).toEqual([6, 12, 24, 48]);
+  expect(memoryPlans(faces, 6, true, 6).map(({ numMicroBatches }) => numMicroBatches)).toEqual([6, 12, 24, 48]);
 });

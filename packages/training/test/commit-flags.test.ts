@@ -33,7 +33,7 @@ describe('the commit flags', () => {
     ]),
   )('are combined over all ranks %s', async (_how, numWorkers, settings) => {
     const recipe = tinyRecipe({ 'batch.global': 16, 'batch.shardSize': 4, ...settings });
-    await using workers = cluster({ recipe, numWorkers, numShards: 4 });
+    await using workers = cluster({ recipe, numWorkers, numMicroBatches: 4 });
     const flagsOfRanks = workers.trainers.map((_, rank) => flagsOf(rank));
     await workers.gradients(batch, flagsOfRanks);
     const expected = [0, 1, 2, 3].map((rank) => rank < numWorkers);
@@ -42,7 +42,7 @@ describe('the commit flags', () => {
 
   it('are written when the last bucket starts, and change no gradient', async () => {
     const recipe = tinyRecipe({ 'batch.global': 16, ...SMALL_BUCKETS });
-    await using workers = cluster({ recipe, numWorkers: 2, numShards: 2 });
+    await using workers = cluster({ recipe, numWorkers: 2, numMicroBatches: 2 });
     const commitFlags = flagsOf(0);
     const [without] = await workers.gradients(batch);
     const [{ gradientNorm, beginMs, exchanges } = expect.unreachable()] = await workers.gradients(batch, [

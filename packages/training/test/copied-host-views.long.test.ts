@@ -13,7 +13,7 @@ afterEach(() => void vi.unstubAllEnvs());
 async function threeSteps(overrides: Parameters<typeof tinyRecipe>[0], numWorkers: number, copies: boolean) {
   vi.stubEnv('CIRCLET_COPY_HOST_VIEWS', copies ? '1' : undefined);
   const recipe = tinyRecipe({ 'optimizer.learningRate': 2e-3, ...overrides });
-  await using workers = cluster({ recipe, numWorkers, numShards: 4 });
+  await using workers = cluster({ recipe, numWorkers, numMicroBatches: 4 });
   for (const seed of [1, 2, 3]) await workers.step(batchOf({ size: 16, numClasses: 4, seed }));
   const hashes = await Promise.all(workers.trainers.map((trainer) => trainer.weightsHash()));
   expect(new Set(hashes).size, 'different replicas').toBe(1);

@@ -44,7 +44,7 @@ async function train(workersAt: readonly number[], loss: object, deterministic =
   });
   const numWorkers = workersAt[0] as number;
   const network = tinyNetwork({ dropoutRate: 0.25 });
-  await using workers = cluster({ recipe, network, numWorkers, numShards: NUM_SHARDS });
+  await using workers = cluster({ recipe, network, numWorkers, numMicroBatches: NUM_SHARDS });
   let ranks: readonly Trainer[] = workers.trainers;
   const steps: Step[] = [];
   for (const [step, batch] of batches.entries()) {

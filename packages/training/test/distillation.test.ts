@@ -25,8 +25,8 @@ describe.each([
     [1, 1],
     [2, 2],
     [4, 3],
-  ])('agrees with PyTorch in %i micro-batches on %i ranks', async (numShards, numRanks) => {
-    for (const result of await lossAndGradient({ points, recipe, teacher }, numShards, numRanks)) {
+  ])('agrees with PyTorch in %i micro-batches on %i ranks', async (numMicroBatches, numRanks) => {
+    for (const result of await lossAndGradient({ points, recipe, teacher }, numMicroBatches, numRanks)) {
       expect(result).toMatchObject({ loss: near(loss), gradient: gradient.map(near), validAnchors: near(4) });
     }
   });

@@ -19,7 +19,7 @@ it.each(networks)('of %s is unchanged by folding the batch norms', async (_name,
   const engine = tensorflowEngine(testRuntime());
   const images = batchOf({ size: COUNT, numClasses: 4, pixels: 16 * 16 });
   const shared = { losses: [LOSSES['class-circle']], optimizer: { kind: 'sgd', learningRate: 0.01 } };
-  const common = { engine, group: null, network, numClasses: 4, numShards: 1, totalSteps: 10, stepsPerEpoch: 5 };
+  const common = { engine, group: null, network, numClasses: 4, numMicroBatches: 1, totalSteps: 10, stepsPerEpoch: 5 };
   await using trainer = createTrainer({ ...common, recipe: tinyRecipe({ ...shared, 'batch.global': COUNT }) });
   // Until running statistics, scales and offsets are something else than 0 and 1.
   for (let step = 0; step < 3; step += 1) await trainer.apply(await trainer.gradients([images]));

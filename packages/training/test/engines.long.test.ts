@@ -24,7 +24,15 @@ it.each(Object.entries(MODELS))(
     const batch = batchOf({ size: 4, numClasses: 4, pixels: inputShape[0] * inputShape[1] });
     const [compiled, eager] = await Promise.all(
       [tensorflowEngine(testRuntime()), eagerEngine()].map(async (engine) => {
-        const options = { engine, group: null, recipe, numClasses: 4, numShards: 1, totalSteps: 10, stepsPerEpoch: 5 };
+        const options = {
+          engine,
+          group: null,
+          recipe,
+          numClasses: 4,
+          numMicroBatches: 1,
+          totalSteps: 10,
+          stepsPerEpoch: 5,
+        };
         const trainer = createTrainer(options);
         const pending = await trainer.gradients(shardsOf(batch, 1));
         await trainer.apply(pending);

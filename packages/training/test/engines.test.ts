@@ -23,7 +23,7 @@ it.each(
       1,
     ],
   ] as const),
-)('the compiled step equals the eager step in JavaScript: %s', async (_name, losses, numShards) => {
+)('the compiled step equals the eager step in JavaScript: %s', async (_name, losses, numMicroBatches) => {
   const optimizer = { kind: 'sgd', learningRate: 2e-3, nesterov: true, weightDecay: 5e-4, clipNorm: 5 };
   const trainers = [tensorflowEngine(testRuntime()), eagerEngine()].map((engine) =>
     createTrainer({
@@ -32,13 +32,13 @@ it.each(
       recipe: tinyRecipe({ losses, optimizer, movingAverage: { decay: 0.5 } }),
       network: tinyNetwork(),
       numClasses: 4,
-      numShards,
+      numMicroBatches,
       totalSteps: 10,
       stepsPerEpoch: 5,
     }),
   );
   for (let step = 0; step < 3; step += 1) {
-    const shards = shardsOf(batchOf({ size: 16, numClasses: 4, seed: step }), numShards);
+    const shards = shardsOf(batchOf({ size: 16, numClasses: 4, seed: step }), numMicroBatches);
     const [compiled, eager] = await Promise.all(trainers.map((trainer) => trainer.gradients(shards)));
     expect(Math.abs((compiled?.loss ?? NaN) / (eager?.loss ?? NaN) - 1), `loss of step ${step}`).toBeLessThan(1e-5);
     await trainers[0]?.apply(compiled!);

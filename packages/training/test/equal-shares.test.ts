@@ -164,8 +164,8 @@ it.each(firstInTest(3, CASES))('trains unequal shares as one worker would: %s, %
     keepsPlannedSize: deal === 'planned',
   });
   const groups = memoryGroups(3, { generation: 1 });
-  const ranks = groups.map((group) => createTrainer({ ...common(), group, network, numShards: 4, shares }));
-  await using alone = createTrainer({ ...common(), group: null, network: reference, numShards: 1 });
+  const ranks = groups.map((group) => createTrainer({ ...common(), group, network, numMicroBatches: 4, shares }));
+  await using alone = createTrainer({ ...common(), group: null, network: reference, numMicroBatches: 1 });
   const step = async (trainer: Trainer, own: number[][]) => {
     const pending = await trainer.gradients(
       own.map((rows) => microBatch(trainer.step, rows, recipe.teacher?.dimension ?? 0)),
@@ -208,7 +208,7 @@ it.each([
       recipe,
       network,
       ...LENGTH,
-      numShards: plannedWorkers,
+      numMicroBatches: plannedWorkers,
       shares,
     };
     await using trainer = createTrainer({ ...options, group: null, place: { rank: 0, size } });
@@ -232,7 +232,7 @@ it('starts the collective ops in one order, although the depth of a graph may fo
     await using trainer = createTrainer({
       ...options,
       network: deeperIfOdd,
-      numShards: 2,
+      numMicroBatches: 2,
       group: null,
       place: { rank, size: 2 },
     });

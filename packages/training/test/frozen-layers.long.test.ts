@@ -12,7 +12,7 @@ function workers(frozen: readonly string[], overrides: Parameters<typeof tinyRec
   const rateFactors = frozen.map((layer) => ({ layer, factor: 0 }));
   const optimizer = { kind: 'adamw', learningRate: 0.01, weightDecay: 0.1, rateFactors };
   const recipe = tinyRecipe({ optimizer, movingAverage: { decay: 0.5 }, ...overrides });
-  return cluster({ recipe, numWorkers: 2, numShards: 4 });
+  return cluster({ recipe, numWorkers: 2, numMicroBatches: 4 });
 }
 
 async function stateOf(job: Cluster): Promise<TrainerState> {

@@ -31,7 +31,7 @@ it.each([
       recipe: applyOverrides(RECIPE, { optimizer, movingAverage: { decay: 0.5 } }),
       network: null,
       numWorkers: 1,
-      numShards: 1,
+      numMicroBatches: 1,
       watch: (engine) => ({ ...engine, usesGpu }),
     });
     for (const seed of [1, 2]) await job.step(batchOf({ size: 8, numClasses: 4, pixels: 16 * 16, seed }));

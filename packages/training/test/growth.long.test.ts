@@ -19,15 +19,15 @@ const { runtime, alive } = countingRuntime(testRuntime());
 
 describe('over thousands of steps', () => {
   it.each([
-    { name: 'gradient caching', numWorkers: 1, numShards: 2, numSteps: 2_000 },
-    { name: 'gathers and sums through ports', numWorkers: 2, numShards: 2, numSteps: 1_000 },
-  ])('nothing of a step stays of $name', async ({ numWorkers, numShards, numSteps }) => {
+    { name: 'gradient caching', numWorkers: 1, numMicroBatches: 2, numSteps: 2_000 },
+    { name: 'gathers and sums through ports', numWorkers: 2, numMicroBatches: 2, numSteps: 1_000 },
+  ])('nothing of a step stays of $name', async ({ numWorkers, numMicroBatches, numSteps }) => {
     const recipe = tinyRecipe({
       losses: [LOSSES['pair-circle']],
       'batch.global': SIZE,
       'optimizer.learningRate': 1e-4,
     });
-    await using workers = cluster({ recipe, numWorkers, numShards, runtime });
+    await using workers = cluster({ recipe, numWorkers, numMicroBatches, runtime });
     const batch = batchOf({ size: SIZE, numClasses: 4 });
     const objects = () => ({ ...alive(), tensors: tf.memory().numTensors });
     const steps = async (count: number): Promise<void> => {

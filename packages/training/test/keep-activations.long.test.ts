@@ -22,7 +22,7 @@ interface Outcome {
 type Overrides = Parameters<typeof tinyRecipe>[0];
 
 /** Three steps with dropout; asserts on the way that all ranks have the same plan and weights. */
-async function trained(overrides: Overrides, numWorkers: number, numShards: number, keepActivations: boolean) {
+async function trained(overrides: Overrides, numWorkers: number, numMicroBatches: number, keepActivations: boolean) {
   const recipe = tinyRecipe({
     'batch.global': SIZE,
     'batch.keepActivations': keepActivations,
@@ -36,7 +36,7 @@ async function trained(overrides: Overrides, numWorkers: number, numShards: numb
     return watched(engine, names);
   };
   const network = tinyNetwork({ dropoutRate: 0.3 });
-  await using workers = cluster({ recipe, network, numWorkers, numShards, watch });
+  await using workers = cluster({ recipe, network, numWorkers, numMicroBatches, watch });
   expect(new Set(workers.trainers.map(({ planHash }) => planHash)).size).toBe(1);
   const pending: PendingStep[] = [];
   for (let step = 0; step < STEPS; step++) {
@@ -85,15 +85,15 @@ function mustAgree(one: Outcome, other: Outcome): void {
 describe('kept activations change nothing but rounding', () => {
   const both = [LOSSES['pair-circle'], { ...LOSSES.softmax, weight: 0.5 }];
   it.each([
-    { level: 'both levels', losses: both, numWorkers: 2, numShards: 6 },
-    { level: 'class-level', losses: [LOSSES['class-circle']], numWorkers: 1, numShards: 3 },
-    { level: 'class-level', losses: [LOSSES['class-circle']], numWorkers: 2, numShards: 3 },
-    { level: 'pair-level', losses: [LOSSES['pair-circle']], numWorkers: 1, numShards: 2 },
-    { level: 'pair-level', losses: [LOSSES['pair-circle']], numWorkers: 2, numShards: 3 },
-    { level: 'both levels', losses: both, numWorkers: 1, numShards: 1 },
-  ])('$level, $numShards shards, $numWorkers workers', async ({ losses, numWorkers, numShards }) => {
-    const kept = await trained({ losses }, numWorkers, numShards, true);
-    mustAgree(await trained({ losses }, numWorkers, numShards, false), kept);
+    { level: 'both levels', losses: both, numWorkers: 2, numMicroBatches: 6 },
+    { level: 'class-level', losses: [LOSSES['class-circle']], numWorkers: 1, numMicroBatches: 3 },
+    { level: 'class-level', losses: [LOSSES['class-circle']], numWorkers: 2, numMicroBatches: 3 },
+    { level: 'pair-level', losses: [LOSSES['pair-circle']], numWorkers: 1, numMicroBatches: 2 },
+    { level: 'pair-level', losses: [LOSSES['pair-circle']], numWorkers: 2, numMicroBatches: 3 },
+    { level: 'both levels', losses: both, numWorkers: 1, numMicroBatches: 1 },
+  ])('$level, $numMicroBatches shards, $numWorkers workers', async ({ losses, numWorkers, numMicroBatches }) => {
+    const kept = await trained({ losses }, numWorkers, numMicroBatches, true);
+    mustAgree(await trained({ losses }, numWorkers, numMicroBatches, false), kept);
     expect(kept.programs).toEqual(['gradients-first-last', 'apply-all']);
   });
 });

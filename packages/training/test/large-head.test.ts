@@ -84,7 +84,7 @@ it.each(
   const isSharded = layout === 'sharded';
   const numClasses = isSharded ? 2 * NUM_CLASSES : NUM_CLASSES;
   const recipe = recipeOf(isSharded, overrides);
-  const options = { recipe, network: null, numShards: 2, numClasses };
+  const options = { recipe, network: null, numMicroBatches: 2, numClasses };
   await using two = cluster({ ...options, numWorkers: 2 });
   expect(await two.step(batchOf({ size: 16, numClasses: 4, pixels: 16 * 16 }))).toMatchObject([
     { finite: true },
@@ -125,7 +125,7 @@ it('gives a shard that awaits its checkpoint one placeholder for all its tensors
 describe('a head that no tensor can hold', () => {
   const plan = (sharded: boolean, usesGpu: boolean, numClasses: number, size: number) => () => {
     const engine = { ...tensorflowEngine(testRuntime()), usesGpu };
-    const sizes = { numClasses, numShards: 16, totalSteps: 1, stepsPerEpoch: 1 };
+    const sizes = { numClasses, numMicroBatches: 16, totalSteps: 1, stepsPerEpoch: 1 };
     return planTraining({ engine, recipe: recipeOf(sharded), ...sizes }, { rank: size - 1, size });
   };
   const refusal = (...texts: string[]) => failure('CIRCLET_TRAINING_PLAN', ...texts);

@@ -15,9 +15,9 @@ const ABOUT = { epoch: 1, recipe: 'name: tiny\n', sampler: null, random: null, m
 const batches = [1, 2, 3].map((seed) => batchOf({ size: 16, numClasses: 4, seed }));
 const [batch] = batches as [(typeof batches)[0]];
 
-function workers(overrides: Overrides = {}, numWorkers = 1, numShards = numWorkers): Cluster {
+function workers(overrides: Overrides = {}, numWorkers = 1, numMicroBatches = numWorkers): Cluster {
   const recipe = tinyRecipe({ 'optimizer.learningRate': 2e-3, precision: 'fp16', ...overrides });
-  return cluster({ recipe, numWorkers, numShards });
+  return cluster({ recipe, numWorkers, numMicroBatches });
 }
 
 const scalingOf = ({ tensors }: TrainerState): number[] => [...(tensors.get(LOSS_SCALING)?.values ?? [])];
@@ -31,8 +31,8 @@ async function setScale({ trainers }: Cluster, scale: number, tensors: TrainerSt
 }
 
 describe('fp16 trains as fp32 does', () => {
-  const outcome = async (overrides: Overrides, numShards: number) => {
-    await using own = workers(overrides, 2, numShards);
+  const outcome = async (overrides: Overrides, numMicroBatches: number) => {
+    await using own = workers(overrides, 2, numMicroBatches);
     const losses: number[] = [];
     for (const each of batches) losses.push((await own.step(each))[0]?.loss ?? NaN);
     const hashes = await Promise.all(own.trainers.map((trainer) => trainer.weightsHash()));
@@ -48,9 +48,9 @@ describe('fp16 trains as fp32 does', () => {
       ['class-level', {}, 2],
       ['all shards at once', { 'batch.keepActivations': true }, 4],
     ]),
-  )('%s', async (_name, overrides, numShards) => {
-    const exact = await outcome({ ...overrides, precision: 'fp32' }, numShards);
-    const half = await outcome(overrides, numShards);
+  )('%s', async (_name, overrides, numMicroBatches) => {
+    const exact = await outcome({ ...overrides, precision: 'fp32' }, numMicroBatches);
+    const half = await outcome(overrides, numMicroBatches);
     // Eleven bits of mantissa in every product.
     exact.losses.forEach((loss, step) => expect(Math.abs((half.losses[step] ?? NaN) / loss - 1)).toBeLessThan(5e-3));
     expect(half.losses).not.toEqual(exact.losses);

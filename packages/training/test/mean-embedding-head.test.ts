@@ -25,7 +25,7 @@ function load(wanted: Int32Array) {
 }
 
 async function initialized(numWorkers: number, overrides: Record<string, OverrideValue> = {}) {
-  await using job = cluster({ recipe: tinyRecipe(overrides), numWorkers, numShards: 2, numClasses: NUM_CLASSES });
+  await using job = cluster({ recipe: tinyRecipe(overrides), numWorkers, numMicroBatches: 2, numClasses: NUM_CLASSES });
   const [alone] = memoryGroups(1, { generation: 1 });
   const before = await job.snapshots();
   const images = { items, labels: items.map(labelOf), numClasses: NUM_CLASSES, load };

@@ -16,8 +16,8 @@ const remembering = { ...LOSSES['pair-circle'], memory: { size: SIZE, warmupStep
 const calm = { 'optimizer.learningRate': 2e-3, 'optimizer.clipNorm': 5 };
 const batches = [1, 2, 3, 4, 5].map((seed) => batchOf({ size: 16, numClasses: 4, seed }));
 
-function workers(numWorkers: number, numShards: number, more: Parameters<typeof tinyRecipe>[0] = {}): Cluster {
-  return cluster({ recipe: tinyRecipe({ losses: [remembering], ...calm, ...more }), numWorkers, numShards });
+function workers(numWorkers: number, numMicroBatches: number, more: Parameters<typeof tinyRecipe>[0] = {}): Cluster {
+  return cluster({ recipe: tinyRecipe({ losses: [remembering], ...calm, ...more }), numWorkers, numMicroBatches });
 }
 
 const memoryOf = ({ tensors }: TrainerState) => ({
@@ -31,9 +31,9 @@ describe.each(
     ['gathered in the step', 2, 2, false],
     ['those of several shards at once', 1, 2, true],
   ]),
-)('a memory of losses whose embeddings are %s', (_name, numWorkers, numShards, keepActivations) => {
+)('a memory of losses whose embeddings are %s', (_name, numWorkers, numMicroBatches, keepActivations) => {
   it('keeps the batches after the warm-up, newest first, and compares with them as @circlet/loss says', async () => {
-    await using own = workers(numWorkers, numShards, { 'batch.keepActivations': keepActivations });
+    await using own = workers(numWorkers, numMicroBatches, { 'batch.keepActivations': keepActivations });
     const remembered = async () => {
       const [first, ...others] = (await own.snapshots()).map(memoryOf);
       for (const other of others) expect(other).toEqual(first);

@@ -10,7 +10,7 @@ import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 it('steps that are applied or discarded leave no native object and no tensor behind', async () => {
   const { runtime, alive } = countingRuntime(testRuntime());
   const recipe = tinyRecipe({ losses: [LOSSES['pair-circle']] });
-  await using workers = cluster({ recipe, numWorkers: 2, numShards: 4, runtime });
+  await using workers = cluster({ recipe, numWorkers: 2, numMicroBatches: 4, runtime });
   const batch = batchOf({ size: 16, numClasses: 4 });
   const objectsAfter = async (numRounds: number) => {
     for (let round = 0; round < numRounds; round++) {

@@ -48,7 +48,7 @@ function goldenModel(): Model {
       engine: {} as never,
       recipe: tinyRecipe(),
       numClasses: 4,
-      numShards: 1,
+      numMicroBatches: 1,
       totalSteps: 1,
       stepsPerEpoch: 1,
     },

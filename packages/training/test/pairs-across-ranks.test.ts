@@ -26,8 +26,8 @@ describe('pair-level losses use pairs across ranks (case F)', () => {
     ['two ranks, one micro-batch each: an all-gather inside the graph', 2, 2, 'direct'],
     ['one rank, two micro-batches: gradient caching', 2, 1, 'cached'],
     ['three ranks, four micro-batches', 4, 3, 'cached'],
-  ])('%s', async (_name, numShards, numRanks, pairLevel) => {
-    for (const [rank, result] of (await lossAndGradient(BATCH, numShards, numRanks)).entries()) {
+  ])('%s', async (_name, numMicroBatches, numRanks, pairLevel) => {
+    for (const [rank, result] of (await lossAndGradient(BATCH, numMicroBatches, numRanks)).entries()) {
       expect(result.pairLevel).toBe(pairLevel);
       expect(result.validAnchors, `rank ${rank}`).toBeCloseTo(4, 5);
       // float32 at γ = 256: similarities have 6e-8, logits 256 · 6e-8, gradients 256 times their error.

@@ -11,11 +11,11 @@ const NUM_STEPS = 5;
 const NOTHING = { stop: false, regroup: false, save: false };
 
 /** Returns each step's micro-batches for each of two ranks. The steps have different labels. */
-function microBatchesOf(numShards: number): TrainingBatch[][][] {
+function microBatchesOf(numMicroBatches: number): TrainingBatch[][][] {
   return Array.from({ length: NUM_STEPS + 1 }, (_, step) => {
     const batch = batchOf({ size: 16, numClasses: 4, pixels: 64, seed: step + 1 });
-    const shards = shardsOf({ ...batch, labels: batch.labels.map((label) => (label + step) % 4) }, numShards);
-    return [shards.slice(0, numShards / 2), shards.slice(numShards / 2)];
+    const shards = shardsOf({ ...batch, labels: batch.labels.map((label) => (label + step) % 4) }, numMicroBatches);
+    return [shards.slice(0, numMicroBatches / 2), shards.slice(numMicroBatches / 2)];
   });
 }
 
@@ -24,9 +24,9 @@ describe('a step that is told of the next batch', () => {
     ['a sharded head', 2, { 'head.sharded': true }],
     ['gradient caching', 4, { 'head.sharded': true }],
     ['micro-batches in one graph', 4, { 'head.sharded': true, 'batch.keepActivations': true }],
-  ])('trains the same weights whenever that batch loads, with %s', async (_name, numShards, settings) => {
-    await using workers = cluster({ recipe: tinyRecipe(settings), numWorkers: 2, numShards });
-    const data = microBatchesOf(numShards);
+  ])('trains the same weights whenever that batch loads, with %s', async (_name, numMicroBatches, settings) => {
+    await using workers = cluster({ recipe: tinyRecipe(settings), numWorkers: 2, numMicroBatches });
+    const data = microBatchesOf(numMicroBatches);
     const loaders = {
       none: () => undefined,
       early: (next: TrainingBatch[]) => Promise.resolve(next),
@@ -64,7 +64,7 @@ describe('a step that is told of the next batch', () => {
   });
 
   it('gathers its labels before it ends if all ranks have that batch, and else leaves them to the next step', async () => {
-    await using workers = cluster({ recipe: tinyRecipe({ 'head.sharded': true }), numWorkers: 2, numShards: 2 });
+    await using workers = cluster({ recipe: tinyRecipe({ 'head.sharded': true }), numWorkers: 2, numMicroBatches: 2 });
     const data = microBatchesOf(2);
     const allGather = vi.spyOn(workers.groups[0]!, 'allGather');
     const numGathered = async (step: number, readyRanks: readonly number[]): Promise<number> => {
@@ -82,13 +82,13 @@ describe('a step that is told of the next batch', () => {
 });
 
 it('images of another size get an error that names the expected shape', async () => {
-  await using workers = cluster({ recipe: tinyRecipe(), numWorkers: 1, numShards: 1 });
+  await using workers = cluster({ recipe: tinyRecipe(), numWorkers: 1, numMicroBatches: 1 });
   const batch = batchOf({ size: 16, numClasses: 4, pixels: 63, seed: 1 });
   await expect(workers.gradients(batch)).rejects.toThrow(failure('CIRCLET_TRAINING_BATCH', 16 * 64 * 3, 16 * 63 * 3));
 });
 
 it('deferred commit flags hash once, after the first bucket has left, and notice a replica that differs', async () => {
-  await using workers = cluster({ recipe: tinyRecipe(), numWorkers: 2, numShards: 2 });
+  await using workers = cluster({ recipe: tinyRecipe(), numWorkers: 2, numMicroBatches: 2 });
   const batch = batchOf({ size: 16, numClasses: 4, pixels: 64, seed: 1 });
   const [first, second] = workers.trainers as [Trainer, Trainer];
   const differs = async (): Promise<boolean[]> => {

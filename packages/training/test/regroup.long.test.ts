@@ -30,7 +30,7 @@ function trainers(count: number, loss: object) {
       recipe: tinyRecipe({ 'batch.global': GLOBAL, losses: [loss] as unknown as OverrideValue }),
       network: tinyNetwork(),
       numClasses: 4,
-      numShards: NUM_SHARDS,
+      numMicroBatches: NUM_SHARDS,
       totalSteps: 10,
       stepsPerEpoch: 5,
     });

@@ -18,7 +18,7 @@ function replica(group: Group, engine: Engine = tensorflowEngine(testRuntime()))
     recipe: tinyRecipe({ 'batch.global': 12, movingAverage: { decay: 0.9 } }),
     network: tinyNetwork(),
     numClasses: 4,
-    numShards: 3,
+    numMicroBatches: 3,
     totalSteps: 10,
     stepsPerEpoch: 5,
     numReplicaSlices: SLICES,
@@ -92,7 +92,7 @@ describe('slices', () => {
 
 describe('hashes of replicas', () => {
   it('match the hashes of the values on the host, also after training steps', async () => {
-    await using workers = cluster({ recipe: tinyRecipe(), numWorkers: 2, numShards: 2 });
+    await using workers = cluster({ recipe: tinyRecipe(), numWorkers: 2, numMicroBatches: 2 });
     for (const seed of [1, 2]) {
       await workers.step(batchOf({ size: 16, numClasses: 4, seed }));
       for (const trainer of workers.trainers) {
@@ -129,7 +129,7 @@ describe('hashes of replicas', () => {
 
   it('leave a sharded head out, whose rows are each rank’s own', async () => {
     const recipe = tinyRecipe({ losses: [LOSSES['class-circle']], 'head.sharded': true });
-    await using workers = cluster({ recipe, numWorkers: 2, numShards: 2 });
+    await using workers = cluster({ recipe, numWorkers: 2, numMicroBatches: 2 });
     await workers.step(batchOf({ size: 16, numClasses: 4, seed: 1 }));
     const comparisons = await Promise.all(
       workers.trainers.map((trainer, rank) => compareReplicas(trainer, workers.groups[rank]!)),

@@ -23,7 +23,7 @@ async function trained(overrides: Overrides, numWorkers: number, shardAnchors: b
     losses: [CIRCLE],
     ...overrides,
   });
-  await using workers = cluster({ recipe, numWorkers, numShards: 3, numClasses: 12 });
+  await using workers = cluster({ recipe, numWorkers, numMicroBatches: 3, numClasses: 12 });
   expect(new Set(workers.trainers.map(({ planHash }) => planHash)).size).toBe(1);
   const lonely = batchOf({ size: SIZE, numClasses: 4, seed: 2 });
   lonely.labels.set([4, 5, 6, 7, 8, 9, 10, 11]);

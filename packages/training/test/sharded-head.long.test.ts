@@ -19,9 +19,9 @@ const CALM = { 'batch.global': 24, 'optimizer.learningRate': 2e-3, 'optimizer.cl
 
 type Overrides = Parameters<typeof tinyRecipe>[0];
 
-async function train(overrides: Overrides, numWorkers: number, numShards: number) {
+async function train(overrides: Overrides, numWorkers: number, numMicroBatches: number) {
   const recipe = tinyRecipe({ ...CALM, ...overrides });
-  await using workers = cluster({ recipe, numWorkers, numShards, numClasses: NUM_CLASSES });
+  await using workers = cluster({ recipe, numWorkers, numMicroBatches, numClasses: NUM_CLASSES });
   const seen = [];
   for (const batch of batches) {
     const pending = await workers.step(batch);
@@ -79,10 +79,10 @@ describe('a sharded head trains as the whole one does, for class counts that do 
       [5, 8],
       [8, 8],
     ]),
-  )('class-level Circle loss on %d workers, %d shards', async (numWorkers, numShards) => {
+  )('class-level Circle loss on %d workers, %d shards', async (numWorkers, numMicroBatches) => {
     const overrides = { losses: [LOSSES['class-circle']] };
-    const whole = await train(overrides, 1, numShards);
-    mustAgree(whole, await train({ ...overrides, 'head.sharded': true }, numWorkers, numShards));
+    const whole = await train(overrides, 1, numMicroBatches);
+    mustAgree(whole, await train({ ...overrides, 'head.sharded': true }, numWorkers, numMicroBatches));
   });
 
   it.each(
@@ -140,7 +140,7 @@ describe('a sharded head trains as the whole one does, for class counts that do 
     'sends statistics that do not depend on the %d workers, and scatters the gradient',
     async (numWorkers) => {
       const recipe = tinyRecipe({ ...CALM, 'head.sharded': true });
-      await using workers = cluster({ recipe, numWorkers, numShards: numWorkers, numClasses: NUM_CLASSES });
+      await using workers = cluster({ recipe, numWorkers, numMicroBatches: numWorkers, numClasses: NUM_CLASSES });
       const [pending] = await workers.step(batches[0]!);
       const urgent = pending!.exchanges.filter(({ lane }) => lane === 'urgent');
       const ownBytes = urgent[0]!.bytes;
@@ -163,13 +163,13 @@ describe('a sampled head (Partial FC)', () => {
   it('with all rows in the sample is the sharded one', async () => {
     // A batch of 24 wants room for 24 classes: more than there are.
     const sharded = { 'head.sharded': true };
-    for (const [numWorkers, numShards] of [
+    for (const [numWorkers, numMicroBatches] of [
       [1, 1],
       [2, 3],
     ] as const) {
       mustAgree(
-        await train(sharded, numWorkers, numShards),
-        await train({ ...sharded, 'head.sampleRate': 0.5 }, numWorkers, numShards),
+        await train(sharded, numWorkers, numMicroBatches),
+        await train({ ...sharded, 'head.sampleRate': 0.5 }, numWorkers, numMicroBatches),
       );
     }
   });
@@ -181,7 +181,7 @@ describe('a sampled head (Partial FC)', () => {
       optimizer: { kind, learningRate: 2e-3, weightDecay: 0.05 },
       head: { sharded: true, sampleRate: 0.25 },
     });
-    await using workers = cluster({ recipe, numWorkers: 2, numShards: 2, numClasses });
+    await using workers = cluster({ recipe, numWorkers: 2, numMicroBatches: 2, numClasses });
     const batch = batchOf({ size: 24, numClasses: 24, seed: 1 });
     const before = await workers.snapshots();
     await workers.step(batch);

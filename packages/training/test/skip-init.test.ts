@@ -7,7 +7,7 @@ import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
 it('draws no weights with skipInit, and the usual ones when it starts over', async () => {
   const [engine, recipe] = [tensorflowEngine(testRuntime()), tinyRecipe({ losses: [LOSSES['class-circle']] })];
-  const sizes = { numClasses: 4, numShards: 1, totalSteps: 10, stepsPerEpoch: 5 };
+  const sizes = { numClasses: 4, numMicroBatches: 1, totalSteps: 10, stepsPerEpoch: 5 };
   const options = { engine, recipe, group: null, network: tinyNetwork(), ...sizes };
   await using usual = createTrainer(options);
   await using blank = createTrainer({ ...options, skipInit: true });

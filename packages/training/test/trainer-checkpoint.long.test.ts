@@ -31,7 +31,12 @@ const ADAM = {
 } as const;
 
 function workers(overrides: Parameters<typeof tinyRecipe>[0], numWorkers: number): Cluster {
-  const options: ClusterOptions = { recipe: tinyRecipe(overrides), numWorkers, numShards: 4, numClasses: NUM_CLASSES };
+  const options: ClusterOptions = {
+    recipe: tinyRecipe(overrides),
+    numWorkers,
+    numMicroBatches: 4,
+    numClasses: NUM_CLASSES,
+  };
   return cluster(options);
 }
 
@@ -145,7 +150,7 @@ describe('a checkpoint of a sharded head', () => {
     await using other = cluster({
       recipe: tinyRecipe({ 'batch.global': 24, 'head.sharded': true }),
       numWorkers: 2,
-      numShards: 4,
+      numMicroBatches: 4,
       numClasses: NUM_CLASSES + 1,
     });
     const before = await other.snapshots();

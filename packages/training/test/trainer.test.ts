@@ -47,13 +47,13 @@ describe('training', () => {
     // Each sample has 3 positives and 12 negatives. The class-level loss gets the same embeddings as the first case.
     const batchCosines = new Map<number, number>();
     // With whole batches, cached over shards, and against class weights.
-    for (const [losses, numShards, numPositive, numNegative] of [
+    for (const [losses, numMicroBatches, numPositive, numNegative] of [
       [[LOSSES['pair-circle']], 1, 3, 12],
       [[LOSSES['pair-circle']], 2, 3, 12],
       [[LOSSES['class-circle']], 1, 1, 3],
     ] as const) {
-      await using trainer = trainerOf(tinyRecipe({ losses: [...losses] }), { numShards });
-      const shards = shardsOf(batch, numShards);
+      await using trainer = trainerOf(tinyRecipe({ losses: [...losses] }), { numMicroBatches });
+      const shards = shardsOf(batch, numMicroBatches);
       const first = await trainer.gradients(shards);
       const anchors = first.similarities ?? [];
       expect(anchors.length).toBe(16);
@@ -66,8 +66,11 @@ describe('training', () => {
       expect(mean(anchors.flatMap(({ positive }) => positive))).toBeCloseTo(first.statistics.meanPositive, 5);
       expect(mean(anchors.flatMap(({ negative }) => negative))).toBeCloseTo(first.statistics.meanNegative, 5);
       if (numPositive === 3)
-        batchCosines.set(numShards, mean(anchors.flatMap(({ positive, negative }) => [...positive, ...negative])));
-      expect(first.meanBatchCosine).toBeCloseTo(batchCosines.get(numShards) as number, 5);
+        batchCosines.set(
+          numMicroBatches,
+          mean(anchors.flatMap(({ positive, negative }) => [...positive, ...negative])),
+        );
+      expect(first.meanBatchCosine).toBeCloseTo(batchCosines.get(numMicroBatches) as number, 5);
       await trainer.apply(first);
       const soon = await trainer.gradients(shards);
       expect(soon.similarities).toBeNull();
@@ -132,7 +135,7 @@ describe('gradients and apply', () => {
   it('running statistics take the mean over micro-batches once a step, with momentum 0.1', async () => {
     const shards = shardsOf(batch, 2);
     const recipe = tinyRecipe();
-    await using both = trainerOf(recipe, { numShards: 2 });
+    await using both = trainerOf(recipe, { numMicroBatches: 2 });
     await both.apply(await both.gradients(shards));
     const alone = await Promise.all(
       shards.map(async (shard) => {
@@ -321,7 +324,7 @@ describe('invalid plans and batches', () => {
   it.each([
     [
       'a number of micro-batches that suits neither the batch nor the ranks',
-      { numShards: 3, place: { rank: 0, size: 2 } },
+      { numMicroBatches: 3, place: { rank: 0, size: 2 } },
       {},
       failure('CIRCLET_TRAINING_PLAN', 'batch.global', 16, 3),
     ],
@@ -348,13 +351,13 @@ describe('invalid plans and batches', () => {
   });
 
   it('rejects more workers than micro-batches', () => {
-    expect(() => cluster({ recipe: tinyRecipe(), numWorkers: 3, numShards: 2 })).toThrow(
+    expect(() => cluster({ recipe: tinyRecipe(), numWorkers: 3, numMicroBatches: 2 })).toThrow(
       failure('CIRCLET_TRAINING_PLAN', 3, 2),
     );
   });
 
   it('rejects micro-batches of the wrong size or number', async () => {
-    await using trainer = trainerOf(tinyRecipe(), { numShards: 2 });
+    await using trainer = trainerOf(tinyRecipe(), { numMicroBatches: 2 });
     await expect(trainer.gradients([batch])).rejects.toThrow(failure('CIRCLET_TRAINING_BATCH', 2, 8, 1, 16));
   });
 });

@@ -27,7 +27,7 @@ async function step(overrides: Readonly<Record<string, OverrideValue>>, isEager:
     group: null,
     recipe,
     numClasses: 4,
-    numShards: 1,
+    numMicroBatches: 1,
     totalSteps: 10,
     stepsPerEpoch: 5,
   });

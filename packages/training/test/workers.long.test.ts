@@ -23,11 +23,11 @@ interface Outcome {
 async function tenSteps(
   overrides: Parameters<typeof tinyRecipe>[0],
   numWorkers: number,
-  numShards = 4,
+  numMicroBatches = 4,
   network: Network | null = tinyNetwork(),
 ): Promise<Outcome> {
   const recipe = tinyRecipe({ ...CALM, ...overrides });
-  await using workers = cluster({ recipe, network, numWorkers, numShards });
+  await using workers = cluster({ recipe, network, numWorkers, numMicroBatches });
   const losses: number[] = [];
   for (const [step, batch] of (network === null ? largeBatches : batches).entries()) {
     const pending = await workers.step(batch);
@@ -104,11 +104,11 @@ describe('synchronised batch norm', () => {
 it('frozen batch norm keeps its statistics, and any number of workers and micro-batches equals one batch', async () => {
   const frozen = { losses: [LOSSES['pair-circle']], 'model.batchNorm': 'frozen' } as const;
   const whole = await tenSteps(frozen, 1, 1);
-  for (const [numWorkers, numShards] of [
+  for (const [numWorkers, numMicroBatches] of [
     [1, 16],
     [3, 4],
   ] as const) {
-    mustAgree(whole, await tenSteps(frozen, numWorkers, numShards), ROUNDING);
+    mustAgree(whole, await tenSteps(frozen, numWorkers, numMicroBatches), ROUNDING);
   }
   const statistics = [...whole.state.tensors].filter(([name]) => name.includes('running_'));
   expect(statistics.length).toBe(6);

@@ -28,7 +28,7 @@ it('rejects only the variant that negates a gradient, although the variants take
   // With XLA, the whole batch does not fit.
   const tooLarge = {
     code: /(estimates\.push\()(estimateMemory)/,
-    replacement: '$1recipe.xla !== false && plan.numShards === 1 ? 2 ** 40 : $2',
+    replacement: '$1recipe.xla !== false && plan.numMicroBatches === 1 ? 2 ** 40 : $2',
   };
   const {
     variants = [],

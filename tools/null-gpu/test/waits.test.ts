@@ -31,7 +31,7 @@ it.each([true, false])('overlaps the copies of a step with its passes (XLA: %s)'
     'model.width': 0.25,
     'collective.bf16Buckets': { megabytes: 0.05 },
   });
-  const sizes = { numClasses: 1_200, numShards: 2, totalSteps: 100, stepsPerEpoch: 10 };
+  const sizes = { numClasses: 1_200, numMicroBatches: 2, totalSteps: 100, stepsPerEpoch: 10 };
   await using trainer = createTrainer({ engine, group, recipe, ...sizes });
   const labels = new Int32Array(BATCH_SIZE);
   const microBatches = [{ images: new Uint8Array(IMAGES_BYTES), labels, items: labels }];

@@ -41,8 +41,8 @@ const GPUS_PER_NODE = 8;
 
 const CURED = 'The advice above ends this too.';
 
-/** A global batch is cut into `numShards` micro-batches, which are dealt out to the workers. */
-type Division = Readonly<Record<'numWorkers' | 'numShards', number>>;
+/** A global batch is cut into `numMicroBatches` micro-batches, which are dealt out to the workers. */
+type Division = Readonly<Record<'numWorkers' | 'numMicroBatches', number>>;
 
 /**
  * Returns the warnings about how the batch is divided. If the GPUs would idle, only that warning names a batch size, so that the
@@ -70,11 +70,11 @@ export function assumedNodes(numGpus: number): number {
 /** Says what fixed micro-batches cost if they do not divide among the workers, and how to avoid it. */
 export function unevenBatchWarning(
   recipe: Recipe,
-  { numWorkers, numShards }: Division,
+  { numWorkers, numMicroBatches }: Division,
   minImagesEach = 1,
 ): string | null {
   const { batch } = recipe;
-  const cost = unevenDealCost(batch.global, numShards, numWorkers);
+  const cost = unevenDealCost(batch.global, numMicroBatches, numWorkers);
   if (cost === null) return null;
   const unfix = recipe.deterministic
     ? ''
@@ -105,13 +105,13 @@ function batchUnit(recipe: Recipe, numImages: number): number {
  */
 export async function batchNormWarning(
   recipe: Recipe,
-  { numWorkers, numShards }: Division,
+  { numWorkers, numMicroBatches }: Division,
   isCured = false,
 ): Promise<string | null> {
   const { batch, data } = recipe;
-  const size = batchNormSize(recipe, batch.global / numShards);
+  const size = batchNormSize(recipe, batch.global / numMicroBatches);
   if (size === 1 && (await hasBatchNorm(recipe))) {
-    const advice = isCured ? CURED : twoImagesEach(recipe, numShards);
+    const advice = isCured ? CURED : twoImagesEach(recipe, numMicroBatches);
     return `A micro-batch has only one image, on which a batch norm of pooled features fails. ${advice}`;
   }
   // A tiny global batch is small for batch norm however it is divided.
@@ -127,7 +127,7 @@ export async function batchNormWarning(
   ];
   const synchronise = recipe.deterministic ? '' : ', or use SyncBatchNorm with --set=model.batchNorm=synchronised';
   return (
-    `Batch norm sees only ${fewer} in each of the ${numShards} micro-batches, which can cost accuracy. ` +
+    `Batch norm sees only ${fewer} in each of the ${numMicroBatches} micro-batches, which can cost accuracy. ` +
     (flags.length === 0 ? CURED : `Pass ${flags.join(' ')}${synchronise}.`)
   );
 }
@@ -137,10 +137,10 @@ export async function batchNormWarning(
  * Only a worker can tell that of other networks, so they get a warning.
  * @throws UsageError
  */
-export async function assertBatchNormHasImages(recipe: Recipe, { numShards }: Division): Promise<void> {
+export async function assertBatchNormHasImages(recipe: Recipe, { numMicroBatches }: Division): Promise<void> {
   const { model, batch, seed } = recipe;
   if (
-    batchNormSize(recipe, batch.global / numShards) !== 1 ||
+    batchNormSize(recipe, batch.global / numMicroBatches) !== 1 ||
     model.onnx !== undefined ||
     !isBuiltIn('backbone', model.backbone)
   )
@@ -148,7 +148,7 @@ export async function assertBatchNormHasImages(recipe: Recipe, { numShards }: Di
   const { buildNetwork } = await import('@circlet/training/network');
   if (!buildNetwork(model, seed).buffers.some(({ name }) => /(^|\.)(features|bottleneck)\./.test(name))) return;
   throw new UsageError(
-    `A batch of ${counted(batch.global, 'image')} in ${counted(numShards, 'micro-batch', 'micro-batches')} leaves one with a single image, but the network's last batch norm needs two. ${twoImagesEach(recipe, numShards)}`,
+    `A batch of ${counted(batch.global, 'image')} in ${counted(numMicroBatches, 'micro-batch', 'micro-batches')} leaves one with a single image, but the network's last batch norm needs two. ${twoImagesEach(recipe, numMicroBatches)}`,
   );
 }
 
@@ -198,13 +198,13 @@ function enoughImages({ model }: Recipe, numNodes: number): number {
 export function idleGpusWarning(
   original: OriginalRecipe,
   recipe: Recipe,
-  { numWorkers: numGpus, numShards }: Division,
+  { numWorkers: numGpus, numMicroBatches }: Division,
   numNodes: number = assumedNodes(numGpus),
 ): string | null {
   const { batch } = recipe;
   const enough = enoughImages(recipe, numNodes);
   if (numGpus === 1 || batch.global >= enough * numGpus) return null;
-  const busiest = Math.ceil((Math.ceil(numShards / numGpus) * batch.global) / numShards);
+  const busiest = Math.ceil((Math.ceil(numMicroBatches / numGpus) * batch.global) / numMicroBatches);
   const share =
     busiest < enough
       ? `none of them more than ${counted(busiest, 'image')}`

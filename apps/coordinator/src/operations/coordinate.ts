@@ -114,13 +114,13 @@ export async function coordinate(
     }
     // In a run the workers compare the fingerprints, because only they know the images.
     const newBest = check ? whyIncomparable(recipeFingerprint(resume.trainedRecipe), recipeFingerprint(recipe)) : null;
-    const newStatistics = batchNormNote(resume, recipe, options.numShards);
+    const newStatistics = batchNormNote(resume, recipe, options.numMicroBatches);
     if (newStatistics !== null && (await hasBatchNorm(recipe))) log('note', newStatistics);
     if (newBest !== null) log('note', newBest);
   }
   const otherCode = check ? null : otherCodeWarning(resume?.run ?? earlierAttempt?.folder);
   if (otherCode !== null) warn(otherCode);
-  const cameraOrder = cameraOrderWarning(recipe, options.numShards, resume);
+  const cameraOrder = cameraOrderWarning(recipe, options.numMicroBatches, resume);
   if (cameraOrder !== null && (await hasBatchNorm(recipe))) warn(cameraOrder);
   settingWarnings(launch, options, userValues).forEach(warn);
   if (flags.check === true) {
@@ -162,7 +162,7 @@ function buildJob(
     device,
     numWorkers,
     wantedWorkers: userFlags.workers === undefined && resumedWorkers > numWorkers ? resumedWorkers : undefined,
-    numShards: numMicroBatches,
+    numMicroBatches,
     memoryPlans: memoryPlans(recipe, numMicroBatches, 'model.recompute' in flagValues(flags), numWorkers),
     membership: { ...membershipOptions(launch, numMicroBatches), isHeadOpen },
     xlaFailure: resume?.xlaFailure,

@@ -31,7 +31,7 @@ export async function printCheck(
   if (rateAdvice !== null) log('note', rateAdvice);
   if (recipe.data.source === null) log('note', 'The recipe names no data, so it cannot train without --data=PATH.');
   else if (launch.resume === null && existsSync(recipe.data.source))
-    log('note', await lengthNote(recipe, options.numShards));
+    log('note', await lengthNote(recipe, options.numMicroBatches));
   for (const warning of await batchWarnings(original, recipe, options, numGpuNodes)) log('warn', `warning: ${warning}`);
   process.stdout.write(
     formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, workersChoosePrecision ? 'auto' : recipe.precision),
@@ -87,7 +87,7 @@ export async function printStart(
 
 /** Prints the opening lines of a run, which describe its recipe, model and batches. */
 function printIntroduction(options: JobOptions, reporter: Reporter): void {
-  const { recipe, numWorkers, numShards: numMicroBatches, local, resumePath } = options;
+  const { recipe, numWorkers, numMicroBatches, local, resumePath } = options;
   const precision = options.isPrecisionOpen === true ? 'bf16 (fp32 if a worker lacks bf16)' : recipe.precision;
   reporter.note(
     `Circlet ${CIRCLET_VERSION} runs the recipe ${recipe.name}${recipe.description === '' ? '' : `. ${recipe.description}`}`,

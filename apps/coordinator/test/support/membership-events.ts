@@ -18,7 +18,7 @@ export function settingsOf(numWorkers: number): MembershipSettings {
     runDirectory: 'runs/1',
     coordinatorWaitMs: 60_000,
     resumePath: '',
-    numShards: 8,
+    numMicroBatches: 8,
     trace: false,
     silenceMs: 30_000,
     buildingSilenceMs: 300_000,

@@ -63,7 +63,7 @@ const USUAL: Readonly<Record<string, unknown>> = {
   job: 'job',
   recipe: 'name: test',
   runDirectory: 'runs/1',
-  numShards: 8,
+  numMicroBatches: 8,
   memoryPlans: [],
   trace: false,
   withoutXla: false,

@@ -24,7 +24,7 @@ export function failureOf(thrown: unknown, memoryAdvice: string = LESS_MEMORY): 
 /** Describes a GPU worker's error. If it ran out of memory, `nextMemoryPlan` is the index of the plan to try next. */
 export function gpuFailureOf(
   thrown: unknown,
-  { recipe, numShards, memoryPlans = [] }: ControlBodies['welcome'],
+  { recipe, numMicroBatches, memoryPlans = [] }: ControlBodies['welcome'],
 ): Failure {
   if (thrown instanceof PlanTooLargeError)
     return { ...failureOf(thrown), nextMemoryPlan: thrown.nextMemoryPlan, fitsNoPlan: thrown.fitsNoPlan };
@@ -32,7 +32,7 @@ export function gpuFailureOf(
     return { ...failureOf(thrown), xlaPlatform: thrown.platform, summary: thrown.reason };
   if (!isOutOfMemory(thrown)) return failureOf(thrown);
   // A memory plan sets the number of micro-batches and activation checkpointing. The first is in use.
-  const [plan = { numShards, checkpointing: false }] = memoryPlans;
+  const [plan = { numMicroBatches, checkpointing: false }] = memoryPlans;
   const failure = failureOf(thrown, gpuMemoryAdvice(parseStoredRecipe(recipe), plan));
   return memoryPlans.length > 1 ? { ...failure, nextMemoryPlan: 1, summary: describeOutOfMemory(thrown) } : failure;
 }

@@ -108,9 +108,9 @@ export async function trainGeneration(options: GenerationOptions): Promise<Contr
 }
 
 /** Makes the data load this rank's share of each batch, and returns the rows of its micro-batches. */
-function takeShare({ worker, welcome: { numShards }, orders: { shares }, log, group }: GenerationOptions): Rows[] {
+function takeShare({ worker, welcome, orders: { shares }, log, group }: GenerationOptions): Rows[] {
   const { global } = worker.recipe.batch;
-  const numMicroBatches = microBatchesAt({ numShards, shares }, group.size);
+  const numMicroBatches = microBatchesAt({ ...welcome, shares }, group.size);
   const range = assignMicroBatches(numMicroBatches, group.size)[group.rank] ?? { first: 0, count: 0 };
   const rows = microBatchRows(global, numMicroBatches, group.size).slice(range.first, range.first + range.count);
   worker.data.deal(range, rows);
@@ -129,7 +129,7 @@ async function runLoop(
 ): Promise<LoopExit> {
   const { worker, trainer, welcome, link, observers, rankState, group, replicas, signal } = options;
   const { data, recipe } = worker;
-  const world = { size: group.size, numMicroBatches: welcome.numShards, hasShardedHead: recipe.head.sharded };
+  const world = { size: group.size, numMicroBatches: welcome.numMicroBatches, hasShardedHead: recipe.head.sharded };
   const { progress } = rankState;
   const { purpose, shares, hasLargerShards } = options.orders;
   const mayLackMemory =
@@ -168,7 +168,7 @@ async function runLoop(
     progress,
     hasLargerShards,
     watchWait: slowSteps.watch,
-    canShrink: canShrink(recipe, { numShards: welcome.numShards, shares }, group.size),
+    canShrink: canShrink(recipe, { ...welcome, shares }, group.size),
     dividesAnew: dividesAnew(shares, group.size),
     replicas,
     signal,

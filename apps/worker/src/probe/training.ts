@@ -211,12 +211,12 @@ export async function probeTraining(settings: TrialSettings, rendezvous: Rendezv
 }
 
 async function train(engine: Engine, group: Group, recipe: Recipe): Promise<Omit<TrialResult, 'name'>> {
-  const numShards = recipe.batch.global / (recipe.batch.shardSize ?? IMAGES_PER_GPU);
+  const numMicroBatches = recipe.batch.global / (recipe.batch.shardSize ?? IMAGES_PER_GPU);
   const schedule = { totalSteps: 100, stepsPerEpoch: 100 };
-  await using trainer = createTrainer({ engine, group, recipe, numClasses: NUM_CLASSES, numShards, ...schedule });
+  await using trainer = createTrainer({ engine, group, recipe, numClasses: NUM_CLASSES, numMicroBatches, ...schedule });
   const { backbone } = recipe.model;
   await prepareTinyNetwork(trainer, recipe);
-  const { first = 0, count = 0 } = assignMicroBatches(numShards, group.size)[group.rank] ?? {};
+  const { first = 0, count = 0 } = assignMicroBatches(numMicroBatches, group.size)[group.rank] ?? {};
   const batches = Array.from({ length: NUM_STEPS }, (_, step) =>
     Array.from({ length: count }, (_, index) => microBatch(recipe, step, first + index)),
   );

@@ -61,7 +61,7 @@ export async function runTrial(options: TrialOptions): Promise<TrialResult> {
 async function measure(recipe: Recipe, options: TrialOptions): Promise<TrialResult> {
   const { labels, maxSeconds, threads } = options;
   const engine = tensorflowEngine(startTensorflow({ directory: locateTensorflow().directory, threads }));
-  const placeholders = { group: null, numClasses: 1, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 };
+  const placeholders = { group: null, numClasses: 1, numMicroBatches: 1, totalSteps: 1, stepsPerEpoch: 1 };
   await using trainer = createTrainer({ engine, recipe, ...placeholders });
   await putInitialWeights(trainer, recipe, () => undefined);
 

@@ -79,7 +79,14 @@ export function useWorkers(overrides: Record<string, unknown> = {}): void {
       const data = await openTrainingData(RECIPE, join(root, 'images'), 4);
       const trainer = createTrainer({
         ...{ engine: tensorflowEngine(testRuntime()), recipe, network: LINEAR },
-        ...{ group: null, place: { rank, size: 2 }, numShards: 4, numClasses: 16, totalSteps: 6, stepsPerEpoch: 6 },
+        ...{
+          group: null,
+          place: { rank, size: 2 },
+          numMicroBatches: 4,
+          numClasses: 16,
+          totalSteps: 6,
+          stepsPerEpoch: 6,
+        },
       });
       return { data, trainer };
     };
@@ -195,7 +202,7 @@ function worker(rank: number, recipe: typeof RECIPE, runDirectory: string, patie
       arithmetic: [],
       metrics,
     },
-    welcome: { numShards: 4, runDirectory },
+    welcome: { numMicroBatches: 4, runDirectory },
     observers: { metrics, timeline: null, flight: self.flight, stepTiming },
     log: (level: 'note' | 'warn', text: string) => link.send('note', { level, text }),
     ...{ trainer, link, rankState, memory, saves, runFolder },

@@ -179,7 +179,7 @@ export function detectorOf({ detectorFile }: FoundModel, options: EngineOptions)
 export function untrainedModel(recipe: Recipe, { directory, threads }: EngineOptions): Trainer {
   const engine = tensorflowEngine(startTensorflow({ directory, threads }));
   // The trainer is only used for inference here, so its classes, process group and schedule are placeholders.
-  const placeholders = { group: null, numClasses: 1, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 };
+  const placeholders = { group: null, numClasses: 1, numMicroBatches: 1, totalSteps: 1, stepsPerEpoch: 1 };
   return createTrainer({ engine, recipe, embedPrecision: recipe.precision, ...placeholders });
 }
 

@@ -20,7 +20,7 @@ epochs: 1
     recipe,
     group: null,
     numClasses: 1,
-    numShards: 1,
+    numMicroBatches: 1,
     totalSteps: 1,
     stepsPerEpoch: 1,
   });

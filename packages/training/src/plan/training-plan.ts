@@ -37,8 +37,8 @@ export interface TrainerOptions {
   /** The number of classes in the training data. */
   readonly numClasses: number;
   /** The number of micro-batches in the global batch. It must divide the batch, or be a multiple of the world size. */
-  readonly numShards: number;
-  /** Is read for every process group. With shares, `numShards` holds only for their planned world size. */
+  readonly numMicroBatches: number;
+  /** Is read for every process group. With shares, `numMicroBatches` holds only for their planned world size. */
   readonly shares?: () => Shares | undefined;
   /** The length of the learning rate schedule. */
   readonly totalSteps: number;
@@ -120,12 +120,12 @@ export interface TrainingPlan {
  * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) if the recipe cannot be trained with this many workers
  */
 export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, place: Place | null): TrainingPlan {
-  const { recipe, numClasses, numShards, network = buildNetwork(recipe.model, recipe.seed) } = options;
+  const { recipe, numClasses, network = buildNetwork(recipe.model, recipe.seed) } = options;
   const { rank, size } = place ?? { rank: 0, size: 1 };
   const { embeddingDimension } = network;
   const { global } = recipe.batch;
   const shares = options.shares?.();
-  const numMicroBatches = microBatchesAt({ numShards, shares }, size);
+  const numMicroBatches = microBatchesAt({ ...options, shares }, size);
   const ranks = assignMicroBatches(numMicroBatches, size);
   const localMicroBatches = ranks[rank];
   const sizesDiffer = global % numMicroBatches !== 0;
@@ -322,7 +322,7 @@ export function planHash({ recipe, numMicroBatches, model, head, losses }: Train
   const parameters = model.parameters.map(({ name, shape }) => [name, name === HEAD ? shape.slice(1) : shape]);
   const numClasses = head?.numClasses ?? 0;
   const hash = createHash('sha256').update(
-    JSON.stringify({ recipe, numShards: numMicroBatches, numClasses, parameters, collectives }),
+    JSON.stringify({ recipe, numMicroBatches, numClasses, parameters, collectives }),
   );
   // Initial weights that a plugin brings do not follow from the recipe, and replicas must start equal.
   for (const { initializer } of [...model.network.parameters, ...specsOf([...losses.pairLevel, ...losses.classLevel])])

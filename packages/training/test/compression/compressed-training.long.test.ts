@@ -26,13 +26,13 @@ const OFF = { 'collective.powerSGD': null };
 const ABOUT = { epoch: 1, recipe: 'name: tiny\n', sampler: null, random: null, metadata: {} };
 const batch = (seed: number) => batchOf({ size: 16, numClasses: 4, seed });
 
-function workers(overrides: Overrides = {}, numWorkers = 2, numShards = numWorkers): Cluster {
+function workers(overrides: Overrides = {}, numWorkers = 2, numMicroBatches = numWorkers): Cluster {
   const recipe = tinyRecipe({
     'optimizer.learningRate': 2e-3,
     'collective.powerSGD': { rank: 1, startStep: 0 },
     ...overrides,
   });
-  return cluster({ recipe, numWorkers, numShards, numClasses: 16 });
+  return cluster({ recipe, numWorkers, numMicroBatches, numClasses: 16 });
 }
 
 /** Returns the hash that all replicas must share. */
@@ -54,7 +54,7 @@ describe('a recipe with collective.powerSGD', () => {
   it('sends at least 30 times fewer bytes for IResNet100 at the default rank', () => {
     const recipe = applyOverrides(parseRecipe(presetText('face-r100')), { 'collective.powerSGD': {} });
     const engine = tensorflowEngine(testRuntime());
-    const options = { engine, recipe, numClasses: 1000, numShards: 2, totalSteps: 1, stepsPerEpoch: 1 };
+    const options = { engine, recipe, numClasses: 1000, numMicroBatches: 2, totalSteps: 1, stepsPerEpoch: 1 };
     const plan = planTraining(options, { rank: 0, size: 2 });
     const { rank, stacks } = plan.compression!;
     const plain = numValues(allReducedParameters(plan)) + totalsLength(plan.model);

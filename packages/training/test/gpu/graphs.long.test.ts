@@ -30,7 +30,13 @@ function asGpu(): Disposable {
 /** Trains one step, after a discarded one. Over more steps, a PReLU can amplify rounding (docs/contribute/design-notes.md). */
 async function train(overrides: Overrides) {
   const recipe = applyOverrides(tinyRecipe({ 'model.width': 0.0625, 'batch.global': 12, xla: false }), overrides);
-  await using job = cluster({ recipe, network: null, numWorkers: NUM_WORKERS, numShards: NUM_WORKERS, numClasses: 7 });
+  await using job = cluster({
+    recipe,
+    network: null,
+    numWorkers: NUM_WORKERS,
+    numMicroBatches: NUM_WORKERS,
+    numClasses: 7,
+  });
   const values = async (): Promise<number[]> => {
     const [{ tensors }] = (await job.snapshots()) as [TrainerState];
     return [...tensors.keys()].sort().flatMap((name) => [...tensors.get(name)!.values]);

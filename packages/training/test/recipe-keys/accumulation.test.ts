@@ -11,14 +11,19 @@ import { LOSSES, tinyRecipe } from '../support/tiny-recipe.ts';
 const batch = batchOf({ size: 20, numClasses: 3 });
 const BOTH = [{ ...LOSSES['class-circle'], weight: 0.5, input: 'features' }, LOSSES['pair-circle']];
 
-async function trained(keys: Record<string, OverrideValue>, numWorkers = 1, numShards = 1, images = batch.images) {
+async function trained(
+  keys: Record<string, OverrideValue>,
+  numWorkers = 1,
+  numMicroBatches = 1,
+  images = batch.images,
+) {
   const recipe = tinyRecipe({
     'batch.global': 20,
     'model.batchNorm': 'frozen',
     'optimizer.learningRate': 1e-3,
     ...keys,
   });
-  await using run = cluster({ recipe, network: withFeaturesAndPenalty(tinyNetwork()), numWorkers, numShards });
+  await using run = cluster({ recipe, network: withFeaturesAndPenalty(tinyNetwork()), numWorkers, numMicroBatches });
   // A sum that is not cleared shows in the second step.
   await run.step({ ...batch, images });
   const [pending] = await run.step({ ...batch, images });
@@ -51,15 +56,18 @@ it.each(
     ['gradient caching and an uneven deal', BOTH_LEVELS, {}, 5],
     ['gradient caching and a sharded head', BOTH_LEVELS, { 'head.sharded': true }, 4],
   ]),
-)('two workers with micro-batches take the step of the whole batch: %s', async (_what, keys, division, numShards) => {
-  if (!wholeBatch.has(keys)) wholeBatch.set(keys, trained(keys));
-  const expected = await wholeBatch.get(keys)!;
-  const actual = await trained({ ...keys, ...division }, 2, numShards);
-  expectSameStep(actual, expected);
-  const lanes = actual.exchanges.map(({ lane }) => lane);
-  expect(lanes).toContain('bulk');
-  if ('head.sharded' in division) expect(lanes).toContain('urgent');
-});
+)(
+  'two workers with micro-batches take the step of the whole batch: %s',
+  async (_what, keys, division, numMicroBatches) => {
+    if (!wholeBatch.has(keys)) wholeBatch.set(keys, trained(keys));
+    const expected = await wholeBatch.get(keys)!;
+    const actual = await trained({ ...keys, ...division }, 2, numMicroBatches);
+    expectSameStep(actual, expected);
+    const lanes = actual.exchanges.map(({ lane }) => lane);
+    expect(lanes).toContain('bulk');
+    if ('head.sharded' in division) expect(lanes).toContain('urgent');
+  },
+);
 
 it('gives each micro-batch its own dropout mask and statistics, on whichever worker it runs', async () => {
   const stateWith = async (numWorkers: number, keepActivations = false) => {
@@ -68,7 +76,7 @@ it('gives each micro-batch its own dropout mask and statistics, on whichever wor
       recipe: tinyRecipe({ 'batch.global': 20, losses: BOTH, 'batch.keepActivations': keepActivations }),
       network,
       numWorkers,
-      numShards: 2,
+      numMicroBatches: 2,
     });
     // With one mask for both micro-batches, their order would not matter.
     const halves = shardsOf(batch, 2).reverse();
@@ -98,7 +106,7 @@ it.each([
   ],
 ])("with %j, holds as many of a rank's three micro-batches in memory as it says", (keys, expected) => {
   const recipe = tinyRecipe({ 'batch.global': 24, losses: BOTH, ...keys });
-  const options = { engine: {}, recipe, network: tinyNetwork(), numClasses: 4, numShards: 6 };
+  const options = { engine: {}, recipe, network: tinyNetwork(), numClasses: 4, numMicroBatches: 6 };
   expect(planTraining(options as never, { rank: 1, size: 2 })).toMatchObject(expected);
 });
 
@@ -107,9 +115,9 @@ it.each([
   [2, {}, 'direct'],
   [2, { deterministic: true, threads: 1, 'batch.microBatchSize': 12 }, 'cached'],
   [4, { deterministic: true, threads: 1, 'batch.microBatchSize': 6, 'batch.keepActivations': true }, 'cached'],
-])('with %i micro-batches and %j, the pair loss of both ranks is %s', (numShards, keys, gathering) => {
+])('with %i micro-batches and %j, the pair loss of both ranks is %s', (numMicroBatches, keys, gathering) => {
   const recipe = tinyRecipe({ 'batch.global': 24, losses: BOTH, ...keys });
-  const options = { engine: {}, recipe, numClasses: 4, numShards };
+  const options = { engine: {}, recipe, numClasses: 4, numMicroBatches };
   for (const rank of [0, 1]) expect(planTraining(options as never, { rank, size: 2 }).gathering).toBe(gathering);
 });
 

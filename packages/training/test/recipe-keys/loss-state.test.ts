@@ -25,8 +25,8 @@ const LOSSES = (['pair', 'class'] as const).map((level) =>
 it('trains them as the whole batch does, with gradient caching and with kept activations', async () => {
   const losses = LOSSES.map(({ name }) => ({ kind: name }));
   const recipe = await pluginRecipe(LOSSES, { losses, 'model.batchNorm': 'frozen' });
-  const stateWith = async (numWorkers: number, numShards: number, keys = {}) => {
-    await using run = cluster({ recipe: applyOverrides(recipe, keys), numWorkers, numShards });
+  const stateWith = async (numWorkers: number, numMicroBatches: number, keys = {}) => {
+    await using run = cluster({ recipe: applyOverrides(recipe, keys), numWorkers, numMicroBatches });
     await run.step(batchOf({ size: 16, numClasses: 4 }));
     return await run.trainers.at(-1)!.snapshot();
   };

@@ -245,7 +245,7 @@ it("needs less memory with recompute, and more with Adam's second moment", () =>
       engine,
       recipe: tinyRecipe({ 'batch.global': 256, ...keys }),
       numClasses: 4,
-      numShards: 1,
+      numMicroBatches: 1,
       totalSteps: 1,
       stepsPerEpoch: 1,
     });

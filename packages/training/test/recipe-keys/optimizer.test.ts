@@ -86,7 +86,7 @@ const distance = (a: Values, b: Values) =>
 const probe = cluster({
   recipe: tinyRecipe({ optimizer: { kind: 'sgd', learningRate: 1, momentum: 0 } }),
   numWorkers: 1,
-  numShards: 1,
+  numMicroBatches: 1,
 });
 afterAll(() => probe[Symbol.asyncDispose]());
 
@@ -101,7 +101,7 @@ it.each(['sgd', 'adam', 'adamw'] as const)('%s updates the weights as each key s
   const keys = { kind, ...COMMON, ...OWN[kind] } as Keys;
   const recipe = tinyRecipe({ optimizer: keys, schedule: SCHEDULE, 'freezeBackbone.steps': FROZEN_STEPS });
   const clock = kind === 'adamw' ? () => SHIFTED : undefined;
-  await using run = cluster({ recipe, numWorkers: 1, numShards: 1, totalSteps: 6, clock });
+  await using run = cluster({ recipe, numWorkers: 1, numMicroBatches: 1, totalSteps: 6, clock });
   const trainer = run.trainers[0]!;
   // Two rows lie below the floor, and two above it.
   const values = Float32Array.from({ length: 32 }, (_, i) => Math.sin(i * i) * (i < 16 ? 0.3 : 2));
@@ -132,7 +132,7 @@ it.each(['sgd', 'adamw'])('%s with Partial FC changes only the sampled classes, 
     'optimizer.weightDecay': 0.2,
     head: { sharded: true, sampleRate: 0.5 },
   });
-  await using run = cluster({ recipe, numWorkers: 1, numShards: 1, numClasses: 40 });
+  await using run = cluster({ recipe, numWorkers: 1, numMicroBatches: 1, numClasses: 40 });
   const before = await run.trainers[0]!.snapshot();
   await run.step(batchOf({ size: 16, numClasses: 4 }));
   const changedRows = [...(await run.trainers[0]!.snapshot()).tensors]

@@ -22,7 +22,7 @@ const METADATA = { epoch: 0.3, recipe: 'name: tiny', sampler: { position: 3 }, r
 const NAMES = [...tinyNetwork().parameters, ...tinyNetwork().buffers, { name: 'head.weight' }].map(({ name }) => name);
 
 const start = (keys: Record<string, OverrideValue>, numWorkers = 1) =>
-  cluster({ recipe: tinyRecipe({ ...KEYS, ...keys }), numWorkers, numShards: 2 });
+  cluster({ recipe: tinyRecipe({ ...KEYS, ...keys }), numWorkers, numMicroBatches: 2 });
 const plain = (tensors: TrainerState['tensors']) =>
   Object.fromEntries([...tensors].map(([name, { values }]) => [name, [...values]]));
 

@@ -20,7 +20,7 @@ export interface ClusterOptions {
   /** Default: tinyNetwork(); null: the recipe's own. */
   readonly network?: Network | null;
   readonly numWorkers: number;
-  readonly numShards: number;
+  readonly numMicroBatches: number;
   readonly numClasses?: number;
   readonly totalSteps?: number;
   readonly stepsPerEpoch?: number;
@@ -52,7 +52,7 @@ export function cluster(options: ClusterOptions): Cluster {
     recipe,
     network = tinyNetwork(),
     numWorkers,
-    numShards,
+    numMicroBatches,
     numClasses = 4,
     totalSteps = 100,
     stepsPerEpoch = 10,
@@ -67,15 +67,15 @@ export function cluster(options: ClusterOptions): Cluster {
       recipe,
       ...(network === null ? {} : { network }),
       numClasses,
-      numShards,
+      numMicroBatches,
       totalSteps,
       stepsPerEpoch,
       clock: options.clock,
     }),
   );
-  const plan = assignMicroBatches(numShards, numWorkers);
+  const plan = assignMicroBatches(numMicroBatches, numWorkers);
   const gradients = (batch: ImageBatch, flagsOfRanks: readonly CommitFlags[] = []) => {
-    const shards = shardsOf(batch, numShards);
+    const shards = shardsOf(batch, numMicroBatches);
     return Promise.all(
       trainers.map((trainer, rank) => {
         const { first = 0, count = 0 } = plan[rank] ?? {};

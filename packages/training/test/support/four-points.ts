@@ -37,7 +37,7 @@ const table: Network = {
 };
 
 function planOf(
-  numShards: number,
+  numMicroBatches: number,
   group: ReturnType<typeof memoryGroups>[number] | null,
   { points, recipe: overrides }: FourPoints,
 ): TrainingPlan {
@@ -48,7 +48,7 @@ function planOf(
     batch: { global: 4 },
   });
   const engine = undefined as never;
-  const plan = planTraining({ engine, recipe, numClasses: 2, numShards, totalSteps: 1, stepsPerEpoch: 1 }, group);
+  const plan = planTraining({ engine, recipe, numClasses: 2, numMicroBatches, totalSteps: 1, stepsPerEpoch: 1 }, group);
   const parameters = [{ name: 'points', shape: [4, 2], group: 'weight' as const, trainable: true }];
   const initialValues = () => new Map([['points', points]]);
   return {
@@ -79,18 +79,18 @@ function shardOf(shard: number, size: number, { teacher }: FourPoints) {
   };
 }
 
-export async function lossAndGradient(batch: FourPoints, numShards: number, numRanks: number) {
+export async function lossAndGradient(batch: FourPoints, numMicroBatches: number, numRanks: number) {
   const groups = numRanks === 1 ? [null] : memoryGroups(numRanks, { generation: 1 });
   const results = await Promise.all(
     groups.map(async (group) => {
       const engine = tensorflowEngine(testRuntime());
-      const plan = planOf(numShards, group, batch);
+      const plan = planOf(numMicroBatches, group, batch);
       const variable = engine.createVariable('points', { shape: [4, 2], dtype: 'float32' }, batch.points);
       using store = programStore();
       const programs = stepPrograms(engine, plan, { parameters: { points: variable }, memory: {} });
       const step = gradientStep(store, plan, programs, group);
       const shards = Array.from({ length: plan.localMicroBatches.count }, (_, i) =>
-        shardOf(plan.localMicroBatches.first + i, 4 / numShards, batch),
+        shardOf(plan.localMicroBatches.first + i, 4 / numMicroBatches, batch),
       );
       const options = { step: 0, lossScale: 1, compressionInputs: {}, prefetcher: new Prefetcher(engine) };
       const { tensors, loss, statistics } = await step.run(shards, options);

@@ -34,7 +34,7 @@ export async function stepOfTwoWorkers(
     recipe: applyOverrides(RECIPE, overrides),
     network: null,
     numWorkers: 2,
-    numShards: 2,
+    numMicroBatches: 2,
     numClasses: 501,
     watch: (engine) => ({ ...engine, usesGpu }),
   });

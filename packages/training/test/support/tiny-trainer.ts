@@ -14,7 +14,7 @@ export function trainerOf(recipe = tinyRecipe(), options: Partial<TrainerOptions
     recipe,
     network: tinyNetwork(),
     numClasses: 4,
-    numShards: 1,
+    numMicroBatches: 1,
     totalSteps: 100,
     stepsPerEpoch: 10,
     ...options,

@@ -21,7 +21,7 @@ for (const [name, values] of Object.entries(overrides)) {
     group,
     recipe,
     numClasses: 4,
-    numShards: 2,
+    numMicroBatches: 2,
     totalSteps: numSteps,
     stepsPerEpoch: numSteps,
   });

@@ -15,7 +15,7 @@ await using trainer = createTrainer({
   group,
   recipe,
   numClasses: Number(process.argv[2]),
-  numShards: 1,
+  numMicroBatches: 1,
   totalSteps: 1_000,
   stepsPerEpoch: 1_000,
 });

@@ -32,7 +32,7 @@ export function lossStep(engine: Engine, options: LossStepOptions, group: Group 
     recipe,
     network: scalingNetwork(dimension),
     numClasses,
-    numShards: size,
+    numMicroBatches: size,
     totalSteps: 1_000,
     stepsPerEpoch: 1_000,
   });

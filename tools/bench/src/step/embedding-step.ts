@@ -19,7 +19,7 @@ export interface EmbeddingStep extends AsyncDisposable {
  */
 export async function embeddingStep(engine: Engine, configuration: StepConfiguration): Promise<EmbeddingStep> {
   const recipe = stepRecipe(configuration);
-  const options = { engine, group: null, recipe, numClasses: 16, numShards: 1, totalSteps: 1, stepsPerEpoch: 1 };
+  const options = { engine, group: null, recipe, numClasses: 16, numMicroBatches: 1, totalSteps: 1, stepsPerEpoch: 1 };
   const trainer = createTrainer({ ...options, embedPrecision: recipe.precision });
   const { step, tensors } = await trainer.snapshot();
   await trainer.restore({ step, tensors: withUnitGain(tensors) });

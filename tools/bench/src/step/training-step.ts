@@ -52,21 +52,21 @@ export function trainingStep(
   const { rank, size } = group ?? { rank: 0, size: 1 };
   const written = stepRecipe({ ...configuration, batch: batch * size });
   const recipe = engine.usesGpu === true ? withBf16Buckets(written) : written;
-  const numShards = configuration.shards ?? size;
+  const numMicroBatches = configuration.shards ?? size;
   const trainer = createTrainer({
     engine,
     group,
     recipe,
     numClasses: classes,
-    numShards,
+    numMicroBatches,
     totalSteps: 1_000,
     stepsPerEpoch: 1_000,
   });
-  const shardSize = (batch * size) / numShards;
+  const shardSize = (batch * size) / numMicroBatches;
   const shardBytes = shardSize * recipe.model.inputShape.reduce((product, size) => product * size, 1);
   const label = (index: number): number =>
     isPairLevel(configuration) ? Math.floor(index / IMAGES_PER_CLASS) : (index * 7919) % classes;
-  const { first = 0, count = 0 } = assignMicroBatches(numShards, size)[rank] ?? {};
+  const { first = 0, count = 0 } = assignMicroBatches(numMicroBatches, size)[rank] ?? {};
   const shards = Array.from({ length: count }, (_, index) => ({
     images: noise(shardBytes, (first + index) * shardBytes),
     labels: Int32Array.from({ length: shardSize }, (_, sample) => label((first + index) * shardSize + sample)),

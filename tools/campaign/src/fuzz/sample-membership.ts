@@ -18,7 +18,14 @@ const SAMPLE_MEMBER: MembershipState['members'][number] = {
 
 export const SAMPLE_MEMBERSHIP: MembershipState = {
   ...initialState({
-    ...{ numWorkers: 1, minWorkers: 0, maxWorkers: 2, numShards: 2, hasShardedHead: false, restartsWorkers: true },
+    ...{
+      numWorkers: 1,
+      minWorkers: 0,
+      maxWorkers: 2,
+      numMicroBatches: 2,
+      hasShardedHead: false,
+      restartsWorkers: true,
+    },
     ...{ dwellMs: 1, waitMs: 1, coordinatorWaitMs: 1, silenceMs: 1, buildingSilenceMs: 1, trace: false },
     ...{ circletVersion: '0.1.0', job: 'runs/1', recipe: 'name: x', runDirectory: 'runs/1', resumePath: '' },
   }),

@@ -250,7 +250,7 @@ export function startCluster({ seed, settings, plant, linkWorker, tell, fail }: 
       recipe: '',
       runDirectory: `run-${tally.runs}`,
       resumePath,
-      numShards: numWorkers,
+      numMicroBatches: numWorkers,
       trace: false,
       silenceMs: 30_000,
       buildingSilenceMs: 300_000,

@@ -18,7 +18,7 @@ const group = {
   allGather: async (local, counts) => new local.constructor(counts.reduce((sum, count) => sum + count)),
 };
 const length = { totalSteps: 100, stepsPerEpoch: 100 };
-const trainer = createTrainer({ engine, group, recipe, numClasses, numShards: worldSize, ...length });
+const trainer = createTrainer({ engine, group, recipe, numClasses, numMicroBatches: worldSize, ...length });
 const size = recipe.batch.global / worldSize;
 const microBatch = {
   images: new Uint8Array(recipe.model.inputShape.reduce((product, side) => product * side, size)),

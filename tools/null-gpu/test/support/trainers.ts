@@ -44,10 +44,18 @@ export interface RankOptions {
 
 function createRank(recipe: Recipe, group: Group, options: RankOptions = {}): Rank {
   const { numClasses = NUM_CLASSES, microBatchesPerRank = 1 } = options;
-  const numShards = group.size * microBatchesPerRank;
+  const numMicroBatches = group.size * microBatchesPerRank;
   const engine = gpuEngine({ deterministic: recipe.deterministic });
-  const trainer = createTrainer({ engine, group, recipe, numClasses, numShards, totalSteps: 100, stepsPerEpoch: 10 });
-  const size = recipe.batch.global / numShards;
+  const trainer = createTrainer({
+    engine,
+    group,
+    recipe,
+    numClasses,
+    numMicroBatches,
+    totalSteps: 100,
+    stepsPerEpoch: 10,
+  });
+  const size = recipe.batch.global / numMicroBatches;
   const microBatch = {
     images: new Uint8Array(recipe.model.inputShape.reduce((product, length) => product * length, size)),
     labels: Int32Array.from({ length: size }, (_, sample) => sample >> 1),

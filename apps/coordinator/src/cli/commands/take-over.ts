@@ -116,13 +116,13 @@ function assertSameDevice({ state: { job, membership } }: Predecessor, flags: Ta
 function optionsOf({ state }: Predecessor, flags: TakeOverFlags): JobOptions {
   const { job, membership } = state;
   const { settings } = membership;
-  const { numShards, resumePath, circletVersion } = settings;
+  const { numMicroBatches, resumePath, circletVersion } = settings;
   const numWorkers = fullSize(settings);
   const { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, hasShardedHead } = settings;
   const { maxFailures = DEFAULT_MAX_FAILURES, portRange } = settings;
   return {
     recipe: parseStoredRecipe(settings.recipe),
-    ...{ numWorkers, numShards, resumePath, circletVersion },
+    ...{ numWorkers, numMicroBatches, resumePath, circletVersion },
     membership: { minWorkers, maxWorkers, dwellMs, waitMs, coordinatorWaitMs, maxFailures, hasShardedHead, portRange },
     timeouts: parseTimeouts(flags, process.env, settings),
     // `runsRoot` is null if --run-dir named the run's folder. `path` then replaces `root`, which is left empty.

@@ -61,13 +61,13 @@ export function healthMonitor(dependencies: HealthMonitorDependencies): HealthMo
   let trainedGeneration = 0;
   /** The last generation in which a lost worker caused a flight record. */
   let recordedGeneration = 0;
-  const { numShards, shares, hangTimeoutMs = DEFAULT_TIMEOUTS.hangTimeoutMs } = state().settings;
+  const { numMicroBatches, shares, hangTimeoutMs = DEFAULT_TIMEOUTS.hangTimeoutMs } = state().settings;
   // `flights` and `trainingWatch` need each other. This callback runs only after both exist.
   const recordAll = (cause: string): void => void flights.collect(cause, toFlightMembers(state().members));
   const cpu = cpuWatch();
   const trainingWatch = hangWatch(
     // Equal shares divide the work as finely as micro-batches of one image would.
-    shares?.globalBatch ?? numShards,
+    shares?.globalBatch ?? numMicroBatches,
     hangHandlers(dependencies, recordAll),
     hangTimeoutMs / 1000,
     cpu,

@@ -276,7 +276,7 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
   }
   const { absentWorkers = [], uncounted = [] } = options.scheduled?.group ?? {};
   const numWorkers = options.numWorkers - absentWorkers.length;
-  const { local, membership, circletVersion, resumePath, numShards, trace } = options;
+  const { local, membership, circletVersion, resumePath, numMicroBatches, trace } = options;
   const { device = 'auto', isPrecisionOpen = false, memoryPlans = [] } = options;
   const { xla, deterministic, batch } = options.recipe;
   const recipeIn = (precision: 'bf16' | 'fp32'): string => formatJobRecipe(options, precision);
@@ -295,7 +295,7 @@ function initialMembership({ options, predecessor }: JobContext, runDirectory: s
     runDirectory,
     ...(options.runUrl === undefined ? {} : { runUrl: options.runUrl }),
     resumePath,
-    numShards,
+    numMicroBatches,
     ...(batch.shardSize === null && {
       shares: { globalBatch: batch.global, plannedWorkers: options.numWorkers, tooLarge: 0 },
     }),

@@ -41,7 +41,7 @@ export interface JobOptions {
   /** The workers that a resume should start, if this job has too few GPUs for them. */
   readonly wantedWorkers?: number | undefined;
   /** The number of micro-batches in a global batch. */
-  readonly numShards: number;
+  readonly numMicroBatches: number;
   /** Micro-batch and activation checkpointing settings, tried until one fits the GPUs. Default: the recipe's own. */
   readonly memoryPlans?: readonly MemoryPlan[];
   /** The failure of XLA that the resumed run has recorded. */

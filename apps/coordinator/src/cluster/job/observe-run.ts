@@ -311,7 +311,7 @@ export function observeRun(
       if (recipe !== before.settings.recipe) tryWriting('recipe.yaml', () => writeRecipe(directory, recipe));
       const [plan] = after.settings.memoryPlans ?? [];
       if (plan !== undefined && plan !== before.settings.memoryPlans?.[0]) {
-        const chosen = { shards: plan.numShards, activationCheckpointing: plan.checkpointing };
+        const chosen = { shards: plan.numMicroBatches, activationCheckpointing: plan.checkpointing };
         tryWriting('run.json', () => updateRunJson(directory, chosen));
       }
       const { withoutXla, xlaFailure } = after.settings;

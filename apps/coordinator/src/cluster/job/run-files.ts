@@ -143,7 +143,7 @@ function withdrawPage(folder: string): void {
 
 /** Writes recipe.yaml and run.json, and copies a resumed run's training record and events. */
 export function writeRunSettings(options: JobOptions, directory: RunDirectory): void {
-  const { numWorkers, numShards, local, resumePath: checkpointPath, circletVersion, access } = options;
+  const { numWorkers, numMicroBatches, local, resumePath: checkpointPath, circletVersion, access } = options;
   if (options.detector !== undefined) directory.write(DETECTOR_FILE, options.detector);
   writeRecipe(directory, formatJobRecipe(options));
   const recordPathOrEmpty = options.resumedRun == null ? '' : join(options.resumedRun, TRAINING_RECORD_FILE);
@@ -158,7 +158,7 @@ export function writeRunSettings(options: JobOptions, directory: RunDirectory): 
     node: process.version,
     workers: numWorkers,
     wantedWorkers: options.wantedWorkers,
-    shards: numShards,
+    shards: numMicroBatches,
     threadsPerWorker: local?.threads ?? null,
     gpus: local?.gpus ?? [],
     // `observeRun` adds this job's devices when the workers have reported them.

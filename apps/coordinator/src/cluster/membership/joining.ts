@@ -87,13 +87,13 @@ function admit(state: MembershipState, id: string, nowMs: number, join: ControlB
 }
 
 export function welcome(state: MembershipState, id: string, join: ControlBodies['join']): Effect {
-  const { job, recipe, runDirectory, numShards, memoryPlans = [], trace, coordinatorWaitMs } = state.settings;
+  const { job, recipe, runDirectory, numMicroBatches, memoryPlans = [], trace, coordinatorWaitMs } = state.settings;
   return send(id, 'welcome', {
     ...predictRank(state, join),
     job,
     recipe,
     runDirectory,
-    numShards,
+    numMicroBatches,
     memoryPlans,
     trace,
     withoutXla: state.settings.withoutXla === true,

@@ -36,10 +36,14 @@ export function retryWithLessMemory(
   const memoryPlans = settings.memoryPlans?.slice(nextPlanIndex) ?? [];
   const [plan] = memoryPlans;
   if (nextPlanIndex === 0 || plan === undefined || stopping) return null;
-  const { numShards, checkpointing } = plan;
+  const { numMicroBatches, checkpointing } = plan;
   const reason = `a worker on ${describePlace(join)} ${summary || message}`;
-  const chosen = log('memory plan chosen', { microBatches: numShards, activationCheckpointing: checkpointing, reason });
-  return startOver(state, { ...settings, numShards, memoryPlans }, reason, chosen);
+  const chosen = log('memory plan chosen', {
+    microBatches: numMicroBatches,
+    activationCheckpointing: checkpointing,
+    reason,
+  });
+  return startOver(state, { ...settings, numMicroBatches, memoryPlans }, reason, chosen);
 }
 
 /**
@@ -53,7 +57,7 @@ export function onShareFailed(
   { generation, reason: problem, needsPlannedSize }: ControlBodies['suspect'],
 ): Decision {
   const { settings, prepared } = state;
-  const { shares, numShards } = settings;
+  const { shares, numMicroBatches } = settings;
   // Several ranks usually report the same generation.
   if (generation !== prepared?.generation || shares === undefined || shares.keepsPlannedSize === true)
     return { state, effects: [] };
@@ -66,8 +70,8 @@ export function onShareFailed(
     return andThen({ state: changed, effects }, (updated) => abandon(updated, nowMs, cause));
   };
   if (needsPlannedSize === true) {
-    const fields = { microBatches: numShards, reason: `${describe(reporter)} failed on its share: ${problem}` };
-    const maxWorkers = Math.min(settings.maxWorkers, numShards);
+    const fields = { microBatches: numMicroBatches, reason: `${describe(reporter)} failed on its share: ${problem}` };
+    const maxWorkers = Math.min(settings.maxWorkers, numMicroBatches);
     const fixed = { ...settings, maxWorkers, shares: { ...shares, keepsPlannedSize: true } };
     return formWith(fixed, 'micro-batches fixed', fields, 'the model needs its planned micro-batches');
   }

@@ -51,7 +51,7 @@ export interface MembershipSettings {
   /** The checkpoint folder to resume from, or empty. */
   readonly resumePath: string;
   /** The number of micro-batches in a global batch, with the planned number of workers. */
-  readonly numShards: number;
+  readonly numMicroBatches: number;
   /** What other numbers of workers divide the batch by. Absent: they deal out the same micro-batches. */
   readonly shares?: Shares;
   /** The micro-batch count and activation checkpointing in use, then leaner ones to try until the first step. */

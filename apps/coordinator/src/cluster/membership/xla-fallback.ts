@@ -50,8 +50,8 @@ function turnXlaOff(state: MembershipState, xlaFailure: XlaFailure, witness: str
   const { settings, stopping } = state;
   if (settings.xlaRetry === undefined || stopping) return null;
   const { memoryPlans } = settings.xlaRetry;
-  const numShards = memoryPlans[0]?.numShards ?? settings.numShards;
-  const next = { ...settings, xlaRetry: undefined, withoutXla: true, xlaFailure, memoryPlans, numShards };
+  const numMicroBatches = memoryPlans[0]?.numMicroBatches ?? settings.numMicroBatches;
+  const next = { ...settings, xlaRetry: undefined, withoutXla: true, xlaFailure, memoryPlans, numMicroBatches };
   const event = log('xla turned off', { reason: `${witness}: ${xlaFailure.error}` });
   return startOver(state, next, 'the run continues without XLA', event);
 }

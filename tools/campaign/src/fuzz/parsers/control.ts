@@ -214,7 +214,7 @@ const BODIES: ControlBodies = {
     recipe: 'name: x\n',
     dataPath: '',
     runDirectory: '/runs/a',
-    numShards: 2,
+    numMicroBatches: 2,
     trace: true,
     memberToken: 'circlet1-x',
     coordinatorWaitSeconds: 60,
