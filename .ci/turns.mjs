@@ -195,12 +195,20 @@ const GROUPS = {
     code: ['apps/worker/src/probe', 'packages/runtime/tensorflow/src', 'packages/cluster/diagnostics/src/doctor'],
   },
   storage: {
-    tests: ['test/storage/*.long.*', 'packages/recognition/index/test/postgres.*'],
+    tests: ['test/storage/s3-*.long.*', 'test/storage/no-shared-disk.*', 'packages/recognition/index/test/postgres.*'],
     code: [
       'packages/cluster/storage/src',
       'packages/runtime/checkpoint/src',
       'packages/recognition/index/src',
       'apps/coordinator/src/cluster/storage',
+    ],
+  },
+  mounts: {
+    tests: ['test/storage/mounts.*'],
+    code: [
+      ...['mounted-buckets', 'background-writes'].map((name) => `packages/common/src/${name}.ts`),
+      ...['run-folder', 'storage'].map((name) => `apps/coordinator/src/cluster/${name}`),
+      'packages/cluster/storage/src/mounted-folder.ts',
     ],
   },
   recognition: {

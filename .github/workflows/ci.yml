@@ -56,6 +56,7 @@ jobs:
           - gpu-numbers
           - gpu-doctor
           - storage
+          - mounts
           - recognition
           - fine-tuning
           - numerics

@@ -513,12 +513,12 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     remedy: 'Stop that job, or choose another `--run-dir`. The lock of a killed job expires by itself.',
   },
   CIRCLET_STORAGE_REFUSED: {
-    cause: 'The S3 server rejected a request, or no credentials were found.',
+    cause: 'The S3 server or a mounted bucket rejected a request, or no credentials were found.',
     remedy: 'Check the URL, the permissions and the AWS environment variables.',
   },
   CIRCLET_STORAGE_UNAVAILABLE: {
-    cause: 'The S3 server cannot be reached, or keeps failing.',
-    remedy: 'Check the network and `AWS_ENDPOINT_URL`.',
+    cause: 'The S3 server or a mounted bucket cannot be reached, or keeps failing.',
+    remedy: 'Check the network, and `AWS_ENDPOINT_URL` or the mount.',
   },
   CIRCLET_STORAGE_USAGE: {
     cause: 'An `s3://` URL, a `CIRCLET_S3_…` variable or an AWS setting is malformed.',

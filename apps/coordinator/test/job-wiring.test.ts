@@ -1,5 +1,5 @@
 // Follows the flags of `launch` and `train` into a real job, in this process. Only the workers' processes are replaced.
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import dns from 'node:dns/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { join } from 'node:path';
@@ -15,6 +15,7 @@ import { temporaryFolder } from '@circlet/testing/folders';
 import { freePort } from '@circlet/testing/free-port';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
 import { readPolicyOf } from '@circlet/testing/read-policy';
+import { refuseCall } from '@circlet/testing/refused-calls';
 import { request } from 'undici';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { parseOptions, parserOf } from '../src/cli/command.ts';
@@ -28,7 +29,9 @@ import * as routing from '../src/cluster/job/route-messages.ts';
 import * as taskGroups from '../src/cluster/launchers/task-group.ts';
 import * as workerProcesses from '../src/cluster/processes/worker-processes.ts';
 import * as locks from '../src/cluster/run-folder/run-lock.ts';
+import { readStatus } from '../src/cluster/run-folder/status-file.ts';
 import { resumePoint } from '../src/cluster/settings/resume-point.ts';
+import { readRunFacts } from '../src/cluster/status/run-facts.ts';
 import * as downloads from '../src/cluster/storage/download-run.ts';
 import * as metrics from '../src/cluster/telemetry/metrics.ts';
 import * as tracking from '../src/cluster/telemetry/mlflow/track-run.ts';
@@ -302,6 +305,24 @@ it('answers /metrics and a stop while its folder stalls, blames no worker meanwh
   await disposed;
   expect(readFileSync(at('run/coordinator.log'), 'utf8')).toContain(job.said.at(-1));
   expect(JSON.parse(readFileSync(at('run/status.json'), 'utf8'))).toMatchObject({ phase: 'stopped' });
+});
+
+it.each(['runDir', 'runs'])('works in the cache if %s cannot append, until the bucket has all', async (flag) => {
+  vi.stubEnv('XDG_CACHE_HOME', at('cache'));
+  mkdirSync(at('bucket'));
+  refuseCall('appendFileSync', 'EPERM', at('bucket'));
+  const job = start({ recipe: at('tiny.yaml'), runDir: undefined, [flag]: at('bucket') });
+  await job.until(() => started.length > 0);
+  const run = flag === 'runs' ? at('bucket', readdirSync(at('bucket')).join()) : at('bucket');
+  const { folder } = readStatus(run)!;
+  expect([folder, readRunFacts(run)]).toMatchObject([
+    naming(at('cache')),
+    { copyOf: undefined, lock: { isOfStatus: true } },
+  ]);
+  writeFileSync(join(folder, 'model.safetensors'), 'weights');
+  await job[Symbol.asyncDispose]();
+  expect(readFileSync(join(run, 'coordinator.log'), 'utf8')).toContain(job.said.at(-1));
+  expect([existsSync(join(run, 'model.safetensors')), existsSync(folder)]).toEqual([true, false]);
 });
 
 it('takes the files of a resumed run whose files are links', async () => {

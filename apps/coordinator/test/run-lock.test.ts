@@ -11,8 +11,10 @@ import fs, {
 import { syncBuiltinESMExports } from 'node:module';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { assertMayWrite, confirmMayWrite } from '@circlet/common/internal/files';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
+import { refuseCall } from '@circlet/testing/refused-calls';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LOCK_FILE } from '../src/cluster/run-folder/file-names.ts';
 import { createRunDirectory } from '../src/cluster/run-folder/run-directory.ts';
@@ -161,18 +163,17 @@ describe('the holder', () => {
     await expect.poll(() => statSync(lockPath()).mtimeMs, { interval: 5, timeout: 20_000 }).toBeGreaterThan(1_000);
   });
 
-  it('renews its lock on a share where it may not set the times of a file', async () => {
-    const utimes = vi.spyOn(fs.promises, 'utimes').mockRejectedValue(Object.assign(new Error(), { code: 'EPERM' }));
-    syncBuiltinESMExports();
-    onTestFinished(() => {
-      utimes.mockRestore();
-      return syncBuiltinESMExports();
-    });
-    using _lock = await lockRun(runDir, 200);
-    const text = readFileSync(lockPath(), 'utf8');
+  it.each([
+    ['a share where it may not set the times of a file', false],
+    ['a bucket that only replaces files', true],
+  ])('renews its lock on %s', async (_where, isBucket) => {
+    refuseCall('utimes', 'EPERM', runDir);
+    refuseCall('writeFile', 'EPERM', runDir, (_path, _text, options) => isBucket === (options !== undefined));
+    using lock = await lockRun(runDir, 20);
     utimesSync(lockPath(), 1, 1);
     await expect.poll(() => statSync(lockPath()).mtimeMs, { interval: 5, timeout: 20_000 }).toBeGreaterThan(1_000);
-    expect(readFileSync(lockPath(), 'utf8')).toBe(text);
+    // A lock that is being replaced is empty for a moment, which is no loss.
+    for (let turn = 0; turn < 2_000; turn++) expect(await nextTurn(lock.lostError())).toBeNull();
   });
 
   it('reads its lock without blocking before a write in the background', async () => {

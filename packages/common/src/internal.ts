@@ -26,3 +26,4 @@ export { addressSpaceLimit } from './system/address-space.ts';
 export { assertOwnOutput, CURVE_MARK, foreignFile, pathsIn, sealOf } from './own-output.ts';
 export { isFromOwnUser } from './system/peer-user.ts';
 export { appendRecord, backgroundLog, backgroundWriter, writesDone } from './background-writes.ts';
+export * from './mounted-buckets.ts';

@@ -42,9 +42,9 @@ export function probeFolder(folder: string): Error | null {
 }
 
 /** Removes a file or link, unless its folder has become read-only or unreachable. */
-export function tryRemove(path: string): void {
+export function tryRemove(path: string, recursive = false): void {
   try {
-    rmSync(path, { force: true });
+    rmSync(path, { force: true, recursive });
   } catch {
     // A file that is left behind does less harm than an error.
   }

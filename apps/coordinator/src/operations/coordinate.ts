@@ -1,7 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
-import { assertOwnOutput } from '@circlet/common/internal';
+import { assertOwnOutput, bucketLimitOf, workingPathOf } from '@circlet/common/internal';
 import { tcpAddress } from '@circlet/protocol';
 import { isHeadLayoutOpen, isPairLevel, memoryPlans, type Recipe, teacherLoss, withBf16Buckets } from '@circlet/recipe';
 import {
@@ -36,6 +36,7 @@ import { parseTimeouts } from './timeout-flags.ts';
 import type { JobOptions, ScheduledJob, TaskGroup } from '../cluster/job/job-options.ts';
 import { runJob } from '../cluster/job/run-job.ts';
 import { isAlreadyDone, otherCodeWarning } from '../cluster/launchers/restart.ts';
+import { createRunDirectory } from '../cluster/run-folder/run-directory.ts';
 import { lockRun } from '../cluster/run-folder/run-lock.ts';
 import { LOOPBACK } from '../cluster/launchers/task.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
@@ -81,12 +82,14 @@ export async function coordinate(
     scheduled !== undefined ||
     (runDir !== '' && userFlags.resume !== undefined && resolve(userFlags.resume) === resolve(runDir));
   const hasFolder = runDir !== '' && !isS3Url(runDir) && !check;
+  const bucketLimit = check || isS3Url(runDir || userFlags.runs) ? null : bucketLimitOf(runDir || userFlags.runs);
+  const isMounted = bucketLimit !== null;
   using folderLock = hasFolder ? await lockRun(runDir) : null;
   await using s3Lock = isS3Url(runDir) && !check ? lockPrefix(runDir, (line) => reporter.note(line)) : undefined;
   await s3Lock?.confirm();
 
   // This finds the checkpoint to resume, the hardware and the recipe. `flags` are `userFlags` plus the planner's.
-  const launch = await resolveLaunch({ userFlags, command, reporter, scheduled, continuesInPlace }, planner);
+  const launch = await resolveLaunch({ userFlags, command, reporter, scheduled, continuesInPlace, isMounted }, planner);
   const { flags, earlier: earlierAttempt, resume, recipe, written: recipeWithAutoValues } = launch;
   if (earlierAttempt !== null && isAlreadyDone(earlierAttempt, recipe, recipeWithAutoValues)) {
     const directory = flags.runUrl ?? earlierAttempt.folder;
@@ -130,7 +133,21 @@ export async function coordinate(
   await ensureTensorflow(launch.device, caller);
   await printStart(launch, options, advice);
   const explain = resume === null ? undefined : explainRefusal.bind(null, changes, resume);
-  return await runJob({ ...options, folderLock, explainRefusal: explain }, reporter, null, caller);
+  const place = isMounted && runDir === '' ? await newMountedRun(options) : options;
+  using newLock = place === options ? null : await lockRun(place.runUrl as string);
+  if (isMounted)
+    log(
+      'note',
+      `${place.runUrl} cannot ${bucketLimit}, so the run works in ${place.runs.path} until it ends, and copies its files with each checkpoint.`,
+    );
+  return await runJob({ ...place, folderLock: folderLock ?? newLock, explainRefusal: explain }, reporter, null, caller);
+}
+
+/** Gives a run without --run-dir its folder in a mounted bucket, and a local one to work in. @throws UsageError */
+async function newMountedRun(options: JobOptions): Promise<JobOptions> {
+  const { root } = options.runs;
+  const runUrl = createRunDirectory({ root, recipeName: options.recipe.name, now: () => new Date() }).path;
+  return { ...options, runUrl, runs: { root, path: await workingPathOf(runUrl), isLatest: true } };
 }
 
 /** Returns the job's options, and the recipe keys that the user has set. @throws UsageError */

@@ -86,6 +86,8 @@ interface LaunchRequest {
   readonly scheduled: ScheduledJob | undefined;
   /** Whether --run-dir may hold an earlier attempt, which this job continues. */
   readonly continuesInPlace: boolean;
+  /** Whether the run's folder is in a mounted bucket. */
+  readonly isMounted: boolean;
 }
 
 interface Start extends LaunchRequest {
@@ -152,8 +154,8 @@ export async function resolveLaunch(request: LaunchRequest, planner: Planner | u
 }
 
 async function findStart(request: LaunchRequest, planner: Planner | undefined): Promise<Start> {
-  const { userFlags, reporter, scheduled, continuesInPlace } = request;
-  const { resumedBucket, ...downloaded } = await withLocalRuns(userFlags, (line) => reporter.warn(line));
+  const { userFlags, reporter, scheduled, continuesInPlace, isMounted } = request;
+  const { resumedBucket, ...downloaded } = await withLocalRuns(userFlags, (line) => reporter.warn(line), isMounted);
   // Everything that can be wrong is found out before anything is started or written.
   if (userFlags.resume !== undefined && userFlags.pretrained !== undefined) {
     throw new UsageError(
@@ -161,7 +163,7 @@ async function findStart(request: LaunchRequest, planner: Planner | undefined): 
     );
   }
   const earlier = continuesInPlace ? await earlierAttempt(downloaded.runDir) : null;
-  assertRunIsThere(scheduled?.overSsh?.needs ?? 'nothing', earlier, userFlags.runDir);
+  assertRunIsThere(scheduled?.overSsh?.needs ?? 'nothing', earlier, downloaded);
   const plan = await planner?.(earlier);
   const group = plan?.group ?? scheduled?.group ?? null;
   const resumeFlag = originalResume(earlier, userFlags);

@@ -84,7 +84,7 @@ export function checkpointSaves(dependencies: SavesDependencies): BackgroundSave
       // A stop's checkpoint counts before it is read back. If it is damaged, the stop fails, and the older ones stay.
       await readBack?.();
       await removeOld(step).catch((error: Error) => {
-        events.warn(`cannot remove old checkpoints from ${folder}: ${error.message}; check its permissions`);
+        events.warn(`cannot remove old checkpoints from ${folder}: ${error.message}`);
       });
     },
     onMissed(step, hasFailed, reason) {

@@ -1,5 +1,9 @@
 import { CircletError } from '@circlet/common';
 
+const CHECK_CREDENTIALS =
+  "Check the URL, the bucket's permissions, and your credentials (AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE)";
+const CHECK_NETWORK = 'Check the network, the server, AWS_ENDPOINT_URL, HTTPS_PROXY and AWS_CA_BUNDLE';
+
 /** The base of all errors of object storage. */
 export abstract class StorageError extends CircletError {
   abstract override readonly code: `CIRCLET_STORAGE_${string}`;
@@ -31,11 +35,8 @@ export class StorageClientMissingError extends StorageError {
 export class StorageRefusedError extends StorageError {
   readonly code = 'CIRCLET_STORAGE_REFUSED';
 
-  constructor(action: string, reason: string, options: ErrorOptions) {
-    super(
-      `cannot ${action}: ${reason}. Check the URL, the bucket's permissions, and your credentials (AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_PROFILE)`,
-      options,
-    );
+  constructor(action: string, reason: string, options: ErrorOptions, remedy: string = CHECK_CREDENTIALS) {
+    super(`cannot ${action}: ${reason}. ${remedy}`, options);
   }
 }
 
@@ -43,11 +44,8 @@ export class StorageRefusedError extends StorageError {
 export class StorageUnavailableError extends StorageError {
   readonly code = 'CIRCLET_STORAGE_UNAVAILABLE';
 
-  constructor(action: string, reason: string, options: ErrorOptions) {
-    super(
-      `cannot ${action}: ${reason}. Check the network, the server, AWS_ENDPOINT_URL, HTTPS_PROXY and AWS_CA_BUNDLE`,
-      options,
-    );
+  constructor(action: string, reason: string, options: ErrorOptions, remedy: string = CHECK_NETWORK) {
+    super(`cannot ${action}: ${reason}. ${remedy}`, options);
   }
 }
 

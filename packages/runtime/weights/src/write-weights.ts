@@ -1,6 +1,6 @@
 import type { Network } from '@circlet/backbone';
 import { type NamedTensor, type TensorMap, writeSafetensors } from '@circlet/checkpoint';
-import { replaceFile } from '@circlet/common';
+import { replaceOutput } from '@circlet/common/internal';
 import { listOf, WeightsUnsupportedError, WeightsWriteError } from './errors.ts';
 import { flattenedChannels, toTorch, withInputsReversed } from './layout.ts';
 import { nameMapOf, type WeightNames } from './name-maps.ts';
@@ -78,7 +78,7 @@ export async function writeStateDict(
 /** Writes a temporary file and renames it to `path`. @throws WeightsWriteError */
 export async function writeAtomically(path: string, write: (partial: string) => Promise<void>): Promise<void> {
   try {
-    await replaceFile(path, write);
+    await replaceOutput(path, write);
   } catch (cause) {
     throw new WeightsWriteError(path, (cause as Error).message, { cause });
   }

@@ -1,4 +1,4 @@
-import { appendFileSync, readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
 import { weightsNote } from '@circlet/checkpoint/internal';
@@ -95,7 +95,9 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
       const colours = readFileSync(colourFile, 'utf8');
       const file = join(path, 'index.html');
       await writePage(file, { folder: path, name: recipe.name, colours });
-      appendFileSync(file, sealOf(readFileSync(file)));
+      // A mounted bucket cannot append.
+      const html = readFileSync(file);
+      writeFileSync(file, Buffer.concat([html, Buffer.from(sealOf(html))]));
     }
   } else {
     // An export may be published, so it does not list its training classes. `evaluate` then cannot rule out an overlap.

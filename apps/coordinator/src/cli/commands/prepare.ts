@@ -1,6 +1,9 @@
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DETECTOR_FILE, DOUBTFUL_FACES_FILE } from '@circlet/checkpoint';
 import { counted, EXIT, formatCount, onStopSignals, UsageError, writeWhole } from '@circlet/common';
+import { bucketLimitOf, copyToBucket, pathsIn, workingPathOf } from '@circlet/common/internal';
 import type { ImageDataset, ImageShape, LabelFlags, PreparedManifest, PrepareOptions } from '@circlet/data';
 import { type Plugins, usePlugins } from '@circlet/plugins';
 import { DATA_KINDS, RESIZE_KERNELS, type ResizeKernel } from '@circlet/recipe';
@@ -11,6 +14,8 @@ import { findFacesInWorker } from '../../operations/find-faces.ts';
 import { prepareReporter } from '../../operations/prepare-progress.ts';
 import { exitWithRunner } from '../../cluster/processes/stop-requests.ts';
 import { chooseDetector, type FaceFlags } from '../../cluster/settings/face-detector.ts';
+
+const MANIFEST = 'prepared.json';
 
 /** Flags of `prepare`, as text. */
 export interface PrepareFlags extends LabelFlags, FaceFlags {
@@ -78,8 +83,9 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
   // The image decoders are imported here, so that other commands start without them.
   const { fingerprintOfPrepared, labelOptionsOf, openDataset, readerVersionOfPrepared, unusedLevelWarnings } =
     await import('@circlet/data');
+  const folder = await folderToPrepare(flags.out);
   // An interrupted `prepare` resumes with the same version of the rules for listing and decoding images.
-  const readerVersion = readerVersionOfPrepared(flags.out);
+  const readerVersion = readerVersionOfPrepared(folder);
   await using dataset = await openDataset(flags.data, {
     ...labelOptionsOf(flags),
     readerVersion,
@@ -103,7 +109,7 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
   const manifest = await prepareWithProgress(faces?.dataset ?? dataset, {
     ...options,
     detectorSha256: detector?.sha256,
-    folder: flags.out,
+    folder,
     signal: stop.signal,
   });
   if (manifest === null) {
@@ -111,13 +117,29 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
     return EXIT.INTERRUPTED;
   }
   if (detector !== null && faces !== null) {
-    await writeWhole(join(flags.out, DETECTOR_FILE), detector.bytes);
-    await writeWhole(join(flags.out, DOUBTFUL_FACES_FILE), JSON.stringify(faces.doubtful, null, 2));
+    await writeWhole(join(folder, DETECTOR_FILE), detector.bytes);
+    await writeWhole(join(folder, DOUBTFUL_FACES_FILE), JSON.stringify(faces.doubtful, null, 2));
   }
+  if (folder !== flags.out) await moveToBucket(folder, flags.out);
   const fingerprint = fingerprintOfPrepared(manifest);
   preparedLines(manifest, fingerprint, flags.out).forEach(print);
   if (flags.json === true) print(JSON.stringify(summaryOf(manifest, fingerprint)));
   return EXIT.OK;
+}
+
+/** A set for a mounted bucket is made locally. Anything else that is there already is examined in place, and stays. */
+async function folderToPrepare(out: string): Promise<string> {
+  if (existsSync(join(out, MANIFEST)) || bucketLimitOf(out) !== 'append to a file') return out;
+  const local = await workingPathOf(out);
+  return existsSync(local) || pathsIn(out).length === 0 ? local : out;
+}
+
+/** The manifest says that a set is complete, so it goes last. */
+async function moveToBucket(folder: string, out: string): Promise<void> {
+  await mkdir(out, { recursive: true });
+  const names = (await readdir(folder)).filter((name) => name !== MANIFEST);
+  for (const name of [...names, MANIFEST]) await copyToBucket(join(folder, name), join(out, name));
+  await rm(folder, { recursive: true });
 }
 
 async function prepareWithProgress(dataset: ImageDataset, options: PrepareOptions): Promise<PreparedManifest | null> {

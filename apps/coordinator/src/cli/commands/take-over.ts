@@ -14,6 +14,8 @@ import { hasState } from '../../cluster/failover/state-file.ts';
 import type { JobOptions } from '../../cluster/job/job-options.ts';
 import { runJob } from '../../cluster/job/run-job.ts';
 import { assertNotRunningElsewhere } from '../../cluster/run-folder/run-lock.ts';
+import { readStatus } from '../../cluster/run-folder/status-file.ts';
+import { isMountOf } from '../../cluster/status/run-facts.ts';
 import { setResumeCommand } from '../../cluster/output/resume-command.ts';
 import { DEFAULT_MAX_FAILURES } from '../../cluster/membership/quarantine.ts';
 import { fullSize } from '../../cluster/membership/settings.ts';
@@ -52,7 +54,9 @@ const DEFAULT_RUN = 'runs/latest';
 
 /** Replaces a killed coordinator as its workers train. @throws UsageError, StateVersionError, StateDamagedError */
 export async function takeOver(flags: TakeOverFlags, named: string = DEFAULT_RUN): Promise<number> {
-  const run = followLatest(named);
+  const folder = followLatest(named);
+  const status = readStatus(folder);
+  const run = status !== null && isMountOf(folder, status) ? status.folder : folder;
   if (!hasState(run)) assertNoOtherRunWaits(named);
   const predecessor = readPredecessor(resolve(run), CIRCLET_VERSION);
   // `numOwn` counts the workers that the coordinator's own task started, and is set only under a launcher like Slurm.

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { writeModelMetadata } from '@circlet/checkpoint';
 import { commandLine, EXIT, UsageError } from '@circlet/common';
@@ -136,8 +136,9 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
   const { members } = job.membership.state;
   const page = await writeFinalReport(report, options, { folder, reporter, waitForWorkers, members, stop });
   await Promise.all([uploadRunFolder(job), job.mlflow?.close(report.complete ? 'FINISHED' : 'KILLED')]);
-  const location = { directory: job.mirror?.url ?? directory.path, page };
-  reporter.report(report, location.directory, page);
+  const lastingPage = page === null ? null : join(job.mirror?.mount ?? folder, relative(folder, page));
+  const location = { directory: job.mirror?.url ?? folder, page: lastingPage };
+  reporter.report(report, location.directory, location.page);
   options.scheduled?.onReport({ ...report, ...location });
 }
 

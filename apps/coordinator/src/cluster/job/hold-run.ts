@@ -1,11 +1,13 @@
+import { rm } from 'node:fs/promises';
 import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
 import { writesDone } from '@circlet/common/internal';
-import { lockPrefix, type PrefixLock } from '@circlet/storage';
+import { isS3Url, lockPrefix, type PrefixLock } from '@circlet/storage';
 import { NodeFaultError, SupersededError } from '../../errors.ts';
 import { makeRoomIn } from '../run-folder/make-room.ts';
 import { seizeLock } from '../run-folder/run-lock.ts';
 import { assembleJob } from './assemble-job.ts';
 import type { Job, JobContext, JobEndpoints } from './job.ts';
+import { MODEL } from '../storage/bucket-layout.ts';
 import { rememberEarlierFiles } from './run-files.ts';
 
 /** A finished run keeps its model in memory while its folder is gone, until that has lasted this long. */
@@ -31,9 +33,12 @@ export async function holdRun<Result>(
 ): Promise<Result> {
   const { options, reporter, predecessor } = context;
   // After a failover only the uploads wait for the prefix's lock, because the workers need their coordinator at once.
-  const inheritedUrl = predecessor?.state.membership.settings.runUrl;
+  const url = options.runUrl ?? predecessor?.state.membership.settings.runUrl;
+  const mount = url === undefined || isS3Url(url) ? null : url;
   await using inheritedLock =
-    inheritedUrl === undefined ? undefined : lockPrefix(inheritedUrl, (line) => reporter.note(line));
+    predecessor === null || url === undefined || mount !== null
+      ? undefined
+      : lockPrefix(url, (line) => reporter.note(line));
   const prefixLock = options.prefixLock ?? inheritedLock;
   // A job that was suspended since it took the lock would otherwise refuse the folder for its successor's files.
   const lostEarly = options.folderLock?.lostError();
@@ -43,8 +48,9 @@ export async function holdRun<Result>(
   const restoreEarlierFiles = rememberEarlierFiles(options, context.warn);
   await using job = assembleJob(context, endpoints, prefixLock);
   using _room = roomInPlace === null ? roomIn(job.directory.path) : null;
-  using ownLock = options.folderLock == null ? seizeLock(job.directory.path) : null;
-  const folderLock = options.folderLock ?? ownLock;
+  using ownLock = options.folderLock == null || mount !== null ? seizeLock(job.directory.path) : null;
+  using inheritedMountLock = predecessor !== null && mount !== null ? seizeLock(mount) : null;
+  const folderLock = options.folderLock ?? inheritedMountLock ?? ownLock;
   void folderLock?.whenFailed.then(job.warn);
   // A job that takes the run has workers of its own.
   const loseRun = (error: Error): void => {
@@ -62,7 +68,19 @@ export async function holdRun<Result>(
     const text = `The model was not saved, because ${job.mirror?.url ?? job.directory.path} has been gone for ${MAX_GONE_MINUTES} minutes. Mount its disk, and resume the run.`;
     loseRun(new NodeFaultError(text));
   };
-  return await run(job, { prefixLock, lostError, tick, restoreEarlierFiles }).finally(() =>
-    writesDone(job.directory.path),
-  );
+  const folder = job.directory.path;
+  const result = await run(job, { prefixLock, lostError, tick, restoreEarlierFiles }).finally(() => writesDone(folder));
+  if (mount !== null) await removeWorkingFolder(job);
+  return result;
+}
+
+/** Once a mounted bucket has the model and the last lines of the log, the local copy would only fill the user's cache. */
+async function removeWorkingFolder({ mirror, directory }: Job): Promise<void> {
+  try {
+    await mirror?.saveAll();
+    await mirror?.saveFile(MODEL);
+    await rm(directory.path, { recursive: true });
+  } catch {
+    // The folder stays. The run has no model, or has warned of the bucket.
+  }
 }

@@ -49,7 +49,7 @@ export interface JobOptions {
   readonly membership: MembershipOptions;
   readonly timeouts: Timeouts;
   /** The folder in which runs are created (`--runs`), and this run's own if `--run-dir` names it. */
-  readonly runs: { readonly root: string; readonly path: string | undefined };
+  readonly runs: { readonly root: string; readonly path: string | undefined; readonly isLatest?: true };
   /** The `s3://` URL that the run folder is mirrored to. Absent: the run is local. */
   readonly runUrl?: string | undefined;
   /** The lock of `runUrl`, which the caller releases. */

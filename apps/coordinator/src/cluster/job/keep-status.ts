@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
 import { replaceFileSync, writeWhole } from '@circlet/common';
 import { lacksRoom, writeFileSync } from '@circlet/common/internal/files';
-import { type PrefixLock, s3Folder } from '@circlet/storage';
+import { type PrefixLock, runBucket } from '@circlet/storage';
 import { rateNow } from '../output/rate-meter.ts';
 import { ifMeasured } from '../run-folder/step-time.ts';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
@@ -47,7 +47,7 @@ export function statusKeeper(job: Job, lock: PrefixLock | undefined, onStop: (re
   const id = overSsh?.job ?? (process.env['CIRCLET_JOB_ID'] || randomUUID());
   const currentStatus = statusReader(job, id);
   const disposed = new AbortController();
-  const bucket = mirror === null ? null : s3Folder(mirror.url, disposed.signal, lock);
+  const bucket = mirror === null ? null : runBucket(mirror.url, disposed.signal, lock);
   let status = currentStatus();
   let [isOpen, isClosed, isStopped] = [false, false, false];
   let writing: Promise<unknown> = Promise.resolve();

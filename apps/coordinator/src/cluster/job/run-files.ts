@@ -36,7 +36,7 @@ import { createRunDirectory, type RunDirectory, runDirectoryAt, timeStamp } from
  * @throws UsageError
  */
 export function openRunDirectory(
-  { runs, recipe, resumesInPlace, resumedRun, scheduled }: JobOptions,
+  { runs, runUrl, recipe, resumesInPlace, resumedRun, scheduled }: JobOptions,
   predecessor: Predecessor | null,
 ): RunDirectory {
   const now = (): Date => new Date();
@@ -44,8 +44,8 @@ export function openRunDirectory(
     const directory =
       resumesInPlace === true && runs.path !== undefined
         ? reopen(runDirectoryAt(runs.path, null, now))
-        : createRunDirectory({ ...runs, recipeName: recipe.name, resumedRun, now });
-    if (scheduled?.overSsh?.isLatest !== true) return directory;
+        : createRunDirectory({ ...runs, url: runUrl, recipeName: recipe.name, resumedRun, now });
+    if ((runs.isLatest ?? scheduled?.overSsh?.isLatest) !== true) return directory;
     return runDirectoryAt(directory.path, { root: runs.root, isMade: false }, now);
   }
   const { incarnation, state } = predecessor;

@@ -50,12 +50,16 @@ export async function earlierAttempt(runDir: string | undefined): Promise<Earlie
 }
 
 /** Keeps a restart of `--hosts` from training anew where a host has come back without the run. @throws NodeFaultError */
-export function assertRunIsThere(needs: RunNeeds, earlier: EarlierAttempt | null, runDir: string | undefined): void {
+export function assertRunIsThere(
+  needs: RunNeeds,
+  earlier: EarlierAttempt | null,
+  { runDir, runUrl }: { readonly runDir?: string; readonly runUrl?: string },
+): void {
   // A bucket outlasts any host, and a run there without a checkpoint has no working folder.
-  const least = earlier !== null || runDir?.startsWith('s3://') === true ? 'folder' : 'nothing';
+  const least = earlier !== null || runUrl !== undefined ? 'folder' : 'nothing';
   if (hasWhatItNeeds(needs, earlier === null || hasSavedNothing(earlier) ? least : 'checkpoint')) return;
   throw new NodeFaultError(
-    `No host finds ${needs === 'folder' ? 'the run' : 'the checkpoints that this job has saved'} in ${runDir}, so a restart would begin at step 0. Mount or restore that folder. To train from the beginning, stop this job and start a new one.`,
+    `No host finds ${needs === 'folder' ? 'the run' : 'the checkpoints that this job has saved'} in ${runUrl ?? runDir}, so a restart would begin at step 0. Mount or restore that folder. To train from the beginning, stop this job and start a new one.`,
   );
 }
 

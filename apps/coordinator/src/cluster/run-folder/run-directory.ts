@@ -54,6 +54,8 @@ export interface RunDirectoryOptions {
   readonly root: string;
   /** The exact folder to use instead, without a `latest` link. */
   readonly path?: string | undefined;
+  /** The bucket that `path` is a copy of. */
+  readonly url?: string | undefined;
   readonly recipeName: string;
   /** The folder of the run that this one resumes. */
   readonly resumedRun?: string | null;
@@ -64,6 +66,7 @@ export interface RunDirectoryOptions {
 export function createRunDirectory({
   root,
   path,
+  url,
   recipeName,
   resumedRun = null,
   now,
@@ -71,7 +74,7 @@ export function createRunDirectory({
   const madeRoot = path === undefined && !existsSync(root);
   let directory: string;
   try {
-    directory = path === undefined ? createStampedFolder(root, recipeName, now()) : createNamedFolder(path);
+    directory = path === undefined ? createStampedFolder(root, recipeName, now()) : createNamedFolder(path, url);
   } catch (error) {
     if (error instanceof UsageError) throw error;
     throw new UsageError(
@@ -149,13 +152,14 @@ function createStampedFolder(root: string, recipeName: string, now: Date): strin
   }
 }
 
-function createNamedFolder(path: string): string {
-  if (existsSync(path) && readdirSync(path).some((name) => !JOB_FILES.includes(name))) {
+function createNamedFolder(path: string, shownPath: string = path): string {
+  // A second job tries the folder before it is refused by the lock.
+  if (existsSync(path) && readdirSync(path).some((name) => !JOB_FILES.includes(name) && !name.startsWith('.probe-'))) {
     const orContinue = existsSync(checkpointFolder(path))
       ? ` To continue that run from its newest checkpoint, give its folder to both --resume and --run-dir.`
       : '';
     throw new UsageError(
-      `--run-dir: expected a new or empty folder, but ${path} holds files. Choose another --run-dir, or leave that flag out.${orContinue}`,
+      `--run-dir: expected a new or empty folder, but ${shownPath} holds files. Choose another --run-dir, or leave that flag out.${orContinue}`,
     );
   }
   makeFolder(path);

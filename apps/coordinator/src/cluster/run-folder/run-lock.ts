@@ -158,6 +158,7 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
   const whenFailed = new Promise<string>((resolve) => (onFailed = resolve));
   let isReleased = false;
   let isGone = false;
+  let isRewriting = false;
   let foundAtMs = leaseClockMs();
   const onError = (error: unknown): void => {
     // The writes report a folder that is gone. A run that ends without results removes its own.
@@ -178,13 +179,14 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
   const renewLate = (): void => {
     try {
       writeFileSync(file, FIRST_BYTE, { flag: 'r+' });
-    } catch (error) {
-      onError(error);
+    } catch {
+      // The next heartbeat renews the lock in another way, or reports the error.
     }
   };
   /** A lock that cannot be read may be lost, so its I/O error fails the write too. */
   const assertMayWrite = (): void => {
     if (tenure.lost !== null) throw tenure.lost;
+    if (isRewriting) return;
     const found = read(file)?.text ?? null;
     if (found === null && hasHadSuccessor()) throw tenure.lose(new SupersededError(holderOf(found)));
     isGone = found === null && deviceOfFolder() !== device;
@@ -214,10 +216,18 @@ function hold(file: string, text: string, beatMs: number, newFolders: readonly s
     foundAtMs = leaseClockMs();
   };
   const fence = guardFolder(folder, { assertMayWrite, confirmMayWrite });
+  /** Some buckets change a file only by replacing it. The lock cannot be read meanwhile, but has just been confirmed. */
+  const rewrite = async (error: NodeJS.ErrnoException): Promise<void> => {
+    if (isReleased || isPassingFault(error) || error.code === 'ENOENT') throw error;
+    isRewriting = true;
+    await writeFile(file, text).finally(() => (isRewriting = false));
+  };
   const renew = async (): Promise<void> => {
     await confirmMayWrite().finally(() => (tenure.renewedAtMs = leaseClockMs()));
     // Only a file's owner may set its times, and on some shares that is root.
-    await utimes(file, new Date(), new Date()).catch(() => writeFile(file, FIRST_BYTE, { flag: 'r+' }));
+    await utimes(file, new Date(), new Date())
+      .catch(() => writeFile(file, FIRST_BYTE, { flag: 'r+' }))
+      .catch(rewrite);
   };
   const beat = backgroundWriter(file, () => renew().catch(onError));
   const heartbeat = setInterval(() => void beat(), beatMs).unref();

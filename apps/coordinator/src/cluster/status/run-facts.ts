@@ -1,7 +1,7 @@
-import { existsSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
-import { isRecord, messageOf, replaceFileSync, UsageError } from '@circlet/common';
+import { isRecord, messageOf, UsageError } from '@circlet/common';
 import { ageOfMs } from '@circlet/common/internal';
 import { processInfo } from '@circlet/common/system';
 import { LOCK_FILE, RENDEZVOUS_FILE, STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
@@ -79,9 +79,14 @@ export function readRunFacts(folder: string): RunFacts | null {
     stopRequest: readStopRequest(folder, status?.job) ?? stopRequest,
     hasLauncher: launcher === null ? null : isInContact(launcher),
     checkpoint: newestCheckpoint(folder),
-    copyOf: status !== null && isCopy(folder, status) ? status.folder : undefined,
+    copyOf: status !== null && !isMountOf(folder, status) && isCopy(folder, status) ? status.folder : undefined,
     recordedEnd: needsRecordedEnd(status) ? recordedEnd(readIfPresent(join(folder, 'events.jsonl'))) : null,
   };
+}
+
+/** Tells whether a folder is the mounted bucket to which a job copies its working folder. */
+export function isMountOf(folder: string, { url }: JobStatus): boolean {
+  return url !== null && isSameFolder(folder, url);
 }
 
 function isCopy(folder: string, { job, folder: own, updatedAt }: JobStatus): boolean {
@@ -100,7 +105,9 @@ function isSameFolder(a: string, b: string): boolean {
 export function writeStopRequest(folder: string, request: StopRequest): void {
   const file = join(folder, STOP_FILE);
   try {
-    replaceFileSync(file, (partial) => writeFileSync(partial, `${JSON.stringify(request)}\n`));
+    // Some mounted buckets rename no file. A job that finds half a request reads it again.
+    rmSync(file, { force: true });
+    writeFileSync(file, `${JSON.stringify(request)}\n`);
   } catch (cause) {
     throw new UsageError(
       `The stop has not arrived, because ${file} cannot be written: ${messageOf(cause)}. Run this command as the user who started the run, and check that the disk has space.`,

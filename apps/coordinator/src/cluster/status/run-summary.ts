@@ -249,7 +249,7 @@ function followCommand({ run, facts, remoteHost, launcher }: RunView): string | 
   if (facts?.status == null || facts.status.phase === 'rendezvous')
     return launcher === undefined ? null : `tail -f ${quotedPath(launcher.logFile)}`;
   const { folder, coordinator } = facts.status;
-  const isInBucket = run.startsWith('s3://');
+  const isInBucket = facts.status.url !== null;
   const host = remoteHost ?? (isInBucket && facts.isProcessAlive === null ? coordinator.host : undefined);
   const tail = `tail -f ${quotedPath(`${isInBucket ? folder : run}/${LOG_FILE}`)}`;
   // The remote shell splits the words again, so quotes need quotes.

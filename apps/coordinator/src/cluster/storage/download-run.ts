@@ -7,10 +7,11 @@ import { locateModel } from '@circlet/checkpoint/internal';
 import { UsageError, writeWhole } from '@circlet/common';
 import { abandonedDrafts, keepAlive, ownerTag } from '@circlet/common/shared-cache';
 import { followLatest, rename } from '@circlet/common/system';
+import { bucketLimitOf, workingPathOf } from '@circlet/common/internal';
 import { inWritableCache } from '@circlet/common/internal/folders';
 import { timestampMs } from '@circlet/common/internal/clocks';
 import { LEDGER_FILE } from '@circlet/ledger';
-import { isS3Url, parseS3Url, PREFIX_LOCK, s3CacheFolder, s3Folder, type S3Folder } from '@circlet/storage';
+import { isS3Url, parseS3Url, PREFIX_LOCK, runBucket, s3CacheFolder, s3Folder, type S3Folder } from '@circlet/storage';
 import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
 import { checkpointsIn, isMirrored, LATEST, MANIFEST, MODEL, TENSOR_FILES } from './bucket-layout.ts';
 import { downloadCheckpoints } from './download-checkpoints.ts';
@@ -39,21 +40,31 @@ interface ResumedBucket {
 /**
  * Replaces URLs in `--run-dir` and `--resume` by local folders below `--runs`, filled with what the bucket holds.
  *
+ * @param isMounted - Whether `--run-dir` is in a mounted bucket, whose local folder is in the user's cache.
  * @returns The flags, with `runUrl` if the run is to be kept in a bucket.
  * @throws UsageError, StorageError, CheckpointError
  */
 export async function withLocalRuns<F extends RunFlags>(
   flags: F,
   warn: Warn,
+  isMounted = false,
 ): Promise<F & { readonly runUrl?: string; readonly resumedBucket?: ResumedBucket }> {
-  const { runs, runDir, resume } = flags;
+  const { runDir, resume } = flags;
+  let { runs } = flags;
   if (isS3Url(runs))
     throw new UsageError(`--runs: expected a local folder, got ${runs}; name the run itself with --run-dir`);
+  if ([runDir, resume].some((run = '') => isS3Url(run)) && bucketLimitOf(runs) !== null)
+    runs = await workingPathOf(runs);
   const local: { runDir?: string; runUrl?: string; resume?: string } = {};
   if (runDir !== undefined && isS3Url(runDir)) {
     local.runUrl = parseS3Url(runDir).url;
     local.runDir = workingFolder(runs, runDir);
     await openWorkingFolder(s3Folder(runDir), local.runDir, warn);
+  } else if (runDir !== undefined && isMounted) {
+    local.runUrl = resolve(runDir);
+    local.runDir = await workingPathOf(runDir);
+    if (resume !== undefined && resolve(resume) === local.runUrl) local.resume = local.runDir;
+    await openWorkingFolder(runBucket(local.runUrl), local.runDir, warn);
   }
   if (resume !== undefined && isS3Url(resume)) {
     const isSameRun = parseS3Url(resume).url === local.runUrl;
@@ -186,6 +197,8 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
       `--run-dir: expected a run or an unused prefix, but ${bucket.url} holds other objects, such as ${objects[0]?.name}`,
     );
   }
+  // A job that is killed while it copies to a mounted bucket leaves these behind.
+  for (const { name } of objects) if (/\.\d+\.partial$/.test(name)) await bucket.remove(name);
   if (existsSync(folder)) {
     // Another job may still train in this folder. The bucket is read first, so that it never seems to be ahead.
     const remote = await readStartAndLedger(async (name) => (has(name) ? await bucket.read(name) : null));

@@ -7,7 +7,7 @@ import {
   listCheckpoints,
 } from '@circlet/checkpoint';
 import { withSlashes } from '@circlet/common/system';
-import { type PrefixLock, s3Folder } from '@circlet/storage';
+import { isS3Url, type PrefixLock, runBucket } from '@circlet/storage';
 import {
   type BucketCheckpoint,
   checkpointsIn,
@@ -24,18 +24,21 @@ export interface RunMirror extends CheckpointMirror {
   /** Uploads the run's records and report where they have changed, and the checkpoints that the bucket lacks. */
   saveAll(): Promise<void>;
   removeFile(name: string): Promise<void>;
+  /** The folder of a mounted bucket, or null for S3. Unlike the working folder, it outlasts the job. */
+  readonly mount: string | null;
 }
 
 /** @param lock - Is confirmed before each change to the bucket, so that a job stops writing once another holds it. */
 export function runMirror(runDirectory: string, url: string, lock?: PrefixLock): RunMirror {
-  const bucket = s3Folder(url, /* signal */ undefined, lock);
+  const bucket = runBucket(url, /* signal */ undefined, lock);
   /** The size and modification time that each file had when it was uploaded. */
   const uploaded = new Map<string, string | null>();
   const localCheckpoints = (): Promise<CheckpointReference[]> => listCheckpoints(checkpointFolder(runDirectory));
   const bucketCheckpoints = async (): Promise<BucketCheckpoint[]> => checkpointsIn(await bucket.list('checkpoints/'));
 
-  /** Uploads a file, and remembers which version of it that was. */
+  /** Uploads a file unless the bucket has this version of it. */
   async function upload(name: string, version: string | null): Promise<void> {
+    if (uploaded.get(name) === version) return;
     await bucket.upload(join(runDirectory, name), name);
     uploaded.set(name, version);
   }
@@ -56,7 +59,7 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
     // report.json says that the run has ended, so it follows the files that it describes.
     for (const name of names.sort((a, b) => Number(a === 'report.json') - Number(b === 'report.json'))) {
       const version = await versionOf(name);
-      if (version !== null && uploaded.get(name) !== version) await upload(name, version);
+      if (version !== null) await upload(name, version);
     }
   }
 
@@ -100,6 +103,7 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
   const saveMissing = (): Promise<void> => save((_step, isUploaded) => !isUploaded);
   return {
     url: bucket.url,
+    mount: isS3Url(url) ? null : url,
     saveFile: (name) => enqueue(async () => upload(name, await versionOf(name))),
     saveCheckpoint: (wanted) => enqueue(() => save((step) => step === wanted)),
     saveAll: () => enqueue(saveMissing),

@@ -56,6 +56,7 @@ describe('machineFindings', () => {
     [{ openFiles: 100 }, naming(/^error files:/, 100, 256)],
     [{ openFiles: 512 }, naming(/^warning files:/, 512, 'ulimit -n 65536')],
     [{ runs: { path: '/full', freeBytes: 1e6, writeError: null } }, naming(/^error runs:/, '1 MB', '/full')],
+    [{ runs: { ...well.runs, refusal: 'It replaces no file.' } }, naming(/^error/, 'replaces no file')],
     [{ runs: { path: '/small', freeBytes: 1e9, writeError: null } }, naming(/^warning runs:/, '1 GB', '/small')],
     [{ cache: { path: '/ro', freeBytes: 1e9, writeError: 'EROFS' } }, naming(/^warning cache:/, '/ro', 'EROFS')],
     [{ clock: { seconds: 4, aheadMs: -250.4, isSynchronised: null } }, naming(/^warning clock:/, '-250 ms', '4 s')],

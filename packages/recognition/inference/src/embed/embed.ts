@@ -21,7 +21,7 @@ import {
   type PrecisionFlag,
   readEmbeddingTensors,
 } from '../open-model.ts';
-import { embeddingFiles, type EmbeddingSettings, fieldsOf } from './about.ts';
+import { type EmbeddingSettings, fieldsOf } from './about.ts';
 import { type Changes, changesText, type EarlierRows, earlierRows } from './earlier-rows.ts';
 import { embedDataset, skippedImages } from './embed-images.ts';
 import { jsonLines } from './json-lines.ts';
@@ -31,6 +31,7 @@ import { type EmbedProgress, rateText, withProgress } from './progress-line.ts';
 import {
   withWriteErrors,
   openEmbeddings,
+  outputFiles,
   readerVersionOfOutput,
   settingsOfOutput,
   type UnfinishedEmbeddings,
@@ -144,7 +145,7 @@ async function writeEmbeddings(job: EmbedJob, dependencies: EmbedDependencies): 
   const { print } = dependencies;
   // Older files identify the model by a hash that leaves out its plugin's source.
   const formerHash = model.recipe.plugins === undefined ? undefined : hashWithoutPlugin(model.recipe, tensors);
-  const files = embeddingFiles(path);
+  const files = await outputFiles(path);
   using reusable = await withWriteErrors(path, () => earlierRows(files, settings, images, formerHash));
   await using output = await openEmbeddings(path, settings, { formerHash });
   const { changes, whyNotReused } = reusable;

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { fileDigest } from '@circlet/checkpoint';
 import { WorkerUsageError } from '@circlet/common';
-import { assertOwnOutput } from '@circlet/common/internal';
+import { assertOwnOutput, copyToBucket } from '@circlet/common/internal';
 import { rename, syncFolder } from '@circlet/common/system';
 import {
   ABOUT_FORMAT,
@@ -124,5 +124,9 @@ export async function publish(files: EmbeddingFiles, about: EmbeddingsAbout): Pr
 }
 
 async function moveIfThere(from: string, to: string): Promise<void> {
-  if (existsSync(from)) await rename(from, to);
+  if (!existsSync(from)) return;
+  await rename(from, to).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EXDEV') throw error;
+    return copyToBucket(from, to).then(() => rm(from));
+  });
 }

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
+import { draftPathOf } from '@circlet/common/internal';
 import { READER_VERSION, type ReaderVersion } from '@circlet/data';
 import { EmbeddingsDamagedError, EmbeddingsWriteError } from '../errors.ts';
 import {
@@ -55,7 +56,7 @@ export async function openEmbeddings(
   settings: EmbeddingSettings,
   { saveEveryMs = 5_000, formerHash }: UnfinishedOptions = {},
 ): Promise<UnfinishedEmbeddings> {
-  const files = embeddingFiles(output);
+  const files = await outputFiles(output);
   return await withWriteErrors(output, async () => {
     // This cleans up after a killed call, and returns the metadata of a finished file if there is one.
     const finished = await settleOutput(files, settings, formerHash);
@@ -63,11 +64,17 @@ export async function openEmbeddings(
       await rm(files.unfinished, { recursive: true, force: true }); // A call that was killed at its very end leaves it.
       return finishedEmbeddings(finished);
     }
-    await mkdir(files.unfinished, { recursive: true });
+    for (const folder of [dirname(output), files.unfinished]) await mkdir(folder, { recursive: true });
     const begun = readProgress(files) ?? freshProgress(settings);
     await writeProgress(files, begun);
     return await openWriter(files, begun, saveEveryMs);
   });
+}
+
+/** Returns the files of an output. If it is in a mounted bucket, its unfinished parts are on the local disk. */
+export async function outputFiles(output: string): Promise<EmbeddingFiles> {
+  const files = embeddingFiles(output);
+  return { ...files, unfinished: await draftPathOf(files.unfinished) };
 }
 
 /** Returns the version of the image decoding rules that an output was begun with, or the newest for a new output. */
@@ -77,9 +84,9 @@ export async function readerVersionOfOutput(output: string): Promise<ReaderVersi
 }
 
 /** Returns the settings of a finished or unfinished output, or null if it is new. */
-export function settingsOfOutput(output: string): Promise<EmbeddingSettings | null> {
-  const files = embeddingFiles(output);
-  return withWriteErrors(output, () => {
+export async function settingsOfOutput(output: string): Promise<EmbeddingSettings | null> {
+  const files = await outputFiles(output);
+  return await withWriteErrors(output, () => {
     const isFinished = existsSync(files.embeddings) && existsSync(files.about);
     return Promise.resolve(readProgress(files)?.settings ?? (isFinished ? readAbout(files.about) : null));
   });

@@ -152,11 +152,14 @@ function cacheFinding({ path, freeBytes, writeError }: FolderInfo, isTensorflowI
     : finding.ok(text);
 }
 
-function runsFolderFinding({ path, freeBytes, writeError }: FolderInfo): Finding {
+function runsFolderFinding({ path, freeBytes, writeError, bucketLimit, refusal }: FolderInfo): Finding {
   const finding = check('runs');
   const remedy = 'or name another folder with --runs';
   if (writeError !== null)
     return finding.error(`${path} cannot be written (${writeError}); make it writable, ${remedy}`);
+  if (refusal !== undefined) return finding.error(refusal);
+  if (bucketLimit != null)
+    return finding.ok(`${path} cannot ${bucketLimit}, so a run works in the cache and copies its files there`);
   const text = `${describeFree(freeBytes)} in ${path}`;
   if (freeBytes === null || freeBytes >= ENOUGH_RUN_BYTES) return finding.ok(text);
   return freeBytes < MIN_RUN_BYTES

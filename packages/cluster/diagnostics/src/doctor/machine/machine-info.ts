@@ -3,7 +3,7 @@ import { availableMemory, type ResourceLimit, resourceLimits } from '@circlet/co
 import { type CgroupLimits, cgroupLimits, processorFlags } from '@circlet/tensorflow/hardware';
 import { capability, version } from 'zeromq';
 import type { ClockDrift } from './clock-watch.ts';
-import { type FolderInfo, folderInfo } from './folder.ts';
+import { type FolderInfo, folderInfo, runsFolderInfo } from './folder.ts';
 
 /** The properties of this machine that can be read without a test. A value is null if the system does not report it. */
 export interface MachineInfo {
@@ -47,7 +47,7 @@ export function machineInfo({ cache, runs, clock }: { cache: string; runs: strin
     openFiles: resourceLimits().find(({ name }) => name === 'ulimit -n')?.value ?? null,
     resourceLimits: resourceLimits().filter(({ name }) => name !== 'ulimit -n'),
     cache: folderInfo(cache),
-    runs: folderInfo(runs),
+    runs: runsFolderInfo(runs),
     zeromq: { version, hasCurve: capability.curve === true },
     clock,
   };

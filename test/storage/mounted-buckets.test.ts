@@ -1,0 +1,81 @@
+// mounts.long.test.ts has real mounts. Here a folder named `bucket` refuses single calls.
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { writeCheckpoint } from '@circlet/checkpoint';
+import { bucketLimitOf, replaceOutput } from '@circlet/common/internal';
+import { contentOf } from '@circlet/testing/checkpoint-content';
+import { failure, usageError } from '@circlet/testing/matchers';
+import { refuseCall } from '@circlet/testing/refused-calls';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { withLocalRuns } from '../../apps/coordinator/src/cluster/storage/download-run.ts';
+import { runMirror } from '../../apps/coordinator/src/cluster/storage/run-mirror.ts';
+
+let root = '';
+let bucket = '';
+beforeEach(() => {
+  root = fs.mkdtempSync(join(tmpdir(), 'circlet-mounted-'));
+  bucket = join(root, 'bucket');
+  fs.mkdirSync(bucket);
+  vi.stubEnv('XDG_CACHE_HOME', join(root, 'cache'));
+});
+afterEach(() => {
+  vi.unstubAllEnvs();
+  fs.rmSync(root, { recursive: true });
+});
+
+const filesIn = (folder: string) =>
+  fs
+    .readdirSync(folder, { recursive: true, withFileTypes: true })
+    .flatMap((entry) => (entry.isFile() ? entry.name : []));
+
+it.each([
+  ['appendFileSync', 'EPERM', 'append to a file'],
+  ['renameSync', 'EMFILE', 'rename a folder'],
+  ['appendFileSync', 'ENOSPC', null],
+  ['utimes', 'EPERM', null],
+] as const)('a folder where %s gives %s is a bucket that cannot: %s', (call, code, limit) => {
+  refuseCall(call, code, bucket);
+  expect([bucketLimitOf(join(bucket, 'new/run')), fs.readdirSync(bucket)]).toEqual([limit, []]);
+});
+
+it('a bucket that deletes nothing is refused', () => {
+  refuseCall('appendFileSync', 'EPERM', bucket);
+  refuseCall('rmSync', 'EPERM', bucket);
+  expect(() => bucketLimitOf(bucket)).toThrow(usageError(bucket, '--allow-delete'));
+});
+
+it('a disk that begins to fail is not taken for such a bucket', () => {
+  for (const call of ['appendFileSync', 'rmSync'] as const) refuseCall(call, 'EIO', bucket);
+  expect(bucketLimitOf(bucket)).toBeNull();
+});
+
+it('an output for a bucket is made locally, and leaves nothing there', async () => {
+  refuseCall('appendFileSync', 'EPERM', bucket);
+  const write = vi.fn((path: string) => fs.promises.writeFile(path, 'whole'));
+  await replaceOutput(join(bucket, 'model'), write);
+  expect(write.mock.calls[0]![0].startsWith(join(root, 'cache'))).toBe(true);
+  expect([filesIn(root), fs.readFileSync(join(bucket, 'model'), 'utf8')]).toEqual([['model'], 'whole']);
+});
+
+it('a run in a bucket keeps no trace of a pruned checkpoint or a killed copy, and resumes on an empty disk', async () => {
+  const open = async () => (await withLocalRuns({ runs: 'runs', runDir: bucket }, expect.unreachable, true)).runDir;
+  const folder = await open();
+  const mirror = runMirror(folder, bucket);
+  for (const step of [1, 2]) {
+    fs.rmSync(folder, { recursive: true, force: true });
+    await writeCheckpoint(join(folder, 'checkpoints'), contentOf(step));
+    fs.writeFileSync(join(folder, 'recipe.yaml'), '');
+    await mirror.saveCheckpoint(step);
+  }
+  await mirror.prune({ keepLast: 1 });
+  fs.rmSync(folder, { recursive: true });
+  fs.writeFileSync(join(bucket, 'model.safetensors.7.partial'), '');
+  await open();
+  for (const copy of [bucket, folder]) {
+    expect(fs.readdirSync(copy).toSorted()).toEqual(['checkpoints', 'recipe.yaml']);
+    expect(fs.readdirSync(join(copy, 'checkpoints')).toSorted()).toEqual(['latest', 'step-000002']);
+  }
+  refuseCall('writeFile', 'EIO', bucket);
+  await expect(mirror.saveCheckpoint(2)).rejects.toThrow(failure('CIRCLET_STORAGE_UNAVAILABLE', bucket, 'file system'));
+});
