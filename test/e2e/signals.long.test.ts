@@ -98,6 +98,27 @@ describe('when the terminal closes', () => {
   });
 });
 
+it("an interrupted notebook's cell saves its step, has shown one line of progress, and leaves no process", async () => {
+  using place = temporaryPlace();
+  const recipe = place.recipe({ steps: ENDLESS, checkpointEvery: ENDLESS });
+  const command = [process.execPath, entries.circlet, 'launch', `--recipe=${recipe}`, '--workers=2', '--threads=1'];
+  const options = { cwd: place.path, env: { JPY_PARENT_PID: '1' } };
+  await using cell = inTerminal(
+    ['sh', '-c', 'echo "pid $$."; exec "$@"', 'sh', ...command, '--run-dir=run'],
+    80,
+    options,
+  );
+  const [, pid] = await cell.printed(/pid (\d+)\./);
+  await cell.printed(/step [1-9]\d\//);
+  // IPython kills the command soon after Ctrl-C.
+  cell.type('\x03');
+  await cell.printed(/Stopping/);
+  kill(Number(pid));
+  await untilAllGone(cell);
+  expect(checkpointsOf(place, 'run')).toHaveLength(1);
+  expect(cell.output).not.toContain('\x1b');
+});
+
 it.each(['SIGUSR1', 'SIGUSR2'] as const)('%s to all processes of a task is a preemption', async (signal) => {
   using place = temporaryPlace();
   const env = { ...withoutOuterNx(), SLURM_PROCID: '0', SLURM_NTASKS: '1', NODE_DEBUG: undefined };

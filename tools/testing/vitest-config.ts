@@ -7,6 +7,9 @@ import { configDefaults, defineConfig, type Plugin, type ViteUserConfig } from '
 
 // Tests compare temporary paths with resolved ones, and on macOS the temporary folder is behind a link.
 process.env['TMPDIR'] = realpathSync(tmpdir());
+// The terminals of the tests can move their cursor, wherever the tests are started.
+process.env['TERM'] = 'xterm';
+delete process.env['JPY_PARENT_PID'];
 
 /**
  * A test imports other projects as sources, so that Vitest alone needs no build. Nx's test targets have just built those projects,

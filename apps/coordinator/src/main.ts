@@ -8,6 +8,7 @@ import { loadCommand } from './cli/commands.ts';
 import { OVER_SSH } from './cluster/launchers/ssh/messages.ts';
 import { exitCodeOf } from './errors.ts';
 import { acceptCaches } from './cluster/processes/moved-caches.ts';
+import { runBehindCell } from './cluster/processes/notebook-cell.ts';
 
 const TRAINING_COMMANDS = ['train', 'launch', 'serve'];
 /** These commands open ZeroMQ's sockets. Those that run a model ask for Node when they get TensorFlow. */
@@ -37,6 +38,8 @@ async function main([name = 'help', ...args]: readonly string[]): Promise<number
     return EXIT.OK;
   }
   if (SOCKET_COMMANDS.includes(name) && !has('--check')) assertNode(`circlet ${name}`);
+  const codeInCell = [...TRAINING_COMMANDS, 'join', 'take-over'].includes(name) ? await runBehindCell() : null;
+  if (codeInCell !== null) return codeInCell;
   for (const note of acceptCaches(process.env)) process.stderr.write(`${note}\n`);
   const command = await loadCommand(name);
   const parser = parserOf(name, command);

@@ -32,6 +32,9 @@ export function progressDisplay(stream: ProgressStream, nowMs = (): number => pe
   const isTerminal = stream.isTTY === true;
   let shown: readonly string[] = [];
   let lastDueMs = -Infinity;
+  // A notebook's cell and a dumb terminal can only return to the start of the line, and write over it.
+  const isOneLine = process.env['JPY_PARENT_PID'] !== undefined || process.env['TERM'] === 'dumb';
+  const overwrite = (line: string): string => `\r${line.padEnd(shown[0]?.length ?? 0)}`;
   /** Returns the escape code that moves the cursor to the first progress line. A narrowed terminal may wrap lines. */
   const toTop = (): string => {
     const columns = stream.columns || Infinity;
@@ -40,7 +43,7 @@ export function progressDisplay(stream: ProgressStream, nowMs = (): number => pe
     return rowsAboveCursor > 0 ? `\r\x1b[${rowsAboveCursor}A` : '\r';
   };
   const erase = (): void => {
-    if (shown.length > 0) stream.write(`${toTop()}${ERASE_BELOW}`);
+    if (shown.length > 0) stream.write(isOneLine ? `${overwrite('')}\r` : `${toTop()}${ERASE_BELOW}`);
     shown = [];
   };
   const print = (text: string): void => {
@@ -58,11 +61,12 @@ export function progressDisplay(stream: ProgressStream, nowMs = (): number => pe
       lastDueMs = now;
       return true;
     },
-    show(...lines) {
-      if (!isTerminal) return lines.forEach(print);
+    show(...all) {
+      if (!isTerminal) return all.forEach(print);
+      const lines = isOneLine ? all.slice(0, 1) : all;
       if (lines.length === shown.length && lines.every((line, index) => line === shown[index])) return;
       const frame = lines.map((line) => `${line}${ERASE_LINE}`).join('\n');
-      stream.write(`${BEGIN_FRAME}${toTop()}${frame}${ERASE_BELOW}${END_FRAME}`);
+      stream.write(isOneLine ? overwrite(lines.join()) : `${BEGIN_FRAME}${toTop()}${frame}${ERASE_BELOW}${END_FRAME}`);
       shown = lines;
     },
     print,
