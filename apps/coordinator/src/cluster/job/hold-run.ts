@@ -1,6 +1,6 @@
-import { rm } from 'node:fs/promises';
 import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
 import { writesDone } from '@circlet/common/internal';
+import { rm } from '@circlet/common/internal/files';
 import { isS3Url, lockPrefix, type PrefixLock } from '@circlet/storage';
 import { NodeFaultError, SupersededError } from '../../errors.ts';
 import { makeRoomIn } from '../run-folder/make-room.ts';
