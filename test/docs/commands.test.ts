@@ -12,7 +12,16 @@ const commands = handWritten.flatMap((page) =>
 );
 
 /** The guides mention these flags of other programs. */
-const FOREIGN_FLAGS = ['help', 'no-kill', 'mca', 'peer-python', 'peer-compile', 'delete-emptydir-data'];
+const FOREIGN_FLAGS = [
+  'help',
+  'no-kill',
+  'mca',
+  'peer-python',
+  'peer-compile',
+  'delete-emptydir-data',
+  'allow-overwrite',
+  'allow-delete',
+];
 
 describe('the commands in the documentation', () => {
   it('are found behind launchers, and read as a shell reads them', () => {
