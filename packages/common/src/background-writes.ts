@@ -6,6 +6,8 @@ import { confirmMayWrite, openToWrite } from './guarded-files.ts';
 /** A log holds this many characters for a disk that stalls or fails, and drops any further records. */
 const MAX_PENDING_LENGTH = 8 * 2 ** 20;
 
+type OnFailing = (error: Error) => void;
+
 const backgroundWrites = new Map<Promise<void>, string>();
 
 /** Appends a record to a log. If that fails, no part of it stays to spoil the next record. */
@@ -25,17 +27,25 @@ export async function appendRecord(path: string, record: string | Uint8Array, fl
 
 /**
  * Returns a function that starts `write` in the background, and resolves when it has ended. At most one write of the
- * file is under way, and all calls that are made meanwhile share the next. `write` must not reject.
+ * file is under way, and all calls that are made meanwhile share the next. It never rejects.
+ * @param onFailing - Is called for the first of several failures in a row.
  */
-export function backgroundWriter(path: string, write: () => Promise<void>): () => Promise<void> {
+export function backgroundWriter(path: string, write: () => Promise<void>, onFailing?: OnFailing): () => Promise<void> {
   let last = Promise.resolve();
   let isQueued = false;
+  let isFailing = false;
   return () => {
     if (isQueued) return last;
     isQueued = true;
     const next: Promise<void> = last.then(async () => {
       isQueued = false;
-      await write().finally(() => backgroundWrites.delete(next));
+      const error = await write().then(
+        () => null,
+        (thrown: Error) => thrown,
+      );
+      backgroundWrites.delete(next);
+      if (error !== null && !isFailing) onFailing?.(error);
+      isFailing = error !== null;
     });
     backgroundWrites.set(next, resolve(path));
     return (last = next);
@@ -48,27 +58,15 @@ export async function writesDone(place: string): Promise<void> {
   await Promise.all(inPlace.map(([written]) => written));
 }
 
-/**
- * Returns a function that appends text to a log in the background. The text of a failed write goes into the next one.
- * @param onFailing - Is called for the first of several failures in a row.
- */
-export function backgroundLog(
-  path: string,
-  { flush = false, onFailing }: { readonly flush?: boolean; readonly onFailing?: (error: Error) => void } = {},
-): (text: string) => void {
+/** Returns a function that appends text to a log in the background. The text of a failed write goes into the next one. */
+export function backgroundLog(path: string, onFailing?: OnFailing, flush = false): (text: string) => void {
   let pending = '';
-  let isFailing = false;
-  const write = backgroundWriter(path, async () => {
+  const append = async (): Promise<void> => {
     const { length } = pending;
-    try {
-      await appendRecord(path, pending, flush);
-      pending = pending.slice(length);
-      isFailing = false;
-    } catch (error) {
-      if (!isFailing) onFailing?.(error as Error);
-      isFailing = true;
-    }
-  });
+    await appendRecord(path, pending, flush);
+    pending = pending.slice(length);
+  };
+  const write = backgroundWriter(path, append, onFailing);
   return (text) => {
     if (pending.length < MAX_PENDING_LENGTH) pending += text;
     void write();

@@ -1,12 +1,5 @@
 export { hostForOthers, isVirtual } from './advertised-host.ts';
-export {
-  removePartials,
-  replaceFile,
-  replaceFileSync,
-  writeDurably,
-  writePartial,
-  writeWhole,
-} from './atomic-write.ts';
+export { removePartials, replaceFile, replaceFileSync, writeWhole } from './atomic-write.ts';
 export { cacheFolder } from './cache-folder.ts';
 export { decodeText, decodeUtf8OrWindows, utf16ByteOrder } from './decode-text.ts';
 export {

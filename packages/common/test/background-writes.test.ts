@@ -29,7 +29,7 @@ it('has one write under way, and lets all later calls share the next', async () 
 
 it('keeps up to 8 MiB of a log that cannot be written, and reports each outage once', async () => {
   const [run, onFailing] = [join(folder, 'run'), vi.fn()];
-  const append = backgroundLog(join(run, 'log'), { onFailing });
+  const append = backgroundLog(join(run, 'log'), onFailing);
   const log = (text: string) => {
     append(text);
     return writesDone(folder);

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { appendRecord } from '../src/background-writes.ts';
 import * as files from '../src/guarded-files.ts';
-import { removePartials, replaceFile, replaceFileSync, writeDurably, writePartial } from '../src/index.ts';
+import { removePartials, replaceFile, replaceFileSync } from '../src/index.ts';
 import { linkFolder, rename, renameSync } from '../src/system/index.ts';
 
 let root = '';
@@ -42,8 +42,6 @@ describe('a fence', () => {
       linkFolder: () => linkFolder(run, join(root, 'latest')),
       replaceFile: () => replaceFile(at('new'), () => expect.unreachable()),
       replaceFileSync: () => replaceFileSync(at('new'), () => expect.unreachable()),
-      writeDurably: () => writeDurably(at('new'), Buffer.alloc(1)),
-      writePartial: () => writePartial(at('new'), Buffer.alloc(1)),
       removePartials: () => removePartials(run),
     }),
   )('stops %s', async (_name, change) => {

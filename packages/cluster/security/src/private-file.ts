@@ -1,9 +1,9 @@
-import { readFileSync, realpathSync, statSync } from 'node:fs';
+import { chmodSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { dirname, join } from 'node:path';
-import { writePartial } from '@circlet/common';
+import { replaceFileSync } from '@circlet/common';
 import { hostAndPort, isLoopback } from '@circlet/common/internal';
-import { HAS_FILE_MODES, homeFolder, renameSync } from '@circlet/common/system';
+import { HAS_FILE_MODES, homeFolder } from '@circlet/common/system';
 import { makeFolder, privateTmpdir, probeFolder } from '@circlet/common/internal/folders';
 
 /** The kubelet keeps a Secret's files in a folder of such a name. Only their pod sees them, and it cannot change their mode. */
@@ -39,7 +39,12 @@ export function joinTokenPath(address: string): string {
 /** Atomically writes a file that only its owner can read, even while it is being written. */
 export function writePrivateFile(path: string, text: string): void {
   makeFolder(dirname(path), 0o700);
-  renameSync(writePartial(path, Buffer.from(text), 0o600), path);
+  replaceFileSync(path, (partial) => {
+    writeFileSync(partial, '', { mode: 0o600, flag: 'wx' });
+    // A share that would show the text to others refuses this, before the file has it.
+    chmodSync(partial, 0o600);
+    writeFileSync(partial, text, { flush: true });
+  });
 }
 
 export interface PrivateFile {

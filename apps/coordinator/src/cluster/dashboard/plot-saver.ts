@@ -28,23 +28,11 @@ export function plotSaver({ folder, currentPlots, nowMs, warn }: PlotSaverOption
   const path = join(folder, PLOTS_FILE);
   let saved = NO_PLOTS;
   let savedMs = nowMs();
-  let hasFailed = false;
   let written = Promise.resolve();
 
-  const write = backgroundWriter(path, async () => {
-    try {
-      await writeWhole(path, formatPlots(saved));
-      hasFailed = false;
-    } catch (error) {
-      if (!hasFailed) {
-        warn(
-          `cannot write ${path}: ${(error as Error).message}. After a coordinator failover, ` +
-            'the dashboard will lack its images.',
-        );
-      }
-      hasFailed = true;
-    }
-  });
+  const onFailing = ({ message }: Error): void =>
+    warn(`cannot write ${path}: ${message}. After a coordinator failover, the dashboard will lack its images.`);
+  const write = backgroundWriter(path, () => writeWhole(path, formatPlots(saved)), onFailing);
   const save = (): Promise<void> => {
     const plots = currentPlots();
     if (plots.densities !== saved.densities || plots.retrievals !== saved.retrievals) {

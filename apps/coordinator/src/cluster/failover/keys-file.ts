@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeDurably } from '@circlet/common';
-import { rmSync, withRoomSync } from '@circlet/common/internal/files';
+import { replaceFileSync } from '@circlet/common';
+import { rmSync, withRoomSync, writeFileSync } from '@circlet/common/internal/files';
 import { isPublicKey, type JobKeys, type MintedToken } from '@circlet/security';
 import * as z from 'zod';
 import { StateDamagedError } from '../../errors.ts';
@@ -17,7 +17,10 @@ export interface KeptKeys {
 
 /** Saves the run's keys for a failover, in a file that only its owner can read. */
 export function writeKeys(folder: string, kept: KeptKeys): void {
-  withRoomSync(folder, () => writeDurably(join(folder, KEYS_FILE), Buffer.from(`${JSON.stringify(kept)}\n`), 0o600));
+  const write = (partial: string): void =>
+    writeFileSync(partial, `${JSON.stringify(kept)}\n`, { mode: 0o600, flush: true });
+  // The next write of the coordinator's state flushes the folder.
+  withRoomSync(folder, () => replaceFileSync(join(folder, KEYS_FILE), write));
 }
 
 /** @throws StateDamagedError */

@@ -23,7 +23,7 @@ export function skippedBatchLog(folder: string, warn: (text: string) => void, is
   const lines = new Set(before);
   const batches = new Set(before.flatMap(batchOf));
   const onFailing = (error: Error): void => warn(`cannot write ${path}: ${error.message}; ${writeRemedy(error)}`);
-  const write = backgroundLog(path, { flush: true, onFailing });
+  const write = backgroundLog(path, onFailing, /* flush */ true);
   // A killed coordinator may have left half a line, which must not spoil the next one.
   if (/[^\n]$/.test(before.at(-1) ?? '')) write('\n');
   return {

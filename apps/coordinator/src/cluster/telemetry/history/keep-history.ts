@@ -46,7 +46,12 @@ const SAVE_MS = 10_000;
 
 export function keepHistory(options: HistoryOptions): HistoryKeeper {
   const { folder, before: stateAtFailover, resumedRun = null, totals, nowMs, warn } = options;
-  const write = historyWriter(join(folder, HISTORY_FILE), () => ({ ...curves(), work: counter.work(totals) }), warn);
+  const path = join(folder, HISTORY_FILE);
+  const write = backgroundWriter(
+    path,
+    async () => await writeWhole(path, await formatHistory({ ...curves(), work: counter.work(totals) })),
+    (error) => warn(`cannot write ${path}: ${error.message}; the report will lack curves`),
+  );
   const ofThisJob = stateAtFailover === null ? null : earlierHistory(folder, warn);
   const earlier = ofThisJob ?? (resumedRun === null ? null : earlierHistory(resumedRun, warn));
   const steps = thinnedSeries(HISTORY_COLUMNS, MAX_HISTORY_ROWS, earlier?.steps);
@@ -128,20 +133,6 @@ export function keepHistory(options: HistoryOptions): HistoryKeeper {
     },
     save,
   };
-}
-
-/** Returns a function that saves the history. Of several failures in a row, only the first causes a warning. */
-function historyWriter(path: string, history: () => RunHistory, warn: HistoryOptions['warn']): () => Promise<void> {
-  let hasFailed = false;
-  return backgroundWriter(path, async () => {
-    try {
-      await writeWhole(path, await formatHistory(history()));
-      hasFailed = false;
-    } catch (error) {
-      if (!hasFailed) warn(`cannot write ${path}: ${(error as Error).message}; the report will lack curves`);
-      hasFailed = true;
-    }
-  });
 }
 
 function worldSizeOf({ members }: MembershipState): number {
