@@ -1,4 +1,5 @@
-import { expect, it, vi } from 'vitest';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import type { BackgroundSaves } from '../src/checkpoint/background-saves.ts';
 import { initialProgress } from '../src/loop/progress.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
@@ -63,6 +64,15 @@ it.each([
   gathering.fraction = fraction;
   await waiting;
   expect(onProgress).toHaveBeenCalledTimes(times);
+});
+
+it.each(['rows', 'onDisk', 'uploaded'] as const)('ends a wait without a timer, once it has %s', async (event) => {
+  vi.useFakeTimers({ toFake: ['setTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const saves = idleSaves();
+  const { rows, ...write } = { rows: NEVER, onDisk: NEVER, uploaded: NEVER, [event]: Promise.resolve({}) };
+  saves.begin({ ended: rows } as never, { step: 1, ...write } as never);
+  expect(await Promise.race([saves.nextChange(), nextTurn('still waiting')])).toBeUndefined();
 });
 
 it('does not take a saved checkpoint for a later one of its step', async () => {

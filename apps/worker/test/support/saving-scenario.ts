@@ -43,6 +43,7 @@ export async function runScenario(text: string): Promise<string> {
  *     score 0.5              ends the validation, which `leaver` and `stop` interrupt
  *     leaver, stop           arrive from the coordinator
  *     rows 0.4               have arrived, as a fraction. The checkpoint then is `on-disk`, is `saved`, or `fails`.
+ *     breaks                 fails it for lack of rows
  *     hand-over              moves the rows, which drops a checkpoint that lacks some
  *     former [saved|gone]    makes the latest checkpoint that of a former rank 0, which is writing it or has ended
  *     resume                 restores the latest checkpoint in a new job
@@ -99,6 +100,9 @@ class ScenarioRun {
       case 'fails':
         this.#disk.emit('rows', 1);
         return void this.#disk.emit(command === 'on-disk' ? command : 'ended', command);
+      case 'breaks':
+        this.#saves.gathering!.failure = new Error('no rows');
+        return this.play('fails', []);
       case 'hand-over':
         return this.#saves.drop();
       case 'former':
@@ -165,6 +169,7 @@ class ScenarioRun {
       totalSteps: this.#number('steps', 99),
       savesEvery: this.#number('every', 100),
       keepEvery: this.#number('keep', 0),
+      keepsBest: !this.#settings.includes('keeps-no-best'),
     };
     this.#saving = savingWithoutFiles(parts as never, schedule, (action, next) => this.#begin(action, next));
     this.#follow('start');

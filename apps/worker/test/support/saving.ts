@@ -33,11 +33,12 @@ interface Schedule {
   readonly totalSteps: number;
   readonly savesEvery?: number;
   readonly keepEvery?: number;
+  readonly keepsBest?: boolean;
 }
 
 /** Works like {@link savingOf}, but calls `onBegin` and writes no file. By default, each checkpoint counts as saved at once. */
 export function savingWithoutFiles(parts: Parts, schedule: Schedule, onBegin: OnBegin): Saving {
-  const { totalSteps, savesEvery = 100, keepEvery = 0 } = schedule;
+  const { totalSteps, savesEvery = 100, keepEvery = 0, keepsBest = true } = schedule;
   const spy = vi.spyOn(checkpoints, 'beginCheckpoint').mockImplementation(async (dependencies, action) => {
     await (dependencies as unknown as { onBegin: OnBegin }).onBegin(action, dependencies.progress);
   });
@@ -45,7 +46,7 @@ export function savingWithoutFiles(parts: Parts, schedule: Schedule, onBegin: On
   return savingOf({
     recipe: {
       checkpoints: { everySteps: savesEvery, keepEverySteps: keepEvery },
-      validation: { bestCheckpoint: true, earlyStop: { patience: 2 } },
+      validation: { bestCheckpoint: keepsBest, earlyStop: { patience: 2 } },
     },
     data: { totalSteps, sampler: { stepsPerEpoch: 100 } },
     saves: idleSaves({ folder: () => ({ isBusy: false, savedStep: parts.progress.begunCheckpoint?.step ?? 0 }) }),
