@@ -72,7 +72,14 @@ describeTwin(() => {
     const shipped = parseRecipe(presetText('reid-r50'));
     const augmentation = { ...shipped.data.augmentation, grey: 0.1, blur: 2 };
     const model = { ...shipped.model, width: 0.0625 };
-    const recipe = { ...shipped, model, precision: 'fp32', data: { ...shipped.data, source: 'photos', augmentation } };
+    const data = { ...shipped.data, source: 'photos', augmentation };
+    const recipe = {
+      ...shipped,
+      model,
+      data,
+      precision: 'fp32',
+      schedule: { ...shipped.schedule, dropsInWarmup: true },
+    };
     writeFileSync(
       join(place.path, 'draws.json'),
       JSON.stringify({ recipe, stepsPerEpoch: 1, microBatchSizes: [shipped.batch.global] }),
