@@ -1,10 +1,11 @@
 import { BUILT_IN_BACKBONES } from '@circlet/backbone';
-import { paperNames, parseRecipe, presetText } from '@circlet/recipe';
+import { applyOverrides, paperNames, parseRecipe, presetText } from '@circlet/recipe';
 import * as tf from '@tensorflow/tfjs-core';
 import { describe, expect, it, vi } from 'vitest';
 import { buildLosses } from '../src/objective/losses.ts';
+import { assertLayersExist } from '../src/optimizer/parameter-groups.ts';
 import { buildNetwork } from '../src/plan/build-network.ts';
-import { numValues } from '../src/plan/model.ts';
+import { buildModel, numValues } from '../src/plan/model.ts';
 import './support/eager-engine.ts';
 import { LOSSES, tinyRecipe } from './support/tiny-recipe.ts';
 
@@ -49,6 +50,17 @@ describe('the recipes of the paper’s tables', () => {
     const { pairLevel, classLevel } = buildLosses(losses);
     const hasBoth = name.endsWith('softmax-triplet');
     expect([pairLevel.length, classLevel.length]).toEqual(hasBoth ? [1, 1] : name.includes('table5') ? [1, 0] : [0, 1]);
+  });
+
+  it('the frozen start of Table 4 fits an embedding of any size, and no layer is silently left out', () => {
+    const check = (keys: Record<string, number | string[]>) => () => {
+      const recipe = applyOverrides(parseRecipe(presetText('paper/table4-market-r50-circle')), keys);
+      assertLayersExist(recipe, buildModel(buildNetwork(recipe.model), recipe, null));
+    };
+    expect(check({})).not.toThrow();
+    expect(check({ 'model.embeddingDimension': 512 })).not.toThrow();
+    expect(check({ 'freezeBackbone.except': ['fc'] })).toThrow("no layer 'fc'");
+    expect(check({ 'freezeBackbone.except': ['bottleneck', 'layer5'] })).toThrow("no layer 'layer5'");
   });
 
   it('LiftedStruct measures distances between embeddings as long as they are, for which its margin was chosen', () => {

@@ -45,7 +45,7 @@ schedule:
   final: 0.002 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml, a rate of 7e-7
 freezeBackbone:
   steps: 1000 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
-  except: [bottleneck] # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml, which trains the power of GeM too
+  except: [bottleneck, fc] # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml, which trains the power of GeM too; other dimensions end in fc
   keepStatistics: true # borrowed: JDAI-CV/fast-reid, fastreid/engine/hooks.py
 epochs: 60 # borrowed: JDAI-CV/fast-reid, configs/Base-SBS.yml
 precision: auto # ours: of the hardware; the paper does not say

@@ -1,3 +1,4 @@
+import { BUILT_IN_BACKBONES } from '@circlet/backbone';
 import type { Recipe } from '@circlet/recipe';
 import { optimizerOf } from '@circlet/recipe/internal';
 import type { Engine } from '@circlet/tensorflow';
@@ -78,11 +79,16 @@ export function isUsedIn16Bits({ group }: ModelParameter): boolean {
 }
 
 /** @throws TrainingPlanError if the recipe names a layer that the network lacks, so that a typo is not ignored */
-export function assertLayersExist({ optimizer, freezeBackbone }: Recipe, { parameters }: Model): void {
+export function assertLayersExist({ model, optimizer, freezeBackbone }: Recipe, { parameters }: Model): void {
+  const exists = (layer: string): boolean => parameters.some(({ name }) => isInLayer(name, layer));
+  const { except = [] } = freezeBackbone;
+  // A backbone's options decide which new layers it has, so a frozen start may list all of them.
+  const newLayers = BUILT_IN_BACKBONES.find(({ name }) => name === model.backbone)?.weights.newLayers;
+  const required = except.some(exists) ? except.filter((layer) => newLayers?.test(`${layer}.`) !== true) : except;
   const unknown = [
     ...optimizer.rateFactors.map(({ layer }) => ({ key: 'optimizer.rateFactors', layer })),
-    ...(freezeBackbone.except ?? []).map((layer) => ({ key: 'freezeBackbone.except', layer })),
-  ].find(({ layer }) => !parameters.some(({ name }) => isInLayer(name, layer)));
+    ...required.map((layer) => ({ key: 'freezeBackbone.except', layer })),
+  ].find(({ layer }) => !exists(layer));
   if (unknown === undefined) return;
   const lastLayers = [...new Set(parameters.map(({ name }) => name.split('.')[0]))].slice(-6);
   throw new TrainingPlanError(
