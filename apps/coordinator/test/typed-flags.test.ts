@@ -94,14 +94,15 @@ describe('advice works when it is followed', () => {
     expect(messageOf(`--set=${meant}=0.1`)).toMatch(/^accepted/);
   });
 
-  it.each([[['--batch-size=30']], [['--epochs=1', '--set=schedule.warmupSteps=0', '--set=schedule.warmupEpochs=2']]])(
-    '%s',
-    (args) => {
-      const [advice = ''] = /(?<=(such as|;) )--\S+=\S+/.exec(messageOf(...args)) ?? [];
-      expect(messageOf(...args)).not.toMatch(/^accepted/);
-      expect(messageOf(...args, advice)).toMatch(/^accepted/);
-    },
-  );
+  it.each([
+    [['--batch-size=30']],
+    [['--batch-size=4', '--set=losses.0.kind=class-circle']],
+    [['--epochs=1', '--set=schedule.warmupSteps=0', '--set=schedule.warmupEpochs=2']],
+  ])('%s', (args) => {
+    const [advice = ''] = /(?<=(such as|;) )--\S+=\S+/.exec(messageOf(...args)) ?? [];
+    expect(messageOf(...args)).not.toMatch(/^accepted/);
+    expect(messageOf(...args, advice)).toMatch(/^accepted/);
+  });
 });
 
 describe('the options of a program', () => {

@@ -151,9 +151,10 @@ function batchOverrides({ data: { sampler } }: WrittenRecipe, global: number | u
   if (global === undefined) return {};
   if (typeof sampler === 'string') return { 'batch.global': global };
   const { K } = sampler;
-  if (global % K !== 0) {
+  // Batch norm would subtract from a batch of one class what tells that class apart.
+  if (global % K !== 0 || global === K) {
     throw new UsageError(
-      `--batch-size: the sampler draws ${K} images of each class (data.sampler.K), so the batch size must be a multiple of ${K}, such as --batch-size=${K * Math.max(2, Math.round(global / K))}`,
+      `--batch-size: the sampler draws ${K} images of each class (data.sampler.K), so the batch size must be a multiple of ${K} with two classes or more, such as --batch-size=${K * Math.max(2, Math.round(global / K))} (or change that key)`,
     );
   }
   return { 'batch.global': global, 'data.sampler.P': global / K };
