@@ -12,6 +12,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { writesDone } from '@circlet/common/internal';
 import { assertMayWrite, confirmMayWrite } from '@circlet/common/internal/files';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
 import { refuseCall } from '@circlet/testing/refused-calls';
@@ -207,6 +208,7 @@ describe('the holder', () => {
     using lock = await lockRun(runDir, NO_HEARTBEAT);
     change();
     await vi.advanceTimersByTimeAsync(NO_HEARTBEAT);
+    await writesDone(runDir);
     const warning = await Promise.race([lock.whenFailed, new Promise(setImmediate)]);
     expect(typeof warning === 'string').toBe(isExpected);
   });

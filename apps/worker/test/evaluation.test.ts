@@ -67,7 +67,7 @@ it.each([
     const [group] = memoryGroups(1, { generation: 1 });
     const context = { isFinal, group, trainer: {}, recipe: { model: {} }, link: { setPhase: vi.fn() } };
     const embed = () => Promise.resolve({ items_N, embeddings_ND: new Float32Array(1) });
-    await embedOnAllRanks(context as never, { name, dataset, items: items_N }, embed);
+    await embedOnAllRanks(context as never, { name, dataset, items: items_N }, 'images', embed);
     expect(raise.mock.calls).toEqual(calls);
   },
 );
