@@ -1,4 +1,4 @@
-import { copyFileSync, readdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { locateRuntime } from '@circlet/tensorflow';
 import { expect, it } from 'vitest';
@@ -27,6 +27,7 @@ it('embeds the test images with the same starting weights only once, unless an i
 
   const ofOne = await startingScores('one', '--workers=1');
   const [entryOfOne] = entries();
+  expect(statSync(at('cache/circlet/data', entryOfOne!)).mode & 0o077).toBe(0);
   const ofOther = await startingScores('other', '--workers=1');
   expect(ofOther).not.toEqual(ofOne);
   // Only a run that reads the cache can report the other weights' scores.

@@ -81,7 +81,8 @@ async function writeEntry(path: string, value: unknown): Promise<void> {
   length.writeUInt32LE(rest.length);
   const parts = [length, rest, digestOf([rest]), ...arrays, digestOf([rest, ...arrays])];
   makeFolder(dirname(path));
-  await replaceFile(path, (partial) => writeFile(partial, parts));
+  // An entry may name people, or hold their embeddings.
+  await replaceFile(path, (partial) => writeFile(partial, parts, { mode: 0o600 }));
 }
 
 /** Returns null for a damaged entry, and for the one with the checksum `skippedDigest`. */
