@@ -46,6 +46,23 @@ it.each([
   },
 );
 
+it('keeps the direct kernel if the patches would take gigabytes', () => {
+  using calls = vi.spyOn(Trace.prototype, 'runUncast');
+  using _program = engine.compile({
+    ...{ name: 'large', precision: 'bf16', ports: false, variables: {} },
+    inputs: {
+      x: { shape: [256, 28, 28, 512], dtype: 'float32' },
+      filter: { shape: [3, 3, 512, 512], dtype: 'float32' },
+    },
+    body({ inputs }) {
+      const loss = (filter: tf.Tensor) =>
+        tf.sum(tf.square(ops.conv2d(inputs['x'] as tf.Tensor4D, filter as tf.Tensor4D, { stride: 1, padding: 1 })));
+      return { gradient: tf.grad(loss)(inputs['filter']!) };
+    },
+  });
+  expect(calls.mock.calls.map(([type]) => type)).toContain('Conv2DBackpropFilter');
+});
+
 it('moves bf16 values without widening them, and never rounds float32 ones', async () => {
   using calls = vi.spyOn(Trace.prototype, 'runUncast');
   const x = { shape: [2, 2], values: Float32Array.of(1.001, 0, 0, 1) };

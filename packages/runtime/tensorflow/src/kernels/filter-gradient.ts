@@ -9,6 +9,8 @@ type Convolution = tf.backend_util.Conv2DInfo;
 
 /** From this I · O · stride², the product is faster than oneDNN's kernel: three times as fast for 3 × 3 × 512 × 512. */
 const MIN_CHANNEL_PAIRS = 2 ** 18;
+/** The patches repeat the input, nine times for a 3 × 3 filter, so this limits the memory that they take. */
+const MAX_PATCH_VALUES = 2 ** 28;
 
 /** oneDNN processes this many channels at once with AVX-512. */
 const CHANNEL_BLOCK = 16;
@@ -25,7 +27,8 @@ export function filterGradientKernel(runtime: Runtime): void {
     const convolution = tf.backend_util.computeConv2DInfo(shape, filterShape, strides, 1, pad);
     const { inChannels, outChannels, strideHeight, strideWidth } = convolution;
     const isWide = inChannels * outChannels * strideHeight * strideWidth >= MIN_CHANNEL_PAIRS;
-    if (!isWide && !crashesOneDnn(convolution)) return direct(call);
+    const numPatchValues = tf.util.sizeFromShape([...convolution.outShape.slice(0, 3), ...filterShape.slice(0, 3)]);
+    if (!(isWide && numPatchValues <= MAX_PATCH_VALUES) && !crashesOneDnn(convolution)) return direct(call);
     return kernelFunction(({ x, dy }) => {
       const dy_NO = tf.reshape(dy as tf.Tensor, [-1, outChannels]);
       return tf.reshape(tf.matMul(patches(x as tf.Tensor4D, convolution), dy_NO, /* transposeA */ true), filterShape);
