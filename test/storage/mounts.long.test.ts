@@ -146,6 +146,7 @@ describe.skipIf(!canMount)('a share', () => {
     await until('a renewal of the lock', stampOfLock, (later) => later > stamp);
     kill(first.pid);
     await first.ended;
+    expect(readdirSync(join(place.path, 'store/one')).join()).not.toContain('keys');
     await using second = asOther('take-over', 'disk/one', '--skip-embeddings', JSON_LOG);
     await second.logged({ event: 'worker came back' });
     await stop(second);

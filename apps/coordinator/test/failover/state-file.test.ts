@@ -1,11 +1,21 @@
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import fs, {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { guardFolder } from '@circlet/common/internal/files';
 import { newJobKeys } from '@circlet/security';
 import { failure, naming, usageError } from '@circlet/testing/matchers';
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { DurableState } from '../../src/cluster/failover/durable-state.ts';
 import { readKeys, removeKeys, writeKeys } from '../../src/cluster/failover/keys-file.ts';
 import { claimIncarnation, readState, stateFile } from '../../src/cluster/failover/state-file.ts';
@@ -144,6 +154,14 @@ describe('the failover state file', () => {
   });
 });
 
+it('a write that is under way when the run ends leaves no state, and no warning', async () => {
+  const warn = vi.fn();
+  const file = stateFile(folder, 1, RELEASE, warn);
+  const written = file.write(state(1));
+  file.remove();
+  expect([await written, names(), warn.mock.calls]).toEqual([false, [], []]);
+});
+
 describe('partial files of a killed coordinator', () => {
   it('are removed when the run ends, and no other files are', async () => {
     const file = stateFile(folder, 2, RELEASE, silent);
@@ -172,6 +190,28 @@ describe('the keys of a run', () => {
     expect(readKeys(folder)).toEqual({ keys, minted });
     removeKeys(folder);
     expect(names()).toEqual([]);
+  });
+
+  it.each([0o644, 0o660])('go to the home folder if a share gives every file the mode %o', (mode) => {
+    const [share, stat] = [join(folder, 'share'), fs.statSync];
+    mkdirSync(share);
+    vi.stubEnv('HOME', folder);
+    vi.spyOn(fs, 'statSync').mockImplementation((file, options) => {
+      if (String(file).startsWith(join(share, 'coordinator'))) chmodSync(file, mode);
+      return stat(file, options);
+    });
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      vi.unstubAllEnvs().restoreAllMocks();
+      syncBuiltinESMExports();
+    });
+    const keys = newJobKeys();
+    writeKeys(share, { keys, minted });
+    expect(readdirSync(share)).toEqual([]);
+    fs.symlinkSync(share, join(folder, 'latest'));
+    expect(readKeys(join(folder, 'latest'))).toEqual({ keys, minted });
+    removeKeys(share);
+    expect(readdirSync(join(folder, '.circlet'))).toEqual([]);
   });
 
   it.each(['', '{}', '{"keys":{}}', 'not JSON'])('are not revealed in the error when they are corrupt: %j', (text) => {

@@ -2,4 +2,4 @@
 export { bearerCheck } from './http/bearer-token.ts';
 export { surviveOutages } from './heartbeat.ts';
 export { type PageToken, pageToken } from './http/page-token.ts';
-export { joinTokenPath } from './private-file.ts';
+export { joinTokenPath, tokenFolder } from './private-file.ts';

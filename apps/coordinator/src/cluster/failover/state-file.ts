@@ -41,6 +41,7 @@ export function stateFile(
         const newest = Math.max(0, ...incarnationsOf(await readdir(folder)));
         if (newest > incarnation) throw new SupersededError(`coordinator ${newest}`);
         await withRoom(path, () => writeWhole(path, encodeState(state, circletVersion)), 'catches up');
+        if (isRemoved) throw new Error('the run has ended meanwhile');
         await flushPath(folder);
         isFailing = false;
         return true;
@@ -49,7 +50,7 @@ export function stateFile(
         // A stale state would be worse than none, because workers have been sent messages that it lacks. A disk that is
         // away must not end the run, and the next write tries again.
         await rm(path, { force: true }).catch(() => undefined);
-        if (!isFailing) {
+        if (!isFailing && !isRemoved) {
           warn(
             `cannot write ${path}: ${(error as Error).message}. Training continues, ` +
               `but coordinator failover is impossible until the file can be written; ${writeRemedy(error)}.`,
