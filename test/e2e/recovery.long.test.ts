@@ -5,7 +5,17 @@ import type { RunEvent } from './support/events.ts';
 import { temporaryPlace } from './support/place.ts';
 import { kill, type LiveProcess, untilAllGone } from './support/program.ts';
 import { ENDLESS } from './support/recipe.ts';
-import { launch, modelOf, originOf, stop, succeeded, trainsWith, workerMetricsUrl, workersOf } from './support/runs.ts';
+import {
+  launch,
+  modelOf,
+  originOf,
+  recorded,
+  stop,
+  succeeded,
+  trainsWith,
+  workerMetricsUrl,
+  workersOf,
+} from './support/runs.ts';
 
 // The first run never ends by itself, so no signal can come too late. The other two are told how far to train once that is known.
 
@@ -24,6 +34,7 @@ describe('a run that loses a worker to kill -9, is stopped by SIGTERM and is res
   beforeAll(async () => {
     await using first = launch(place, [recipe, '--workers=2', '--min-workers=2', '--run-dir=first']);
     await first.logged({ event: 'step', step: 5 });
+    await recorded(place, 'first', first, { event: 'training' });
     const urls = [`${await originOf(first)}/metrics`, workerMetricsUrl(place, 'first', 1)];
     const [coordinator = '', worker = ''] = await Promise.all(urls.map((url) => getText(url)));
     metrics = { coordinator, worker };

@@ -98,6 +98,8 @@ export async function startS3Server(): Promise<S3Server> {
   try {
     await untilDone('a bucket', () => client.send(new CreateBucketCommand({ Bucket: BUCKET })));
     await server.put('ready', Buffer.alloc(4096));
+    // The first write below a prefix can take 20 s too, which is longer than a lock waits.
+    await server.put('warm/up', 'x');
   } catch (error) {
     await server[Symbol.asyncDispose]();
     throw error;
