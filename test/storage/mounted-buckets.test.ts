@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { writeCheckpoint } from '@circlet/checkpoint';
-import { bucketLimitOf, replaceOutput } from '@circlet/common/internal';
+import { bucketLimitOf, replaceOutput, workingPathOf } from '@circlet/common/internal';
 import { contentOf } from '@circlet/testing/checkpoint-content';
 import { failure, usageError } from '@circlet/testing/matchers';
 import { refuseCall } from '@circlet/testing/refused-calls';
@@ -56,6 +56,37 @@ it('an output for a bucket is made locally, and leaves nothing there', async () 
   await replaceOutput(join(bucket, 'model'), write);
   expect(write.mock.calls[0]![0].startsWith(join(root, 'cache'))).toBe(true);
   expect([filesIn(root), fs.readFileSync(join(bucket, 'model'), 'utf8')]).toEqual([['model'], 'whole']);
+});
+
+it('an output into the folder of a run leaves the working copy of that run alone', async () => {
+  const folder = await workingPathOf(bucket);
+  fs.mkdirSync(folder);
+  fs.writeFileSync(join(folder, 'model'), 'trained');
+  refuseCall('appendFileSync', 'EPERM', bucket);
+  await replaceOutput(join(bucket, 'model'), async (path) => {
+    await fs.promises.writeFile(path, 'whole');
+    expect(fs.readdirSync(folder)).toEqual(['model']);
+  });
+  expect(fs.readFileSync(join(folder, 'model'), 'utf8')).toBe('trained');
+});
+
+it('a folder with a person’s recipe is refused, and that of a run without results begins again', async () => {
+  const open = () => withLocalRuns({ runs: 'runs', runDir: bucket }, expect.unreachable, true);
+  fs.writeFileSync(join(bucket, 'recipe.yaml'), '');
+  await expect(open()).rejects.toThrow(usageError(bucket, 'recipe.yaml'));
+  fs.writeFileSync(join(bucket, 'coordinator.log'), '');
+  expect(await open()).toMatchObject({ runUrl: bucket });
+});
+
+it('a model is copied again, even if its size and its coarse time stamp are the same', async () => {
+  const [mirror, draft] = [runMirror(root, bucket), join(root, 'draft')];
+  for (const weights of ['last', 'best']) {
+    fs.writeFileSync(draft, weights);
+    fs.utimesSync(draft, 1, 1);
+    fs.renameSync(draft, join(root, 'model'));
+    await mirror.saveFile('model');
+  }
+  expect(fs.readFileSync(join(bucket, 'model'), 'utf8')).toBe('best');
 });
 
 it('a run in a bucket keeps no trace of a pruned checkpoint or a killed copy, and resumes on an empty disk', async () => {

@@ -244,8 +244,10 @@ it('counts the steps in a check', async () => {
   expect(Number(steps) / Number(perEpoch)).toBe(9);
 });
 
-it('keeps the candidate that a run has chosen, when further training replaces its model', async () => {
+it.each(['disk', 'bucket'])('keeps a chosen candidate on a %s, when more training replaces the model', async (kind) => {
   await stoppedRun({});
+  vi.stubEnv('XDG_CACHE_HOME', at('cache'));
+  if (kind === 'bucket') refuseCall('appendFileSync', 'EPERM', at('parent/.probe'));
   writeFileSync(at('parent/report.json'), JSON.stringify({ steps: 20, candidates: [] }));
   writeFileSync(at('parent/model.safetensors'), 'chosen');
   const router = vi.spyOn(routing, 'messageRouter');
@@ -253,12 +255,13 @@ it('keeps the candidate that a run has chosen, when further training replaces it
   await job.until(() => started.length > 0);
   for (const weights of ['last', 'best']) {
     await router.mock.calls[0]![0].files.answer({ operation: 'replaceModel' });
-    writeFileSync(at('parent/model.safetensors'), weights);
+    writeFileSync(join(readStatus(at('parent'))!.folder, 'model.safetensors'), weights);
   }
+  await job[Symbol.asyncDispose]();
   const kept = at('parent/chosen/step-000020');
   expect(readFileSync(join(kept, 'model.safetensors'), 'utf8')).toBe('chosen');
   expect(readFileSync(join(kept, 'recipe.yaml'), 'utf8')).toContain('name: tiny');
-  expect(job.said).toContainEqual(naming(kept));
+  expect(job.said).toContainEqual(naming(` ${kept}`));
 });
 
 it('gives up on a folder that stays away, but only when nothing is left to do but save the model', async () => {
@@ -311,7 +314,8 @@ it.each(['runDir', 'runs'])('works in the cache if %s cannot append, until the b
   vi.stubEnv('XDG_CACHE_HOME', at('cache'));
   mkdirSync(at('bucket'));
   refuseCall('appendFileSync', 'EPERM', at('bucket'));
-  const job = start({ recipe: at('tiny.yaml'), runDir: undefined, [flag]: at('bucket') });
+  const router = vi.spyOn(routing, 'messageRouter');
+  const job = start({ recipe: at('tiny.yaml'), runDir: undefined, trace: true, [flag]: at('bucket') });
   await job.until(() => started.length > 0);
   const run = flag === 'runs' ? at('bucket', readdirSync(at('bucket')).join()) : at('bucket');
   const { folder } = readStatus(run)!;
@@ -320,7 +324,10 @@ it.each(['runDir', 'runs'])('works in the cache if %s cannot append, until the b
     { copyOf: undefined, lock: { isOfStatus: true } },
   ]);
   writeFileSync(join(folder, 'model.safetensors'), 'weights');
+  vi.spyOn(router.mock.calls[0]![0].timeline!, 'write').mockReturnValue(join(folder, 'trace.json'));
   await job[Symbol.asyncDispose]();
+  for (const name of ['trace.json', 'model.safetensors'])
+    expect(job.said).toContainEqual(naming(` ${join(run, name)}`));
   expect(readFileSync(join(run, 'coordinator.log'), 'utf8')).toContain(job.said.at(-1));
   expect([existsSync(join(run, 'model.safetensors')), existsSync(folder)]).toEqual([true, false]);
 });

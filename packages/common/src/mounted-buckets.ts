@@ -59,9 +59,12 @@ function isRefused(change: () => void): boolean {
   }
 }
 
-/** Returns the path in the user's cache that stands in for a path in a bucket. Only its parent is created. */
-export function workingPathOf(path: string): Promise<string> {
-  return inWritableCache(join(cacheFolder(), 'mounted', resolve(path).replace(':', '')), (local) => {
+/**
+ * Returns the path in the user's cache that stands in for a path in a bucket. Only its parent is created. An output may
+ * lie in a run's folder, whose working copy is removed as a whole, so the two kinds are kept apart.
+ */
+export function workingPathOf(path: string, kind: 'runs' | 'outputs' = 'runs'): Promise<string> {
+  return inWritableCache(join(cacheFolder(), 'mounted', kind, resolve(path).replace(':', '')), (local) => {
     makeFolder(dirname(local));
     return local;
   });
@@ -69,7 +72,7 @@ export function workingPathOf(path: string): Promise<string> {
 
 /** Returns where to make an output that is not written in one go: in its place, or else locally for {@link copyToBucket}. */
 export async function draftPathOf(output: string): Promise<string> {
-  return bucketLimitOf(dirname(output)) === 'append to a file' ? await workingPathOf(output) : output;
+  return bucketLimitOf(dirname(output)) === 'append to a file' ? await workingPathOf(output, 'outputs') : output;
 }
 
 /** Works like {@link replaceFile}, but also in a bucket. */

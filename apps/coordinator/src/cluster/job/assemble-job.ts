@@ -250,7 +250,9 @@ function serveRunFiles(
   const teacher = recipe.teacher == null ? undefined : findTeacher.bind(null, recipe.teacher);
   const onReplaceModel = async (): Promise<void> => {
     await keepChosenModel(directory).then(
-      (kept) => kept !== null && reporter.note(`The model that the run had chosen before is kept in ${kept}.`),
+      (kept) =>
+        kept !== null &&
+        reporter.note(`The model that the run had chosen before is kept in ${mirror?.lastingPath(kept) ?? kept}.`),
       (error: unknown) => warn(`The model that the run had chosen before could not be kept: ${messageOf(error)}`),
     );
     dropPretrainedInput(directory);

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { join, relative } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { writeModelMetadata } from '@circlet/checkpoint';
 import { commandLine, EXIT, UsageError } from '@circlet/common';
@@ -38,7 +38,7 @@ export async function conclude(job: Job, outcome: Outcome, { waitForWorkers, sto
   await Promise.all([job.ledger.flush(), job.history.save(), job.plots.save()]);
   job.live.ended(outcome);
   // A failed run still receives traces while its workers leave, so `recordFailure` writes its timeline.
-  if (outcome.kind !== 'failed') writeTimeline(job);
+  if (outcome.kind !== 'failed') writeTimeline(job, job.mirror);
   switch (outcome.kind) {
     case 'failed':
       metrics.failure(outcome.code);
@@ -78,10 +78,11 @@ async function recordStopWithoutWeights(job: Job): Promise<void> {
   await Promise.all([uploadRunFolder(job), job.mlflow?.close('KILLED')]);
 }
 
-function whatIsKept({ options, directory }: Job): string {
+function whatIsKept({ options, directory, mirror }: Job): string {
   if (options.resumesInPlace === true) return '';
   const firstModel = join(directory.path, MODEL);
-  return existsSync(firstModel) ? `. Its first model is kept in ${firstModel}` : ' and nothing is kept';
+  if (!existsSync(firstModel)) return ' and nothing is kept';
+  return `. Its first model is kept in ${mirror?.lastingPath(firstModel) ?? firstModel}`;
 }
 
 /** Builds the report of a run that has trained, writes it to the run folder, and shows it to the user. */
@@ -136,8 +137,7 @@ async function publishReport(job: Job, outcome: Trained, { waitForWorkers, stop 
   const { members } = job.membership.state;
   const page = await writeFinalReport(report, options, { folder, reporter, waitForWorkers, members, stop });
   await Promise.all([uploadRunFolder(job), job.mlflow?.close(report.complete ? 'FINISHED' : 'KILLED')]);
-  const lastingPage = page === null ? null : join(job.mirror?.mount ?? folder, relative(folder, page));
-  const location = { directory: job.mirror?.url ?? folder, page: lastingPage };
+  const location = { directory: job.mirror?.url ?? folder, page: page && (job.mirror?.lastingPath(page) ?? page) };
   reporter.report(report, location.directory, location.page);
   options.scheduled?.onReport({ ...report, ...location });
 }
@@ -161,7 +161,8 @@ export async function recordFailure(job: Job, error: Error): Promise<void> {
     if (job.options.local === null) await sleep(LAST_MESSAGES_MS);
     job.health.failed(error.message);
   }
-  writeTimeline(job);
+  // A failed run keeps its working folder, and may not reach its bucket.
+  writeTimeline(job, /* mirror */ null);
   if (!(error instanceof StorageError)) await uploadRunFolder(job);
   await job.mlflow?.close('FAILED');
 }
@@ -178,10 +179,12 @@ async function uploadRunFolder({ mirror, directory, reporter }: Job): Promise<vo
 }
 
 /** A timeline that cannot be written must not hide how the run has ended. */
-function writeTimeline({ timeline, directory, membership, reporter }: Job): void {
+function writeTimeline({ timeline, directory, membership, reporter }: Job, mirror: Job['mirror']): void {
   try {
     const file = timeline?.write(directory.path, membership.state.members) ?? null;
-    if (file !== null) reporter.note(`The trace of the last steps is in ${file}. Open it at https://ui.perfetto.dev`);
+    if (file === null) return;
+    const kept = mirror?.lastingPath(file) ?? file;
+    reporter.note(`The trace of the last steps is in ${kept}. Open it at https://ui.perfetto.dev`);
   } catch (error) {
     reporter.warn(`cannot write the trace: ${(error as Error).message}. Choose another file with --trace=FILE.`);
   }
@@ -208,7 +211,7 @@ async function storeMetadata(
     if (json === undefined) return null;
     reporter.warn(
       `The threshold was not stored in the model: ${(error as Error).message}. ` +
-        `Add it with: ${commandLine('evaluate')} --model=${directory.path} --save-threshold`,
+        `Add it with: ${commandLine('evaluate')} --model=${mirror?.lastingPath(directory.path) ?? directory.path} --save-threshold`,
     );
   }
   return threshold;

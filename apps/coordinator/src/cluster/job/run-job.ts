@@ -125,7 +125,7 @@ async function writeFirstFiles(job: Job, status: StatusKeeper): Promise<void> {
   await status.open();
   const { minWorkers, waitMs } = options.membership;
   options.scheduled?.overSsh?.record({
-    runDir: job.mirror?.mount ?? job.directory.path,
+    runDir: job.mirror?.lastingPath(job.directory.path) ?? job.directory.path,
     shares: options.scheduled.group?.shares,
     limits: { minWorkers, waitMs },
   });

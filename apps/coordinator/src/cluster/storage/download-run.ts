@@ -12,7 +12,7 @@ import { inWritableCache } from '@circlet/common/internal/folders';
 import { timestampMs } from '@circlet/common/internal/clocks';
 import { LEDGER_FILE } from '@circlet/ledger';
 import { isS3Url, parseS3Url, PREFIX_LOCK, runBucket, s3CacheFolder, s3Folder, type S3Folder } from '@circlet/storage';
-import { STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
+import { LOG_FILE, STATUS_FILE, STOP_FILE } from '../run-folder/file-names.ts';
 import { checkpointsIn, isMirrored, LATEST, MANIFEST, MODEL, TENSOR_FILES } from './bucket-layout.ts';
 import { downloadCheckpoints } from './download-checkpoints.ts';
 
@@ -192,7 +192,10 @@ async function downloadToResume(
 async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): Promise<void> {
   const objects = (await bucket.list()).filter(({ name }) => !JOB_OBJECTS.includes(name));
   const has = (wanted: string): boolean => objects.some(({ name }) => name === wanted);
-  if (objects.length > 0 && !has('recipe.yaml') && !has('run.json') && !has(LEDGER_FILE) && !has('events.jsonl')) {
+  const hasResults = has(MODEL) || checkpointsIn(objects).some(({ isComplete }) => isComplete);
+  // A recipe without results or records may be a person's own, which a new run would replace.
+  const isRun = ['run.json', LEDGER_FILE, 'events.jsonl', LOG_FILE].some(has) || (has('recipe.yaml') && hasResults);
+  if (objects.length > 0 && !isRun) {
     throw new UsageError(
       `--run-dir: expected a run or an unused prefix, but ${bucket.url} holds other objects, such as ${objects[0]?.name}`,
     );
@@ -217,7 +220,6 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
     }
   }
   // A run that ended before its first checkpoint has nothing to resume from, so it begins again.
-  const hasResults = has(MODEL) || checkpointsIn(objects).some(({ isComplete }) => isComplete);
   if (!hasResults) return await rm(folder, { recursive: true, force: true });
   await fillFolder(folder, async (draft) => {
     await downloadCheckpoints(bucket, objects, draft, warn);

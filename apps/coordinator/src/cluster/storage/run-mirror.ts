@@ -24,14 +24,14 @@ export interface RunMirror extends CheckpointMirror {
   /** Uploads the run's records and report where they have changed, and the checkpoints that the bucket lacks. */
   saveAll(): Promise<void>;
   removeFile(name: string): Promise<void>;
-  /** The folder of a mounted bucket, or null for S3. Unlike the working folder, it outlasts the job. */
-  readonly mount: string | null;
+  /** Returns where a file is found after the job, which removes the working folder of a mounted bucket. */
+  lastingPath(path: string): string;
 }
 
 /** @param lock - Is confirmed before each change to the bucket, so that a job stops writing once another holds it. */
 export function runMirror(runDirectory: string, url: string, lock?: PrefixLock): RunMirror {
   const bucket = runBucket(url, /* signal */ undefined, lock);
-  /** The size and modification time that each file had when it was uploaded. */
+  /** The inode, size and modification time that each file had when it was uploaded. Lustre's times are whole seconds. */
   const uploaded = new Map<string, string | null>();
   const localCheckpoints = (): Promise<CheckpointReference[]> => listCheckpoints(checkpointFolder(runDirectory));
   const bucketCheckpoints = async (): Promise<BucketCheckpoint[]> => checkpointsIn(await bucket.list('checkpoints/'));
@@ -45,7 +45,7 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
 
   async function versionOf(name: string): Promise<string | null> {
     const stats = await stat(join(runDirectory, name)).catch(() => null);
-    return stats?.isFile() === true ? `${stats.size} ${stats.mtimeMs}` : null;
+    return stats?.isFile() === true ? `${stats.ino} ${stats.size} ${stats.mtimeMs}` : null;
   }
 
   /** Uploads the changed records, such as the recipe, logs and report. `saveFile` uploads the model instead. */
@@ -103,7 +103,8 @@ export function runMirror(runDirectory: string, url: string, lock?: PrefixLock):
   const saveMissing = (): Promise<void> => save((_step, isUploaded) => !isUploaded);
   return {
     url: bucket.url,
-    mount: isS3Url(url) ? null : url,
+    lastingPath: (path) =>
+      isS3Url(url) || !path.startsWith(runDirectory) ? path : url + path.slice(runDirectory.length),
     saveFile: (name) => enqueue(async () => upload(name, await versionOf(name))),
     saveCheckpoint: (wanted) => enqueue(() => save((step) => step === wanted)),
     saveAll: () => enqueue(saveMissing),
