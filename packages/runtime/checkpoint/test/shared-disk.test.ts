@@ -78,6 +78,15 @@ describe('a worker that was replaced', () => {
     expect(readdirSync(join(run, 'checkpoints'))).toContain('step-000001');
   });
 
+  it('does not take the folder back to delete checkpoints', async () => {
+    const { folder, save } = worker();
+    for (const step of [1, 2]) await save(step);
+    const upload = await worker().folder.beginCheckpoint(3);
+    const pruning = await folder.prune({ keepLast: 1 }).catch(({ message }: Error) => message);
+    await upload.finish(writeCheckpoint(upload.directory, contentOf(3)));
+    expect([latest(), pruning]).toEqual(['step-000003', expect.stringMatching(/taken over/)]);
+  });
+
   it('does not replace the model', async () => {
     const write = (path: string) => {
       replace();

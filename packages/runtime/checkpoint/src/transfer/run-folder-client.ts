@@ -81,7 +81,7 @@ export interface RunFolder {
   restoreFirstModel(sha256: string, signal?: AbortSignal): Promise<string>;
   /** Lists the steps that have a checkpoint in the run folder, or in its copy in object storage. */
   checkpointSteps(): Promise<readonly number[]>;
-  /** Removes old checkpoints. */
+  /** Removes old checkpoints. It follows this worker's checkpoint, and may fail once another worker writes. */
   prune(retention: RetentionOptions): Promise<void>;
   /**
    * Opens the newest intact checkpoint of the run, or else of the run that it resumed. Checkpoints that are still being written are
@@ -297,7 +297,8 @@ export function runFolderClient(path: string, send: (request: FileRequest) => Pr
     async prune(retention) {
       const { isShared, url } = await storage();
       if (isShared && url === '') {
-        using _guard = await claim();
+        // A new permit would revoke that of the next rank 0, which may have begun a checkpoint.
+        using _guard = guardFolder(path, { confirmMayWrite: () => permit.then(confirmPermit), makeRoom });
         return void (await pruneCheckpoints(checkpoints, retention));
       }
       const { steps = [] } = await request('list');
