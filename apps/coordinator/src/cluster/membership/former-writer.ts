@@ -30,8 +30,10 @@ export function onCheckpointEnded(
     };
   // A stop's checkpoint counts as saved before it is read back, and is withdrawn if it is damaged.
   const withdrawn = { ...next, lastCheckpoint: state.formerCheckpoint ?? null, savedStep: undefined };
+  // One that lacks only its copy in S3 still serves a run that goes on.
+  const isUsable = state.formerCheckpoint === state.lastCheckpoint && !state.stopping;
   return {
-    state: body.hasFailed && step === state.savedStep ? withdrawn : next,
+    state: body.hasFailed && step === state.savedStep && !isUsable ? withdrawn : next,
     effects: [log(`checkpoint ${body.hasFailed ? 'failed' : 'left out'}`, { step, reason: body.reason })],
   };
 }
