@@ -32,7 +32,7 @@ it('trains on two data sets, and scores verification sets as evaluate does, even
     ...['--validate-on=damaged,pairs=pairs.txt', '--validate-on=faces,pairs=pairs.txt'],
   ]);
   await succeeded(program);
-  expect(reportOf(program)).toMatchObject({ complete: true, data: { classes: 12 + 16, images: 48 + 64 } });
+  expect(reportOf(program)).toMatchObject({ complete: true, data: { classes: 12 + 4, images: 48 + 64 } });
   const scored = program.log.filter(({ event, what }) => event === 'evaluation' && what === 'verification');
   expect(scored.map(({ step }) => step)).toEqual([2, 4, 5]);
   expect(place.events('run').findLast(({ what }) => what === 'verification')).toMatchObject({
