@@ -35,12 +35,7 @@ export const STARTS = {
     '--optimizer=sgd',
     '--workers=2',
   ],
-  whitened: [
-    '--pretrained=weights.safetensors',
-    '--set=model.whitening=true',
-    '--set=validation.keepPretrained=true',
-    '--set=validation.classEvery=3',
-  ],
+  whitened: ['--pretrained=weights.safetensors', '--set=model.whitening=true', '--set=validation.keepPretrained=true'],
 } as const;
 
 const ENDINGS = ['complete', 'stop', 'kill', 'not finite', 'stop while not finite'] as const;

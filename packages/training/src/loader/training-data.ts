@@ -18,7 +18,7 @@ import { type DecodingOptions, gatherImages, type Images } from '@circlet/data/c
 import type { DoubtfulPhoto, FaceDataset } from '@circlet/data/faces';
 import { isLarge, readsOf, type RunCache } from '@circlet/data/internal';
 import { cachesFeatures, type Recipe, totalSteps } from '@circlet/recipe';
-import { assertFairValidation, type RunRecord, runRecord } from '../record/run-record.ts';
+import { type RunRecord, runRecord, unfairValidationWarnings } from '../record/run-record.ts';
 import type { FeatureExtractor } from '../trainer.ts';
 import { checkContent, type ContentCheck, type HashOptions } from './content-hash.ts';
 import { featureCaches, type FillOptions } from './feature-caches.ts';
@@ -112,7 +112,7 @@ export async function openTrainingData(
   const sources = await openSources(recipe, source, numMicroBatches, onProgress, findFaces, cache);
   const { dataset, more } = sources;
   const { sampler, split, validation, warnings } = splitForTraining(dataset, recipe, numMicroBatches, more);
-  await assertFairValidation(dataset, { ...split, validation }, { source, recipe, runFolder });
+  const unfair = await unfairValidationWarnings(dataset, { ...split, validation }, { source, recipe, runFolder });
   // `lineage.split` is `split`, with the held-out classes marked that the initial weights or the teacher trained on.
   const lineage = await runRecord(dataset, split, { source, recipe, runFolder, more, cache });
 
@@ -161,6 +161,7 @@ export async function openTrainingData(
       ...unusedLevelWarnings(dataset, recipe.data.classLevel),
       ...warnings,
       ...slowScoringWarnings(recipe, { test: split.unseen, validation }),
+      ...unfair,
       ...lineage.warnings,
       ...sources.faceWarnings(),
     ],

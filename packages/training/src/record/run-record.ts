@@ -1,13 +1,11 @@
 // A run evaluates on classes that it holds out of training. Its scores are too good if an ancestor (its initial
 // weights, its teacher, or theirs) was trained on those classes. To detect this leak, every run passes on a training
 // record, which lists what it and its ancestors were trained on.
-import { commandLine } from '@circlet/common';
 import { type DatasetSplit, type ImageDataset, splitDataset, subset } from '@circlet/data';
 import type { DecodingOptions } from '@circlet/data/copies';
 import { isLarge, readsOf, type RunCache } from '@circlet/data/internal';
 import { findOverlap, mergeRecords, pickEvenly, recordTraining, type TrainingRecord } from '@circlet/data/record';
 import type { Recipe } from '@circlet/recipe';
-import { TrainingDataError } from '../errors.ts';
 import { ancestorsRecord, recordInFolder } from './model-record.ts';
 
 const SAMPLED_CLASSES = 100;
@@ -101,24 +99,25 @@ export async function runRecord(dataset: ImageDataset, split: DatasetSplit, opti
 }
 
 /**
- * Checks that the initial weights of a new run compete only on images that they were not trained on.
- * @throws TrainingDataError
+ * Warns if the initial weights of a new run compete on classes that they know. That is no error, because a training record
+ * does not tell its validation classes from the trained ones, and a run may well continue with its parent's split.
  */
-export async function assertFairValidation(
+export async function unfairValidationWarnings(
   dataset: ImageDataset,
   { train, validation }: { readonly train: ImageDataset; readonly validation: ImageDataset | null },
   { source, recipe, runFolder }: RunOptions,
-): Promise<void> {
-  if (recipe.validation.keepPretrained !== true || validation === null) return;
+): Promise<string[]> {
+  if (recipe.validation.keepPretrained !== true || validation === null) return [];
   const hasBegun = runFolder !== undefined && recordInFolder(runFolder) !== null;
   const record = hasBegun ? null : await ancestorsRecord([recipe.model.initialWeights], source);
-  if (record === null) return;
+  if (record === null) return [];
   // A data set's own val split may have further images of the training classes, which no run trains on.
   const fair = new Set(validation.items.at(0)?.part === 'validation' ? train.classes : []);
   const leaks = (await findLeaks(record, dataset, validation.classes)).filter((name) => !fair.has(name));
-  if (leaks.length === 0) return;
-  const text = `the starting model was trained on ${leaks.length} of the ${validation.classes.length} validation classes, so validation.keepPretrained would favour it. Pass --set=validation.keepPretrained=false, or use ${commandLine('train')}, which validates only on new classes`;
-  throw new TrainingDataError([{ code: 'CIRCLET_DATA_TOO_FEW_CLASSES', text }], []);
+  if (leaks.length === 0) return [];
+  return [
+    `The starting model was trained or validated on ${leaks.length} of the ${validation.classes.length} validation classes, which favours it under validation.keepPretrained. If it was trained on them, pass --set=validation.keepPretrained=false.`,
+  ];
 }
 
 /** Returns the total length of the images' digests. */

@@ -63,7 +63,7 @@ it("gives micro-batches of unequal sizes the teacher's embeddings of their own i
   ]);
 });
 
-it('lets the starting model compete only on classes that it was not trained on', async () => {
+it('says if the starting model competes on classes that it knows', async () => {
   await using folder = await photos('abcdef');
   await using known = await photos('abc');
   await using parent = await temporaryFolder();
@@ -77,9 +77,12 @@ it('lets the starting model compete only on classes that it was not trained on',
   const validatedClasses = async (keys: object) => {
     const recipe = applyOverrides(whole, { 'model.initialWeights': parent.path, validation, ...keys });
     await using data = await openTrainingData(recipe, folder.path, 1, undefined, 1, run.path);
-    return data.validation?.dataset.classes.join('');
+    return [
+      data.validation?.dataset.classes.join(''),
+      ...data.warnings.filter((text) => text.includes('keepPretrained')),
+    ].join();
   };
-  await expect(validatedClasses({})).rejects.toThrow(/trained on 3 of the 6 validation classes/);
+  expect(await validatedClasses({})).toMatch(/^abcdef,.* on 3 of the 6 validation classes/);
   expect(await validatedClasses({ 'validation.keepPretrained': false })).toBe('abcdef');
   expect(await validatedClasses({ 'data.classSides.validation': ['d', 'f'] })).toBe('df');
   // A run that has begun keeps its split.
