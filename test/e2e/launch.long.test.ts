@@ -26,14 +26,16 @@ describe('circlet launch', () => {
     const more =
       'validation: { everySteps: 2, classEvery: 2, by: image, earlyStop: { patience: 2 } }\nmovingAverage: { decay: 0.9 }';
     const recipe = place.recipe({ steps: 200, checkpointEvery: 200, more });
-    await using program = launch(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=mine']);
+    await using program = launch(place, [`--recipe=${recipe}`, '--workers=2', '--run-dir=mine', '--seed=3']);
     await succeeded(program);
 
     const validations = recallsOf(place, 'mine', 'validation');
     const best = validations.indexOf(Math.max(...validations));
     expect(validations.length, 'two validations after the best one').toBe(best + 1 + 2);
     const report = json(join(place.path, 'mine/report.json'));
-    expect(report).toMatchObject({ complete: true, steps: validations.length * 2, modelStep: 2 * (best + 1) });
+    // Another CPU's rounding may give the last step the best score too, and the last step wins a tie.
+    const modelStep = 2 * (validations.at(-1) === validations[best] ? validations.length : best + 1);
+    expect(report).toMatchObject({ complete: true, steps: validations.length * 2, modelStep });
     expect(recallsOf(place, 'mine'), 'the test images are scored once').toHaveLength(1);
     const checkpoint = `mine/checkpoints/step-${String(2 * (best + 1)).padStart(6, '0')}`;
     expect(existsSync(join(place.path, checkpoint))).toBe(true);
