@@ -42,6 +42,6 @@ export async function scoreStartingModel(
   const stored = group.rank === 0 ? await storedFeatures(starting, startingRecipe, images) : null;
   if (stored?.features !== undefined) context.memory.features.set(FEATURES_KEY, { test: stored.features });
   const features = await featuresOf(starting, images, FEATURES_KEY);
-  if (features !== null) await stored?.keep(features);
+  if (features !== null && stored?.features === undefined) await stored?.keep(features);
   return await scoreFeatures(starting, images, features);
 }
