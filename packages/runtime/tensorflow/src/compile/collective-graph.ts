@@ -18,6 +18,8 @@ export interface CollectiveNode extends CollectiveRequest {
   readonly outbound: GraphNode;
   readonly inbound: GraphNode;
   readonly enqueue: Pointer;
+  /** It must run even if no op uses the result, which would otherwise stay in the queue and block the next execution. */
+  readonly dequeue: Pointer;
   /** The longest path of ops from the graph's inputs to the sent tensors. Collective ops start in this order. */
   readonly depth: number;
 }
@@ -104,7 +106,8 @@ export class CollectiveGraph {
     const received = graph.add('QueueDequeueV2', [inbound], resultTypes, resultLengths.length);
     const depth = Math.max(...sent.map((node) => node.depth));
     const lengths = sent.map(lengthOf);
-    this.ops.push({ ...request, lengths, resultLengths, outbound, inbound, enqueue, depth });
+    const dequeue = (received[0] as GraphNode).output.oper;
+    this.ops.push({ ...request, lengths, resultLengths, outbound, inbound, enqueue, dequeue, depth });
     // A dequeued tensor has no static shape. Its only input is the queue, so it takes its depth from those sent.
     return received.map((node, result) => graph.reshape({ ...node, depth: depth + 1 }, [resultLengths[result] ?? 0]));
   }

@@ -100,7 +100,7 @@ export function traceProgram(
       channelsFirst: gpusOf(runtime).length > 0 && prefersChannelsFirst(trace),
       outputs,
       flops: trace.flops,
-      effects: [...updates, ...collectives.map((op) => op.enqueue), ...lastCancellationOps],
+      effects: [...updates, ...collectives.flatMap((op) => [op.enqueue, op.dequeue]), ...lastCancellationOps],
       hash,
       tileableConvolutions: trace.tileableConvolutions,
       collectiveOrder,
