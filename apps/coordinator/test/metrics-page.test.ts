@@ -4,28 +4,24 @@ import { Gauge, Registry } from 'prom-client';
 import { expect, it } from 'vitest';
 import { serveRun } from '../src/cluster/job/endpoints.ts';
 
-it("serves the registry's text, and yields to the event loop while it does", async () => {
+it("serves the registry's text of one moment, although its values change in every turn of the event loop", async () => {
   const registry = new Registry();
   registry.setDefaultLabels({ run: 'a "run"' });
-  const numMetrics = 100;
-  for (let index = 0; index < numMetrics; index++) {
-    const gauge = new Gauge({ name: `g${index}`, help: 'some', labelNames: ['of'], registers: [registry] });
-    gauge.set({ of: 'all' }, index);
-  }
-  let numTurns = 0;
-  let isOver = false;
-  const turn = (): void => {
-    numTurns++;
-    if (!isOver) setImmediate(turn);
-  };
-  setImmediate(turn);
+  const gauges = Array.from(
+    { length: 100 },
+    (_, index) => new Gauge({ name: `g${index}`, help: 'some', registers: [registry] }),
+  );
+  const before = await registry.metrics();
+  let next = setImmediate(function step() {
+    gauges.forEach((gauge) => gauge.inc());
+    next = setImmediate(step);
+  });
   const text = await new Promise<string>((resolve) => {
     const response = { writeHead: () => response, end: resolve };
     registryPage(registry)({ method: 'GET' } as IncomingMessage, response as unknown as ServerResponse);
   });
-  isOver = true;
-  expect(text).toBe(await registry.metrics());
-  expect(numTurns).toBeGreaterThan(numMetrics / 10);
+  clearImmediate(next);
+  expect(text).toBe(before);
 });
 
 it("reuses the previous coordinator's port, or another with a note when that is taken", async () => {

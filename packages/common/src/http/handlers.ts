@@ -1,4 +1,3 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BASE_HEADERS, type RequestHandler } from './server.ts';
 
 /** Returns a handler that computes its text for each request. */
@@ -22,9 +21,6 @@ export interface MetricsRegistry {
   getSingleMetricAsString(name: string): Promise<string>;
 }
 
-/** A process has about 70 metrics, and formatting each takes 0.1 ms on a slow CPU. */
-const METRICS_PER_TURN = 8;
-
 /** `promtool check metrics` would reject these gauges of prom-client, whose suffix is reserved for counters. */
 const MISNAMED = /^nodejs_active_(?:handles|requests|resources)_total$/;
 
@@ -33,13 +29,9 @@ export function registryPage(registry: MetricsRegistry): RequestHandler {
   return textPage(registry.contentType, () => registryText(registry));
 }
 
-/** Formats all metrics over several turns of the event loop. prom-client's own `metrics()` would block it for 5 ms. */
+/** Reads all metrics in one turn of the event loop, so that they describe the same step. */
 export async function registryText(registry: MetricsRegistry): Promise<string> {
-  const parts: string[] = [];
-  for (const { name } of registry.getMetricsAsArray()) {
-    if (MISNAMED.test(name)) continue;
-    parts.push(await registry.getSingleMetricAsString(name));
-    if (parts.length % METRICS_PER_TURN === 0) await nextTurn();
-  }
+  const metrics = registry.getMetricsAsArray().filter(({ name }) => !MISNAMED.test(name));
+  const parts = await Promise.all(metrics.map(({ name }) => registry.getSingleMetricAsString(name)));
   return `${parts.join('\n\n')}\n`;
 }
