@@ -95,6 +95,12 @@ describe('synchronised batch norm', () => {
     for (const numWorkers of numbers) mustAgree(whole, await tenSteps(synchronised, numWorkers), ROUNDING);
   });
 
+  it('does so too if it is the only layer that trains in a frozen start', async () => {
+    const frozen = { freezeBackbone: { steps: 4, except: ['bn3'], keepStatistics: true } };
+    const synchronised = { ...frozen, 'model.batchNorm': 'synchronised', losses: [LOSSES['class-circle']] };
+    mustAgree(await tenSteps(synchronised, 1, 1), await tenSteps(synchronised, 2), ROUNDING);
+  });
+
   it('differs from per-micro-batch statistics', async () => {
     const whole = await tenSteps({}, 1, 1);
     expect(largestDifference(whole.state, (await tenSteps({}, 1, 4)).state)).toBeGreaterThan(2e-2);

@@ -57,6 +57,17 @@ describe('collective ops', () => {
     }
   });
 
+  it('run again and again if nothing uses a result', async () => {
+    const body = ({ inputs }: ProgramScope): Record<string, tf.Tensor> => {
+      ops.allReduce(inputs['x']!, { name: 'unused' });
+      return { y: tf.relu(inputs['x']!) };
+    };
+    using program = engine.compile(definition('unused', body));
+    const { seen, collectives } = noting();
+    for (let step = 0; step < 3; step++) (await program.run({ x }, { collectives }))['y']![Symbol.dispose]();
+    expect(seen).toHaveLength(3);
+  });
+
   it('a bucket starts while the one before is under way, whose time it does not report again', async () => {
     using program = engine.compile(definition('overlap', twoLanes));
     let started = (): void => undefined;
