@@ -31,6 +31,17 @@ it.each([
   expect([await Promise.all(exits), run.mock.calls.length]).toEqual([[exit, exit], 2]);
 });
 
+it('owes a requested checkpoint if the group breaks during its snapshot', async () => {
+  const [group] = memoryGroups(1, { generation: 1 });
+  const parts = { trainer: { step: 1 } as never, progress: initialProgress(), group };
+  const breaks = (): never => {
+    throw new Error('a worker was lost');
+  };
+  const saving = savingWithoutFiles(parts, { totalSteps: 9 }, breaks);
+  await expect(saving.run({ ...NO_FLAGS, save: true })).rejects.toThrow('a worker was lost');
+  expect(parts.progress.owedCheckpoint).toBe('ordinary');
+});
+
 it('sends no message after a step that needs nothing', async () => {
   const parts = { trainer: { step: 1 } as never, progress: initialProgress(), group: {} as never };
   expect(await savingWithoutFiles(parts, { totalSteps: 9 }, vi.fn()).run(NO_FLAGS)).toBeNull();

@@ -123,7 +123,11 @@ export function eventOf(verb: string, words: readonly string[], nowMs: number, c
     case 'saved':
       return message({
         kind: 'checkpointSaved',
-        body: { step: Number(rest[0]), path: `runs/1/checkpoints/${rest[0]}` },
+        body: {
+          step: Number(rest[0]),
+          path: `runs/1/checkpoints/${rest[0]}`,
+          ...(rest[1] && { seconds: Number(rest[1]) }),
+        },
       });
     case 'missed': {
       const [step = '', how = '', ...reason] = rest;

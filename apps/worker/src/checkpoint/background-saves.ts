@@ -52,7 +52,6 @@ const POLL_MS = 200;
 export class BackgroundSaves {
   /** This rank's copy of a sharded head for the latest checkpoint. */
   gathering: Gathering | null = null;
-  readonly patienceMs: number;
   readonly #dependencies: BackgroundSavesDependencies;
   /** The latest checkpoint, if this worker has begun it as rank 0. */
   #write: RunningWrite | null = null;
@@ -65,7 +64,6 @@ export class BackgroundSaves {
 
   constructor(dependencies: BackgroundSavesDependencies) {
     this.#dependencies = dependencies;
-    this.patienceMs = dependencies.patienceMs;
     this.#unsavedSinceMs = dependencies.nowMs();
   }
 
@@ -92,13 +90,15 @@ export class BackgroundSaves {
   }
 
   /** Tells on rank 0 how the latest checkpoint is doing. `step` is undefined if there is none. */
-  factsOf(step: number | undefined): WriterFacts {
-    const { nowMs, folder } = this.#dependencies;
+  factsOf(step: number | undefined, waitedMs: number = 0): WriterFacts {
+    const { nowMs, folder, patienceMs } = this.#dependencies;
     const { stage } = this;
+    const usualMs = 1000 * (folder().saveSeconds ?? 0);
     const own = this.#write?.step === step ? this.#write : null;
     return {
       stage,
-      hasMostRows: (this.gathering?.fraction ?? 1) > 0.5,
+      mayBePastHalf: stage === 'former' ? waitedMs < usualMs / 2 : (this.gathering?.fraction ?? 1) > 0.5,
+      hasWaited: waitedMs >= patienceMs,
       // Of another worker's checkpoint, only the coordinator can tell.
       isLost: own?.isLost ?? (step !== undefined && stage !== 'former' && step !== folder().savedStep),
       failure: own?.failure,

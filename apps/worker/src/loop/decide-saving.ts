@@ -22,7 +22,8 @@ export interface SharedFacts {
 export interface WriterFacts {
   /** It is `fetching` a sharded head's rows, `writing`, and then `uploading` to S3, or a `former` rank 0 is finishing it. */
   readonly stage: 'fetching' | 'writing' | 'uploading' | 'former' | 'idle';
-  readonly hasMostRows?: boolean;
+  /** Whether it has most of its rows. That of a former rank 0 counts until rank 0 has waited half the usual time. */
+  readonly mayBePastHalf?: boolean;
   /** Whether it has given way, or has gone with a worker or a connection. A `failure` of the disk is no loss. */
   readonly isLost?: boolean;
   readonly failure?: Error | undefined;
@@ -72,9 +73,9 @@ export function decideSaving(facts: SharedFacts, writer: WriterFacts): SavingAct
   const isWanted = !isBegun && (isAwaited || isCheckpointRequired || isCheckpointDue || isCheckpointOwed);
   if (isLast && isWritten) return isComplete ? 'complete' : 'stopped';
 
-  // A stop may have time for only one checkpoint. It finishes one that has most of its rows, but not a leaver's.
-  const isInTheWay = stage === 'former' || (stage === 'fetching' && !isBegun && !writer.hasMostRows);
-  if (isStopping && hasWaited && isInTheWay) return 'drop';
+  // A stop may have time for only one checkpoint, so it finishes one that is more than half done.
+  const isInTheWay = stage === 'former' || (stage === 'fetching' && !isBegun);
+  if (isStopping && hasWaited && isInTheWay && !writer.mayBePastHalf) return 'drop';
   const mustGiveWay = hasLeaver && !isStopping;
   // The rows of a small head arrive in a moment, which a leaver can spare.
   if (mustGiveWay && stage === 'fetching' && !hasWaited) return 'wait';

@@ -63,12 +63,11 @@ export function generationSaving(dependencies: SavingDependencies): Saving {
 
   /** Rank 0 decides, and itself carries out the actions that need no other rank. */
   async function decide(facts: SharedFacts, known: Omit<WriterFacts, 'stage'>): Promise<SavingAction> {
-    const patientUntilMs = performance.now() + saves.patienceMs;
+    const beginMs = performance.now();
     for (;;) {
       const action = decideSaving(facts, {
         ...known,
-        ...saves.factsOf(progress.begunCheckpoint?.step),
-        hasWaited: performance.now() >= patientUntilMs,
+        ...saves.factsOf(progress.begunCheckpoint?.step, performance.now() - beginMs),
         hasHeardStop: known.hasHeardStop || isStopped(),
         hasLeaver: known.hasLeaver || hasLeaver(),
       });
@@ -105,6 +104,8 @@ export function generationSaving(dependencies: SavingDependencies): Saving {
   }
 
   async function save(step: number, action: SaveAction): Promise<void> {
+    // It stays owed if the group breaks before the snapshot is taken.
+    progress.owedCheckpoint ??= 'ordinary';
     // The replicas are compared first, so that diverged weights are never saved.
     await phases.run('replica audit', step - 1, () => replicas.settle());
     const next = withBegun(progress, step, isPermanent(step));

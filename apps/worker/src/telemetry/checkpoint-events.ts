@@ -13,7 +13,7 @@ export function checkpointEvents(link: ControlLink, metrics: WorkerMetrics): Che
   return {
     saved(step, path, seconds) {
       metrics.checkpoint('saved', seconds);
-      link.send('checkpointSaved', { step, path });
+      link.send('checkpointSaved', { step, path, seconds });
     },
     missed(step, hasFailed, reason) {
       metrics.checkpoint(hasFailed ? 'failed' : 'left out');

@@ -37,7 +37,8 @@ export async function runScenario(text: string): Promise<string> {
 /**
  * Plays rank 0's work between steps, with its real decisions and bookkeeping, and a disk that does as it is told.
  *
- *     run sharded every=2    begins a run. `steps`, `keep` and `validate` give its length and other intervals.
+ *     run sharded every=2    begins a run. `steps`, `keep` and `validate` give its length and other intervals,
+ *                            and `takes` the seconds of an earlier checkpoint.
  *     start [tight]          begins a generation, whose first step may not fit into memory if it is `tight`
  *     step 4 [stop]          has applied that step, with the commit flags stop, save or regroup
  *     score 0.5              ends the validation, which `leaver` and `stop` interrupt
@@ -54,7 +55,7 @@ class ScenarioRun {
   readonly #settings: readonly string[];
   readonly #trainer = { step: 0 };
   readonly #progress = initialProgress();
-  #folder = { isBusy: false, savedStep: 0 };
+  #folder = { isBusy: false, savedStep: 0, saveSeconds: 0 };
   #saves = this.#newSaves();
   #saving: Saving | undefined;
   #ending = new AbortController();
@@ -107,7 +108,11 @@ class ScenarioRun {
         return this.#saves.drop();
       case 'former':
         if (first === '') this.#saves = this.#newSaves();
-        this.#folder = { isBusy: first === '', savedStep: first === 'saved' ? this.#stored[0] : 0 };
+        this.#folder = {
+          isBusy: first === '',
+          savedStep: first === 'saved' ? this.#stored[0] : 0,
+          saveSeconds: this.#number('takes', 0),
+        };
         return;
       case 'resume':
         this.#trainer.step = this.#stored[0];

@@ -60,7 +60,7 @@ export interface ControlBodies {
     circlet.control.Progress,
     'waitedSeconds' | 'meanBatchCosine' | 'frozenStepsLeft' | 'frozenSaving'
   >;
-  readonly checkpointSaved: Fields<circlet.control.CheckpointSaved>;
+  readonly checkpointSaved: FieldsWithOptional<circlet.control.CheckpointSaved, 'seconds'>;
   readonly heartbeat: FieldsWithOptional<circlet.control.Heartbeat, 'cpuSeconds'>;
   readonly failed: FieldsWithOptional<
     circlet.control.Failed,
@@ -115,7 +115,7 @@ export interface ControlBodies {
       'data' | 'allowsChangedImages' | 'holders' | 'donors' | 'hasLargerShards' | 'folder'
     >
   > & { readonly purpose: 'start' | 'continue' | 'handOver' | 'save' };
-  readonly folderState: Fields<circlet.control.FolderState>;
+  readonly folderState: FieldsWithOptional<circlet.control.FolderState, 'saveSeconds'>;
   readonly commit: Fields<circlet.control.Commit>;
   readonly abandon: Fields<circlet.control.Abandon>;
   readonly drain: FieldsWithOptional<circlet.control.Drain, 'isUrgent'>;

@@ -113,7 +113,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     numImages: u32,
     numClasses: u32,
   }),
-  checkpointSaved: fc.record({ step: u32, path: text }),
+  checkpointSaved: fc.record({ step: u32, path: text, seconds: u32 }),
   heartbeat: fc.record({
     step: u32,
     phase: text,
@@ -279,7 +279,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
     donors: fc.array(member, { maxLength: 3 }),
     hasLargerShards: fc.boolean(),
     purpose: fc.constantFrom('start', 'continue', 'handOver', 'save'),
-    folder: fc.record({ isBusy: fc.boolean(), savedStep: u32 }),
+    folder: fc.record({ isBusy: fc.boolean(), savedStep: u32, saveSeconds: u32 }),
   }),
   commit: fc.record({ generation: u32 }),
   abandon: fc.record({ generation: u32, reason: text }),
@@ -297,7 +297,7 @@ const bodies: { [K in ControlKind]: fc.Arbitrary<ControlBodies[K]> } = {
   }),
   flightWanted: fc.constant({}),
   checkpointWanted: fc.constant({}),
-  folderState: fc.record({ isBusy: fc.boolean(), savedStep: u32 }),
+  folderState: fc.record({ isBusy: fc.boolean(), savedStep: u32, saveSeconds: u32 }),
   fileRequest: fc.record({
     ...{ id: u32, operation: text, upload: u32, isCheckpoint: fc.boolean(), step: u32, name: text },
     ...{ offset: fc.maxSafeNat(), data: bytes, sha256: text, keepLast: u32, steps: fc.array(u32) },

@@ -1,5 +1,5 @@
 // The run's folder has one writer, which is rank 0. A checkpoint that has all its rows is finished also when its writer
-// leaves, unless the run stops. The others train on, and the next rank 0 begins no checkpoint until it hears of the end.
+// leaves, unless a stop cannot wait. The others train on, and the next rank 0 begins no checkpoint until it hears of the end.
 import type { ControlBodies } from '@circlet/protocol';
 import { withMember } from './members.ts';
 import { type Decision, log, type MembershipState, type MemberState, send, type WorkerMessage } from './state.ts';
@@ -9,8 +9,8 @@ export function isWriting({ writingStep }: MemberState): boolean {
 }
 
 /** Returns what rank 0 must know of the checkpoints of its predecessors. */
-export function folderState({ members, savedStep = 0 }: MembershipState): ControlBodies['folderState'] {
-  return { isBusy: members.some((member) => member.rank !== 0 && isWriting(member)), savedStep };
+export function folderState({ members, savedStep = 0, saveSeconds }: MembershipState): ControlBodies['folderState'] {
+  return { isBusy: members.some((member) => member.rank !== 0 && isWriting(member)), savedStep, saveSeconds };
 }
 
 /** Records that a checkpoint was saved, has failed, was left out, or needs only the coordinator to copy it to S3. */
@@ -25,7 +25,7 @@ export function onCheckpointEnded(
   if (kind === 'fileRequest') return { state: saved, effects: [] };
   if (kind === 'checkpointSaved')
     return {
-      state: { ...saved, lastCheckpoint: body.path },
+      state: { ...saved, lastCheckpoint: body.path, saveSeconds: body.seconds },
       effects: [log('checkpoint saved', { step, path: body.path })],
     };
   // A stop's checkpoint counts as saved before it is read back, and is withdrawn if it is damaged.

@@ -83,6 +83,8 @@ export interface MembershipState {
   readonly formerCheckpoint?: string | null;
   /** The step of the last checkpoint that has reached the run's folder, unless it is being written again. */
   readonly savedStep?: number | undefined;
+  /** How long the last checkpoint took to write. */
+  readonly saveSeconds?: number | undefined;
   /** The number of training classes, which is known once a generation has trained. */
   readonly numClasses?: number;
   /** The size of the smallest generation that has applied a step. */

@@ -2,7 +2,7 @@ import type { ControlBodies } from '@circlet/protocol';
 import { leaveGpuOut, withGpuAdvice, withWorkingGpu } from './bad-gpus.ts';
 import { onSuspect } from './broken-links.ts';
 import { concludeIfFinished, onStop } from './ending.ts';
-import { onCheckpointEnded } from './former-writer.ts';
+import { announceFreeFolder, onCheckpointEnded } from './former-writer.ts';
 import { onAvailable, onJoin, onLeaving } from './joining.ts';
 import { makeWay, onDisconnected, onExited, onFailed } from './losing.ts';
 import {
@@ -108,7 +108,7 @@ function onMessage(
     case 'checkpointSaved':
     case 'checkpointMissed':
     case 'fileRequest':
-      return onCheckpointEnded(updated, member, message);
+      return andThen(onCheckpointEnded(updated, member, message), announceFreeFolder);
     // The start of a run survives a bad GPU, a lack of GPU memory and a failure of XLA. Otherwise these remedies return null.
     case 'failed': {
       const failure = withGpuAdvice(updated, member, message.body);
