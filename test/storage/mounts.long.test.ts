@@ -38,6 +38,22 @@ async function expectWholeRecords(place: Place, folder: string, steps: number): 
   expect(lastJson((await audit.ended).stdout)).toMatchObject({ steps, findings: [{ kind: 'unfinished' }] });
 }
 
+/** Asserts that the outputs on the mount equal those on a disk, and that nothing else is left there or in the cache. */
+async function expectOutputs(place: Place, model: string): Promise<void> {
+  for (const disk of ['.', 'disk']) {
+    await run(place, 'embed', `--model=${model}`, '--images=images', `--output=${disk}/new/all.npy`, '--threads=1');
+    await run(place, 'prepare', '--data=images', `--out=${disk}/new/set`);
+    await run(place, 'export', `--model=${model}`, '--format=safetensors', `--out=${disk}/new/model.safetensors`);
+  }
+  const contents = (folder: string) => filesIn(place, folder).map((name) => readFileSync(join(place.path, name)));
+  expect(contents('store/new')).toEqual(contents('new'));
+  await run(place, 'export', `--model=${model}`, '--format=tfjs', '--page', '--out=disk/web');
+  await run(place, 'report', model, '--out=disk/report');
+  expect(filesIn(place, 'store')).toEqual(expect.arrayContaining(['store/web/index.html', 'store/report/index.html']));
+  expect(filesIn(place, 'store').filter((name) => /probe|partial/.test(name))).toEqual([]);
+  expect(filesIn(place, 'cache/circlet/mounted')).toEqual([]);
+}
+
 describe.skipIf(!canMount)('a mounted bucket', () => {
   it.each(['rclone', 'Mountpoint'] as const)(
     'of %s takes a run that is stopped and resumed, and outputs',
@@ -64,15 +80,9 @@ describe.skipIf(!canMount)('a mounted bucket', () => {
       await expectWholeRecords(place, 'store/one', await stop(second));
       expect(checkpointsOf(place, 'store/one')).toHaveLength(3);
 
-      for (const disk of ['.', 'disk']) {
-        await run(place, 'embed', '--model=disk/one', '--images=images', `--output=${disk}/new/all.npy`, '--threads=1');
-        await run(place, 'prepare', '--data=images', `--out=${disk}/new/set`);
-        await run(place, 'export', '--model=disk/one', '--format=safetensors', `--out=${disk}/new/model.safetensors`);
-      }
-      const contents = (folder: string) => filesIn(place, folder).map((name) => readFileSync(join(place.path, name)));
-      expect(contents('store/new')).toEqual(contents('new'));
-      await run(place, 'export', '--model=disk/one', '--format=tfjs', '--page', '--out=disk/web');
-      expect(filesIn(place, 'cache/circlet/mounted')).toEqual([]);
+      await using refused = launch(place, ...args, '--resume=disk/one', '--set=model.embeddingDimension=7');
+      expect(await refused.ended).toMatchObject({ code: 2, stderr: naming('embeddingDimension') });
+      await expectOutputs(place, 'disk/one');
     },
   );
 
@@ -91,11 +101,14 @@ describe.skipIf(!canMount)('a mounted bucket', () => {
     expect(checkpointsOf(place, 'store/runs/latest').at(-1)).toBe(`step-${String(steps).padStart(6, '0')}`);
     expect(existsSync(join(place.path, 'store/runs/latest/model.safetensors'))).toBe(true);
     await run(place, 'prepare', '--data=images', '--out=disk/set');
+    await run(place, 'report', 'disk/runs/latest');
   });
 
-  it('that cannot replace a file is refused, with the flags that help', async () => {
+  it('that cannot replace a file takes new outputs, and refuses a run with the flags that help', async () => {
     using place = temporaryPlace();
     using _mount = await mount(place, 'WriteOnce');
+    await run(place, ...LAUNCH, `--recipe=${place.recipe({ steps: 2 })}`, '--run-dir=local');
+    await expectOutputs(place, 'local');
     await using program = launch(place, endless(place), '--run-dir=disk/one');
     expect(await program.ended).toMatchObject({ code: 2, stderr: naming('--allow-overwrite', 's3://') });
   });

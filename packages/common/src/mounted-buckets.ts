@@ -1,7 +1,16 @@
 // A bucket that is mounted as a folder takes whole files, each written once and in order. So whatever grows or changes
 // is made in a local folder, and copied there. What a folder can do decides that, never its speed or its name.
 import { randomUUID } from 'node:crypto';
-import { appendFileSync, createReadStream, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  createReadStream,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { replaceFile } from './atomic-write.ts';
@@ -14,6 +23,9 @@ import { inWritableCache, makeFolder, tryRemove } from './writable-folders.ts';
 
 export type BucketLimit = 'append to a file' | 'rename a folder';
 
+/** These mounts rename no file. A file appears there only once it is complete. */
+const devicesWithoutRename = new Set<number>();
+
 /** Returns the folder itself, or else its nearest ancestor that exists, which is on the same file system. */
 export function nearestFolder(path: string): string {
   return existsSync(path) || dirname(path) === path ? path : nearestFolder(dirname(path));
@@ -23,17 +35,27 @@ export function nearestFolder(path: string): string {
  * Tries a folder, which need not exist yet, and returns what it cannot do if it is a bucket. One that is full or cannot
  * be written at all is no bucket, and its first write says why.
  *
- * @throws UsageError for a bucket that cannot replace a file either
+ * @param writes - A run writes its files `often`, and a new output only `once`.
+ * @throws UsageError for a bucket that cannot replace a file either, if that is needed
  */
-export function bucketLimitOf(path: string): BucketLimit | null {
+export function bucketLimitOf(path: string, writes: 'once' | 'often' = 'often'): BucketLimit | null {
   const folder = join(nearestFolder(resolve(path)), `.probe-${randomUUID()}`);
   const [file, renamed] = [join(folder, 'file'), `${folder}-renamed`];
+  const renameAndBack = (): void => {
+    renameSync(folder, renamed);
+    renameSync(renamed, folder);
+  };
   let canAppend = true;
   try {
     mkdirSync(folder);
+    // Mountpoint for S3 renames not even an empty folder. That shows without a file, which it may refuse to delete.
+    if (writes === 'once' && isRefused(renameAndBack)) {
+      devicesWithoutRename.add(statSync(folder).dev);
+      return 'append to a file';
+    }
     writeFileSync(file, 'a');
     canAppend = !isRefused(() => appendFileSync(file, 'b')) && readFileSync(file, 'utf8') === 'ab';
-    if (canAppend) return isRefused(() => renameSync(folder, renamed)) ? 'rename a folder' : null;
+    if (canAppend) return isRefused(renameAndBack) ? 'rename a folder' : null;
     writeFileSync(file, 'c');
     rmSync(file);
     return 'append to a file';
@@ -72,7 +94,8 @@ export function workingPathOf(path: string, kind: 'runs' | 'outputs' = 'runs'): 
 
 /** Returns where to make an output that is not written in one go: in its place, or else locally for {@link copyToBucket}. */
 export async function draftPathOf(output: string): Promise<string> {
-  return bucketLimitOf(dirname(output)) === 'append to a file' ? await workingPathOf(output, 'outputs') : output;
+  const limit = bucketLimitOf(dirname(output), existsSync(output) ? 'often' : 'once');
+  return limit === 'append to a file' ? await workingPathOf(output, 'outputs') : output;
 }
 
 /** Works like {@link replaceFile}, but also in a bucket. */
@@ -82,9 +105,6 @@ export async function replaceOutput(path: string, write: (partial: string) => Pr
   await replaceFile(draft, write);
   await copyToBucket(draft, path).finally(() => rm(draft, { force: true }));
 }
-
-/** These mounts rename no file. A file appears there only once it is complete. */
-const devicesWithoutRename = new Set<number>();
 
 /** Replaces a file in a bucket. `contents` may be called twice. */
 export async function writeToBucket(path: string, contents: () => string | AsyncIterable<Buffer>): Promise<void> {

@@ -2,6 +2,7 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { assertOwnOutput, bucketLimitOf, workingPathOf } from '@circlet/common/internal';
+import { tryRemove } from '@circlet/common/internal/folders';
 import { tcpAddress } from '@circlet/protocol';
 import { isHeadLayoutOpen, isPairLevel, memoryPlans, type Recipe, teacherLoss, withBf16Buckets } from '@circlet/recipe';
 import {
@@ -87,6 +88,12 @@ export async function coordinate(
   using folderLock = hasFolder ? await lockRun(runDir) : null;
   await using s3Lock = isS3Url(runDir) && !check ? lockPrefix(runDir, (line) => reporter.note(line)) : undefined;
   await s3Lock?.confirm();
+  // The run's files are copied from a mount before it is known whether a job will need them.
+  const workingCopy = isMounted && hasFolder ? await workingPathOf(runDir) : null;
+  let unusedCopy = workingCopy !== null && existsSync(workingCopy) ? null : workingCopy;
+  using _cleanUp = {
+    [Symbol.dispose]: () => void (unusedCopy !== null && tryRemove(unusedCopy, /* recursive */ true)),
+  };
 
   // This finds the checkpoint to resume, the hardware and the recipe. `flags` are `userFlags` plus the planner's.
   const launch = await resolveLaunch({ userFlags, command, reporter, scheduled, continuesInPlace, isMounted }, planner);
@@ -140,6 +147,7 @@ export async function coordinate(
       'note',
       `${place.runUrl} cannot ${bucketLimit}, so the run works in ${place.runs.path} until it ends, and copies its files with each checkpoint.`,
     );
+  unusedCopy = null;
   return await runJob({ ...place, folderLock: folderLock ?? newLock, explainRefusal: explain }, reporter, null, caller);
 }
 

@@ -1,9 +1,9 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { missingThresholdHint, readModelThreshold } from '@circlet/checkpoint';
 import { weightsNote } from '@circlet/checkpoint/internal';
 import { CIRCLET_VERSION, EXIT, UsageError } from '@circlet/common';
-import { assertOwnOutput, pathsIn, sealOf } from '@circlet/common/internal';
+import { assertOwnOutput, pathsIn, replaceOutput, sealOf } from '@circlet/common/internal';
 import { type Threshold, thresholdMetadata, unfitWarning } from '@circlet/common/threshold';
 import { colourFile } from '@circlet/dashboard';
 import { usePlugins } from '@circlet/plugins';
@@ -93,11 +93,10 @@ export async function exportModel(flags: ExportFlags): Promise<number> {
     await exportNetwork(path, network, tensors, { format, fold: fold === true, version: CIRCLET_VERSION, metadata });
     if (page === true) {
       const colours = readFileSync(colourFile, 'utf8');
-      const file = join(path, 'index.html');
-      await writePage(file, { folder: path, name: recipe.name, colours });
-      // A mounted bucket cannot append.
-      const html = readFileSync(file);
-      writeFileSync(file, Buffer.concat([html, Buffer.from(sealOf(html))]));
+      await replaceOutput(join(path, 'index.html'), async (partial) => {
+        await writePage(partial, { folder: path, name: recipe.name, colours });
+        appendFileSync(partial, sealOf(readFileSync(partial)));
+      });
     }
   } else {
     // An export may be published, so it does not list its training classes. `evaluate` then cannot rule out an overlap.

@@ -129,7 +129,7 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
 
 /** A set for a mounted bucket is made locally. Anything else that is there already is examined in place, and stays. */
 async function folderToPrepare(out: string): Promise<string> {
-  if (existsSync(join(out, MANIFEST)) || bucketLimitOf(out) !== 'append to a file') return out;
+  if (existsSync(join(out, MANIFEST)) || bucketLimitOf(out, 'once') !== 'append to a file') return out;
   const local = await workingPathOf(out, 'outputs');
   return existsSync(local) || pathsIn(out).length === 0 ? local : out;
 }

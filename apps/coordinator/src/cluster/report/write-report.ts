@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
-import { sealOf } from '@circlet/common/internal';
+import { bucketLimitOf, sealOf } from '@circlet/common/internal';
 import { mkdirSync, rmSync, writeFileSync } from '@circlet/common/internal/files';
 import { renameSync } from '@circlet/common/system';
 import { colourFile } from '@circlet/dashboard';
@@ -36,7 +36,8 @@ export interface WritePageOptions extends Pick<WriteReportOptions, 'folder' | 'w
 }
 
 /**
- * Writes a page and its plots atomically, into a temporary folder that then replaces the old one.
+ * Writes a page and its plots atomically, into a temporary folder that then replaces the old one. A mounted
+ * bucket may not rename a folder, so they are written in place there.
  *
  * @returns The page's path.
  * @throws UsageError when the folder holds other files or cannot be written
@@ -46,7 +47,7 @@ export async function writePage(
   { folder, withPng, files = {} }: WritePageOptions,
 ): Promise<string> {
   assertReplaceable(folder, 'figures.json' in files);
-  const partial = `${folder}.${process.pid}.partial`;
+  const partial = bucketLimitOf(dirname(folder), 'once') === null ? `${folder}.${process.pid}.partial` : folder;
   const former = `${folder}.${process.pid}.former`;
   try {
     rmSync(partial, { recursive: true, force: true });
@@ -59,9 +60,11 @@ export async function writePage(
     );
     for (const [name, text] of Object.entries(files)) writeFileSync(join(partial, name), text);
     writeFileSync(join(partial, PAGE_FILE), page + sealOf(page));
-    if (existsSync(folder)) renameSync(folder, former);
-    renameSync(partial, folder);
-    rmSync(former, { recursive: true, force: true });
+    if (partial !== folder) {
+      if (existsSync(folder)) renameSync(folder, former);
+      renameSync(partial, folder);
+      rmSync(former, { recursive: true, force: true });
+    }
   } catch (cause) {
     removePartial(partial);
     throw new UsageError(
