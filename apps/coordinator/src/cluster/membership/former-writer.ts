@@ -9,7 +9,8 @@ export function isWriting({ writingStep }: MemberState): boolean {
 }
 
 /** Returns what rank 0 must know of the checkpoints of its predecessors. */
-export function folderState({ members, savedStep = 0, saveSeconds }: MembershipState): ControlBodies['folderState'] {
+export function folderState(state: MembershipState): Required<ControlBodies['folderState']> {
+  const { members, savedStep = 0, saveSeconds = 0 } = state;
   return { isBusy: members.some((member) => member.rank !== 0 && isWriting(member)), savedStep, saveSeconds };
 }
 
