@@ -221,6 +221,23 @@ describe('the listener', () => {
     expect(channels).toHaveLength(1);
   });
 
+  it('does not take the offer that a follower resends while it is turned away for a new task', async () => {
+    const { port, channels } = await rendezvous();
+    const { port: lost } = await serverWith((socket) => socket.once('data', () => socket.resetAndDestroy()));
+    const dial = vi.fn(taskDialer(port, SECRET)).mockImplementationOnce(() => dialPlainly(lost));
+    const follower = await new FollowerEnd('127.0.0.1', dial).open(NEVER);
+    follower.send({ kind: 'offer' } as never);
+    await once(follower.ended, 'abort');
+    const second = (await dial.mock.results[1]?.value) as Socket;
+    if (!second.closed) await once(second, 'close');
+    // A later task shows that the listener has read all that came before.
+    (await new FollowerEnd('127.0.0.1', dial).open(NEVER)).send(RESTART);
+    const firstOf = async (channel: LeaderEnd): Promise<unknown> =>
+      (await channel[Symbol.asyncIterator]().next()).value;
+    expect(await firstOf(await vi.waitUntil(() => channels[0], 60_000))).toEqual(RESTART);
+    await channels[0]?.close();
+  });
+
   it('keeps tasks without a session apart, and does not wait for one to return', async () => {
     const { channels, dial } = await rendezvous();
     const first = await dial(RESTART);

@@ -31,7 +31,7 @@ export type Ending = 'closed' | 'timeout' | 'broken';
 const TLS = { ciphers: 'ECDHE-PSK-CHACHA20-POLY1305', minVersion: 'TLSv1.2', maxVersion: 'TLSv1.2' } as const;
 const HANDSHAKE_TIMEOUT_MS = 30_000;
 
-/** Passes each line of a socket to `onLine`. A line that is no JSON object has been cut off, and ends the connection. */
+/** Passes each line to `onLine` until this end hangs up. It does so at a line that is no JSON, which has been cut off. */
 export function taskConnection(socket: Socket, onLine: (line: Line) => void): TaskConnection {
   const closing = new AbortController();
   const end = (ending: Ending): void => {
@@ -46,7 +46,7 @@ export function taskConnection(socket: Socket, onLine: (line: Line) => void): Ta
   const lines = createInterface({ input: socket }).on('error', () => undefined);
   lines.on('line', (text) => {
     try {
-      if (!closing.signal.aborted) onLine({ ...(JSON.parse(text) as Line) });
+      if (!socket.writableEnded) onLine({ ...(JSON.parse(text) as Line) });
     } catch {
       socket.destroy();
     }
