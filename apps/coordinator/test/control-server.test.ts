@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { decodeControl, encodeControl, hostAndPort } from '@circlet/protocol';
+import { decodeControl, encodeControl, hostAndPort, MAX_CONTROL_BYTES } from '@circlet/protocol';
 import { routingId } from '@circlet/protocol/internal';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Dealer, Router } from 'zeromq';
@@ -82,4 +82,24 @@ it('outlives a connection that delivers a message and a reset after another has 
   await sleep(50);
   link.resetAndDestroy();
   await expect.poll(() => handlers.disconnected).toHaveBeenCalled();
+});
+
+it('has its limits, and closes its socket when it ends or its port is taken', async () => {
+  using bind = vi.spyOn(Router.prototype, 'bind');
+  const server = await controlServer('tcp://127.0.0.1:*', {}, mockHandlers(), 1, 7_000, /* pingMs */ 300);
+  const [socket] = bind.mock.contexts as [Router];
+  const limits = {
+    maxMessageSize: MAX_CONTROL_BYTES,
+    sendTimeout: 0,
+    backlog: 4_096,
+    linger: 500,
+    heartbeatInterval: 300,
+    heartbeatTimeout: 7_000,
+    receiveHighWaterMark: 0,
+  };
+  for (const [name, value] of Object.entries(limits)) expect(Reflect.get(socket, name), name).toBe(value);
+  if (process.platform === 'linux') expect(socket.tcpMaxRetransmitTimeout).toBe(14_000);
+  await expect(controlServer(server.address, {}, mockHandlers())).rejects.toMatchObject({ name: 'PortInUseError' });
+  await server[Symbol.asyncDispose]();
+  expect((bind.mock.contexts as Router[]).map(({ closed }) => closed)).toEqual([true, true]);
 });

@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { BackgroundSaves } from '../src/checkpoint/background-saves.ts';
 import { initialProgress } from '../src/loop/progress.ts';
+import { checkpointEvents } from '../src/telemetry/checkpoint-events.ts';
 import { fakeTrainer } from './support/fake-trainer.ts';
 import { idleSaves } from './support/idle-saves.ts';
 import { savingOf } from './support/saving.ts';
@@ -33,6 +34,52 @@ it.each([
   expect([saves.ageMs, saves.factsOf(40)]).toMatchObject([1_000, { isLost, isBackingOff: true }]);
   clock.nowMs = 6_000;
   expect(saves.factsOf(40).isBackingOff).toBe(false);
+});
+
+it('doubles its pause after each failure up to 320 s, and begins anew after a success', async () => {
+  const pauses: number[] = [];
+  const onMissed = (...[, , reason]: unknown[]) => pauses.push(Number(/after (\d+) s/.exec(String(reason))?.[1]));
+  const saves = idleSaves({ onMissed });
+  for (let attempt = 0; attempt < 10; attempt++) {
+    begin(saves, attempt === 8 ? Promise.resolve({}) : Promise.reject(new Error('no room')));
+    await saves.delivered();
+    expect(saves.factsOf(40).isBackingOff).toBe(attempt !== 8);
+  }
+  expect(pauses).toEqual([5, 10, 20, 40, 80, 160, 320, 320, 5]);
+});
+
+it('frees its copy of the rows when the next checkpoint begins', () => {
+  const [saves, gathering] = [idleSaves(), { end: vi.fn() }];
+  begin(saves, NEVER, gathering);
+  expect(gathering.end).not.toHaveBeenCalled();
+  begin(saves, NEVER);
+  expect(gathering.end).toHaveBeenCalledOnce();
+});
+
+it.each([
+  ['lacks rows', false, 1],
+  ['has all its rows', true, 0],
+])(
+  'frees the rows and cancels the write only of a dropped checkpoint that lacks rows: it %s',
+  (_what, hasEnded, times) => {
+    const [saves, end, cancel] = [idleSaves(), vi.fn(), vi.fn()];
+    saves.begin({ hasEnded, end, ended: NEVER } as never, { step: 1, onDisk: NEVER, uploaded: NEVER, cancel } as never);
+    saves.drop();
+    expect([end.mock.calls.length, cancel.mock.calls.length]).toEqual([times, times]);
+  },
+);
+
+it('tells the coordinator how long a checkpoint took, by which a stop limits its wait for a leaver', async () => {
+  const [clock, send] = [{ nowMs: 1_000 }, vi.fn()];
+  const events = checkpointEvents({ send } as never, { checkpoint: vi.fn() } as never);
+  const saves = idleSaves({
+    nowMs: () => clock.nowMs,
+    onSaved: ({ step, path }, seconds) => Promise.resolve(events.saved(step, path, seconds)),
+  });
+  begin(saves, Promise.resolve({ step: 40, path: 'step-000040' }));
+  clock.nowMs = 13_000;
+  await saves.delivered();
+  expect(send.mock.calls).toEqual([['checkpointSaved', { step: 40, path: 'step-000040', seconds: 12 }]]);
 });
 
 it.each([

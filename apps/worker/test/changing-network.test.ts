@@ -1,7 +1,9 @@
 // The sockets are real. Only the name server and the list of this host's addresses are replaced.
 import dgram from 'node:dgram';
 import dns from 'node:dns/promises';
+import { once } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
+import { connect } from 'node:net';
 import os from 'node:os';
 import { hostAndPort } from '@circlet/protocol';
 import { addressHint, DialingEnd, listeningAddress } from '@circlet/protocol/internal';
@@ -124,6 +126,24 @@ describe.runIf(process.platform === 'linux')('a worker', () => {
     (await bind())[Symbol.dispose]();
     Object.assign(network, { lost: '127.0.0.1', onCard: ['127.0.0.4'] });
     await expect(bind()).rejects.toEqual(failure('CIRCLET_COORDINATOR_PORT_IN_USE'));
+  });
+
+  it('closes its peers’ sockets and stops watching their address when it disposes of them', async () => {
+    const sockets = await bindPeerSockets({ coordinator: '', host: '127.0.0.1' }, {}, new AbortController().signal);
+    const isListening = (): Promise<boolean> => {
+      const socket = connect(hostAndPort(sockets.endpoints[0] ?? '').port, '127.0.0.1');
+      return once(socket, 'connect')
+        .then(
+          () => true,
+          () => false,
+        )
+        .finally(() => socket.destroy());
+    };
+    const watching = sockets.untilStale();
+    expect(await isListening()).toBe(true);
+    sockets[Symbol.dispose]();
+    await expect(watching).rejects.toMatchObject({ name: 'AbortError' });
+    await expect.poll(isListening).toBe(false);
   });
 
   it('waits for the name at --host to follow its new address', async () => {

@@ -96,6 +96,18 @@ it('a resume spares the permanent checkpoints of its earlier recipe', async () =
   expect([await sparedBy(recipe as Recipe), await sparedBy(permanent)]).toEqual([[2, 4], []]);
 });
 
+it('discards the upload of a checkpoint whose snapshot fails', async () => {
+  const { answer } = runFolderServer({ runDirectory: folder, resumePath: '' });
+  const runFolder = runFolderClient(folder, async (request) => ({ ...(await answer(request)), isShared: false }));
+  const beginCheckpoint = vi.spyOn(runFolder, 'beginCheckpoint');
+  const { checkpoints, advance } = writer({ runFolder, flushLedger: () => Promise.reject(new Error('dissolved')) });
+  await advance(1);
+  await expect(checkpoints.save('asked')).rejects.toThrow('dissolved');
+  await runFolder.checkpointSteps();
+  const { directory } = beginCheckpoint.mock.settledResults[0]?.value as { directory: string };
+  expect([existsSync(directory), readdirSync(join(folder, 'checkpoints'))]).toEqual([false, []]);
+});
+
 describe('checkpoints', () => {
   it.each([true, false])(
     'writes the last one to the disk during an outage of object storage (shared disk: %s)',

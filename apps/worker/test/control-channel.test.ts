@@ -1,4 +1,6 @@
 // The connections are stand-ins, so that the channel's waits pass in fake time.
+import { syncBuiltinESMExports } from 'node:module';
+import timers from 'node:timers/promises';
 import { type ControlBodies, type ControlKind, decodeControl, encodeControl } from '@circlet/protocol';
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import * as controlConnection from '../src/control/control-connection.ts';
@@ -6,7 +8,10 @@ import { joinCoordinator } from '../src/control/control-link.ts';
 
 const PEER_TIMEOUT_MS = 8_000;
 
-afterEach(() => void vi.useRealTimers().restoreAllMocks());
+afterEach(() => {
+  vi.useRealTimers().restoreAllMocks();
+  syncBuiltinESMExports();
+});
 
 function standIn() {
   const closing = new AbortController();
@@ -75,4 +80,27 @@ it('a worker that leaves flushes its messages, closes its connection and keeps n
   await link[Symbol.asyncDispose]();
   const { flush, closed } = connections[0]!;
   expect([flush.mock.calls.length, closed.aborted, vi.getTimerCount()]).toEqual([1, true, 0]);
+});
+
+it('a worker that gives up joining closes its connection and keeps no timer', async () => {
+  const [connection, leave] = [standIn(), new AbortController()];
+  const dial = () => Promise.resolve(connection);
+  vi.spyOn(controlConnection, 'controlDialer').mockReturnValue({ host: '127.0.0.1', dial });
+  vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval'] });
+  const joining = joinCoordinator('tcp://127.0.0.1:1', {} as never, 60_000, null, PEER_TIMEOUT_MS, leave.signal);
+  while (connection.sent.length === 0) await new Promise((resolve) => setImmediate(resolve));
+  leave.abort(new Error('received SIGTERM'));
+  await expect(joining).rejects.toThrow('SIGTERM');
+  expect([connection.closed.aborted, vi.getTimerCount()]).toEqual([true, 0]);
+});
+
+it('a worker waits for the answer to its final message only 30 s longer than for a lost coordinator', async () => {
+  const { link, connections, answer } = await joined();
+  const sleep = vi.spyOn(timers, 'setTimeout').mockResolvedValue(undefined);
+  syncBuiltinESMExports();
+  link.send('finished', {} as never);
+  await link[Symbol.asyncDispose]();
+  // This spares the test's own clean-up the same wait.
+  answer('abort', { reason: 'over' });
+  expect([sleep.mock.calls, connections[0]?.closed.aborted]).toEqual([[[40_000, undefined, { ref: false }]], true]);
 });

@@ -4,6 +4,7 @@ import { beforeEach, expect, it, vi } from 'vitest';
 import type * as Addresses from '../src/host-addresses.ts';
 
 const host = vi.hoisted(() => ({ eth0: [] as string[], isUp: true, nowMs: 0, onSleep: (): void => undefined }));
+const system = vi.hoisted(() => ({ numSockets: 0, lookup: vi.fn() }));
 const [LEADER, TRAINING, NEW, OFFICE] = ['10.9.0.1', '10.9.0.2', '10.9.0.33', '10.8.0.2'] as const;
 
 vi.mock('node:os', async (original) => ({
@@ -13,9 +14,11 @@ vi.mock('node:os', async (original) => ({
     eth1: [{ address: OFFICE }],
   }),
 }));
+vi.mock('node:dns/promises', () => ({ lookup: system.lookup }));
 vi.mock('node:dgram', () => ({
   createSocket() {
     const socket = new EventEmitter();
+    system.numSockets++;
     let source = OFFICE as string;
     return Object.assign(socket, {
       bind: (_port: number, address: string) =>
@@ -27,15 +30,15 @@ vi.mock('node:dgram', () => ({
         socket.emit('connect');
       },
       address: () => ({ address: source }),
-      close: () => undefined,
+      close: () => system.numSockets--,
     });
   },
 }));
 vi.mock('node:timers/promises', () => ({
-  setTimeout(delayMs: number, _value: unknown, { signal }: { signal: AbortSignal }) {
+  setTimeout(delayMs: number, _value: unknown, { signal }: { signal?: AbortSignal } = {}) {
     host.nowMs += delayMs;
     host.onSleep();
-    return new Promise((resolve) => setImmediate(resolve)).then(() => signal.throwIfAborted());
+    return new Promise((resolve) => setImmediate(resolve)).then(() => signal?.throwIfAborted());
   },
 }));
 
@@ -101,4 +104,26 @@ it('a host has moved when the same card has another address', async () => {
 it('a host stays on its network for its peers, although it reaches its coordinator at an address on another', async () => {
   addresses.markReached(LEADER, '10.8.0.1', await addresses.checkRoute(LEADER, '10.8.0.1'));
   expect(await addresses.ownAddressTowards(LEADER)).toBe(TRAINING);
+});
+
+it('watching an address leaves no socket open', async () => {
+  Object.assign(host, { eth0: [], isUp: false });
+  await endsSoon((signal) => addresses.untilMoved(TRAINING, LEADER, signal));
+  expect(system.numSockets).toBe(0);
+});
+
+it.each([
+  ['EAI_AGAIN', 60_000],
+  ['ENOTFOUND', 0],
+])('a server whose name fails with %s waits %i ms for the name server', async (code, waitedMs) => {
+  system.lookup.mockReset().mockRejectedValue(Object.assign(new Error(code), { code }));
+  host.onSleep = () => void (host.nowMs > 90_000 && system.lookup.mockResolvedValue([{ address: TRAINING }]));
+  await expect(addresses.listeningAddress('a worker', 'own.test')).rejects.toMatchObject({ cause: { code } });
+  expect(host.nowMs).toBe(waitedMs);
+});
+
+it('a name has only one lookup under way, because a silent name server holds a thread for each', () => {
+  system.lookup.mockReset().mockReturnValue(new Promise(() => undefined));
+  for (let count = 0; count < 3; count++) addresses.refreshAddresses('silent.test');
+  expect(system.lookup).toHaveBeenCalledOnce();
 });

@@ -3,9 +3,10 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { contentOf, tensor } from '@circlet/testing/checkpoint-content';
 import { failure, naming } from '@circlet/testing/matchers';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import {
   type CheckpointContent,
   type CheckpointReference,
@@ -182,6 +183,69 @@ describe('without a shared disk', () => {
     await using copy = await folder.openCheckpoint(2);
     expect((await readCheckpoint(copy.path)).step).toBe(2);
     await expect(folder.openCheckpoint(3)).rejects.toEqual(failure('CIRCLET_CHECKPOINT_MISSING'));
+  });
+});
+
+describe('a worker’s temporary folder', () => {
+  const staged = (): string[] => readdirSync(join(root, 'tmp'));
+  const bytes = Buffer.alloc(20 * CHUNK_BYTES);
+  beforeEach(async () => {
+    await writeCheckpoint(join(run, 'checkpoints'), large(1));
+    for (const folder of [join(root, 'tmp'), join(run, 'pretrained')]) mkdirSync(folder);
+    await writeFile(join(run, 'pretrained/model.safetensors'), bytes);
+    vi.stubEnv(process.platform === 'win32' ? 'TEMP' : 'TMPDIR', join(root, 'tmp'));
+    return () => vi.unstubAllEnvs();
+  });
+
+  type Transfer = (folder: RunFolder, signal: AbortSignal) => Promise<unknown>;
+  const saveCheckpoint: Transfer = async (folder, signal) => {
+    const upload = await folder.beginCheckpoint(2);
+    return await upload.finish(writeCheckpoint(upload.directory, large(2)), undefined, signal);
+  };
+  const saveModel: Transfer = (folder, signal) =>
+    folder.saveFile('model.safetensors', (path) => writeFile(path, bytes), signal);
+  const open: Transfer = (folder, signal) => folder.openCheckpoint(1, { signal });
+  const resume: Transfer = (folder, signal) => folder.checkpointToResume(silent, { signal });
+
+  // The coordinator never answers the request, so only the signal can end the transfer.
+  it.each<[string, string, Transfer]>([
+    ['a checkpoint’s upload', 'write', saveCheckpoint],
+    ['a checkpoint’s upload', 'commit', saveCheckpoint],
+    ['a file’s upload', 'write', saveModel],
+    ['a file’s upload', 'commit', saveModel],
+    ['a download', 'find', open],
+    ['a download', 'read', open],
+    ['a resume', 'resume', resume],
+    ['a resume', 'read', resume],
+    ['the pretrained weights’ download', 'pretrained', (folder, signal) => folder.openPretrained(signal)],
+    ['the read of a state', 'read', (folder, signal) => folder.checkpointState(1, /* verifies */ false, signal)],
+    ['an adoption', 'adopt', (folder, signal) => folder.adoptCheckpoints([1], signal)],
+  ])('is gone, with the coordinator’s draft, when %s is cancelled at `%s`', async (_what, operation, transfer) => {
+    const [answer, cancel] = [server(), new AbortController()];
+    const folder = remoteWorker(async (request) => {
+      const isFirstChunk = ['write', 'pretrained'].includes(operation) && request.offset === 0;
+      if (request.operation !== operation || isFirstChunk) return await answer(request);
+      await nextTurn();
+      cancel.abort(new Error('cancelled'));
+      return await new Promise(() => undefined);
+    });
+    await expect(transfer(folder, cancel.signal)).rejects.toThrow('cancelled');
+    await answer({ operation: 'list' });
+    const drafts = readdirSync(run, { recursive: true }).filter((name) => name.includes('partial'));
+    expect([staged(), drafts]).toEqual([[], []]);
+  });
+
+  it('is not made for a checkpoint that there is no time to download', async () => {
+    await expect(remoteWorker(server()).openCheckpoint(1, { mayDownload: false })).rejects.toThrow('no time');
+    expect(staged()).toEqual([]);
+  });
+
+  it('is gone when a teacher that is a checkpoint has changed', async () => {
+    const checkpoint = join(run, 'checkpoints/step-000001');
+    const teacher = () => ({ weights: checkpoint, recipe: '', checkpoint });
+    const worker = remoteWorker(runFolderServer({ runDirectory: run, resumePath: '', teacher }).answer);
+    await expect(worker.openTeacher('0'.repeat(64))).rejects.toThrow('teacher has changed');
+    expect(staged()).toEqual([]);
   });
 });
 
