@@ -60,7 +60,7 @@ const commands = [
       .split(/^## /m)
       .flatMap((section) => commandsIn(page, section)),
   ),
-  ...[SCRIPT, MANIFEST].flatMap((file) => commandsIn(file, commentsOf(file))),
+  ...commandsIn(SCRIPT, commentsOf(SCRIPT)),
 ];
 
 const place = temporaryPlace();
@@ -107,10 +107,10 @@ async function check([name = '', ...args]: readonly string[], numGpus: number) {
 }
 
 it('finds the cluster commands of the README, the guides, the help and the deployment files', () => {
-  const found = ['README.md', 'docs/scale/', 'docs/reference/commands.md', SCRIPT, MANIFEST].map(
+  const found = ['README.md', 'docs/scale/', 'docs/reference/commands.md', SCRIPT].map(
     (file) => commands.filter((command) => command.file.startsWith(file)).length,
   );
-  [1, 11, 5, 2, 1].forEach((least, index) => expect(found[index], found.join()).toBeGreaterThanOrEqual(least));
+  [1, 11, 5, 2].forEach((least, index) => expect(found[index], found.join()).toBeGreaterThanOrEqual(least));
 });
 
 it.each(commands)('$file: $line', async ({ args, numGpus }) => {
@@ -130,7 +130,7 @@ it('checks the flags of the table of speeds', async () => {
   }
 });
 
-it('checks the Kubernetes Job with the recipe that its comment writes', async () => {
+it('checks the Kubernetes Job with the recipe that its guide writes', async () => {
   const job = parseAllDocuments(read(MANIFEST)).find((document) => document.get('kind') === 'Job');
   const { spec } = job?.toJS() as {
     spec: {
@@ -140,7 +140,7 @@ it('checks the Kubernetes Job with the recipe that its comment writes', async ()
   };
   const [{ args, resources }] = spec.template.spec.containers;
   const numGpus = spec.completions * Number(resources.limits['nvidia.com/gpu']);
-  const writer = commands.find(({ file }) => file === MANIFEST);
+  const writer = commands.find(({ file }) => file === 'docs/scale/kubernetes.md');
   expect(writer?.numGpus).toBe(numGpus);
   writeFileSync(at('job.yaml'), (await check(writer?.args ?? [], numGpus)).recipe);
   expect(await check(['launch', ...args, `--recipe=${at('job.yaml')}`], numGpus)).toHaveProperty('advice', '');

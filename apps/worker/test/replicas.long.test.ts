@@ -15,7 +15,7 @@ import { replicaCheck, replicaEvidence, type ReplicaEvidence } from '../src/elas
 import { stepPhases } from '../src/loop/phases.ts';
 import { initialProgress } from '../src/loop/progress.ts';
 import { train } from '../src/loop/train.ts';
-import type { LoopExit } from '../src/loop/training-loop.ts';
+import type { LoopExit } from '../src/loop/decide-saving.ts';
 import { LINEAR, WEIGHT } from './support/linear-network.ts';
 import { sharedRunFolder } from './support/run-folder.ts';
 import { savingWithoutFiles } from './support/saving.ts';

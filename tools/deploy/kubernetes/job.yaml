@@ -2,10 +2,7 @@
 # To resize it, change completions, parallelism and --nodes together, and give the recipe a batch that suits the GPUs.
 # It expects the Secret of secret.yaml and two claims that all nodes can mount: circlet-data (ReadOnlyMany, with
 # recipe.yaml and images/) and circlet-runs (ReadWriteMany). On NFS, which ignores fsGroup, user 1000 must own the latter.
-# This command writes a recipe for faces, which also expects the verification set lfw.bin in circlet-data:
-#
-#     circlet launch --recipe=face-r100 --batch-size=2048 --lr=0.2 --set=schedule.warmupEpochs=2 \
-#       --validate-on=/mnt/data/lfw.bin --check --device=gpu --workers=16 > recipe.yaml
+# docs/scale/kubernetes.md has the command that writes a recipe for faces.
 apiVersion: v1
 kind: Service
 metadata:

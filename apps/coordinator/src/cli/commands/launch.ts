@@ -279,8 +279,8 @@ Ctrl-C finishes the step, saves a checkpoint and exits; a second one exits at on
   examples: [
     'launch --recipe=face-r100 --data=PATH --validate-on=lfw.bin --workers=8',
     'launch --resume=runs/latest',
-    '# On two hosts of eight GPUs, with a batch, a learning rate and a warm-up that suit them:',
-    'launch --recipe=face-r100 --data=PATH --validate-on=lfw.bin --batch-size=2048 --lr=0.2 --set=schedule.warmupEpochs=2 --hosts=a,b --run-dir=runs/face',
+    '# On two hosts of four GPUs. For more, --check --workers=N advises on the batch and the learning rate:',
+    'launch --recipe=face-r100 --data=PATH --validate-on=lfw.bin --hosts=a,b --run-dir=runs/face',
     '# With very many classes, shard the class weights over the workers and sample a tenth of them in each step:',
     'launch --recipe=face-r100 --data=PATH --validate-on=lfw.bin --workers=8 --set=head.sharded=true --set=head.sampleRate=0.1',
   ],
