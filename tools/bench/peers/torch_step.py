@@ -1,4 +1,4 @@
-"""Peer: one training step, or inference of a batch, in PyTorch, on the CPU or (--device=cuda) on a GPU, alone or as one rank of DistributedDataParallel over Gloo or NCCL.
+"""Peer: one training step in PyTorch, on the CPU or (--device=cuda) on a GPU, alone or as one rank of DistributedDataParallel over Gloo or NCCL.
 
 r18 to r200: IResNet at 112x112 with class-level Circle loss (gamma 256, m 0.25). reid50: ResNet50, last stride 1, BNNeck, at
 256x128 with the pair-level form (gamma 128, m 0.25), four images of each class. vit: DINOv2's ViT-S/14 at 224x224
@@ -11,12 +11,7 @@ Prints one JSON line when ready; then does one step for each line on stdin and p
 running batch-norm statistics; channels_last, autocast to bf16 when asked, head and loss in fp32. As a rank of several it starts
 each step with a barrier that is not timed. Ends with its stdin.
 
---compile: the network and the loss go through torch.compile, and the optimizer is fused. The first step compiles.
-
---mode=embed: inference as PyTorch has it at its best: traced, frozen, batch norms folded and weights in oneDNN's layout
-(torch.jit.optimize_for_inference); checked against the module itself before it is timed. Its loss is the sum of the sizes of all
-values of the embeddings, and there is no gradient. The ViT runs eagerly, in batches of 8 on a CPU, as it is usually served.
---openvino compiles the network with OpenVINO instead."""
+--compile: the network and the loss go through torch.compile, and the optimizer is fused. The first step compiles."""
 import argparse
 import json
 import os
@@ -39,8 +34,6 @@ parser.add_argument("--batch", type=int, required=True)
 parser.add_argument("--precision", choices=["fp32", "bf16"], required=True)
 parser.add_argument("--threads", type=int, required=True)
 parser.add_argument("--classes", type=int, required=True)
-parser.add_argument("--mode", choices=["train", "embed"], default="train")
-parser.add_argument("--openvino", action="store_true")
 parser.add_argument("--compile", action="store_true")
 parser.add_argument("--device", choices=["cpu", "cuda"], default="cpu")
 parser.add_argument("--rank", type=int, default=0)
@@ -115,39 +108,9 @@ first = args.rank * args.batch
 pixels = noise((args.batch, height, width, 3), first * height * width * 3)
 images = ((pixels - mean) / deviation).permute(0, 3, 1, 2).to(args.device, memory_format=torch.channels_last)
 del pixels
-
-
-def folded(net):
-    net.eval()
-    if args.openvino:
-        import openvino
-
-        converted = openvino.convert_model(net, example_input=images[:8], input=list(images[:8].shape))
-        options = {"INFERENCE_PRECISION_HINT": args.precision.replace("fp", "f"), "INFERENCE_NUM_THREADS": args.threads}
-        compiled = openvino.compile_model(converted, "CPU", options)
-        return lambda batch: torch.cat([torch.from_numpy(compiled(part.contiguous().numpy())[0]) for part in batch.split(8)])
-    if args.net == "vit":
-        return lambda batch: torch.cat([net(part) for part in batch.split(8 if args.device == "cpu" else len(batch))])
-    with torch.no_grad(), torch.autocast(args.device, dtype=torch.bfloat16, enabled=args.precision == "bf16", cache_enabled=False):
-        fast = torch.jit.optimize_for_inference(torch.jit.freeze(torch.jit.trace(net, images)))
-        with torch.autocast(args.device, enabled=False):
-            expected = net(images)
-        actual = fast(images).float()
-    if not torch.nn.functional.cosine_similarity(actual, expected).min() > (0.98 if args.precision == "bf16" else 0.9999):
-        sys.exit("the frozen network gives other embeddings than the module")
-    return fast
-
-
-def embed(net):
-    with torch.no_grad(), torch.autocast(args.device, dtype=torch.bfloat16, enabled=args.precision == "bf16", cache_enabled=False):
-        return net(images)
-
-
 places = first + torch.arange(args.batch)
 labels = (places // 4 if args.net in ("reid50", "vit") else places * 7919 % args.classes).to(args.device)
-if args.mode == "embed":
-    frozen = folded(model.net)
-where = f" on {torch.cuda.get_device_name()}" if args.device == "cuda" else " with OpenVINO" if args.openvino else ""
+where = f" on {torch.cuda.get_device_name()}" if args.device == "cuda" else ""
 how = " with torch.compile" if args.compile else ""
 print(json.dumps({"version": f"torch {torch.__version__}{where}{how}"}), flush=True)
 for _ in sys.stdin:
@@ -156,21 +119,14 @@ for _ in sys.stdin:
         if args.device == "cuda":
             torch.cuda.synchronize()
     start = time.perf_counter()
-    if args.mode == "embed":
-        embeddings = embed(frozen)
-    else:
-        loss = model(images, labels)
-        optimizer.zero_grad(set_to_none=True)
-        loss.backward()
-        optimizer.step()
-        value = loss.item()
+    loss = model(images, labels)
+    optimizer.zero_grad(set_to_none=True)
+    loss.backward()
+    optimizer.step()
+    value = loss.item()
     if args.device == "cuda":
         torch.cuda.synchronize()
     seconds = time.perf_counter() - start
-    gradient_norm = None
-    if args.mode == "embed":
-        value = embeddings.float().abs().sum().item()
-    else:
-        gradient_norm = torch.nn.utils.get_total_norm([p.grad for p in model.parameters() if p.grad is not None]).item()
+    gradient_norm = torch.nn.utils.get_total_norm([p.grad for p in model.parameters() if p.grad is not None]).item()
     peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * (1 if sys.platform == "darwin" else 1024)
     print(json.dumps({"seconds": seconds, "loss": value, "gradientNorm": gradient_norm, "peakBytes": peak}), flush=True)

@@ -3,11 +3,11 @@ import { gpusOf, locateRuntime, startRuntime, tensorflowEngine } from '@circlet/
 import { runBench } from '../command-line.ts';
 import { columns, row } from '../report.ts';
 import { GPU_TABLE, WHOLE_GPU_TABLE } from '../step/configuration.ts';
-import { timeTable } from '../step/table.ts';
 import { BYTE_VARIANTS, bytesTable, countBytes, countPeerBytes, type StepBytes } from './bytes.ts';
 import { timeCopies } from './copies.ts';
 import { type GpuOptions, parseOptions, USAGE } from './options.ts';
 import { timeScaling } from './scaling.ts';
+import { timeTable } from './table.ts';
 
 async function printBytes({ classes, peerPython, json }: GpuOptions): Promise<void> {
   const installation = installNullGpu();
@@ -45,7 +45,7 @@ async function bench(options: GpuOptions): Promise<void> {
   for (const { megabytes, toDevice, fromDevice, busyShare } of copies) {
     console.log(row(megabytes, [toDevice, fromDevice]) + columns([100 * busyShare], 1));
   }
-  const report = await timeTable({ ...options, mode: 'train' }, options.full ? WHOLE_GPU_TABLE : GPU_TABLE);
+  const report = await timeTable(options, options.full ? WHOLE_GPU_TABLE : GPU_TABLE);
   if (report.geomean !== null) {
     console.log(`${report.geomean.toFixed(3)} times the peer's speed (geometric mean; above 1 is faster)`);
   }

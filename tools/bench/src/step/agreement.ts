@@ -2,10 +2,8 @@ import { nameOf, type StepConfiguration } from './configuration.ts';
 
 /** The results of a step, by which Circlet and PyTorch are compared. */
 export interface Outcome {
-  /** For inference, this is the sum of the embeddings' absolute values. */
   readonly loss: number;
-  /** This is null for inference. */
-  readonly gradientNorm: number | null;
+  readonly gradientNorm: number;
 }
 
 /**
@@ -21,8 +19,7 @@ const TOLERANCE = {
 export function assertAgreement(configuration: StepConfiguration, ours: Outcome, peer: Outcome): void {
   for (const [name, tolerance] of Object.entries(TOLERANCE[configuration.precision])) {
     const [own, theirs] = [ours[name as keyof Outcome], peer[name as keyof Outcome]];
-    if (own === null && theirs === null) continue;
-    if (Math.abs((own ?? NaN) / (theirs ?? NaN) - 1) < tolerance) continue;
+    if (Math.abs(own / theirs - 1) < tolerance) continue;
     throw new Error(
       `${nameOf(configuration)}: the first step's ${name === 'loss' ? 'loss' : 'gradient norm'} is ${own}, the peer's ${theirs}: the figures would mean nothing`,
     );

@@ -26,23 +26,16 @@ export interface StepConfiguration {
   readonly powerSGD?: number;
 }
 
-/** A benchmark times either a training step or inference. */
-export type Mode = 'train' | 'embed';
-
 export function isPairLevel({ network, pairLevel }: { network: NetworkName; pairLevel?: true | undefined }): boolean {
   return network === 'reid50' || network === 'vit' || pairLevel === true;
 }
 
 /** Lists the reasons why a batch size does not suit a network. */
-export function batchProblems(
-  { network, batch, pairLevel }: Pick<StepConfiguration, 'network' | 'batch' | 'pairLevel'>,
-  mode: Mode = 'train',
-): string[] {
-  if (mode === 'embed') {
-    return batch % EMBED_BATCH === 0
-      ? []
-      : [`--batch-size must be a multiple of ${EMBED_BATCH} with --mode=embed, got ${batch}`];
-  }
+export function batchProblems({
+  network,
+  batch,
+  pairLevel,
+}: Pick<StepConfiguration, 'network' | 'batch' | 'pairLevel'>): string[] {
   return isPairLevel({ network, pairLevel }) && (batch < 8 || batch % 4 !== 0)
     ? [
         `--batch-size must be a multiple of 4, at least 8, for a pair-level loss (four images of each class), got ${batch}`,
@@ -74,16 +67,6 @@ export function computedHere(configurations: readonly StepConfiguration[], hasBf
   return configurations.filter(({ precision }) => precision === 'fp32' || hasBf16);
 }
 
-/** These configurations run with `--full`. */
-export const WHOLE_TABLE: readonly StepConfiguration[] = (
-  ['r18', 'r34', 'r50', 'r100', 'reid50', 'vit'] as const
-).flatMap((network) => [8, 32].flatMap((batch) => PRECISIONS.map((precision) => ({ network, batch, precision }))));
-
-/** These configurations take about ten minutes on two cores. */
-export const SHORT_TABLE: readonly StepConfiguration[] = (['r18', 'r50', 'r100', 'reid50', 'vit'] as const).flatMap(
-  (network) => PRECISIONS.map((precision) => ({ network, batch: 8, precision })),
-);
-
 /** The GPU tables have small batches, and one that fills the GPU. */
 export const GPU_TABLE: readonly StepConfiguration[] = gpuRows(['r100', 'reid50']);
 export const WHOLE_GPU_TABLE: readonly StepConfiguration[] = gpuRows(['r18', 'r34', 'r50', 'r100', 'reid50']);
@@ -92,15 +75,4 @@ function gpuRows(networks: readonly NetworkName[]): StepConfiguration[] {
   return networks.flatMap((network) =>
     [8, 32, 128].flatMap((batch) => PRECISIONS.map((precision) => ({ network, batch, precision }))),
   );
-}
-
-/** Inference is timed with this batch size. */
-export const EMBED_BATCH = 32;
-
-/** These networks are timed for inference, and all of them with `--full`. */
-export const EMBED_TABLE: readonly StepConfiguration[] = embeddings(['r18', 'r50', 'r100', 'reid50', 'vit']);
-export const WHOLE_EMBED_TABLE: readonly StepConfiguration[] = embeddings(NETWORKS);
-
-function embeddings(networks: readonly NetworkName[]): StepConfiguration[] {
-  return networks.flatMap((network) => PRECISIONS.map((precision) => ({ network, batch: EMBED_BATCH, precision })));
 }

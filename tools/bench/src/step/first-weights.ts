@@ -4,11 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import type { Mode, StepConfiguration } from './configuration.ts';
+import type { StepConfiguration } from './configuration.ts';
 
 export interface FirstWeightsTask {
   readonly configuration: StepConfiguration;
-  readonly mode: Mode;
   /** The number of classes of the head. */
   readonly classes: number;
 }

@@ -1,13 +1,9 @@
 import { type Flags, readFlags } from '../command-line.ts';
-import { batchProblems, EMBED_BATCH, type Mode, NETWORKS, type StepConfiguration } from './configuration.ts';
+import { batchProblems, NETWORKS, type StepConfiguration } from './configuration.ts';
 
-/** The options of `bench:step` and `bench:embed`. */
+/** The options of `bench:step`. */
 export interface StepOptions {
-  readonly mode: Mode;
-  /** The only configuration to time, or null for a table. */
-  readonly single: StepConfiguration | null;
-  /** Times the full table instead of the ten-minute one. */
-  readonly full: boolean;
+  readonly configuration: StepConfiguration;
   /** The intra-op threads of each side. */
   readonly threads: number;
   /** The number of timed steps of each side, in alternation. */
@@ -18,33 +14,27 @@ export interface StepOptions {
   readonly peerPython: string | null;
   /** Whether the peer trains with `torch.compile`. */
   readonly peerCompile?: boolean;
-  /** Whether the peer compiles its network with OpenVINO. It needs one configuration and `--mode=embed`. */
-  readonly openvino: boolean;
   /** Prints the results as one JSON object on the last line. */
   readonly json: boolean;
 }
 
-export const USAGE: string = `Times training steps with Circle loss, or evaluation, and PyTorch's in turn. Ratios are PyTorch's time over ours: above 1 is faster.
+export const USAGE: string = `Times one network's training step on a batch in memory, and PyTorch's in turn. Ratios are PyTorch's time over ours: above 1 is faster.
+bench:recipes times whole launches.
 
-  npx nx run bench:step --peer-python=python3                     a table: five networks, in fp32 and, where the processor has it, bf16
-  npx nx run bench:step --depth=100 --precision=bf16 --peer-python=python3     one row, pair by pair
-  npx nx run bench:embed --peer-python=python3                    evaluation: embeddings of 32 images
+  npx nx run bench:step --depth=100 --precision=bf16 --peer-python=python3
 
-  --mode=MODE        train or embed (default train); bench:embed is bench:step with --mode=embed
-  --full             the whole table: batches of 8 and 32, six networks (hours on two cores)
   --net=NAME         ${NETWORKS.join(', ')}: IResNet at 112×112 with class-level
                      Circle loss, ResNet50 at 256×128 and DINOv2 ViT-S/14 at
                      224×224 with the pair-level form (default r100)
   --depth=N          the same as --net=rN
   --precision=P      fp32 or bf16 (default fp32)
-  --batch-size=N     images in a step (default 8; ${EMBED_BATCH}, or a multiple, to embed); --batch works too where Nx does not take it for its own
-  --recompute=LIST   stages of one row whose activations are computed again in the backward pass, for example 1,2
+  --batch-size=N     images in a step (default 8); --batch works too where Nx does not take it for its own
+  --recompute=LIST   stages whose activations are computed again in the backward pass, for example 1,2
   --threads=N        threads inside an op, for both (default 2)
   --pairs=N          timed steps of each side (default 5)
   --classes=N        classes of the head (default 1000)
   --peer-python=PATH Python that can import torch; without it only our figures
   --peer-compile     the peer trains with torch.compile, which needs a C++ compiler
-  --openvino         with --mode=embed and --net, the peer runs in OpenVINO, which that Python must have
   --json             one JSON object as the last line
   --help             this text`;
 
@@ -55,7 +45,6 @@ export const USAGE: string = `Times training steps with Circle loss, or evaluati
 export function parseOptions(args: readonly string[]): StepOptions | null {
   const flags = readFlags(args, {
     texts: [
-      'mode',
       'net',
       'depth',
       'precision',
@@ -67,41 +56,26 @@ export function parseOptions(args: readonly string[]): StepOptions | null {
       'peer-python',
       'recompute',
     ],
-    switches: ['full', 'json', 'openvino', 'peer-compile'],
+    switches: ['json', 'peer-compile'],
     usage: USAGE,
   });
   if (flags === null) return null;
-  const mode = flags.text('mode') ?? 'train';
-  if (mode !== 'train' && mode !== 'embed') flags.problems.push(`--mode must be train or embed, got ${mode}`);
-  const single = singleConfiguration(flags, mode === 'embed' ? 'embed' : 'train');
-  if (single !== null && flags.isSet('full')) {
-    flags.problems.push('--full is for the table; leave out --net, --depth, --precision, --batch-size and --recompute');
-  }
-  if (flags.isSet('openvino') && (mode !== 'embed' || single === null || !flags.isSet('peer-python'))) {
-    flags.problems.push('--openvino needs --mode=embed, --net and --peer-python');
-  }
-  if (flags.isSet('peer-compile') && (mode === 'embed' || !flags.isSet('peer-python'))) {
-    flags.problems.push('--peer-compile needs --peer-python and --mode=train');
-  }
+  if (flags.isSet('peer-compile') && !flags.isSet('peer-python'))
+    flags.problems.push('--peer-compile needs --peer-python');
   const options: StepOptions = {
-    mode: mode === 'embed' ? 'embed' : 'train',
-    single,
-    full: flags.isSet('full'),
+    configuration: configurationOf(flags),
     threads: flags.count('threads', 2),
     pairs: flags.count('pairs', 5),
     classes: flags.count('classes', 1000),
     peerPython: flags.text('peer-python') ?? null,
     peerCompile: flags.isSet('peer-compile'),
-    openvino: flags.isSet('openvino'),
     json: flags.isSet('json'),
   };
   flags.mustBeRight();
   return options;
 }
 
-/** Returns the one configuration that the flags describe, or null if they name none. */
-function singleConfiguration({ problems, text, isSet, count }: Flags, mode: Mode): StepConfiguration | null {
-  if (!['net', 'depth', 'precision', 'batch', 'batch-size', 'recompute'].some(isSet)) return null;
+function configurationOf({ problems, text, isSet, count }: Flags): StepConfiguration {
   if (isSet('net') && isSet('depth')) {
     problems.push(`--net and --depth name the same thing; give one of them`);
   }
@@ -118,8 +92,8 @@ function singleConfiguration({ problems, text, isSet, count }: Flags, mode: Mode
   if (precision !== 'fp32' && precision !== 'bf16') {
     problems.push(`--precision must be fp32 or bf16, got ${precision}`);
   }
-  const batch = count(isSet('batch') ? 'batch' : 'batch-size', mode === 'embed' ? EMBED_BATCH : 8);
-  if (network !== undefined) problems.push(...batchProblems({ network, batch }, mode));
+  const batch = count(isSet('batch') ? 'batch' : 'batch-size', 8);
+  if (network !== undefined) problems.push(...batchProblems({ network, batch }));
   const stages = text('recompute')?.split(',').map(Number);
   if (stages?.every((stage) => [1, 2, 3, 4].includes(stage)) === false) {
     problems.push(`--recompute must be stages from 1 to 4, got ${text('recompute')}`);

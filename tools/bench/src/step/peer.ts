@@ -2,7 +2,7 @@ import { fileURLToPath } from 'node:url';
 import { startLineProcess } from '../line-process.ts';
 import type { Outcome } from './agreement.ts';
 import { firstWeights } from './first-weights.ts';
-import { nameOf, type StepConfiguration } from './configuration.ts';
+import { nameOf } from './configuration.ts';
 import type { StepOptions } from './options.ts';
 
 /** PyTorch in a separate process, which is idle between its steps. */
@@ -25,19 +25,17 @@ export interface PeerStep extends Outcome {
  */
 export async function startPeer(
   python: string,
-  configuration: StepConfiguration,
-  { mode, threads, classes, openvino, peerCompile }: StepOptions,
+  { configuration, threads, classes, peerCompile }: StepOptions,
   device: 'cpu' | 'cuda',
 ): Promise<Peer> {
   const { network, batch, precision } = configuration;
-  await using weights = await firstWeights({ configuration, mode, classes });
+  await using weights = await firstWeights({ configuration, classes });
   const script = fileURLToPath(new URL('../../peers/torch_step.py', import.meta.url));
-  const values = { mode, net: network, batch, precision, threads, classes, device, weights: weights.folder };
+  const values = { net: network, batch, precision, threads, classes, device, weights: weights.folder };
   const beginMs = performance.now();
   const peer = startLineProcess(`the peer at ${nameOf({ network, batch, precision })}`, python, [
     script,
     ...Object.entries(values).map(([name, value]) => `--${name}=${value}`),
-    ...(openvino ? ['--openvino'] : []),
     ...(peerCompile === true ? ['--compile'] : []),
   ]);
   const ready = await peer.next();
@@ -50,7 +48,7 @@ export async function startPeer(
       return {
         seconds: Number(answer['seconds']),
         loss: Number(answer['loss']),
-        gradientNorm: answer['gradientNorm'] as number | null,
+        gradientNorm: Number(answer['gradientNorm']),
         peakBytes: Number(answer['peakBytes']),
       };
     },

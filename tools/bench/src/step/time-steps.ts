@@ -1,18 +1,14 @@
 import { gpusOf, locateRuntime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
 import { type FirstSteps, median, type Pair, row, type Summary, summarise } from '../report.ts';
 import { assertAgreement } from './agreement.ts';
-import { type Mode, nameOf, type StepConfiguration } from './configuration.ts';
+import { nameOf, type StepConfiguration } from './configuration.ts';
 import { deviceIdle } from './device-idle.ts';
-import { embeddingStep } from './embedding-step.ts';
-import { countingEngine, type Limit, limitOf } from './limit.ts';
 import type { StepOptions } from './options.ts';
 import { startPeer } from './peer.ts';
-import { measureProductRates } from './product-rates.ts';
 import { trainingStep, WARM_UP_STEPS } from './training-step.ts';
 
 /** The result of one configuration, which is also the last line of `--json`. */
 export interface StepReport extends StepConfiguration, Summary, FirstSteps {
-  readonly mode: Mode;
   readonly threads: number;
   readonly classes: number;
   /** The peak resident memory of the training process. */
@@ -20,32 +16,24 @@ export interface StepReport extends StepConfiguration, Summary, FirstSteps {
   readonly peerPeakMegabytes: number | null;
   /** The fraction of a step in which the event loop was busy with JavaScript or blocking native calls. */
   readonly javascriptShare: number;
-  readonly limit: Limit;
   readonly versions: { readonly node: string; readonly tensorflow: string; readonly peer: string | null };
 }
 
 /** Times Circlet's steps in this process and PyTorch's in alternation, and prints each pair. */
-export async function timeSteps(configuration: StepConfiguration, options: StepOptions): Promise<StepReport> {
-  const { mode, threads, classes } = options;
+export async function timeSteps(options: StepOptions): Promise<StepReport> {
+  const { configuration, threads, classes } = options;
   const { directory } = locateRuntime();
   const runtime = startRuntime({ directory, intraOpThreads: threads, interOpThreads: Math.max(2, threads) });
   const isGpu = gpusOf(runtime).length > 0;
   await using engine = tensorflowEngine(runtime);
   const startSeconds = performance.now() / 1000;
   await using peer =
-    options.peerPython === null
-      ? null
-      : await startPeer(options.peerPython, configuration, options, isGpu ? 'cuda' : 'cpu');
+    options.peerPython === null ? null : await startPeer(options.peerPython, options, isGpu ? 'cuda' : 'cpu');
   console.log(
-    `${nameOf(configuration)}, ${threads} threads: ${engine.description}${peer === null ? '' : ` beside ${peer.version}`}, ` +
-      (mode === 'embed' ? 'batches of evaluation in turn, in seconds' : 'whole steps in turn, in seconds'),
+    `${nameOf(configuration)}, ${threads} threads: ${engine.description}${peer === null ? '' : ` beside ${peer.version}`}, whole steps in turn, in seconds`,
   );
   const buildsMs = performance.now();
-  const counting = countingEngine(engine, mode === 'embed' ? 'embed' : 'gradients');
-  await using step =
-    mode === 'embed'
-      ? await embeddingStep(counting.engine, configuration)
-      : trainingStep(counting.engine, configuration, classes);
+  await using step = trainingStep(engine, configuration, classes);
   using idle = isGpu ? deviceIdle(engine) : null;
   const first = await step.run();
   await idle?.wait();
@@ -78,22 +66,16 @@ export async function timeSteps(configuration: StepConfiguration, options: StepO
     pairs.push({ seconds, peerSeconds });
     console.log(row(index, [seconds, peerSeconds, peerSeconds === null ? null : peerSeconds / seconds]));
   }
-  const summary = summarise(pairs);
-  // The peak is read first, because measuring the rates allocates more memory.
-  const peakMegabytes = process.resourceUsage().maxRSS / 1024;
-  const rates = await measureProductRates(engine, configuration, isGpu);
   return {
     ...configuration,
-    mode,
     threads,
     classes,
-    ...summary,
+    ...summarise(pairs),
     firstStepSeconds,
     peerFirstStepSeconds: peer === null || peerFirst === undefined ? null : peer.startSeconds + peerFirst.seconds,
-    peakMegabytes,
+    peakMegabytes: process.resourceUsage().maxRSS / 1024,
     peerPeakMegabytes: peerPeakBytes === null ? null : peerPeakBytes / 2 ** 20,
     javascriptShare: median(busyShares),
-    limit: limitOf(counting.flops(), summary.secondsPerStep, rates),
     versions: { node: process.version, tensorflow: engine.description, peer: peer?.version ?? null },
   };
 }

@@ -90,7 +90,7 @@ export function trainingStep(
 }
 
 /** Returns pseudo-random pixels from Knuth's multiplicative hash of their indices. */
-export function noise(length: number, first: number): Uint8Array {
+function noise(length: number, first: number): Uint8Array {
   return Uint8Array.from({ length }, (_, index) => Math.imul(first + index + 1, 0x9e3779b1) >>> 24);
 }
 

@@ -5,12 +5,11 @@ import { drawParameters, initialBuffers } from '@circlet/backbone';
 import { initialClassWeights } from '@circlet/loss';
 import { buildNetwork, writeSafetensors } from '@circlet/training';
 import { usualNames, writeWeights } from '@circlet/weights';
-import { withUnitGain } from './embedding-step.ts';
 import type { FirstWeightsTask } from './first-weights.ts';
 import { stepRecipe } from './training-step.ts';
 
 const [folder = '', task = ''] = process.argv.slice(2);
-const { configuration, mode, classes } = JSON.parse(task) as FirstWeightsTask;
+const { configuration, classes } = JSON.parse(task) as FirstWeightsTask;
 const { model, seed, losses } = stepRecipe(configuration);
 const network = buildNetwork(model);
 const drawn = new Map([...drawParameters(network, seed), ...initialBuffers(network)]);
@@ -19,9 +18,8 @@ const tensors = new Map(
     ({ name, shape }) => [name, { shape, values: drawn.get(name) as Float32Array }] as const,
   ),
 );
-const own = mode === 'embed' ? withUnitGain(tensors) : tensors;
 const names = configuration.network === 'vit' ? 'timm' : usualNames(network.name);
-await writeWeights(join(folder, 'network.safetensors'), network, own, names);
+await writeWeights(join(folder, 'network.safetensors'), network, tensors, names);
 if (losses.some(({ kind }) => kind === 'class-circle')) {
   const dimension = network.embeddingDimension;
   const values = initialClassWeights({ dimension, numClasses: classes, seed });

@@ -131,7 +131,7 @@ function startOthers(
 /** Averages the ranks' losses, because each PyTorch rank has only the loss of its own images. */
 function outcomeOf(ranks: readonly RankStep[]): Outcome {
   const loss = ranks.reduce((sum, rank) => sum + rank.loss, 0) / ranks.length;
-  return { loss, gradientNorm: ranks[0]?.gradientNorm ?? null };
+  return { loss, gradientNorm: ranks[0]?.gradientNorm ?? NaN };
 }
 
 /** Times the training steps of Circlet and of PyTorch in turns, after checking that their first steps agree. */

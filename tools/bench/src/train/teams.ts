@@ -77,7 +77,7 @@ export async function startPeers(
   hosts: LinkedHosts | null = null,
 ): Promise<TrainTeam> {
   const { network, batch, precision } = configuration;
-  await using weights = await firstWeights({ configuration, mode: 'train', classes });
+  await using weights = await firstWeights({ configuration, classes });
   const script = fileURLToPath(new URL('../../peers/torch_step.py', import.meta.url));
   const directory = await mkdtemp(join(tmpdir(), 'circlet-bench-'));
   const options = {

@@ -2,19 +2,11 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { columns, describeFirstSteps, geometricMean, row } from '../report.ts';
-import {
-  computedHere,
-  EMBED_TABLE,
-  nameOf,
-  SHORT_TABLE,
-  type StepConfiguration,
-  WHOLE_EMBED_TABLE,
-  WHOLE_TABLE,
-} from './configuration.ts';
-import type { StepOptions } from './options.ts';
-import type { StepReport } from './time-steps.ts';
+import { nameOf, type StepConfiguration } from '../step/configuration.ts';
+import type { StepOptions } from '../step/options.ts';
+import type { StepReport } from '../step/time-steps.ts';
 
-export type TableOptions = Pick<StepOptions, 'mode' | 'threads' | 'pairs' | 'classes' | 'peerPython' | 'peerCompile'>;
+export type TableOptions = Pick<StepOptions, 'threads' | 'pairs' | 'classes' | 'peerPython'>;
 
 /** The results that `--json` prints. */
 export interface TableReport {
@@ -30,7 +22,7 @@ export async function timeTable(
   configurations: readonly StepConfiguration[],
 ): Promise<TableReport> {
   console.log(
-    '                   circlet      peer     ratio    memory      peer     ratio     limit      JS %   (seconds per step; MB at most; FLOP/s as a share of the best convolution)',
+    '                   circlet      peer     ratio    memory      peer     ratio      JS %   (seconds per step; MB at most)',
   );
   const rows: StepReport[] = [];
   for (const configuration of configurations) {
@@ -45,12 +37,6 @@ export async function timeTable(
   return { ratios, geomean: geometricMean(Object.values(ratios)), rows };
 }
 
-/** Returns the configurations that `bench:step` and `bench:embed` time by default. */
-export function tableOf({ mode, full }: StepOptions, hasBf16: boolean): readonly StepConfiguration[] {
-  const [whole, short] = mode === 'embed' ? [WHOLE_EMBED_TABLE, EMBED_TABLE] : [WHOLE_TABLE, SHORT_TABLE];
-  return computedHere(full ? whole : short, hasBf16);
-}
-
 /** Formats both sides' seconds and memory with their ratios. A ratio above 1 favors Circlet. */
 export function tableRow(report: StepReport): string {
   const { secondsPerStep, peerSecondsPerStep, geomean, peakMegabytes, peerPeakMegabytes } = report;
@@ -58,17 +44,16 @@ export function tableRow(report: StepReport): string {
   return (
     row(nameOf(report), [secondsPerStep, peerSecondsPerStep, geomean]) +
     columns([peakMegabytes, peerPeakMegabytes], 0) +
-    columns([memoryRatio, report.limit.shareOfConvolution, 100 * report.javascriptShare])
+    columns([memoryRatio, 100 * report.javascriptShare])
   );
 }
 
 function inOwnProcess(configuration: StepConfiguration, options: TableOptions): Promise<StepReport> {
   const { network, precision, batch } = configuration;
-  const { mode, threads, pairs, classes, peerPython, peerCompile } = options;
-  const flags = { mode, net: network, precision, 'batch-size': batch, threads, pairs, classes };
-  const program = fileURLToPath(new URL('main.js', import.meta.url));
+  const { threads, pairs, classes, peerPython } = options;
+  const flags = { net: network, precision, 'batch-size': batch, threads, pairs, classes };
+  const program = fileURLToPath(new URL('../step/main.js', import.meta.url));
   const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-  if (peerCompile === true) args.push('--peer-compile');
   const child = spawn(
     process.execPath,
     [program, ...args, ...(peerPython === null ? [] : [`--peer-python=${peerPython}`]), '--json'],
