@@ -1,10 +1,11 @@
 """Compares a step of Circlet with the twin's."""
 
 from collections.abc import Callable
+from contextlib import nullcontext
 
 import torch
 from kinks import Kink, Kinks
-from step import TOLERANCE, Step
+from step import TOLERANCE, Step, Twin
 from torch import Tensor
 
 # The loss and the gradient norm may differ by these fractions. The run's history stores six digits of each.
@@ -54,3 +55,16 @@ def compare_step(take_step: Callable[[Kinks], Step], before: dict, stored: dict,
         if other_error < mean_error:
             crossed, report, mean_error = crossed ^ {kink}, other_report, other_error
     return report
+
+
+def compare_with_autocast(twin: Twin, before: dict, stored: dict, images_BCHW: Tensor, labels_B: Tensor, step: int) -> dict:
+    """Reports how far bf16 moves Circlet's gradients from float64, as a multiple of how far it moves those of PyTorch's autocast.
+
+    An optimizer's first moment is linear in the gradient, and so shows its error. The result is the geometric mean over the tensors.
+    """
+    exact = twin.step(before, images_BCHW, labels_B, step, nullcontext())
+    in_float32 = {name: each.float() for name, each in before.items()}
+    autocast = twin.step(in_float32, images_BCHW.float(), labels_B, step, torch.autocast("cpu", torch.bfloat16))
+    moments = [name for name in exact.scales if name.startswith(("optimizer/momentum/", "optimizer/first/"))]
+    ours, theirs = (torch.stack([(state[name] - exact.state[name]).norm() for name in moments]) for state in (stored, autocast.state))
+    return dict(errorBesideAutocast=(ours / theirs)[theirs > 0].log().mean().exp().item())

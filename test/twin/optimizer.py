@@ -76,7 +76,7 @@ class Optimizer:
             after[name].grad = gradients[name]
             if name == HEAD and self.decay_floor is not None:
                 decays_C1 = state[name].abs().amax(1, keepdim=True) >= self.decay_floor
-                after[name].grad, decay = gradients[name] + decay * decays_C1 * state[name], 0
+                after[name].grad, decay = gradients[name] + decay * decays_C1.to(state[name]) * state[name], 0
             groups.append(dict(params=[after[name]], lr=factor * self.rates[step], weight_decay=decay))
             slots[after[name]] = {theirs: after[key] for key, theirs in self.slots_of(name).items()}
             slots[after[name]]["step"] = torch.tensor(float(step - self.first_step_of(name)))

@@ -18,7 +18,7 @@ DRAWN = (
 
 # The twin implements only this value of these keys, unless it reads them. It also accepts any key that is null or empty.
 ONLY_VALUES = {
-    "precision": "fp32", "tf32": False, "deterministic": False, "collective.wire": "fp32",
+    "tf32": False, "deterministic": False, "collective.wire": "fp32",
     "model.depth": 50, "model.width": 1, "model.dropout": 0, "model.firstStageStride": 2, "model.lastStride": 1,
     "model.stemPool": "padded", "model.diversityWeight": 0, "data.kind": "auto", "data.readerVersion": 5,
     "data.layout": "auto", "data.classLevel": "auto", "data.unknownLabels": "auto", "data.outsideLinks": False,

@@ -12,7 +12,7 @@ from functools import partial
 from pathlib import Path
 
 import torch
-from compare import compare_step
+from compare import compare_step, compare_with_autocast
 from images import TrainingImages
 from networks import to_pytorch
 from recipe import Recipe
@@ -51,6 +51,7 @@ def replay(run: Path) -> Iterator[dict]:
     twin = Twin(recipe, has_head, draws["stepsPerEpoch"], draws["microBatchSizes"])
     images = TrainingImages(recipe)
     pretrained = recipe["model.initialWeights"]
+    is_bf16 = recipe.one_of("precision", "fp32", "bf16") == "bf16"
     recipe.refuse_unread_keys()
 
     state = initial_state(twin, run, pretrained)
@@ -64,7 +65,10 @@ def replay(run: Path) -> Iterator[dict]:
         if (classes := draw["sampledClasses"]) is not None:
             before, stored = with_classes(before, classes), with_classes(stored, classes)
             labels_B = torch.tensor([classes.index(label) for label in labels_B.tolist()])
-        report = compare_step(partial(twin.step, before, images_BCHW, labels_B, step), before, stored, loss, gradient_norm)
+        if is_bf16:
+            report = compare_with_autocast(twin, before, stored, images_BCHW, labels_B, step)
+        else:
+            report = compare_step(partial(twin.step, before, images_BCHW, labels_B, step), before, stored, loss, gradient_norm)
         yield dict(step=step, epoch=step // draws["stepsPerEpoch"], **report)
         state = next_state
 

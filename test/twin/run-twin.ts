@@ -32,6 +32,8 @@ interface StepReport {
   readonly differing: readonly string[];
   readonly tensorError: number;
   readonly lossError: number;
+  /** A run in bf16 has only this figure: the error of its gradients, divided by that of PyTorch's autocast. */
+  readonly errorBesideAutocast?: number;
 }
 
 const startPython = (script: string, ...args: string[]): RunningProgram =>
@@ -51,10 +53,11 @@ export async function trainAndReplay(name: string, flags: readonly string[], pat
   const run = join(place.path, name);
   const { env, unapplied } = patching(patches, `${run}-patch`);
   const workers = flags.some((flag) => flag.startsWith('--workers=')) ? [] : ['--workers=2'];
-  const common = ['--device=cpu', '--precision=fp32', '--skip-embeddings', `--run-dir=${run}`];
+  const precision = flags.includes('--precision=bf16') ? [] : ['--precision=fp32'];
+  const common = ['--device=cpu', '--skip-embeddings', `--run-dir=${run}`];
   await using program = launch(
     place,
-    [...workers, ...flags, ...common, ...set({ 'checkpoints.keepEverySteps': 1 })],
+    [...workers, ...precision, ...flags, ...common, ...set({ 'checkpoints.keepEverySteps': 1 })],
     env,
   );
   await succeeded(program);
@@ -63,7 +66,8 @@ export async function trainAndReplay(name: string, flags: readonly string[], pat
   const steps = await replay(run);
   const largest = (key: 'tensorError' | 'lossError'): string =>
     Math.max(...steps.map((step) => step[key])).toExponential(1);
-  console.info(`${name}: ${steps.length} steps, tensors ${largest('tensorError')}, loss ${largest('lossError')}`);
+  if (precision.length > 0)
+    console.info(`${name}: ${steps.length} steps, tensors ${largest('tensorError')}, loss ${largest('lossError')}`);
   return { steps, model, log: program.log };
 }
 

@@ -1,9 +1,9 @@
 """Takes one training step in float64, and says how far float32 may move each value of the result."""
 
+from contextlib import AbstractContextManager
 from dataclasses import dataclass
 
 import torch
-from kinks import Kinks
 from losses import build_loss
 from networks import build_network, role_of
 from optimizer import HEAD, Optimizer
@@ -34,14 +34,14 @@ class Twin:
         roles = {name: role_of(self.network, name) for name, each in self.network.named_parameters() if each.requires_grad}
         self.optimizer = Optimizer(recipe, roles | ({HEAD: "head"} if has_head else {}), steps_per_epoch)
 
-    def step(self, state: dict[str, Tensor], images_BCHW: Tensor, labels_B: Tensor, step: int, kinks: Kinks) -> Step:
+    def step(self, state: dict[str, Tensor], images_BCHW: Tensor, labels_B: Tensor, step: int, forward_mode: AbstractContextManager) -> Step:
         trained = {name: state[name].clone().requires_grad_() for name in self.optimizer.trained if step >= self.optimizer.first_step_of(name)}
         for name, module in self.network.named_modules():
             if name and self.keeps_statistics:
                 module.training = step >= self.optimizer.first_step_of(name)
-        with kinks:
+        with forward_mode:
             embeddings_BD, statistics = self.embed(state | trained, images_BCHW)
-        loss = self.loss(embeddings_BD, labels_B, trained.get(HEAD))
+        loss = self.loss(embeddings_BD.to(images_BCHW.dtype), labels_B, trained.get(HEAD))
         loss.backward()
         norm = torch.nn.utils.get_total_norm([each.grad for each in trained.values()])
         clipped = [each for name, each in trained.items() if name != HEAD or self.optimizer.clips_head]

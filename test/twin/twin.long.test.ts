@@ -55,6 +55,19 @@ describeTwin(() => {
     expectAgreement(steps, 3);
   });
 
+  // Only layers of this size run as fused kernels.
+  it.each([
+    ['SyncBatchNorm', [...REID, ...PHOTOS, ...RESNET, '--image-size=128x64', '--batch-size=32']],
+    ['frozen batch norms', [...RETRIEVAL, ...PHOTOS, ...RESNET, '--image-size=96', '--batch-size=20']],
+    ['PReLU', [...FACE, ...PHOTOS, '--image-size=64', '--batch-size=16', ...set({ 'model.depth': 10 })]],
+  ])('has gradients in bf16 that are as close to float64 as those of autocast, with %s', async (name, flags) => {
+    const more = ['--precision=bf16', '--epochs=2', ...set({ 'data.unseenEvery': 0, 'schedule.warmupEpochs': 0 })];
+    const { steps } = await trainAndReplay(name.replaceAll(' ', '-'), [...flags, ...more]);
+    const mean = steps.reduce((sum, { errorBesideAutocast = NaN }) => sum + errorBesideAutocast, 0) / steps.length;
+    console.info(`${name}: the error is ${mean.toFixed(2)} times that of autocast, over ${steps.length} steps`);
+    expect(mean).toBeLessThan(1.25);
+  });
+
   it('disagrees from the second epoch on if augmentation changes the cached images', async () => {
     const flags = [...FACE, '--data=faces', '--batch-size=16', '--epochs=3', ...set({ 'model.depth': 10 })];
     const { steps } = await trainAndReplay('bug', flags, AUGMENTATION_BUG);
