@@ -103,3 +103,17 @@ it('has its limits, and closes its socket when it ends or its port is taken', as
   await server[Symbol.asyncDispose]();
   expect((bind.mock.contexts as Router[]).map(({ closed }) => closed)).toEqual([true, true]);
 });
+
+it('sends its queued messages before it closes', async () => {
+  const handlers = mockHandlers();
+  const server = await controlServer('tcp://127.0.0.1:*', {}, handlers);
+  const worker = new Dealer({ routingId: routingId('w', 1), linger: 0 });
+  onTestFinished(() => worker.close());
+  worker.connect(server.address);
+  await worker.send(encodeControl('leaving', { reason: '' }));
+  await expect.poll(() => handlers.message, { interval: 2 }).toHaveBeenCalled();
+  using send = vi.spyOn(Router.prototype, 'send');
+  for (let count = 0; count < 3; count++) server.send(Buffer.from('w').toString('hex'), 'goodbye', {});
+  await server[Symbol.asyncDispose]();
+  expect(send.mock.settledResults.map(({ type }) => type)).toEqual(Array(3).fill('fulfilled'));
+});

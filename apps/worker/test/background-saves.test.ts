@@ -140,3 +140,8 @@ it("waits for a former writer's checkpoint only on rank 0, and only until the ge
   ended.abort(new Error('dissolved'));
   await expect(waiting).rejects.toThrow('dissolved');
 });
+
+it("takes a former writer's checkpoint to be past half only for half its usual time", () => {
+  const saves = idleSaves({ folder: () => ({ isBusy: true, savedStep: 0, saveSeconds: 10 }) });
+  expect([4_999, 5_000].map((waitedMs) => saves.factsOf(40, waitedMs).mayBePastHalf)).toEqual([true, false]);
+});

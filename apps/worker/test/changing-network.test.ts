@@ -5,6 +5,7 @@ import { once } from 'node:events';
 import { syncBuiltinESMExports } from 'node:module';
 import { connect } from 'node:net';
 import os from 'node:os';
+import timers from 'node:timers/promises';
 import { hostAndPort } from '@circlet/protocol';
 import { addressHint, DialingEnd, listeningAddress } from '@circlet/protocol/internal';
 import { failure, naming } from '@circlet/testing/matchers';
@@ -144,6 +145,26 @@ describe.runIf(process.platform === 'linux')('a worker', () => {
     sockets[Symbol.dispose]();
     await expect(watching).rejects.toMatchObject({ name: 'AbortError' });
     await expect.poll(isListening).toBe(false);
+  });
+
+  it.each([
+    ['the name at --host', 'absent.test', 30_000],
+    ['a route to its coordinator', undefined, 120_000],
+  ])('gives up on %s after its own time', async (_what, host, limitMs) => {
+    lookup.mockRejectedValue(Object.assign(new Error('no such name'), { code: 'ENOTFOUND' }));
+    let nowMs = 0;
+    vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+    vi.spyOn(timers, 'setTimeout').mockImplementation(() => Promise.resolve(void (nowMs += 10_000)));
+    syncBuiltinESMExports();
+    const options = { coordinator: 'tcp://absent.test:1', host };
+    await expect(bindPeerSockets(options, {}, new AbortController().signal)).rejects.toThrow();
+    expect(nowMs).toBe(limitMs + 10_000);
+  });
+
+  it('stops waiting for the name at --host when it is cancelled', async () => {
+    answerWith(FOREIGN);
+    const options = { coordinator: 'tcp://127.0.0.1:1', host: 'cancelled.test' };
+    await expect(bindPeerSockets(options, {}, AbortSignal.abort())).rejects.toMatchObject({ name: 'AbortError' });
   });
 
   it('waits for the name at --host to follow its new address', async () => {

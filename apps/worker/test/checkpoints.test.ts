@@ -70,7 +70,7 @@ function writer(changed: Partial<CheckpointDependencies & SavesDependencies> = {
     for (let i = 0; i < steps; i++) await whole.trainer.apply(await whole.trainer.gradients([]));
     progress.position += steps;
   };
-  return { trainer, progress, checkpoints, inGeneration, saved, missed, warnings, clock, advance };
+  return { trainer, progress, saves, checkpoints, inGeneration, saved, missed, warnings, clock, advance };
 }
 
 /** What takes long to write. */
@@ -106,6 +106,71 @@ it('discards the upload of a checkpoint whose snapshot fails', async () => {
   await runFolder.checkpointSteps();
   const { directory } = beginCheckpoint.mock.settledResults[0]?.value as { directory: string };
   expect([existsSync(directory), readdirSync(join(folder, 'checkpoints'))]).toEqual([false, []]);
+});
+
+it('has waited long enough for a checkpoint after a second', () => {
+  const { saves } = writer();
+  expect([999, 1_000].map((waitedMs) => saves.factsOf(undefined, waitedMs).hasWaited)).toEqual([false, true]);
+});
+
+it('stops waiting for the coordinator to begin a checkpoint when the generation ends', async () => {
+  const ended = new AbortController();
+  const runFolder = runFolderClient(folder, () => new Promise(() => ended.abort(new Error('dissolved'))));
+  const { checkpoints, advance } = writer({ runFolder, ended: ended.signal });
+  await advance(1);
+  await expect(checkpoints.save('asked')).rejects.toThrow('dissolved');
+});
+
+it('stops waiting for the coordinator to adopt the restored checkpoint when the generation ends', async () => {
+  const ended = new AbortController();
+  const runFolder = runFolderClient(folder, () => new Promise(() => ended.abort(new Error('dissolved'))));
+  const { checkpoints, advance, progress } = writer({ runFolder, ended: ended.signal });
+  await advance(1);
+  progress.checkpointedStep = 1;
+  await expect(checkpoints.save('stopped')).rejects.toThrow('dissolved');
+});
+
+it.each([
+  ['verification', true],
+  ['upload', false],
+])('ends the %s of a checkpoint that is cancelled', async (_what, isShared) => {
+  const { answer } = runFolderServer({ runDirectory: folder, resumePath: '' });
+  const runFolder = runFolderClient(folder, async (request) => ({ ...(await answer(request)), isShared }));
+  const { checkpoints, advance, saves } = writer({ runFolder });
+  const beginCheckpoint = runFolder.beginCheckpoint.bind(runFolder);
+  const begin = vi.spyOn(saves, 'begin');
+  runFolder.beginCheckpoint = async (step) => {
+    const upload = await beginCheckpoint(step);
+    const cancel = (): void => begin.mock.calls[0]?.[1]?.cancel();
+    const finish: typeof upload.finish = (written, ...rest) =>
+      upload.finish(
+        isShared
+          ? Promise.resolve()
+              .then(cancel)
+              .then(() => written)
+          : written.finally(cancel),
+        ...rest,
+      );
+    return { ...upload, finish };
+  };
+  await advance(1);
+  await checkpoints.save('asked');
+  await checkpoints.finish();
+  expect([saves.factsOf(1).failure?.message, names()]).toEqual([naming('aborted'), []]);
+});
+
+it.each([
+  ['is written', () => Promise.resolve(Float32Array.of(0))],
+  ['fails', () => Promise.reject(new Error('the GPU is lost'))],
+])('frees the snapshot of a checkpoint that %s', async (_what, read) => {
+  const { checkpoints, advance, trainer } = writer();
+  const free = vi.fn();
+  const tensors = new Map([['weight', { shape: [1], read, [Symbol.dispose]: vi.fn() }]]);
+  trainer.hold = () => ({ step: 1, tensors, [Symbol.dispose]: free });
+  await advance(1);
+  await checkpoints.save('asked');
+  await checkpoints.finish();
+  expect(free).toHaveBeenCalledOnce();
 });
 
 describe('checkpoints', () => {

@@ -5,6 +5,7 @@ import { type ControlBodies, type ControlKind, decodeControl, encodeControl } fr
 import { afterEach, expect, it, onTestFinished, vi } from 'vitest';
 import * as controlConnection from '../src/control/control-connection.ts';
 import { joinCoordinator } from '../src/control/control-link.ts';
+import { untilRecorded } from '../src/control/until-recorded.ts';
 
 const PEER_TIMEOUT_MS = 8_000;
 
@@ -103,4 +104,50 @@ it('a worker waits for the answer to its final message only 30 s longer than for
   // This spares the test's own clean-up the same wait.
   answer('abort', { reason: 'over' });
   expect([sleep.mock.calls, connections[0]?.closed.aborted]).toEqual([[[40_000, undefined, { ref: false }]], true]);
+});
+
+it('a worker sends a heartbeat every second', async () => {
+  const { connections } = await joined();
+  vi.advanceTimersByTime(3_000);
+  expect(connections[0]?.sent).toEqual(['join', 'heartbeat', 'heartbeat', 'heartbeat']);
+});
+
+it('a worker does not wait to flush a connection on which the coordinator has not answered', async () => {
+  const { link, connections, greeted } = await joined(2 * PEER_TIMEOUT_MS);
+  await greeted(1);
+  await link[Symbol.asyncDispose]();
+  expect(connections.flatMap(({ flush }) => flush.mock.calls)).toEqual([]);
+});
+
+it('a worker drops the messages that the coordinator has acknowledged', async () => {
+  const { link, connections, answer, greeted } = await joined();
+  link.send('note', {} as never);
+  answer('heard', { sequence: 1 });
+  connections[0]?.close();
+  await greeted(1);
+  answer('welcomeBack', {});
+  expect(connections[1]?.sent).toEqual(['comeBack']);
+});
+
+it('a worker stops waiting for the ledger when its generation ends', async () => {
+  const [{ link }, ended] = [await joined(), new AbortController()];
+  const waiting = untilRecorded(link, 1, 10, ended.signal);
+  ended.abort(new Error('dissolved'));
+  await expect(waiting).rejects.toThrow('dissolved');
+});
+
+it('a worker gets each reply once, whether it has come before or after the wait began', async () => {
+  const { link, answer } = await joined();
+  const first = link.expect('recorded');
+  for (const batches of [1, 2]) answer('recorded', { batches });
+  const later = [link.expect('recorded'), link.expect('recorded')];
+  answer('recorded', { batches: 3 });
+  expect((await Promise.all([first, ...later])).map(({ batches }) => batches)).toEqual([1, 2, 3]);
+});
+
+it('a wait that is cancelled already does not use up a reply', async () => {
+  const { link, answer } = await joined();
+  answer('recorded', { batches: 1 });
+  await expect(link.expect('recorded', AbortSignal.abort())).rejects.toThrow('aborted');
+  expect(await link.expect('recorded')).toMatchObject({ batches: 1 });
 });

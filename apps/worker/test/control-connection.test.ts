@@ -1,4 +1,5 @@
-import { getEventListeners } from 'node:events';
+import { getEventListeners, once } from 'node:events';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import type { Crash } from '@circlet/common';
 import { decodeControl, encodeControl } from '@circlet/protocol';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -27,7 +28,7 @@ describe('a connection to the coordinator', () => {
     const cancel = new AbortController();
     const dialer = controlDialer(to, { ...handlers, token: () => null, peerTimeoutMs: () => 60_000 });
     const opening = dialer.dial('127.0.0.1', 30_000, cancel.signal);
-    return { opening, cancel, socket: connect.mock.contexts.at(-1) as Dealer };
+    return { ...handlers, opening, cancel, socket: connect.mock.contexts.at(-1) as Dealer };
   }
 
   it('has its limits, and lingers only for messages that were flushed', async () => {
@@ -35,6 +36,8 @@ describe('a connection to the coordinator', () => {
     const connection = await opening;
     expect(socket).toMatchObject({
       connectTimeout: 30_000,
+      reconnectInterval: 86_400_000,
+      heartbeatInterval: 1_000,
       heartbeatTimeout: 60_000,
       maxMessageSize: 2 ** 20,
       linger: 0,
@@ -46,6 +49,22 @@ describe('a connection to the coordinator', () => {
     connection.close();
     expect([await router.receive(), await router.receive()].map(([, bytes]) => String(bytes))).toEqual(['a', 'b']);
     expect(socket.closed).toBe(true);
+  });
+
+  it.each([
+    [4_999, 1],
+    [5_000, 0],
+  ])('takes a hang-up after %i ms of its handshake for %i refusals', async (waitedMs, numRefusals) => {
+    await using server = createServer().listen(0, '127.0.0.1');
+    await once(server, 'listening');
+    const now = vi.spyOn(performance, 'now').mockReturnValue(0);
+    const { opening, socket, rejected } = dial(`tcp://127.0.0.1:${(server.address() as AddressInfo).port}`);
+    const connected = new Promise((resolve) => socket.events.on('connect', resolve));
+    const [[peer]] = (await Promise.all([once(server, 'connection'), connected])) as [[Socket], unknown];
+    now.mockReturnValue(waitedMs);
+    peer.destroy();
+    await expect(opening).rejects.toThrow('does not answer');
+    expect(rejected).toHaveBeenCalledTimes(numRefusals);
   });
 
   it('leaves no socket and no listener behind when it is refused or cancelled', async () => {

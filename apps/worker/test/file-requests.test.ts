@@ -54,3 +54,9 @@ it('fails the unanswered requests and all later ones when the link ends', async 
   vi.advanceTimersByTime(1_000);
   expect(vi.getTimerCount()).toBe(0);
 });
+
+it('does not keep the process alive with its timer', () => {
+  using setInterval = vi.spyOn(globalThis, 'setInterval');
+  void requests().list();
+  expect((setInterval.mock.results[0]?.value as NodeJS.Timeout).hasRef()).toBe(false);
+});

@@ -1,11 +1,13 @@
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import timers from 'node:timers/promises';
 import { encodeJoinToken, newKeyPair, writePrivateFile } from '@circlet/security';
 import { joinTokenPath } from '@circlet/security/internal';
 import { failure, naming, workerUsageError } from '@circlet/testing/matchers';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { joinKeys, readJoinToken, withOwnToken } from '../src/control/join-keys.ts';
+import { joinKeys, readJoinToken, waitForFile, withOwnToken } from '../src/control/join-keys.ts';
 import { TurnedAwayError } from '../src/errors.ts';
 
 const token = {
@@ -72,4 +74,38 @@ it('joins its own coordinator on this host, although that writes its token after
   });
   expect(joined).toEqual(token);
   expect(await withOwnToken('tcp://10.0.0.1:7000', (given) => Promise.resolve(given))).toBeNull();
+});
+
+describe('the wait for a token file', () => {
+  let nowMs = 0;
+  beforeEach(() => {
+    nowMs = 0;
+    vi.stubEnv('HOME', folder);
+    vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+    vi.spyOn(timers, 'setTimeout').mockImplementation((ms = 0) =>
+      (nowMs += ms) > 60_000 ? Promise.reject(new Error('an endless wait')) : Promise.resolve(undefined),
+    );
+    syncBuiltinESMExports();
+    return () => {
+      vi.unstubAllEnvs().restoreAllMocks();
+      syncBuiltinESMExports();
+    };
+  });
+
+  it.each([
+    ['at its timeout', 'missing', new AbortController().signal, 3_000],
+    ['when it is cancelled', 'missing', AbortSignal.abort(), 0],
+    ['when the file is there', '', new AbortController().signal, 0],
+  ])('ends %s', async (_when, name, signal, waitedMs) => {
+    await waitForFile(join(folder, name), 3_000, signal);
+    expect(nowMs).toBe(waitedMs);
+  });
+
+  it.each([
+    ['10 s after a refusal', new TurnedAwayError('tcp://localhost:7000', 'no token', false), 10_000],
+    ['at once after another error', new Error('nobody answers'), 0],
+  ])('of its own coordinator ends %s', async (_when, error, waitedMs) => {
+    await expect(withOwnToken('tcp://localhost:7000', () => Promise.reject(error))).rejects.toBe(error);
+    expect(nowMs).toBe(waitedMs);
+  });
 });

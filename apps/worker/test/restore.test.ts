@@ -126,6 +126,19 @@ describe('restoreNewest', () => {
     expect(remove).toHaveBeenCalledOnce();
   });
 
+  it.each([
+    ['searches only once for an intact checkpoint, and deletes both copies', new AbortController().signal, 2],
+    ['searches for no other checkpoint once it is cancelled', AbortSignal.abort(), 1],
+  ])('%s', async (_what, signal, numCopies) => {
+    truncateSync(at(4, 'model.safetensors'), 50);
+    const remove = vi.fn();
+    const checkpointToResume = vi.fn(() => Promise.resolve({ path: at(4), [Symbol.asyncDispose]: remove }));
+    const options = { signal, log: vi.fn(), onFound: vi.fn(), onProgress: vi.fn() };
+    const restoring = restoreNewest(fakeTrainer(), group, { ...options, runFolder: { checkpointToResume } as never });
+    await expect(restoring).rejects.toEqual(failure('CIRCLET_CHECKPOINT_DAMAGED'));
+    expect([checkpointToResume.mock.calls.length, remove.mock.calls.length]).toEqual([numCopies, numCopies]);
+  });
+
   it('skips a corrupt checkpoint with a warning and restores an older one', async () => {
     truncateSync(at(4, 'optimizer.safetensors'), 50);
     const bytes = readFileSync(at(3, 'model.safetensors'));

@@ -1,9 +1,14 @@
 // Gathers and moves the rows of a head whose memory is plain arrays, over real groups.
+import { getEventListeners } from 'node:events';
+import { join } from 'node:path';
 import { type Group, memoryGroups } from '@circlet/collective';
+import { MAX_WINDOW_VALUES, windowsOf } from '@circlet/collective/internal';
 import { expect, it, vi } from 'vitest';
 import { Gathering } from '../src/state/gather-rows.ts';
 import { type Move, moveRows } from '../src/state/move-rows.ts';
 import { rangeOf, type ShardedHead } from '../src/state/shard.ts';
+import { readRows } from '../src/state/sharded-rows.ts';
+import { saveModel } from '../src/state/trainer-checkpoint.ts';
 
 const SIZE = { numClasses: 6, rowsPerClass: 1, dimension: 1 };
 
@@ -91,6 +96,56 @@ it('frees its copy if the group fails before all ranks have theirs', async () =>
   group.abort('reset');
   await expect(Gathering.start(head, group, 'checkpoint', { outlivesGroup: true })).rejects.toThrow('reset');
   expect(areFreed()).toEqual([true]);
+});
+
+it('lets no rank read a copy that is freed', async () => {
+  const groups = memoryGroups(2, { generation: 1 }) as [Group, Group];
+  const start = (group: Group) => Gathering.start(headAt(1, group.rank, 2).head, group, 'checkpoint', {});
+  const [reader, other] = await Promise.all([start(groups[0]), start(groups[1])]);
+  await other.end();
+  await expect(readAll(reader)).rejects.toThrow();
+});
+
+it('stops watching its group once it has ended', async () => {
+  const groups = memoryGroups(2, { generation: 1 }) as [Group, Group];
+  const listeners = (): unknown[] => getEventListeners(windowsOf(groups[1]).signal, 'abort');
+  const before = listeners();
+  const start = (group: Group) => Gathering.start(headAt(1, group.rank, 2).head, group, 'checkpoint', {});
+  await Promise.all((await Promise.all(groups.map(start))).map((gathering) => gathering.end()));
+  expect(listeners()).toEqual(before);
+});
+
+it('frees the rows of all ranks and the snapshot if the model cannot be written', async () => {
+  const heads = [0, 1].map((rank) => headAt(1, rank, 2));
+  const held = { step: 1, tensors: new Map(), [Symbol.dispose]: vi.fn() };
+  const saving = memoryGroups(2, { generation: 1 }).map((group) => {
+    const trainer = { head: { ...heads[group.rank]!.head, names: [] }, hold: () => held };
+    return saveModel(trainer as never, group, join(import.meta.filename, 'below a file'));
+  });
+  expect((await Promise.allSettled(saving)).map(({ status }) => status)).toEqual(['rejected', 'fulfilled']);
+  expect(heads.map(({ areFreed }) => areFreed())).toEqual([[true], [true]]);
+  expect(held[Symbol.dispose]).toHaveBeenCalledOnce();
+});
+
+it('reads no further rows of its own copy once it has ended', async () => {
+  const { head, shards } = headAt(1, 0, 1);
+  const gathering = await Gathering.start(head, null, 'checkpoint', {});
+  const read = vi.spyOn(shards[0]!.buffers.get('weight')!, 'read');
+  await gathering.end();
+  await expect(readAll(gathering)).rejects.toThrow('has ended');
+  expect(read).not.toHaveBeenCalled();
+});
+
+it('asks for four chunks at a time, and frees each that was taken', async () => {
+  const [group] = memoryGroups(2, { generation: 1 }) as [Group];
+  const free = vi.fn();
+  const get = vi.spyOn(windowsOf(group), 'get').mockResolvedValue({ values: Float32Array.of(0), free });
+  const size = { ...SIZE, dimension: MAX_WINDOW_VALUES };
+  const holders = { size, group, ranks: [1], own: null, label: 'checkpoint' };
+  const numHeld: number[] = [];
+  for await (const _chunk of readRows(holders, 'weight', rangeOf(size, { rank: 0, size: 1 })))
+    numHeld.push(get.mock.calls.length - free.mock.calls.length);
+  expect(numHeld).toEqual([4, 4, 4, 3, 2, 1]);
 });
 
 /** The middle one of three holders leaves, so it is the last rank of the group. */

@@ -211,6 +211,13 @@ describe('the end that dials', () => {
     expect(vi.mocked(addresses.untilMoved).mock.calls[0]?.[2]).toBe(opened.closed);
   });
 
+  it('cancels the attempt that is under way when the channel ends', async () => {
+    const { end, dial } = dialingEnd(() => new Promise(() => undefined));
+    await vi.advanceTimersByTimeAsync(1);
+    end.end();
+    expect(dial.mock.calls).toMatchObject([['a', 4_000, { aborted: true }]]);
+  });
+
   it('tries no further address once it is cancelled', async () => {
     addressesOf.mockResolvedValue(['a', 'b']);
     const cancel = new AbortController();

@@ -25,6 +25,13 @@ describe('frame header', () => {
     );
   });
 
+  it('is sent with at most 1,024 bytes of its name, and is rejected with more', () => {
+    const bytes = Buffer.from(encodeFrame({ ...fc.sample(header, 1)[0]!, name: 'x'.repeat(2_000) }));
+    expect(decodeFrame(bytes).name).toHaveLength(1_024);
+    bytes.writeUInt32LE(1_025, 32);
+    expect(() => decodeFrame(Buffer.concat([bytes, Buffer.from('x')]))).toThrow(failure('CIRCLET_PROTOCOL_MESSAGE'));
+  });
+
   it('is rejected if it is truncated, too long, of another version or malformed', () => {
     const bytes = encodeFrame({
       kind: FRAME.DATA,

@@ -1,10 +1,11 @@
 // The kernel is replaced by a host with a training network on eth0, and an office network on eth1 with the default route.
 import { EventEmitter } from 'node:events';
+import type { TimerOptions } from 'node:timers';
 import { beforeEach, expect, it, vi } from 'vitest';
 import type * as Addresses from '../src/host-addresses.ts';
 
 const host = vi.hoisted(() => ({ eth0: [] as string[], isUp: true, nowMs: 0, onSleep: (): void => undefined }));
-const system = vi.hoisted(() => ({ numSockets: 0, lookup: vi.fn() }));
+const system = vi.hoisted(() => ({ numSockets: 0, lookup: vi.fn(), keepsAlive: true }));
 const [LEADER, TRAINING, NEW, OFFICE] = ['10.9.0.1', '10.9.0.2', '10.9.0.33', '10.8.0.2'] as const;
 
 vi.mock('node:os', async (original) => ({
@@ -35,7 +36,8 @@ vi.mock('node:dgram', () => ({
   },
 }));
 vi.mock('node:timers/promises', () => ({
-  setTimeout(delayMs: number, _value: unknown, { signal }: { signal?: AbortSignal } = {}) {
+  setTimeout(delayMs: number, _value: unknown, { signal, ref = true }: TimerOptions = {}) {
+    system.keepsAlive = ref;
     host.nowMs += delayMs;
     host.onSleep();
     return new Promise((resolve) => setImmediate(resolve)).then(() => signal?.throwIfAborted());
@@ -126,4 +128,20 @@ it('a name has only one lookup under way, because a silent name server holds a t
   system.lookup.mockReset().mockReturnValue(new Promise(() => undefined));
   for (let count = 0; count < 3; count++) addresses.refreshAddresses('silent.test');
   expect(system.lookup).toHaveBeenCalledOnce();
+});
+
+it('watching an address does not keep the process alive', async () => {
+  await endsSoon((signal) => addresses.untilMoved(TRAINING, LEADER, signal));
+  expect(system.keepsAlive).toBe(false);
+});
+
+it('a watch that is cancelled during its last look reports no change', async () => {
+  const stop = new AbortController();
+  const choose = (): Promise<string> => Promise.resolve(OFFICE).finally(() => stop.abort(new Error('cancelled')));
+  await expect(addresses.untilAddressChanges(TRAINING, choose, stop.signal)).rejects.toThrow('cancelled');
+});
+
+it('a worker that is cancelled stops waiting for its address', async () => {
+  Object.assign(host, { eth0: [], isUp: false });
+  expect(await endsSoon((signal) => addresses.whileMissing(TRAINING, 120_000, signal))).toBe(false);
 });

@@ -15,7 +15,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { ownerTag } from '@circlet/common/shared-cache';
 import { etagOf, type MockHub, originOf, startMockHub } from '@circlet/testing/mock-hub';
+import undici from 'undici';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { ModelCache } from '../src/hub/cache.ts';
 import { hubSettings } from '../src/hub/settings.ts';
 import { HubModel, hubUrlOf, parseHubUrl } from '../src/index.ts';
 
@@ -147,6 +149,40 @@ describe('HubModel', () => {
     expect(waitsMs.filter((waitMs) => waitMs > 2_000)).toEqual([]);
   });
 
+  it.each([
+    ['an outage', 503, [250, 1_000, 3_000]],
+    ['a rate limit', 429, [2_000, 5_000, 15_000, 40_000, 120_000, 120_000]],
+  ])('gives up on %s after its pauses', async (_what, status, expected) => {
+    hub.intercept = (server, _, response) => server === 'cdn' && Boolean(response.writeHead(status).end());
+    await expect(open().fetchWeights()).rejects.toMatchObject({ code: 'CIRCLET_HUB_UNAVAILABLE' });
+    expect(waitsMs).toEqual(expected);
+  });
+
+  it('follows ten redirects in each attempt', async () => {
+    hub.intercept = (_, { url }, response) => Boolean(response.writeHead(302, { location: url }).end());
+    await expect(open().fetchFile('config.json')).rejects.toThrow('redirects');
+    expect(hub.requests).toHaveLength(11 * (waitsMs.length + 1));
+  });
+
+  it('stops reading a file that is larger than the hub has said', async () => {
+    hub.intercept = (server, _, response) => {
+      if (server === 'cdn') response.write(Buffer.alloc(WEIGHTS.length + 1));
+      return server === 'cdn';
+    };
+    await expect(open().fetchWeights()).rejects.toMatchObject({ code: 'CIRCLET_HUB_CHECKSUM' });
+  });
+
+  it('limits each part of a request, and closes its connections', async () => {
+    const { EnvHttpProxyAgent } = undici;
+    using Agent = vi.spyOn(undici, 'EnvHttpProxyAgent').mockImplementation(function (options) {
+      return new EnvHttpProxyAgent(options);
+    });
+    await open().fetchWeights();
+    const limits = { connectTimeout: 120_000, headersTimeout: 120_000, bodyTimeout: 120_000 };
+    expect(Agent.mock.lastCall?.[0]).toMatchObject(limits);
+    expect(Agent.mock.results.at(-1)?.value).toMatchObject({ destroyed: true });
+  });
+
   it('fetches every shard of sharded weights, and finds them again offline', async () => {
     const index = Buffer.from(JSON.stringify({ weight_map: { a: '1.safetensors', b: '2.safetensors' } }));
     const files: Record<string, Buffer> = { 'model.safetensors.index.json': index, '1.safetensors': CONFIG };
@@ -186,6 +222,23 @@ describe('HubModel', () => {
     hub.intercept = (server, _, response) => server === 'cdn' && Boolean(response.end(WEIGHTS));
     expectWeights(await open().fetchWeights());
     expect(downloads()).toHaveLength(1);
+  });
+
+  it('starts over when the server refuses the range', async () => {
+    leavePartial(WEIGHTS.subarray(0, 500));
+    hub.intercept = (_, { headers }, response) => headers.range !== undefined && Boolean(response.writeHead(416).end());
+    expectWeights(await open().fetchWeights());
+  });
+
+  it('touches its partial file only during the download', async () => {
+    using setInterval = vi.spyOn(globalThis, 'setInterval');
+    using clearInterval = vi.spyOn(globalThis, 'clearInterval');
+    await new ModelCache(home, 'acme/net').add(
+      { commit: COMMIT, file: 'config.json', etag: ETAG },
+      (partial) => Promise.resolve(writeFileSync(partial, CONFIG)),
+      vi.fn(),
+    );
+    expect(clearInterval.mock.calls).toEqual([[setInterval.mock.results[0]?.value]]);
   });
 
   it('keeps no file with a wrong checksum', async () => {

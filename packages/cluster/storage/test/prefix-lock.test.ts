@@ -253,3 +253,19 @@ it.each([
     kind === 'GetObject' && !only.link.requests.includes('PutObject') && Promise.reject(s3Error(name));
   expect(await only.mayWrite()).toEqual(isMissing || s3Error(name));
 });
+
+it('does not keep its process alive with its heartbeats', async () => {
+  using setInterval = vi.spyOn(globalThis, 'setInterval');
+  await holder();
+  expect((setInterval.mock.results[0]?.value as NodeJS.Timeout).hasRef()).toBe(false);
+});
+
+it('keeps no timer once its lock is removed', async () => {
+  const only = await holder();
+  // The timeout of its first write is over by then.
+  only.link.before = (kind) => kind === 'GetObject' && outage();
+  await pass(10);
+  only.link.before = () => undefined;
+  await only.end();
+  expect(vi.getTimerCount()).toBe(0);
+});

@@ -1,4 +1,4 @@
-// The bounds, timers and clean-ups of the transfers. The SDK's requests are replaced, so nothing is sent.
+// The bounds, timers and clean-ups of the transfers. The SDK's requests are replaced, or go to a store on the loopback.
 import fs, { writeFileSync, WriteStream } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,6 +10,7 @@ import { startMockS3 } from '@circlet/testing/mock-s3';
 import undici from 'undici';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { s3Client } from '../src/s3-client.ts';
+import { type S3Folder, s3Folder } from '../src/s3-folder.ts';
 import { downloadTo, uploadFrom } from '../src/s3-transfer.ts';
 import { requestHandlerOf } from '../src/s3-transport.ts';
 
@@ -148,6 +149,19 @@ describe('the client', () => {
       expect(mostRunning).toBe(32);
     }
   });
+});
+
+it.each<[string, (bucket: S3Folder) => Promise<unknown>]>([
+  ['list', (bucket) => bucket.list()],
+  ['read', (bucket) => bucket.read('file')],
+  ['write', (bucket) => bucket.write('file', 'text')],
+])('a folder that is cancelled ends its %s, and does not retry it', async (_what, act) => {
+  const cancel = new AbortController();
+  const bucket = s3Folder('s3://bucket/run', cancel.signal);
+  await bucket.write('file', 'text');
+  cancel.abort();
+  await expect(act(bucket)).rejects.toThrow('aborted');
+  expect(clock.pausesMs).toEqual([]);
 });
 
 describe('a request', () => {
