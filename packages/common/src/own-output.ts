@@ -76,7 +76,8 @@ function hasMark(path: string, mark: Pick<RegExp, 'test'>): boolean {
 }
 
 function headOf(path: string): string {
-  const [file, head] = [openSync(path, 'r'), Buffer.alloc(HEAD_BYTES)];
+  const head = Buffer.alloc(Math.min(HEAD_BYTES, statSync(path).size));
+  const file = openSync(path, 'r');
   try {
     return head.toString('latin1', 0, readSync(file, head));
   } finally {
