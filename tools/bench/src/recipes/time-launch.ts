@@ -11,7 +11,7 @@ export const TASKS = ['training', 'frozen', 'evaluation'] as const;
 export type Speeds = Readonly<Record<(typeof TASKS)[number], number | null>>;
 
 /** The first steps of a graph compile it, and trace the graphs for other numbers of workers. */
-const WARM_UP_STEPS = 3;
+const WARM_UP_STEPS = 4;
 const TIMED_STEPS = 5;
 
 /**
@@ -28,8 +28,9 @@ export async function timeLaunch(recipe: Recipe, workers: number, threads: numbe
   const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
   const run = startLineProcess(recipe.name, process.execPath, [COORDINATOR, 'launch', ...args]);
   const steps: { readonly step: number; readonly seconds: number }[] = [];
-  const speedAfter = (firstStep: number): number => {
-    const timed = steps.filter(({ step }) => step >= firstStep && step <= firstStep + TIMED_STEPS);
+  // Steps count from 0, and are logged when they end.
+  const speedAfter = (numSteps: number): number => {
+    const timed = steps.filter(({ step }) => step >= numSteps - 1 && step < numSteps + TIMED_STEPS);
     const [first, last] = [timed[0], timed.at(-1)] as [(typeof steps)[number], (typeof steps)[number]];
     return (recipe.batch.global * (last.step - first.step)) / (last.seconds - first.seconds);
   };
