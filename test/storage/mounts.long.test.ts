@@ -1,5 +1,5 @@
-import { existsSync, openSync, closeSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { copyFileSync, existsSync, openSync, closeSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { locateRuntime } from '@circlet/tensorflow';
 import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
@@ -83,6 +83,7 @@ describe.skipIf(!canMount)('a mounted bucket', () => {
       await using refused = launch(place, ...args, '--resume=disk/one', '--set=model.embeddingDimension=7');
       expect(await refused.ended).toMatchObject({ code: 2, stderr: naming('embeddingDimension') });
       await expectOutputs(place, 'disk/one');
+      expect(filesIn(place, 'store')).toContain('store/one/summary.json');
     },
   );
 
@@ -102,6 +103,21 @@ describe.skipIf(!canMount)('a mounted bucket', () => {
     expect(existsSync(join(place.path, 'store/runs/latest/model.safetensors'))).toBe(true);
     await run(place, 'prepare', '--data=images', '--out=disk/set');
     await run(place, 'report', 'disk/runs/latest');
+
+    const report = () =>
+      filesIn(place, 'store')
+        .filter((name) => name.includes('/report/'))
+        .map((name) => [name, readFileSync(join(place.path, name), 'latin1')]);
+    const earlier = report();
+    expect(earlier.length).toBeGreaterThan(2);
+    const limited = ['--fsize=1000', process.execPath, entries.circlet, 'report', 'disk/runs/latest'];
+    await using failing = start('prlimit', limited, { cwd: place.path });
+    expect(await failing.ended).toMatchObject({ code: 2, stderr: naming('cannot write the report') });
+    expect(report()).toEqual(earlier);
+    const [plot] = earlier.find(([name]) => name.endsWith('.svg'));
+    copyFileSync(join(place.path, plot), join(place.path, dirname(plot), 'outdated.svg'));
+    await run(place, 'report', 'disk/runs/latest');
+    expect(report().map(([name]) => name)).toEqual(earlier.map(([name]) => name));
   });
 
   it('that cannot replace a file takes new outputs, and refuses a run with the flags that help', async () => {

@@ -35,27 +35,17 @@ export function nearestFolder(path: string): string {
  * Tries a folder, which need not exist yet, and returns what it cannot do if it is a bucket. One that is full or cannot
  * be written at all is no bucket, and its first write says why.
  *
- * @param writes - A run writes its files `often`, and a new output only `once`.
- * @throws UsageError for a bucket that cannot replace a file either, if that is needed
+ * @throws UsageError for a bucket that cannot replace a file either
  */
-export function bucketLimitOf(path: string, writes: 'once' | 'often' = 'often'): BucketLimit | null {
-  const folder = join(nearestFolder(resolve(path)), `.probe-${randomUUID()}`);
-  const [file, renamed] = [join(folder, 'file'), `${folder}-renamed`];
-  const renameAndBack = (): void => {
-    renameSync(folder, renamed);
-    renameSync(renamed, folder);
-  };
+export function bucketLimitOf(path: string): BucketLimit | null {
+  using probe = probeNear(path);
+  const file = join(probe.folder, 'file');
   let canAppend = true;
   try {
-    mkdirSync(folder);
-    // Mountpoint for S3 renames not even an empty folder. That shows without a file, which it may refuse to delete.
-    if (writes === 'once' && isRefused(renameAndBack)) {
-      devicesWithoutRename.add(statSync(folder).dev);
-      return 'append to a file';
-    }
+    mkdirSync(probe.folder);
     writeFileSync(file, 'a');
     canAppend = !isRefused(() => appendFileSync(file, 'b')) && readFileSync(file, 'utf8') === 'ab';
-    if (canAppend) return isRefused(renameAndBack) ? 'rename a folder' : null;
+    if (canAppend) return isRefused(probe.rename) ? 'rename a folder' : null;
     writeFileSync(file, 'c');
     rmSync(file);
     return 'append to a file';
@@ -65,9 +55,36 @@ export function bucketLimitOf(path: string, writes: 'once' | 'often' = 'often'):
       `The file system of ${path} can neither append to a file nor replace one. Mount it with --allow-overwrite and --allow-delete if it is Mountpoint for S3, or choose another folder. A run can also use --run-dir=s3://BUCKET/NAME.`,
       { cause },
     );
-  } finally {
-    for (const made of [folder, renamed]) tryRemove(made, /* recursive */ true);
   }
+}
+
+/** Works like {@link bucketLimitOf} for the folder of an output. A new output needs no file to be replaced. */
+export function outputLimitOf(output: string): BucketLimit | null {
+  return !existsSync(output) && renamesNothing(dirname(output)) ? 'append to a file' : bucketLimitOf(dirname(output));
+}
+
+/** Mountpoint for S3 renames not even an empty folder. That shows without a file, which it may refuse to delete. */
+function renamesNothing(path: string): boolean {
+  using probe = probeNear(path);
+  try {
+    mkdirSync(probe.folder);
+    if (!isRefused(probe.rename)) return false;
+    devicesWithoutRename.add(statSync(probe.folder).dev);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/** Names a folder for tests on the file system of `path`. Disposing removes it. */
+function probeNear(path: string): Disposable & { readonly folder: string; readonly rename: () => void } {
+  const folder = join(nearestFolder(resolve(path)), `.probe-${randomUUID()}`);
+  const renamed = `${folder}-renamed`;
+  return {
+    folder,
+    rename: () => renameSync(folder, renamed),
+    [Symbol.dispose]: () => [folder, renamed].forEach((made) => tryRemove(made, /* recursive */ true)),
+  };
 }
 
 /** @throws The error of a full disk, which proves nothing. */
@@ -94,8 +111,7 @@ export function workingPathOf(path: string, kind: 'runs' | 'outputs' = 'runs'): 
 
 /** Returns where to make an output that is not written in one go: in its place, or else locally for {@link copyToBucket}. */
 export async function draftPathOf(output: string): Promise<string> {
-  const limit = bucketLimitOf(dirname(output), existsSync(output) ? 'often' : 'once');
-  return limit === 'append to a file' ? await workingPathOf(output, 'outputs') : output;
+  return outputLimitOf(output) === 'append to a file' ? await workingPathOf(output, 'outputs') : output;
 }
 
 /** Works like {@link replaceFile}, but also in a bucket. */
@@ -107,7 +123,10 @@ export async function replaceOutput(path: string, write: (partial: string) => Pr
 }
 
 /** Replaces a file in a bucket. `contents` may be called twice. */
-export async function writeToBucket(path: string, contents: () => string | AsyncIterable<Buffer>): Promise<void> {
+export async function writeToBucket(
+  path: string,
+  contents: () => string | Uint8Array | AsyncIterable<Buffer>,
+): Promise<void> {
   const { dev } = await stat(dirname(path));
   try {
     if (!devicesWithoutRename.has(dev)) return await replaceFile(path, (partial) => writeFile(partial, contents()));

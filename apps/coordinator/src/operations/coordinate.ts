@@ -2,7 +2,6 @@ import { existsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
 import { assertOwnOutput, bucketLimitOf, workingPathOf } from '@circlet/common/internal';
-import { tryRemove } from '@circlet/common/internal/folders';
 import { tcpAddress } from '@circlet/protocol';
 import { isHeadLayoutOpen, isPairLevel, memoryPlans, type Recipe, teacherLoss, withBf16Buckets } from '@circlet/recipe';
 import {
@@ -39,6 +38,7 @@ import { runJob } from '../cluster/job/run-job.ts';
 import { isAlreadyDone, otherCodeWarning } from '../cluster/launchers/restart.ts';
 import { createRunDirectory } from '../cluster/run-folder/run-directory.ts';
 import { lockRun } from '../cluster/run-folder/run-lock.ts';
+import { provisionalCopy } from '../cluster/storage/working-copy.ts';
 import { LOOPBACK } from '../cluster/launchers/task.ts';
 import type { Reporter } from '../cluster/output/reporter.ts';
 import { currentResumeCommand } from '../cluster/output/resume-command.ts';
@@ -88,12 +88,7 @@ export async function coordinate(
   using folderLock = hasFolder ? await lockRun(runDir) : null;
   await using s3Lock = isS3Url(runDir) && !check ? lockPrefix(runDir, (line) => reporter.note(line)) : undefined;
   await s3Lock?.confirm();
-  // The run's files are copied from a mount before it is known whether a job will need them.
-  const workingCopy = isMounted && hasFolder ? await workingPathOf(runDir) : null;
-  let unusedCopy = workingCopy !== null && existsSync(workingCopy) ? null : workingCopy;
-  using _cleanUp = {
-    [Symbol.dispose]: () => void (unusedCopy !== null && tryRemove(unusedCopy, /* recursive */ true)),
-  };
+  using workingCopy = isMounted && hasFolder ? await provisionalCopy(runDir) : null;
 
   // This finds the checkpoint to resume, the hardware and the recipe. `flags` are `userFlags` plus the planner's.
   const launch = await resolveLaunch({ userFlags, command, reporter, scheduled, continuesInPlace, isMounted }, planner);
@@ -147,7 +142,7 @@ export async function coordinate(
       'note',
       `${place.runUrl} cannot ${bucketLimit}, so the run works in ${place.runs.path} until it ends, and copies its files with each checkpoint.`,
     );
-  unusedCopy = null;
+  workingCopy?.keep();
   return await runJob({ ...place, folderLock: folderLock ?? newLock, explainRefusal: explain }, reporter, null, caller);
 }
 

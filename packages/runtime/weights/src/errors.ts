@@ -1,4 +1,5 @@
 import { CircletError, readable } from '@circlet/common';
+import { writeRemedy } from '@circlet/common/internal/files';
 
 /** A message is cut to this length, because it quotes tensor names and system errors. */
 const MAX_CHARACTERS = 3_000;
@@ -92,7 +93,8 @@ export class WeightsWriteError extends WeightsError {
   readonly code = 'CIRCLET_WEIGHTS_WRITE';
 
   constructor(path: string, reason: string, options?: ErrorOptions) {
-    super(path, `could not write ${path} (${reason}); choose another path, or free some space`, options);
+    const remedy = options ? `${writeRemedy(options.cause)}, or choose another path` : 'choose another format';
+    super(path, `could not write ${path} (${reason}); ${remedy}`, options);
   }
 }
 

@@ -3,7 +3,7 @@ import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DETECTOR_FILE, DOUBTFUL_FACES_FILE } from '@circlet/checkpoint';
 import { counted, EXIT, formatCount, onStopSignals, UsageError, writeWhole } from '@circlet/common';
-import { bucketLimitOf, copyToBucket, pathsIn, workingPathOf } from '@circlet/common/internal';
+import { copyToBucket, outputLimitOf, pathsIn, workingPathOf } from '@circlet/common/internal';
 import type { ImageDataset, ImageShape, LabelFlags, PreparedManifest, PrepareOptions } from '@circlet/data';
 import { type Plugins, usePlugins } from '@circlet/plugins';
 import { DATA_KINDS, RESIZE_KERNELS, type ResizeKernel } from '@circlet/recipe';
@@ -129,7 +129,8 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
 
 /** A set for a mounted bucket is made locally. Anything else that is there already is examined in place, and stays. */
 async function folderToPrepare(out: string): Promise<string> {
-  if (existsSync(join(out, MANIFEST)) || bucketLimitOf(out, 'once') !== 'append to a file') return out;
+  const manifest = join(out, MANIFEST);
+  if (existsSync(manifest) || outputLimitOf(manifest) !== 'append to a file') return out;
   const local = await workingPathOf(out, 'outputs');
   return existsSync(local) || pathsIn(out).length === 0 ? local : out;
 }

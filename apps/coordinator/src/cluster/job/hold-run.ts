@@ -1,13 +1,12 @@
 import { MODEL_WAIT_PHASE } from '@circlet/checkpoint/internal';
 import { writesDone } from '@circlet/common/internal';
-import { rm } from '@circlet/common/internal/files';
 import { isS3Url, lockPrefix, type PrefixLock } from '@circlet/storage';
 import { NodeFaultError, SupersededError } from '../../errors.ts';
 import { makeRoomIn } from '../run-folder/make-room.ts';
 import { seizeLock } from '../run-folder/run-lock.ts';
 import { assembleJob } from './assemble-job.ts';
 import type { Job, JobContext, JobEndpoints } from './job.ts';
-import { MODEL } from '../storage/bucket-layout.ts';
+import { removeWorkingCopy } from '../storage/working-copy.ts';
 import { rememberEarlierFiles } from './run-files.ts';
 
 /** A finished run keeps its model in memory while its folder is gone, until that has lasted this long. */
@@ -70,17 +69,6 @@ export async function holdRun<Result>(
   };
   const folder = job.directory.path;
   const result = await run(job, { prefixLock, lostError, tick, restoreEarlierFiles }).finally(() => writesDone(folder));
-  if (mount !== null) await removeWorkingFolder(job);
+  if (mount !== null && job.mirror !== null) await removeWorkingCopy(folder, job.mirror);
   return result;
-}
-
-/** Once a mounted bucket has the model and the last lines of the log, the local copy would only fill the user's cache. */
-async function removeWorkingFolder({ mirror, directory }: Job): Promise<void> {
-  try {
-    await mirror?.saveAll();
-    await mirror?.saveFile(MODEL);
-    await rm(directory.path, { recursive: true });
-  } catch {
-    // The folder stays. The run has no model, or has warned of the bucket.
-  }
 }

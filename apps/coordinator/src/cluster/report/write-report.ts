@@ -1,8 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { basename, join } from 'node:path';
 import { CIRCLET_VERSION, UsageError } from '@circlet/common';
-import { bucketLimitOf, sealOf } from '@circlet/common/internal';
-import { mkdirSync, rmSync, writeFileSync } from '@circlet/common/internal/files';
+import { outputLimitOf, pathsIn, sealOf, writeToBucket } from '@circlet/common/internal';
+import { mkdirSync, rmSync, writeFileSync, writeRemedy } from '@circlet/common/internal/files';
+import { tryRemove } from '@circlet/common/internal/folders';
 import { renameSync } from '@circlet/common/system';
 import { colourFile } from '@circlet/dashboard';
 import { type ComposedReport, composeReport, pngOf, type RunFacts } from '@circlet/report';
@@ -35,9 +36,10 @@ export interface WritePageOptions extends Pick<WriteReportOptions, 'folder' | 'w
   readonly files?: Readonly<Record<string, string>>;
 }
 
+type Contents = ReadonlyMap<string, string | Uint8Array>;
+
 /**
- * Writes a page and its plots atomically, into a temporary folder that then replaces the old one. A mounted
- * bucket may not rename a folder, so they are written in place there.
+ * Writes a page and its plots. The earlier page stays if that fails.
  *
  * @returns The page's path.
  * @throws UsageError when the folder holds other files or cannot be written
@@ -47,39 +49,39 @@ export async function writePage(
   { folder, withPng, files = {} }: WritePageOptions,
 ): Promise<string> {
   assertReplaceable(folder, 'figures.json' in files);
-  const partial = bucketLimitOf(dirname(folder), 'once') === null ? `${folder}.${process.pid}.partial` : folder;
-  const former = `${folder}.${process.pid}.former`;
+  const write = outputLimitOf(folder) === null ? replaceFolder : replaceEachFile;
+  const pngs = (withPng ? pictures : []).map(async ({ name, svg }) => [`${name}.png`, await pngOf(svg)] as const);
+  const contents: Contents = new Map<string, string | Uint8Array>([
+    ...pictures.map(({ name, svg }) => [`${name}.svg`, svg] as const),
+    ...(await Promise.all(pngs)),
+    [PAGE_FILE, page + sealOf(page)],
+    ...Object.entries(files),
+  ]);
   try {
-    rmSync(partial, { recursive: true, force: true });
-    mkdirSync(dirname(folder), { recursive: true });
-    mkdirSync(partial);
-    for (const { name, svg } of pictures) writeFileSync(join(partial, `${name}.svg`), svg);
-    const asPng = withPng ? pictures : [];
-    await Promise.all(
-      asPng.map(async ({ name, svg }) => writeFileSync(join(partial, `${name}.png`), await pngOf(svg))),
-    );
-    for (const [name, text] of Object.entries(files)) writeFileSync(join(partial, name), text);
-    writeFileSync(join(partial, PAGE_FILE), page + sealOf(page));
-    if (partial !== folder) {
-      if (existsSync(folder)) renameSync(folder, former);
-      renameSync(partial, folder);
-      rmSync(former, { recursive: true, force: true });
-    }
+    await write(folder, contents);
   } catch (cause) {
-    removePartial(partial);
     throw new UsageError(
-      `cannot write the report to ${folder}: ${(cause as Error).message}; free some space or choose another folder with --out`,
+      `cannot write the report to ${folder}: ${(cause as Error).message}; ${writeRemedy(cause)}, or choose another folder with --out`,
       { cause },
     );
   }
   return join(folder, PAGE_FILE);
 }
 
-/** Removes the temporary folder. Errors are ignored, because the caller reports the original one. */
-function removePartial(partial: string): void {
-  try {
-    rmSync(partial, { recursive: true, force: true });
-  } catch {
-    // The folder was never created.
-  }
+function replaceFolder(folder: string, contents: Contents): void {
+  const [partial, former] = [`${folder}.${process.pid}.partial`, `${folder}.${process.pid}.former`];
+  using _cleanUp = { [Symbol.dispose]: () => void tryRemove(partial, /* recursive */ true) };
+  rmSync(partial, { recursive: true, force: true });
+  mkdirSync(partial, { recursive: true });
+  for (const [name, content] of contents) writeFileSync(join(partial, name), content);
+  if (existsSync(folder)) renameSync(folder, former);
+  renameSync(partial, folder);
+  rmSync(former, { recursive: true, force: true });
+}
+
+/** A mounted bucket renames no folder. */
+async function replaceEachFile(folder: string, contents: Contents): Promise<void> {
+  mkdirSync(folder, { recursive: true });
+  for (const [name, content] of contents) await writeToBucket(join(folder, name), () => content);
+  for (const path of pathsIn(folder)) if (!contents.has(basename(path))) rmSync(path);
 }

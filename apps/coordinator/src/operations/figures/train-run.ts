@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { EXIT, programPath, UsageError } from '@circlet/common';
 import { spawnNode } from '@circlet/common/internal';
+import { writeRemedy } from '@circlet/common/internal/files';
 import { forwardSignal, OWN_GROUP } from '@circlet/common/system';
 import { formatRecipe } from '@circlet/recipe';
 import { onStopRequests } from '../../cluster/processes/stop-requests.ts';
@@ -34,7 +35,7 @@ export function trainRun(run: PlannedRun, { out, numWorkers, device, onStep }: T
     writeFileSync(recipe, formatRecipe(run.recipe));
   } catch (cause) {
     throw new UsageError(
-      `cannot write ${recipe}: ${(cause as Error).message}; free some space or choose another folder with --out`,
+      `cannot write ${recipe}: ${(cause as Error).message}; ${writeRemedy(cause)}, or choose another folder with --out`,
       { cause },
     );
   }

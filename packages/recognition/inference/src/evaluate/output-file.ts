@@ -1,6 +1,8 @@
 import { closeSync, openSync, writeFileSync } from 'node:fs';
-import { replaceFileSync, WorkerUsageError } from '@circlet/common';
-import { assertOwnOutput } from '@circlet/common/internal';
+import { writeFile } from 'node:fs/promises';
+import { WorkerUsageError } from '@circlet/common';
+import { assertOwnOutput, replaceOutput } from '@circlet/common/internal';
+import { writeRemedy } from '@circlet/common/internal/files';
 
 /** Writes the file that a flag such as `--gallery` asks for. @throws WorkerUsageError */
 export function writeOutput(flag: string, path: string, content: string | Uint8Array): void {
@@ -22,11 +24,11 @@ function writing(flag: string, write: () => void): void {
 }
 
 /** Replaces the file that a command was asked to write, atomically. @throws WorkerUsageError */
-export function replaceOutput(path: string, text: string): void {
+export async function replaceJson(path: string, value: unknown): Promise<void> {
   try {
-    replaceFileSync(path, (partial) => writeFileSync(partial, text));
+    await replaceOutput(path, (partial) => writeFile(partial, `${JSON.stringify(value)}\n`));
   } catch (cause) {
     const { message } = cause as Error;
-    throw new WorkerUsageError(`cannot write ${path}: ${message}; free some space or check the folder`, { cause });
+    throw new WorkerUsageError(`cannot write ${path}: ${message}; ${writeRemedy(cause)}`, { cause });
   }
 }

@@ -9,7 +9,7 @@ import { datasetOptionsOf, featureCache, shapeOf } from '@circlet/training/loade
 import { type Embedded, embedItems } from '../embed/embed-items.ts';
 import { progressLine } from '../embed/progress-line.ts';
 import { matchRules } from '../evaluate/match-rules.ts';
-import { replaceOutput } from '../evaluate/output-file.ts';
+import { replaceJson } from '../evaluate/output-file.ts';
 import { pixelKeeper } from '../evaluate/raw-pixels.ts';
 import { engineSimilarity } from '../evaluate/similarity.ts';
 import { asModelInput } from '../faces.ts';
@@ -125,7 +125,7 @@ export async function summarise(options: SummariseOptions): Promise<void> {
     unreadFiles: unread.filter(({ kind }) => kind === 'file').map(({ path }) => path),
     seconds: (performance.now() - begun) / 1000,
   };
-  replaceOutput(out, `${JSON.stringify(summary)}\n`);
+  await replaceJson(out, summary);
   print(
     `evaluated ${summary.images} images of ${summary.classes} classes in ${summary.data}, ${summary.seconds.toFixed(1)} s`,
   );

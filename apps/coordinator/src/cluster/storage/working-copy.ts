@@ -1,0 +1,31 @@
+// A run in a mounted bucket works in a local copy, which must not stay behind in the user's cache.
+import { existsSync } from 'node:fs';
+import { workingPathOf } from '@circlet/common/internal';
+import { rm } from '@circlet/common/internal/files';
+import { tryRemove } from '@circlet/common/internal/folders';
+import { MODEL } from './bucket-layout.ts';
+import type { RunMirror } from './run-mirror.ts';
+
+/**
+ * A run is copied before it is known whether a job will need it. Disposing removes that copy, unless `keep` was called.
+ * One from an earlier job always stays, because it may have steps that the bucket lacks.
+ */
+export async function provisionalCopy(runDir: string): Promise<Disposable & { keep(): void }> {
+  const path = await workingPathOf(runDir);
+  let isKept = existsSync(path);
+  return {
+    keep: () => (isKept = true),
+    [Symbol.dispose]: () => void (isKept || tryRemove(path, /* recursive */ true)),
+  };
+}
+
+/** Removes the copy once the bucket has the model and the last lines of the log. */
+export async function removeWorkingCopy(path: string, mirror: RunMirror): Promise<void> {
+  try {
+    await mirror.saveAll();
+    await mirror.saveFile(MODEL);
+    await rm(path, { recursive: true });
+  } catch {
+    // The folder stays. The run has no model, or has warned of the bucket.
+  }
+}
