@@ -1,5 +1,5 @@
 import { copyFileSync, existsSync, openSync, closeSync, readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { locateRuntime } from '@circlet/tensorflow';
 import { naming } from '@circlet/testing/matchers';
 import { describe, expect, it } from 'vitest';
@@ -114,8 +114,8 @@ describe.skipIf(!canMount)('a mounted bucket', () => {
     await using failing = start('prlimit', limited, { cwd: place.path });
     expect(await failing.ended).toMatchObject({ code: 2, stderr: naming('cannot write the report') });
     expect(report()).toEqual(earlier);
-    const [plot] = earlier.find(([name]) => name.endsWith('.svg'));
-    copyFileSync(join(place.path, plot), join(place.path, dirname(plot), 'outdated.svg'));
+    const plots = join(place.path, 'store/runs/latest/report');
+    copyFileSync(join(plots, 'cmc.svg'), join(plots, 'outdated.svg'));
     await run(place, 'report', 'disk/runs/latest');
     expect(report().map(([name]) => name)).toEqual(earlier.map(([name]) => name));
   });

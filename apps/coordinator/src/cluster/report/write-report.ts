@@ -49,7 +49,7 @@ export async function writePage(
   { folder, withPng, files = {} }: WritePageOptions,
 ): Promise<string> {
   assertReplaceable(folder, 'figures.json' in files);
-  const write = outputLimitOf(folder) === null ? replaceFolder : replaceEachFile;
+  const isInBucket = outputLimitOf(folder) !== null;
   const pngs = (withPng ? pictures : []).map(async ({ name, svg }) => [`${name}.png`, await pngOf(svg)] as const);
   const contents: Contents = new Map<string, string | Uint8Array>([
     ...pictures.map(({ name, svg }) => [`${name}.svg`, svg] as const),
@@ -58,7 +58,8 @@ export async function writePage(
     ...Object.entries(files),
   ]);
   try {
-    await write(folder, contents);
+    if (isInBucket) await replaceEachFile(folder, contents);
+    else replaceFolder(folder, contents);
   } catch (cause) {
     throw new UsageError(
       `cannot write the report to ${folder}: ${(cause as Error).message}; ${writeRemedy(cause)}, or choose another folder with --out`,
