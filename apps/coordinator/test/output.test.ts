@@ -140,7 +140,7 @@ describe('textReporter', () => {
     for (; now < 80_000; now += 1_000) reporter.workers([doing('gradients')]);
     const lines = stream.text.trimEnd().split('\n');
     expect(lines).toHaveLength(3);
-    expect(lines[1]).toBe('Training has not started yet: 1 worker opening the data, 1 worker building the model');
+    expect(lines[1]).toBe('Getting ready: 1 worker opening the data, 1 worker building the model');
   });
 
   it.each([false, true])("shows an evaluation's progress, in a narrow terminal or a log (%s)", (isTTY) => {

@@ -54,7 +54,7 @@ export function textReporter(options: TextReporterOptions): Reporter {
     silentSinceMs ??= nowMs();
     if (isOver || nowMs() - silentSinceMs < PHASE_INTERVAL_MS) return;
     silentSinceMs = nowMs();
-    const when = latest === null ? 'Training has not started yet' : `After step ${latest.progress.step + 1}`;
+    const when = latest === null ? 'Getting ready' : `After step ${latest.progress.step + 1}`;
     info(`${when}: ${phaseSummary(workers)}`);
   };
   const draw = (showsPhase = workers.some(isInLongPhase)): void => {
