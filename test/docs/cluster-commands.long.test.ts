@@ -121,11 +121,14 @@ it.each(commands)('$file: $line', async ({ args, numGpus }) => {
   expect(advice).not.toMatch(args[0] === 'train' ? /warning/ : /warning|--lr/);
 });
 
-it('checks the flags of the table of speeds', async () => {
-  const rows = [...read('docs/scale/scaling.md').matchAll(/^\| (\d+) +\| `(--batch-size[^`]+)`/gm)];
+it('checks the batches of the table of speeds, with the rates that the guide gives them', async () => {
+  const guide = read('docs/scale/scaling.md').replaceAll(/(\d),(\d)/g, '$1$2');
+  const rows = [...guide.matchAll(/^\| (\d+) +\| (\d+) +\| \d+ \(/gm)];
   expect(rows.length).toBeGreaterThan(2);
-  for (const [, numGpus, flags = ''] of rows) {
-    const args = ['launch', '--recipe=face-r100', '--data=faces', '--validate-on=lfw.bin', ...flags.split(' ')];
+  for (const [, numGpus, batch] of rows) {
+    const [, rate, epochs] = new RegExp(`^\\| ${batch} +\\| ([\\d.]+) +\\| (\\d+) `, 'm').exec(guide) ?? [];
+    const flags = [`--batch-size=${batch}`, ...(rate ? [`--lr=${rate}`, `--set=schedule.warmupEpochs=${epochs}`] : [])];
+    const args = ['launch', '--recipe=face-r100', '--data=faces', '--validate-on=lfw.bin', ...flags];
     expect(await check(args, Number(numGpus))).toHaveProperty('advice', '');
   }
 });
