@@ -1,4 +1,5 @@
 import { CircletError, duration, readable } from '@circlet/common';
+import { writeRemedy } from '@circlet/common/internal/files';
 
 /** Messages quote file names and errors of libraries, which may have any length. */
 const MAX_MESSAGE_LENGTH = 1_500;
@@ -171,7 +172,7 @@ export class PrepareWriteError extends DataError {
 
   constructor(folder: string, reason: string, options?: ErrorOptions) {
     super(
-      `prepare: cannot write in "${folder}": ${reason}; free space or check permissions, then run the same command again to resume`,
+      `prepare: cannot write in "${folder}": ${reason}; ${writeRemedy(options?.cause)}, then run the same command again to resume`,
       options,
     );
     this.folder = folder;

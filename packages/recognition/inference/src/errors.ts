@@ -1,4 +1,5 @@
 import { CircletError } from '@circlet/common';
+import { writeRemedy } from '@circlet/common/internal/files';
 
 /** The embeddings cannot be written. The partial output stays, and the next call resumes it. */
 export class EmbeddingsWriteError extends CircletError {
@@ -6,7 +7,7 @@ export class EmbeddingsWriteError extends CircletError {
 
   constructor(path: string, reason: string, options?: ErrorOptions) {
     super(
-      `cannot write ${path}: ${reason}; free space or check permissions, then run the same command again to resume`,
+      `cannot write ${path}: ${reason}; ${writeRemedy(options?.cause)}, then run the same command again to resume`,
       options,
     );
   }

@@ -176,7 +176,7 @@ describe('a partial embeddings file', () => {
     writeFileSync(join(folder, 'file'), '');
     await expect(openEmbeddings(join(folder, 'file/e.npy'), settingsOf('npy'))).rejects.toMatchObject({
       code: 'CIRCLET_WORKER_EMBEDDINGS_WRITE',
-      message: naming(join(folder, 'file'), /ENOTDIR|EEXIST/),
+      message: naming(join(folder, 'file'), /ENOTDIR|EEXIST/, 'file system'),
     });
   });
 
