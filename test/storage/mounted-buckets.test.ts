@@ -1,4 +1,5 @@
 // mounts.long.test.ts has real mounts. Here a folder named `bucket` refuses single calls.
+import { randomUUID } from 'node:crypto';
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,8 +9,11 @@ import { contentOf } from '@circlet/testing/checkpoint-content';
 import { failure, usageError } from '@circlet/testing/matchers';
 import { refuseCall } from '@circlet/testing/refused-calls';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { prepare } from '../../apps/coordinator/src/cli/commands/prepare.ts';
 import { withLocalRuns } from '../../apps/coordinator/src/cluster/storage/download-run.ts';
 import { runMirror } from '../../apps/coordinator/src/cluster/storage/run-mirror.ts';
+import { provisionalCopy } from '../../apps/coordinator/src/cluster/storage/working-copy.ts';
+import { writeImageFolder } from '../e2e/support/images.ts';
 
 let root = '';
 let bucket = '';
@@ -70,12 +74,69 @@ it('an output into the folder of a run leaves the working copy of that run alone
   expect(fs.readFileSync(join(folder, 'model'), 'utf8')).toBe('trained');
 });
 
+it('an output may take the name of a folder that has held another', async () => {
+  refuseCall('appendFileSync', 'EPERM', bucket);
+  const [path, write] = [join(bucket, 'model'), (partial: string) => fs.promises.writeFile(partial, 'whole')];
+  fs.mkdirSync(path);
+  await replaceOutput(join(path, 'page'), write);
+  fs.rmSync(path, { recursive: true });
+  await replaceOutput(path, write);
+  expect(fs.readFileSync(path, 'utf8')).toBe('whole');
+});
+
+function prepareInBucket(): Promise<number> {
+  const data = writeImageFolder(join(root, 'images'), { classes: 2, imagesPerClass: 2 });
+  return prepare({ data, out: bucket, kind: 'auto', kernel: 'linear', fit: 'fill', shardMegabytes: '1' });
+}
+
+it('prepare keeps a person’s file in a bucket, even if an earlier attempt has left its local folder', async () => {
+  refuseCall('appendFileSync', 'EPERM', bucket);
+  fs.mkdirSync(await workingPathOf(bucket));
+  fs.writeFileSync(join(bucket, 'classes.jsonl'), 'mine');
+  await expect(prepareInBucket()).rejects.toThrow(failure('CIRCLET_DATA_PREPARE', bucket, 'classes.jsonl'));
+});
+
+it('prepare finishes a copy to a bucket that has failed halfway', async () => {
+  refuseCall('appendFileSync', 'EPERM', bucket);
+  let isFull = true;
+  refuseCall('writeFile', 'ENOSPC', join(bucket, 'prepared.json'), () => isFull);
+  await expect(prepareInBucket()).rejects.toThrow('ENOSPC');
+  isFull = false;
+  await prepareInBucket();
+  expect([filesIn(bucket).includes('prepared.json'), filesIn(join(root, 'cache/circlet/mounted'))]).toEqual([true, []]);
+});
+
+it('prepare blames neither space nor permissions for another fault', async () => {
+  refuseCall('writeFile', 'ENOTSUP', join(bucket, 'preparing.json'));
+  await expect(prepareInBucket()).rejects.toThrow(failure('CIRCLET_DATA_PREPARE_WRITE', 'the file system'));
+});
+
+it('prepare takes an empty folder that another process is just trying', async () => {
+  fs.mkdirSync(join(bucket, `.probe-${randomUUID()}`));
+  expect(await prepareInBucket()).toBe(0);
+});
+
 it('a folder with a person’s recipe is refused, and that of a run without results begins again', async () => {
   const open = () => withLocalRuns({ runs: 'runs', runDir: bucket }, expect.unreachable, true);
   fs.writeFileSync(join(bucket, 'recipe.yaml'), '');
   await expect(open()).rejects.toThrow(usageError(bucket, 'recipe.yaml'));
   fs.writeFileSync(join(bucket, 'coordinator.log'), '');
   expect(await open()).toMatchObject({ runUrl: bucket });
+});
+
+it.each([
+  ['no job has begun in is removed', 'recipe.yaml', false, false],
+  ['a job has begun in stays', 'status.json', false, true],
+  ['an earlier job has left stays', 'recipe.yaml', true, true],
+])('a working copy that %s', async (_title, file, isEarlier, stays) => {
+  const folder = await workingPathOf(bucket);
+  if (isEarlier) fs.mkdirSync(folder);
+  {
+    using _copy = await provisionalCopy(bucket);
+    fs.mkdirSync(folder, { recursive: true });
+    fs.writeFileSync(join(folder, file), '');
+  }
+  expect(fs.existsSync(folder)).toBe(stays);
 });
 
 it('a model is copied again, even if its size and its coarse time stamp are the same', async () => {

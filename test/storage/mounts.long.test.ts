@@ -1,4 +1,4 @@
-import { copyFileSync, existsSync, openSync, closeSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdirSync, openSync, closeSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { locateRuntime } from '@circlet/tensorflow';
 import { naming } from '@circlet/testing/matchers';
@@ -48,6 +48,7 @@ async function expectOutputs(place: Place, model: string): Promise<void> {
   const contents = (folder: string) => filesIn(place, folder).map((name) => readFileSync(join(place.path, name)));
   expect(contents('store/new')).toEqual(contents('new'));
   await run(place, 'export', `--model=${model}`, '--format=tfjs', '--page', '--out=disk/web');
+  mkdirSync(join(place.path, 'disk/report'));
   await run(place, 'report', model, '--out=disk/report');
   expect(filesIn(place, 'store')).toEqual(expect.arrayContaining(['store/web/index.html', 'store/report/index.html']));
   expect(filesIn(place, 'store').filter((name) => /probe|partial/.test(name))).toEqual([]);
@@ -82,6 +83,9 @@ describe.skipIf(!canMount)('a mounted bucket', () => {
 
       await using refused = launch(place, ...args, '--resume=disk/one', '--set=model.embeddingDimension=7');
       expect(await refused.ended).toMatchObject({ code: 2, stderr: naming('embeddingDimension') });
+      await using repeated = launch(place, ...args);
+      expect(await repeated.ended).toMatchObject({ code: 2, stderr: naming('holds files') });
+      expect(filesIn(place, 'cache/circlet/mounted')).toEqual([]);
       await expectOutputs(place, 'disk/one');
       expect(filesIn(place, 'store')).toContain('store/one/summary.json');
     },
@@ -116,6 +120,8 @@ describe.skipIf(!canMount)('a mounted bucket', () => {
     expect(report()).toEqual(earlier);
     const plots = join(place.path, 'store/runs/latest/report');
     copyFileSync(join(plots, 'cmc.svg'), join(plots, 'outdated.svg'));
+    // A report that is interrupted leaves such a file.
+    copyFileSync(join(plots, 'cmc.png'), join(plots, 'cmc.png.7.partial'));
     await run(place, 'report', 'disk/runs/latest');
     expect(report().map(([name]) => name)).toEqual(earlier.map(([name]) => name));
   });

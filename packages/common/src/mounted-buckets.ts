@@ -1,6 +1,6 @@
 // A bucket that is mounted as a folder takes whole files, each written once and in order. So whatever grows or changes
 // is made in a local folder, and copied there. What a folder can do decides that, never its speed or its name.
-import { randomUUID } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import {
   appendFileSync,
   createReadStream,
@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { rm, stat, writeFile } from 'node:fs/promises';
-import { dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { replaceFile } from './atomic-write.ts';
 import { cacheFolder } from './cache-folder.ts';
 import { UsageError } from './errors.ts';
@@ -99,11 +99,12 @@ function isRefused(change: () => void): boolean {
 }
 
 /**
- * Returns the path in the user's cache that stands in for a path in a bucket. Only its parent is created. An output may
- * lie in a run's folder, whose working copy is removed as a whole, so the two kinds are kept apart.
+ * Returns the path in the user's cache that stands in for a path in a bucket. Only its parent is created. Each path
+ * has a parent of its own, so that the copy of a folder never holds the draft of an output within it.
  */
-export function workingPathOf(path: string, kind: 'runs' | 'outputs' = 'runs'): Promise<string> {
-  return inWritableCache(join(cacheFolder(), 'mounted', kind, resolve(path).replace(':', '')), (local) => {
+export function workingPathOf(path: string): Promise<string> {
+  const parent = createHash('sha256').update(resolve(path)).digest('hex').slice(0, 12);
+  return inWritableCache(join(cacheFolder(), 'mounted', parent, basename(resolve(path))), (local) => {
     makeFolder(dirname(local));
     return local;
   });
@@ -111,7 +112,7 @@ export function workingPathOf(path: string, kind: 'runs' | 'outputs' = 'runs'): 
 
 /** Returns where to make an output that is not written in one go: in its place, or else locally for {@link copyToBucket}. */
 export async function draftPathOf(output: string): Promise<string> {
-  return outputLimitOf(output) === 'append to a file' ? await workingPathOf(output, 'outputs') : output;
+  return outputLimitOf(output) === 'append to a file' ? await workingPathOf(output) : output;
 }
 
 /** Works like {@link replaceFile}, but also in a bucket. */

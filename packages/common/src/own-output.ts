@@ -19,6 +19,8 @@ export const CURVE_MARK: RegExp = /^threshold,falseAccept,trueAccept,falseReject
 
 const HEAD_BYTES = 2 ** 20;
 const SEAL = '<!-- sha256 ';
+/** Another process may just be trying the folder or replacing a file, or may have been killed at that. */
+const TEMPORARY_NAME = /^\.probe-|\.\d+\.partial$/;
 
 /** Returns the last line for an HTML page, by which a later command notices that the page was edited. */
 export function sealOf(page: string | Uint8Array): string {
@@ -46,10 +48,11 @@ export function assertOwnOutput(
   );
 }
 
-/** Lists what an output's folder holds. A file in its place counts as its only entry. */
+/** Lists what an output's folder holds, without temporary files. A file in its place counts as its only entry. */
 export function pathsIn(folder: string): string[] {
   if (!holdsData(folder)) return [];
-  return statSync(folder).isDirectory() ? readdirSync(folder).map((name) => resolve(folder, name)) : [folder];
+  if (!statSync(folder).isDirectory()) return [folder];
+  return readdirSync(folder).flatMap((name) => (TEMPORARY_NAME.test(name) ? [] : resolve(folder, name)));
 }
 
 /** An empty file, a pipe or a terminal has nothing to lose. A path that cannot be reached fails when it is written. */

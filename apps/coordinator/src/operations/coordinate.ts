@@ -88,7 +88,7 @@ export async function coordinate(
   using folderLock = hasFolder ? await lockRun(runDir) : null;
   await using s3Lock = isS3Url(runDir) && !check ? lockPrefix(runDir, (line) => reporter.note(line)) : undefined;
   await s3Lock?.confirm();
-  using workingCopy = isMounted && hasFolder ? await provisionalCopy(runDir) : null;
+  using _workingCopy = isMounted && hasFolder ? await provisionalCopy(runDir) : null;
 
   // This finds the checkpoint to resume, the hardware and the recipe. `flags` are `userFlags` plus the planner's.
   const launch = await resolveLaunch({ userFlags, command, reporter, scheduled, continuesInPlace, isMounted }, planner);
@@ -142,7 +142,6 @@ export async function coordinate(
       'note',
       `${place.runUrl} cannot ${bucketLimit}, so the run works in ${place.runs.path} until it ends, and copies its files with each checkpoint.`,
     );
-  workingCopy?.keep();
   return await runJob({ ...place, folderLock: folderLock ?? newLock, explainRefusal: explain }, reporter, null, caller);
 }
 

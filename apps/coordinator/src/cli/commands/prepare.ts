@@ -131,8 +131,9 @@ export async function prepare(flags: PrepareFlags): Promise<number> {
 async function folderToPrepare(out: string): Promise<string> {
   const manifest = join(out, MANIFEST);
   if (existsSync(manifest) || outputLimitOf(manifest) !== 'append to a file') return out;
-  const local = await workingPathOf(out, 'outputs');
-  return existsSync(local) || pathsIn(out).length === 0 ? local : out;
+  const local = await workingPathOf(out);
+  // Only a complete set can have been copied in part.
+  return existsSync(join(local, MANIFEST)) || pathsIn(out).length === 0 ? local : out;
 }
 
 /** The manifest says that a set is complete, so it goes last. */

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { CIRCLET_VERSION, UsageError } from '@circlet/common';
+import { CIRCLET_VERSION, removePartials, UsageError } from '@circlet/common';
 import { outputLimitOf, pathsIn, sealOf, writeToBucket } from '@circlet/common/internal';
 import { mkdirSync, rmSync, writeFileSync, writeRemedy } from '@circlet/common/internal/files';
 import { tryRemove } from '@circlet/common/internal/folders';
@@ -49,7 +49,7 @@ export async function writePage(
   { folder, withPng, files = {} }: WritePageOptions,
 ): Promise<string> {
   assertReplaceable(folder, 'figures.json' in files);
-  const isInBucket = outputLimitOf(folder) !== null;
+  const isInBucket = outputLimitOf(join(folder, PAGE_FILE)) !== null;
   const pngs = (withPng ? pictures : []).map(async ({ name, svg }) => [`${name}.png`, await pngOf(svg)] as const);
   const contents: Contents = new Map<string, string | Uint8Array>([
     ...pictures.map(({ name, svg }) => [`${name}.svg`, svg] as const),
@@ -85,4 +85,5 @@ async function replaceEachFile(folder: string, contents: Contents): Promise<void
   mkdirSync(folder, { recursive: true });
   for (const [name, content] of contents) await writeToBucket(join(folder, name), () => content);
   for (const path of pathsIn(folder)) if (!contents.has(basename(path))) rmSync(path);
+  removePartials(folder);
 }

@@ -1,22 +1,22 @@
 // A run in a mounted bucket works in a local copy, which must not stay behind in the user's cache.
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { workingPathOf } from '@circlet/common/internal';
 import { rm } from '@circlet/common/internal/files';
 import { tryRemove } from '@circlet/common/internal/folders';
+import { STATUS_FILE } from '../run-folder/file-names.ts';
 import { MODEL } from './bucket-layout.ts';
 import type { RunMirror } from './run-mirror.ts';
 
 /**
- * A run is copied before it is known whether a job will need it. Disposing removes that copy, unless `keep` was called.
- * One from an earlier job always stays, because it may have steps that the bucket lacks.
+ * A run is copied before it is known whether a job will begin there, which a job shows by writing its status. Disposing
+ * removes an unused copy. One from an earlier job always stays, because it may have steps that the bucket lacks.
  */
-export async function provisionalCopy(runDir: string): Promise<Disposable & { keep(): void }> {
+export async function provisionalCopy(runDir: string): Promise<Disposable> {
   const path = await workingPathOf(runDir);
-  let isKept = existsSync(path);
-  return {
-    keep: () => (isKept = true),
-    [Symbol.dispose]: () => void (isKept || tryRemove(path, /* recursive */ true)),
-  };
+  const isEarlier = existsSync(path);
+  const isUsed = (): boolean => isEarlier || existsSync(join(path, STATUS_FILE));
+  return { [Symbol.dispose]: () => void (isUsed() || tryRemove(path, /* recursive */ true)) };
 }
 
 /** Removes the copy once the bucket has the model and the last lines of the log. */
