@@ -19,7 +19,10 @@ export interface TrainingForward {
 
 /** Returns (pixels − mean) / std for each channel, in the order that the network takes. */
 export function normalise(images_BHWC: tf.Tensor, { mean, deviation, bgr }: DataRecipe['normalization']): tf.Tensor4D {
-  const rgb_BHWC = tf.div<tf.Tensor4D>(tf.sub(images_BHWC, tf.tensor1d([...mean])), tf.tensor1d([...deviation]));
+  // A CPU broadcasts a whole row of pixels many times as fast as the values of one.
+  const asRow = (values: readonly number[]): tf.Tensor =>
+    tf.tensor(values.length === 1 ? [...values] : Array.from({ length: images_BHWC.shape[2] ?? 1 }, () => [...values]));
+  const rgb_BHWC = tf.div<tf.Tensor4D>(tf.sub(images_BHWC, asRow(mean)), asRow(deviation));
   return bgr === true ? tf.reverse(rgb_BHWC, 3) : rgb_BHWC;
 }
 
