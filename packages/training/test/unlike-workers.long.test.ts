@@ -2,6 +2,8 @@ import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
 import { batchOf, shardsOf } from '@circlet/testing/images';
 import { expect, it, onTestFinished } from 'vitest';
+import { cluster } from './support/cluster.ts';
+import { tinyRecipe } from './support/tiny-recipe.ts';
 
 /** The network is wide enough that TensorFlow divides the sums of its gradient norm among threads. Every step is clipped. */
 const RECIPE = `
@@ -64,4 +66,17 @@ it('keeps the losses, norms and weights of workers with 1 and 3 threads equal, b
   expect(Object.keys(first)).toEqual(Object.keys(OVERRIDES));
   for (const { steps } of Object.values(first)) expect(steps[0]?.gradientNorm).toBeGreaterThan(0.001);
   expect(second).toEqual(first);
+});
+
+// A CPU fuses a layer only above some size, so a rank with twice the images has a graph of another depth.
+it('ranks with unequal numbers of micro-batches agree on the order of their exchanges under SyncBatchNorm', async () => {
+  const recipe = tinyRecipe({
+    model: { backbone: 'resnet50', inputShape: [48, 48, 3], embeddingDimension: 16, batchNorm: 'synchronised' },
+    'batch.global': 24,
+    collective: {},
+    precision: 'bf16',
+  });
+  await using workers = cluster({ recipe, network: null, numWorkers: 2, numMicroBatches: 3 });
+  const [first, second] = workers.trainers.map(({ planHash }) => planHash);
+  expect(first).toBe(second);
 });

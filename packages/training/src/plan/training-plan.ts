@@ -151,7 +151,8 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     microBatchSizes,
     microBatchSize,
     sizesDiffer,
-    depthsDiffer: sizesDiffer || (countsDiffer && isResized),
+    // SyncBatchNorm runs a rank's micro-batches as one, and a CPU fuses a layer only above some size.
+    depthsDiffer: sizesDiffer || (countsDiffer && (isResized || recipe.model.batchNorm === 'synchronised')),
     rank,
     ranks,
     localMicroBatches,
