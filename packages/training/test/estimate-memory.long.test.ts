@@ -18,6 +18,15 @@ it('falls with activation checkpointing, and in proportion to the micro-batch si
   expect(estimate(recipe, 2) / plain).toBeCloseTo(0.5, 1);
 });
 
+it("counts SyncBatchNorm's own tensors if there are other ranks", () => {
+  const estimate = (batchNorm: string, size: number) => {
+    const recipe = tinyRecipe({ 'batch.global': 64, 'model.batchNorm': batchNorm });
+    return estimateMemory({ ...common, recipe, numMicroBatches: size, place: { rank: 0, size } });
+  };
+  expect(estimate('synchronised', 2)).toBeGreaterThan(estimate('per-shard', 2));
+  expect(estimate('synchronised', 1)).toBe(estimate('per-shard', 1));
+});
+
 it.each([
   ['Partial FC', { head: { sharded: true, sampleRate: 0.1 } }],
   ['losses of both levels', { 'head.sharded': true, losses: [LOSSES['pair-circle'], LOSSES['class-circle']] }],

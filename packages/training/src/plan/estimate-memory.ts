@@ -66,6 +66,7 @@ function activationBytes(engine: Engine, plan: TrainingPlan): number {
     name: 'memory-estimate',
     precision: recipe.precision,
     ports: plan.hasCollectives,
+    worldSize: plan.ranks.length,
     xla: usesXla(recipe, engine),
     inputs,
     variables: {},
