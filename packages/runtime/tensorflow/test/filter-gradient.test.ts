@@ -63,6 +63,22 @@ it('keeps the direct kernel if the patches would take gigabytes', () => {
   expect(calls.mock.calls.map(([type]) => type)).toContain('Conv2DBackpropFilter');
 });
 
+it('gathers the patches only in the backward pass, so that those of all layers are not held at once', () => {
+  using calls = vi.spyOn(Trace.prototype, 'runUncast');
+  using _program = engine.compile({
+    ...{ name: 'late', precision: 'bf16', ports: false, variables: {} },
+    inputs: { x: { shape: [2, 6, 5, 512], dtype: 'float32' }, filter: { shape: [3, 3, 512, 512], dtype: 'float32' } },
+    body({ inputs }) {
+      const loss = (filter: tf.Tensor) =>
+        tf.sum(tf.square(ops.conv2d(inputs['x'] as tf.Tensor4D, filter as tf.Tensor4D, { stride: 1, padding: 1 })));
+      return { gradient: tf.grad(loss)(inputs['filter']!) };
+    },
+  });
+  // TensorFlow runs an op as soon as it can, and a depth counts the ops that must run before.
+  const operandDepth = (op: string) => calls.mock.calls.find(([type]) => type === op)![2][0]!.depth;
+  expect(operandDepth('GatherV2')).toBeGreaterThan(operandDepth('Sum'));
+});
+
 it('moves bf16 values without widening them, and never rounds float32 ones', async () => {
   using calls = vi.spyOn(Trace.prototype, 'runUncast');
   const x = { shape: [2, 2], values: Float32Array.of(1.001, 0, 0, 1) };

@@ -1,4 +1,6 @@
 import * as tf from '@tensorflow/tfjs-core';
+import type { TfjsBackend } from '../backend/backend-contract.ts';
+import { type GraphNode, operationOf, typeAttribute } from '../compile/graph.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
 import { kernelFunction, overrideKernel } from './kernel.ts';
 
@@ -19,7 +21,7 @@ const CHANNEL_BLOCK = 16;
  * Makes a CPU compute the gradient of a wide filter as one matrix product, of the input's patches (im2col) with the
  * output's gradient. The product also replaces a kernel that crashes.
  */
-export function filterGradientKernel(runtime: Runtime): void {
+export function filterGradientKernel(runtime: Runtime, tfjs: TfjsBackend): void {
   overrideKernel(tf.Conv2DBackpropFilter, (direct) => (call) => {
     const { filterShape, strides, pad, dataFormat = 'NHWC' } = call.attrs as unknown as tf.Conv2DBackpropFilterAttrs;
     if (gpusOf(runtime).length > 0 || dataFormat !== 'NHWC') return direct(call);
@@ -31,9 +33,19 @@ export function filterGradientKernel(runtime: Runtime): void {
     if (!(isWide && numPatchValues <= MAX_PATCH_VALUES) && !crashesOneDnn(convolution)) return direct(call);
     return kernelFunction(({ x, dy }) => {
       const dy_NO = tf.reshape(dy as tf.Tensor, [-1, outChannels]);
-      return tf.reshape(tf.matMul(patches(x as tf.Tensor4D, convolution), dy_NO, /* transposeA */ true), filterShape);
+      const patches_NP = patches(after(tfjs, x as tf.Tensor4D, dy_NO), convolution);
+      return tf.reshape(tf.matMul(patches_NP, dy_NO, /* transposeA */ true), filterShape);
     })(call);
   });
+}
+
+/** Delays x until `awaited` exists. TensorFlow would otherwise gather all layers' patches in the forward pass, and keep them. */
+function after({ backend, activeProgram }: TfjsBackend, x: tf.Tensor4D, awaited: tf.Tensor): tf.Tensor4D {
+  const trace = activeProgram()?.trace;
+  if (trace === undefined) return x;
+  const [node, first] = backend.getInputTensorIds([x, awaited]).map((id) => trace.node(id)) as [GraphNode, GraphNode];
+  const [due] = trace.runUncast('Identity', [typeAttribute('T', node.dtype)], [node], 1, [operationOf(first)]);
+  return backend.createOutputTensor(trace.register(due as GraphNode)) as tf.Tensor4D;
 }
 
 /** For a strided 1 × 1 filter whose channels do not fill their blocks, oneDNN 3.7 writes past the end of a buffer. */

@@ -58,7 +58,7 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   });
   // Each of these calls registers wrappers around the kernels so far, so the last one's wrappers run first.
   overrideDepthwiseKernel();
-  filterGradientKernel(runtime);
+  filterGradientKernel(runtime, tfjs);
   explicitPaddingKernels();
   winogradKernels(runtime, tfjs);
   fusedReluKernels(tfjs);
