@@ -20,4 +20,5 @@ export { largeHeadNote } from './head-sharding.ts';
 export { gainsFromCompiledPasses } from './compiled-passes.ts';
 export { howToLoad, RANDOM_START } from './missing-weights.ts';
 export { needsValidationImages } from './validation-schema.ts';
+export { needsPlugin } from './plugins.ts';
 export { networkSettings } from './network-settings.ts';
