@@ -20,7 +20,7 @@ export function serve(place: Place, args: readonly string[]): RunningProgram {
 
 /** Returns standard error without the progress lines that a command prints there when it takes long. */
 export function complaintsIn(stderr: string): string {
-  return stderr.replaceAll(/^(?:[\d,]+\D+[\d,]+ images\b.*|[\w ]+: \d+%, .* left)\n/gm, '');
+  return stderr.replaceAll(/^(?:[\d,]+\D+[\d,]+ images\b.*|[\w ]+: \d+%, .* left|Building Circlet from .*)\n/gm, '');
 }
 
 /** Waits for a program to exit with code 0 and no complaint on standard error, and returns its standard output. */
