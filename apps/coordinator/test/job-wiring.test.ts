@@ -100,9 +100,12 @@ function start(flags: Partial<LaunchFlags>, command: 'launch' | 'train' = 'launc
   const ended = withDefaults(command, { runs: at('runs'), runDir: at('run'), ...flags }).then((all) =>
     command === 'launch' ? launch(all, 'launch', caller) : train(all, caller),
   );
-  const settled = ended.catch((error: unknown) => error);
+  let hasEnded = false;
+  const settled = ended.catch((error: unknown) => error).finally(() => (hasEnded = true));
   const until = async (isTrue: () => boolean) => {
-    await Promise.race([ended, vi.waitUntil(isTrue, { timeout: 120_000, interval: 10 })]);
+    // A wait that outlived its test would advance the fake timers of later ones.
+    await vi.waitUntil(() => hasEnded || isTrue(), { timeout: 120_000, interval: 10 });
+    if (hasEnded) await ended;
     expect(isTrue(), said.join('\n')).toBe(true);
   };
   return {
