@@ -65,6 +65,14 @@ async function removeUnused(folder: string): Promise<void> {
   }
 }
 
+/** Removes all but the `count` most recently used entries of a folder whose names begin with `prefix`. */
+export async function keepLatestEntries(folder: string, prefix: string, count: number): Promise<void> {
+  const names = (await readdir(folder)).filter((name) => name.startsWith(prefix) && name.endsWith('.index'));
+  const entries = await Promise.all(names.map(async (name) => ({ name, stats: await stat(join(folder, name)) })));
+  entries.sort((first, second) => second.stats.mtimeMs - first.stats.mtimeMs);
+  for (const { name } of entries.slice(count)) await rm(join(folder, name), { force: true });
+}
+
 async function writeEntry(path: string, value: unknown): Promise<void> {
   const arrays: Uint8Array[] = [];
   const serializer = Object.assign(new DefaultSerializer(), {

@@ -4,7 +4,7 @@ import { type Stats, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { timestampMs } from '@circlet/common/internal/clocks';
 import { defaultCacheDir } from './cache-dir.ts';
-import { cachedValue } from './cache-entry.ts';
+import { cachedValue, keepLatestEntries } from './cache-entry.ts';
 import { readOr } from './disk-faults.ts';
 import { systemPath } from './file-names.ts';
 import { forEachInTurns } from './walk-progress.ts';
@@ -14,6 +14,8 @@ const MIN_AGE_MS = 2_000;
 /** A set of fewer images and bytes than these is walked about as fast as its index is read. */
 const MIN_CACHED_IMAGES = 10_000;
 const MIN_CACHED_BYTES = 2 ** 27;
+/** A sweep may store a large value for each of its runs, and never read one. */
+const MAX_STORED_VALUES = 4;
 
 interface CachedIndex<Index> {
   /** Names the kind of index and its version. Any change in what `build` returns needs a new one. */
@@ -51,7 +53,13 @@ export function storedValue<T>(
   const path = entryPath(defaultCacheDir(), format, key);
   const getOrSet = (value: T | undefined): Promise<T | undefined> =>
     cachedValue({ path, build: () => Promise.resolve(value), isWorthKeeping: () => value !== undefined });
-  return { read: () => getOrSet(undefined), write: async (value) => void (await getOrSet(value)) };
+  return {
+    read: () => getOrSet(undefined),
+    async write(value) {
+      await getOrSet(value);
+      await keepLatestEntries(defaultCacheDir(), `${format}-`, MAX_STORED_VALUES).catch(() => undefined);
+    },
+  };
 }
 
 export function entryPath(cacheDir: string, format: string, key: unknown): string {
