@@ -48,8 +48,8 @@ const FOLLOWING_OPS: ReadonlySet<string> = new Set([
 /** These ops only move values, so they keep 16 bits if all their operands have them. */
 const MOVING_OPS: ReadonlySet<string> = new Set(['ConcatV2', 'GatherV2', 'SplitV']);
 
-/** Batch norm takes its statistics in fp32. These are the positions of the inputs that may have 16 bits. */
-const LOW_PRECISION_INPUTS: Readonly<Record<string, readonly number[]>> = {
+/** These are the positions of batch norm's inputs that are feature maps. They may have 16 bits, and its statistics are fp32. */
+export const BATCH_NORM_MAPS: Readonly<Record<string, readonly number[]>> = {
   FusedBatchNormV3: [0],
   FusedBatchNormGradV3: [0, 1],
 };
@@ -74,7 +74,7 @@ export function inputTypes(
   const isLow = (index: number) => inputs[index]?.dtype === lowType;
   const all = [...inputs.keys()];
   const follows = FOLLOWING_OPS.has(op) || (MOVING_OPS.has(op) && inputs.every(({ dtype }) => dtype !== DT.FLOAT));
-  const castableIndices = PRODUCT_OPS.has(op) || follows ? all : (LOW_PRECISION_INPUTS[op] ?? []);
+  const castableIndices = PRODUCT_OPS.has(op) || follows ? all : (BATCH_NORM_MAPS[op] ?? []);
   const indicesIn16Bits = !fp32Scope && (PRODUCT_OPS.has(op) || castableIndices.some(isLow)) ? castableIndices : [];
   return inputs.map((node, index) => {
     if (!isFloat(node)) return null;

@@ -14,7 +14,8 @@ import { Autocast } from './autocast.ts';
 import { CancellationPoints } from './cancellation-points.ts';
 import { generatedConstant } from './generated-constants.ts';
 import { Graph, type GraphNode, keyOf, type Predecessor, typeAttribute, xlaCallAttributes } from './graph.ts';
-import { LOW_TYPE, needsInt64 } from './precision.ts';
+import { runOnPixels } from './pixel-batch-norm.ts';
+import { BATCH_NORM_MAPS, LOW_TYPE, needsInt64 } from './precision.ts';
 import { productFlops } from './product-flops.ts';
 import { type AddedOp, Recomputation } from './recomputation.ts';
 import { XlaClusters } from './xla-clusters.ts';
@@ -47,6 +48,8 @@ export function isTracedId(id: number): boolean {
 export interface TraceOptions extends Pick<ProgramDefinition, 'precision' | 'cancellable' | 'xla'> {
   /** Whether bf16 is computed in fp32, on operands rounded to bf16. */
   readonly emulatesBf16: boolean;
+  /** Whether a CPU runs the graph. Default: false. */
+  readonly isOnCpu?: boolean;
   /** The convolutions that must not use Winograd's algorithm, by their `size` joined with `x`. Default: none. */
   readonly directConvolutions?: ReadonlySet<string>;
   /** Whether `freeze` will fold constant weights into the graph, as `torch.jit.freeze` does. Default: false. */
@@ -100,6 +103,7 @@ export class Trace implements TensorBinding {
   readonly tileableConvolutions: Map<string, TileableConvolution> = new Map();
   /** The element types in which the convolutions so far compute. */
   readonly convolutionTypes: Set<number | undefined> = new Set();
+  readonly #normalizesPixels: boolean;
   readonly #autocast: Autocast;
   readonly #callbacks: TraceCallbacks;
   readonly #symbolicById = new Map<number, GraphNode>();
@@ -116,6 +120,7 @@ export class Trace implements TensorBinding {
     this.recomputation = new Recomputation((op, predecessors, original) => this.#addOp(op, predecessors, original));
     this.xla = new XlaClusters(xla);
     this.directConvolutions = directConvolutions;
+    this.#normalizesPixels = options.isOnCpu === true && !xla && options.precision === 'fp32';
     this.#autocast = new Autocast(this, LOW_TYPE[options.precision], options.emulatesBf16);
     this.#callbacks = callbacks;
   }
@@ -154,6 +159,8 @@ export class Trace implements TensorBinding {
   ): GraphNode[] {
     // Activations are swapped before the cast, so that the cast reads the recomputed copy too.
     const inputs = originalInputs.map((node) => this.recomputation.insteadOf(node));
+    if (this.#normalizesPixels && name in BATCH_NORM_MAPS)
+      return runOnPixels(this, name, attributes, inputs, numOutputs);
     const operands = this.operands(name, inputs);
     const outputs = this.runUncast(name, this.#autocast.attributesFor(operands, attributes), operands, numOutputs);
     const inputShapes = inputs.map(({ shape }) => shape);
@@ -177,6 +184,13 @@ export class Trace implements TensorBinding {
     const outputs = this.#addOp(op, predecessors);
     this.recomputation.record(op, outputs);
     return outputs;
+  }
+
+  /** Adds a Reshape that activation checkpointing can repeat. */
+  reshape(node: GraphNode, shape: readonly number[]): GraphNode {
+    const dims = this.graph.constant([shape.length], DT.INT32, Int32Array.from(shape));
+    const types = [typeAttribute('T', node.dtype), typeAttribute('Tshape', DT.INT32)];
+    return this.runUncast('Reshape', types, [node, dims], 1)[0] as GraphNode;
   }
 
   /** `original` is the forward op that this one repeats for activation checkpointing. */
@@ -265,18 +279,15 @@ export class Trace implements TensorBinding {
     if (cached !== undefined) return cached;
     const attributes = xlaCallAttributes(name, inputs, outputs);
     const results = this.runUncast('PartitionedCall', attributes, inputs, outputs.length);
-    const shaped = outputs.flatMap((output, index) => this.#withShape(results[index] as GraphNode, output));
+    const shaped = outputs.map(({ shape }, index) => this.#withShape(results[index] as GraphNode, shape));
     this.#fusedCallCache.set(key, shaped);
     return shaped;
   }
 
   /** TensorFlow does not infer the shape of a call's result, so a Reshape declares it. That costs nothing to run. */
-  #withShape(result: GraphNode, { shape, dtype }: Pick<GraphNode, 'shape' | 'dtype'>): GraphNode[] {
-    const dims = this.graph.constant([shape.length], DT.INT32, Int32Array.from(shape));
-    const types = [typeAttribute('T', dtype), typeAttribute('Tshape', DT.INT32)];
+  #withShape(result: GraphNode, shape: readonly number[]): GraphNode {
     // Giving the input the same shape makes the Reshape a no-op, which freezing removes from the graph.
-    const input = this.isFrozen ? { ...result, shape } : result;
-    return this.runUncast('Reshape', types, [input, dims], 1);
+    return this.reshape(this.isFrozen ? { ...result, shape } : result, shape);
   }
 
   /** The floating-point operations of all convolutions and matrix products so far, without recomputed ones. */

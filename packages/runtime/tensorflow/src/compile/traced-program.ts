@@ -123,6 +123,7 @@ function newTrace(
       // A GPU queues the whole step long before it computes it, so cancellation points would only cost time there.
       cancellable: (definition.cancellable ?? true) && isOnCpu,
       emulatesBf16: runtime.emulatesBf16,
+      isOnCpu,
       xla: definition.xla ?? false,
       directConvolutions,
       ordersBuckets: definition.ports && !isOnCpu,
