@@ -50,6 +50,7 @@ describe('re-identification sets', () => {
     ]);
     expect(dataset.ignored.notAnImage).toBe(2);
     expect(dataset.caveats).toContainEqual(naming(1, 'junk'));
+    expect(dataset.notes).toContainEqual(expect.stringContaining('distractors'));
     const split = splitByParts(dataset);
     expect([split?.train.classes, split?.unseen?.classes]).toEqual([
       ['train/0002', 'train/0007'],
@@ -68,7 +69,9 @@ describe('re-identification sets', () => {
       'query/0006_c8_f0046985.jpg',
       'bounding_box_test/0006_c1_f1.jpg',
     ]);
-    expect((await openDataset(folder.path)).sources).toEqual(['1', '2', '8']);
+    const { sources, notes } = await openDataset(folder.path);
+    expect(sources).toEqual(['1', '2', '8']);
+    expect(notes.join()).not.toContain('distractors');
     await folder.write('query/person.jpg', '');
     await expect(openDataset(folder.path)).rejects.toThrow(failure('CIRCLET_DATA_FORMAT', 'query', 'person.jpg'));
     await expect(openDataset(join(folder.path, 'query'), { kind: 'market1501' })).rejects.toThrow(

@@ -36,6 +36,8 @@ export interface ListedImages {
   readonly name?: string;
   readonly folder: DataFolder;
   readonly images: readonly ListedImage[];
+  /** These remarks follow the line that counts the classes and the images. */
+  readonly notes?: readonly string[];
   /** These are warnings for the user. */
   readonly caveats?: readonly string[];
   /** The caller has left out this many images, such as junk images, besides those in `skipLog`. */
@@ -115,7 +117,7 @@ export class ImageList {
 
   finish(): ImageDataset {
     const { path, folder, name = basename(folder.path), caveats = [], numIgnored = 0, lists = [] } = this.#listed;
-    const { skipLog = new SkipLog(), readerVersion = 1 } = this.#listed;
+    const { skipLog = new SkipLog(), readerVersion = 1, notes = [] } = this.#listed;
     const packed = this.#packer.packed();
     if (packed.classIndex.length === 0) throw new NoImagesError(path, 'nothing is listed');
     const compare = readerVersion >= 5 ? compareNumbersFirst : compareNatural;
@@ -128,7 +130,7 @@ export class ImageList {
       classes,
       items,
       sources: cameras,
-      notes: [`${name}: ${classes.length} classes, ${items.length} images${describeParts(items)}`],
+      notes: [`${name}: ${classes.length} classes, ${items.length} images${describeParts(items)}`, ...notes],
       caveats: [...caveats, ...lines],
       fingerprint: fingerprintOf(classes, items, (index) => this.#sizes.at(index)),
       // The summary counts hidden files, and the images that the caller left out, as `notAnImage`.

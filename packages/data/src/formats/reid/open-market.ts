@@ -57,7 +57,9 @@ export function openMarket(path: string, options: LinkOptions & ReaderOptions): 
     }
   }
   const caveats = numJunk > 0 ? [`${name}: ${numJunk} junk images (person −1) are skipped`] : [];
-  return listedDataset({ path, folder: data, images, caveats, numIgnored: numJunk, skipLog });
+  const hasDistractors = images.some(({ className }) => className === 'test/0000');
+  const notes = hasDistractors ? [`${name}: one of the classes holds the gallery's distractors (person 0)`] : [];
+  return listedDataset({ path, folder: data, images, notes, caveats, numIgnored: numJunk, skipLog });
 }
 
 function filesOf(path: string, folder: string, name: string): string[] {
