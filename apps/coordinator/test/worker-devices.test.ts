@@ -6,14 +6,15 @@ import { offerOf } from './support/offer.ts';
 
 /** This runs before the worker's program. It prints what the process has been given, and ends it. */
 const REPORT = `const { options } = await new Promise((resolve) => process.once('message', resolve));
-const { CUDA_VISIBLE_DEVICES: gpu, CUDA_DEVICE_ORDER: order } = process.env;
-await new Promise((resolve) => process.stdout.write(JSON.stringify({ ...options, gpu, order }) + '\\n', resolve));
+const { CUDA_VISIBLE_DEVICES: gpu, CUDA_DEVICE_ORDER: order, GLIBC_TUNABLES: tunables } = process.env;
+await new Promise((resolve) => process.stdout.write(JSON.stringify({ ...options, gpu, order, tunables }) + '\\n', resolve));
 process.exit();`;
 
 const environment = {
   ...process.env,
   CUDA_VISIBLE_DEVICES: '7,6,5',
   CUDA_DEVICE_ORDER: 'FASTEST_FIRST',
+  GLIBC_TUNABLES: undefined,
   NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(REPORT)}`,
 };
 const COMMON = {
@@ -54,6 +55,19 @@ it.each([
       }),
     ),
   );
+});
+
+it.each([
+  [undefined, 'glibc.malloc.hugetlb=1'],
+  ['glibc.malloc.hugetlb=0', 'glibc.malloc.hugetlb=0'],
+])("with the user's GLIBC_TUNABLES=%s, a worker has %s", async (own, tunables) => {
+  const seen: unknown[] = [];
+  const withOwn = { ...environment, ...(own !== undefined && { GLIBC_TUNABLES: own }) };
+  await startWorkers(
+    { ...COMMON, numWorkers: 1, gpus: [], environment: withOwn },
+    { exited: () => undefined, line: (_slot, text) => seen.push(JSON.parse(text)) },
+  ).ended();
+  expect(seen).toMatchObject([{ tunables }]);
 });
 
 it("tells each node its slots and GPUs, and a node's replacement the same slots on its own GPUs", async () => {

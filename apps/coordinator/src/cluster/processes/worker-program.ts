@@ -48,6 +48,9 @@ export class TaskCrashedError extends RunFailedError {
   declare readonly lastLines: readonly string[];
 }
 
+/** Makes glibc ask for transparent huge pages, with which the CPU's kernels miss the address cache (TLB) less often. */
+const HUGE_PAGES = 'glibc.malloc.hugetlb=1';
+
 /** Starts a worker process and sends it its task. `stdio` must include an IPC channel. */
 export function startWorker<Name extends TaskName>(
   name: Name,
@@ -57,7 +60,7 @@ export function startWorker<Name extends TaskName>(
   const child = spawnRecorded(process.execPath, [programPath('worker'), name, ...label, AWAIT_REQUEST], {
     ...rest,
     windowsHide: true,
-    env: { ...env, UV_THREADPOOL_SIZE: String(POOL_THREADS) },
+    env: { ...env, GLIBC_TUNABLES: env['GLIBC_TUNABLES'] ?? HUGE_PAGES, UV_THREADPOOL_SIZE: String(POOL_THREADS) },
   });
   // Sending fails only if the process has ended, which its own events report.
   if (child.connected) child.send({ name, options }, () => undefined);
