@@ -1,6 +1,6 @@
 """Exports small networks with random weights by both of PyTorch's exporters, with reference outputs and gradients.
 
-    pip install torch==2.14.1 torchvision==0.29.1 timm==1.0.32 transformers==5.27.1
+    pip install torch==2.16.0 torchvision==0.29.2 timm==1.1.0 transformers==5.27.1
     pip install onnx==1.24.0 onnxscript==0.7.2 onnxruntime==1.32.0 safetensors==0.8.0
     pip install --no-deps torchreid==0.2.5
     python export_models.py FOLDER [MODEL...]

@@ -14,7 +14,7 @@ it("writes curves that TensorBoard's reader takes, whole across a resume from an
   using place = temporaryPlace();
   const packages = join(place.path, 'python');
   // The reader needs none of the packages of TensorBoard's web server.
-  const wanted = ['tensorboard==2.20.0', 'protobuf', 'numpy', 'absl-py', 'packaging'];
+  const wanted = ['tensorboard==2.22.0', 'protobuf', 'numpy', 'absl-py', 'packaging'];
   await python(['-m', 'pip', 'install', '--quiet', '--no-deps', '--no-compile', `--target=${packages}`, ...wanted]);
   const recipe = place.recipe({ steps: 8, checkpointEvery: 4, more: 'validation: { everySteps: 2 }' });
   await using first = launch(place, [`--recipe=${recipe}`, '--workers=1', '--run-dir=first']);
