@@ -52,7 +52,7 @@ describe.skipIf(obstacle !== null)(
       expect(rates.length).toBeGreaterThan(0);
       for (const [rate, value, prefix] of rates)
         expect(prefix === 'k' || (prefix === 'M' && Number(value) < 70), rate).toBe(true);
-      expectFinding(findings, 'versions', 'ok', '0.1.0', '2.21.0');
+      expectFinding(findings, 'versions', 'ok', '0.1.0', '2.22.1');
       expectFinding(findings, 'clock', 'ok');
     });
 
@@ -98,7 +98,7 @@ describe.skipIf(obstacle !== null)(
       ]);
       expectFinding(findings, 'bandwidth', 'warning', 'slow (10.99.0.3)');
       expectFinding(findings, 'versions', 'error', '0.1.0', '0.0.9', 'slow (10.99.0.3)');
-      expectFinding(findings, 'versions', 'error', '2.21.0', '2.20.0', '10.99.0.2');
+      expectFinding(findings, 'versions', 'error', '2.22.1', '2.20.0', '10.99.0.2');
       expectFinding(findings, 'address', 'ok', '10.99.0.1', 'docker0');
       expectFinding(findings, 'memory', 'error', 'walled (10.99.0.44)', 'too little');
       // Whoever is told so by the first has it too.

@@ -20,7 +20,7 @@ describe('circlet doctor on one machine', () => {
     const { code, stdout, stderr } = await program.ended;
     const findings = findingsIn(stdout);
     expect(stderr).toBe('');
-    expectFinding(findings, 'tensorflow', 'ok', '2.21.0');
+    expectFinding(findings, 'tensorflow', 'ok', '2.22.1');
     expectFinding(findings, 'loopback', 'ok', '127.0.0.1');
     expect(ofCheck(findings, 'shared memory')).toMatchObject([
       { severity: expect.toBeOneOf(['ok', 'warning']) as string },

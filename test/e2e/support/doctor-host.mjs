@@ -9,7 +9,7 @@ const usual = {
   name: 'host',
   circlet: '0.1.0',
   node: 'v20.20.2',
-  tensorflow: '2.21.0',
+  tensorflow: '2.22.1',
   processor: 'x64 avx2',
   gpus: [],
   findings: [],

@@ -4,8 +4,8 @@ import type { LibraryHandle } from 'koffi';
 /** The lowest severity that TensorFlow's C++ code prints: 0 is information, 1 warnings, 2 errors and 3 fatal errors. */
 export type LogLevel = 0 | 1 | 2 | 3;
 
-/** The mangled name of absl::SetMinLogLevel in TensorFlow 2.21. Its namespace contains Abseil's release. */
-const SYMBOL = '_ZN4absl12lts_2025081414SetMinLogLevelENS0_18LogSeverityAtLeastE';
+/** The mangled name of absl::SetMinLogLevel in TensorFlow 2.22. Its namespace contains Abseil's release. */
+const SYMBOL = '_ZN4absl12lts_2026052614SetMinLogLevelENS0_18LogSeverityAtLeastE';
 const SYMBOL_SUFFIX = '14SetMinLogLevelENS0_18LogSeverityAtLeastE';
 const CHUNK_BYTES = 4 * 2 ** 20;
 

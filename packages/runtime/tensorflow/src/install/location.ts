@@ -4,7 +4,7 @@ import { cacheFolder, commandLine, replaceFileSync } from '@circlet/common';
 import { RuntimeMissingError } from '../errors.ts';
 
 /** The TensorFlow release whose libraries are installed. */
-export const TENSORFLOW_VERSION = '2.21.0';
+export const TENSORFLOW_VERSION = '2.22.1';
 
 export type Flavour = 'cpu' | 'gpu';
 

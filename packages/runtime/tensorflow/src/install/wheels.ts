@@ -6,18 +6,19 @@ export type WheelChecksums = Readonly<Record<string, string>>;
  * cuDNN 9.10 is the last release that supports Pascal and Volta (V100), and it also supports Blackwell.
  */
 export const PINNED_WHEELS: WheelChecksums = {
-  'tensorflow_cpu-2.21.0-cp312-cp312-manylinux_2_27_x86_64.whl':
-    'dcc8afd32930e42d5296b6ee19078b773706830af4ea97fbe503b9f5e0f820cb',
-  'tensorflow-2.21.0-cp312-cp312-manylinux_2_27_x86_64.whl':
-    'b3b95643c4e70eb925839938fb35cbe142f317ec84af6844ee61513713bb13c0',
-  'tensorflow-2.21.0-cp312-cp312-manylinux_2_27_aarch64.whl':
-    'b07d15737406533898e36c7ef7944b1be18e9028dc521b9229952c537bbc5552',
-  'tensorflow-2.21.0-cp312-cp312-macosx_12_0_arm64.whl':
-    '56ecd7d47429acbe1df2694d50b75bf9fc3995ac92cb367cd9af6c4780ead712',
-  'tensorflow_cpu-2.21.0-cp310-cp310-win_amd64.whl': 'efedd440b039df65171e85be61eea83b040025a7afc30d642763a7b902c23387',
-  'tensorflow_cpu-2.21.0-cp311-cp311-win_amd64.whl': '6fc992a9c8700e18c178b0525f4e7697e58fce88df0dcb95db4dd3c7ad5f4651',
-  'tensorflow_cpu-2.21.0-cp312-cp312-win_amd64.whl': '13ed4af80e5c5ddd6849323abecb4804eb2770f7570b57fe20208ad1e58c5d12',
-  'tensorflow_cpu-2.21.0-cp313-cp313-win_amd64.whl': 'b1f474fb27ff458d2a349f70bb3314d5bee3daddd9e8d8d8a6edd1cd680c90fe',
+  'tensorflow_cpu-2.22.1-cp312-cp312-manylinux_2_27_x86_64.whl':
+    'fb8d8933e904476a96d3b9c0e9fd74d74a1e141d85315625d49e1e0cd945d03e',
+  'tensorflow-2.22.1-cp312-cp312-manylinux_2_27_x86_64.whl':
+    'b4798cd26a93f4a13a9b2b5c6559b42fde3ec7b60c60a13d6e523e78d93756fd',
+  'tensorflow-2.22.1-cp312-cp312-manylinux_2_27_aarch64.whl':
+    '18f3f758b86cf4afb8eb361b62f6635de62b1af6308f988cbb0d1757c42b70e8',
+  'tensorflow-2.22.1-cp312-cp312-macosx_12_0_arm64.whl':
+    '2c8acdcb2b4fbbd143c61ad3e47dcd23c534514bf0d45c3b12c6794a73e3d755',
+  'tensorflow_cpu-2.22.1-cp310-cp310-win_amd64.whl': '111e71cbccccda44b5ed2620dd6dece3df553fe53355221a2d14276a0b8a8fb0',
+  'tensorflow_cpu-2.22.1-cp311-cp311-win_amd64.whl': '7efbd108ee7bc950aafddaba5e26f12c428a1fc6e5a5ede386bd8606578e7b7c',
+  'tensorflow_cpu-2.22.1-cp312-cp312-win_amd64.whl': '745130e442d13b9173bdf4444adc9453d99a0bfaaa819d848fbf36543d146304',
+  'tensorflow_cpu-2.22.1-cp313-cp313-win_amd64.whl': '09408bc13ff0751d94f3a8e38240bf1c92d2b076f5a8df8b54f2231f31770973',
+  'tensorflow_cpu-2.22.1-cp314-cp314-win_amd64.whl': '5202d11d2a2403c5c70caefefbe632435eeba171e507b00f7bd50b67dff46e87',
   'nvidia_cublas_cu12-12.9.1.4-py3-none-manylinux_2_27_x86_64.whl':
     '453611eb21a7c1f2c2156ed9f3a45b691deda0440ec550860290dc901af5b4c2',
   'nvidia_cuda_cupti_cu12-12.9.79-py3-none-manylinux_2_25_x86_64.whl':
@@ -42,6 +43,8 @@ export const PINNED_WHEELS: WheelChecksums = {
     'bd5afed3ab97da24cfa7986abf061f84cb651f507d6b46ab12a0518f45cf5a4b',
   'nvidia_nvjitlink_cu12-12.9.86-py3-none-manylinux2010_x86_64.manylinux_2_12_x86_64.whl':
     'e3f1171dbdc83c5932a45f0f4c99180a70de9bd2718c1ab77d14104f6d7147f9',
+  'nvidia_nvshmem_cu12-3.9.1-py3-none-manylinux_2_27_x86_64.whl':
+    '635eadd36bc4ccb77e083fffd21944ff116d0185fdb6bea080b7797983fd6655',
 };
 
 /** The libraries are taken from the wheels for this Python. Only on Windows must the version be the user's. */

@@ -6,7 +6,7 @@ import { InstallError } from '../errors.ts';
 import { tryOr } from '../try-or.ts';
 
 /** TensorFlow has wheels for these versions. */
-const VERSIONS = ['3.13', '3.12', '3.11', '3.10'];
+const VERSIONS = ['3.14', '3.13', '3.12', '3.11', '3.10'];
 
 const SCRIPT = `import importlib.util, json, sys, sysconfig
 print(json.dumps([sysconfig.get_python_version(), sysconfig.get_platform(), sys.base_prefix,

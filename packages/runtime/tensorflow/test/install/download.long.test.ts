@@ -150,7 +150,7 @@ it.each<[string, string, RequestListener]>([
 ])('reports %s without the password, and leaves nothing behind', async (_what, fault, sendWheel) => {
   await serveIndex(sendWheel);
   const error = (await install().catch((cause: unknown) => cause)) as Error;
-  expect(error).toEqual(failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault }, 'tensorflow-2.21.0'));
+  expect(error).toEqual(failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault }, 'tensorflow-2.22.1'));
   expect(error.message).not.toMatch(/p(?:@|%40)ss/);
   expect(readdirSync(join(cache, 'tensorflow')).filter((name) => !name.endsWith('.lock'))).toEqual([]);
 });

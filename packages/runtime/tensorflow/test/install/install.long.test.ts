@@ -141,7 +141,7 @@ describe('installTensorflow', () => {
         writeWheels(index, [tensorflowWheel('other', 'any')]);
         return { wheels: PINNED_WHEELS };
       },
-      failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'not-found' }, 'tensorflow-cpu==2.21.0'),
+      failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'not-found' }, 'tensorflow-cpu==2.22.1'),
     ],
     [
       'a sound wheel that is not the pinned one',
@@ -218,23 +218,23 @@ describe('installTensorflow', () => {
           response.writeHead(200, { 'content-length': wheel.length });
           response.write(wheel.subarray(0, 200), () => response.destroy());
         },
-        expected: failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'damaged' }, 'tensorflow-cpu==2.21.0'),
+        expected: failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'damaged' }, 'tensorflow-cpu==2.22.1'),
       },
       {
         what: 'a wheel that is not the one of the index',
         answer: (_, response) => void response.end(readFileSync(wheelPath(index, cpuWheel))),
-        expected: failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'damaged' }, 'tensorflow-cpu==2.21.0'),
+        expected: failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'damaged' }, 'tensorflow-cpu==2.22.1'),
         sha256: '0'.repeat(64),
       },
       {
         what: 'a download that is refused',
         answer: (_, response) => void response.writeHead(403).end(),
-        expected: failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'refused' }, 'tensorflow-cpu==2.21.0', 403),
+        expected: failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'refused' }, 'tensorflow-cpu==2.22.1', 403),
       },
       {
         what: 'a server that fails',
         answer: (_, response) => void response.writeHead(503).end(),
-        expected: failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'refused' }, 'tensorflow-cpu==2.21.0', 503),
+        expected: failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'refused' }, 'tensorflow-cpu==2.22.1', 503),
       },
     ];
 

@@ -61,7 +61,7 @@ describe('findPython', () => {
 
 describe('announcedBytes', () => {
   it.each([
-    ['Downloading tensorflow_cpu-2.21.0-cp312-cp312-manylinux_2_27_x86_64.whl (274.1 MB)\n', 274.1e6],
+    ['Downloading tensorflow_cpu-2.22.1-cp312-cp312-manylinux_2_27_x86_64.whl (274.1 MB)\n', 274.1e6],
     ['Collecting x\n  Downloading x-1-py3-none-any.whl (15 kB)\n', 15e3],
     ['Collecting x\n', null],
   ])('reads %j', (output, bytes) => expect(announcedBytes(output)).toBe(bytes));
@@ -78,8 +78,8 @@ describe('explainPipFailure', () => {
       failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'disk-full' }, 'XDG_CACHE_HOME'),
     ],
     [
-      'ERROR: No matching distribution found for tensorflow-cpu==2.21.0',
-      failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'not-found' }, 'tensorflow-cpu==2.21.0'),
+      'ERROR: No matching distribution found for tensorflow-cpu==2.22.1',
+      failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'not-found' }, 'tensorflow-cpu==2.22.1'),
     ],
     [
       "WARNING: Retrying: NewConnectionError('Failed to establish a new connection')\nERROR: No matching distribution found",
@@ -101,7 +101,7 @@ describe('explainPipFailure', () => {
       'Traceback\nRuntimeError: surprise',
       failure(
         { code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'unknown' },
-        'tensorflow-cpu==2.21.0',
+        'tensorflow-cpu==2.22.1',
         'RuntimeError: surprise',
       ),
     ],
@@ -110,6 +110,6 @@ describe('explainPipFailure', () => {
       failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'unknown' }, 'RuntimeError: surprise'),
     ],
   ])('explains %j', (output, expected) => {
-    expect(explainPipFailure('tensorflow-cpu==2.21.0', output)).toEqual(expected);
+    expect(explainPipFailure('tensorflow-cpu==2.22.1', output)).toEqual(expected);
   });
 });
