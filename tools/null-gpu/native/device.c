@@ -27,6 +27,7 @@ enum {
   MAX_SHARED_MEMORY_PER_MULTIPROCESSOR = 81,
   MAX_REGISTERS_PER_MULTIPROCESSOR = 82,
   MAX_SHARED_MEMORY_PER_BLOCK_OPTIN = 97,
+  VIRTUAL_MEMORY_MANAGEMENT_SUPPORTED = 102,
 };
 
 static int attribute_of(int attribute, int index) {
@@ -50,6 +51,7 @@ static int attribute_of(int attribute, int index) {
     case L2_CACHE_SIZE: return 50 << 20;
     case MULTIPROCESSOR_COUNT: return 132;
     case MAX_THREADS_PER_MULTIPROCESSOR: return 2048;
+    case VIRTUAL_MEMORY_MANAGEMENT_SUPPORTED: return true;
     case PCI_BUS_ID: return gpu_pci_bus(index);
     case COMPUTE_CAPABILITY_MAJOR: return capability_major();
     case COMPUTE_CAPABILITY_MINOR: return capability_minor();

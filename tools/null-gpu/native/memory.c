@@ -64,16 +64,26 @@ Status cuMemAlloc_v2(void **address, size_t bytes) {
   return SUCCESS;
 }
 
+// Addresses take none of the GPU's capacity. They hold the bytes here, so that mapping memory to them has nothing to do.
+Status cuMemAddressReserve(void **address, size_t bytes, size_t alignment, void *hint, unsigned long long flags) {
+  int gpu = current_gpu();
+  if (gpu < 0) return ERROR_NO_DEVICE;
+  void *memory = allocate_zeros(bytes);
+  if (memory == NULL) return ERROR_OUT_OF_MEMORY;
+  *address = (void *)((uintptr_t)memory | (uintptr_t)(gpu + 1) << TAG_SHIFT);
+  return SUCCESS;
+}
+
+Status cuMemAddressFree(void *address, size_t bytes) {
+  release(backing_of(address));
+  return SUCCESS;
+}
+
 // XLA finds its constants as a module's global variables. Their sizes are unknown here, so each gets more than it needs.
 Status cuModuleGetGlobal_v2(void **address, size_t *bytes, Handle module, const char *name) {
   enum { GLOBAL_BYTES = 1 << 24 };
-  int gpu = current_gpu();
-  if (gpu < 0) return ERROR_NO_DEVICE;
-  void *memory = allocate_zeros(GLOBAL_BYTES);
-  if (memory == NULL) return ERROR_OUT_OF_MEMORY;
-  *address = (void *)((uintptr_t)memory | (uintptr_t)(gpu + 1) << TAG_SHIFT);
   if (bytes != NULL) *bytes = GLOBAL_BYTES;
-  return SUCCESS;
+  return cuMemAddressReserve(address, GLOBAL_BYTES, 0, NULL, 0);
 }
 
 Status cuMemFree_v2(void *address) {
@@ -81,6 +91,15 @@ Status cuMemFree_v2(void *address) {
   int gpu = gpu_of_address(address);
   if (gpu < 0) return ERROR_INVALID_VALUE;
   used_bytes[gpu] -= release(backing_of(address));
+  return SUCCESS;
+}
+
+// The handle of physical memory is an ordinary allocation, which only takes the capacity.
+Status cuMemCreate(void **handle, size_t bytes, const void *properties, unsigned long long flags) { return cuMemAlloc_v2(handle, bytes); }
+Status cuMemRelease(void *handle) { return cuMemFree_v2(handle); }
+
+Status cuMemGetAllocationGranularity(size_t *bytes, const void *properties, int option) {
+  *bytes = 2 << 20;
   return SUCCESS;
 }
 

@@ -85,19 +85,19 @@ it('trains on a much smaller GPU too, and says how to leave it out', async () =>
 });
 
 it('names a cuDNN that TensorFlow would refuse, and trains with the oldest one that it accepts', async () => {
-  const named = naming('cuDNN 9.2.0', 'LD_LIBRARY_PATH');
-  expect(await launch([], { cudnnMinor: 2 })).toMatchObject({ exitCode: 2, output: named });
-  expect(await launch([], { cudnnMinor: 3 })).toMatchObject({
+  const named = naming('cuDNN 9.9.0', 'LD_LIBRARY_PATH');
+  expect(await launch([], { cudnnMinor: 9 })).toMatchObject({ exitCode: 2, output: named });
+  expect(await launch([], { cudnnMinor: 10 })).toMatchObject({
     exitCode: 0,
     output: naming('libcudnn.so.9', 'LD_LIBRARY_PATH'),
   });
   const { stdout } = await circlet('coordinator', ['doctor'], {
     cwd: trainingFolder(),
-    cudnnMinor: 2,
+    cudnnMinor: 9,
     gpus: 2,
     lostGpu: 1,
   });
   expect(stdout.replaceAll(/\s+/g, ' ')).toEqual(
-    naming('cuDNN 9.2.0', 'LD_LIBRARY_PATH', 'GPU is lost', 'CUDA_VISIBLE_DEVICES=0'),
+    naming('cuDNN 9.9.0', 'LD_LIBRARY_PATH', 'GPU is lost', 'CUDA_VISIBLE_DEVICES=0'),
   );
 });

@@ -49,7 +49,6 @@ describe('each worker gets a GPU of its own', () => {
 it.each([
   { fault: 'cuInit fails', device: 'gpu', machine: { initError: 803 }, reason: 'CUDA_ERROR_SYSTEM_DRIVER_MISMATCH' },
   { fault: 'cuInit fails', device: 'auto', machine: { initError: 999 }, reason: 'CUDA_ERROR_UNKNOWN' },
-  { fault: 'the driver is too old', device: 'gpu', machine: { driverVersion: '535.129.03' }, reason: '555' },
   { fault: 'there is no GPU', device: 'gpu', machine: { gpus: 0 }, reason: '--device=cpu' },
 ])('--device=$device stops before step 1 when $fault, and says why', async ({ device, machine, reason }) => {
   const cwd = trainingFolder();

@@ -12,7 +12,7 @@ interface Replacement {
 }
 
 /** TensorFlow's wheels are compiled with this minor version of cuDNN 9, and refuse any earlier one. */
-const MIN_CUDNN_MINOR = 3;
+const MIN_CUDNN_MINOR = 10;
 
 /** @param directory - The folder of TensorFlow's libraries. */
 function replacements(directory: string, { LD_PRELOAD = '', LD_LIBRARY_PATH = '' }: NodeJS.ProcessEnv): Replacement[] {

@@ -15,11 +15,8 @@ export interface CudaFacts {
 /** These are CU_DEVICE_ATTRIBUTE_COMPUTE_CAPABILITY_MAJOR and _MINOR of cuda.h. */
 const CAPABILITY_ATTRIBUTES = [75, 76] as const;
 
-/** TensorFlow 2.21 has machine code for older GPUs. From this capability on, the driver compiles kernels from PTX. */
-const FIRST_PTX_CAPABILITY = 9;
-
-/** That PTX has ISA version 8.5, which needs CUDA 12.5, that is, driver R555 (NVIDIA's PTX ISA manual, release history). */
-const PTX_CUDA = [12, 5] as const;
+/** TensorFlow 2.22 has machine code for older GPUs. From this capability on, the driver compiles kernels from PTX. */
+const FIRST_PTX_CAPABILITY = 10;
 
 /** Asks the driver and cuDNN. Call this only after TensorFlow has found a GPU, because it has then opened both libraries. */
 export function cudaFacts(): CudaFacts {
@@ -67,23 +64,11 @@ export function assertGpuOpens(): void {
   );
 }
 
-/** Returns why the driver cannot load TensorFlow's kernels on this GPU and what to do, or null if it can. */
-export function driverProblem({ driverCuda, capability }: CudaFacts): string | null {
-  const [major = 0, minor = 0] = driverCuda.split('.').map(Number);
-  const isRecent = major > PTX_CUDA[0] || (major === PTX_CUDA[0] && minor >= PTX_CUDA[1]);
-  if (capability < FIRST_PTX_CAPABILITY || isRecent) return null;
-  return (
-    `The NVIDIA driver supports CUDA ${driverCuda}, but on a GPU of compute capability ${capability.toFixed(1)} TensorFlow's kernels need ` +
-    `CUDA ${PTX_CUDA.join('.')}. Install driver 555 or later, or put NVIDIA's cuda-compat package on LD_LIBRARY_PATH.`
-  );
-}
-
 /** Returns a note about the wait for the driver to compile kernels, or null on a GPU that needs none compiled. */
 export function compilationNote({ capability }: CudaFacts): string | null {
   if (capability < FIRST_PTX_CAPABILITY) return null;
-  // TensorFlow ships machine code for some kernels on Hopper (9.x), and for none from Blackwell (10) on.
   return (
-    `on a GPU of compute capability ${capability.toFixed(1)} the driver compiles ${capability < 10 ? 'some' : 'all'} of TensorFlow's kernels on first use, ` +
+    `on a GPU of compute capability ${capability.toFixed(1)} the driver compiles TensorFlow's kernels on first use, ` +
     'so the first step can take minutes; later runs take them from CUDA_CACHE_PATH (default ~/.nv/ComputeCache)'
   );
 }

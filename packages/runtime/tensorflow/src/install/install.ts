@@ -159,7 +159,8 @@ async function downloadAndUnpack(
   }
   if (choice.flavour === 'gpu') {
     // The GPU library finds CUDA through its run path ../nvidia/*/lib, so the wheels' layout is kept.
-    for (const requirement of cudaRequirements(readMetadata(files))) {
+    // NVSHMEM takes 1 GB, and only XLA's own collectives load it.
+    for (const requirement of cudaRequirements(readMetadata(files)).filter((name) => !name.includes('nvshmem'))) {
       await installWheel(requirement, (path) => isCudaFile(path) || isLicence(path));
     }
   }

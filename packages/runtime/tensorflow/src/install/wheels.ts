@@ -43,8 +43,6 @@ export const PINNED_WHEELS: WheelChecksums = {
     'bd5afed3ab97da24cfa7986abf061f84cb651f507d6b46ab12a0518f45cf5a4b',
   'nvidia_nvjitlink_cu12-12.9.86-py3-none-manylinux2010_x86_64.manylinux_2_12_x86_64.whl':
     'e3f1171dbdc83c5932a45f0f4c99180a70de9bd2718c1ab77d14104f6d7147f9',
-  'nvidia_nvshmem_cu12-3.9.1-py3-none-manylinux_2_27_x86_64.whl':
-    '635eadd36bc4ccb77e083fffd21944ff116d0185fdb6bea080b7797983fd6655',
 };
 
 /** The libraries are taken from the wheels for this Python. Only on Windows must the version be the user's. */
