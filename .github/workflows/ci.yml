@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [22]
+        node: [26]
         part:
           - checks
           - tests
@@ -62,12 +62,12 @@ jobs:
           - numerics
         include:
           - { part: tests, node: 20 }
-          - { part: tests, node: 26 }
+          - { part: tests, node: 22 }
     runs-on: ubuntu-24.04
     # `.ci/tools` installs Debian's packages as root, on a system without systemd. The tests of several hosts need the
     # privilege to create network namespaces.
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: python:3.14-bookworm
       options: --privileged --init --shm-size=4g
     timeout-minutes: 90
     steps:
@@ -75,7 +75,9 @@ jobs:
         with:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: apt-get update && apt-get install -y --no-install-recommends python3-pip python3-venv
+      - uses: actions/setup-node@v5
+        with:
+          node-version: ${{ matrix.node }}
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

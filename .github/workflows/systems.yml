@@ -15,11 +15,11 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04, windows-2025, macos-15]
-        node: [22]
+        node: [26]
         include:
           - { os: ubuntu-24.04, node: 20 }
+          - { os: ubuntu-24.04, node: 22 }
           - { os: ubuntu-24.04, node: 24 }
-          - { os: ubuntu-24.04, node: 26 }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     steps:
@@ -30,7 +30,7 @@ jobs:
           cache: npm
       - uses: actions/setup-python@v6
         with:
-          python-version: '3.13'
+          python-version-file: .python-version
       - run: npm ci
       - name: Quick start
         run: npx nx run coordinator:launch --steps=20

@@ -3,7 +3,7 @@
 #     docker build -f tools/deploy/Dockerfile -t circlet:0.6.0 .
 #
 # Add --build-arg FLAVOUR=cpu for nodes without a GPU.
-FROM node:22-bookworm-slim
+FROM node:26-bookworm-slim
 
 # libturbojpeg decodes small JPEG files faster than the WebAssembly that Circlet falls back on.
 RUN apt-get update && apt-get install -y --no-install-recommends libturbojpeg0 && rm -rf /var/lib/apt/lists/*
