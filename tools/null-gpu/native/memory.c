@@ -174,13 +174,15 @@ Status cuMemHostGetDevicePointer_v2(void **device_address, void *address, unsign
 }
 
 Status cuPointerGetAttribute(int *value, int attribute, const void *address) {
-  enum { ATTRIBUTE_MEMORY_TYPE = 2, ATTRIBUTE_IS_MANAGED = 8, ATTRIBUTE_DEVICE_ORDINAL = 9, TYPE_HOST = 1, TYPE_DEVICE = 2 };
+  enum { ATTRIBUTE_MEMORY_TYPE = 2, ATTRIBUTE_IS_MANAGED = 8, ATTRIBUTE_DEVICE_ORDINAL = 9, ATTRIBUTE_ALLOWED_HANDLE_TYPES = 14 };
+  enum { TYPE_HOST = 1, TYPE_DEVICE = 2, HANDLE_TYPE_NONE = 0 };
   int gpu = gpu_of_address(address);
   if (gpu < 0 && !is_pinned(address)) return ERROR_INVALID_VALUE;
   if (attribute == ATTRIBUTE_MEMORY_TYPE) *value = gpu < 0 ? TYPE_HOST : TYPE_DEVICE;
   // CUDA documents a boolean here, and callers pass a variable of one byte or a zeroed integer.
   else if (attribute == ATTRIBUTE_IS_MANAGED) *(bool *)value = false;
   else if (attribute == ATTRIBUTE_DEVICE_ORDINAL) *value = ordinal_of_index(gpu < 0 ? current_gpu() : gpu);
+  else if (attribute == ATTRIBUTE_ALLOWED_HANDLE_TYPES) *value = HANDLE_TYPE_NONE;
   else fail("cuPointerGetAttribute(%d) is not implemented; add it to native/memory.c", attribute);
   return SUCCESS;
 }

@@ -16,7 +16,7 @@ const ILLEGAL_ADDRESS = failingXla(700);
 
 /** These two flags exclude each other, so XLA's compiler fails one of its own checks, as it would for a bug. */
 const ABORT: RunOptions = { env: { XLA_FLAGS: '--xla_disable_hlo_passes=a --xla_enable_hlo_passes_only=b' } };
-const FATAL_LINE = 'Check failed: disabled_pass_names.empty()';
+const FATAL_LINE = 'Check failed: disable_filter.empty()';
 
 it('continues on all ranks without XLA, and a resumed run does so at once only on the same platform', async () => {
   const cwd = trainingFolder();
