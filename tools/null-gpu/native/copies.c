@@ -35,9 +35,10 @@ static void write_changes(char *to, const char *from, size_t bytes) {
   }
 }
 
-// The addresses decide the direction, as they do with CUDA's unified addressing.
+// The addresses decide the direction, as they do with CUDA's unified addressing, where the device also reaches pinned memory.
 bool has_valid_addresses(const Work *work) {
-  return gpu_of_address(work->to) >= 0 || (work->kind == COPY ? gpu_of_address(work->from) >= 0 : is_pinned(work->to));
+  const void *other = work->kind == COPY ? work->from : work->to;
+  return gpu_of_address(work->to) >= 0 || gpu_of_address(other) >= 0 || is_pinned(other);
 }
 
 bool is_pageable(const Work *copy) {
@@ -56,6 +57,7 @@ void log_write(const Work *work, const char *times) {
   int to_gpu = gpu_of_address(work->to);
   if (work->kind == FILL) return log_event("memset", to_gpu < 0 ? current_gpu() : to_gpu, "%s,\"bytes\":%zu", times, work->bytes);
   int from_gpu = gpu_of_address(work->from);
+  if (from_gpu < 0 && to_gpu < 0) from_gpu = current_gpu();
   const char *kind = from_gpu < 0 ? "hostToDevice" : to_gpu < 0 ? "deviceToHost" : "deviceToDevice";
   log_event(kind, to_gpu < 0 ? from_gpu : to_gpu, "%s,\"bytes\":%zu,\"pageable\":%s,\"firstWord\":%u", times, work->bytes,
             is_pageable(work) ? "true" : "false", first_word(backing_of(work->to), work->bytes));
