@@ -145,3 +145,17 @@ Status cuGraphAddEmptyNode(Handle *node, Graph *graph, ...) {
   *node = add_node(graph, (Work){NOTHING});
   return SUCCESS;
 }
+
+// This is the start of CUgraphNodeParams. XLA adds only kernels in this way.
+typedef struct {
+  int type, reserved[3];
+  const char *function;
+} NodeParameters;
+
+Status cuGraphAddNode_v2(Handle *node, Graph *graph, Node **dependencies, void *edges, size_t num_dependencies,
+                         const NodeParameters *parameters) {
+  enum { TYPE_KERNEL = 0 };
+  if (parameters->type != TYPE_KERNEL) fail("a node of type %d is not implemented; add it to native/graphs.c", parameters->type);
+  *node = add_node(graph, kernel_of(&parameters->function));
+  return SUCCESS;
+}
