@@ -1,10 +1,9 @@
 // Writes the Grafana dashboard and the PrometheusRule of tools/deploy: `node tools/monitoring/generate.mjs`.
 import { writeFile } from 'node:fs/promises';
-import { register } from 'node:module';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
+import '../reference/typescript-hooks.mjs';
 
-register('../reference/typescript-hooks.mjs', import.meta.url);
 const { generatedFiles } = await import('./src/files.ts');
 
 for (const [name, text] of Object.entries(generatedFiles())) {

@@ -1,8 +1,7 @@
 // Adds the workspace's new public names to their list, and never removes one: `npm run names`.
 import { writeFileSync } from 'node:fs';
-import { register } from 'node:module';
+import './typescript-hooks.mjs';
 
-register('./typescript-hooks.mjs', import.meta.url);
 const { listedNames, NAMES_FILE, offeredNames } = await import('./src/names.ts');
 
 const listed = new Set(listedNames());

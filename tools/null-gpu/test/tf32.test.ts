@@ -13,7 +13,10 @@ async function countTf32Instructions(tf32: boolean): Promise<number> {
   const model = { backbone: 'iresnet', depth: 10, width: 0.125, inputShape: [16, 16, 3], embeddingDimension: 512 };
   await measureStep(
     { overrides: { model, 'batch.global': 64, precision: 'bf16', xla: true, tf32 }, numClasses: 20_000 },
-    { computeCapability: '8.9', env: { XLA_FLAGS: `${process.env['XLA_FLAGS']} --xla_dump_to=${dump} --xla_dump_emitter_re=ptx` } },
+    {
+      computeCapability: '8.9',
+      env: { XLA_FLAGS: `${process.env['XLA_FLAGS']} --xla_dump_to=${dump} --xla_dump_emitter_re=ptx` },
+    },
   );
   const files = readdirSync(dump).filter((name) => name.endsWith('.ptx'));
   expect(files).not.toEqual([]);

@@ -1,4 +1,4 @@
-import { createRequire, register, type ResolveHook } from 'node:module';
+import Module, { createRequire, type ResolveFnOutput, type ResolveHook } from 'node:module';
 import { PLUGIN_MARK } from './definition.ts';
 import { loadModelsFromDisk, type TfjsIo } from './saved-models.ts';
 
@@ -26,10 +26,12 @@ export function shareModulesWith(file: string): void {
   // On its first use, that backend would advise installing tfjs-node.
   tf.findBackend('cpu').firstUse = false;
   loadModelsFromDisk(tf.io); // This registers a handler with which `tf.loadLayersModel` can read local files.
-  // The hook runs on a thread of its own. It goes there as text, so that bundles need no file for it.
-  const settings = JSON.stringify([PLUGIN_MARK, import.meta.url, tf.version_core]);
-  const hook = `export const resolve = (${resolveHook.toString()})(...${settings});`;
-  register(`data:text/javascript,${encodeURIComponent(hook)}`);
+  const settings = [PLUGIN_MARK, import.meta.url, tf.version_core] as const;
+  const { registerHooks } = Module as { registerHooks?: (hooks: { resolve: ResolveHook }) => void };
+  if (registerHooks !== undefined) return registerHooks({ resolve: resolveHook(...settings) });
+  // Before Node 22.15, a hook runs on a thread of its own. It goes there as text, so that bundles need no file for it.
+  const hook = `export const resolve = (${resolveHook.toString()})(...${JSON.stringify(settings)});`;
+  Module.register(`data:text/javascript,${encodeURIComponent(hook)}`);
 }
 
 /**
@@ -51,16 +53,16 @@ function shareRequireCache(pluginFile: string, name: string, version: string): v
 }
 
 /**
- * Creates the import hook. It is sent to another thread as text, so it must not refer to anything outside itself.
+ * Creates the import hook. It may be sent to another thread as text, so it must not refer to anything outside itself. Only there is it asynchronous.
  * @param mark The query key in a plugin's URL, as in `loss.ts?circlet-plugin=HASH`. Relative imports inherit it.
  * @param home The URL from which Circlet's own packages are resolved.
  */
 function resolveHook(mark: string, home: string, version: string): ResolveHook {
-  return async (specifier, context, next) => {
+  return (specifier, context, next) => {
     const { parentURL = home } = context;
     const pluginHash = new URL(parentURL).searchParams.get(mark);
     if (pluginHash === null) return next(specifier, context);
-    const resolveFrom = async (parent: string, name = specifier) => next(name, { ...context, parentURL: parent });
+    const resolveFrom = (parent: string) => next(specifier, { ...context, parentURL: parent });
     if (/^circlet(?:\/|$)/.test(specifier) || specifier === '@tensorflow/tfjs-core') return resolveFrom(home);
     if (/^@tensorflow\/tfjs-node(?:-gpu)?(?:\/|$)/.test(specifier)) {
       throw new Error(
@@ -69,12 +71,15 @@ function resolveHook(mark: string, home: string, version: string): ResolveHook {
     }
     if (specifier === '@tensorflow/tfjs' || specifier === '@tensorflow/tfjs-layers') {
       // The plugin's own installation comes before Circlet's, and the first one found must match tfjs-core's version.
-      const fs = process.getBuiltinModule('node:fs');
+      const { createRequire } = process.getBuiltinModule('node:module');
       let found = 'none is installed';
       for (const parent of [parentURL, home]) {
-        const manifest = await resolveFrom(parent, `${specifier}/package.json`).catch(() => null);
-        if (manifest === null) continue;
-        const installed = (JSON.parse(fs.readFileSync(new URL(manifest.url), 'utf8')) as { version: string }).version;
+        let installed: string;
+        try {
+          installed = (createRequire(parent)(`${specifier}/package.json`) as { version: string }).version;
+        } catch {
+          continue;
+        }
         if (installed === version) return resolveFrom(parent);
         found = `version ${installed} is installed`;
         break;
@@ -83,11 +88,14 @@ function resolveHook(mark: string, home: string, version: string): ResolveHook {
         `it needs ${specifier} in version ${version}, to share Circlet's tfjs-core, but ${found}. Run: npm install ${specifier}@${version}`,
       );
     }
-    const resolved = await resolveFrom(parentURL);
+    const resolved = resolveFrom(parentURL);
     const isLocalFile = /^(?:\.{0,2}\/|file:)/.test(specifier);
     if (!isLocalFile) return resolved;
-    const url = new URL(resolved.url);
-    url.searchParams.set(mark, pluginHash);
-    return { ...resolved, url: url.href };
+    const marked = (module: ResolveFnOutput): ResolveFnOutput => {
+      const url = new URL(module.url);
+      url.searchParams.set(mark, pluginHash);
+      return { ...module, url: url.href };
+    };
+    return resolved instanceof Promise ? resolved.then(marked) : marked(resolved);
   };
 }

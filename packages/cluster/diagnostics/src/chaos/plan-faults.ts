@@ -71,7 +71,7 @@ function drawFault(kind: FaultKind, random: Random): Fault {
 interface Random {
   /** Returns an integer from 0 to `end` − 1. */
   below(end: number): number;
-  pick<T>(choices: readonly [T, ...T[]] | readonly T[]): T;
+  pick<T>(choices: readonly T[]): T;
 }
 
 /** Creates a Mulberry32 generator, whose 32 bits of state suffice for a few thousand draws. */
