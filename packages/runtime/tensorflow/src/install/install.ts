@@ -159,8 +159,7 @@ async function downloadAndUnpack(
   }
   if (choice.flavour === 'gpu') {
     // The GPU library finds CUDA through its run path ../nvidia/*/lib, so the wheels' layout is kept.
-    // NVSHMEM takes 1 GB, and only XLA's own collectives load it.
-    for (const requirement of cudaRequirements(readMetadata(files)).filter((name) => !name.includes('nvshmem'))) {
+    for (const requirement of cudaRequirements(readMetadata(files))) {
       await installWheel(requirement, (path) => isCudaFile(path) || isLicence(path));
     }
   }
@@ -192,11 +191,14 @@ function readMetadata(files: string): string {
   return info === undefined ? '' : readFileSync(join(files, info, 'METADATA'), 'utf8');
 }
 
-/** Lists the requirements of the extra `and-cuda` in a wheel's metadata, like `nvidia-cudnn-cu12<10.0,>=9.3.0.75`. */
+/**
+ * Lists the requirements of the extra `and-cuda` in a wheel's metadata, like `nvidia-cudnn-cu12<10.0,>=9.10.2.21`.
+ * It leaves out NVSHMEM, which takes 1 GB and serves only XLA's own collectives.
+ */
 export function cudaRequirements(metadata: string): string[] {
   return metadata.split('\n').flatMap((line) => {
     const [requirement = '', ...conditions] = line.split(';');
-    const [, name] = /^Requires-Dist:\s*(nvidia-.+)$/.exec(requirement) ?? [];
+    const [, name] = /^Requires-Dist:\s*(nvidia-(?!nvshmem).+)$/.exec(requirement) ?? [];
     const isForCuda = /\bextra\s*==\s*["']and-cuda["']/.test(conditions.join(';'));
     return name !== undefined && isForCuda ? [name.replaceAll(/[()\s]/g, '')] : [];
   });

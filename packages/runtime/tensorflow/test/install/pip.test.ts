@@ -109,6 +109,10 @@ describe('explainPipFailure', () => {
       'ERROR: Exception:\nTraceback\nRuntimeError: surprise',
       failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'unknown' }, 'RuntimeError: surprise'),
     ],
+    [
+      '\x1b[1;31merror\x1b[0m: incomplete-download\n× not enough bytes were received\n\x1b[1;36mhint\x1b[0m: Use --resume-retries',
+      failure({ code: 'CIRCLET_TENSORFLOW_INSTALL', fault: 'damaged' }, /\(incomplete-download\)/),
+    ],
   ])('explains %j', (output, expected) => {
     expect(explainPipFailure('tensorflow-cpu==2.22.1', output)).toEqual(expected);
   });

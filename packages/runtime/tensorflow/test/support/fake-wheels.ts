@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { TENSORFLOW_VERSION } from '../../src/install/location.ts';
 
 export interface FakeWheel {
   readonly name: string;
@@ -55,7 +56,7 @@ export function checksumsIn(folder: string): Record<string, string> {
 export function tensorflowWheel(name: string, tag: string, more: Partial<FakeWheel> = {}): FakeWheel {
   return {
     name,
-    version: '2.21.0',
+    version: TENSORFLOW_VERSION,
     tag: `cp312-cp312-${tag}`,
     files: {
       'tensorflow/libtensorflow_cc.so.2': 'the C API',
