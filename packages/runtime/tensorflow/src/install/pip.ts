@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { stripVTControlCharacters } from 'node:util';
 import { InstallError } from '../errors.ts';
 import { bytesIn, diskFull, isFullText } from './disk.ts';
 import { compareVersions } from './platform.ts';
@@ -9,7 +10,7 @@ import { pythonTag, WHEEL_PYTHON } from './wheels.ts';
 export interface PipRequest {
   /** The Python command that `findPython` returns. */
   readonly python: string;
-  /** A pinned requirement, such as `tensorflow-cpu==2.21.0`. */
+  /** A pinned requirement, such as `tensorflow-cpu==2.22.1`. */
   readonly requirement: string;
   readonly platforms: readonly string[];
   readonly pythonVersion?: string | undefined;
@@ -97,10 +98,10 @@ const DAMAGED =
 
 /** Turns the output of a failed pip into an error with a cause and a remedy. */
 export function explainPipFailure(requirement: string, output: string): InstallError {
-  const lines = output.trim().split('\n');
+  const lines = stripVTControlCharacters(output).trim().split('\n');
   // For a Python exception, pip's own line says only "Exception:", and the message is on the last line.
-  const error = lines.findLast((line) => /^ERROR:(?! Exception:)/.test(line)) ?? lines.at(-1) ?? '';
-  const reason = error.replace(/^ERROR:\s*/, '');
+  const error = lines.findLast((line) => /^ERROR:(?! Exception:)/i.test(line)) ?? lines.at(-1) ?? '';
+  const reason = error.replace(/^ERROR:\s*/i, '');
   const [, httpError, repeatedHttpError] =
     /\b(\d{3} (?:Client|Server) Error: [^\n]*?) for url|too many (\d{3} error)/.exec(output) ?? [];
   // This matches messages such as "No space left on device".
