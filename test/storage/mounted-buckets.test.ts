@@ -10,6 +10,7 @@ import { failure, usageError } from '@circlet/testing/matchers';
 import { refuseCall } from '@circlet/testing/refused-calls';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { prepare } from '../../apps/coordinator/src/cli/commands/prepare.ts';
+import { assertReplaceable } from '../../apps/coordinator/src/cluster/report/report-folder.ts';
 import { withLocalRuns } from '../../apps/coordinator/src/cluster/storage/download-run.ts';
 import { runMirror } from '../../apps/coordinator/src/cluster/storage/run-mirror.ts';
 import { provisionalCopy } from '../../apps/coordinator/src/cluster/storage/working-copy.ts';
@@ -114,6 +115,13 @@ it('prepare blames neither space nor permissions for another fault', async () =>
 it('prepare takes an empty folder that another process is just trying', async () => {
   fs.mkdirSync(join(bucket, `.probe-${randomUUID()}`));
   expect(await prepareInBucket()).toBe(0);
+});
+
+it.each(['.probe-list.txt', 'photos.tar.001.partial'])('a report does not take %s for a temporary file', (name) => {
+  for (const left of ['cmc.png.7.partial', `.probe-${randomUUID()}-renamed`]) fs.writeFileSync(join(bucket, left), 'a');
+  assertReplaceable(bucket, false);
+  fs.writeFileSync(join(bucket, name), 'mine');
+  expect(() => assertReplaceable(bucket, false)).toThrow(usageError(name));
 });
 
 it('a folder with a person’s recipe is refused, and that of a run without results begins again', async () => {

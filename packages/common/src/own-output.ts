@@ -19,8 +19,11 @@ export const CURVE_MARK: RegExp = /^threshold,falseAccept,trueAccept,falseReject
 
 const HEAD_BYTES = 2 ** 20;
 const SEAL = '<!-- sha256 ';
-/** Another process may just be trying the folder or replacing a file, or may have been killed at that. */
-const TEMPORARY_NAME = /^\.probe-|\.\d+\.partial$/;
+/**
+ * Another process may just be trying the folder or replacing a file, or may have been killed at that. A report deletes
+ * these files, so the pattern must not fit a person's.
+ */
+const TEMPORARY_NAME = /^\.probe-[\da-f-]{36}|\.(html|json|png|svg)\.\d+\.partial$/;
 
 /** Returns the last line for an HTML page, by which a later command notices that the page was edited. */
 export function sealOf(page: string | Uint8Array): string {
