@@ -101,7 +101,7 @@ it('prepare finishes a copy to a bucket that has failed halfway', async () => {
   refuseCall('appendFileSync', 'EPERM', bucket);
   let isFull = true;
   refuseCall('writeFile', 'ENOSPC', join(bucket, 'prepared.json'), () => isFull);
-  await expect(prepareInBucket()).rejects.toThrow('ENOSPC');
+  await expect(prepareInBucket()).rejects.toThrow(failure('CIRCLET_DATA_PREPARE_WRITE', bucket, 'ENOSPC'));
   isFull = false;
   await prepareInBucket();
   expect([filesIn(bucket).includes('prepared.json'), filesIn(join(root, 'cache/circlet/mounted'))]).toEqual([true, []]);

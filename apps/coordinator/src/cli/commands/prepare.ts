@@ -136,11 +136,16 @@ async function folderToPrepare(out: string): Promise<string> {
   return existsSync(join(local, MANIFEST)) || pathsIn(out).length === 0 ? local : out;
 }
 
-/** The manifest says that a set is complete, so it goes last. */
+/** The manifest says that a set is complete, so it goes last. @throws PrepareWriteError */
 async function moveToBucket(folder: string, out: string): Promise<void> {
-  await mkdir(out, { recursive: true });
   const names = (await readdir(folder)).filter((name) => name !== MANIFEST);
-  for (const name of [...names, MANIFEST]) await copyToBucket(join(folder, name), join(out, name));
+  try {
+    await mkdir(out, { recursive: true });
+    for (const name of [...names, MANIFEST]) await copyToBucket(join(folder, name), join(out, name));
+  } catch (cause) {
+    const { PrepareWriteError } = await import('@circlet/data');
+    throw new PrepareWriteError(out, (cause as Error).message, { cause });
+  }
   await rm(folder, { recursive: true });
 }
 
