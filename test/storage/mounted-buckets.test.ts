@@ -179,3 +179,19 @@ it('a run in a bucket keeps no trace of a pruned checkpoint or a killed copy, an
   refuseCall('writeFile', 'EIO', bucket);
   await expect(mirror.saveCheckpoint(2)).rejects.toThrow(failure('CIRCLET_STORAGE_UNAVAILABLE', bucket, 'file system'));
 });
+
+// This comes last, because the process remembers that the device renames nothing.
+it('an output is replaced in a bucket that renames and deletes nothing', async () => {
+  refuseCall('appendFileSync', 'EPERM', bucket);
+  refuseCall('renameSync', 'ENOSYS', bucket);
+  refuseCall(
+    'rmSync',
+    'EPERM',
+    bucket,
+    (path) => fs.statSync(String(path), { throwIfNoEntry: false })?.isFile() === true,
+  );
+  const path = join(bucket, 'page');
+  fs.writeFileSync(path, 'earlier');
+  await replaceOutput(path, (partial) => fs.promises.writeFile(partial, 'whole'));
+  expect([fs.readdirSync(bucket), fs.readFileSync(path, 'utf8')]).toEqual([['page'], 'whole']);
+});

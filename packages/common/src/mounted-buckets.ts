@@ -58,9 +58,11 @@ export function bucketLimitOf(path: string): BucketLimit | null {
   }
 }
 
-/** Works like {@link bucketLimitOf} for the folder of an output. A new output needs no file to be replaced. */
+/** Works like {@link bucketLimitOf} for the folder of an output. An output needs no file to be deleted. */
 export function outputLimitOf(output: string): BucketLimit | null {
-  return !existsSync(output) && renamesNothing(dirname(output)) ? 'append to a file' : bucketLimitOf(dirname(output));
+  // An unfinished output that was begun in place is a folder, and may be able to go on there.
+  const isBegun = existsSync(output) && statSync(output).isDirectory();
+  return !isBegun && renamesNothing(dirname(output)) ? 'append to a file' : bucketLimitOf(dirname(output));
 }
 
 /** Mountpoint for S3 renames not even an empty folder. That shows without a file, which it may refuse to delete. */

@@ -1,4 +1,4 @@
-import { accessSync } from 'node:fs';
+import { accessSync, existsSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isStorageOutage } from './errors.ts';
 
@@ -35,6 +35,9 @@ export function lacksRoom(error: unknown): boolean {
 /** Says what helps against the error of a write. */
 export function writeRemedy(error: unknown): string {
   if (lacksRoom(error)) return 'the disk or its quota is full: free some space';
+  const { code, syscall = '', path = '' } = (error ?? {}) as NodeJS.ErrnoException;
+  if (code === 'EPERM' && ['open', 'unlink'].includes(syscall) && existsSync(path))
+    return 'the file system protects that file: check its attributes (Mountpoint for S3 needs --allow-overwrite and --allow-delete)';
   const isForbidden = ['EACCES', 'EPERM', 'EROFS'].includes(systemErrorName(error) ?? '');
   return isForbidden ? 'check the folder and its permissions' : 'check the folder and the file system that holds it';
 }

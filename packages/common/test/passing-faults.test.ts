@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { isPassingFault, lacksRoom, pathExists, systemErrorName } from '../src/passing-faults.ts';
+import { isPassingFault, lacksRoom, pathExists, systemErrorName, writeRemedy } from '../src/passing-faults.ts';
 
 const errorWith = (fields: object) => Object.assign(new Error('EIO: the text decides nothing'), fields);
 const asCause = (cause: unknown) => new Error('outer', { cause: new Error('inner', { cause }) });
@@ -85,4 +85,15 @@ it('does not take a failing disk for a missing file', () => {
     return syncBuiltinESMExports();
   });
   expect(() => pathExists(import.meta.filename)).toThrow(fault);
+});
+
+it.each([
+  ['EPERM', 'open', true, '--allow-overwrite'],
+  ['EPERM', 'unlink', true, '--allow-delete'],
+  ['EPERM', 'open', false, 'permissions'],
+  ['EPERM', 'chmod', true, 'permissions'],
+  ['EACCES', 'open', true, 'permissions'],
+])('the remedy for %s from %s, where the file exists: %s, names %s', (code, syscall, exists, word) => {
+  const path = import.meta.filename + (exists ? '' : '.new');
+  expect(writeRemedy(errorWith({ code, syscall, path }))).toContain(word);
 });
