@@ -2,6 +2,7 @@
 // module or a Python environment often sets those variables.
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { compareVersions } from './install/platform.ts';
 import { tryOr } from './try-or.ts';
 
 /** A file that takes the place of an installed library, and the entry of a variable that has brought it. */
@@ -10,9 +11,6 @@ interface Replacement {
   readonly variable: string;
   readonly entry: string;
 }
-
-/** TensorFlow's wheels are compiled with this minor version of cuDNN 9, and refuse any earlier one. */
-const MIN_CUDNN_MINOR = 10;
 
 /** @param directory - The folder of TensorFlow's libraries. */
 function replacements(directory: string, { LD_PRELOAD = '', LD_LIBRARY_PATH = '' }: NodeJS.ProcessEnv): Replacement[] {
@@ -31,12 +29,18 @@ function replacements(directory: string, { LD_PRELOAD = '', LD_LIBRARY_PATH = ''
 }
 
 /** Returns why TensorFlow would refuse the cuDNN of this version that a variable has brought, or null. */
-export function cudnnProblem(version: string, directory: string, environment: NodeJS.ProcessEnv): string | null {
-  if (Number(version.split('.')[1]) >= MIN_CUDNN_MINOR) return null;
-  const cudnn = replacements(directory, environment).find(({ name }) => name === 'libcudnn.so.9');
+export function cudnnProblem(
+  version: string,
+  tensorflow: { readonly version: string; readonly directory: string },
+  environment: NodeJS.ProcessEnv,
+): string | null {
+  // TensorFlow's wheels are compiled with this minor version of cuDNN 9, and refuse any earlier one.
+  const minMinor = compareVersions(tensorflow.version, '2.22') < 0 ? 3 : 10;
+  if (Number(version.split('.')[1]) >= minMinor) return null;
+  const cudnn = replacements(tensorflow.directory, environment).find(({ name }) => name === 'libcudnn.so.9');
   if (cudnn === undefined) return null;
   return (
-    `${cudnn.variable} replaces the installed cuDNN with cuDNN ${version}, but TensorFlow needs 9.${MIN_CUDNN_MINOR} or later. ` +
+    `${cudnn.variable} replaces the installed cuDNN with cuDNN ${version}, but TensorFlow needs 9.${minMinor} or later. ` +
     `Remove ${cudnn.entry} from ${cudnn.variable}, or unload the module that has added it.`
   );
 }

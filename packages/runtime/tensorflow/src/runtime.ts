@@ -126,7 +126,7 @@ export function startRuntime(options: RuntimeOptions): Runtime {
   api.TFE_DeleteContextOptions(contextOptions);
   const devices = listDevices(api, context);
   const cuda = gpusOf({ devices }).length > 0 ? cudaFacts() : null;
-  const problem = cuda === null ? null : cudnnProblem(cuda.cudnn, directory, process.env);
+  const problem = cuda === null ? null : cudnnProblem(cuda.cudnn, { version, directory }, process.env);
   if (problem !== null) throw new DeviceError(problem);
   started = {
     api,
