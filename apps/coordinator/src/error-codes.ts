@@ -686,7 +686,8 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   },
   CIRCLET_WORKER_OTHER_ARITHMETIC: {
     cause: "A deterministic run was resumed on nodes whose numerics differ from the checkpoint's.",
-    remedy: 'Use nodes of the original type, or give up bitwise reproducibility with `--set=deterministic=false`.',
+    remedy:
+      'Use the original hardware and TensorFlow, or resume into another `--run-dir` with `--set=deterministic=false`.',
   },
   CIRCLET_WORKER_OUT_OF_MEMORY: {
     cause: 'The worker ran out of host or GPU memory.',

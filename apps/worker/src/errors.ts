@@ -168,7 +168,8 @@ export class OtherArithmeticError extends CircletError {
   constructor(differing: readonly string[]) {
     super(
       "the recipe is deterministic, but these hosts' numerics differ from those that wrote the checkpoint: " +
-        `${differing.join('; ')}. Resume on hosts of the same kind, or with --set=deterministic=false.`,
+        `${differing.join('; ')}. Resume with the same hardware and TensorFlow, which CIRCLET_TENSORFLOW_DIR selects, ` +
+        'or into another --run-dir with --set=deterministic=false.',
     );
   }
 }
