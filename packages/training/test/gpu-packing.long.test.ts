@@ -26,7 +26,7 @@ it.each([
     rateFactors: [{ layer: 'layer2', factor: 3 }],
   },
 ])("updates with $kind in a GPU's flat variables as in a CPU's separate ones", async (optimizer) => {
-  const train = async (usesGpu: boolean): Promise<TrainerState> => {
+  const train = async (usesGpu: boolean, seeds: number[]): Promise<TrainerState> => {
     await using job = cluster({
       recipe: applyOverrides(RECIPE, { optimizer, movingAverage: { decay: 0.5 } }),
       network: null,
@@ -34,8 +34,11 @@ it.each([
       numMicroBatches: 1,
       watch: (engine) => ({ ...engine, usesGpu }),
     });
-    for (const seed of [1, 2]) await job.step(batchOf({ size: 8, numClasses: 4, pixels: 16 * 16, seed }));
+    for (const seed of seeds) await job.step(batchOf({ size: 8, numClasses: 4, pixels: 16 * 16, seed }));
     return (await job.snapshots())[0] as TrainerState;
   };
-  expect(largestDifference(await train(false), await train(true))).toBeLessThan(1e-3);
+  const difference = async (...seeds: number[]) =>
+    largestDifference(await train(false, seeds), await train(true, seeds));
+  // On rare batches, the two graphs round a PReLU's input to different signs. A fault of the packing shows on all batches.
+  expect(Math.min(await difference(1, 2), await difference(3, 4))).toBeLessThan(1e-4);
 });
