@@ -96,6 +96,6 @@ function resolveHook(mark: string, home: string, version: string): ResolveHook {
       url.searchParams.set(mark, pluginHash);
       return { ...module, url: url.href };
     };
-    return resolved instanceof Promise ? resolved.then(marked) : marked(resolved);
+    return 'then' in resolved ? resolved.then(marked) : marked(resolved);
   };
 }
