@@ -19,18 +19,20 @@ const CHANNEL_BLOCK = 16;
 
 /**
  * Makes a CPU compute the gradient of a wide filter as one matrix product, of the input's patches (im2col) with the
- * output's gradient. The product also replaces a kernel that crashes.
+ * output's gradient. The product also replaces a faulty kernel of oneDNN. It does so on every device, because
+ * the tests compute a GPU's graphs on a CPU.
  */
 export function filterGradientKernel(runtime: Runtime, tfjs: TfjsBackend): void {
   overrideKernel(tf.Conv2DBackpropFilter, (direct) => (call) => {
     const { filterShape, strides, pad, dataFormat = 'NHWC' } = call.attrs as unknown as tf.Conv2DBackpropFilterAttrs;
-    if (gpusOf(runtime).length > 0 || dataFormat !== 'NHWC') return direct(call);
+    if (dataFormat !== 'NHWC') return direct(call);
     const { shape } = call.inputs['x'] as tf.Tensor4D;
     const convolution = tf.backend_util.computeConv2DInfo(shape, filterShape, strides, 1, pad);
     const { inChannels, outChannels, strideHeight, strideWidth } = convolution;
     const isWide = inChannels * outChannels * strideHeight * strideWidth >= MIN_CHANNEL_PAIRS;
     const numPatchValues = tf.util.sizeFromShape([...convolution.outShape.slice(0, 3), ...filterShape.slice(0, 3)]);
-    if (!(isWide && numPatchValues <= MAX_PATCH_VALUES) && !crashesOneDnn(convolution)) return direct(call);
+    const isFaster = gpusOf(runtime).length === 0 && isWide && numPatchValues <= MAX_PATCH_VALUES;
+    if (!isFaster && !breaksOneDnn(convolution)) return direct(call);
     return kernelFunction(({ x, dy }) => {
       const dy_NO = tf.reshape(dy as tf.Tensor, [-1, outChannels]);
       const patches_NP = patches(after(tfjs, x as tf.Tensor4D, dy_NO), convolution);
@@ -48,8 +50,8 @@ function after({ backend, activeProgram }: TfjsBackend, x: tf.Tensor4D, awaited:
   return backend.createOutputTensor(trace.register(due as GraphNode)) as tf.Tensor4D;
 }
 
-/** For a strided 1 × 1 filter whose channels do not fill their blocks, oneDNN 3.7 writes past the end of a buffer. */
-function crashesOneDnn({ filterHeight, filterWidth, inChannels, strideHeight, strideWidth }: Convolution): boolean {
+/** For a strided 1 × 1 filter whose channels do not fill their blocks, oneDNN gives wrong values, and writes past the end of a buffer. */
+function breaksOneDnn({ filterHeight, filterWidth, inChannels, strideHeight, strideWidth }: Convolution): boolean {
   return filterHeight * filterWidth === 1 && strideHeight * strideWidth > 1 && inChannels % CHANNEL_BLOCK !== 0;
 }
 
