@@ -136,8 +136,8 @@ const CASES: readonly Case[] = [
   },
   {
     what: 'an update that ignores the schedule',
-    code: /(const scalars\d* = \{ \.\.\.shared\d*, )(learningRate\d*) \}/,
-    replacement: '$1learningRate: $2.mul(0).add(0.002) }',
+    code: /(const scalars\d* = \{ \.\.\.shared\d*, )(learningRate\d*),/,
+    replacement: '$1learningRate: $2.mul(0).add(0.002),',
     trial: PLAIN,
     part: 'update',
     remedy: null,
@@ -167,9 +167,9 @@ const CASES: readonly Case[] = [
     remedy: '--precision=fp32',
   },
   {
-    what: 'a gradient that ignores the frozen variance',
-    code: /(x: \(\) => \w+\.mul\(dy, )\w+\.mul\((scale\d*), inverse\d*\(\)\)/,
-    replacement: '$1$2',
+    what: "a doubled gradient of a frozen batch norm's offset",
+    code: /bias: \(\) => channelSums\d*\(dy\)/,
+    replacement: '$&.mul(2)',
     trial: RESNET,
     part: 'gradients',
     remedy: null,
