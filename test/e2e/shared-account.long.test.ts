@@ -98,9 +98,12 @@ describe.skipIf(process.platform !== 'linux')("a scheduler's limit", () => {
 
   it('that ends a run is named in the error and by doctor', async () => {
     using place = temporaryPlace();
-    const { stderr } = await run(place, limited('-v 1450000'), training(place, '--workers=1'));
-    expect(stderr).toMatch(/^error .*ulimit -v .* 1\.5 GB/ms);
-    const { stdout } = await run(place, limited('-v 1450000'), [entries.circlet, 'doctor', '--json']);
+    // The limit leaves room for Node, whose versions reserve different amounts, but not for TensorFlow.
+    const status = execFileSync(process.execPath, ['-p', "fs.readFileSync('/proc/self/status', 'utf8')"]).toString();
+    const kibibytes = Number(/VmSize:\s*(\d+)/.exec(status)![1]) + 400_000;
+    const { stderr } = await run(place, limited(`-v ${kibibytes}`), training(place, '--workers=1'));
+    expect(stderr).toMatch(new RegExp(`^error .*ulimit -v .* ${((1024 * kibibytes) / 1e9).toFixed(1)} GB`, 'ms'));
+    const { stdout } = await run(place, limited(`-v ${kibibytes}`), [entries.circlet, 'doctor', '--json']);
     expectFinding(
       findingsIn(stdout).filter(({ severity }) => severity === 'error'),
       'limits',
