@@ -26,7 +26,7 @@ describe.skipIf(obstacle !== null)(`a run on two hosts${obstacle === null ? '' :
     [
       'slow link',
       12,
-      /network\..* eth0 \(10\.99\.0\.1\) on a, .* on b\..*--rendezvous=ADDRESS; a also has ib0 \(10\.98/,
+      /all-reduce\. A network link is saturated.* eth0 \(10\.99\.0\.1\) on a, .* on b\..*--rendezvous=ADDRESS; a also has ib0 \(10\.98/,
     ],
     ['slow storage', 6, /waiting for images\..*--decoders.*prepare/],
     ['slow worker', 5, /on b takes [\d.]+ times as long.*train without it/],
@@ -47,7 +47,7 @@ describe.skipIf(obstacle !== null)(`a run on two hosts${obstacle === null ? '' :
       (text) => LARGE_WAIT.test(text) || /waits for data/.test(text) || verdict.test(text),
     );
     // On a crowded machine the all-reduce really waits for cores, and the run says so.
-    const ofCores = verdicts.filter((text) => text.includes('network. Cores are scarce'));
+    const ofCores = verdicts.filter((text) => text.includes('all-reduce. Cores are scarce'));
     expect(verdicts.filter((text) => !ofCores.includes(text))).toEqual([expect.stringMatching(verdict)]);
     const { steps, ...parts } = stepTime;
     expectAllButCompiling(steps, log);
@@ -85,6 +85,6 @@ it('the quick start gets no warning of a wait, and all that show its account agr
   const closing = lines?.[1] ?? '';
   expect(await run(place, ['status', 'run'])).toContain(closing.replace('this job', 'all jobs'));
   const page = readFileSync(join(place.path, 'run/report/index.html'), 'utf8');
-  for (const [, share, words] of closing.matchAll(/(\d+ %) ([a-z ]+)/g))
+  for (const [, share, words] of closing.matchAll(/(\d+ %) ([a-z -]+)/g))
     expect(page).toContain(`${words}</th><td>${share} (`);
 });
