@@ -1,6 +1,6 @@
 // This file measures the CPU time of a step's communication on real, encrypted ranks. CPU time does not depend on how
 // many cores the machine has, and the busiest thread limits a node that has enough of them.
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { startRanks } from '../rank-processes.ts';
 import { median } from '../report.ts';
 
@@ -45,8 +45,11 @@ export async function measureStep(task: MeasureTask, numSteps: number): Promise<
   const run = (part: Part, repeats = 1): Promise<Record<string, unknown>[]> => ranks.ask(`${part} ${repeats}`);
 
   async function timed(part: Part, repeats = 1): Promise<CpuTimes> {
+    // Node may start with a thread that loads certificates, and ends.
     const before = processes.map(({ pid, roles }) =>
-      Object.entries(roles).map(([id, role]) => ({ pid, id, role, ms: cpuMs(pid, id) })),
+      Object.entries(roles)
+        .filter(([id]) => existsSync(`/proc/${pid}/task/${id}`))
+        .map(([id, role]) => ({ pid, id, role, ms: cpuMs(pid, id) })),
     );
     await run(part, repeats);
     const spent = before.map((threads) => threads.map(({ pid, id, role, ms }) => ({ role, ms: cpuMs(pid, id) - ms })));
