@@ -119,12 +119,14 @@ it('gives up a later step that waits for its images, if a leaver cannot', async 
   const run = twoWorkers(SHARDED);
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
   onTestFinished(() => void vi.useRealTimers());
-  const [{ data, link }] = run.ranks;
+  const [{ data, link }, other] = run.ranks;
   const batches = data.batches.bind(data);
-  data.batches = (index) => {
+  data.batches = async (index) => {
+    // The faked minute takes no time, and in a real one the other rank would finish the previous step.
+    await expect.poll(() => other.trainer.step, { timeout: 60_000 }).toBe(index);
     if (index === 2) link.urgentlyDrained = 1;
     vi.advanceTimersByTime(60_000);
-    return batches(index);
+    return await batches(index);
   };
   expect(await run.train()).toEqual(Array(2).fill(expect.any(Error)));
   expect(run.ranks.map(({ trainer }) => trainer.step)).toEqual([2, 2]);
