@@ -117,12 +117,16 @@ it('prepare takes an empty folder that another process is just trying', async ()
   expect(await prepareInBucket()).toBe(0);
 });
 
-it.each(['.probe-list.txt', 'photos.tar.001.partial'])('a report does not take %s for a temporary file', (name) => {
-  for (const left of ['cmc.png.7.partial', `.probe-${randomUUID()}-renamed`]) fs.writeFileSync(join(bucket, left), 'a');
-  assertReplaceable(bucket, false);
-  fs.writeFileSync(join(bucket, name), 'mine');
-  expect(() => assertReplaceable(bucket, false)).toThrow(usageError(name));
-});
+it.each(['.probe-list.txt', 'photos.tar.001.partial', 'x.json.12.partial'])(
+  'a report does not take %s for a temporary file',
+  (name) => {
+    for (const left of ['cmc.png.circlet-7.partial', `.probe-${randomUUID()}-renamed`])
+      fs.writeFileSync(join(bucket, left), 'a');
+    assertReplaceable(bucket, false);
+    fs.writeFileSync(join(bucket, name), 'mine');
+    expect(() => assertReplaceable(bucket, false)).toThrow(usageError(name));
+  },
+);
 
 it('a folder with a person’s recipe is refused, and that of a run without results begins again', async () => {
   const open = () => withLocalRuns({ runs: 'runs', runDir: bucket }, expect.unreachable, true);
@@ -170,7 +174,7 @@ it('a run in a bucket keeps no trace of a pruned checkpoint or a killed copy, an
   }
   await mirror.prune({ keepLast: 1 });
   fs.rmSync(folder, { recursive: true });
-  fs.writeFileSync(join(bucket, 'model.safetensors.7.partial'), '');
+  fs.writeFileSync(join(bucket, 'model.safetensors.circlet-7.partial'), '');
   await open();
   for (const copy of [bucket, folder]) {
     expect(fs.readdirSync(copy).toSorted()).toEqual(['checkpoints', 'recipe.yaml']);

@@ -121,7 +121,7 @@ describe.skipIf(!canMount)('a mounted bucket', () => {
     const plots = join(place.path, 'store/runs/latest/report');
     copyFileSync(join(plots, 'cmc.svg'), join(plots, 'outdated.svg'));
     // A report that is interrupted leaves such a file.
-    copyFileSync(join(plots, 'cmc.png'), join(plots, 'cmc.png.7.partial'));
+    copyFileSync(join(plots, 'cmc.png'), join(plots, 'cmc.png.circlet-7.partial'));
     await run(place, 'report', 'disk/runs/latest');
     expect(report().map(([name]) => name)).toEqual(earlier.map(([name]) => name));
   });

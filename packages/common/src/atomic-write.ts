@@ -41,14 +41,19 @@ export function replaceFileSync(path: string, write: (partial: string) => void):
   }
 }
 
-/** Returns a temporary name for `replaceFile`. It is random, because writers on two hosts may have the same PID. */
-function partialOf(path: string): string {
-  return `${path}.${randomInt(2 ** 40)}.partial`;
+/** Returns the name under which a file is written. It is random, because writers on two hosts may have the same PID. */
+export function partialOf(path: string, id: number = randomInt(2 ** 40)): string {
+  return `${path}.circlet-${id.toString(36)}.partial`;
+}
+
+/** Tells whether a name comes from {@link partialOf}. Such files get deleted, so no name of a person's may fit. */
+export function isPartial(name: string): boolean {
+  return /\.circlet-[\da-z]+\.partial$/.test(name);
 }
 
 /** Removes all partial files, to clean up after killed processes. A live writer's rename then fails with ENOENT. */
 export function removePartials(folder: string): void {
   readdirSync(folder, { withFileTypes: true })
-    .filter((entry) => entry.isFile() && /\.\d+\.partial$/.test(entry.name))
+    .filter((entry) => entry.isFile() && isPartial(entry.name))
     .forEach(({ name }) => fencedRmSync(join(folder, name), { force: true }));
 }

@@ -23,6 +23,7 @@ export { readOrEmpty } from './text-file.ts';
 export { imageProgressParts } from './progress.ts';
 export { askProgram, MAX_ASKINGS, wasKilled } from './system/ask-program.ts';
 export { addressSpaceLimit } from './system/address-space.ts';
+export { isPartial, partialOf } from './atomic-write.ts';
 export { assertOwnOutput, CURVE_MARK, foreignFile, pathsIn, sealOf } from './own-output.ts';
 export { isFromOwnUser } from './system/peer-user.ts';
 export { appendRecord, backgroundLog, backgroundWriter, writesDone } from './background-writes.ts';

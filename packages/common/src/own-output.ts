@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { closeSync, existsSync, openSync, readdirSync, readFileSync, readSync, realpathSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { isPartial } from './atomic-write.ts';
 import { UsageError } from './errors.ts';
 
 interface OwnOutput {
@@ -19,11 +20,8 @@ export const CURVE_MARK: RegExp = /^threshold,falseAccept,trueAccept,falseReject
 
 const HEAD_BYTES = 2 ** 20;
 const SEAL = '<!-- sha256 ';
-/**
- * Another process may just be trying the folder or replacing a file, or may have been killed at that. A report deletes
- * these files, so the pattern must not fit a person's.
- */
-const TEMPORARY_NAME = /^\.probe-[\da-f-]{36}|\.(html|json|png|svg)\.\d+\.partial$/;
+/** Another process may just be trying the folder, or may have been killed at that. */
+const PROBE_NAME = /^\.probe-[\da-f-]{36}/;
 
 /** Returns the last line for an HTML page, by which a later command notices that the page was edited. */
 export function sealOf(page: string | Uint8Array): string {
@@ -55,7 +53,7 @@ export function assertOwnOutput(
 export function pathsIn(folder: string): string[] {
   if (!holdsData(folder)) return [];
   if (!statSync(folder).isDirectory()) return [folder];
-  return readdirSync(folder).flatMap((name) => (TEMPORARY_NAME.test(name) ? [] : resolve(folder, name)));
+  return readdirSync(folder).flatMap((name) => (PROBE_NAME.test(name) || isPartial(name) ? [] : resolve(folder, name)));
 }
 
 /** An empty file, a pipe or a terminal has nothing to lose. A path that cannot be reached fails when it is written. */

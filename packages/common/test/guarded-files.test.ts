@@ -13,7 +13,7 @@ beforeEach(() => {
   root = fs.mkdtempSync(join(tmpdir(), 'circlet-guard-'));
   run = join(root, 'run');
   fs.mkdirSync(run);
-  for (const name of ['old', 'old.1.partial']) fs.writeFileSync(join(run, name), name);
+  for (const name of ['old', 'old.circlet-1.partial']) fs.writeFileSync(join(run, name), name);
 });
 afterEach(() => {
   vi.restoreAllMocks();
@@ -48,7 +48,7 @@ describe('a fence', () => {
     using _guard = files.guardFolder(run, { assertMayWrite: refuse });
     await expect(Promise.resolve().then<unknown>(change)).rejects.toBe(LOST);
     expect(fs.readdirSync(root, { recursive: true }).length).toBe(3);
-    expect(fs.readdirSync(run).toSorted()).toEqual(['old', 'old.1.partial']);
+    expect(fs.readdirSync(run).toSorted()).toEqual(['old', 'old.circlet-1.partial']);
   });
 
   it('stops a replacement that has begun before the run was lost, which leaves nothing behind', async () => {
@@ -57,7 +57,7 @@ describe('a fence', () => {
     const write = (partial: string) =>
       fs.promises.writeFile(partial, '').then(() => assertMayWrite.mockImplementation(refuse));
     await expect(replaceFile(at('new'), write)).rejects.toBe(LOST);
-    expect(fs.readdirSync(run).toSorted()).toEqual(['old', 'old.1.partial']);
+    expect(fs.readdirSync(run).toSorted()).toEqual(['old', 'old.circlet-1.partial']);
   });
 
   it('covers no folder with a similar name, and ends when it is disposed of', () => {

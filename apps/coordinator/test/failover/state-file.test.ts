@@ -168,15 +168,15 @@ describe('partial files of a killed coordinator', () => {
     await file.write(state(1));
     writeKeys(folder, { keys: newJobKeys(), minted: [] });
     for (const name of ['coordinator-1.state', 'coordinator.keys', 'history.json']) {
-      writeFileSync(join(folder, `${name}.4711.partial`), 'half');
+      writeFileSync(join(folder, `${name}.circlet-4711.partial`), 'half');
     }
-    mkdirSync(join(folder, 'report.4711.partial'));
+    mkdirSync(join(folder, 'report.circlet-4711.partial'));
     writeFileSync(join(folder, 'history.json'), '');
     removeFailoverFiles(
       file,
       runDirectoryAt(folder, null, () => new Date()),
     );
-    expect(names()).toEqual(['history.json', 'report.4711.partial']);
+    expect(names()).toEqual(['history.json', 'report.circlet-4711.partial']);
   });
 });
 

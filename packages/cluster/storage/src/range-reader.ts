@@ -1,7 +1,7 @@
-import { randomBytes } from 'node:crypto';
 import { mkdir, open, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { rename } from '@circlet/common/system';
+import { partialOf } from '@circlet/common/internal';
 import { warnOfCache } from '@circlet/common/internal/folders';
 import type { S3Folder, S3Object } from './s3-folder.ts';
 
@@ -41,7 +41,7 @@ export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, fo
 
   async function downloadBlock({ name, bytes, etag }: S3Object, offset: number, path: string): Promise<Buffer> {
     const block = await folder.read(name, { offset, bytes: Math.min(BLOCK_BYTES, bytes - offset), etag });
-    const partial = `${path}.${randomBytes(4).toString('hex')}.partial`;
+    const partial = partialOf(path);
     try {
       await mkdir(blockFolder, { recursive: true });
       await writeFile(partial, block);

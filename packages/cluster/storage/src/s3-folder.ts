@@ -1,9 +1,9 @@
-import { randomBytes } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import type { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { rename } from '@circlet/common/system';
+import { partialOf } from '@circlet/common/internal';
 import { makeFolder } from '@circlet/common/internal/folders';
 import type { PrefixLock } from './prefix-lock.ts';
 import { s3Client, type S3Request } from './s3-client.ts';
@@ -84,7 +84,7 @@ export function s3Folder(text: string, signal?: AbortSignal, lock?: Pick<PrefixL
         throw new Error(`the server sent ${bytes.length} bytes for a range of ${range.bytes}`);
       }),
     async download(name, path) {
-      const partial = `${path}.${randomBytes(4).readUInt32LE()}.partial`;
+      const partial = partialOf(path);
       const attempt = downloadTo(partial, { Bucket, Key: root + name });
       try {
         await request(`download ${url}/${name}`, async (...parts) => {

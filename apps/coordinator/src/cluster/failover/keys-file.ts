@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { replaceFileSync } from '@circlet/common';
+import { partialOf } from '@circlet/common/internal';
 import { rmSync, withRoomSync, writeFileSync } from '@circlet/common/internal/files';
 import { tryRemove } from '@circlet/common/internal/folders';
 import { HAS_FILE_MODES } from '@circlet/common/system';
@@ -30,7 +31,7 @@ export function writeKeys(folder: string, kept: KeptKeys): void {
 
 /** Some shares give all files the same mode, whichever is asked for. */
 function keepsFilesPrivate(folder: string): boolean {
-  const probe = join(folder, `${KEYS_FILE}.${process.pid}.partial`);
+  const probe = partialOf(join(folder, KEYS_FILE));
   writeFileSync(probe, '', { mode: 0o600 });
   const { mode } = statSync(probe);
   rmSync(probe);

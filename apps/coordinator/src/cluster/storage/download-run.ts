@@ -7,7 +7,7 @@ import { locateModel } from '@circlet/checkpoint/internal';
 import { UsageError, writeWhole } from '@circlet/common';
 import { abandonedDrafts, keepAlive, ownerTag } from '@circlet/common/shared-cache';
 import { followLatest, rename } from '@circlet/common/system';
-import { bucketLimitOf, workingPathOf } from '@circlet/common/internal';
+import { bucketLimitOf, isPartial, workingPathOf } from '@circlet/common/internal';
 import { inWritableCache } from '@circlet/common/internal/folders';
 import { timestampMs } from '@circlet/common/internal/clocks';
 import { LEDGER_FILE } from '@circlet/ledger';
@@ -201,7 +201,7 @@ async function openWorkingFolder(bucket: S3Folder, folder: string, warn: Warn): 
     );
   }
   // A job that is killed while it copies to a mounted bucket leaves these behind.
-  for (const { name } of objects) if (/\.\d+\.partial$/.test(name)) await bucket.remove(name);
+  for (const { name } of objects) if (isPartial(name)) await bucket.remove(name);
   if (existsSync(folder)) {
     // Another job may still train in this folder. The bucket is read first, so that it never seems to be ahead.
     const remote = await readStartAndLedger(async (name) => (has(name) ? await bucket.read(name) : null));

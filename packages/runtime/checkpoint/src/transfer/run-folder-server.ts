@@ -2,7 +2,7 @@ import { constants, existsSync } from 'node:fs';
 import { open, rmdir, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { messageOf, readable, replaceFile } from '@circlet/common';
-import { isPassingFault } from '@circlet/common/internal';
+import { isPassingFault, partialOf } from '@circlet/common/internal';
 import { lacksRoom, mkdir, openToWrite, rm, withRoom, writeFileSync } from '@circlet/common/internal/files';
 import { flushPath, rename } from '@circlet/common/system';
 import { adoptCheckpoint, linkOrCopy } from '../adopt-checkpoint.ts';
@@ -104,7 +104,7 @@ export function runFolderServer(options: RunFolderServerOptions): RunFolderServe
   const draftOf = ({ upload = 0, isCheckpoint = false, step = 0, name = '' }: FileRequest): string =>
     isCheckpoint
       ? join(checkpoints, `.${checkpointName(step)}.partial-${upload}`)
-      : join(runDirectory, `${allowedName(name, 'run folder')}.${upload}.partial`);
+      : partialOf(join(runDirectory, allowedName(name, 'run folder')), upload);
 
   /** Makes a checkpoint the one that `read` serves, and returns its file sizes and checksum. */
   async function offer(path: string, step: number): Promise<FileAnswer> {
