@@ -19,4 +19,19 @@ describe('connectionNotes', () => {
     expect(connectionNotes({ size: 2, sharesMemory: false, plan }, [{ host: 'a' }, { host: 'b' }])).toEqual([reducing]);
     expect(connectionNotes({ size: 1, sharesMemory: false, plan }, [{ host: 'a' }])).toEqual([]);
   });
+
+  it('counts two nodes that have the same name as two', () => {
+    const apart = {
+      size: 4,
+      sharesMemory: true,
+      plan: {
+        ...plan,
+        hosts: [
+          [0, 1],
+          [2, 3],
+        ],
+      },
+    };
+    expect(connectionNotes(apart, Array(4).fill({ host: 'a' }))).toEqual([naming('2 hosts', 'ring')]);
+  });
 });

@@ -6,10 +6,11 @@ export function connectionNotes(
   members: readonly { readonly host: string }[],
 ): string[] {
   if (group.size === 1) return [];
-  const isOneHost = new Set(members.map(({ host }) => host)).size === 1;
   // The plan's algorithms are for sockets.
-  if (isOneHost && group.sharesMemory) return [`${group.size} ranks on 1 host: all-reduce through shared memory`];
+  if (group.plan.hosts.length === 1 && group.sharesMemory)
+    return [`${group.size} ranks on 1 host: all-reduce through shared memory`];
+  const couldShare = !group.sharesMemory && new Set(members.map(({ host }) => host)).size === 1;
   const sockets =
     "the workers of this host cannot map each other's memory, so gradients travel through sockets, which is slower";
-  return [describePlan(group.plan), ...(isOneHost ? [sockets] : [])];
+  return [describePlan(group.plan), ...(couldShare ? [sockets] : [])];
 }
