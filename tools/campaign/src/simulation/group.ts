@@ -12,7 +12,7 @@ export function simulatedGroup(end: RingEnd, size: number, generation: number): 
     size,
     generation,
     sharesMemory: false,
-    plan: [] as never,
+    plan: { calibration: null, hosts: Array.from({ length: size }, (_, rank) => [rank]), streams: 1, rules: [] },
     async allReduce(buffer, { name, lane = 'bulk', signal }) {
       const own = buffer as Float32Array;
       own.set(summed(await end.exchange(name, lane, own.slice(), signal)));
