@@ -1,4 +1,4 @@
-import {
+import fs, {
   existsSync,
   mkdirSync,
   mkdtempSync,
@@ -9,11 +9,12 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { styleFor } from '@circlet/common';
 import { naming } from '@circlet/testing/matchers';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { formatStatus } from '../src/cli/output/status-text.ts';
 import { type RemoteRuns, remoteRuns, UnreachableError } from '../src/cluster/launchers/ssh/remote-runs.ts';
 import { type JobStatus, thisProcess } from '../src/cluster/run-folder/status-file.ts';
@@ -248,4 +249,29 @@ it.each([
       : Promise.resolve(host === 'answers' ? facts({ phase: 'complete' }) : null);
   const remote = { accessOf: () => ({ read }) } as unknown as RemoteRuns;
   expect(summarize((await findRun('one', runs, remote).look()) as RunView)).toMatchObject(expected);
+});
+
+it.each([
+  [{}, [undefined, 'rendezvous']],
+  [{ 'status.json': statusWith({ phase: 'stopped' }) }, ['stopped', 'rendezvous']],
+])('never finds a run without a status, whenever its waiting job exits', (earlier, phases) => {
+  const { readFileSync: read } = fs;
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
+  });
+  const seen = new Set();
+  for (let exitAt = 0; exitAt < 10; exitAt++) {
+    const folder = folderWith(() => ({ ...earlier, '.rendezvous-status': statusWith({ phase: 'rendezvous' }) }));
+    let numReads = 0;
+    vi.spyOn(fs, 'readFileSync').mockImplementation((file, options) => {
+      if (numReads++ === exitAt) rmSync(join(folder, '.rendezvous-status'));
+      return read(file, options);
+    });
+    syncBuiltinESMExports();
+    const facts = readRunFacts(folder);
+    expect(facts?.status).not.toBeNull();
+    seen.add(facts?.status?.phase);
+  }
+  expect([...seen]).toEqual(phases);
 });

@@ -63,8 +63,10 @@ export function readRunFacts(folder: string): RunFacts | null {
   if (!holdsRun(folder)) return null;
   // The lock is read first, because a job that ends writes its last status before it releases the lock.
   const holder = lockHolder(folder);
-  const statusFile = holder === null && hasWaitingJob(folder) ? RENDEZVOUS_FILE : STATUS_FILE;
-  const status = readStatus(folder, statusFile);
+  const waiting = holder === null ? statusOfWaitingJob(folder) : null;
+  const [status, statusFile] = waiting === null ? [readStatus(folder), STATUS_FILE] : [waiting, RENDEZVOUS_FILE];
+  // A job that has not begun to train may just have exited, and removed its files.
+  if (status === null && !holdsRun(folder)) return null;
   const { coordinator, launcher = null } = status ?? {};
   const launcherStop = launcher === null ? null : readIfPresent(join(launcher.folder, STOP_FILE));
   const stopRequest =
@@ -185,10 +187,10 @@ export function isInContact(launcher: JobLauncher): boolean | null {
   return ageMs === null ? null : ageMs < SILENCE_MS;
 }
 
-function hasWaitingJob(folder: string): boolean {
+function statusOfWaitingJob(folder: string): JobStatus | null {
   const status = readStatus(folder, RENDEZVOUS_FILE);
   const ageMs = ageOfFileMs(join(folder, RENDEZVOUS_FILE)) ?? Infinity;
-  return status !== null && isAliveHere(status.coordinator) !== false && ageMs < SILENCE_MS;
+  return status !== null && isAliveHere(status.coordinator) !== false && ageMs < SILENCE_MS ? status : null;
 }
 
 /** Returns the first line of a lock whose holder lives, and otherwise null. */
