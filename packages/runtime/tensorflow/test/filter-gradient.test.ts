@@ -15,10 +15,14 @@ it.each([
   ['fp32', 512, 3, 1, 'valid', true],
   ['fp32', 256, 1, 1, 0, false],
   ['bf16', 256, 3, 2, 1, true],
+  ['fp32', 3, 14, 14, 0, true],
+  ['bf16', 3, 14, 14, 0, true],
+  ['fp32', 3, 16, 10, 2, true],
+  ['fp32', 3, 7, 2, 3, false],
 ] as const)(
   'in %s, %d channels with a filter of %d, stride %d and padding %s have the right gradient (by a product: %s)',
   async (precision, channels, side, stride, padding, isProduct) => {
-    const [images, filter] = [[2, 6, 5, channels], [side, side, channels, channels]]; // prettier-ignore
+    const [images, filter] = [[2, 2 * side + 4, 2 * side + 3, channels], [side, side, channels, channels]]; // prettier-ignore
     const convolve = (x: tf.Tensor, weights: tf.Tensor) =>
       ops.conv2d(x as tf.Tensor4D, weights as tf.Tensor4D, { stride, padding });
     const random = (shape: number[], seed: number) => ({ shape, values: numbers(tf.util.sizeFromShape(shape), seed) });

@@ -11,6 +11,8 @@ type Convolution = tf.backend_util.Conv2DInfo;
 
 /** From this I · O · stride², the product is faster than oneDNN's kernel: three times as fast for 3 × 3 × 512 × 512. */
 const MIN_CHANNEL_PAIRS = 2 ** 18;
+/** From this side, as in a ViT's patch embedding, oneDNN may fall back to plain loops with AVX2, which are 40 times as slow. */
+const MIN_LARGE_SIDE = 14;
 /** The patches repeat the input, nine times for a 3 × 3 filter, so this limits the memory that they take. */
 const MAX_PATCH_VALUES = 2 ** 28;
 
@@ -18,7 +20,7 @@ const MAX_PATCH_VALUES = 2 ** 28;
 const CHANNEL_BLOCK = 16;
 
 /**
- * Makes a CPU compute the gradient of a wide filter as one matrix product, of the input's patches (im2col) with the
+ * Makes a CPU compute the gradient of a wide or large filter as one matrix product, of the input's patches (im2col) with the
  * output's gradient. The product also replaces a faulty kernel of oneDNN. It does so on every device, because
  * the tests compute a GPU's graphs on a CPU.
  */
@@ -28,10 +30,11 @@ export function filterGradientKernel(runtime: Runtime, tfjs: TfjsBackend): void 
     if (dataFormat !== 'NHWC') return direct(call);
     const { shape } = call.inputs['x'] as tf.Tensor4D;
     const convolution = tf.backend_util.computeConv2DInfo(shape, filterShape, strides, 1, pad);
-    const { inChannels, outChannels, strideHeight, strideWidth } = convolution;
+    const { inChannels, outChannels, strideHeight, strideWidth, filterWidth } = convolution;
     const isWide = inChannels * outChannels * strideHeight * strideWidth >= MIN_CHANNEL_PAIRS;
+    const isLarge = filterWidth >= MIN_LARGE_SIDE;
     const numPatchValues = tf.util.sizeFromShape([...convolution.outShape.slice(0, 3), ...filterShape.slice(0, 3)]);
-    const isFaster = gpusOf(runtime).length === 0 && isWide && numPatchValues <= MAX_PATCH_VALUES;
+    const isFaster = gpusOf(runtime).length === 0 && (isWide || isLarge) && numPatchValues <= MAX_PATCH_VALUES;
     if (!isFaster && !breaksOneDnn(convolution)) return direct(call);
     return kernelFunction(({ x, dy }) => {
       const dy_NO = tf.reshape(dy as tf.Tensor, [-1, outChannels]);
