@@ -95,17 +95,19 @@ describe('a run of two workers', () => {
   it('resumes with a larger batch, and keeps its micro-batch size, its place in the schedule and its counts', async () => {
     const flags = ['--workers=2', '--batch-size=12', `--steps=${STEPS + 3}`, '--skip-embeddings'];
     flags.push('--set=checkpoints.keepEveryEpochs=1', '--set=validation.everyEpochs=1');
-    const output = await run(place, ['launch', `--resume=${folder}`, '--runs=others', '--run-dir=resumed', ...flags]);
+    // This name looks like that of an unfinished file, and the folder must outlast the job all the same.
+    const out = 'resumed.partial-fc';
+    const output = await run(place, ['launch', `--resume=${folder}`, '--runs=others', `--run-dir=${out}`, ...flags]);
     expect(output).toEqual(naming('do not divide', 'epoch 8.0/8'));
-    const json = (name: string): unknown => JSON.parse(read(`../../resumed/${name}.json`));
+    const json = (name: string): unknown => JSON.parse(read(`../../${out}/${name}.json`));
     expect(json('run')).toMatchObject({ workers: 2, shards: 3 });
 
     // Six epochs and 16 images were done, which is nearest to 13 of the new steps.
     const { steps } = json('history') as { steps: { columns: { learningRate: number[] } } };
     expect(steps.columns.learningRate[STEPS]).toBeCloseTo(rateAt(13, 2), 5);
-    expect(checkpointsOf(place, 'resumed')).toEqual(['step-000020', 'step-000021', 'step-000023']);
-    expect(place.events('resumed').find(({ event }) => event === 'evaluation')).toMatchObject({ step: 21 });
-    const last = await readCheckpoint(join(place.path, 'resumed/checkpoints/step-000023'));
+    expect(checkpointsOf(place, out)).toEqual(['step-000020', 'step-000021', 'step-000023']);
+    expect(place.events(out).find(({ event }) => event === 'evaluation')).toMatchObject({ step: 21 });
+    const last = await readCheckpoint(join(place.path, out, 'checkpoints/step-000023'));
     expect(last).toMatchObject({ epoch: 8, sampler: { step: 16 }, recipe: naming('global: 12') });
 
     const images = 8 * STEPS + 3 * 12;
@@ -113,10 +115,10 @@ describe('a run of two workers', () => {
     expect(resumed).toMatchObject({ steps: STEPS + 3, epochs: 8, wholeRun: { images } });
     expect(resumed.imagesPerSecond * resumed.trainSeconds).toBeCloseTo(3 * 12);
     expect(resumed.wholeRun.imagesPerSecond * resumed.wholeRun.trainSeconds).toBeCloseTo(images);
-    const page = read('../../resumed/report/index.html').replaceAll(/(?:<[^>]*>\s*)+/g, '|');
+    const page = read(`../../${out}/report/index.html`).replaceAll(/(?:<[^>]*>\s*)+/g, '|');
     expect(page).toContain(`|Images trained|${images}|`);
     expect(page).toContain('|Training classes|6|Training images|24|');
-    const audit = await run(place, ['audit', 'resumed', '--json']);
+    const audit = await run(place, ['audit', out, '--json']);
     expect(audit).not.toContain('unseenEvery');
     expect(lastJson(audit)).toMatchObject({
       isProven: true,

@@ -9,7 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { UsageError } from '@circlet/common';
 import { usageError } from '@circlet/testing/matchers';
 import { writesDone } from '@circlet/common/internal';
@@ -89,13 +89,24 @@ describe('createRunDirectory', () => {
     expect(readdirSync(base)).toEqual([]);
   });
 
-  it('keeps a folder with a checkpoint', () => {
-    const run = create();
-    mkdirSync(join(run.path, 'checkpoints/step-000001'), { recursive: true });
-    writeFileSync(join(run.path, 'checkpoints/step-000001/state.json'), '{}');
-    run.discardIfEmpty();
-    expect(existsSync(run.path)).toBe(true);
-  });
+  // Only what a folder holds decides whether it is kept, and never what it or its parents are called.
+  describe.each(['run', 'r100.partial-fc', 'imdb.partial/run', 'checkpoints/.step-000001.partial-7'])(
+    'at %s',
+    (path) => {
+      it.each([
+        ['checkpoints/step-000001/state.json', true],
+        ['model.safetensors', true],
+        ['notes.partial/todo.txt', true],
+        ['checkpoints/.step-000001.partial-7/model.safetensors', false],
+      ])('holds a result with %s: %s', (file, isKept) => {
+        const run = createRunDirectory({ root: '', path: join(base, path), recipeName: 'x', now });
+        mkdirSync(dirname(join(run.path, file)), { recursive: true });
+        writeFileSync(join(run.path, file), '{}');
+        run.discardIfEmpty();
+        expect(existsSync(run.path)).toBe(isKept);
+      });
+    },
+  );
 
   it('leaves an existing folder of runs alone', () => {
     mkdirSync(join(base, 'runs'));

@@ -169,6 +169,8 @@ function createNamedFolder(path: string, shownPath: string = path): string {
 /** Returns whether the folder holds more than every run's bookkeeping files, such as a checkpoint, model or report. */
 function holdsResults(directory: string, ending: 'ended' | 'stopped', resumedRun: string | null): boolean {
   const bookkeeping = ['recipe.yaml', 'run.json', 'events.jsonl', LEDGER_FILE, HISTORY_FILE, PLOTS_FILE, KEYS_FILE];
+  // A checkpoint is written in a hidden folder, and counts only once that is renamed.
+  const draftPrefix = join(checkpointFolder(directory), '.step-');
   return readdirSync(directory, { recursive: true, withFileTypes: true }).some(
     (entry) =>
       entry.isFile() &&
@@ -181,7 +183,7 @@ function holdsResults(directory: string, ending: 'ended' | 'stopped', resumedRun
       !PERMIT_NAME.test(entry.name) &&
       !STATE_FILE_NAME.test(entry.name) &&
       !EVENT_FILE_NAME.test(entry.name) &&
-      !entry.parentPath.includes('.partial') &&
+      !entry.parentPath.startsWith(draftPrefix) &&
       !(resumedRun !== null && isCheckpointOf(resumedRun, entry.parentPath)) &&
       !(ending === 'stopped' && entry.name.startsWith('flight-record-')),
   );
