@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ControlBodies } from '@circlet/protocol';
@@ -97,9 +97,11 @@ describe('the timeline of a run', () => {
   });
 
   it('leaves nothing behind where it cannot be written', () => {
-    const timeline = runTimeline({ path: folder, numSteps: 10 });
+    const path = join(folder, 'trace.json');
+    mkdirSync(path);
+    const timeline = runTimeline({ path, numSteps: 10 });
     timeline.add('a', traceOf(1, 0));
     expect(() => timeline.write('', [member('a', 0)])).toThrow(/EISDIR|directory/);
-    expect(existsSync(`${folder}.partial`)).toBe(false);
+    expect(readdirSync(folder)).toEqual(['trace.json']);
   });
 });

@@ -1,7 +1,6 @@
 import { mkdir, open, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { rename } from '@circlet/common/system';
-import { partialOf } from '@circlet/common/internal';
+import { replaceFile } from '@circlet/common';
 import { warnOfCache } from '@circlet/common/internal/folders';
 import type { S3Folder, S3Object } from './s3-folder.ts';
 
@@ -41,15 +40,12 @@ export function rangeReader({ objects, blockFolder, cachedBytes }: RangePlan, fo
 
   async function downloadBlock({ name, bytes, etag }: S3Object, offset: number, path: string): Promise<Buffer> {
     const block = await folder.read(name, { offset, bytes: Math.min(BLOCK_BYTES, bytes - offset), etag });
-    const partial = partialOf(path);
     try {
       await mkdir(blockFolder, { recursive: true });
-      await writeFile(partial, block);
-      await rename(partial, path);
+      await replaceFile(path, (partial) => writeFile(partial, block));
     } catch (error) {
       // A full disk makes reading slower, and must not end the training.
       warnOfCache(error);
-      await rm(partial, { force: true }).catch(() => undefined);
     }
     return block;
   }

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { CIRCLET_VERSION, removePartials, UsageError } from '@circlet/common';
-import { outputLimitOf, pathsIn, sealOf, writeToBucket } from '@circlet/common/internal';
+import { outputLimitOf, partialOf, pathsIn, sealOf, writeToBucket } from '@circlet/common/internal';
 import { mkdirSync, rmSync, writeFileSync, writeRemedy } from '@circlet/common/internal/files';
 import { tryRemove } from '@circlet/common/internal/folders';
 import { renameSync } from '@circlet/common/system';
@@ -70,9 +70,8 @@ export async function writePage(
 }
 
 function replaceFolder(folder: string, contents: Contents): void {
-  const [partial, former] = [`${folder}.${process.pid}.partial`, `${folder}.${process.pid}.former`];
+  const [partial, former] = [partialOf(folder), partialOf(folder)];
   using _cleanUp = { [Symbol.dispose]: () => void tryRemove(partial, /* recursive */ true) };
-  rmSync(partial, { recursive: true, force: true });
   mkdirSync(partial, { recursive: true });
   for (const [name, content] of contents) writeFileSync(join(partial, name), content);
   if (existsSync(folder)) renameSync(folder, former);

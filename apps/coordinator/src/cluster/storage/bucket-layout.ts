@@ -1,4 +1,5 @@
 import { DETECTOR_FILE, PRETRAINED_FOLDER } from '@circlet/checkpoint';
+import { isPartial } from '@circlet/common/internal';
 import type { S3Object } from '@circlet/storage';
 import { CHOSEN_FOLDER, LOG_FILE, STATUS_FILE, TENSORBOARD_FOLDER } from '../run-folder/file-names.ts';
 
@@ -18,7 +19,7 @@ export const MIRRORED_FOLDERS: readonly string[] = ['report', TENSORBOARD_FOLDER
  * processes. The status file has uploads of its own, which do not wait behind a checkpoint's.
  */
 export function isMirrored(name: string): boolean {
-  if (name.split('/').some((part) => part.startsWith('.')) || name.endsWith('.partial')) return false;
+  if (name.split('/').some((part) => part.startsWith('.')) || isPartial(name)) return false;
   if (name === STATUS_FILE) return false;
   return (
     name === DETECTOR_FILE ||
