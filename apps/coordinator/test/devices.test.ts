@@ -1,7 +1,7 @@
 import type { ControlBodies } from '@circlet/protocol';
 import { describe, expect, it } from 'vitest';
 import { numWorkersOf } from '../src/cluster/settings/defaults.ts';
-import { deviceWarnings, workerDevices } from '../src/cluster/run-folder/worker-devices.ts';
+import { describeDevices, deviceWarnings, workerDevices } from '../src/cluster/run-folder/worker-devices.ts';
 import { type Decision, initialState, type MembershipState } from '../src/cluster/membership/state.ts';
 import { step } from '../src/cluster/membership/step.ts';
 import { emptyReady, settingsOf } from './support/membership-events.ts';
@@ -71,12 +71,14 @@ describe('the list of devices', () => {
   });
 
   it.each([
-    [['GPU-a', 'GPU-b'], 0],
-    [['', ''], 0],
-    [['GPU-a', 'GPU-a'], 1],
-    [['GPU-a', ''], 1],
-  ])('of %j gives %i warnings', (uuids, count) => {
-    expect(deviceWarnings(workerDevices(generation(...uuids), []))).toHaveLength(count);
+    [['GPU-a', 'GPU-b'], '2 × H100 (fp32)', 0],
+    [['', ''], '2 × CPU (fp32)', 0],
+    [['GPU-a', 'GPU-a'], '1 × H100 (fp32)', 1],
+    [['GPU-a', ''], '1 × H100 (fp32); 1 × CPU (fp32)', 1],
+  ])('of %j reads %s, and gives %i warnings', (uuids, text, count) => {
+    const devices = workerDevices(generation(...uuids), []);
+    expect(describeDevices(devices)).toBe(text);
+    expect(deviceWarnings(devices)).toHaveLength(count);
   });
 });
 

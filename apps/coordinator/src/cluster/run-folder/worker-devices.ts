@@ -42,12 +42,13 @@ export function workerDevices(state: MembershipState, earlier: readonly WorkerDe
 
 /** For example `2 × NVIDIA H100 (bf16, TF32); 1 × CPU (fp32) until step 40`. */
 export function describeDevices(workers: readonly WorkerDevice[]): string {
-  const counts = new Map<string, number>();
+  // Workers that share a GPU count once. A CPU has no UUID, so each of its workers counts.
+  const devices = new Map<string, Set<string | WorkerDevice>>();
   for (const worker of workers) {
     const text = `${kindOf(worker)}${worker.untilStep === undefined ? '' : ` until step ${worker.untilStep}`}`;
-    counts.set(text, (counts.get(text) ?? 0) + 1);
+    devices.set(text, (devices.get(text) ?? new Set()).add(worker.gpu?.uuid || worker));
   }
-  return [...counts].map(([text, count]) => `${count} × ${text}`).join('; ');
+  return [...devices].map(([text, { size }]) => `${size} × ${text}`).join('; ');
 }
 
 /** Returns warnings about workers that share a GPU, and about CPU workers among GPU workers. */
