@@ -127,6 +127,8 @@ describe('textReporter', () => {
     for (let step = 0; step < 100; step++, now += 100) reporter.progress(progressAt(step), run);
     const lines = stream.text.trimEnd().split('\n');
     expect(lines.map((line) => /step (\d+)/.exec(line)?.[1])).toEqual(['1', '51', '100']);
+    // The first step includes the compilation, so it tells nothing of the speed.
+    expect(lines[0]).toBe('epoch 0.1/10  step 1/100  loss 12.346  2 workers');
     expect(lines[1]).toBe('epoch 5.1/10  step 51/100  loss 12.346  640 images/s  5 s left  2 workers');
     expect(stream.text).not.toContain('\x1b');
   });

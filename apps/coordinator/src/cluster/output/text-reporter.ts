@@ -167,17 +167,18 @@ function liveProgress(progress: Progress, run: RunShape, rate: Rate, phases: str
     [epoch, step, loss, speed, left],
     [step, loss, left],
     [step, left],
-  ].map((parts) => parts.join('  '));
+  ].map((parts) => parts.filter((part) => part !== undefined).join('  '));
   return lines.find(({ length }) => length <= width) ?? (step ?? '').slice(0, Math.max(0, width));
 }
 
 function progressParts(progress: Progress, run: RunShape, rate: Rate): string[] {
   const epochs = (run.totalSteps + (run.stepOffset ?? 0)) / run.stepsPerEpoch;
+  const estimates = [`${formatSpeed(rate.recentImagesPerSecond)} images/s`, `${duration(rate.recentSecondsLeft)} left`];
   return [
     `epoch ${progress.epoch.toFixed(1)}/${Number(epochs.toFixed(1))}`,
     `step ${progress.step + 1}/${run.totalSteps}`,
     `loss ${progress.loss.toFixed(3)}`,
-    `${formatSpeed(rate.recentImagesPerSecond)} images/s`,
-    `${duration(rate.recentSecondsLeft)} left`,
+    // A job's first step includes the compilation, so its speed may be a hundredth of the others'.
+    ...(progress.step === run.firstStep ? [] : estimates),
   ];
 }
