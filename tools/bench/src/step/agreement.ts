@@ -8,11 +8,11 @@ export interface Outcome {
 
 /**
  * The tolerances are wide, because an untrained ResNet50 amplifies rounding. PyTorch's own results change by 0.3% with
- * its thread count.
+ * its thread count, and its gradient norm by over 20% with the way in which activations are rounded to bf16.
  */
 const TOLERANCE = {
   fp32: { loss: 1e-3, gradientNorm: 0.02 },
-  bf16: { loss: 0.05, gradientNorm: 0.2 },
+  bf16: { loss: 0.05, gradientNorm: 0.4 },
 };
 
 /** Checks that both sides computed the same first step from the same weights and images, and throws if they did not. */
