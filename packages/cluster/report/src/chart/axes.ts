@@ -1,6 +1,6 @@
 import { scaleLinear, scaleLog } from 'd3-scale';
 import { markup, type Markup } from '../markup.ts';
-import { figure as formatNumber } from '../numbers.ts';
+import { figure } from '../numbers.ts';
 import type { Palette } from '../palette.ts';
 import { at } from './picture.ts';
 
@@ -25,7 +25,7 @@ export interface Axis {
 
 /** Creates an axis that covers `values`, ignoring those that are not finite, or not positive on a log scale. */
 export function axisOf(
-  { label, scale = 'linear', domain, format = formatNumber, ticks: givenTicks }: AxisOptions,
+  { label, scale = 'linear', domain, format = tickText, ticks: givenTicks }: AxisOptions,
   values: Iterable<number>,
   range: readonly [number, number],
   numTicks: number,
@@ -41,6 +41,11 @@ export function axisOf(
     ticks: kept.map((value) => ({ value, text: format(value) })),
     label,
   });
+}
+
+/** A small value gets an exponent, because its zeros would run into the axis's title. */
+function tickText(value: number): string {
+  return value !== 0 && Math.abs(value) < 0.001 ? Number(value.toPrecision(3)).toExponential() : figure(value);
 }
 
 function extent(values: Iterable<number>, isLog: boolean): readonly [number, number] {

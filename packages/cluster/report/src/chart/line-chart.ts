@@ -29,7 +29,7 @@ export interface LineChart {
   readonly levels?: readonly { readonly y: number; readonly text: string; readonly colour: Colour }[];
 }
 
-const LEFT = 58;
+const LEFT = 66;
 const RIGHT = CHART_WIDTH - 14;
 const PLOT_HEIGHT = 216;
 const MARGIN_BOTTOM = 44;
