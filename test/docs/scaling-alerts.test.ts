@@ -23,10 +23,10 @@ const PREDICTED = [
 ];
 const LIMITS = [
   [2, 0.25],
-  [8, 0.3],
-  [16, 0.4],
-  [64, 0.6],
-  [512, 0.75],
+  [8, 0.375],
+  [16, 0.5],
+  [64, 0.75],
+  [512, 0.9],
 ] as const;
 const trafficRows = rowsIn(details.slice(details.indexOf('## Counted network traffic'))).map(cellsOf);
 /** Returns the share of a step in which a node's link carries the traffic that the guide has counted. */
@@ -37,18 +37,18 @@ function loadOf(workers: number, gigabits: number, stepMs: number): number {
     .reduce((sum, part) => sum + part);
   return (8 * megabytes) / gigabits / stepMs;
 }
-/** The simulator gives these steps, in ms, for a link of 10 Gb/s. */
+/** The simulator gives these steps, in ms, for a link of 10 Gb/s and a GPU that computes for 148 ms. */
 const SLOW_LINK = [
   [32, 257],
   [64, 303],
   [128, 353],
 ] as const;
 const RUNS = [
-  // The faster GPU step of 64 ms loads the link most.
+  // The faster GPU step of 37 ms loads the link most.
   ...PREDICTED.map(([workers, share]) => ({
     workers,
     share,
-    backlog: loadOf(workers, 100, 64 / (1 - share)),
+    backlog: loadOf(workers, 100, 37 / (1 - share)),
     isSlow: false,
   })),
   ...SLOW_LINK.map(([workers, ms]) => ({

@@ -11,7 +11,7 @@ Linux and 8 GB.
   npx nx run bench:scale
 
   --images=N         the images of each GPU (default 128, or 64 with --compute-ms)
-  --compute-ms=N     the device's time for them, as doctor --gpus --recipe prints it (default: 148 for each 128 images)
+  --compute-ms=N     the device's time for them, as doctor --gpus --recipe prints it (default: 37 for each 128 images)
   --threads=N        a worker's threads in shared memory, which are half of its CPUs, up to 4 (default 4)
   --measure          first measure the next six values on real ranks of this machine; their defaults are a Xeon's
   --memory-rate=N    MB that one thread all-reduces in a second through shared memory (default ${XEON['memory-rate']})
@@ -33,7 +33,7 @@ function parseOptions(args: readonly string[]) {
   const options = {
     worker: {
       images,
-      deviceSeconds: flags.count('compute-ms', Math.ceil((148 * images) / 128)) / 1000,
+      deviceSeconds: flags.count('compute-ms', Math.ceil((37 * images) / 128)) / 1000,
       threads: flags.count('threads', 4),
     },
     givenSpeeds: Object.fromEntries(given) as Partial<HostSpeeds>,
