@@ -129,6 +129,6 @@ export function stepRecipe(configuration: StepConfiguration): Recipe {
     return applyOverrides(parseRecipe(VIT), { ...overrides, optimizer });
   }
   return network === 'reid50'
-    ? applyOverrides(parseRecipe(presetText('reid-r50')), overrides)
+    ? applyOverrides(parseRecipe(presetText('reid-r50')), { ...overrides, 'model.pooling': 'average' })
     : applyOverrides(parseRecipe(presetText('face-r100')), { ...overrides, 'model.depth': Number(network.slice(1)) });
 }
