@@ -86,6 +86,14 @@ describe('a restart', () => {
     expect(await resolvedSchedule()).toEqual(trained.schedule);
   });
 
+  it('names the stored recipe if the built-in one has changed', async () => {
+    await finishedRun(runDir);
+    const earlier = (await earlierAttempt(runDir))!;
+    expect(() => isAlreadyDone(earlier, ...recipeOf({ epochs: '2', lr: '0.123' }))).toThrow(
+      usageError(`--recipe=${join(runDir, 'recipe.yaml')}`),
+    );
+  });
+
   it('may change which checkpoints are kept', async () => {
     await finishedRun(runDir);
     const [recipe, written] = recipeOf({ epochs: '3' });

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { checkpointFolder, listCheckpoints, readCheckpointState } from '@circlet/checkpoint';
-import { UsageError } from '@circlet/common';
+import { quotedPath, UsageError } from '@circlet/common';
 import { pathExists } from '@circlet/common/internal';
 import { type Recipe, totalSteps, type WrittenRecipe } from '@circlet/recipe';
 import { howToTrainFurther, type ResumeChange } from '@circlet/recipe/internal';
@@ -117,12 +117,13 @@ function hasSavedNothing(earlier: EarlierAttempt): boolean {
 
 /** Only the run's length may change, and only if there is a checkpoint to continue from. */
 function assertChangesAllowed(earlier: EarlierAttempt, changes: readonly ResumeChange[]): void {
-  const hasCheckpoint = earlier.resume !== null;
+  const { resume } = earlier;
+  const hasCheckpoint = resume !== null;
   const forbidden = hasCheckpoint ? changes.filter(({ rule }) => rule.inPlace !== 'length') : changes;
   if (forbidden.length === 0) return;
   const list = forbidden.map(({ text }) => text);
   const remedy = hasCheckpoint
-    ? 'A restart may change only --epochs, --steps, data.maxBroken and checkpoints.*. To change more, choose another --run-dir and name the old one with --resume.'
+    ? `A restart may change only --epochs, --steps, data.maxBroken and checkpoints.*. To continue the run as it was, pass --recipe=${quotedPath(resume.recipe)}. To change more, choose another --run-dir and name the old one with --resume.`
     : 'It has no checkpoint to continue from. Choose another --run-dir.';
   throw new UsageError(`${earlier.folder} holds a run with another recipe (${list.join(', ')}). ${remedy}`);
 }

@@ -71,6 +71,7 @@ export function describeChanges(
   const refusals = groups.filter(({ rule }) => rule.kind === 'refused');
   if (refusals.length > 0) {
     const lines = refusals.map(({ list, rule }) => `--resume cannot change ${list}. ${fillAdvice(rule.effect, saved)}`);
+    lines.push('To continue the run as it was, leave out --recipe and the flags that change its settings.');
     throw new UsageError(lines.join('\n'));
   }
   return groups.map(({ rule, list }) => ({
