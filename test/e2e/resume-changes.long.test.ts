@@ -42,6 +42,7 @@ it('refuses a loss that needs class weights, with flags that start a run from th
   const change = '--set=losses=[{kind: class-circle, gamma: 16, margin: 0.25}]';
   await using refused = launch(place, ['--resume=first', change]);
   expect((await refused.ended).code).toBe(2);
+  expect(refused.output).toContain('leave out --recipe');
   const flags = /replace --resume with (--recipe=\S+) (--pretrained=\S+first)/.exec(refused.output)?.slice(1) ?? [];
   expect((await train([...flags, change, '--steps=1', '--run-dir=with-head'])).report).toMatchObject({ steps: 1 });
 });

@@ -59,6 +59,9 @@ export async function savedRun(resume: ResumePoint): Promise<SavedRun> {
   };
 }
 
+/** A built-in recipe may have changed since the run began, without the user having changed anything. */
+const TO_CONTINUE = 'To continue the run as it was, leave out --recipe and the flags that change its settings.';
+
 /**
  * Returns a line for each rule that applies, with the changes that fall under it.
  * @throws UsageError if a rule refuses its change
@@ -71,8 +74,7 @@ export function describeChanges(
   const refusals = groups.filter(({ rule }) => rule.kind === 'refused');
   if (refusals.length > 0) {
     const lines = refusals.map(({ list, rule }) => `--resume cannot change ${list}. ${fillAdvice(rule.effect, saved)}`);
-    lines.push('To continue the run as it was, leave out --recipe and the flags that change its settings.');
-    throw new UsageError(lines.join('\n'));
+    throw new UsageError([...lines, TO_CONTINUE].join('\n'));
   }
   return groups.map(({ rule, list }) => ({
     isWarning: rule.isWarning === true,
@@ -89,7 +91,7 @@ export function explainRefusal(
 ): string {
   const causes = changes.filter(({ rule }) => rule.refusal?.code === code);
   const reason = fillAdvice(causes.map(({ rule }) => rule.refusal?.text).find(Boolean) ?? message, saved);
-  if (causes.length > 0) return `--resume cannot change ${listOf(causes)}. ${reason}`;
+  if (causes.length > 0) return `--resume cannot change ${listOf(causes)}. ${reason}\n${TO_CONTINUE}`;
   const suspects = changes.filter(({ rule }) => rule.inPlace === undefined);
   return suspects.length === 0 ? reason : `${reason}\nThis resume changes ${listOf(suspects)}.`;
 }
