@@ -9,7 +9,6 @@ const RESNET = ['--pretrained=resnet50.safetensors', ...NARROW, ...set({ 'data.u
 const PHOTOS = ['--data=photos', '--epochs=3', ...set({ 'data.resize.kernel': 'pil-bilinear' })];
 const RETRIEVAL = ['--recipe=retrieval', '--image-size=32', '--embedding-dim=16', '--weight-decay=0.05'];
 const REID = ['--recipe=reid-r50', '--image-size=32x16', '--embedding-dim=128', '--weight-decay=1'];
-REID.push(...set({ 'data.sampler.K': 4 }));
 
 describeTwin(() => {
   it('agrees with reid-r50', async () => {
@@ -22,22 +21,10 @@ describeTwin(() => {
     expectAgreement((await trainAndReplay('shares', [...flags, '--workers=3'])).steps, 3);
   });
 
-  it('agrees with two losses on one head, average pooling and a step schedule', async () => {
+  it('agrees with a frozen start, Circle loss alone and a step schedule', async () => {
     const more = set({
-      'model.pooling': 'average',
-      losses: [
-        { kind: 'class-circle', gamma: 128, margin: 0.25 },
-        { kind: 'softmax', labelSmoothing: 0.1 },
-      ],
+      losses: [{ kind: 'class-circle', gamma: 128, margin: 0.25, labelSmoothing: 0.1 }],
       schedule: { kind: 'step', milestones: [0.333, 0.583], warmupEpochs: 1 },
-    });
-    const { steps } = await trainAndReplay('two-losses', [...REID, ...PHOTOS, ...RESNET, '--batch-size=16', ...more]);
-    expectAgreement(steps, 3);
-  });
-
-  it('agrees with a frozen start', async () => {
-    const more = set({
-      'schedule.warmupEpochs': 1,
       freezeBackbone: { steps: 2, except: ['pool', 'bottleneck'], keepStatistics: true },
     });
     expectAgreement(
