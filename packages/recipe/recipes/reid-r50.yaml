@@ -16,7 +16,6 @@ losses:
   - { kind: class-circle, gamma: 128, margin: 0.25, labelSmoothing: 0.1 } # paper; the smoothing is fast-reid's
   - { kind: softmax, labelSmoothing: 0.1 } # borrowed: reid-strong-baseline; that both losses share the class weights is ours
 data:
-  resize: { kernel: pil-bilinear } # borrowed: reid-strong-baseline
   # borrowed: reid-strong-baseline: those of ImageNet, RGB
   normalization: { mean: [123.675, 116.28, 103.53], deviation: [58.395, 57.12, 57.375] }
   augmentation: { flip: 0.5, cropPadding: 10, erase: 0.5 } # borrowed: reid-strong-baseline
