@@ -85,13 +85,7 @@ describeTwin(() => {
     const augmentation = { ...shipped.data.augmentation, grey: 0.1, blur: 2 };
     const model = { ...shipped.model, width: 0.0625 };
     const data = { ...shipped.data, source: 'photos', augmentation };
-    const recipe = {
-      ...shipped,
-      model,
-      data,
-      precision: 'fp32',
-      schedule: { ...shipped.schedule, dropsInWarmup: true },
-    };
+    const recipe = { ...shipped, model, data, precision: 'fp32' };
     writeFileSync(
       join(place.path, 'draws.json'),
       JSON.stringify({ recipe, stepsPerEpoch: 1, microBatchSizes: [shipped.batch.global] }),
