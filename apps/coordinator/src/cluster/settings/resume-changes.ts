@@ -59,9 +59,6 @@ export async function savedRun(resume: ResumePoint): Promise<SavedRun> {
   };
 }
 
-/** A built-in recipe may have changed since the run began, without the user having changed anything. */
-const TO_CONTINUE = 'To continue the run as it was, leave out --recipe and the flags that change its settings.';
-
 /**
  * Returns a line for each rule that applies, with the changes that fall under it.
  * @throws UsageError if a rule refuses its change
@@ -73,8 +70,8 @@ export function describeChanges(
   const groups = byRule(changes);
   const refusals = groups.filter(({ rule }) => rule.kind === 'refused');
   if (refusals.length > 0) {
-    const lines = refusals.map(({ list, rule }) => `--resume cannot change ${list}. ${fillAdvice(rule.effect, saved)}`);
-    throw new UsageError([...lines, TO_CONTINUE].join('\n'));
+    const lines = refusals.map(({ list, rule }) => refusalOf(list, fillAdvice(rule.effect, saved)));
+    throw new UsageError(lines.join('\n'));
   }
   return groups.map(({ rule, list }) => ({
     isWarning: rule.isWarning === true,
@@ -91,9 +88,14 @@ export function explainRefusal(
 ): string {
   const causes = changes.filter(({ rule }) => rule.refusal?.code === code);
   const reason = fillAdvice(causes.map(({ rule }) => rule.refusal?.text).find(Boolean) ?? message, saved);
-  if (causes.length > 0) return `--resume cannot change ${listOf(causes)}. ${reason}\n${TO_CONTINUE}`;
+  if (causes.length > 0) return refusalOf(listOf(causes), reason);
   const suspects = changes.filter(({ rule }) => rule.inPlace === undefined);
   return suspects.length === 0 ? reason : `${reason}\nThis resume changes ${listOf(suspects)}.`;
+}
+
+/** It names `--recipe`, because a built-in recipe may have changed since the run began. `reason` may end in flags to copy. */
+function refusalOf(list: string, reason: string): string {
+  return `--resume cannot change ${list}. To continue the run as it was, leave out --recipe and the flags that change it. ${reason}`;
 }
 
 function listOf(changes: readonly ResumeChange[]): string {
