@@ -14,6 +14,8 @@ const backgroundWrites = new Map<Promise<void>, string>();
 export async function appendRecord(path: string, record: string | Uint8Array, flush = false): Promise<void> {
   await using file = await openToWrite(path, 'a');
   const { size } = await file.stat();
+  // Opening takes several turns of the event loop, between which the process may have been suspended and replaced.
+  await confirmMayWrite(path);
   try {
     await file.appendFile(record);
     if (flush) await file.sync();

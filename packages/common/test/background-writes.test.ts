@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { appendRecord, backgroundLog, backgroundWriter, writesDone } from '../src/background-writes.ts';
+import { guardFolder } from '../src/guarded-files.ts';
 
 let folder = '';
 beforeEach(() => (folder = fs.mkdtempSync(join(tmpdir(), 'circlet-background-'))));
@@ -61,4 +62,15 @@ it('leaves no half record in a log when the disk is full', async () => {
   await expect(appendRecord(path, ', half')).rejects.toThrow('ENOSPC');
   await appendRecord(path, ', whole');
   expect(fs.readFileSync(path, 'utf8')).toBe('old, whole');
+});
+
+it('appends nothing if the run is taken over while the log is being opened', async () => {
+  const path = join(folder, 'log');
+  // Opening creates the file, so from then on this process has lost the run.
+  const assertMayWrite = () => {
+    if (fs.existsSync(path)) throw new Error('superseded');
+  };
+  using _fence = guardFolder(folder, { assertMayWrite });
+  await expect(appendRecord(path, 'late')).rejects.toThrow('superseded');
+  expect(fs.readFileSync(path, 'utf8')).toBe('');
 });
