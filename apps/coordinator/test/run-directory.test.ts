@@ -95,6 +95,7 @@ describe('createRunDirectory', () => {
     (path) => {
       it.each([
         ['checkpoints/step-000001/state.json', true],
+        ['checkpoints/.step-000001.replaced-7/state.json', true],
         ['model.safetensors', true],
         ['notes.partial/todo.txt', true],
         ['checkpoints/.step-000001.partial-7/model.safetensors', false],

@@ -25,6 +25,8 @@ export interface CheckpointReference {
 export const LATEST = 'latest';
 /** This empty file says that the latest checkpoint has not been read back, so the one before it must stay. */
 export const UNVERIFIED_FILE = '.unverified';
+/** The name of the folder in which a checkpoint is being written. Its group is the step. */
+export const DRAFT_NAME: RegExp = /^\.step-(\d{6,})\.partial-\d+$/;
 
 /** Returns the folder in which a run keeps its checkpoints. */
 export function checkpointFolder(runDirectory: string): string {
@@ -87,7 +89,7 @@ export async function pointLatestAt(directory: string, name: string): Promise<vo
 export async function unfinishedCheckpoints(directory: string): Promise<Omit<CheckpointReference, 'name'>[]> {
   return (await namesIn(directory))
     .flatMap((name) => {
-      const [, step] = /^\.step-(\d{6,})\.partial-\d+$/.exec(name) ?? [];
+      const [, step] = DRAFT_NAME.exec(name) ?? [];
       return step === undefined ? [] : [{ step: Number(step), path: join(directory, name) }];
     })
     .sort((a, b) => a.step - b.step);

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readFileSync, rmdirSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import {
   checkpointFolder,
   DETECTOR_FILE,
@@ -7,7 +7,7 @@ import {
   PRETRAINED_FOLDER,
   TRAINING_RECORD_FILE,
 } from '@circlet/checkpoint';
-import { PERMIT_NAME } from '@circlet/checkpoint/internal';
+import { DRAFT_NAME, PERMIT_NAME } from '@circlet/checkpoint/internal';
 import { replaceFileSync, UsageError } from '@circlet/common';
 import { backgroundLog } from '@circlet/common/internal';
 import { mkdirSync, rmSync, withRoomSync, writeFileSync, writeRemedy } from '@circlet/common/internal/files';
@@ -169,8 +169,8 @@ function createNamedFolder(path: string, shownPath: string = path): string {
 /** Returns whether the folder holds more than every run's bookkeeping files, such as a checkpoint, model or report. */
 function holdsResults(directory: string, ending: 'ended' | 'stopped', resumedRun: string | null): boolean {
   const bookkeeping = ['recipe.yaml', 'run.json', 'events.jsonl', LEDGER_FILE, HISTORY_FILE, PLOTS_FILE, KEYS_FILE];
-  // A checkpoint is written in a hidden folder, and counts only once that is renamed.
-  const draftPrefix = join(checkpointFolder(directory), '.step-');
+  const isDraft = (folder: string): boolean =>
+    dirname(folder) === checkpointFolder(directory) && DRAFT_NAME.test(basename(folder));
   return readdirSync(directory, { recursive: true, withFileTypes: true }).some(
     (entry) =>
       entry.isFile() &&
@@ -183,7 +183,7 @@ function holdsResults(directory: string, ending: 'ended' | 'stopped', resumedRun
       !PERMIT_NAME.test(entry.name) &&
       !STATE_FILE_NAME.test(entry.name) &&
       !EVENT_FILE_NAME.test(entry.name) &&
-      !entry.parentPath.startsWith(draftPrefix) &&
+      !isDraft(entry.parentPath) &&
       !(resumedRun !== null && isCheckpointOf(resumedRun, entry.parentPath)) &&
       !(ending === 'stopped' && entry.name.startsWith('flight-record-')),
   );
