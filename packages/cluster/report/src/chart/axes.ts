@@ -25,7 +25,7 @@ export interface Axis {
 
 /** Creates an axis that covers `values`, ignoring those that are not finite, or not positive on a log scale. */
 export function axisOf(
-  { label, scale = 'linear', domain, format = tickText, ticks: givenTicks }: AxisOptions,
+  { label, scale = 'linear', domain, format, ticks: givenTicks }: AxisOptions,
   values: Iterable<number>,
   range: readonly [number, number],
   numTicks: number,
@@ -37,15 +37,16 @@ export function axisOf(
   // A logarithmic axis labels only the powers of ten, if it has at least two.
   const powers = ticks.filter((value) => Number.isInteger(Math.log10(value)));
   const kept = givenTicks === undefined && scale === 'log' && powers.length >= 2 ? powers : ticks;
+  // Small values get an exponent, because their zeros would run into the axis's title.
+  const textOf = format ?? (kept.every((value) => Math.abs(value) < 0.01) ? withExponent : figure);
   return Object.assign((value: number): number => d3Scale(value), {
-    ticks: kept.map((value) => ({ value, text: format(value) })),
+    ticks: kept.map((value) => ({ value, text: textOf(value) })),
     label,
   });
 }
 
-/** A small value gets an exponent, because its zeros would run into the axis's title. */
-function tickText(value: number): string {
-  return value !== 0 && Math.abs(value) < 0.001 ? Number(value.toPrecision(3)).toExponential() : figure(value);
+function withExponent(value: number): string {
+  return value === 0 ? '0' : Number(value.toPrecision(3)).toExponential();
 }
 
 function extent(values: Iterable<number>, isLog: boolean): readonly [number, number] {
