@@ -86,11 +86,11 @@ describe('a restart', () => {
     expect(await resolvedSchedule()).toEqual(trained.schedule);
   });
 
-  it('names the stored recipe if the built-in one has changed', async () => {
+  it('says how to continue unchanged, with flags that every training command has', async () => {
     await finishedRun(runDir);
     const earlier = (await earlierAttempt(runDir))!;
     expect(() => isAlreadyDone(earlier, ...recipeOf({ epochs: '2', lr: '0.123' }))).toThrow(
-      usageError(`--recipe=${join(runDir, 'recipe.yaml')}`),
+      usageError('give its --run-dir to --resume too', 'leave out --recipe and the flags that change it'),
     );
   });
 

@@ -1,14 +1,14 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { checkpointFolder, listCheckpoints, readCheckpointState } from '@circlet/checkpoint';
-import { quotedPath, UsageError } from '@circlet/common';
+import { UsageError } from '@circlet/common';
 import { pathExists } from '@circlet/common/internal';
 import { type Recipe, totalSteps, type WrittenRecipe } from '@circlet/recipe';
 import { howToTrainFurther, type ResumeChange } from '@circlet/recipe/internal';
 import { codeHash } from '@circlet/worker/tasks';
 import { NodeFaultError } from '../../errors.ts';
 import { readStoredRecipe } from '../settings/effective-recipe.ts';
-import { chosenChanges } from '../settings/resume-changes.ts';
+import { chosenChanges, HOW_TO_UNDO } from '../settings/resume-changes.ts';
 import { type ResumePoint, resumePoint, trainedRecipeFile } from '../settings/resume-point.ts';
 import { hasWhatItNeeds, type RunNeeds } from '../status/restart-rules.ts';
 import { type RunFlags, workingFolder } from '../storage/download-run.ts';
@@ -117,13 +117,12 @@ function hasSavedNothing(earlier: EarlierAttempt): boolean {
 
 /** Only the run's length may change, and only if there is a checkpoint to continue from. */
 function assertChangesAllowed(earlier: EarlierAttempt, changes: readonly ResumeChange[]): void {
-  const { resume } = earlier;
-  const hasCheckpoint = resume !== null;
+  const hasCheckpoint = earlier.resume !== null;
   const forbidden = hasCheckpoint ? changes.filter(({ rule }) => rule.inPlace !== 'length') : changes;
   if (forbidden.length === 0) return;
   const list = forbidden.map(({ text }) => text);
   const remedy = hasCheckpoint
-    ? `A restart may change only --epochs, --steps, data.maxBroken and checkpoints.*. To continue the run as it was, pass --recipe=${quotedPath(resume.recipe)}. To change more, choose another --run-dir and name the old one with --resume.`
+    ? `A restart may change only --epochs, --steps, data.maxBroken and checkpoints.*. To continue the run as it was, give its --run-dir to --resume too, ${HOW_TO_UNDO}. To change more, choose another --run-dir and name the old one with --resume.`
     : 'It has no checkpoint to continue from. Choose another --run-dir.';
   throw new UsageError(`${earlier.folder} holds a run with another recipe (${list.join(', ')}). ${remedy}`);
 }

@@ -93,9 +93,12 @@ export function explainRefusal(
   return suspects.length === 0 ? reason : `${reason}\nThis resume changes ${listOf(suspects)}.`;
 }
 
-/** It names `--recipe`, because a built-in recipe may have changed since the run began. `reason` may end in flags to copy. */
+/** A change comes from a flag, from an edited file, or from a built-in recipe that a new version has changed. */
+export const HOW_TO_UNDO = 'leave out --recipe and the flags that change it, and restore any file that was edited';
+
+/** `reason` comes last, because it may end in flags to copy. */
 function refusalOf(list: string, reason: string): string {
-  return `--resume cannot change ${list}. To continue the run as it was, leave out --recipe and the flags that change it. ${reason}`;
+  return `--resume cannot change ${list}. To continue the run as it was, ${HOW_TO_UNDO}. ${reason}`;
 }
 
 function listOf(changes: readonly ResumeChange[]): string {
