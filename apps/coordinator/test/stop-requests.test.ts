@@ -109,6 +109,16 @@ describe('onStopRequests', () => {
     expect(heard).toEqual([naming(/^first: /, 'SIGHUP')]);
   });
 
+  it('names the hang-up, although Nx has died of it just before it arrives', () => {
+    const processes: Record<number, ProcessInfo> = { ...throughNpx };
+    const { emitter, heard } = listen(processes, 50);
+    delete processes[40];
+    vi.advanceTimersByTime(1_000);
+    emitter.emit('SIGHUP', 'SIGHUP');
+    vi.advanceTimersByTime(5_000);
+    expect(heard).toEqual(['first: received SIGHUP']);
+  });
+
   it('does not count the exit of Nx after a Ctrl-C as a second request', () => {
     const processes: Record<number, ProcessInfo> = { ...throughNpx };
     const { emitter, heard } = listen(processes, 50);

@@ -70,11 +70,12 @@ export function onStopRequests(handlers: StopHandlers, sources: StopSources = {}
   STOP_SIGNALS.forEach((signal) => emitter.on(signal, onSignal));
   let endedBefore: Ancestor | undefined;
   const watch = setInterval(() => {
-    // npx dies of a hang-up even under `nohup`. It may do so just before the signal reaches this process.
+    // npx dies of a hang-up even under `nohup`.
     if (nowMs() - ignoredHangupMs < SAME_HANGUP_MS) ancestors = ancestors.filter((ancestor) => tree.isAlive(ancestor));
     const ended = exitedAncestor();
     if (ended === undefined) return;
-    if (ignoresHangup && ended !== endedBefore) {
+    // The ancestor may have died of a hang-up that has yet to reach this process, so its exit counts at the next look.
+    if (ended !== endedBefore) {
       endedBefore = ended;
       return;
     }
