@@ -15,11 +15,10 @@ concurrency:
 
 jobs:
   run:
-    name: ${{ matrix.part }} on Node ${{ matrix.node }}
+    name: ${{ matrix.part }}
     strategy:
       fail-fast: false
       matrix:
-        node: [26]
         part:
           - checks
           - tests
@@ -60,9 +59,6 @@ jobs:
           - recognition
           - fine-tuning
           - numerics
-        include:
-          - { part: tests, node: 20 }
-          - { part: tests, node: 22 }
     runs-on: ubuntu-24.04
     # `.ci/tools` installs Debian's packages as root, on a system without systemd. The tests of several hosts need the
     # privilege to create network namespaces.
@@ -77,7 +73,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version-file: .nvmrc
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none

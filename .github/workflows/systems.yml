@@ -15,18 +15,13 @@ jobs:
       fail-fast: false
       matrix:
         os: [ubuntu-24.04, windows-2025, macos-15]
-        node: [26]
-        include:
-          - { os: ubuntu-24.04, node: 20 }
-          - { os: ubuntu-24.04, node: 22 }
-          - { os: ubuntu-24.04, node: 24 }
     runs-on: ${{ matrix.os }}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
-          node-version: ${{ matrix.node }}
+          node-version-file: .nvmrc
           cache: npm
       - uses: actions/setup-python@v6
         with:

@@ -36,15 +36,6 @@ function editedWorker(place: Place): string {
   return join(scope, 'worker/dist/main.js');
 }
 
-it('a Node that is too old is named by each program', async () => {
-  const older = ['--import', 'data:text/javascript,process.getBuiltinModule=undefined'];
-  for (const entry of [entries.circlet, entries.worker]) {
-    await using program = start(process.execPath, [...older, entry, 'help'], { cwd: workspace });
-    const stderr = expect.stringMatching(new RegExp(`^[^\\n]*Node[^\\n]*${process.version}[^\\n]*\\n$`)) as string;
-    expect(await program.ended).toMatchObject({ code: 2, stdout: '', stderr });
-  }
-});
-
 describe('programs of different releases', () => {
   it('a coordinator refuses a worker of another release, one with other code and a message of another protocol, and trains with one that fits', async () => {
     using place = temporaryPlace();

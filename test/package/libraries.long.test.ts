@@ -14,8 +14,8 @@ import { read, root } from '../docs/support/markdown.ts';
 const LIBRARIES = {
   loss: ['@tensorflow/tfjs@4.22.0'],
   backbone: ['@tensorflow/tfjs@4.22.0'],
-  data: ['@types/node@20'],
-  collective: ['@types/node@20'],
+  data: ['@types/node@26'],
+  collective: ['@types/node@26'],
 };
 const RELEASED = [...Object.keys(LIBRARIES), 'circlet'];
 

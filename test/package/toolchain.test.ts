@@ -1,25 +1,30 @@
 import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { programPath } from '@circlet/common';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { evaluate } from '../../packages/circlet/src/evaluate.ts';
 import { loadModel } from '../../packages/circlet/src/load-model.ts';
 import { train } from '../../packages/circlet/src/train.ts';
 import { forkGroup } from '../../packages/collective/src/fork-group.ts';
 
-describe.each(['Bun', 'Deno'])('under %s', (runtime) => {
-  const key = runtime.toLowerCase();
+const posingAs = (versions: object): string =>
+  `--import=data:text/javascript,Object.defineProperty(process,"versions",{value:{...process.versions,...${JSON.stringify(versions)}}})`;
 
+describe.each([
+  ['Bun', 'bun', /Bun/],
+  ['Deno', 'deno', /Deno/],
+  ['Node 24', 'node', /Node 26/],
+])('under %s', (_runtime, key, message) => {
   it.each([
     ['train', () => train({ recipe: 'missing.yaml' })],
     ['evaluate', () => evaluate({ model: 'missing', data: 'missing' })],
     ['loadModel', () => loadModel('missing')],
     ['forkGroup', () => forkGroup(1)],
   ])('%s says that it needs Node', async (_name, call) => {
-    process.versions[key] = '1.0.0';
-    onTestFinished(() => void delete process.versions[key]);
+    using _versions = vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, [key]: '24.0.0' });
     await expect(call()).rejects.toMatchObject({
       code: 'CIRCLET_NEEDS_NODE',
-      message: expect.stringContaining(runtime) as string,
+      message: expect.stringMatching(message) as string,
     });
   });
 });
@@ -29,9 +34,19 @@ it.each([
   ['compare a.jpg b.jpg --model=package.json', true], // It starts a worker process.
   ['explain-env', false],
 ])('circlet %s under Bun says that it needs Node: %s', (command, needsNode) => {
-  const pose = '--import=data:text/javascript,process.versions.bun="1.0.0"';
+  const pose = posingAs({ bun: '1.0.0', node: '24.0.0' });
   const { status, stderr } = spawnSync(process.execPath, [pose, programPath('coordinator'), ...command.split(' ')], {
     encoding: 'utf8',
   });
   expect([status, stderr.includes('CIRCLET_NEEDS_NODE')]).toEqual([needsNode ? 2 : 0, needsNode]);
+});
+
+it.each([
+  programPath('coordinator'),
+  programPath('worker'),
+  join(import.meta.dirname, '../../packages/circlet/bin/circlet.js'),
+  join(import.meta.dirname, '../../tools/nx-plugin/index.js'),
+])('%s tells an old Node in one line that it needs Node 26', (program) => {
+  const ended = spawnSync(process.execPath, [posingAs({ node: '25.9.0' }), program, 'help'], { encoding: 'utf8' });
+  expect(ended).toMatchObject({ status: 2, stdout: '', stderr: expect.stringMatching(/^.*Node 26.*\n$/) as string });
 });

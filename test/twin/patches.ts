@@ -31,8 +31,7 @@ interface Patching {
 /** @param receiptPrefix The hook records each patch that it applies in a file whose path begins with this. */
 export function patching(patches: readonly Patch[], receiptPrefix: string): Patching {
   const listed = patches.map((patch, index) => ({ ...patch, receipt: `${receiptPrefix}-${index}` }));
-  // Node 26 warns of `module.register`, the only kind of hook that Node 20 has.
-  const hook = `--disable-warning=DEP0205 --import=${new URL('patch-hook.mjs', import.meta.url).href}`;
+  const hook = `--import=${new URL('patch-hook.mjs', import.meta.url).href}`;
   const env = { NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} ${hook}`, TWIN_PATCHES: JSON.stringify(listed) };
   return {
     env: patches.length === 0 ? {} : env,

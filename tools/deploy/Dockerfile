@@ -1,6 +1,6 @@
 # Build it in the repository's root, after `npm run pack` has left the tarball there:
 #
-#     docker build -f tools/deploy/Dockerfile -t circlet:0.6.0 .
+#     docker build -f tools/deploy/Dockerfile -t circlet:0.7.0 .
 #
 # Add --build-arg FLAVOUR=cpu for nodes without a GPU.
 FROM node:26-bookworm-slim
@@ -11,7 +11,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends libturbojpeg0 f
 
 # The lock file pins every dependency, and no install script runs.
 WORKDIR /opt/circlet
-COPY circlet-0.6.0.tgz package-lock.json ./
+COPY circlet-0.7.0.tgz package-lock.json ./
 RUN tar -xzf circlet-*.tgz --strip-components=1 --no-same-owner && rm circlet-*.tgz \
   && npm ci --omit=dev --ignore-scripts --no-audit --no-fund && npm cache clean --force \
   && chmod +x packages/circlet/bin/circlet.js && ln -s /opt/circlet/packages/circlet/bin/circlet.js /usr/local/bin/circlet

@@ -13,16 +13,11 @@ const EXTERNAL = /^(?:koffi|libsql(?:\/promise)?|pg|pino|sharp|zeromq|@tensorflo
 const WORKSPACE_FILE =
   /[\\/](?:packages|apps|@circlet)[\\/](?:(?:cluster|recognition|runtime)[\\/])?([^\\/]+)[\\/](?:src|dist)[\\/](.*)$/;
 
-/**
- * Each output file begins with this code. It explains an outdated Node, which would otherwise fail with a stack trace:
- * versions without `getBuiltinModule` are older than 20.16 and 22.3. It also defines `require` for the inlined CommonJS
- * modules.
- */
-const BANNER = `if (!process.getBuiltinModule) {
-  console.error('circlet needs Node 20 (from 20.19), 22 (from 22.13), 24 or 26, this is ' + process.version + '; install one of them');
-  process.exit(2);
-}
-const require = process.getBuiltinModule('node:module').createRequire(import.meta.url);`;
+/** Each output file begins by defining `require` for the inlined CommonJS modules. An old Node must get past this line. */
+const BANNER = `const require = process.getBuiltinModule?.('node:module').createRequire(import.meta.url);`;
+
+/** The program is imported after the check, because an old Node cannot even parse it. */
+const ENTRY = `${readFileSync(new URL('check-node.js', import.meta.url), 'utf8')}await import('./src/main.ts');`;
 
 /**
  * Bundles a program into `dist/main.js`, which replaces tsc's, and chunks in `dist/program`, because resolving and
@@ -36,14 +31,15 @@ export async function bundleProgram(script, plugins = []) {
   await rm(`${root}dist/program`, { recursive: true, force: true });
   await build({
     absWorkingDir: root,
-    entryPoints: ['src/main.ts'],
+    stdin: { contents: ENTRY, resolveDir: root },
+    entryNames: 'main',
     outdir: 'dist',
     chunkNames: 'program/[name]-[hash]',
     bundle: true,
     splitting: true,
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     banner: { js: BANNER },
     sourcemap: true,
     sourcesContent: false,

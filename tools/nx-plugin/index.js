@@ -12,8 +12,8 @@
  * - each folder of `tools/bench/src` with a `main.ts` gives the project `bench` a target of its name.
  *
  * Other targets that only one project has, such as `install`, are declared in that project's package.json.
- * This file is plain JavaScript, because on Node 20 Nx needs extra loaders for a plugin in TypeScript.
  */
+require('./check-node.js');
 const { existsSync, readdirSync, readFileSync } = require('node:fs');
 const { dirname, join, posix } = require('node:path');
 const { executors } = require('./executors/executors.json');

@@ -1,6 +1,6 @@
 // Node loads this file into every process of a test (posing-gpu.ts). A process that was given a GPU then finds its CPU listed as one.
 import { writeFileSync } from 'node:fs';
-import { register } from 'node:module';
+import { registerHooks } from 'node:module';
 import { join } from 'node:path';
 import { isMainThread } from 'node:worker_threads';
 
@@ -8,8 +8,8 @@ const { folder, capability, faults } = JSON.parse(process.env.POSING_GPU);
 const gpu = process.env.CUDA_VISIBLE_DEVICES ?? '';
 
 /** This hook of Node's module loader plants the faults, and leaves a file for each one whose code it has found. */
-export async function load(url, context, nextLoad) {
-  const loaded = await nextLoad(url, context);
+function load(url, context, nextLoad) {
+  const loaded = nextLoad(url, context);
   if (loaded.format !== 'module') return loaded;
   // A worker measures its device's peak speed, and a CPU would need minutes for a GPU's matrices.
   let source = Buffer.from(loaded.source).toString().replace('isGpu ? ON_GPU : ON_CPU', '{ side: 64, chain: 1 }');
@@ -37,7 +37,7 @@ const TENSORFLOW = {
 };
 
 if (isMainThread && /^\d/.test(gpu)) {
-  register(import.meta.url);
+  registerHooks({ load });
   process.env.CIRCLET_COPY_HOST_VIEWS = '1';
   // `require` would give a copy of the object that the TensorFlow package imports.
   const { default: koffi } = await import('koffi');

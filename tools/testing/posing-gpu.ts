@@ -33,8 +33,7 @@ export function posingGpus(count: number, faults: readonly PlantedFault[] = [], 
   return {
     env: {
       PATH: `${smi.path}${delimiter}${process.env['PATH']}`,
-      // Node 26 warns of `module.register`, the only kind of hook that Node 20 has.
-      NODE_OPTIONS: `--disable-warning=DEP0205 --import=${new URL('posing-gpu-preload.mjs', import.meta.url).href}`,
+      NODE_OPTIONS: `--import=${new URL('posing-gpu-preload.mjs', import.meta.url).href}`,
       POSING_GPU: JSON.stringify(settings),
       CUDA_VISIBLE_DEVICES: undefined,
       CIRCLET_TENSORFLOW_DIR: locateRuntime().directory,

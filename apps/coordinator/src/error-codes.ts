@@ -431,8 +431,8 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
     remedy: 'Check the free memory, and lower `maxBatch`. The next call starts another process.',
   },
   CIRCLET_NEEDS_NODE: {
-    cause: 'Bun or Deno ran a command or a function that needs TensorFlow or ZeroMQ.',
-    remedy: 'Run the program with Node.js.',
+    cause: 'Bun, Deno or a Node before version 26 ran a command or a function that needs TensorFlow or ZeroMQ.',
+    remedy: 'Run the program with Node 26.',
   },
   CIRCLET_OPS_INPUT: {
     cause: 'An op received inputs that it does not support.',

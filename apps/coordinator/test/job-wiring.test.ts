@@ -289,8 +289,7 @@ it('answers /metrics and a stop while its folder stalls, blames no worker meanwh
   await job.until(() => started.length > 0);
   const { timeMs, failover, membership } = router.mock.calls[0]![0] as unknown as Job;
   writeFileSync(at('run/result'), '');
-  let resume = (): void => undefined;
-  const stall = new Promise<void>((resolve) => (resume = resolve));
+  const { promise: stall, resolve: resume } = Promise.withResolvers<void>();
   const blocking = vi.fn();
   const guard = guardFolder(at('run'), {
     // The state of a coordinator waits for its events.

@@ -347,8 +347,7 @@ describe('checkpoints', () => {
   it('waits for the ledger before it writes the weights', async () => {
     const asked: number[] = [];
     let answer: () => void = () => undefined;
-    let ask: () => void = () => undefined;
-    const hasAsked = new Promise<void>((resolve) => (ask = resolve));
+    const { promise: hasAsked, resolve: ask } = Promise.withResolvers<void>();
     const flushLedger = (batches: number): Promise<void> => {
       asked.push(batches);
       ask();
@@ -400,8 +399,7 @@ describe('checkpoints', () => {
   });
 
   it('lets a new generation start during a write, but not a second checkpoint', async () => {
-    let go: () => void = () => undefined;
-    const slow = new Promise<void>((resolve) => (go = resolve));
+    const { promise: slow, resolve: go } = Promise.withResolvers<void>();
     const trainer = fakeTrainer();
     const slowly = Object.create(trainer, { hold: { value: () => readAfter(slow, trainer.hold()) } }) as Trainer;
     const { checkpoints, inGeneration, saved, advance } = writer({ trainer: slowly });

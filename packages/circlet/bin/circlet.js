@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 // The `circlet` program. It is plain JavaScript, because npm links it before anything is built.
+import '../../../tools/nx-plugin/check-node.js';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isatty } from 'node:tty';

@@ -22,7 +22,7 @@ export interface ImageProgress {
   readonly numBroken: number;
 }
 
-/** Rejects under Bun and Deno, before anything large is loaded. */
+/** Rejects under Bun, Deno and an old Node, before anything large is loaded. */
 export async function assertNode(): Promise<void> {
   (await import('@circlet/common/internal')).assertNode('Training or running a model');
 }

@@ -173,8 +173,7 @@ describe.runIf(process.platform === 'linux')('shared memory', () => {
     const [waiting, stuck] = (await transports['shared memory'](2, { sharedMemoryThreads: 2 })) as [Group, Group];
     // Rank 1 passes the barrier of frames and then never starts its threads, so those of rank 0 wait for it.
     const run = Object.getOwnPropertyDescriptor(SharedMemory.prototype, 'run')?.value as SharedMemory['run'];
-    let onStarted = (): void => undefined;
-    const started = new Promise<void>((resolve) => (onStarted = resolve));
+    const { promise: started, resolve: onStarted } = Promise.withResolvers<void>();
     using _spy = vi.spyOn(SharedMemory.prototype, 'run').mockImplementation(function (
       this: SharedMemory,
       context,

@@ -1,6 +1,6 @@
 import { CircletError } from './errors.ts';
 
-/** Bun or Deno runs code that needs Node. */
+/** Bun, Deno or an old Node runs code that needs Node 26. */
 class NeedsNodeError extends CircletError {
   readonly code = 'CIRCLET_NEEDS_NODE';
 }
@@ -8,8 +8,11 @@ class NeedsNodeError extends CircletError {
 /** Bun crashes in ZeroMQ's addon, and Deno cannot use the file descriptors that native code opens. @throws NeedsNodeError */
 export function assertNode(what: string): void {
   const runtime = ['Bun', 'Deno'].find((name) => name.toLowerCase() in process.versions);
-  if (runtime === undefined) return;
-  throw new NeedsNodeError(
-    `${what} needs Node.js, because its native libraries do not work under ${runtime}. Run the program with node.`,
-  );
+  if (runtime !== undefined) {
+    throw new NeedsNodeError(
+      `${what} needs Node.js, because its native libraries do not work under ${runtime}. Run the program with node.`,
+    );
+  }
+  if (parseInt(process.versions.node) < 26)
+    throw new NeedsNodeError(`${what} needs Node 26 or later, but this is ${process.version}. Install Node 26.`);
 }

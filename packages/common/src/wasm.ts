@@ -2,7 +2,7 @@
 
 export const WASM_PAGE_BYTES = 65_536;
 
-/** The part of the WebAssembly namespace that is used. Node 20's type declarations lack it, and so does `node --jitless`. */
+/** The part of the WebAssembly namespace that is used. `node --jitless` lacks it, and so do the types without the DOM's. */
 interface WebAssemblyNamespace {
   validate(bytes: Uint8Array): boolean;
   Module: new (bytes: Uint8Array) => object;

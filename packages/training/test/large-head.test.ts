@@ -1,4 +1,4 @@
-// Node 20 has no byte array or view of native memory above 4 GiB, and hashes, reads and writes at most 2 GiB at once.
+// Node hashes, reads and writes at most 2 GiB at once.
 // These tests lower all those limits to 16 MiB, and train a head that is larger.
 import { Hash } from 'node:crypto';
 import { constants } from 'node:buffer';

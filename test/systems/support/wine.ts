@@ -4,10 +4,11 @@ import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
 import { kill, type ProgramOptions, type RunningProgram, start } from '../../e2e/support/program.ts';
 
-/** `.ci/tools` names a prefix that has Node and Python for Windows. */
+/** `.ci/tools` names a prefix that has Wine's programs, and Node and Python for Windows. */
 export const PREFIX: string = process.env['CIRCLET_WINE'] ?? '';
 
 const ENVIRONMENT = {
+  PATH: `${join(PREFIX, 'debian/usr/lib/wine')}:${process.env['PATH']}`,
   WINEPREFIX: PREFIX,
   WINEDEBUG: '-all',
   WINEPATH: 'C:\\Python;C:\\Program Files\\nodejs',

@@ -66,7 +66,7 @@ spec:
       containers:
         - name: circlet
           # Build it from tools/deploy/Dockerfile, and push it to your registry.
-          image: circlet:0.6.0
+          image: circlet:0.7.0
           command: [circlet, launch]
           args:
             - --nodes=2

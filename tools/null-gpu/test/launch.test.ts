@@ -25,8 +25,7 @@ describe('each worker gets a GPU of its own', () => {
 
   it("when it joins, and the precision follows the workers' GPUs", async () => {
     const cwd = trainingFolder();
-    let onAddress = (_address: string): void => undefined;
-    const listening = new Promise<string>((resolve) => (onAddress = resolve));
+    const { promise: listening, resolve: onAddress } = Promise.withResolvers<string>();
     const flags = ['--bind=tcp://127.0.0.1:*', '--workers=2', '--min-workers=2'];
     const serving = circlet('coordinator', ['serve', ...flags, ...TINY], {
       cwd,

@@ -88,8 +88,7 @@ describe('after an out-of-memory error in the first step', () => {
 
 it('lets the smallest GPU decide for workers that join, and keeps a large head sharded', async () => {
   const cwd = trainingFolder(8);
-  let onAddress = (_address: string): void => undefined;
-  const listening = new Promise<string>((resolve) => (onAddress = resolve));
+  const { promise: listening, resolve: onAddress } = Promise.withResolvers<string>();
   // 64 classes with 512 centers of 512 dimensions make a large head.
   const largeHead = ['--embedding-dim=512', '--set=losses=[{kind: subcenter-arcface, centers: 512}]'];
   const flags = ['serve', '--bind=tcp://127.0.0.1:*', '--workers=2', ...ONE_STEP, ...WIDE, ...largeHead];

@@ -131,8 +131,7 @@ it('serves an urgent port while a bulk port waits for its peers', async () => {
     allReduce(bulk as Tensor, { lane: 'bulk' }),
     allReduce(urgent as Tensor, { lane: 'urgent' }),
   ]);
-  let onUrgent = (): void => undefined;
-  const urgentServed = new Promise<void>((resolve) => (onUrgent = resolve));
+  const { promise: urgentServed, resolve: onUrgent } = Promise.withResolvers<void>();
   const results = await run(program, [ramp(20_000, 1), ramp(30_000, 2)], {
     ...peers(0),
     async allReduce(port, buffers, signal) {

@@ -1,13 +1,13 @@
 import type { Flag } from '@circlet/common';
 import type { Command } from '../../../apps/coordinator/src/cli/command.ts';
 import { COMMAND_NAMES, loadCommand } from '../../../apps/coordinator/src/cli/commands.ts';
-import { code, groupBy, page, prose, table } from './markdown.ts';
+import { code, page, prose, table } from './markdown.ts';
 
 export async function commandsPage(): Promise<string> {
   const commands = await Promise.all(COMMAND_NAMES.map(async (name) => ({ name, command: await loadCommand(name) })));
   return page('Commands', 'the commands in `apps/coordinator/src/cli/commands`', [
     'Run a command as `circlet COMMAND`, or as `npx circlet COMMAND` in a clone. `circlet help COMMAND` prints its section of this page.',
-    ...groupBy(commands, ({ command }) => command.group).map(([group, members]) =>
+    ...[...Map.groupBy(commands, ({ command }) => command.group)].map(([group, members]) =>
       table(
         [group, 'Purpose'],
         members.map(({ name, command }) => [`[${code(name)}](#${name})`, prose(command.summary)]),
@@ -25,7 +25,7 @@ function sectionOf(name: string, command: Command): string[] {
     code(usage),
     prose(command.description),
     ['```sh', ...examples, '```'].join('\n'),
-    ...groupBy(command.flags, (flag) => flag.section ?? 'Flags').map(([section, flags]) =>
+    ...[...Map.groupBy(command.flags, (flag) => flag.section ?? 'Flags')].map(([section, flags]) =>
       table([section, 'Description'], flags.map(rowOf)),
     ),
   ];

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { projectFolders } from '../../nx-plugin/workspace.mjs';
-import { code, groupBy, page, ROOT, table } from './markdown.ts';
+import { code, page, ROOT, table } from './markdown.ts';
 
 export async function limitsPage(): Promise<string> {
-  const sections = groupBy(limitFiles(), (file) => file.split('/')[1] ?? '').map(async ([project, files]) => [
+  const sections = [...Map.groupBy(limitFiles(), (file) => file.split('/')[1] ?? '')].map(async ([project, files]) => [
     `## ${project}`,
     table(['Limit', 'Value', 'Description'], (await Promise.all(files.map(rowsOf))).flat()),
   ]);

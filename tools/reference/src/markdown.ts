@@ -23,11 +23,6 @@ export function code(text: string): string {
   return `\`${text}\``;
 }
 
-/** Groups items by a key, in the order in which the keys first occur. */
-export function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): [string, T[]][] {
-  return [...new Set(items.map(keyOf))].map((key) => [key, items.filter((item) => keyOf(item) === key)]);
-}
-
 /** Turns plain text, such as help, into Markdown. Flags become code, and the paths of pages become links. */
 export function prose(text: string): string {
   return text

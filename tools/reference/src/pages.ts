@@ -2,7 +2,7 @@ import { ENVIRONMENT_VARIABLES } from '../../../apps/coordinator/src/cli/environ
 import { ERRORS } from '../../../apps/coordinator/src/error-codes.ts';
 import { commandsPage } from './commands.ts';
 import { limitsPage } from './limits.ts';
-import { code, groupBy, page, table } from './markdown.ts';
+import { code, page, table } from './markdown.ts';
 import { metricsPage } from './metrics.ts';
 import { recipePage } from './recipe.ts';
 import { resumePage } from './resume.ts';
@@ -32,7 +32,7 @@ function errorsPage(): string {
   const errors = Object.entries(ERRORS).toSorted(([a], [b]) => (a < b ? -1 : 1));
   return page('Error codes', code('apps/coordinator/src/error-codes.ts'), [
     'Every error has a stable `code`. Match on the code, because the wording of a message may change.',
-    ...groupBy(errors, ([name]) => name.split('_')[1] ?? '').flatMap(([area, rows]) => [
+    ...[...Map.groupBy(errors, ([name]) => name.split('_')[1] ?? '')].flatMap(([area, rows]) => [
       `## ${area}`,
       table(
         ['Code', 'Cause', 'Remedy'],

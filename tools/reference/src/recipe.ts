@@ -1,5 +1,5 @@
 import { recipeJsonSchema } from '../../../packages/recipe/src/json-schema.ts';
-import { code, groupBy, page, prose, table } from './markdown.ts';
+import { code, page, prose, table } from './markdown.ts';
 
 /** The part of JSON Schema that the recipe uses. */
 interface Schema {
@@ -57,7 +57,7 @@ function rowsOf(path: string, object: Schema): string[][] {
   return Object.entries(object.properties ?? {}).flatMap(([name, schema]) => {
     const key = `${path}.${name}`;
     const nested = objectsIn(schema).flatMap((inner) => rowsOf(pathBelow(key, schema), inner));
-    const distinct = groupBy(nested, (row) => row.join()).flatMap(([, rows]) => rows.slice(0, 1));
+    const distinct = [...Map.groupBy(nested, (row) => row.join())].flatMap(([, rows]) => rows.slice(0, 1));
     return [rowOf(key, schema, object.required?.includes(name) ?? false), ...distinct];
   });
 }

@@ -111,7 +111,7 @@ function agreesWith(item: IndexItem, { label, isLabelFromIndex }: SourceImage): 
 /** In pass 2, an image gives its new label to an unclaimed item that has its content. */
 function matchRelabelled(sync: Sync, unmatched: readonly ListedImage[]): void {
   const contentAndLabel = ({ digest, face, label }: SourceImage): string => (face?.cropDigest ?? digest) + label;
-  for (const copies of groupBy(unmatched, contentAndLabel).values()) {
+  for (const copies of Map.groupBy(unmatched, contentAndLabel).values()) {
     const pairs = copies.flatMap((image) => sync.itemsOf(image).map((item) => ({ item, image })));
     const [match] = pairs.filter(({ item, image }) => canTakeLabel(sync, item, image));
     // Without a match, the first copy needs a new item. Further copies never do.
@@ -169,7 +169,7 @@ function classifyStaleItems(
 ): Pick<FileChanges, 'replaced' | 'gone'> {
   const { sources, imageByPath, movesById } = sync;
   const files = images.flatMap((image) => (image?.path ? image : []));
-  const filesByDigest = groupBy(files, ({ digest }): string | null => digest);
+  const filesByDigest = Map.groupBy(files, ({ digest }): string | null => digest);
   const namedPaths = new Set(sources);
   const isInSources = (path: string): boolean =>
     imageByPath.has(path) || sources.some((source) => path.startsWith(source + sep));
@@ -210,7 +210,7 @@ export function inheritedLabel({ label, formerLabels = [], movedFrom }: IndexIte
 
 /** Returns a function that finds the items of an image, whatever their labels. */
 export function itemFinder(items: readonly IndexItem[]): (image: SourceImage) => IndexItem[] {
-  const byDigest = groupBy(items, ({ digest }) => digest);
+  const byDigest = Map.groupBy(items, ({ digest }) => digest);
   return ({ digest, face }) => {
     const ofFile = byDigest.get(digest) ?? [];
     if (face === undefined) return ofFile;
@@ -225,16 +225,4 @@ export function isUncorrectedGroup({ label, formerLabels }: IndexItem): boolean 
 
 export function hasOrHadLabel({ label, formerLabels = [] }: IndexItem, sought: string | undefined): boolean {
   return sought !== undefined && [label, ...formerLabels].includes(sought);
-}
-
-/** Works as `Map.groupBy`, which Node 20 lacks. */
-export function groupBy<Key, Value>(values: readonly Value[], keyOf: (value: Value) => Key): Map<Key, Value[]> {
-  const groups = new Map<Key, Value[]>();
-  for (const value of values) {
-    const key = keyOf(value);
-    const group = groups.get(key) ?? [];
-    group.push(value);
-    groups.set(key, group);
-  }
-  return groups;
 }

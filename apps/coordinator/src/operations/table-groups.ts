@@ -7,7 +7,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { groupLabel, groupNumber, nextGroupNumber } from '@circlet/common/group-label';
 import type { IndexItem } from '@circlet/index';
-import { groupBy, isUncorrectedGroup, itemFinder, type SourceImage } from './file-changes.ts';
+import { isUncorrectedGroup, itemFinder, type SourceImage } from './file-changes.ts';
 
 export const GROUPS_PAGE = 'groups.html';
 
@@ -65,6 +65,6 @@ function matchByMajority(shared: readonly SharedImage[]): Map<string, string> {
 
 /** Sorts the images by how many have the same group and the same label. */
 function commonestFirst(shared: readonly SharedImage[]): SharedImage[] {
-  const byPair = groupBy(shared, ({ group, item }) => `${group} ${item.label}`);
+  const byPair = Map.groupBy(shared, ({ group, item }) => `${group} ${item.label}`);
   return [...byPair.values()].sort((a, b) => b.length - a.length).flat();
 }

@@ -117,8 +117,7 @@ export async function beginCheckpoint(dependencies: CheckpointDependencies, acti
     throw error;
   });
   if (upload === null) return saves.begin(rows, /* write */ null);
-  let resolveOnDisk = (): void => undefined;
-  const onDisk = new Promise<void>((resolve) => (resolveOnDisk = resolve));
+  const { promise: onDisk, resolve: resolveOnDisk } = Promise.withResolvers<void>();
   const uploaded = upload.finish(written as Promise<CheckpointReference>, resolveOnDisk, writing.signal);
   saves.begin(rows, { step, isLast, onDisk, uploaded, cancel: () => writing.abort() });
 }

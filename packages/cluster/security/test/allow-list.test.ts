@@ -73,8 +73,7 @@ describe('an allow-list', () => {
   });
 
   it('keeps connections waiting until it has decided', async () => {
-    let asked: (admit: (isAdmitted: boolean) => void) => void = () => undefined;
-    const question = new Promise<(isAdmitted: boolean) => void>((resolve) => (asked = resolve));
+    const { promise: question, resolve: asked } = Promise.withResolvers<(isAdmitted: boolean) => void>();
     using guard = await guarded(() => new Promise(asked));
     using member = client(guard.address);
     const sent = member.socket.send('hello');

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readdir, rm, stat, utimes } from 'node:fs/promises';
-import { join } from 'node:path';
+import { extname, join } from 'node:path';
 import { MessageChannel, receiveMessageOnPort } from 'node:worker_threads';
 import { cacheFolder } from '@circlet/common';
 import { startThread } from '@circlet/common/internal';
@@ -104,9 +104,7 @@ async function evictOldest(root: string, currentName: string, limitBytes: number
 
 /** Starts a thread that reads the ranges. Each call blocks until the thread has posted its answer and set `done`. */
 function blockingReader(plan: RangePlan): CachedFolder['readSync'] {
-  // A thread cannot load TypeScript on Node 20, so tests that run from source use the built file.
-  const isSource = import.meta.url.endsWith('.ts');
-  const entry = new URL(isSource ? '../dist/range-thread.js' : './range-thread.js', import.meta.url);
+  const entry = new URL(`range-thread${extname(import.meta.url)}`, import.meta.url);
   const { port1, port2 } = new MessageChannel();
   const done = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   startThread(entry, { workerData: { plan, port: port2, done }, transferList: [port2] }).unref();

@@ -1,3 +1,4 @@
+import { extname } from 'node:path';
 import type { Worker } from 'node:worker_threads';
 import { startThread } from '@circlet/common/internal';
 import koffi from 'koffi';
@@ -31,9 +32,7 @@ export class ChannelThread {
   #exitError: Error | undefined;
 
   constructor() {
-    // Node 20 cannot run TypeScript, so the sources use the build too.
-    const folder = import.meta.url.endsWith('.ts') ? '../../dist/shared-memory' : '.';
-    const entry = new URL(`${folder}/channel-thread.js`, import.meta.url);
+    const entry = new URL(`channel-thread${extname(import.meta.url)}`, import.meta.url);
     this.#worker = startThread(entry, {}, (reply: ChannelReply) => this.#pending.shift()?.(reply));
     let cause: unknown;
     this.#worker.on('error', (error) => (cause = error));

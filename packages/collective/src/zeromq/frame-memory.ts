@@ -1,10 +1,4 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import koffi from 'koffi';
-
-type Transfer = (this: ArrayBuffer, newLength: 0) => ArrayBuffer;
-
-let transfer: Transfer | undefined;
 
 /**
  * Returns the memory of a message from another rank to ZeroMQ at once, and leaves the payload empty. Otherwise it would
@@ -12,14 +6,7 @@ let transfer: Transfer | undefined;
  * fresh pages from the system (docs/contribute/design-notes.md#shared-memory-and-frames).
  */
 export function freePayload(payload: Uint8Array): void {
-  transfer ??= (ArrayBuffer.prototype as { transfer?: Transfer }).transfer ?? transferOfNode20();
-  transfer.call(payload.buffer as ArrayBuffer, 0);
-}
-
-/** Node 20 has ES2024's `ArrayBuffer.prototype.transfer` behind a flag, which only new contexts read. */
-function transferOfNode20(): Transfer {
-  setFlagsFromString('--harmony-rab-gsab-transfer');
-  return runInNewContext('ArrayBuffer.prototype.transfer') as Transfer;
+  (payload.buffer as ArrayBuffer).transfer(0);
 }
 
 /** The length of a socket's send queue. With frames of 2 MiB, it keeps the link busy and holds little memory. */

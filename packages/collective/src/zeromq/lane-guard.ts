@@ -64,8 +64,7 @@ export async function laneGuard({ mode, onStranger }: LaneSecurity): Promise<Lan
   if (mode === 'plain') return plainGuard(onStranger);
   const localKeys = newKeyPair();
   // The sockets are bound before the group is known. `isMember` waits for this promise, which `admit` resolves.
-  let resolveMembers: (keys: ReadonlySet<string>) => void = () => undefined;
-  const members = new Promise<ReadonlySet<string>>((resolve) => (resolveMembers = resolve));
+  const { promise: members, resolve: resolveMembers } = Promise.withResolvers<ReadonlySet<string>>();
   const isEncrypted = mode === 'encrypted';
   const onUnproven = (): void => onStranger('no-keys');
   // A peer proves that it owns its key with a password that is derived from both ranks' keys.

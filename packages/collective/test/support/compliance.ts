@@ -166,8 +166,7 @@ export function testCompliance(name: string): void {
 
   it('keeps lanes apart: an urgent collective ends while a bulk one waits for a late rank', async () => {
     const groups = await make(2);
-    let release: () => void = () => undefined;
-    const late = new Promise<void>((resolve) => (release = resolve));
+    const { promise: late, resolve: release } = Promise.withResolvers<void>();
     await onAllRanks(groups, async (group) => {
       const bulk = (group.rank === 1 ? late : Promise.resolve()).then(async () => {
         const buffer = Float32Array.of(1);

@@ -52,7 +52,7 @@ export function createHttpServer(handler: RequestHandler, { tls, limits, onRefus
   };
   const server =
     tls === null
-      ? // On Node 22, an import of this module starts WebAssembly, which ends a caller's process under `ulimit -v`.
+      ? // An import of this module would also load Node's HTTP client, for its export `WebSocket`.
         process.getBuiltinModule('node:http').createServer(options, handler)
       : createTlsServer({ ...options, ...tls, minVersion: 'TLSv1.2', handshakeTimeout: limits.headerMs }, handler);
   server.maxConnections = limits.connections;

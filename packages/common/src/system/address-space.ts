@@ -11,7 +11,7 @@ const CHECK_BOUNDS = '--disable-wasm-trap-handler';
 const SHARE = 1 / 16;
 const MAX_WASM_PAGES = 65_536;
 const HEAP_BYTES = 64 * 2 ** 20;
-const [M_ARENA_MAX, F_SETFD] = [-8, 2];
+const M_ARENA_MAX = -8;
 
 /** Returns the bytes that `ulimit -v` allows, if it is set. */
 export function addressSpaceLimit(): number | undefined {
@@ -44,12 +44,8 @@ export function fitAddressSpace(): void {
   }
 }
 
-/** Replaces this process with a new Node under the same PID, so that a scheduler's signals reach it. Node 20 lacks `process.execve`. */
+/** Replaces this process with a new Node under the same PID, so that a scheduler's signals reach it. */
 function startAgain(): void {
-  const fcntl = cLibrary().func('int fcntl(int descriptor, int command, int flags)');
-  // Node has marked the standard streams to be closed by `execv`.
-  for (const descriptor of [0, 1, 2]) fcntl(descriptor, F_SETFD, 0);
   // eslint-disable-next-line no-restricted-properties -- The new process runs the same command line.
-  const words = [process.argv0, ...process.execArgv, ...process.argv.slice(1), null];
-  cLibrary().func('int execv(const char *path, const char **words)')(process.execPath, words);
+  process.execve?.(process.execPath, [process.argv0, ...process.execArgv, ...process.argv.slice(1)]);
 }

@@ -101,10 +101,9 @@ function printOnce(note: string): void {
   printedNotes.add(note);
 }
 
-/** Returns the decoder's program. Tests that run from source use the built file, because a child cannot load TypeScript on Node 20. */
+/** Returns the decoder's program, which the build bundles so that it starts quickly. */
 function decoderEntry(): URL {
-  const isSource = import.meta.url.endsWith('.ts');
-  return new URL(isSource ? '../../dist/decoder/main.js' : './main.js', import.meta.url);
+  return new URL('../../dist/decoder/main.js', import.meta.url);
 }
 
 function waitForExit(child: ChildProcess): Promise<string> {

@@ -1,6 +1,7 @@
 // Calibrating and finding suspects each cost thousands of searches. They run in a thread with a connection of its own, so
 // that a server's requests wait neither for its event loop nor for its store.
 import { once } from 'node:events';
+import { extname } from 'node:path';
 import { startThread } from '@circlet/common/internal';
 import * as errors from './errors.ts';
 import { measureScores } from './measure-scores.ts';
@@ -43,8 +44,7 @@ export async function runJob<Name extends JobName>(
     return (await JOBS[name](store, model, numProbes, signal)) as JobResult<Name>;
   }
   signal?.throwIfAborted();
-  // A thread cannot load TypeScript on Node 20, so tests that run from source use the built file.
-  const entry = new URL(`${import.meta.url.endsWith('.ts') ? '../dist' : '.'}/maintenance-thread.js`, import.meta.url);
+  const entry = new URL(`maintenance-thread${extname(import.meta.url)}`, import.meta.url);
   const workerData: JobRequest = { name, address: store.address, model, numProbes };
   const replies: JobReply[] = [];
   const thread = startThread(entry, { workerData }, (reply: JobReply) => replies.push(reply));

@@ -6,8 +6,7 @@ import { photoFaces } from '../src/photo-faces.ts';
 it('answers a small photo while a large one before it is still searched', async () => {
   const blank = (side: number): Buffer =>
     Buffer.concat([Buffer.from(`P6 ${side} ${side} 255\n`), Buffer.alloc(3 * side * side)]);
-  let finishTile = (): void => undefined;
-  const tile = new Promise<void>((resolve) => (finishTile = resolve));
+  const { promise: tile, resolve: finishTile } = Promise.withResolvers<void>();
   // Only the large photo has views of this width.
   const detector: Detector = {
     sha256: 'a',

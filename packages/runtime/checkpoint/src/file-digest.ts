@@ -1,4 +1,3 @@
-/// <reference lib="es2024.arraybuffer" />
 import { constants, open } from 'node:fs/promises';
 import { CheckpointDamagedError } from './errors.ts';
 import { isMissing } from './safetensors-read.ts';

@@ -1,6 +1,7 @@
 // Hashing takes most of the CPU time of a save or a restore. So a large file is hashed on a thread of its own, while
 // the main thread fetches, reads or writes the next blocks.
 import { createHash } from 'node:crypto';
+import { extname } from 'node:path';
 import { addressSpaceLimit, startThread } from '@circlet/common/internal';
 
 /** Bytes whose buffer nothing else uses. */
@@ -38,8 +39,7 @@ function onThisThread(): Sha256 {
 }
 
 async function onNewThread(): Promise<Sha256> {
-  // Node 20 cannot run TypeScript, so the sources use the build too.
-  const entry = new URL(`${import.meta.url.endsWith('.ts') ? '../dist' : '.'}/sha256-thread.js`, import.meta.url);
+  const entry = new URL(`sha256-thread${extname(import.meta.url)}`, import.meta.url);
   const waiting: ((reply: unknown) => void)[] = [];
   const thread = startThread(entry, {}, (reply) => waiting.shift()?.(reply));
   let failure: Promise<never> | undefined;

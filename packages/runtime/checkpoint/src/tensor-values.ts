@@ -25,17 +25,8 @@ export function decodeValues(dtype: string, bytes: Uint8Array): Float32Array {
       // bfloat16 is the upper half of a float32.
       return new Float32Array(Uint32Array.from(new Uint16Array(buffer), (half) => half << 16).buffer);
     case 'F16':
-      return Float32Array.from(new Uint16Array(buffer), fromHalf);
+      return new Float32Array(new Float16Array(buffer));
     default:
       throw new RangeError(`no decoder for values of kind ${dtype}`);
   }
-}
-
-/** Decodes IEEE 754 binary16, which has 1 sign bit, 5 exponent bits and 10 fraction bits. */
-function fromHalf(half: number): number {
-  const sign = half & 0x8000 ? -1 : 1;
-  const exponent = (half >> 10) & 0x1f;
-  const fraction = half & 0x3ff;
-  if (exponent === 0x1f) return fraction === 0 ? sign * Infinity : NaN;
-  return exponent === 0 ? sign * fraction * 2 ** -24 : sign * (1024 + fraction) * 2 ** (exponent - 25);
 }

@@ -274,8 +274,7 @@ it('a reader keeps at most eight of the pieces that it gets back', async () => {
 describe('a writer whose disk is slow', () => {
   /** Yields blocks of 4 MiB, and then fails. The disk takes none of them until it is released. */
   async function stalled(numBlocks: number) {
-    let release = (): void => undefined;
-    const released = new Promise<void>((resolve) => (release = resolve));
+    const { promise: released, resolve: release } = Promise.withResolvers<void>();
     const prototype = await handlePrototype();
     const close = vi.spyOn(prototype, Symbol.asyncDispose);
     const write = vi

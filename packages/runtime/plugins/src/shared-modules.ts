@@ -1,4 +1,4 @@
-import Module, { createRequire, type ResolveFnOutput, type ResolveHook } from 'node:module';
+import Module, { createRequire, type ResolveHookSync } from 'node:module';
 import { PLUGIN_MARK } from './definition.ts';
 import { loadModelsFromDisk, type TfjsIo } from './saved-models.ts';
 
@@ -26,12 +26,7 @@ export function shareModulesWith(file: string): void {
   // On its first use, that backend would advise installing tfjs-node.
   tf.findBackend('cpu').firstUse = false;
   loadModelsFromDisk(tf.io); // This registers a handler with which `tf.loadLayersModel` can read local files.
-  const settings = [PLUGIN_MARK, import.meta.url, tf.version_core] as const;
-  const { registerHooks } = Module as { registerHooks?: (hooks: { resolve: ResolveHook }) => void };
-  if (registerHooks !== undefined) return registerHooks({ resolve: resolveHook(...settings) });
-  // Before Node 22.15, a hook runs on a thread of its own. It goes there as text, so that bundles need no file for it.
-  const hook = `export const resolve = (${resolveHook.toString()})(...${JSON.stringify(settings)});`;
-  Module.register(`data:text/javascript,${encodeURIComponent(hook)}`);
+  Module.registerHooks({ resolve: resolveHook(tf.version_core) });
 }
 
 /**
@@ -53,17 +48,17 @@ function shareRequireCache(pluginFile: string, name: string, version: string): v
 }
 
 /**
- * Creates the import hook. It may be sent to another thread as text, so it must not refer to anything outside itself. Only there is it asynchronous.
- * @param mark The query key in a plugin's URL, as in `loss.ts?circlet-plugin=HASH`. Relative imports inherit it.
- * @param home The URL from which Circlet's own packages are resolved.
+ * Creates the import hook for tfjs-core's version. It knows a plugin by the mark in its URL, as in
+ * `loss.ts?circlet-plugin=HASH`, which relative imports inherit.
  */
-function resolveHook(mark: string, home: string, version: string): ResolveHook {
+function resolveHook(version: string): ResolveHookSync {
+  const home = import.meta.url;
   return (specifier, context, next) => {
     const { parentURL = home } = context;
-    const pluginHash = new URL(parentURL).searchParams.get(mark);
+    const pluginHash = new URL(parentURL).searchParams.get(PLUGIN_MARK);
     if (pluginHash === null) return next(specifier, context);
     const resolveFrom = (parent: string) => next(specifier, { ...context, parentURL: parent });
-    if (/^circlet(?:\/|$)/.test(specifier) || specifier === '@tensorflow/tfjs-core') return resolveFrom(home);
+    if (/^circlet(?:\/|$)/.test(specifier) || specifier === CORE) return resolveFrom(home);
     if (/^@tensorflow\/tfjs-node(?:-gpu)?(?:\/|$)/.test(specifier)) {
       throw new Error(
         `it imports ${specifier}, which would load a second TensorFlow library. Import @tensorflow/tfjs instead; Circlet provides the native backend.`,
@@ -71,7 +66,6 @@ function resolveHook(mark: string, home: string, version: string): ResolveHook {
     }
     if (specifier === '@tensorflow/tfjs' || specifier === '@tensorflow/tfjs-layers') {
       // The plugin's own installation comes before Circlet's, and the first one found must match tfjs-core's version.
-      const { createRequire } = process.getBuiltinModule('node:module');
       let found = 'none is installed';
       for (const parent of [parentURL, home]) {
         let installed: string;
@@ -91,11 +85,8 @@ function resolveHook(mark: string, home: string, version: string): ResolveHook {
     const resolved = resolveFrom(parentURL);
     const isLocalFile = /^(?:\.{0,2}\/|file:)/.test(specifier);
     if (!isLocalFile) return resolved;
-    const marked = (module: ResolveFnOutput): ResolveFnOutput => {
-      const url = new URL(module.url);
-      url.searchParams.set(mark, pluginHash);
-      return { ...module, url: url.href };
-    };
-    return 'then' in resolved ? resolved.then(marked) : marked(resolved);
+    const url = new URL(resolved.url);
+    url.searchParams.set(PLUGIN_MARK, pluginHash);
+    return { ...resolved, url: url.href };
   };
 }

@@ -18,8 +18,7 @@ const engine = testEngine();
 
 /** These collective ops never finish, as with a dead peer. They signal when the graph has reached one. */
 function silence(): { readonly collectives: Collectives; readonly reached: Promise<void> } {
-  let reach = (): void => undefined;
-  const reached = new Promise<void>((resolve) => (reach = resolve));
+  const { promise: reached, resolve: reach } = Promise.withResolvers<void>();
   const wait = (): Promise<never> => {
     reach();
     return new Promise(() => undefined);

@@ -70,8 +70,7 @@ describe('collective ops', () => {
 
   it('a bucket starts while the one before is under way, whose time it does not report again', async () => {
     using program = engine.compile(definition('overlap', twoLanes));
-    let started = (): void => undefined;
-    const second = new Promise<void>((resolve) => (started = resolve));
+    const { promise: second, resolve: started } = Promise.withResolvers<void>();
     const allReduce: Collectives['allReduce'] = async ({ name }) => {
       if (name.startsWith('bucket1')) started();
       if (name.startsWith('bucket')) await second;
@@ -104,8 +103,7 @@ describe('collective ops', () => {
   it('an urgent op does not wait for a bucket that hangs', async () => {
     using program = engine.compile(definition('urgent', twoLanes));
     const { collectives } = noting();
-    let reached = (): void => undefined;
-    const late = new Promise<void>((resolve) => (reached = resolve));
+    const { promise: late, resolve: reached } = Promise.withResolvers<void>();
     const { y } = await program.run(
       { x },
       {

@@ -57,7 +57,7 @@ export function planHead(
 /** A GPU's kernels index a tensor with int32, and so do the ops that flatten a replicated one to all-reduce and hash it. */
 const MAX_INDEXED_VALUES = 2 ** 31 - 1;
 
-/** A CPU's shard is limited only by the typed array of its initial values, which has up to 2³² of them under Node 20. */
+/** A CPU's shard is limited only by the typed array of its initial values. */
 function maxShardValues(usesGpu: boolean): number {
   return usesGpu ? MAX_INDEXED_VALUES : constants.MAX_LENGTH;
 }

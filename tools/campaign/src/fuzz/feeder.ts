@@ -26,7 +26,7 @@ const send = (message: FromFeeder): void => void process.send?.(message);
 process.on('disconnect', () => process.exit(1));
 process.once('message', ({ task, place: folder }: Given) => {
   perform(task, folder).then(
-    (tally) => process.send?.({ kind: 'done', tally } satisfies FromFeeder, () => process.disconnect()),
+    (tally) => process.send?.({ kind: 'done', tally } satisfies FromFeeder, () => process.disconnect?.()),
     (error: unknown) => {
       // This is a bug of the fuzzer itself, because a parser's errors are caught earlier.
       console.error(error);

@@ -1,7 +1,7 @@
 import { fork } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { extname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Failure, FromFeeder, Given, Tally, Task } from './messages.ts';
 
@@ -24,7 +24,7 @@ export interface Feeding {
 
 /** Runs a task in a feeder process, and kills that process if it hangs. */
 export function feed(task: Task, hangMs: number = HANG_MS): Promise<Feeding> {
-  const child = fork(feederProgram(), [], {
+  const child = fork(fileURLToPath(new URL(`feeder${extname(import.meta.url)}`, import.meta.url)), [], {
     execArgv: [`--max-old-space-size=${HEAP_MEGABYTES}`],
     stdio: ['ignore', 'ignore', 'pipe', 'ipc'],
     serialization: 'json',
@@ -72,12 +72,4 @@ export function feed(task: Task, hangMs: number = HANG_MS): Promise<Feeding> {
 export function indexIn(progress: string): number {
   const bytes = readFileSync(progress);
   return bytes.length < 4 ? 0 : bytes.readUInt32LE(0);
-}
-
-/**
- * Returns the path of the built feeder, also under Vitest, because a child process on Node 20 cannot load TypeScript.
- */
-function feederProgram(): string {
-  const isSource = import.meta.url.endsWith('.ts');
-  return fileURLToPath(new URL(isSource ? '../../dist/fuzz/feeder.js' : './feeder.js', import.meta.url));
 }

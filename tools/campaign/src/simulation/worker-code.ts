@@ -59,7 +59,7 @@ async function load(): Promise<LinkWorker> {
     bundle: true,
     format: 'cjs',
     platform: 'node',
-    target: 'node20',
+    target: 'node26',
     write: false,
   });
   const text = outputFiles[0]?.text ?? '';

@@ -47,8 +47,7 @@ export function driveMembership(
   }: MembershipDriverDependencies,
 ): MembershipDriver {
   let state = from;
-  let settle: (outcome: Outcome) => void = () => undefined;
-  const outcome = new Promise<Outcome>((resolve) => (settle = resolve));
+  const { promise: outcome, resolve: settle } = Promise.withResolvers<Outcome>();
   // The previous coordinator was killed after the run had ended, but before it reported the outcome.
   if (from.ended !== null) settle(from.ended.outcome);
   const perform = (effect: Effect): void => {

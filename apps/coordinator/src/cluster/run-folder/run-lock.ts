@@ -154,8 +154,7 @@ function localPidOf(text: string): number | null {
 /** @param newFolders - The folders that were made for the lock, the innermost first. They go with it if they stay empty. */
 function hold(file: string, text: string, beatMs: number, newFolders: readonly string[]): RunLock {
   const tenure = new Tenure<SupersededError>(lockFile(file, text, beatMs));
-  let onFailed: (warning: string) => void = () => undefined;
-  const whenFailed = new Promise<string>((resolve) => (onFailed = resolve));
+  const { promise: whenFailed, resolve: onFailed } = Promise.withResolvers<string>();
   let isReleased = false;
   let isGone = false;
   let isRewriting = false;

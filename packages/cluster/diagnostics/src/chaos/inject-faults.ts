@@ -66,8 +66,7 @@ export async function injectFaults(options: InjectionOptions): Promise<FaultOutc
       outcomes.push(reported({ planned, step: run.view.steps, ...NO_RECOVERY_TIMES, result: { kind: 'not reached' } }));
       continue;
     }
-    let onInjected: () => void = () => undefined;
-    const injected = new Promise<void>((resolve) => (onInjected = resolve));
+    const { promise: injected, resolve: onInjected } = Promise.withResolvers<void>();
     const outcome = injectAndWatch(options, planned, onInjected);
     if (breaksGeneration(fault)) groupBreakingFaults.push(outcome);
     if (fault.kind === 'coordinator') coordinatorFaults.push(outcome);
@@ -86,8 +85,7 @@ async function injectAndWatch(
 ): Promise<FaultOutcome> {
   const step = run.view.steps;
   const watch = watchRecovery(planned.fault, workers, run.view.generation, performance.now());
-  let onRecovered: () => void = () => undefined;
-  const recovered = new Promise<void>((resolve) => (onRecovered = resolve));
+  const { promise: recovered, resolve: onRecovered } = Promise.withResolvers<void>();
   // The listener is added first, because events can arrive before the injection has returned.
   const removeListener = run.onEvent((event, view) => {
     watch.event(event, view, performance.now());

@@ -68,9 +68,7 @@ export function launchRun({
   let view = initialView();
   let isOver = false;
   let errors = '';
-  let resolveEnd: (end: RunEnd) => void = () => undefined;
-  let rejectEnd: (error: Error) => void = () => undefined;
-  const ended = new Promise<RunEnd>((resolve, reject) => ([resolveEnd, rejectEnd] = [resolve, reject]));
+  const { promise: ended, resolve: resolveEnd, reject: rejectEnd } = Promise.withResolvers<RunEnd>();
   const onEvent: LaunchedRun['onEvent'] = (listener) => {
     listeners.add(listener);
     return () => void listeners.delete(listener);

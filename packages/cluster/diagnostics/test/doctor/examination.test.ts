@@ -29,8 +29,7 @@ it('reports an address on which no socket can be opened', async () => {
 
 it('sends a guest the findings of many hosts, without terminal control characters', async () => {
   const said: string[] = [];
-  let listens: (address: string) => void = () => undefined;
-  const address = new Promise<string>((resolve) => (listens = resolve));
+  const { promise: address, resolve: listens } = Promise.withResolvers<string>();
   // As much as the findings of a hundred hosts.
   const findings = Array.from({ length: 1_000 }, () => ({
     check: 'memory',

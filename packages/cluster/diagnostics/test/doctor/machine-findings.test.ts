@@ -8,7 +8,7 @@ import { levelOf, machineFindings } from '../../src/doctor/machine/machine-findi
 import { memoryFinding, tensorflowFindings } from '../../src/doctor/machine/probe-findings.ts';
 
 const well: MachineInfo = {
-  node: 'v22.13.0',
+  node: 'v26.10.0',
   platform: 'linux',
   arch: 'x64',
   processor: 'EPYC',
@@ -33,7 +33,6 @@ const lines = (facts: MachineInfo, isTensorflowThere = true): string[] =>
 describe('machineFindings', () => {
   it('passes a healthy machine', () => {
     expect(lines(well)).toEqual([]);
-    expect(lines({ ...well, node: 'v26.10.0' })).toEqual([]);
     expect(machineFindings(well, true)).toContainEqual({
       check: 'processor',
       severity: 'ok',
@@ -42,8 +41,7 @@ describe('machineFindings', () => {
   });
 
   it.each<[Partial<MachineInfo>, string]>([
-    [{ node: 'v23.1.0' }, naming(/^warning node:/, 'v23.1.0')],
-    [{ node: 'v20.18.9' }, naming(/^warning node:/, 'v20.18.9')],
+    [{ node: 'v27.1.0' }, naming(/^warning node:/, 'v27.1.0')],
     [{ processorFlags: 'fpu sse2' }, naming(/^error processor:/, 'EPYC', 'AVX')],
     [{ processorFlags: 'fpu avx' }, naming(/^warning processor:/, 'EPYC', 'AVX2')],
     [{ limits: { cores: 2.5, memoryBytes: null } }, naming(/^warning cores:/, 16, 2.5, '--threads=2')],

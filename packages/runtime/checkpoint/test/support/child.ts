@@ -8,7 +8,7 @@ import { build } from 'esbuild';
 
 /**
  * Runs a program that uses the checkpoint sources in a Node of its own, which can be killed or given a file size limit.
- * The sources are bundled first, because Node 20 runs no TypeScript.
+ * The sources are bundled first, so that each child starts quickly.
  * @param folder where the JavaScript goes; several children may share it
  * @param program ES module; `./checkpoint/index.js` is there
  */
@@ -36,7 +36,7 @@ async function writeSources(folder: string): Promise<void> {
   await build({
     entryPoints: [join(import.meta.dirname, '../../src/index.ts')],
     outfile: join(folder, 'checkpoint/index.js'),
-    ...{ bundle: true, platform: 'node', format: 'esm', target: 'node20', conditions: ['@circlet/source'] },
+    ...{ bundle: true, platform: 'node', format: 'esm', target: 'node26', conditions: ['@circlet/source'] },
   });
   await writeFile(join(folder, 'package.json'), '{"type":"module"}');
 }

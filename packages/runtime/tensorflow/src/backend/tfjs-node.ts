@@ -19,8 +19,8 @@ export function loadTfjsNode(): KernelBackendClass {
 }
 
 /**
- * Restores three functions of `node:util` that the kernels of tfjs-node 4.22.0, its last release, call. Node 22 warns
- * about them, and Node 23 has removed them. This must run before those kernels load.
+ * Restores three functions of `node:util` that the kernels of tfjs-node 4.22.0, its last release, call. Node
+ * no longer has them. This must run before those kernels load.
  */
 function restoreRemovedUtilFunctions(): void {
   const util = createRequire(import.meta.url)('node:util') as Record<string, unknown>;

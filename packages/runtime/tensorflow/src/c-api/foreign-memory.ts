@@ -1,12 +1,6 @@
-import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 import { cLibrary } from '@circlet/common/system';
 import koffi from 'koffi';
 import type { NativeFunction, Pointer } from './declarations.ts';
-
-type Transfer = (this: ArrayBuffer, newLength: 0) => ArrayBuffer;
-
-let transfer: Transfer | undefined;
 
 /** Electron's V8 forbids arrays over memory that it has not allocated, so every view is a copy there. */
 const ARE_VIEWS_COPIES = 'electron' in process.versions;
@@ -82,14 +76,5 @@ export function flushView(address: Pointer | null, { buffer }: ArrayBufferView):
  * counting it as external memory.
  */
 export function detachView(view: Float32Array | Uint8Array): void {
-  transfer ??= arrayBufferTransfer();
-  if (view.length > 0) transfer.call(view.buffer as ArrayBuffer, 0);
-}
-
-/** Returns ArrayBuffer.prototype.transfer (ES2024). Node 20 has it behind a flag that affects only new contexts. */
-function arrayBufferTransfer(): Transfer {
-  const builtIn = (ArrayBuffer.prototype as { transfer?: Transfer }).transfer;
-  if (builtIn !== undefined) return builtIn;
-  setFlagsFromString('--harmony-rab-gsab-transfer');
-  return runInNewContext('ArrayBuffer.prototype.transfer') as Transfer;
+  if (view.length > 0) (view.buffer as ArrayBuffer).transfer(0);
 }

@@ -22,7 +22,7 @@ export function newHostTensor(api: CApi, shape: readonly number[], dtype: number
   if (length > 0) {
     const source = toElementArray(dtype, values, count);
     const address = api.TF_TensorData(tensor);
-    // A view of the tensor would check this, but Node 20 has none above 4 GiB.
+    // `copyMemory` checks no bounds.
     if (address === null || source.byteLength < length) {
       api.TF_DeleteTensor(tensor);
       const fault = address === null ? 'could not be allocated' : `got only ${source.length} values`;

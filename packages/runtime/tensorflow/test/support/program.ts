@@ -39,7 +39,7 @@ export async function program(source: string): Promise<Program> {
     bundle: true,
     platform: 'node',
     format: 'esm',
-    target: 'node20',
+    target: 'node26',
     conditions: ['@circlet/source'],
     external: ['koffi', 'yauzl', '@tensorflow/*'],
     logLevel: 'error',

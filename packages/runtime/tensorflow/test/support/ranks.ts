@@ -14,8 +14,7 @@ export function dumbGroup(size: number): Collectives[] {
   const meet = async (name: string, rank: number, mine: Float32Array, signal: AbortSignal): Promise<Float32Array[]> => {
     let meeting = meetings.get(name);
     if (meeting === undefined) {
-      let begin = (): void => undefined;
-      const everyone = new Promise<void>((resolve) => (begin = resolve));
+      const { promise: everyone, resolve: begin } = Promise.withResolvers<void>();
       meetings.set(name, (meeting = { brought: new Array<undefined>(size).fill(undefined), everyone, begin }));
     }
     meeting.brought[rank] = mine.slice();

@@ -20,7 +20,7 @@ export async function bundleSuite(outfile: string): Promise<void> {
     bundle: true,
     platform: 'node',
     format: 'cjs',
-    target: 'node20',
+    target: 'node26',
     conditions: ['@circlet/source'],
     mainFields: ['module', 'main'],
     ignoreAnnotations: true,

@@ -84,7 +84,7 @@ export const httpParser: FuzzedParser = {
 async function answerTo(origin: string, request: Buffer): Promise<string> {
   const socket = connect(Number(new URL(origin).port), '127.0.0.1');
   const parts: Buffer[] = [];
-  socket.on('data', (part) => parts.push(part));
+  socket.on('data', (part: Buffer) => parts.push(part));
   // The server may reject a request and close before all of it was sent.
   socket.on('error', () => undefined);
   socket.end(request);

@@ -44,11 +44,9 @@ export function machineFindings(info: MachineInfo, isTensorflowInstalled: boolea
 }
 
 function nodeFinding({ node }: MachineInfo): Finding {
-  const [major = 0, minor = 0] = node.slice(1).split('.').map(Number);
-  const isTested = (major === 20 && minor >= 19) || (major === 22 && minor >= 13) || major === 24 || major === 26;
-  return isTested
+  return node.startsWith('v26.')
     ? check('node').ok(`Node ${node}`)
-    : check('node').warning(`Circlet is not tested with Node ${node}; use 20 (from 20.19), 22 (from 22.13), 24 or 26`);
+    : check('node').warning(`Circlet is not tested with Node ${node}; use Node 26`);
 }
 
 function processorFinding({ processor, processorFlags, arch, platform }: MachineInfo): Finding {

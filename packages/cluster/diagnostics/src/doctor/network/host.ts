@@ -35,8 +35,7 @@ export function guestOf(
   ask: (address: string, furtherPorts?: readonly number[]) => Promise<void>,
 ): Guest {
   let resolvePendingTry: (attempt: Attempt) => void = () => undefined;
-  let leave: () => void = () => undefined;
-  const heard = new Promise<void>((resolve) => (leave = resolve));
+  const { promise: heard, resolve: leave } = Promise.withResolvers<void>();
   let isSilent = false;
   return {
     id,

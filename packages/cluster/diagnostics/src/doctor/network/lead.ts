@@ -54,8 +54,7 @@ export async function leadExamination(options: LeadOptions): Promise<readonly Fi
   const advertisedHost = hostForOthers(host);
   const self = leaderAsHost({ ...card, ports: range.ports }, host, advertisedHost, echo.port);
   const guests = new Map<string, Guest>();
-  let onAllJoined: () => void = () => undefined;
-  const allJoined = new Promise<void>((resolve) => (onAllJoined = resolve));
+  const { promise: allJoined, resolve: onAllJoined } = Promise.withResolvers<void>();
   const send = queuedSender(socket);
   let isClosed = false;
   const receive = async (): Promise<void> => {
