@@ -17,7 +17,6 @@ export {
 export type { UpdateContext } from './optimizers/optimizer.ts';
 export { optimizerOf, OPTIMIZERS } from './optimizers/table.ts';
 export { largeHeadNote } from './head-sharding.ts';
-export { gainsFromCompiledPasses } from './compiled-passes.ts';
 export { howToLoad, RANDOM_START } from './missing-weights.ts';
 export { needsValidationImages } from './validation-schema.ts';
 export { needsPlugin } from './plugins.ts';

@@ -1,10 +1,10 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fusible } from '@circlet/ops';
 import { startRuntime, tensorflowEngine } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { expect, it } from 'vitest';
 import { measureStep } from './support/measure-step.ts';
+import { kernelsOf, logged } from './support/this-process.ts';
 import { temporaryFolder } from './support/run.ts';
 
 /** Compiles a step with `xla: true` for an RTX 4090, and counts the TF32 instructions in the PTX that XLA generates. */
@@ -32,20 +32,22 @@ it('compiles the head in TF32 with tf32: true', async () => {
   expect(await countTf32Instructions(true)).toBeGreaterThan(0);
 });
 
-it('refuses to compile a matrix product, but not a single layer, if TensorFlow cannot turn TF32 off', () => {
+it("leaves a float32 product to TensorFlow's kernel if XLA cannot turn TF32 off, and compiles the rest", async () => {
   const runtime = startRuntime({ intraOpThreads: 1 });
   expect(runtime.hasUnwantedTf32).toBe(false);
-  const engine = tensorflowEngine({ ...runtime, hasUnwantedTf32: true });
-  const compile = (op: (x: tf.Tensor) => tf.Tensor) => () =>
-    engine.compile({
+  const kernelsWith = async (hasUnwantedTf32: boolean): Promise<string> => {
+    using program = tensorflowEngine({ ...runtime, hasUnwantedTf32 }).compile({
       name: 'fused',
       precision: 'fp32',
       ports: false,
       xla: true,
       variables: {},
-      inputs: { x: { shape: [8, 8], dtype: 'float32' } },
-      body: ({ inputs }) => ({ y: fusible(() => op(inputs['x'] as tf.Tensor)) }),
+      inputs: { x: { shape: [64, 64], dtype: 'float32' } },
+      body: ({ inputs: { x } }) => ({ y: tf.sin(tf.square(tf.matMul(x!, tf.neg(x!)))) }),
     });
-  expect(compile((x) => tf.matMul(x, x))).toThrow(/TF32.*xla=false.*tf32=true/);
-  expect(compile(tf.square)).not.toThrow();
+    const { events } = await logged(async () => (await program.run({ x: new Float32Array(64 * 64) }))['y']?.read());
+    return kernelsOf(events).join();
+  };
+  expect(await kernelsWith(false)).not.toMatch(/cublas/);
+  expect(await kernelsWith(true)).toMatch(/cublas.*fusion/);
 });

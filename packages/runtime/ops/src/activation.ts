@@ -1,11 +1,11 @@
 import * as tf from '@tensorflow/tfjs-core';
 import { channelSums } from './channel-sums.ts';
-import { compiledLayer, fusedLayer, type FusedLayer, fusedPreluGradient, fusible } from './fusible.ts';
+import { compiledLayer, fusedLayer, type FusedLayer, fusedPreluGradient } from './fusible.ts';
 import { firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 
 // Each `KernelDefinition` is like a `torch.autograd.Function`. `composed` is its forward pass from tfjs ops, unless the
-// backend has a faster kernel of that name. `fusible` marks ops that the XLA compiler may fuse. `compiledLayer` runs
-// `body` as one CPU kernel or returns null, and `fusedLayer` tries that first and falls back to `fusible`.
+// backend has a faster kernel of that name. `compiledLayer` runs
+// `body` as one CPU kernel or returns null, and `fusedLayer` tries that first and falls back to separate ops.
 // `feedsProducts` allows a 16-bit result, because matrix products read it.
 
 /**
@@ -27,7 +27,7 @@ const PRELU: KernelDefinition<'x' | 'alpha'> = {
   name: 'CircletPrelu',
   composed: ({ x, alpha }) =>
     compiledLayer({ name: 'prelu', inputs: [x, alpha], feedsProducts: true, body: preluForward }) ??
-    fusible(() => preluForward(x, alpha)),
+    preluForward(x, alpha),
   gradient: {
     inputsToSave: ['x', 'alpha'],
     gradFunc: (dys, saved) => {
@@ -36,14 +36,10 @@ const PRELU: KernelDefinition<'x' | 'alpha'> = {
       const onePass = (name: string, body: FusedLayer['body']): tf.Tensor =>
         (compiledLayer({ name, inputs: [dy, x, alpha], feedsProducts: true, body }) ??
           body(dy, x, alpha))[0] as tf.Tensor;
-      const [dx, dAlpha] =
-        fusedPreluGradient(dy, x, alpha) ??
-        fusible((): [tf.Tensor, tf.Tensor] => [
-          tf.tidy(() =>
-            onePass('prelu_gradient', (dy, x, alpha) => [tf.where(tf.greater(x, 0), dy, tf.mul(dy, alpha))]),
-          ),
-          tf.tidy(() => channelSums(onePass('prelu_slope_terms', (dy, x) => [tf.mul(dy, tf.minimum(x, 0))]))),
-        ]);
+      const [dx, dAlpha] = fusedPreluGradient(dy, x, alpha) ?? [
+        tf.tidy(() => onePass('prelu_gradient', (dy, x, alpha) => [tf.where(tf.greater(x, 0), dy, tf.mul(dy, alpha))])),
+        tf.tidy(() => channelSums(onePass('prelu_slope_terms', (dy, x) => [tf.mul(dy, tf.minimum(x, 0))]))),
+      ];
       return { x: () => dx, alpha: () => dAlpha };
     },
   },

@@ -3,7 +3,6 @@ import { fp32 } from './precision.ts';
 
 /** A backend that can compile several ops into one kernel adds these methods to tfjs's interface. */
 interface FusingBackend {
-  fusibleScope<T>(body: () => T): T;
   fusePreluGradient(dy: tf.Tensor, x: tf.Tensor, alpha: tf.Tensor): [dx: tf.Tensor, dAlpha: tf.Tensor] | null;
   compileLayer(layer: FusedLayer): tf.Tensor[] | null;
 }
@@ -19,16 +18,6 @@ export interface FusedLayer {
   body(this: void, ...inputs: tf.Tensor[]): tf.Tensor[];
 }
 
-/**
- * Marks the ops of `body` as a group that XLA may fuse into a few kernels. It has an effect only in a graph that is
- * compiled with `xla: true`, as training steps on a GPU are by default. A gradient that is taken outside of `body` is
- * not marked.
- */
-export function fusible<T>(body: () => T): T {
-  const backend = tf.backend() as Partial<FusingBackend>;
-  return backend.fusibleScope === undefined ? body() : backend.fusibleScope(body);
-}
-
 /** Returns PReLU's gradients if the backend fuses them with that of the batch norm which computed x, or else null. */
 export function fusedPreluGradient(dy: tf.Tensor, x: tf.Tensor, alpha: tf.Tensor): [tf.Tensor, tf.Tensor] | null {
   return (tf.backend() as Partial<FusingBackend>).fusePreluGradient?.(dy, x, alpha) ?? null;
@@ -39,7 +28,7 @@ export function compiledLayer(layer: FusedLayer): tf.Tensor[] | null {
   return (tf.backend() as Partial<FusingBackend>).compileLayer?.(layer) ?? null;
 }
 
-/** Runs a layer as one kernel if it can, and otherwise as {@link fusible} ops. It has no gradient of its own. */
+/** Runs a layer as one kernel if it can, and otherwise as separate ops, which XLA fuses. It has no gradient of its own. */
 export function fusedLayer(layer: FusedLayer): tf.Tensor[] {
-  return compiledLayer(layer) ?? fp32(() => fusible(() => tf.tidy(() => layer.body(...layer.inputs))));
+  return compiledLayer(layer) ?? fp32(() => tf.tidy(() => layer.body(...layer.inputs)));
 }

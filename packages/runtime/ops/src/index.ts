@@ -15,7 +15,7 @@ export {
 export { conv2d, type Conv2dOptions } from './convolution.ts';
 export { softmaxCrossEntropy } from './cross-entropy.ts';
 export { dropout, layerSeed } from './dropout.ts';
-export { type FusedLayer, fusible } from './fusible.ts';
+export type { FusedLayer } from './fusible.ts';
 export { layerNorm } from './layer-norm.ts';
 export { linear, matrixProduct } from './linear.ts';
 export { registerMissingGradients } from './missing-gradients.ts';

@@ -1,5 +1,5 @@
 import * as tf from '@tensorflow/tfjs-core';
-import { compiledLayer, fusedLayer, fusible } from './fusible.ts';
+import { compiledLayer, fusedLayer } from './fusible.ts';
 import { composite, firstGradient, type KernelDefinition, runKernel } from './kernel.ts';
 import { fp32 } from './precision.ts';
 
@@ -98,7 +98,7 @@ function softmaxBackward(dy: tf.Tensor, x: tf.Tensor, y: tf.Tensor): tf.Tensor[]
   if (fusedOnCpu !== null) return fusedOnCpu;
   // On a GPU, XLA fuses these ops. They recompute y, so that the forward pass need not store it in float32.
   // Without XLA that costs nothing, because TensorFlow merges the two identical softmax ops.
-  return fp32(() => fusible(() => softmaxGradient(dy, tf.softmax(x))));
+  return fp32(() => softmaxGradient(dy, tf.softmax(x)));
 }
 
 /** dx = dy · y − Σ(dy · y) · y. */

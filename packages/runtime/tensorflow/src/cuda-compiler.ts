@@ -38,9 +38,9 @@ export function mayWorkWithoutXla(message: string): boolean {
   return !DEVICE_FAULT.test(message) && !LACKS_LIBDEVICE.test(message) && !/out.of.memory/i.test(message);
 }
 
-/** Returns whether a message names an op that compiles or runs a cluster. A shared cluster is a `PartitionedCall`. */
+/** Returns whether a message names an op that compiles or runs a program of XLA. A segment is a `PartitionedCall`. */
 export function namesXlaOp(message: string): boolean {
-  return /\/xla_(compile|run)\b|\[\[(\{\{node )?PartitionedCall/.test(message);
+  return /\/xla_(compile|run)\b|\[\[(\{\{node )?(Stateful)?PartitionedCall/.test(message);
 }
 
 export const WITHOUT_XLA: string = `XLA could not compile or run the step. Train without it by adding --set=xla=false, or on a GPU ${NAME_TOOLKIT}.`;

@@ -122,7 +122,7 @@ export interface ProgramDefinition {
    * `variables`, and has an effect only in fp32. The runs of such a graph may overlap.
    */
   readonly frozenInputs?: Readonly<Record<string, DeviceTensor>> | undefined;
-  /** Whether XLA compiles the ops that the body marks with `fusible()` of `@circlet/ops`. Default: false. */
+  /** Whether XLA compiles the graph, like `torch.compile`. A collective op, or one that XLA lacks, is a graph break. Default: false. */
   readonly xla?: boolean;
   /** These variables are cast to the 16-bit type as one vector, which takes two launches on a GPU instead of one for each. */
   readonly castTogether?: readonly string[];
@@ -230,8 +230,6 @@ export interface Engine extends AsyncDisposable {
   readonly description: string;
   /** Whether programs run on a GPU, where launching an op can take longer than computing it. Default: false. */
   readonly usesGpu?: boolean;
-  /** Whether XLA would compute float32 products in TF32 against the runtime's options. Default: false. */
-  readonly hasUnwantedTf32?: boolean;
   createVariable(name: string, spec: TensorSpec, initial: HostArray | HostBuffer): Variable;
   /** Returns a buffer whose values are undefined. It takes memory only as they are written. */
   allocate(spec: TensorSpec): HostBuffer;

@@ -18,7 +18,6 @@ export function tensorflowEngine(runtime: Runtime): Engine {
   return {
     description: describe(runtime),
     usesGpu: gpusOf(runtime).length > 0,
-    hasUnwantedTf32: runtime.hasUnwantedTf32 === true,
     createVariable: (name, spec, initial) =>
       new NativeVariable(runtime, name, `${prefix}/variable${numNames++}`, spec, initial),
     allocate: (spec) => new NativeBuffer(runtime, spec),

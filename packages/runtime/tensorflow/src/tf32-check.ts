@@ -1,4 +1,3 @@
-import { fusible } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import type { Engine } from './engine.ts';
 
@@ -24,7 +23,7 @@ export async function float32BitInProduct(engine: Engine, xla: boolean): Promise
     inputs: { x: matrix, weight: matrix },
     // The division gives XLA something to fuse, so that it generates the product's kernel instead of calling cuBLAS.
     body: ({ inputs }) => ({
-      y: fusible(() => tf.matMul(inputs['x'] as tf.Tensor, tf.div(inputs['weight'] as tf.Tensor, SIDE))),
+      y: tf.matMul(inputs['x'] as tf.Tensor, tf.div(inputs['weight'] as tf.Tensor, SIDE)),
     }),
   });
   const filled = (value: number): Float32Array => new Float32Array(SIDE * SIDE).fill(value);

@@ -80,7 +80,6 @@ const ROWS: readonly Row[] = [
   })),
   { op: 'clamp', inputs: [[5, 3]], f: (x) => ops.clamp(x, -0.5, 0.25) },
   { op: 'matrixProduct', inputs: [[5, 4], [4, 3]], f: (a, b) => ops.matrixProduct(a, b) }, // prettier-ignore
-  { op: 'fusible', inputs: [[5, 3]], f: (x) => ops.fusible(() => tf.mul(x, x)) },
   {
     op: 'layerNorm',
     inputs: [[5, 4], [4], [4]],

@@ -6,7 +6,7 @@ import type { DeviceTensor } from '../src/engine.ts';
 import { numbers, testEngine } from './support/engine.ts';
 
 const engine = testEngine();
-const DEPTH = 5;
+const DEPTH = 2;
 const BLOCK = [[4], [4], [3, 3, 4, 4], [4], [4], [4], [3, 3, 4, 4], [4], [4]];
 // Each channel has enough values for batch norm to sum them in two stages.
 const SHAPES = [[8, 12, 12, 4], [3, 3, 4, 4], ...Array.from({ length: DEPTH }, () => BLOCK).flat()];
@@ -14,7 +14,7 @@ const VALUES = SHAPES.map((shape, seed) => numbers(tf.util.sizeFromShape(shape),
 // The batch norm before the first PReLU has a scale of zero, and others are negative.
 VALUES[5]!.fill(0, 0, 1);
 
-/** Returns the loss, the gradients and the batch statistics of IResNet's blocks. */
+/** Returns the loss, the gradients and the batch statistics of blocks like IResNet's, with a ReLU added. */
 function passes(tensors: tf.Tensor[], wrap: (block: () => tf.Tensor4D) => tf.Tensor4D): tf.Tensor[] {
   const statistics: tf.Tensor[] = [];
   const loss = (): tf.Tensor => {
@@ -29,7 +29,7 @@ function passes(tensors: tf.Tensor[], wrap: (block: () => tf.Tensor4D) => tf.Ten
     let x = conv(next());
     for (let block = 0; block < DEPTH; block++) {
       const input = x;
-      x = wrap(() => tf.add(norm(conv(ops.prelu(norm(conv(norm(input))), next()))), input));
+      x = wrap(() => tf.add(norm(conv(ops.prelu(norm(conv(ops.relu(norm(input)))), next()))), input));
     }
     return tf.sum(tf.sin(x));
   };
@@ -40,12 +40,12 @@ function passes(tensors: tf.Tensor[], wrap: (block: () => tf.Tensor4D) => tf.Ten
 it.each([
   { name: 'as they are', wrap: (block: () => tf.Tensor4D) => block() },
   { name: 'with activation checkpointing', wrap: ops.recomputed },
-])("fuses residual blocks $name, shares their functions, and agrees with TensorFlow's batch norm", async ({ wrap }) => {
+])("fuses residual blocks $name, and agrees with TensorFlow's batch norm", async ({ wrap }) => {
   using added = vi.spyOn(Graph.prototype, 'addOperation');
   using program = engine.compile({
     ...{ name: 'blocks', precision: 'fp32', ports: false, cancellable: false, xla: true, variables: {} },
     inputs: Object.fromEntries(SHAPES.map((shape, index) => [index, { shape, dtype: 'float32' }])),
-    body: ({ inputs }) => Object.fromEntries(ops.fusible(() => passes(Object.values(inputs), wrap)).entries()),
+    body: ({ inputs }) => Object.fromEntries(passes(Object.values(inputs), wrap).entries()),
   });
   const results = await program.run(Object.fromEntries(VALUES.entries()));
   const eager = passes(
@@ -58,8 +58,4 @@ it.each([
     expect(distance / (1 + tf.norm(expected).dataSync()[0]!), `result ${index}`).toBeLessThan(1e-3);
   }
   expect(added.mock.calls.filter(([type]) => type.startsWith('FusedBatchNorm'))).toEqual([]);
-  const calls = added.mock.calls.filter(([type]) => type === 'PartitionedCall');
-  const functions = new Set(calls.map(([, , attributes]) => attributes.find(({ name }) => name === 'f')?.value));
-  // In each direction, at least three of the blocks share one function.
-  expect(calls.length - functions.size).toBeGreaterThanOrEqual(4);
 });

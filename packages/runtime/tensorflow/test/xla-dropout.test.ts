@@ -1,4 +1,4 @@
-import { dropout, fusible } from '@circlet/ops';
+import { dropout } from '@circlet/ops';
 import * as tf from '@tensorflow/tfjs-core';
 import { expect, it } from 'vitest';
 import { testEngine } from './support/engine.ts';
@@ -14,7 +14,7 @@ it('draws the same dropout mask with and without XLA', async () => {
       variables: {},
       inputs: { x: { shape: [64], dtype: 'float32' }, seed: { shape: [2], dtype: 'int32' } },
       body: ({ inputs: { x, seed } }) => ({
-        y: fusible(() => dropout(tf.square(x!), { rate: 0.5, seed: seed as tf.Tensor1D })),
+        y: dropout(tf.square(x!), { rate: 0.5, seed: seed as tf.Tensor1D }),
       }),
     });
     using y = (await program.run({ x: new Float32Array(64).fill(1), seed: Int32Array.of(7, 1) }))['y'];

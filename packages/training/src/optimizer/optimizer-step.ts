@@ -1,4 +1,3 @@
-import { fusible } from '@circlet/ops';
 import type { OptimizerRecipe, Recipe } from '@circlet/recipe';
 import { optimizerOf } from '@circlet/recipe/internal';
 import type { DeviceTensor, Engine, HostArray, Program, ProgramScope, TensorSpec } from '@circlet/tensorflow';
@@ -58,7 +57,7 @@ export function optimizerStep(
   const updateAll = compileUpdate(engine, 'apply-all', plan, variables, variables.groups);
   const updateHead =
     freezeBackbone.steps > 0 ? compileUpdate(engine, 'apply-head', frozenPlan, variables, headGroups) : null;
-  const updateEma = movingAverage === null ? null : compileEma(engine, movingAverage, plan.model, variables);
+  const updateEma = movingAverage === null ? null : compileEma(engine, movingAverage, plan, variables);
   const updateMemory = memoryStep(engine, plan, variables.memory);
   return {
     async run(inputs, values) {
@@ -136,11 +135,7 @@ function compileUpdate(
       ...model.lossBuffers.map(({ name }) => name),
     ]),
     body(scope) {
-      const update = (members: ParameterGroup[]): void => updateGroups(recipe, members, allowsFusedAdam, scope);
-      // A flat group stores many small parameters in one vector, and XLA compiles all of those as one cluster. Each
-      // large parameter has its own cluster, so that their temporaries need not coexist.
-      fusible(() => update(groups.filter(({ isFlat }) => isFlat)));
-      update(groups.filter(({ isFlat }) => !isFlat));
+      updateGroups(recipe, groups, allowsFusedAdam, scope);
       if (model.buffers.length > 0) updateRunningStatistics(model, scope);
       if (model.lossBuffers.length > 0) updateLossBuffers(model, scope);
       return {};
@@ -148,7 +143,12 @@ function compileUpdate(
   });
 }
 
-function updateGroups(recipe: Recipe, groups: ParameterGroup[], allowsFusedAdam: boolean, scope: ProgramScope): void {
+function updateGroups(
+  recipe: Recipe,
+  groups: readonly ParameterGroup[],
+  allowsFusedAdam: boolean,
+  scope: ProgramScope,
+): void {
   const { inputs } = scope;
   const [headScalars, backboneScalars] = unpackScalars(inputs['scalars'] as tf.Tensor);
   for (const group of groups) {
@@ -220,7 +220,7 @@ function warmEmaFactors(decay: number, step: number): Float32Array {
 function compileEma(
   engine: Engine,
   { decay, warmup, buffers }: NonNullable<Recipe['movingAverage']>,
-  model: Model,
+  { model, recipe }: TrainingPlan,
   variables: TrainingVariables,
 ): Program {
   const names = variables.groups.map(({ name }) => name);
@@ -229,6 +229,7 @@ function compileEma(
     name: 'average',
     precision: 'fp32',
     ports: false,
+    xla: usesXla(recipe, engine),
     inputs: warmup === true ? { factors: { shape: [2], dtype: 'float32' } } : {},
     variables: variables.storage([...names, ...names.map(averageName)]),
     body(scope) {

@@ -1,4 +1,3 @@
-import { fusible } from '@circlet/ops';
 import type { OptimizerRecipe } from '@circlet/recipe';
 import { optimizerOf, type UpdateContext } from '@circlet/recipe/internal';
 import type { ProgramScope } from '@circlet/tensorflow';
@@ -36,12 +35,9 @@ const SIMD_VALUES = 16;
 
 /** Adds the elementwise ops that update one parameter group and its optimizer state ("slots") to a traced graph. */
 export function updateGroup(optimizer: OptimizerRecipe, update: Update, scope: ProgramScope): void {
-  // `fusible` lets XLA fuse the ops into few kernels.
-  fusible(() => {
-    const gradient =
-      optimizer.clipNorm === null ? update.gradient : tf.mul(update.gradient, update.scalars.gradientScale);
-    optimizerOf(optimizer).update(optimizer, contextOf({ ...update, gradient }, scope));
-  });
+  const gradient =
+    optimizer.clipNorm === null ? update.gradient : tf.mul(update.gradient, update.scalars.gradientScale);
+  optimizerOf(optimizer).update(optimizer, contextOf({ ...update, gradient }, scope));
 }
 
 function contextOf({ group, gradient, scalars, rows_K, allowsFusedAdam }: Update, scope: ProgramScope): UpdateContext {

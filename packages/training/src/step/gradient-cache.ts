@@ -1,5 +1,5 @@
 import type { Group } from '@circlet/collective';
-import { allReduce, fusible, sumOfSquares } from '@circlet/ops';
+import { allReduce, sumOfSquares } from '@circlet/ops';
 import type { DeviceTensor, Engine, PortTimes, Program, Variable } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { batchObjective } from '../objective/batch-loss.ts';
@@ -9,7 +9,7 @@ import { withLossTensors } from '../objective/loss-state.ts';
 import { specsOf } from '../objective/losses.ts';
 import { NUM_STATISTICS } from '../objective/objective.ts';
 import { cachedOutputs, cachedWidth, PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
-import { compilesPasses } from '../plan/fusion.ts';
+import { usesXla } from '../plan/fusion.ts';
 import { HEAD } from '../plan/model.ts';
 import { batchLossInputs, syncsBatchNorm, type TrainingPlan } from '../plan/training-plan.ts';
 import type { BatchFeed } from './batch-feed.ts';
@@ -132,9 +132,9 @@ export function compileTrainingEmbedding(
     inputs: { images: imagesSpec(plan), dropoutSeeds: { shape: [passesInGraph, 2], dtype: 'int32' } },
     variables: parameters,
     // The gradient graph repeats this pass, and should round alike.
-    xla: compilesPasses(recipe, engine),
+    xla: usesXla(recipe, engine),
     body: ({ inputs, variables }) => {
-      const { outputs } = fusible(() => forwardPasses(plan, [variables], inputs));
+      const { outputs } = forwardPasses(plan, [variables], inputs);
       return { embeddings: cachedOutputs(plan, outputs) };
     },
   });
@@ -167,6 +167,7 @@ export function compileBatchLoss(
     precision: 'fp32',
     ports: plan.hasCollectives && ranksShareWork,
     portsInTraceOrder: plan.depthsDiffer,
+    xla: usesXla(recipe, engine),
     inputs: {
       embeddings: { shape: [global, cachedWidth(plan)], dtype: 'float32' },
       labels: { shape: [global], dtype: 'int32' },

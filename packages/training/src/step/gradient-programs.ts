@@ -1,4 +1,4 @@
-import { allReduceBucket, fp32, fusible, secondsUntil, sumOfSquares } from '@circlet/ops';
+import { allReduceBucket, fp32, secondsUntil, sumOfSquares } from '@circlet/ops';
 import type { Engine, Program, ProgramScope, TensorSpec, Variable } from '@circlet/tensorflow';
 import * as tf from '@tensorflow/tfjs-core';
 import { compressionInputs, powerSGD } from '../compression/power-sgd.ts';
@@ -9,7 +9,7 @@ import { specsOf } from '../objective/losses.ts';
 import { cachedWidth, PAIR_LOSS_UPDATES } from '../objective/graph-loss.ts';
 import { isAligned, isUsedIn16Bits } from '../optimizer/parameter-groups.ts';
 import { gradientBuckets } from '../plan/buckets.ts';
-import { compilesPasses, usesXla } from '../plan/fusion.ts';
+import { usesXla } from '../plan/fusion.ts';
 import { HEAD, type Model, numValues } from '../plan/model.ts';
 import { syncsBatchNorm, type TrainingPlan } from '../plan/training-plan.ts';
 import { flatVariablesOf } from '../state/flat-variables.ts';
@@ -79,9 +79,7 @@ export function compileGradients(
     xla: usesXla(plan.recipe, engine),
     castTogether: castTogether(engine, plan),
     body: (scope) => {
-      const passes = (): LocalResults => localResults(plan, scope);
-      // XLA never compiles the all-reduce or the norm, so that they keep TensorFlow's order of additions.
-      const { local, loss, lastOnly } = compilesPasses(plan.recipe, engine) ? fusible(passes) : passes();
+      const { local, loss, lastOnly } = localResults(plan, scope);
       const sums = position.first ? local : accumulate(local, plan, scope);
       const timing = (): Tensors => (engine.usesGpu === true ? {} : { [FORWARD_SECONDS]: secondsUntil(loss) });
       if (!position.last) return { ...sums, ...timing() };
@@ -131,9 +129,9 @@ function inputSpecs(plan: TrainingPlan, position: MicroBatchPosition): Record<st
   return inputs;
 }
 
-/** Returns the weights that a GPU casts to 16 bits as one vector. If XLA compiles the passes, it fuses each cast instead. */
+/** Returns the weights that a GPU casts to 16 bits as one vector. XLA fuses each cast instead. */
 function castTogether(engine: Engine, { model, recipe }: TrainingPlan): string[] {
-  if (engine.usesGpu !== true || compilesPasses(recipe, engine)) return [];
+  if (engine.usesGpu !== true || usesXla(recipe, engine)) return [];
   return model.parameters
     .filter((parameter) => isUsedIn16Bits(parameter) && isSmall(parameter, engine) && isAligned(parameter))
     .map(({ name }) => name);

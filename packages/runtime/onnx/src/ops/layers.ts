@@ -4,7 +4,6 @@ import {
   batchNormTraining,
   dropout,
   fp32,
-  fusible,
   layerNorm,
   layerSeed,
   prelu,
@@ -119,5 +118,5 @@ function groupNorm(x: Value, scale: Value, offset: Value, groups: number, epsilo
     const inverseStd_B1G1 = tf.rsqrt(tf.add(tf.mean(tf.square(centred_BPGK), [1, 3], true), epsilon));
     return tf.add(tf.mul(centred_BPGK, tf.mul(inverseStd_B1G1, byGroup(scale))), byGroup(offset));
   };
-  return mapChannelsLast(x, (stored) => fp32(() => fusible(() => normalise(stored))));
+  return mapChannelsLast(x, (stored) => fp32(() => normalise(stored)));
 }

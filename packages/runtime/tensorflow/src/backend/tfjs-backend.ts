@@ -81,11 +81,6 @@ export function registerTfjsBackend(runtime: Runtime): TfjsBackend {
       return activeProgram?.collectives?.worldSize ?? 1;
     }
 
-    /** `fusible()` of @circlet/ops calls this. Eager ops are never fused. */
-    fusibleScope<T>(body: () => T): T {
-      return activeProgram === undefined ? body() : activeProgram.trace.xla.scope(body);
-    }
-
     /** `fusedPreluGradient()` of @circlet/ops calls this. */
     fusePreluGradient(dy: tf.Tensor, x: tf.Tensor, alpha: tf.Tensor): [tf.Tensor, tf.Tensor] | null {
       if (activeProgram === undefined) return null;

@@ -3,7 +3,6 @@ import type { OpAttribute } from '../native-binding.ts';
 import { type Graph, type GraphNode, typeAttribute } from './graph.ts';
 import { inputTypes } from './precision.ts';
 import type { Recomputation } from './recomputation.ts';
-import type { XlaClusters } from './xla-clusters.ts';
 
 /** The second operand of these ops is a filter. */
 const FILTER_READERS: ReadonlySet<string> = new Set(['Conv2D', 'Conv2DBackpropInput']);
@@ -11,7 +10,7 @@ const FILTER_READERS: ReadonlySet<string> = new Set(['Conv2D', 'Conv2DBackpropIn
 /** The trace that receives the casts. */
 interface CastTarget {
   readonly graph: Graph;
-  readonly xla: XlaClusters;
+  readonly xla: boolean;
   readonly recomputation: Recomputation;
   runUncast(type: string, attributes: OpAttribute[], inputs: GraphNode[], numOutputs: number): GraphNode[];
 }
@@ -55,7 +54,7 @@ export class Autocast {
     const types = inputTypes(op, nodes, this.halfType, this.#fp32ScopeDepth > 0);
     return nodes.map((node, index) => {
       const type = types[index] ?? node.dtype;
-      const isFusedFilter = index === 1 && FILTER_READERS.has(op) && this.#trace.xla.openCluster !== undefined;
+      const isFusedFilter = index === 1 && FILTER_READERS.has(op) && this.#trace.xla;
       const isRounded = type === this.halfType && node.dtype !== type;
       const cast = isFusedFilter && isRounded ? this.#castFilter(node, type) : this.cast(node, type);
       // Emulation rounds to bf16 and widens again at once, so the elementwise ops that follow stay in fp32.
@@ -74,7 +73,7 @@ export class Autocast {
       const attributes = [typeAttribute('T', dtype), typeAttribute('Tperm', DT.INT32)];
       return this.#trace.runUncast('Transpose', attributes, operands, 1)[0] as GraphNode;
     };
-    const key = `${castKey(graph.uncloned(filter_HWIO), dtype)} OHWI`;
+    const key = `${castKey(filter_HWIO, dtype)} OHWI`;
     const filter_OHWI = this.#castCache.get(key) ?? transpose(this.cast(filter_HWIO, dtype), [3, 0, 1, 2]);
     this.#castCache.set(key, filter_OHWI);
     return transpose(filter_OHWI, [1, 2, 3, 0]);
@@ -99,16 +98,14 @@ export class Autocast {
 
   cast(node: GraphNode, dtype: number): GraphNode {
     if (node.dtype === dtype) return node;
-    // Each cluster of XLA gets its own cast to float32, and in a whole pass also its own casts of the weights. If it
-    // shared a cast with its backward pass, the copy would be written to memory and kept. Only a filter's is written anyway.
-    const { openCluster = '', isInWholePass } = this.#trace.xla;
-    const key = castKey(node, dtype) + (dtype === DT.FLOAT || isInWholePass ? openCluster : '');
+    const key = castKey(node, dtype);
     const cached = this.#castCache.get(key);
     // With activation checkpointing, the backward pass reads a recomputed copy of the cached cast.
     if (cached !== undefined) return this.#trace.recomputation.insteadOf(cached);
     const attributes = [typeAttribute('SrcT', node.dtype), typeAttribute('DstT', dtype)];
     const [cast] = this.#trace.runUncast('Cast', attributes, [node], 1) as [GraphNode];
-    this.#castCache.set(key, cast);
+    // XLA fuses a cast to float32 into its reader. A shared one would be written to memory, and kept for the backward pass.
+    if (!this.#trace.xla || dtype !== DT.FLOAT) this.#castCache.set(key, cast);
     return cast;
   }
 

@@ -4,18 +4,11 @@
 //
 //     convolutions of the last layers ─▶ pack bucket 0 ─▶ further convolutions ─▶ pack bucket 1 ─▶ …
 //
-// The edges order only the host's launches. Nothing waits for a copy or for another rank.
+// The edges order only the host's launches. Nothing waits for a copy or for another rank. With XLA, the segments fix this order.
 import type { Pointer } from '../c-api/declarations.ts';
 import type { CollectiveNode } from './collective-graph.ts';
 import type { Graph, RecordedOp } from './graph.ts';
-import { tracedScopeOf } from './op-scopes.ts';
 import { PRODUCT_OPS } from './precision.ts';
-
-/** The positions in the graph's list of the first and the last op of those that are launched together. */
-interface Span {
-  readonly first: number;
-  last: number;
-}
 
 /**
  * Makes the products that were traced after a bucket's gradients wait until that bucket is packed.
@@ -24,8 +17,7 @@ interface Span {
  */
 export function orderBuckets(graph: Graph, collectives: readonly CollectiveNode[]): void {
   const ops = graph.recorded;
-  const spans = spansOf(ops);
-  const lastNeeded = lastNeededPositions(ops, spans);
+  const lastNeeded = lastNeededPositions(ops);
   const packingOf = ({ enqueue }: CollectiveNode): RecordedOp[] => {
     const [, sent = []] = (ops.find(({ operation }) => operation === enqueue) as RecordedOp).inputs;
     const operations = new Set([sent].flat().map(({ output }) => output.oper));
@@ -39,10 +31,7 @@ export function orderBuckets(graph: Graph, collectives: readonly CollectiveNode[
   for (const bucket of collectives.filter(({ lane }) => lane === 'bulk')) {
     const previousReadyAt = readyAt;
     readyAt = Math.max(readyAt, lastNeeded.get(bucket.enqueue) ?? -1);
-    const products = ops.filter(({ type }, position) => {
-      const { first } = spans[position] as Span;
-      return PRODUCT_OPS.has(type) && previousReadyAt < first && first <= readyAt;
-    });
+    const products = ops.slice(previousReadyAt + 1, readyAt + 1).filter(({ type }) => PRODUCT_OPS.has(type));
     const packing = packingOf(bucket);
     for (const { operation } of previous)
       for (const op of [...products, ...packing]) graph.addControlEdge(operation, op);
@@ -50,25 +39,13 @@ export function orderBuckets(graph: Graph, collectives: readonly CollectiveNode[
   }
 }
 
-/** Returns the span of each op: that of its XLA cluster, or its own position. */
-function spansOf(ops: readonly RecordedOp[]): Span[] {
-  const byCluster = new Map<unknown, Span>();
-  return ops.map((op, position) => {
-    const key = tracedScopeOf(op) ?? op;
-    const span = byCluster.get(key) ?? { first: position, last: position };
-    span.last = position;
-    byCluster.set(key, span);
-    return span;
-  });
-}
-
-/** Returns for each op the position of the last product, cluster or collective result that it depends on. */
-function lastNeededPositions(ops: readonly RecordedOp[], spans: readonly Span[]): Map<Pointer, number> {
+/** Returns for each op the position of the last product or collective result that it depends on. */
+function lastNeededPositions(ops: readonly RecordedOp[]): Map<Pointer, number> {
   const positions = new Map<Pointer, number>();
   for (const [position, op] of ops.entries()) {
-    const counts = PRODUCT_OPS.has(op.type) || op.type === 'QueueDequeueV2' || tracedScopeOf(op) !== undefined;
+    const counts = PRODUCT_OPS.has(op.type) || op.type === 'QueueDequeueV2';
     const dependencies = [...op.inputs.flat().map(({ output }) => output.oper), ...op.predecessors];
-    const own = counts ? (spans[position] as Span).last : -1;
+    const own = counts ? position : -1;
     positions.set(op.operation, Math.max(own, ...dependencies.map((operation) => positions.get(operation) ?? -1)));
   }
   return positions;

@@ -8,10 +8,10 @@ import { freeze, type FrozenBody } from '../freeze/freeze.ts';
 import type { Runtime } from '../runtime.ts';
 import { traceForThisCpu } from '../winograd/choose-algorithm.ts';
 import { addFunction } from './add-function.ts';
-import { addFunctionSharingClusters } from './shared-clusters.ts';
 import { NativeTensor, type NativeVariable, uploadTensor } from './device-values.ts';
 import { FunctionRunner } from './function-runner.ts';
 import type { TracedProgram } from './traced-program.ts';
+import { addCompiledFunction } from './xla-functions.ts';
 
 /**
  * Traces a tfjs function into a TensorFlow graph, and returns it as a `Program`: a compiled graph that can be run many
@@ -96,9 +96,7 @@ function registerFunction(
   const changingInputs = Object.entries(definition.inputs).filter((_, at) => frozenHandles[at] === undefined);
   const frozen = traced.isFrozen ? freeze(runtime, body, frozenHandles) : null;
 
-  // Equal groups of XLA ops share one compiled function, unless the graph is to be converted to NCHW. The layout
-  // optimizer cannot look into a function, and would transpose all its inputs and outputs.
-  const add = definition.xla === true && !traced.channelsFirst ? addFunctionSharingClusters : addFunction;
+  const add = definition.xla === true ? addCompiledFunction : addFunction;
   add(runtime, functionName, frozen ?? body);
   traced.graph.delete();
   frozen?.graph.delete();

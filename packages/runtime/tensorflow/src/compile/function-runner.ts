@@ -202,8 +202,8 @@ export class FunctionRunner {
 }
 
 function callOptionsOf(runtime: Runtime, definition: ProgramDefinition, traced: TracedProgram): CallOptions {
-  // With oneDNN, freezing has already folded and fused the graph.
-  const skipsGraphOptimizer = traced.isFrozen && usesOneDnn(runtime);
+  // With oneDNN, freezing has already folded and fused the graph. XLA optimizes its programs itself.
+  const skipsGraphOptimizer = (traced.isFrozen && usesOneDnn(runtime)) || definition.xla === true;
   const configProto = encodeConfigProto(runtime.options, traced.channelsFirst, skipsGraphOptimizer);
   const isSequential = definition.sequential === true && gpusOf(runtime).length === 0;
   const attributes = isSequential ? [stringAttribute('executor_type', 'SINGLE_THREADED_EXECUTOR')] : [];

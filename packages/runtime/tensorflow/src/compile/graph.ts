@@ -42,10 +42,9 @@ export interface RecordedOp {
   predecessors: readonly Pointer[];
   /** Adds a copy of a source op (a constant or a placeholder) to another graph. Ops with inputs lack this. */
   readonly addSource?: (graph: Graph) => GraphNode;
-  /** The type, shape and values of a small constant. */
-  readonly constantKey?: string | undefined;
   /** The values of a constant. */
   readonly values?: TensorValues;
+  readonly valuesSpec?: Pick<GraphNode, 'shape' | 'dtype'>;
 }
 
 /** Builds a TensorFlow graph op by op. TensorFlow infers the shapes as the ops are added. */
@@ -144,12 +143,12 @@ export class Graph {
       Object.is(value, -0) ? '-0' : `${value}`,
     );
     const key = `${dtype}:${shape.join(',')}:${numbers.join(',')}`;
-    const node = this.#constants.get(key) ?? this.#addConstant(shape, dtype, values, key);
+    const node = this.#constants.get(key) ?? this.#addConstant(shape, dtype, values);
     this.#constants.set(key, node);
     return node;
   }
 
-  #addConstant(shape: readonly number[], dtype: number, values: TensorValues, constantKey?: string): GraphNode {
+  #addConstant(shape: readonly number[], dtype: number, values: TensorValues): GraphNode {
     const { api } = this;
     const tensor = newHostTensor(api, shape, dtype, values);
     try {
@@ -162,7 +161,8 @@ export class Graph {
         // The caller may change its array afterwards.
         const copy = values.slice();
         const addSource = (graph: Graph): GraphNode => graph.constant(shape, dtype, copy);
-        this.recorded.push({ operation, type: 'Const', ...NO_INPUTS, addSource, constantKey, values: copy });
+        const valuesSpec = { shape, dtype };
+        this.recorded.push({ operation, type: 'Const', ...NO_INPUTS, addSource, values: copy, valuesSpec });
       }
       return this.#describeOutput({ oper: operation, index: 0 }, /* depth */ 0, /* isConstant */ true);
     } finally {
@@ -170,12 +170,13 @@ export class Graph {
     }
   }
 
-  placeholder(name: string, shape: readonly number[], dtype: number): GraphNode {
+  /** @param shape - It is null if even the rank is unknown. */
+  placeholder(name: string, shape: readonly number[] | null, dtype: number): GraphNode {
     const { api } = this;
     const validName = name.replaceAll(/[^A-Za-z0-9_]/g, '_');
     const description = api.TF_NewOperation(this.pointer, 'Placeholder', `${validName}_${this.#nextNameSuffix++}`);
     api.TF_SetAttrType(description, 'dtype', dtype);
-    api.TF_SetAttrShape(description, 'shape', toDims(shape), shape.length);
+    api.TF_SetAttrShape(description, 'shape', toDims(shape ?? []), shape?.length ?? -1);
     const operation = checked(api, 'Placeholder', (status) => api.TF_FinishOperation(description, status));
     const addSource = (graph: Graph): GraphNode => graph.placeholder(name, shape, dtype);
     if (this.#isRecorded) this.recorded.push({ operation, type: 'Placeholder', ...NO_INPUTS, addSource });
@@ -220,12 +221,6 @@ export class Graph {
   /** Reinterprets the bytes as another type. For example, bfloat16 [N, 2] becomes float32 [N], and the reverse. */
   bitcast(node: GraphNode, dtype: number): GraphNode {
     return this.add1('Bitcast', [node], [typeAttribute('T', node.dtype), typeAttribute('type', dtype)]);
-  }
-
-  /** Returns the tensor of which this one is a clone, or else itself. tfjs clones what it saves for the backward pass. */
-  uncloned(node: GraphNode): GraphNode {
-    const op = this.recorded.findLast(({ operation }) => operation === node.output.oper);
-    return op?.type === 'Identity' ? this.uncloned(op.inputs[0] as GraphNode) : node;
   }
 
   delete(): void {

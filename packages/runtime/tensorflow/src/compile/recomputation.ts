@@ -29,8 +29,8 @@ interface SectionState {
   trigger: Predecessor | null;
 }
 
-/** Adds a copy of the op `original` to the graph, which waits for the predecessors. */
-type AddCopy = (op: AddedOp, predecessors: readonly Predecessor[], original: Pointer) => GraphNode[];
+/** Adds a copy of an op to the graph, which waits for the predecessors. */
+type AddCopy = (op: AddedOp, predecessors: readonly Predecessor[]) => GraphNode[];
 
 /**
  * Activation checkpointing (Chen et al., "Training Deep Nets with Sublinear Memory Cost", 2016) inside the graph. A backward op that
@@ -77,18 +77,18 @@ export class Recomputation {
   insteadOf(node: GraphNode): GraphNode {
     const op = this.#ops.get(node.output.oper);
     if (op === undefined || op.state.trigger === null || isKept(node, op.state)) return node;
-    op.recomputed ??= this.#recompute(op, op.state.trigger, node.output.oper);
+    op.recomputed ??= this.#recompute(op, op.state.trigger);
     return op.recomputed[node.output.index] as GraphNode;
   }
 
   /** Copies an op, after `insteadOf` has recursively copied the ops of the section that compute its inputs. */
-  #recompute(op: RecordedOp, trigger: Predecessor, original: Pointer): readonly GraphNode[] {
+  #recompute(op: RecordedOp, trigger: Predecessor): readonly GraphNode[] {
     const inputs = op.inputs.map((input) =>
       isNode(input) ? this.insteadOf(input) : input.map((node) => this.insteadOf(node)),
     );
     // An op with a recomputed input already waits for the trigger through that input.
     const hasRecomputedInput = inputs.flat().some((input, index) => input !== op.inputs.flat()[index]);
-    return this.#addCopy({ ...op, inputs }, hasRecomputedInput ? [] : [trigger], original);
+    return this.#addCopy({ ...op, inputs }, hasRecomputedInput ? [] : [trigger]);
   }
 }
 

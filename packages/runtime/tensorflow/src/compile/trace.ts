@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import type { CApi, Pointer } from '../c-api/declarations.ts';
+import type { CApi } from '../c-api/declarations.ts';
 import { bytesPerElement, DT, numElements } from '../dtypes.ts';
 import { TraceConstantError, TraceRandomError, TraceValueError } from '../errors.ts';
 import type { ProgramDefinition } from '../engine.ts';
@@ -18,7 +18,6 @@ import { runOnPixels } from './pixel-batch-norm.ts';
 import { BATCH_NORM_MAPS, LOW_TYPE, needsInt64 } from './precision.ts';
 import { productFlops } from './product-flops.ts';
 import { type AddedOp, Recomputation } from './recomputation.ts';
-import { XlaClusters } from './xla-clusters.ts';
 
 /** A larger constant is almost certainly data that should have been an input. */
 const MAX_CONSTANT_BYTES = 2 ** 24;
@@ -88,7 +87,7 @@ export interface TraceCallbacks {
  * 1. `executeOp` is called by tfjs, and turns the tensor ids into graph nodes.
  * 2. `run` casts the operands for mixed precision.
  * 3. `runUncast` records the op for activation checkpointing.
- * 4. `#addOp` adds it to the graph, with its cancellation points and its mark for the XLA compiler.
+ * 4. `#addOp` adds it to the graph, with its cancellation points.
  */
 export class Trace implements TensorBinding {
   readonly graph: Graph;
@@ -96,7 +95,8 @@ export class Trace implements TensorBinding {
   readonly cancellation: CancellationPoints;
   /** Does activation checkpointing. In the backward pass, `insteadOf` swaps an activation for its recomputed copy. */
   readonly recomputation: Recomputation;
-  readonly xla: XlaClusters;
+  /** Whether XLA compiles the graph. */
+  readonly xla: boolean;
   readonly isFrozen: boolean;
   readonly directConvolutions: ReadonlySet<string>;
   /** The Winograd kernel lists its candidates here for autotuning. Those that lose become `directConvolutions`. */
@@ -117,8 +117,8 @@ export class Trace implements TensorBinding {
     this.graph = new Graph(api, /* isRecorded */ xla || isFrozen || options.ordersBuckets === true);
     this.isFrozen = isFrozen;
     this.cancellation = new CancellationPoints(this.graph, cancellable);
-    this.recomputation = new Recomputation((op, predecessors, original) => this.#addOp(op, predecessors, original));
-    this.xla = new XlaClusters(xla);
+    this.recomputation = new Recomputation((op, predecessors) => this.#addOp(op, predecessors));
+    this.xla = xla;
     this.directConvolutions = directConvolutions;
     this.#normalizesPixels = options.isOnCpu === true && !xla && options.precision === 'fp32';
     this.#autocast = new Autocast(this, LOW_TYPE[options.precision], options.emulatesBf16);
@@ -133,7 +133,6 @@ export class Trace implements TensorBinding {
   ): TensorMetadata[] {
     if (RANDOM_OPS.has(name)) throw new TraceRandomError(this.#callbacks.where());
     const inputs = inputIds.map((id) => this.node(id));
-    this.xla.cutBefore(name);
     // A broadcast comparison of int32 tensors is done in int64, because TensorFlow runs int32 ops only on the host.
     const widen = (node: GraphNode) => this.#autocast.cast(node, DT.INT64);
     const outputs = needsInt64(name, inputs)
@@ -143,11 +142,11 @@ export class Trace implements TensorBinding {
     if (outputs[0]?.isStatic === false) {
       throw new TraceValueError(this.#callbacks.where(), 'makes a tensor whose shape depends on values');
     }
-    // A Reshape that changes nothing would hide where its input comes from, and could make equal blocks look different.
+    // A Reshape that changes nothing would hide where its input comes from, on which fusing a layer's gradient depends.
     const [x] = inputs;
     const [y] = outputs;
     const isRedundant = name === 'Reshape' && x?.dtype === y?.dtype && x?.shape.join() === y?.shape.join();
-    return (isRedundant && this.xla.isInWholePass ? inputs.slice(0, 1) : outputs).map((node) => this.register(node));
+    return (isRedundant && this.xla ? inputs.slice(0, 1) : outputs).map((node) => this.register(node));
   }
 
   /** Adds an op to the graph, with its operands cast as under `torch.autocast`. */
@@ -193,12 +192,10 @@ export class Trace implements TensorBinding {
     return this.runUncast('Reshape', types, [node, dims], 1)[0] as GraphNode;
   }
 
-  /** `original` is the forward op that this one repeats for activation checkpointing. */
-  #addOp(op: AddedOp, predecessors: readonly Predecessor[], original?: Pointer): GraphNode[] {
-    const { type, inputs, numOutputs } = op;
+  #addOp(op: AddedOp, predecessors: readonly Predecessor[]): GraphNode[] {
+    const { type, inputs, attributes, numOutputs } = op;
     const before = [...predecessors, ...this.cancellation.before(op)];
-    const add = (attributes: readonly OpAttribute[]) => this.graph.add(type, inputs, attributes, numOutputs, before);
-    const outputs = this.xla.mark(op, add, original);
+    const outputs = this.graph.add(type, inputs, attributes, numOutputs, before);
     this.cancellation.after(op, outputs[0]);
     if (type === 'Conv2D') this.convolutionTypes.add(outputs[0]?.dtype);
     return outputs;

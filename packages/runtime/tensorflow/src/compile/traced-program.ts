@@ -5,7 +5,7 @@ import type { ActiveProgram, TfjsBackend } from '../backend/backend-contract.ts'
 import type { Pointer } from '../c-api/declarations.ts';
 import { DT, dtypeOf } from '../dtypes.ts';
 import type { ElementType, ProgramDefinition, ProgramScope, TensorSpec } from '../engine.ts';
-import { DeviceError, ProgramDefinitionError } from '../errors.ts';
+import { ProgramDefinitionError } from '../errors.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
 import { orderBuckets } from './bucket-order.ts';
 import type { Graph, GraphNode } from './graph.ts';
@@ -58,7 +58,6 @@ export interface Retrace {
  *
  * @throws ProgramDefinitionError when the body is asynchronous, returns non-tensors, or updates unknown variables
  * @throws TraceValueError or another of the Trace…Errors when the body cannot be traced
- * @throws DeviceError when XLA would use TF32 against the runtime's options
  */
 export function traceProgram(
   runtime: Runtime,
@@ -80,12 +79,11 @@ export function traceProgram(
     );
     // The body tried to read a symbolic tensor's values. An asynchronous read could not throw inside the body.
     if (trace.refusedRead !== undefined) throw trace.refusedRead;
-    if (trace.xla.compilesProducts && runtime.hasUnwantedTf32 === true) throw new DeviceError(UNWANTED_TF32);
     const outputs = outputsOf(trace, tfjs, returned);
     const updates = variableAccess.finish();
     const collectiveOrder = firstTrace?.collectiveOrder ?? collectiveStartOrder(trace, collectiveGraph, definition);
     const collectives = collectiveOrder.map((index) => collectiveGraph.ops[index] as CollectiveNode);
-    if (gpusOf(runtime).length > 0 && definition.ports) orderBuckets(trace.graph, collectives);
+    if (gpusOf(runtime).length > 0 && definition.ports && !trace.xla) orderBuckets(trace.graph, collectives);
     const hash = firstTrace?.hash ?? trace.hash();
     const collectiveQueues = collectives.flatMap((op) => [op.outbound, op.inbound]);
     const { queue, last: lastCancellationOps } = trace.cancellation;
@@ -121,7 +119,8 @@ function newTrace(
     {
       precision: definition.precision,
       // A GPU queues the whole step long before it computes it, so cancellation points would only cost time there.
-      cancellable: (definition.cancellable ?? true) && isOnCpu,
+      // They would also cut XLA's programs into pieces.
+      cancellable: (definition.cancellable ?? true) && isOnCpu && definition.xla !== true,
       emulatesBf16: runtime.emulatesBf16,
       isOnCpu,
       xla: definition.xla ?? false,
@@ -194,28 +193,23 @@ function outputsOf(trace: Trace, tfjs: TfjsBackend, returned: Record<string, tf.
 
 /**
  * Returns the indices of the collective ops in the order in which they start, which is normally by depth in the graph.
- * XLA's fusion adds dependencies that depths miss, but only on earlier ops, so the order of creation is safe then.
+ * XLA's segments add dependencies that depths miss, but only on earlier ops, so the order of creation is safe then.
  */
 function collectiveStartOrder(
   trace: Trace,
   { ops }: CollectiveGraph,
   { portsInTraceOrder = false }: ProgramDefinition,
 ): number[] {
-  const hasCollectiveAmongFusedOps = trace.xla.reachesCollectives;
-  const sorted = hasCollectiveAmongFusedOps || portsInTraceOrder ? ops : startOrder(ops);
+  const sorted = trace.xla || portsInTraceOrder ? ops : startOrder(ops);
   return sorted.map((op) => ops.indexOf(op));
 }
 
-const UNWANTED_TF32 =
-  'XLA would compute float32 products in TF32 on this GPU, because this build of TensorFlow does not export the switch that turns it off. Add --set=xla=false, accept TF32 with --set=tf32=true, or use the GPU build that Circlet downloads.';
-
 /**
  * Graphs are traced in NHWC, which suits 16-bit convolutions on a GPU. Float32 graphs prefer NCHW, because each
- * convolution and batch norm would otherwise transpose its input and its output. If XLA compiles the convolutions and
- * matrix products (`compilesProducts`), it chooses their layout itself.
+ * convolution and batch norm would otherwise transpose its input and its output. XLA chooses its layouts itself.
  */
 function prefersChannelsFirst({ convolutionTypes, xla }: Trace): boolean {
-  return convolutionTypes.size === 1 && convolutionTypes.has(DT.FLOAT) && !xla.compilesProducts;
+  return convolutionTypes.size === 1 && convolutionTypes.has(DT.FLOAT) && !xla;
 }
 
 function assertTensors(definition: ProgramDefinition, returned: unknown): Record<string, tf.Tensor> {

@@ -4,7 +4,7 @@ import { boolAttribute, floatAttribute, stringAttribute, typeAttribute } from '.
 import { DT } from '../dtypes.ts';
 import type { OpAttribute } from '../native-binding.ts';
 import { FusibleBatchNorm } from './fusible-batch-norm.ts';
-import type { Kernel } from './kernel.ts';
+import { type Kernel, kernelFunction, overrideKernel } from './kernel.ts';
 
 type Tensors = Record<'x' | 'scale' | 'offset' | 'dy' | 'reserve1' | 'reserve2', tf.Tensor>;
 
@@ -43,7 +43,7 @@ export function batchNormKernels(tfjs: TfjsBackend): Record<string, Kernel> {
   return {
     CircletBatchNormTraining(inputs, attributes, backend) {
       const trace = tfjs.activeProgram()?.trace;
-      if (trace?.xla.isInWholePass !== true) return training(inputs, attributes, backend);
+      if (trace?.xla !== true) return training(inputs, attributes, backend);
       return new FusibleBatchNorm(trace, backend).forward(inputs as Tensors, attributes['epsilon'] as number);
     },
     CircletBatchNormTrainingGradient(inputs, attributes, backend) {
@@ -55,4 +55,21 @@ export function batchNormKernels(tfjs: TfjsBackend): Record<string, Kernel> {
     },
     CircletBatchNormInference: inference,
   };
+}
+
+/** Lets XLA fuse the gradient of a ReLU with that of the batch norm before it. */
+export function fuseReluWithBatchNorm({ activeProgram, backend }: TfjsBackend): void {
+  const fusible = (): FusibleBatchNorm | null => {
+    const trace = activeProgram()?.trace;
+    return trace?.xla === true ? new FusibleBatchNorm(trace, backend) : null;
+  };
+  overrideKernel(tf.Relu, (original) => (call) => {
+    const y = original(call) as tf.Tensor;
+    fusible()?.noteRelu(call.inputs['x'] as tf.Tensor, y);
+    return y;
+  });
+  overrideKernel('CircletReluGradient', (original) => (call) => {
+    const { dy, y } = call.inputs as Record<'dy' | 'y', tf.Tensor>;
+    return kernelFunction(() => fusible()?.reluGradient(dy, y) ?? (original(call) as tf.Tensor))(call);
+  });
 }

@@ -27,8 +27,6 @@ export function collectiveKernels(tfjs: TfjsBackend): Record<string, Kernel> {
     const nodes = backend
       .getInputTensorIds(values)
       .map((id) => (skipsFloat32Cast ? trace.node(id) : trace.float32(id)));
-    // XLA must not fuse ops from both sides of a collective op, because the fused kernel would wait for itself.
-    trace.xla.cutAtCollective();
     return addOp(program.collectives, nodes).map((node) => backend.createOutputTensor(trace.register(node)));
   };
 

@@ -22,12 +22,12 @@ const CHANNEL_BLOCK = 16;
 /**
  * Makes a CPU compute the gradient of a wide or large filter as one matrix product, of the input's patches (im2col) with the
  * output's gradient. The product also replaces a faulty kernel of oneDNN. It does so on every device, because
- * the tests compute a GPU's graphs on a CPU.
+ * the tests compute a GPU's graphs on a CPU. XLA has its own kernels.
  */
 export function filterGradientKernel(runtime: Runtime, tfjs: TfjsBackend): void {
   overrideKernel(tf.Conv2DBackpropFilter, (direct) => (call) => {
     const { filterShape, strides, pad, dataFormat = 'NHWC' } = call.attrs as unknown as tf.Conv2DBackpropFilterAttrs;
-    if (dataFormat !== 'NHWC') return direct(call);
+    if (dataFormat !== 'NHWC' || tfjs.activeProgram()?.trace.xla === true) return direct(call);
     const { shape } = call.inputs['x'] as tf.Tensor4D;
     const convolution = tf.backend_util.computeConv2DInfo(shape, filterShape, strides, 1, pad);
     const { inChannels, outChannels, strideHeight, strideWidth, filterWidth } = convolution;

@@ -69,7 +69,7 @@ export function addFusedLayer(
   layer: FusedLayer,
 ): tf.Tensor[] | null {
   const trace = tfjs.activeProgram()?.trace;
-  if (trace === undefined || trace.xla.isEnabled || gpusOf(runtime).length > 0) return null;
+  if (trace === undefined || trace.xla || gpusOf(runtime).length > 0) return null;
   if (!isWorthFusing(runtime, trace, layer)) return null;
   const inputs = tfjs.backend.getInputTensorIds(layer.inputs).map((id) => trace.node(id));
   const tensorOf = (node: GraphNode): tf.Tensor => tfjs.backend.createOutputTensor(trace.register(node));

@@ -1,4 +1,4 @@
-// Batch norm for a pass that XLA compiles as a whole. It is spelled out as elementwise ops and sums, which XLA fuses with
+// Batch norm for a graph that XLA compiles. It is spelled out as elementwise ops and sums, which XLA fuses with
 // the activation and the residual sum. It computes in float32, and rounds its results to the type of x.
 import * as tf from '@tensorflow/tfjs-core';
 import type { KernelBackend } from '../backend/backend-contract.ts';
@@ -18,11 +18,13 @@ type Inputs<Name extends string> = Readonly<Record<Name, tf.Tensor>>;
 
 /** Batch norm's result is (x − mean) · factor + offset. */
 type Operands = [x: tf.Tensor, mean_C: tf.Tensor, factor_C: tf.Tensor, offset_C: tf.Tensor];
-type PreluOperands = [dy: tf.Tensor, alpha_C: tf.Tensor, ...Operands];
+/** The gradient of a rectifier's input is `dy` where the batch norm's result is positive, and `ifNegative` elsewhere. */
+type RectifierOperands = [dy: tf.Tensor, ifNegative: tf.Tensor, ...Operands];
 
 // These hold nodes, because tfjs disposes of a kernel's intermediate tensors.
 const operandsOfResults = new WeakMap<GraphNode, readonly GraphNode[]>();
-const operandsOfPreluGradients = new WeakMap<GraphNode, readonly GraphNode[]>();
+const operandsOfRelus = new WeakMap<GraphNode, readonly GraphNode[]>();
+const operandsOfRectifierGradients = new WeakMap<GraphNode, readonly GraphNode[]>();
 const inverseStds = new WeakSet<GraphNode>();
 
 export class FusibleBatchNorm {
@@ -61,8 +63,8 @@ export class FusibleBatchNorm {
   backward(inputs: Inputs<'dy' | 'x' | 'scale' | 'reserve1' | 'reserve2'>): tf.Tensor[] {
     const { dy, x, scale, reserve1: mean_C, reserve2: inverseStd_C } = inputs;
     return this.#trace.fp32Scope(() => {
-      const ofPrelu = this.#tensorsOf<PreluOperands>(operandsOfPreluGradients.get(this.#nodeOf(dy)));
-      const [dy1, dy2, dy3] = ofPrelu === undefined ? [dy, dy, dy] : preluGradients(...ofPrelu);
+      const ofRectifier = this.#tensorsOf<RectifierOperands>(operandsOfRectifierGradients.get(this.#nodeOf(dy)));
+      const [dy1, dy2, dy3] = ofRectifier === undefined ? [dy, dy, dy] : rectifierGradients(...ofRectifier);
       const count = x.size / scale.size;
       const standardized = tf.mul(tf.sub(x, mean_C), inverseStd_C);
       const [dScale_C, dOffset_C] = twoChannelSums(tf.mul(dy2, standardized), dy1);
@@ -79,12 +81,29 @@ export class FusibleBatchNorm {
   preluGradient(dy: tf.Tensor, y: tf.Tensor, alpha_C: tf.Tensor): [tf.Tensor, tf.Tensor] | null {
     const operands = this.#tensorsOf<Operands>(operandsOfResults.get(this.#nodeOf(y)));
     if (operands === undefined) return null;
-    return this.#trace.fp32Scope(() => {
-      const normalized = normalize(...operands);
-      const gradient = tf.where(tf.greater(normalized, 0), dy, tf.mul(dy, alpha_C));
-      operandsOfPreluGradients.set(this.#nodeOf(gradient), this.#nodesOf([dy, alpha_C, ...operands]));
-      return [gradient, tf.sum(tf.mul(dy, tf.minimum(normalized, 0)), NON_CHANNEL_AXES)];
-    });
+    return this.#trace.fp32Scope(() => [
+      this.#rectifierGradient([dy, tf.mul(dy, alpha_C), ...operands]),
+      tf.sum(tf.mul(dy, tf.minimum(normalize(...operands), 0)), NON_CHANNEL_AXES),
+    ]);
+  }
+
+  /** Notes that y is the ReLU of x, for `reluGradient`. */
+  noteRelu(x: tf.Tensor, y: tf.Tensor): void {
+    const operands = operandsOfResults.get(this.#nodeOf(x));
+    if (operands !== undefined) operandsOfRelus.set(this.#nodeOf(y), operands);
+  }
+
+  /** Works like `preluGradient` for a ReLU with the result y. */
+  reluGradient(dy: tf.Tensor, y: tf.Tensor): tf.Tensor | null {
+    const operands = this.#tensorsOf<Operands>(operandsOfRelus.get(this.#nodeOf(y)));
+    if (operands === undefined || process.env['X_NO_RELU']) return null;
+    return this.#trace.fp32Scope(() => this.#rectifierGradient([dy, tf.zerosLike(dy), ...operands]));
+  }
+
+  #rectifierGradient(operands: RectifierOperands): tf.Tensor {
+    const [gradient] = rectifierGradients(...operands);
+    operandsOfRectifierGradients.set(this.#nodeOf(gradient), this.#nodesOf(operands));
+    return gradient;
   }
 
   #roundedLike(x: tf.Tensor, result: tf.Tensor): tf.Tensor {
@@ -131,15 +150,14 @@ function normalize(...[x, mean_C, factor_C, offset_C]: Operands): tf.Tensor {
 }
 
 /**
- * Returns the gradient of PReLU's input three times, with the test of its sign spelled in three ways. If batch norm's
+ * Returns the gradient of a ReLU's or PReLU's input three times, with the test of its sign spelled in three ways. If batch norm's
  * two sums and its result shared one mask, XLA would write that to memory in a pass of its own.
  */
-function preluGradients(
-  ...[dy, alpha_C, x, mean_C, factor_C, offset_C]: PreluOperands
+function rectifierGradients(
+  ...[dy, ifNegative, x, mean_C, factor_C, offset_C]: RectifierOperands
 ): [tf.Tensor, tf.Tensor, tf.Tensor] {
   const scaled = tf.mul(tf.sub(x, mean_C), factor_C);
   const threshold_C = tf.neg(offset_C);
-  const ifNegative = tf.mul(dy, alpha_C);
   return [
     tf.where(tf.greater(tf.add(scaled, offset_C), 0), dy, ifNegative),
     tf.where(tf.greater(scaled, threshold_C), dy, ifNegative),

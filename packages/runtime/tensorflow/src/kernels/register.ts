@@ -11,13 +11,14 @@ import {
 } from '../compile/graph.ts';
 import { DT } from '../dtypes.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
-import { batchNormKernels } from './batch-norm.ts';
+import { batchNormKernels, fuseReluWithBatchNorm } from './batch-norm.ts';
 import { bitHashKernel } from './bit-hash.ts';
 import { collectiveKernels } from './collectives.ts';
 import { explicitPaddingKernels } from './explicit-padding.ts';
 import { filterGradientKernel } from './filter-gradient.ts';
 import { fusedReluKernels } from './fused-relu.ts';
 import { backendType, type Kernel, kernelFunction, overrideKernel } from './kernel.ts';
+import { pointwiseConvolutionKernels } from './pointwise-convolution.ts';
 import { winogradKernels } from './winograd.ts';
 
 /** Registers TensorFlow's fast kernels for @circlet/ops, and replaces tfjs-node's kernels that cannot be traced. */
@@ -53,7 +54,7 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   // PadV2 takes its fill value in host memory, so a GPU would first copy that constant back and wait for it.
   overrideKernel(tf.PadV2, (original) => (call) => {
     const trace = tfjs.activeProgram()?.trace;
-    const isGpuOp = trace !== undefined && trace.xla.openCluster === undefined && gpusOf(runtime).length > 0;
+    const isGpuOp = trace !== undefined && !trace.xla && gpusOf(runtime).length > 0;
     return isGpuOp && Object.is(call.attrs?.['constantValue'], 0) ? kernelFunction(padWithZeros)(call) : original(call);
   });
   // Each of these calls registers wrappers around the kernels so far, so the last one's wrappers run first.
@@ -62,6 +63,8 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   explicitPaddingKernels();
   winogradKernels(runtime, tfjs);
   fusedReluKernels(tfjs);
+  fuseReluWithBatchNorm(tfjs);
+  pointwiseConvolutionKernels(tfjs);
   registerMissingGradients();
 }
 

@@ -89,7 +89,7 @@ function traceConvolution(
   const operands = kernel.operandNames.map((name) => inputs[name]) as unknown as Operands;
   const mapShape = operands[0].shape;
   const filterShape = kernel.filterShape(operands, attrs);
-  if (trace === undefined || !isSuitable(mapShape, filterShape, attrs)) return null;
+  if (trace === undefined || trace.xla || !isSuitable(mapShape, filterShape, attrs)) return null;
   const [images, height, width] = mapShape;
   const [, , inChannels = 0, outChannels = 0] = filterShape;
   // A frozen graph prepares a direct convolution's filter once. For a single image, that beats transforming the filter

@@ -1,5 +1,4 @@
 import { median } from '@circlet/common';
-import { gainsFromCompiledPasses } from '@circlet/recipe/internal';
 import { compareSteps, describeFailedPart, type PartComparison } from '../compare-steps.ts';
 import { mayBeRounding, recipeLimits } from '../error-limits.ts';
 import { followsRemedy, type GpuTrial } from '../machine/gpu-trial.ts';
@@ -49,7 +48,7 @@ const TOLERANCE = { loss: 0.03, gradientNorm: 0.25 };
 /** A later variant must be faster by this factor, so that noise recommends no flag. */
 const MIN_SPEEDUP = 1.03;
 
-const OPT_INS: ReadonlySet<string> = new Set(['--set=timestampedAllocator=true', '--set=xla=true', '--precision=fp16']);
+const OPT_INS: ReadonlySet<string> = new Set(['--set=timestampedAllocator=true', '--precision=fp16']);
 
 /**
  * Lists the flags of each variant. The first is the recipe as it is. Those that only a GPU can prove follow, and each
@@ -67,11 +66,6 @@ export function variantFlags(
 ): string[][] {
   const hasTimestampedAllocator = /^timestampedAllocator: true/m.test(recipe);
   const mayUse16Bits = hasBf16 || /^precision: \w+16/m.test(recipe);
-  const valueOf = (key: string): string | undefined => new RegExp(`^ *${key}: (\\S+)`, 'm').exec(recipe)?.[1];
-  const model = { backbone: valueOf('backbone'), batchNorm: valueOf('batchNorm') };
-  const xla = valueOf('xla');
-  const precision = valueOf('precision') === 'auto' && hasBf16 ? 'bf16' : valueOf('precision');
-  const compilesPasses = xla === undefined ? gainsFromCompiledPasses(model, precision) : xla === 'true';
   const [fp32, withoutXla, float32Buckets] = [
     '--precision=fp32',
     '--set=xla=false',
@@ -80,7 +74,6 @@ export function variantFlags(
   const variants = [
     [],
     ...(hasTimestampedAllocator ? [[]] : [['--set=timestampedAllocator=true']]),
-    ...(compilesPasses || valueOf('deterministic') === 'true' ? [] : [['--set=xla=true']]),
     ...(hasBf16 ? [] : [['--precision=fp16']]),
     [withoutXla],
     // A single GPU has no buckets.

@@ -1,0 +1,29 @@
+import { DT } from '../dtypes.ts';
+import type { Runtime } from '../runtime.ts';
+import type { GraphNode, RecordedOp } from './graph.ts';
+import { PRODUCT_OPS } from './precision.ts';
+
+/** XLA has no kernel for these ops, which tfjs or Circlet can add to a graph. */
+const LACKED_OPS: ReadonlySet<string> = new Set(
+  `QueueEnqueueV2 QueueDequeueV2 Timestamp CropAndResize Dilation2D Dilation2DBackpropFilter Dilation2DBackpropInput
+   ImageProjectiveTransformV3 ResizeNearestNeighborGrad`.split(/\s+/),
+);
+
+/** These ops hand a collective op its buffer. TensorFlow's kernels copy nothing for that, and XLA's would. */
+const HANDOVER_OPS: ReadonlySet<string> = new Set(['Bitcast', 'Snapshot']);
+
+/** Returns whether XLA compiles an op of a graph with `xla: true`. TensorFlow's own kernels run the others. */
+export function isCompiled({ hasUnwantedTf32 }: Runtime, { type, inputs }: RecordedOp): boolean {
+  const operands = inputs.flat();
+  if (LACKED_OPS.has(type) || HANDOVER_OPS.has(type) || drawsRandomNumbers(type, operands)) return false;
+  return !(hasUnwantedTf32 === true && PRODUCT_OPS.has(type) && operands.some(({ dtype }) => dtype === DT.FLOAT));
+}
+
+/**
+ * XLA would draw other numbers from a seed than TensorFlow's kernel does. The ops that derive that kernel's pair of seeds
+ * stay with it, because it reads them on the host.
+ */
+function drawsRandomNumbers(type: string, [first]: readonly GraphNode[]): boolean {
+  const derivesSeeds = (type === 'Unpack' || type === 'Sub') && first?.dtype === DT.INT32 && first.shape.at(-1) === 2;
+  return derivesSeeds || type === 'StatelessRandomUniform';
+}
