@@ -44,7 +44,7 @@ export interface Recipe {
   readonly maxSteps: number | null;
   readonly precision: 'fp32' | 'bf16' | 'fp16';
   readonly tf32: boolean;
-  /** Whether XLA compiles the step. If absent, a non-deterministic GPU run compiles at least some layers and the update. */
+  /** Whether XLA compiles the step. If absent, it does in a GPU run that is not deterministic. */
   readonly xla?: boolean | undefined;
   /** Whether GPUs use TensorFlow's experimental timestamped allocator. If absent, they do not. */
   readonly timestampedAllocator?: boolean | undefined;
@@ -308,6 +308,8 @@ export interface CollectiveRecipe {
   readonly streams: number | null;
   /** Unlike `wire`, this rounds gradients on the device, which also halves the copies to the host. */
   readonly bf16Buckets?: { readonly megabytes: number } | null | undefined;
+  /** Whether the GPUs of a run on one node exchange their tensors through NCCL. */
+  readonly nccl?: boolean | undefined;
   /** Low-rank gradient compression. The key has no default, which would change the hash of every other recipe. */
   readonly powerSGD?: { readonly rank: number; readonly startStep: number | null } | null | undefined;
 }

@@ -110,7 +110,7 @@ const recipe = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'true compiles the forward and backward passes with XLA, between the collective ops. A GPU does so by default for an IResNet in 16 bits without SyncBatchNorm. Otherwise it compiles only PReLU, GELU, LayerNorm, softmax and the optimiser’s update, and false turns that off too. If this key is absent and XLA fails in the first step, the run continues as with false.',
+      'Whether XLA compiles the training step, like torch.compile. By default it does on a GPU, unless the run is deterministic. If this key is absent and XLA fails in the first step, the run continues as with false.',
     ),
   timestampedAllocator: z
     .boolean()
@@ -211,6 +211,12 @@ const recipe = z.strictObject({
         .optional()
         .describe(
           'Packs gradients as bfloat16 on the device and adds them in float32, like bf16_compress_hook in PyTorch. This halves the copies to the host and the network traffic. {} turns it on and null turns it off. By default it is on for a new run in bf16 on GPUs, unless deterministic, powerSGD or wire: fp32 is set. It then takes its size from bucketMegabytes, if that is set.',
+        ),
+      nccl: z
+        .boolean()
+        .optional()
+        .describe(
+          'true lets the GPUs of a run on one node exchange gradients and statistics directly, through NCCL, and not through the host. It needs XLA. A run on several nodes, or one in which NCCL fails its test, says so and uses the host.',
         ),
       powerSGD: z
         .strictObject({

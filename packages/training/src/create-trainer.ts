@@ -8,6 +8,7 @@ import { assertLayersExist } from './optimizer/parameter-groups.ts';
 import { scheduleFactor } from './optimizer/schedule.ts';
 import { UNSHIFTED_CLOCK } from './optimizer/step-clock.ts';
 import { memoryWith } from './plan/estimate-memory.ts';
+import { wantsNccl } from './plan/fusion.ts';
 import { numValues, withBlankWeights, withFrozenBackbone } from './plan/model.ts';
 import { allReducedParameters, planTraining, type TrainerOptions, type TrainingPlan } from './plan/training-plan.ts';
 import { replicaHashes } from './replica/replica-hashes.ts';
@@ -16,7 +17,7 @@ import { shardedHead } from './state/shard.ts';
 import { holdVariables, isOfHead, readHeld, stateHash, writeVariables } from './state/trainer-state.ts';
 import { averageName, createVariables } from './state/variables.ts';
 import { Prefetcher } from './step/batch-feed.ts';
-import { type GradientStep, gradientStep, type StepGradients } from './step/gradient-step.ts';
+import { type GradientStep, gradientStep, type Groups, type StepGradients } from './step/gradient-step.ts';
 import { disposeAll } from './step/host-arrays.ts';
 import { INITIAL_SCALING, LOSS_SCALING, lossScaling } from './step/loss-scaling.ts';
 import { trainingModeEmbedder } from './step/training-mode-embedder.ts';
@@ -78,10 +79,12 @@ export function createTrainer(options: TrainerOptions): Trainer {
   // The gradient graphs are compiled lazily, because the process group may not exist yet. `store` caches those of recent
   // world sizes, and `stepsByPhase` runs them in the current group.
   const store = programStore();
-  let currentGroup = group;
+  let groups: Groups = { group, devices: null };
+  // Until NCCL has been tried, the graphs that are compiled ahead expect it to work.
+  let hasDeviceGroup = wantsNccl(recipe, engine);
   let stepsByPhase: Partial<Record<Phase, GradientStep>> = {};
   const gradientStepFor = (phasePlan: TrainingPlan, phase: Phase): GradientStep =>
-    (stepsByPhase[phase] ??= gradientStep(store, phasePlan, stepPrograms(engine, phasePlan, variables), currentGroup));
+    (stepsByPhase[phase] ??= gradientStep(store, phasePlan, stepPrograms(engine, phasePlan, variables), groups));
 
   /** Takes a snapshot of the variables, which `readHeld` later copies to the host. */
   const hold = (only?: 'replicated'): HeldState =>
@@ -128,9 +131,10 @@ export function createTrainer(options: TrainerOptions): Trainer {
       return gradientStepFor(plan, 'regular').planHash;
     },
     estimateBytes: () => memoryWith(plan, gradientStepFor(plan, 'regular').peakBytes),
-    regroup(next) {
-      plan = planTraining(options, next);
-      currentGroup = next;
+    regroup(next, devices = null) {
+      if (next !== null && next.size > 1) hasDeviceGroup = devices !== null;
+      plan = planTraining(options, next && { rank: next.rank, size: next.size, hasDeviceGroup });
+      groups = { group: next, devices };
       stepsByPhase = {};
       store.trim();
       prefetcher[Symbol.dispose]();
@@ -139,7 +143,7 @@ export function createTrainer(options: TrainerOptions): Trainer {
     compileAhead(size) {
       try {
         const programs = ranksAfterResize(plan, size)
-          .map((rank) => planTraining(options, { rank, size }))
+          .map((rank) => planTraining(options, { rank, size, hasDeviceGroup }))
           .map((resized) => planOfPhase(resized, phaseAt(resized, step, totalSteps)))
           .map((phasePlan) => stepPrograms(engine, phasePlan, variables));
         return compileNext(store, programs);

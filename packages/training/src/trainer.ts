@@ -1,4 +1,5 @@
 import type { Group } from '@circlet/collective';
+import type { DeviceGroup } from '@circlet/tensorflow';
 import type { ImageBatch } from '@circlet/data';
 import type { Pass } from './plan/passes.ts';
 import type { ReplicaHashes } from './replica/replica-hashes.ts';
@@ -88,9 +89,10 @@ export interface Trainer extends AsyncDisposable {
    * Switches to another process group, and divides the micro-batches among its ranks. The variables keep their values.
    * With a sharded head, the rank and the world size must stay the same.
    *
+   * @param devices - The same ranks' group in NCCL, which then carries the tensors of a step.
    * @throws TrainingPlanError (`CIRCLET_TRAINING_PLAN`) if the recipe cannot be trained with this world size
    */
-  regroup(group: Group | null): void;
+  regroup(group: Group | null, devices?: DeviceGroup | null): void;
   /** Compiles one graph that is missing for this world size, to speed up a later `regroup`. Returns whether it did. */
   compileAhead(numRanks: number): boolean;
 }

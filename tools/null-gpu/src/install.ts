@@ -33,6 +33,7 @@ const MATH = [
   'libcufft.so.11',
   'libcusolver.so.11',
   'libcusparse.so.12',
+  'libnccl.so.2',
 ];
 
 /** The one library of the null GPU is linked under each of these names. */

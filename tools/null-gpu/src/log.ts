@@ -23,6 +23,7 @@ export type LogEvent = { readonly us: number } & (
   | { readonly kind: 'context'; readonly gpu: number; readonly ordinal: number }
   | ({ readonly kind: 'launch'; readonly gpu: number; readonly kernel: string; readonly numKernels: number } & Span)
   | ({ readonly kind: 'memset'; readonly gpu: number; readonly bytes: number } & Span)
+  | { readonly kind: 'collective'; readonly gpu: number; readonly name: string; readonly bytes: number }
   | { readonly kind: 'peak'; readonly gpu: number; readonly bytes: number }
   | { readonly kind: 'graphUpdate' | 'capture'; readonly gpu: number }
   | { readonly kind: 'sync'; readonly gpu: number; readonly scope: SyncScope; readonly endUs: number }

@@ -7,8 +7,9 @@ import { unlessAborted, within } from '@circlet/common/internal/waiting';
 import type { ControlBodies } from '@circlet/protocol';
 import { parseStoredRecipe } from '@circlet/recipe';
 import { dividesAnew } from '@circlet/recipe/internal';
+import type { DeviceGroup } from '@circlet/tensorflow';
 import { broadcastJson } from '@circlet/training';
-import { Gathering, type Move } from '@circlet/training/internal';
+import { Gathering, type Move, wantsNccl } from '@circlet/training/internal';
 import { adoptCheckpoints, resumedBest } from '../checkpoint/best-score.ts';
 import { sparedOnResume } from '../checkpoint/checkpoints.ts';
 import { assertSameArithmetic, restoreNewest, type RestoredState } from '../checkpoint/restore.ts';
@@ -20,6 +21,7 @@ import { resumedPretrained } from '../selection/pretrained-weights.ts';
 import { connectionNotes } from '../telemetry/connection-notes.ts';
 import { timeSteps } from '../telemetry/step-timing/time-steps.ts';
 import type { GenerationWork } from './run-membership.ts';
+import { formDeviceGroup } from './device-group.ts';
 import { formGroup } from './generation.ts';
 import { initializeWeights } from './initial-weights.ts';
 import type { Participant } from './participant.ts';
@@ -31,6 +33,8 @@ interface Generation {
   /** The coordinator's message with the members and this worker's rank. */
   readonly prepare: ControlBodies['prepare'];
   readonly group: Group;
+  /** The same ranks' group in NCCL, if they have one. */
+  readonly devices: DeviceGroup | null;
   readonly signal: AbortSignal;
 }
 
@@ -48,6 +52,7 @@ export function generationWork(
   const { metrics, data, recipe } = worker;
   flight.begin(prepare.generation, prepare.members.length);
   let group: Group | null = null;
+  let devices: DeviceGroup | null = null;
   let committing: Promise<void> | null = null;
   const commit: Move['commit'] = (barriers) => {
     signal.throwIfAborted();
@@ -70,9 +75,13 @@ export function generationWork(
       const warn = (text: string): void => self.log('warn', text);
       // A leaver or a stop must not wait for a newcomer's images, or for the threads in which abandoned steps still compile.
       if (willTrain(prepare)) await self.allReduceTest.run(group, signal);
+      if (willTrain(prepare) && group.size > 1 && recipe.collective.nccl === true) {
+        const isAble = wantsNccl(recipe, worker.engine) && welcome.withoutXla !== true;
+        devices = await formDeviceGroup({ engine: worker.engine, group, isAble, signal, log: self.log });
+      }
       const options = { group, checked: prepare.data, signal, onShare, warn };
       const check = willTrain(prepare) ? await data.hashContent(options) : null;
-      const generation = { prepare, group, signal };
+      const generation = { prepare, group, devices, signal };
       const givesWeights = holders.length > 0 || purpose === 'handOver';
       // The coordinator refuses the workers of a differing copy, so this generation will not train.
       if (check?.isSame !== false && (!givesWeights || (await hasSameData(group, data.fingerprint)))) {
@@ -81,13 +90,17 @@ export function generationWork(
       }
       return { ...readyMessage(self, generation), ...(check && { data: check }) };
     },
-    train: (readRequests, giveUp) => train(self, { prepare, group: group as Group, signal }, { readRequests, giveUp }),
+    train: (readRequests, giveUp) =>
+      train(self, { prepare, group: group as Group, devices, signal }, { readRequests, giveUp }),
     abort(reason) {
       const abort = (): void => group?.abort(reason);
       if (committing === null) abort();
       else within(committing, COMMIT_MS, undefined).then(abort, abort);
     },
-    close: async () => await group?.[Symbol.asyncDispose](),
+    async close() {
+      await devices?.[Symbol.asyncDispose]();
+      await group?.[Symbol.asyncDispose]();
+    },
   };
 }
 
@@ -146,13 +159,13 @@ async function finishCheckpoint({ trainer, saves }: Participant, { group, signal
 }
 
 /** Gets the trainer of this rank and world size, and checks that it can compute its share of the batch. */
-async function takePlace(self: Participant, { prepare, group, signal }: Generation): Promise<void> {
+async function takePlace(self: Participant, { prepare, group, devices, signal }: Generation): Promise<void> {
   const { worker, link } = self;
   if (prepare.purpose === 'handOver') return;
   const size = prepare.members.length;
   link.setPhase(self.trainer.step, 'building');
   self.trainer = await worker.trainerAt({ rank: prepare.rank, size }, /* skipInit */ prepare.resumePath !== '');
-  self.trainer.regroup(group);
+  self.trainer.regroup(group, devices);
   if (!willTrain(prepare)) return;
   try {
     worker.checkShare(self.trainer, prepare);
@@ -247,7 +260,7 @@ async function startNewRun(self: Participant, { group, signal }: Generation): Re
   return initializeWeights({ ...shared, trainer, group });
 }
 
-function readyMessage(self: Participant, { prepare, group }: Generation): ControlBodies['ready'] {
+function readyMessage(self: Participant, { prepare, group, devices }: Generation): ControlBodies['ready'] {
   const { worker, trainer, rankState } = self;
   const { data } = worker;
   const { generation, members } = prepare;
@@ -268,7 +281,7 @@ function readyMessage(self: Participant, { prepare, group }: Generation): Contro
     numParameters: trainer.numParameters,
     notes: [
       ...worker.notes,
-      ...connectionNotes(group, members),
+      ...(devices === null ? connectionNotes(group, members) : []),
       ...data.split.train.notes,
       ...data.split.train.caveats,
       ...data.sampler.notes,

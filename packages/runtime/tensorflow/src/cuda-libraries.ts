@@ -1,7 +1,7 @@
 // The loader prefers LD_PRELOAD and LD_LIBRARY_PATH to the CUDA libraries that are installed beside TensorFlow. An environment
 // module or a Python environment often sets those variables.
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, isAbsolute, join } from 'node:path';
 import { compareVersions } from './install/platform.ts';
 import { tryOr } from './try-or.ts';
 
@@ -26,6 +26,12 @@ function replacements(directory: string, { LD_PRELOAD = '', LD_LIBRARY_PATH = ''
       const isOther = folder !== undefined && realpathSync(join(folder, name)) !== realpathSync(path);
       return isOther ? { name, variable: 'LD_LIBRARY_PATH', entry: folder } : [];
     });
+}
+
+/** Returns the file that TensorFlow would load for an installed library, such as `nccl/lib/libnccl.so.2`. */
+export function libraryPath(directory: string, library: string, { LD_LIBRARY_PATH = '' }: NodeJS.ProcessEnv): string {
+  const replacing = LD_LIBRARY_PATH.split(':').map((folder) => join(folder, basename(library)));
+  return replacing.find((path) => isAbsolute(path) && existsSync(path)) ?? join(directory, '../nvidia', library);
 }
 
 /** Returns why TensorFlow would refuse the cuDNN of this version that a variable has brought, or null. */

@@ -99,6 +99,8 @@ export interface ProgramDefinition {
   readonly precision: Precision;
   /** Whether `allReduce` and `allGather` of `@circlet/ops` reach other ranks. If not, they return their inputs. */
   readonly ports: boolean;
+  /** Whether NCCL performs those ops, in the {@link DeviceGroup} that the process is in. It needs `xla`. Default: false. */
+  readonly portsOnDevice?: boolean;
   /** The number of ranks that SyncBatchNorm spans in a graph with `ports`. Default: 1. */
   readonly worldSize?: number;
   /**
@@ -174,6 +176,12 @@ export interface Collectives {
   allGather(port: Port, local: Float32Array, signal: AbortSignal, out?: Float32Array): Promise<Float32Array>;
   /** Returns this rank's segment of the sum over all ranks. Only a graph with such an op needs it. */
   reduceScatter?(port: Port, all: Float32Array, signal: AbortSignal): Promise<Float32Array>;
+}
+
+/** The GPUs of a node, which exchange their tensors directly. Disposal aborts the ops that are under way. */
+export interface DeviceGroup extends AsyncDisposable {
+  /** Returns why the group has failed, or null. Ask after reading a result, because a failed op leaves garbage. */
+  failure(): string | null;
 }
 
 /** The timing of one collective op, on the clock of `performance.now()`. */

@@ -8,3 +8,8 @@ import type { Engine } from '@circlet/tensorflow';
 export function usesXla({ xla, deterministic }: Recipe, { usesGpu = false }: Pick<Engine, 'usesGpu'>): boolean {
   return xla ?? (usesGpu && !deterministic);
 }
+
+/** Returns whether a rank can and should exchange its tensors through NCCL, which only compiled programs can call. */
+export function wantsNccl(recipe: Recipe, engine: Pick<Engine, 'usesGpu'>): boolean {
+  return recipe.collective.nccl === true && engine.usesGpu === true && usesXla(recipe, engine);
+}

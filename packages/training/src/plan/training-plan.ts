@@ -16,7 +16,10 @@ import { assignMicroBatches, countRows, type MicroBatchRange, microBatchRows } f
 import { buildModel, HEAD, type Model } from './model.ts';
 
 /** A worker's rank and the world size. */
-export type Place = Pick<Group, 'rank' | 'size'>;
+export interface Place extends Pick<Group, 'rank' | 'size'> {
+  /** Whether the ranks are connected by NCCL. Default: false. */
+  readonly hasDeviceGroup?: boolean;
+}
 
 export interface TrainerOptions {
   /** The engine compiles traced functions into TensorFlow graphs, like `torch.compile`. */
@@ -109,6 +112,8 @@ export interface TrainingPlan {
   readonly rowCounts: readonly number[];
   /** Whether the graphs contain collective ops, such as the all-reduce of the gradients. */
   readonly hasCollectives: boolean;
+  /** Whether NCCL performs those ops, so that their tensors stay on the device. */
+  readonly portsOnDevice: boolean;
   /** The gradients that PowerSGD compresses; null if all are all-reduced as they are. */
   readonly compression: Compression | null;
 }
@@ -199,6 +204,7 @@ export function planTraining(options: Omit<TrainerOptions, 'group' | 'place'>, p
     ...split,
     ...accumulation,
     hasCollectives,
+    portsOnDevice: size > 1 && place?.hasDeviceGroup === true,
     compression,
   };
 }

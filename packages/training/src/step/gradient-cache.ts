@@ -129,6 +129,7 @@ export function compileTrainingEmbedding(
     ports: syncsBatchNorm(plan),
     worldSize: plan.ranks.length,
     portsInTraceOrder: plan.depthsDiffer,
+    portsOnDevice: plan.portsOnDevice,
     inputs: { images: imagesSpec(plan), dropoutSeeds: { shape: [passesInGraph, 2], dtype: 'int32' } },
     variables: parameters,
     // The gradient graph repeats this pass, and should round alike.
@@ -167,6 +168,7 @@ export function compileBatchLoss(
     precision: 'fp32',
     ports: plan.hasCollectives && ranksShareWork,
     portsInTraceOrder: plan.depthsDiffer,
+    portsOnDevice: plan.portsOnDevice,
     xla: usesXla(recipe, engine),
     inputs: {
       embeddings: { shape: [global, cachedWidth(plan)], dtype: 'float32' },

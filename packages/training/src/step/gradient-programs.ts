@@ -74,6 +74,7 @@ export function compileGradients(
     ports: (plan.hasCollectives && position.last) || syncsBatchNorm(plan),
     worldSize: plan.ranks.length,
     portsInTraceOrder: plan.depthsDiffer,
+    portsOnDevice: plan.portsOnDevice,
     inputs: inputSpecs(plan, position),
     variables: parameters,
     xla: usesXla(plan.recipe, engine),

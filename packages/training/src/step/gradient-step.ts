@@ -5,7 +5,7 @@
 // 2. Each graph backpropagates its images and accumulates the gradients. The last graph all-reduces the sum.
 // 3. The host reads the loss, the gradient norms, and a sample of pair similarities for the dashboard.
 import { defaultReducer, type Group, type Reducer } from '@circlet/collective';
-import type { Collectives, DeviceTensor, HostArray, PortTimes, Program } from '@circlet/tensorflow';
+import type { Collectives, DeviceGroup, DeviceTensor, HostArray, PortTimes, Program } from '@circlet/tensorflow';
 import { BATCH_EMBEDDINGS, BATCH_LABELS } from '../objective/cross-batch-memory.ts';
 import { HEAD } from '../plan/model.ts';
 import type { GraphTimes } from '../plan/passes.ts';
@@ -63,10 +63,15 @@ interface GradientOptions {
   readonly upcoming?: Promise<readonly TrainingBatch[]> | undefined;
 }
 
-/** What all steps of a plan share. */
-interface StepContext {
-  readonly plan: TrainingPlan;
+/** What connects a rank to the others: the process group, and on some nodes NCCL's. */
+export interface Groups {
   readonly group: Group | null;
+  readonly devices: DeviceGroup | null;
+}
+
+/** What all steps of a plan share. */
+interface StepContext extends Groups {
+  readonly plan: TrainingPlan;
   /** There is one program for each accumulation step. */
   readonly programs: readonly Program[];
   readonly cache: GradientCache | null;
@@ -85,7 +90,7 @@ export function gradientStep(
   store: ProgramStore,
   plan: TrainingPlan,
   needed: StepPrograms,
-  group: Group | null,
+  { group, devices }: Groups,
 ): GradientStep {
   const take = ({ key, compile }: NeededProgram): Program => store.take(key, compile);
   const programs = needed.gradients.map(take);
@@ -105,7 +110,18 @@ export function gradientStep(
   const reducer = plan.recipe.deterministic ? defaultReducer() : null;
   const collectives =
     plan.hasCollectives && group !== null ? groupCollectives(group, plan.recipe.collective.wire) : undefined;
-  const context = { plan, group, programs, cache, sampling, reducer, collectives, waited: awaitAndTime, gatherWait };
+  const context = {
+    plan,
+    group,
+    devices,
+    programs,
+    cache,
+    sampling,
+    reducer,
+    collectives,
+    waited: awaitAndTime,
+    gatherWait,
+  };
   return {
     planHash: planHash(plan, programs.at(-1) as Program),
     flops: flopsOf([
@@ -122,7 +138,7 @@ async function computeGradients(
   microBatches: readonly TrainingBatch[],
   options: GradientOptions,
 ): Promise<StepGradients> {
-  const { plan, group, cache, sampling, gatherWait } = context;
+  const { plan, cache, sampling, gatherWait } = context;
   const { step, signal, prefetcher, upcoming } = options;
   const beginMs = performance.now();
   using feed = prefetcher.beginStep(plan, microBatches, upcoming);
@@ -136,7 +152,7 @@ async function computeGradients(
   try {
     await executeGraphs(context, feed, inputs, cached, options, results);
     const { outputs } = results;
-    const { normSyncMs, squaredNormOfSum, ...lossAndNorms } = await readLossAndNorms(outputs, cached, group, options);
+    const { normSyncMs, squaredNormOfSum, ...lossAndNorms } = await readLossAndNorms(outputs, cached, context, options);
     const similaritiesOnDevice = cachedSimilarities ?? removeOutput(outputs, SIMILARITIES);
     cachedSimilarities = undefined; // `sampling.take` disposes of the tensor, so the `catch` below must not.
     const similarities = await sampling.take(similaritiesOnDevice);
@@ -217,15 +233,20 @@ async function executeGraphs(
  * Reads the loss and the gradients' squared norms, which decide whether a step is clipped or skipped. Their last bits
  * depend on the thread count and the GPU model, so all ranks adopt rank 0's norms and cached loss. That takes
  * `normSyncMs` milliseconds. The same op counts the ranks that have their next batch, whose labels then set out.
+ *
+ * With NCCL, that op also carries the commit flags. A rank joins it only after it has seen its own ops succeed, so no rank
+ * applies what an aborted one has left behind.
  */
 async function readLossAndNorms(
   outputs: Record<string, DeviceTensor>,
   cached: CachedGradients | null,
-  group: Group | null,
-  { signal, prefetcher }: GradientOptions,
+  { plan, group, devices }: StepContext,
+  { signal, prefetcher, commitFlags }: GradientOptions,
 ): Promise<
   Pick<StepGradients, 'loss' | 'statistics' | 'squaredNorms'> & Record<'normSyncMs' | 'squaredNormOfSum', number>
 > {
+  const flags = plan.portsOnDevice ? commitFlags : undefined;
+  await flags?.prepare?.();
   // The graphs' loss and its statistics exclude the losses of the caching pass.
   const [localBackbone = NaN, localHead = NaN, squaredNormOfSum = NaN, loss = NaN, ...statistics] =
     await readAndDispose(removeOutput(outputs, SUMMARY));
@@ -240,7 +261,15 @@ async function readLossAndNorms(
   if (group !== null && group.size !== 1) {
     // The other ranks add zeros. Unlike an all-reduce, a broadcast would let rank 0 apply a step that no peer finished.
     if (group.rank !== 0) values.fill(0, 0, -1);
-    await group.allReduce([values], { name: 'gradient norm', lane: 'urgent', wire: 'fp32', ...(signal && { signal }) });
+    const failure = devices?.failure() ?? null;
+    if (failure !== null) group.abort(failure);
+    flags?.mark();
+    await group.allReduce(flags === undefined ? [values] : [values, flags.marks], {
+      name: 'gradient norm',
+      lane: 'urgent',
+      wire: 'fp32',
+      ...(signal && { signal }),
+    });
     if (values.at(-1) === group.size) void next?.labels(group, signal);
   }
   const [backbone = NaN, head = NaN, cachedLoss = NaN] = values;

@@ -90,11 +90,12 @@ function gradientsKey(plan: TrainingPlan, position: MicroBatchPosition): string 
   ]);
 }
 
-/** Returns the part of every key that says how the batch is divided among graphs and ranks. */
+/** Returns the part of every key that says how the batch is divided among graphs and ranks, and what connects the ranks. */
 function batchLayout(plan: TrainingPlan): unknown[] {
   const { gathering, rank, samplesInGraph, microBatchSize, depthsDiffer, rowCounts: samplesByRank } = plan;
   const dependsOnRank = gathering === 'direct' || plan.head?.sharded === true;
-  return [gathering, samplesInGraph, microBatchSize, depthsDiffer, dependsOnRank ? [rank, ...samplesByRank] : []];
+  const place = dependsOnRank ? [rank, ...samplesByRank] : [];
+  return [gathering, samplesInGraph, microBatchSize, depthsDiffer, place, plan.portsOnDevice];
 }
 
 /** Compiles the first of these graphs that the store lacks, and returns whether there was one. */

@@ -67,8 +67,9 @@ it.each<[string, Overrides, Overrides]>([
   using _gpu = asGpu();
   const got = await train({ ...shared, ...onGpu });
 
-  expect(controlEdges).toHaveBeenCalled();
-  if (onGpu['xla'] !== true) expect(newOps.mock.calls.map(([, type]) => type)).toContain('Pad');
+  // With XLA, the segments order the buckets.
+  expect(controlEdges.mock.calls.length > 0).toBe(onGpu['xla'] !== true);
+  expect(newOps.mock.calls.map(([, type]) => type)).toContain(onGpu['xla'] === true ? 'PartitionedCall' : 'Pad');
   expect(got.loss / expected.loss).toBeCloseTo(1, 5);
   expect(updateError(got, expected)).toBeLessThan(1e-4);
 });

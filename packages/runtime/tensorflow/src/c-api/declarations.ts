@@ -92,6 +92,10 @@ export interface CApi {
   TF_SetAttrType: Call<[description: Pointer, name: string, value: number], void>;
   TF_SetAttrTypeList: Call<[description: Pointer, name: string, values: Int32Array, count: number], void>;
   TF_SetAttrShape: Call<[description: Pointer, name: string, dims: Dims, numDims: number], void>;
+  TF_SetAttrShapeList: Call<
+    [description: Pointer, name: string, dims: Dims[], numDims: Int32Array, count: number],
+    void
+  >;
   TF_SetAttrTensor: Call<[description: Pointer, name: string, tensor: Pointer, status: Pointer], void>;
   TF_SetAttrFuncName: Call<[description: Pointer, name: string, value: string, bytes: number], void>;
   TF_FinishOperation: Call<[description: Pointer, status: Pointer], Pointer>;
@@ -272,6 +276,7 @@ export function declareCApi(declare: Declare): CApi {
     TF_SetAttrType: ['void', [ptr, str, int]],
     TF_SetAttrTypeList: ['void', [ptr, str, ints, int]],
     TF_SetAttrShape: ['void', [ptr, str, dims, int]],
+    TF_SetAttrShapeList: ['void', [ptr, str, 'void **', ints, int]],
     TF_SetAttrTensor: ['void', [ptr, str, ptr, ptr]],
     TF_SetAttrFuncName: ['void', [ptr, str, str, sizeT]],
     TF_FinishOperation: [ptr, [ptr, ptr]],

@@ -1,6 +1,7 @@
 import type { Pointer } from '../c-api/declarations.ts';
 import { DT, numElements } from '../dtypes.ts';
 import type { Port } from '../engine.ts';
+import { DeviceCollectives } from './device-collectives.ts';
 import { boolAttribute, type Graph, type GraphNode, stringAttribute, typeAttribute } from './graph.ts';
 import { queueAttributes } from './host-queue.ts';
 
@@ -41,11 +42,15 @@ const MIN_UNCOPIED_ELEMENTS = 16_384;
 
 /** Adds collective ops to a graph. */
 export class CollectiveGraph {
+  /** The ops that pass through the host. */
   readonly ops: CollectiveNode[] = [];
+  /** If this is set, it performs all ops instead. */
+  readonly onDevice: DeviceCollectives | null;
   readonly worldSize: number;
   readonly #graph: Graph;
 
-  constructor(graph: Graph, worldSize: number = 1) {
+  constructor(graph: Graph, worldSize: number = 1, isOnDevice: boolean = false) {
+    this.onDevice = isOnDevice ? new DeviceCollectives(graph) : null;
     this.#graph = graph;
     this.worldSize = worldSize;
   }
@@ -54,7 +59,9 @@ export class CollectiveGraph {
   allReduce(request: Omit<CollectiveRequest, 'kind'>, values: readonly GraphNode[]): GraphNode[] {
     const name = this.#numbered(request.name);
     const small = values.filter((value) => !isSentSeparately(value));
-    const sent = values.filter(isSentSeparately).map((value, index) => this.#unshared(value, `${name}/${index}`));
+    const sent = values
+      .filter(isSentSeparately)
+      .map((value, index) => this.#unshared(value, `${name}/${index}`, request));
     if (small.length > 0) sent.push(this.#concatenated(small, name));
     const sums = this.#addOp({ ...request, name, kind: 'allReduce' }, sent, sent.map(lengthOf));
     // `sums` is [...large, all small ones]. The last is taken off and split, and both lists are merged in input order.
@@ -83,16 +90,17 @@ export class CollectiveGraph {
   /** All-gathers or reduce-scatters a float32 tensor, and returns the flattened result. */
   exchange(request: CollectiveRequest, value: GraphNode, resultLength: number): GraphNode {
     const name = this.#numbered(request.name);
-    const sent = isSentSeparately(value) ? this.#unshared(value, name) : this.#concatenated([value], name);
+    const sent = isSentSeparately(value) ? this.#unshared(value, name, request) : this.#concatenated([value], name);
     return this.#addOp({ ...request, name }, [sent], [resultLength])[0] as GraphNode;
   }
 
   /** Appends a number, so that ops with the same name can be told apart. */
   #numbered(name: string): string {
-    return `${name}#${this.ops.length}`;
+    return `${name}#${this.ops.length + (this.onDevice?.effects.length ?? 0)}`;
   }
 
   #addOp(request: CollectiveRequest, sent: readonly GraphNode[], resultLengths: readonly number[]): GraphNode[] {
+    if (this.onDevice !== null) return this.onDevice.add(request, sent, resultLengths);
     const graph = this.#graph;
     const index = this.ops.length;
     const outbound = graph.placeholder(`outbound_${index}`, [], DT.RESOURCE);
@@ -117,8 +125,10 @@ export class CollectiveGraph {
    * Snapshot forwards its input's memory if nothing else refers to it, as with most gradients, and otherwise copies it.
    * The attribute keeps TensorFlow from merging this op with an equal one of another collective op.
    */
-  #unshared(value: GraphNode, name: string): GraphNode {
+  #unshared(value: GraphNode, name: string, { lane }: Pick<CollectiveRequest, 'lane'>): GraphNode {
     const flat = this.#graph.reshape(value, [lengthOf(value)]);
+    // NCCL writes an urgent op's result into new memory.
+    if (this.onDevice !== null && lane === 'urgent') return flat;
     return this.#graph.add1(
       'Snapshot',
       [flat],

@@ -6,6 +6,7 @@ import { mayWorkWithoutXla, namesXlaOp } from '../cuda-compiler.ts';
 import { DT, numElements } from '../dtypes.ts';
 import type { Collectives, HostArray, Program, ProgramDefinition, RunOptions, TensorSpec } from '../engine.ts';
 import { OperationError, RunAbandonedError, XlaError } from '../errors.ts';
+import { runsOnDevice } from '../nccl/calls.ts';
 import { gpusOf, type Runtime, usesOneDnn } from '../runtime.ts';
 import { checked } from '../status.ts';
 import { callAsync, type CallOptions } from './call.ts';
@@ -53,6 +54,7 @@ export class FunctionRunner {
   readonly #programName: string;
   readonly #functionName: string;
   readonly #usesXla: boolean;
+  readonly #usesNccl: boolean;
   readonly #callOptions: CallOptions;
   readonly #server: CollectiveServer;
   /** A run blocks one pool thread for the graph, and one for each stream of collective ops. */
@@ -68,6 +70,7 @@ export class FunctionRunner {
     this.#programName = definition.name;
     this.#functionName = functionName;
     this.#usesXla = definition.xla === true;
+    this.#usesNccl = definition.ports && definition.portsOnDevice === true;
     this.#callOptions = callOptionsOf(runtime, definition, traced);
     this.#server = createCollectiveServer(runtime, functionName, traced.collectives);
     this.collectives = this.#server.ops;
@@ -110,6 +113,10 @@ export class FunctionRunner {
       }
     })();
     this.#setPending(mayOverlap ? Promise.allSettled([previous, execution]) : execution);
+    if (this.#usesNccl) {
+      runsOnDevice.add(execution);
+      void execution.catch(noop).then(() => runsOnDevice.delete(execution));
+    }
     return unlessAborted(execution, stop.signal);
   }
 

@@ -334,7 +334,10 @@ function setGraphAttribute(api: CApi, description: Pointer, attribute: OpAttribu
         : api.TF_SetAttrType(description, name, value as number);
     case ATTRIBUTE.SHAPE: {
       const shape = value as readonly number[];
-      return api.TF_SetAttrShape(description, name, toDims(shape), shape.length);
+      if (!isList(shape[0])) return api.TF_SetAttrShape(description, name, toDims(shape), shape.length);
+      const shapes = value as readonly (readonly number[])[];
+      const ranks = Int32Array.from(shapes, ({ length }) => length);
+      return api.TF_SetAttrShapeList(description, name, shapes.map(toDims), ranks, shapes.length);
     }
     case ATTRIBUTE.FUNCTION:
       return api.TF_SetAttrFuncName(description, name, value as string, Buffer.byteLength(value as string));

@@ -69,7 +69,7 @@ export function traceProgram(
   registerMissingGradients();
   const codeLocation = tracePosition();
   const trace = newTrace(runtime, tfjs, definition, directConvolutions, codeLocation);
-  const collectiveGraph = new CollectiveGraph(trace.graph, definition.worldSize);
+  const collectiveGraph = new CollectiveGraph(trace.graph, definition.worldSize, definition.portsOnDevice);
   const activeProgram = definition.ports ? { trace, collectives: collectiveGraph } : { trace };
   return whileTracing(tfjs, activeProgram, () => {
     const { scope, placeholders, variableAccess, names } = symbolicArguments(trace, tfjs, definition);
@@ -98,7 +98,12 @@ export function traceProgram(
       channelsFirst: gpusOf(runtime).length > 0 && prefersChannelsFirst(trace),
       outputs,
       flops: trace.flops,
-      effects: [...updates, ...collectives.flatMap((op) => [op.enqueue, op.dequeue]), ...lastCancellationOps],
+      effects: [
+        ...updates,
+        ...collectives.flatMap((op) => [op.enqueue, op.dequeue]),
+        ...(collectiveGraph.onDevice?.effects ?? []),
+        ...lastCancellationOps,
+      ],
       hash,
       tileableConvolutions: trace.tileableConvolutions,
       collectiveOrder,

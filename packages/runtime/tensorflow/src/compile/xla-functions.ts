@@ -106,6 +106,9 @@ class GraphCopy implements Disposable {
   /** This has the placeholders and the results of calls. */
   readonly #tensors = new Map<string, GraphNode['output']>();
 
+  /** The calls are launched in their order. A bucket then leaves before the next segment, and all ranks call NCCL in one order. */
+  #lastCall: readonly Predecessor[] = [];
+
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
     this.#graph = new Graph(runtime.api);
@@ -127,7 +130,9 @@ class GraphCopy implements Disposable {
   addCall(name: string, { ops, inputs, outputs, effects }: Segment): void {
     const type = effects.length === 0 ? 'PartitionedCall' : 'StatefulPartitionedCall';
     const attributes = xlaCallAttributes(name, inputs, outputs);
-    const call = this.#graph.addOperation(type, [inputs.map(this.#copyOf)], attributes, this.#awaited(ops));
+    const awaited = [...this.#lastCall, ...this.#awaited(ops)];
+    const call = this.#graph.addOperation(type, [inputs.map(this.#copyOf)], attributes, awaited);
+    this.#lastCall = [{ operation: call, depth: 0 }];
     for (const { operation } of ops) this.#ops.getOrInsert(operation, call);
     for (const [index, node] of outputs.entries()) this.#tensors.set(keyOf(node), { oper: call, index });
   }

@@ -9,6 +9,7 @@
 // it, where XLA can fuse it with its readers. So a segment never waits for a collective op that was traced after it ends.
 import type { Pointer } from '../c-api/declarations.ts';
 import type { FunctionBody } from './add-function.ts';
+import { callKindOf } from './device-collectives.ts';
 import type { RecordedOp } from './graph.ts';
 import { PRODUCT_OPS } from './precision.ts';
 
@@ -51,14 +52,15 @@ class Division {
     this.#positions = new Map(ops.map(({ operation }, position) => [operation, position]));
     this.#isCompiled = (op) => op.type !== 'Placeholder' && isCompiled(op);
     for (const op of ops.filter(this.#isCompiled)) {
-      if (dependenciesOf(op).every((operation) => this.#constants.has(operation))) this.#constants.add(op.operation);
+      if (callKindOf(op) === undefined && dependenciesOf(op).every((operation) => this.#constants.has(operation)))
+        this.#constants.add(op.operation);
     }
     this.#products = ops.filter((op) => PRODUCT_OPS.has(op.type) && this.#isCompiled(op)).reverse();
     for (const op of ops.filter(({ type }) => type === 'Placeholder')) this.#addOutside(op);
   }
 
   /**
-   * Lists the ops before which a segment may have to end. An op's time is the position of the last product or uncompiled op
+   * Lists the ops before which a segment may have to end. An op's time is the position of the last product or collective result
    * that it needs. So a gradient bucket, which is traced after the whole backward pass, leaves as soon as it is complete.
    */
   breaks(): { readonly op: RecordedOp; readonly time: number }[] {
@@ -67,13 +69,14 @@ class Division {
     for (const [position, op] of [...this.#ops.values()].entries()) {
       const latestOf = (operations: readonly Pointer[]): number =>
         operations.reduce((latest, operation) => Math.max(latest, times.get(operation) ?? -1), -1);
-      const time = latestOf(dependenciesOf(op));
+      // A bucket's result is awaited where it was traced, after the backward pass.
+      const isResult = op.type === 'QueueDequeueV2' || callKindOf(op) === 'wait';
+      const time = isResult ? position : latestOf(dependenciesOf(op));
       // An update waits for the reads of its variable, which XLA orders within a program.
       const waits = op.predecessors.some((operation) => !VARIABLE_READS.has(this.#opAt(operation).type));
       if (!this.#isCompiled(op) && op.type !== 'Placeholder') breaks.push({ op, time });
       else if (waits) breaks.push({ op, time: latestOf(op.predecessors) });
-      // A collective op's result has no edge from its input, so it counts where it was traced.
-      times.set(op.operation, PRODUCT_OPS.has(op.type) || op.type === 'QueueDequeueV2' ? position : time);
+      times.set(op.operation, PRODUCT_OPS.has(op.type) ? position : time);
     }
     return breaks.sort((a, b) => a.time - b.time);
   }
@@ -104,7 +107,8 @@ class Division {
 
   #addOutside(op: RecordedOp): void {
     this.#outside.add(op.operation);
-    this.units.push({ op });
+    // Only a program of XLA can call NCCL.
+    this.units.push(callKindOf(op) === undefined ? { op } : { segment: [op] });
   }
 
   /** Returns the ops that pass a test, among these and the ones that they need in turn, in traced order. */

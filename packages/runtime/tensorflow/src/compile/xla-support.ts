@@ -1,5 +1,6 @@
 import { DT } from '../dtypes.ts';
 import type { Runtime } from '../runtime.ts';
+import { callKindOf } from './device-collectives.ts';
 import type { GraphNode, RecordedOp } from './graph.ts';
 import { PRODUCT_OPS } from './precision.ts';
 
@@ -12,9 +13,11 @@ const LACKED_OPS: ReadonlySet<string> = new Set(
 /** These ops hand a collective op its buffer. TensorFlow's kernels copy nothing for that, and XLA's would. */
 const HANDOVER_OPS: ReadonlySet<string> = new Set(['Bitcast', 'Snapshot']);
 
-/** Returns whether XLA compiles an op of a graph with `xla: true`. TensorFlow's own kernels run the others. */
-export function isCompiled({ hasUnwantedTf32 }: Runtime, { type, inputs }: RecordedOp): boolean {
+/** Returns whether an op belongs into a segment. TensorFlow's own kernels run the others, apart from a bucket's calls to NCCL. */
+export function isCompiled({ hasUnwantedTf32 }: Runtime, op: RecordedOp): boolean {
+  const { type, inputs } = op;
   const operands = inputs.flat();
+  if (callKindOf(op) === 'start' || callKindOf(op) === 'wait') return false;
   if (LACKED_OPS.has(type) || HANDOVER_OPS.has(type) || drawsRandomNumbers(type, operands)) return false;
   return !(hasUnwantedTf32 === true && PRODUCT_OPS.has(type) && operands.some(({ dtype }) => dtype === DT.FLOAT));
 }

@@ -1,0 +1,53 @@
+import { allGather, allReduce, allReduceBucket, allReduceMax } from '@circlet/ops';
+import type { Engine } from '@circlet/tensorflow';
+import type * as tf from '@tensorflow/tfjs-core';
+import type { Place } from '../plan/training-plan.ts';
+import { readAndDispose } from '../step/host-arrays.ts';
+
+/** A tensor this long is exchanged in its own memory, like a large layer's gradient. */
+const LENGTH = 16_384;
+
+/** The inputs are integers below this prime, so their sums are exact in float32. */
+const PERIOD = 13;
+
+const inputOf = (rank: number, index: number): number => (index * (rank + 1) + rank) % PERIOD;
+
+/**
+ * Runs collective ops of both streams on known values through NCCL, and returns the name of the first one that is wrong, or null.
+ * All ranks of the device group must call this.
+ */
+export async function checkDeviceGroup(engine: Engine, { rank, size }: Place): Promise<string | null> {
+  const ranks = Array.from({ length: size }, (_, each) => each);
+  const sumAt = (index: number): number => ranks.reduce((sum, each) => sum + inputOf(each, index), 0);
+  const expected: Record<string, (index: number) => number> = {
+    'all-reduce': sumAt,
+    maximum: (index) => Math.max(...ranks.map((each) => inputOf(each, index))),
+    'all-gather': (index) => inputOf(Math.floor(index / LENGTH), index % LENGTH),
+    bucket: sumAt,
+  };
+  using program = engine.compile({
+    name: 'device-group-check',
+    precision: 'fp32',
+    ports: true,
+    portsOnDevice: true,
+    xla: true,
+    inputs: { values: { shape: [LENGTH], dtype: 'float32' } },
+    variables: {},
+    body({ inputs }) {
+      const values = inputs['values'] as tf.Tensor;
+      return {
+        'all-reduce': allReduce(values),
+        maximum: allReduceMax(values),
+        'all-gather': allGather(values, { counts: ranks.map(() => LENGTH), rank }),
+        bucket: allReduceBucket([values], { name: 'bucket' })[0] as tf.Tensor,
+      };
+    },
+  });
+  const outputs = await program.run({
+    values: Float32Array.from({ length: LENGTH }, (_, index) => inputOf(rank, index)),
+  });
+  const results = await Promise.all(Object.keys(expected).map((name) => readAndDispose(outputs[name])));
+  const isWrong = (name: string, at: number): boolean =>
+    results[at]?.some((value, index) => value !== expected[name]?.(index)) !== false;
+  return Object.keys(expected).find(isWrong) ?? null;
+}

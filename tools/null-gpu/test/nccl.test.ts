@@ -1,0 +1,69 @@
+import { expect, it } from 'vitest';
+import { copies, type LogEvent, type ProcessLog, type RunOptions } from '../src/index.ts';
+import { circlet, ONE_STEP, trainingFolder } from './support/circlet.ts';
+
+const LAUNCH = ['launch', '--recipe=tiny.yaml', ...ONE_STEP, '--epochs=99', '--log-format=json'];
+const NCCL = ['--set=collective.nccl=true', '--set=model.width=0.0625'];
+
+async function launch(flags: readonly string[], options: RunOptions = {}) {
+  const cwd = trainingFolder();
+  const result = await circlet('coordinator', [...LAUNCH, ...NCCL, ...flags], { gpus: 2, cwd, ...options });
+  expect(result.exitCode, result.stdout + result.stderr).toBe(0);
+  expect(await circlet('coordinator', ['audit', 'run'], { cwd })).toMatchObject({ exitCode: 0 });
+  return result;
+}
+
+const namesOf = (events: readonly LogEvent[]): string[] =>
+  events.flatMap((event) => (event.kind === 'collective' ? event.name : []));
+
+const callsOf = ({ events }: Pick<ProcessLog, 'events'>): string[] =>
+  events.flatMap((event) => (event.kind === 'collective' ? `${event.name} ${event.bytes}` : []));
+
+it('keeps the tensors of SyncBatchNorm, a sharded head and the buckets on the GPUs, in one order on all ranks', async () => {
+  const numSteps = 8;
+  const flags = ['--set=model.batchNorm=synchronised', '--set=head.sharded=true', '--workers=2'];
+  const buckets = ['--set=collective.firstBucketMegabytes=0.001', '--set=collective.bf16Buckets={megabytes: 0.01}'];
+  const { stdout, logs } = await launch([...flags, ...buckets, `--steps=${numSteps}`]);
+  expect(stdout).toContain('The 2 GPUs exchange directly, through NCCL.');
+  const [first, second] = logs as [ProcessLog, ProcessLog];
+  expect(callsOf(first)).toEqual(callsOf(second));
+
+  // Each step has one reduce-scatter, which is the head's.
+  const marks = first.events.flatMap((event, at) => (namesOf([event])[0] === 'reduceScatter' ? at : []));
+  expect(marks).toHaveLength(numSteps);
+  const step = first.events.slice(marks[4], marks[5]);
+  expect(namesOf(step).length).toBeGreaterThan(30);
+  expect(copies(step, 'deviceToHost').length).toBeLessThanOrEqual(4);
+  // A bucket starts before the backward pass has reached the first convolution.
+  const firstBucket = step.findIndex((event) => event.kind === 'collective' && event.bytes > 4_096);
+  expect(
+    step.slice(firstBucket).filter((event) => event.kind === 'launch' && /cudnn/.test(event.kernel)).length,
+  ).toBeGreaterThan(firstBucket < 0 ? Infinity : 0);
+});
+
+it('aborts after a death, forms a new group with unequal shares, and loses no step', async () => {
+  let isKilled = false;
+  const onStdout = (soFar: string): void => {
+    if (isKilled || soFar.split('"event":"step"').length < 3) return;
+    isKilled = process.kill(Number(/"pid":(\d+)/.exec(soFar)?.[1]), 'SIGKILL');
+  };
+  const flags = ['--steps=60', '--batch-size=9', '--max-failures=1', '--set=losses=[{ kind: pair-circle }]'];
+  const { stdout, logs } = await launch(flags, { gpus: 3, onStdout });
+  expect(stdout).toMatch(/3 GPUs exchange directly[^]*"worker lost"[^]*2 GPUs exchange directly/);
+  expect(stdout).not.toContain('weights were lost');
+  const survivors = logs.map(({ events }) => namesOf(events).join(' ')).filter((names) => /abort join/.test(names));
+  expect(survivors).toHaveLength(2);
+  for (const names of survivors) expect(names).toMatch(/^join .*allGather.* abort join .*broadcast.* abort$/);
+});
+
+it('says so and uses the host if NCCL fails its test on known values', async () => {
+  const { stdout, logs } = await launch([], { env: { NULL_GPU_NCCL_FACTOR: '2' } });
+  expect(stdout).toContain('not through NCCL, because worker 0 failed its test (a wrong all-reduce)');
+  for (const { events } of logs) expect(namesOf(events).at(-1)).toBe('abort');
+});
+
+it('says so and uses the host without XLA', async () => {
+  const { stdout, logs } = await launch(['--set=xla=false']);
+  expect(stdout).toContain('not through NCCL, because worker 0 has no GPU, or trains without XLA');
+  expect(logs.flatMap(callsOf)).toEqual([]);
+});
