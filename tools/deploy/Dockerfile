@@ -5,9 +5,8 @@
 # Add --build-arg FLAVOUR=cpu for nodes without a GPU.
 FROM node:26-bookworm-slim
 
-# libturbojpeg decodes small JPEG files faster than the WebAssembly that Circlet falls back on.
 # Without fontconfig-config, drawing a report prints an error that does no harm.
-RUN apt-get update && apt-get install -y --no-install-recommends libturbojpeg0 fontconfig-config && rm -rf /var/lib/apt/lists/*
+RUN apt-get update && apt-get install -y --no-install-recommends fontconfig-config && rm -rf /var/lib/apt/lists/*
 
 # The lock file pins every dependency, and no install script runs.
 WORKDIR /opt/circlet

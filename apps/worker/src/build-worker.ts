@@ -30,7 +30,7 @@ import {
   startTensorflow,
   tensorflowEngine,
 } from '@circlet/tensorflow';
-import { defaultDecoders, selectedDevice } from '@circlet/tensorflow/hardware';
+import { defaultDecoders, selectedDevice, usableMemoryBytes } from '@circlet/tensorflow/hardware';
 import { replacedLibrariesNote } from '@circlet/tensorflow/internal';
 import { createTrainer, type Trainer, type TrainerOptions } from '@circlet/training';
 import { fewestTensorShards, type StepClock, UNSHIFTED_CLOCK } from '@circlet/training/internal';
@@ -47,6 +47,9 @@ import { watchGpus } from './telemetry/gpu-metrics.ts';
 import { measurePeakFlops } from './telemetry/peak-flops.ts';
 import { type WorkerMetrics, workerMetrics } from './telemetry/metrics.ts';
 import { xlaFallback, type XlaFallback } from './xla-fallback.ts';
+
+/** The GPU workers of a host keep their decoded images together in at most this share of its memory. */
+const IMAGE_CACHE_SHARE = 1 / 8;
 
 /** The settings of this host. All others, such as the recipe, come from the coordinator process. */
 export interface BuildOptions {
@@ -175,6 +178,8 @@ export async function buildWorker(
     welcome.runDirectory,
     faceFinder,
     runCache,
+    // A CPU worker needs the host's memory for its tensors.
+    gpuRuntime === null ? undefined : IMAGE_CACHE_SHARE * usableMemoryBytes(),
   ).catch((error: unknown) => stopServerAndThrow(withDataFlagHint(error, options)));
   // The training record lists what the model is trained on. Rank 0 computes it here, while the other ranks build
   // their graphs.

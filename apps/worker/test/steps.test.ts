@@ -40,7 +40,13 @@ interface RankScript {
 /** Runs three steps on one rank, with the real commit flags and collectives around a trainer without a network. */
 async function trainRank(group: Group, { fails, isStopped = false, requests, hash, loop }: RankScript) {
   const trainer = fakeTrainer();
-  const seen = { computed: [] as unknown[], ahead: [] as unknown[], saved: [] as string[], phases: [] as string[] };
+  const seen = {
+    computed: [] as unknown[],
+    ahead: [] as unknown[],
+    saved: [] as string[],
+    phases: [] as string[],
+    recycled: [] as unknown[],
+  };
   const gradients = trainer.gradients.bind(trainer);
   Object.assign(trainer, {
     replica: { numSlices: 1, hash: () => Promise.resolve(Int32Array.of(hash?.(seen.computed.length) ?? 0, 0)) },
@@ -61,6 +67,7 @@ async function trainRank(group: Group, { fails, isStopped = false, requests, has
       totalSteps: 3,
       batches: (index: number) => (index === fails?.[0] ? Promise.reject(fails[1]) : Promise.resolve(batchOf(index))),
       peek: (index: number) => Promise.resolve(batchOf(index)),
+      recycle: (batch: TrainingBatch[]) => seen.recycled.push([indexOf(batch), seen.computed.length]),
     } as unknown as TrainingData,
     progress,
     phases,
@@ -97,6 +104,15 @@ function trainRanks(...scripts: RankScript[]) {
 }
 
 describe('a step', () => {
+  it('gives a batch back only after its step, and keeps one that must stand in for the next', async () => {
+    const [[whole], [failing]] = [await trainRanks({}), await trainRanks({ fails: [2, OUTAGE] })];
+    expect(whole!.recycled).toEqual([
+      [0, 1],
+      [1, 2],
+    ]);
+    expect(failing!.recycled).toEqual([[0, 1]]);
+  });
+
   it('announces its phases, and offers the trainer the next batch to upload meanwhile', async () => {
     const [rank] = await trainRanks({});
     expect(rank).toMatchObject({ end: 'complete', computed: [0, 1, 2], ahead: [1, 2, 3] });

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { childEnvironment } from './node-children.ts';
 import { STOP_SIGNALS } from './signals.ts';
-import { abortIfOutOfThreads, faultOfExitCode } from './system/index.ts';
+import { abortIfOutOfThreads, cLibrary, faultOfExitCode, HAS_PROC } from './system/index.ts';
 
 /** What a process was doing. A call is a C function with its subject, such as `TFE_Execute(MatMul)`. */
 interface Activity {
@@ -125,6 +125,15 @@ export function openNameless(): number | null {
     }
   }
   return null;
+}
+
+const MFD_CLOEXEC = 1;
+
+/** Works like {@link openNameless} for much data. On Linux it takes no room in /dev/shm, of which a container has 64 MB. */
+export function openMemoryFile(label: string): number | null {
+  const create = HAS_PROC ? cLibrary().func('int memfd_create(const char *name, unsigned int flags)') : undefined;
+  const file = (create?.(label, MFD_CLOEXEC) as number | undefined) ?? -1;
+  return file >= 0 ? file : openNameless();
 }
 
 function readAndClose(file: number): Activity | null {

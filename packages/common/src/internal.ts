@@ -5,7 +5,7 @@ export { proxySettingsFor } from './proxy-settings.ts';
 export { flattenRecipe } from './flatten-recipe.ts';
 export { type CrashOutput, crashOutput } from './crash-output.ts';
 export { distinctWarnings, warnOfUnknownOptions } from './unknown-options.ts';
-export { openNameless } from './crash-record.ts';
+export { openMemoryFile, openNameless } from './crash-record.ts';
 export { assertNode } from './needs-node.ts';
 export { childEnvironment, runNode, spawnNode, startThread } from './node-children.ts';
 export { holderOf, type LockRecord, type LockStore, takeLock, Tenure, watchLock, type WatchedLock } from './lease.ts';

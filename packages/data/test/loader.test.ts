@@ -6,7 +6,6 @@ import { failure, naming } from '@circlet/testing/matchers';
 import sharp from 'sharp';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { decodeImage } from '../src/image/decode.ts';
-import { fitsInCache, imageCache } from '../src/image/image-cache.ts';
 import {
   type ImageDataset,
   imageLoader,
@@ -139,8 +138,6 @@ describe('imageLoader', () => {
     expect(new Set(first.images).size).toBeGreaterThan(1);
     await rm(copy.path, { recursive: true });
     expect(await loader.load(request)).toEqual(first);
-    expect(fitsInCache(set, shape)).toBe(true);
-    expect(fitsInCache(set, { ...shape, height: 16_384, width: 8_192 })).toBe(false);
   });
 
   it.each([
@@ -163,12 +160,18 @@ describe('imageLoader', () => {
     expect((await loader.load(plain)).images).toEqual(images);
   });
 
-  it('caches a copy of pixels that are in a Buffer, as those of prepared faces are', () => {
-    const [cache, location, pixels] = [imageCache(), dataset.locate(0), Buffer.from([1, 2, 3])];
-    cache.set(location, pixels);
-    pixels.fill(0);
-    cache.get(location)?.fill(0);
-    expect(cache.get(location)).toEqual(Uint8Array.of(1, 2, 3));
+  it('overwrites only a batch that was given back, and only once', async () => {
+    await using loader = imageLoader(dataset, options);
+    const load = (item: number) => loader.load({ items: Int32Array.of(item), augment: null });
+    const [kept, returned] = [await load(0), await load(1)];
+    const [keptPixels, returnedPixels] = [kept.images.slice(), returned.images.slice()];
+    loader.recycle?.(returned);
+    const reusing = await load(0);
+    expect(reusing.images.buffer).toBe(returned.images.buffer);
+    loader.recycle?.(returned);
+    expect((await load(1)).images).toEqual(returnedPixels);
+    expect([kept.images, reusing.images]).toEqual([keptPixels, keptPixels]);
+    expect(keptPixels).not.toEqual(returnedPixels);
   });
 
   it('lists all invalid options in one error', () => {

@@ -1,34 +1,53 @@
 import { closeSync, fstatSync, openSync } from 'node:fs';
+import { openMemoryFile } from '@circlet/common/internal';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { maybeSharedMemory, pixelSender, type SharedMemory } from '../src/decoder/shared-memory.ts';
+import { RunCache } from '../src/core/run-cache.ts';
+import { pixelSender, receivePixels } from '../src/decoder/shared-memory.ts';
+import { cacheSlot, openHostCache } from '../src/image/image-cache.ts';
+import { tempFolder } from './support/files.ts';
 
-const pixels = (value: number): Uint8Array => new Uint8Array(6).fill(value);
+const pixels = (value: number): Uint8Array => Uint8Array.of(value, 1, 2, 3, 4, 5);
+
+function closedLater(descriptor: number | null): number {
+  onTestFinished(() => closeSync(descriptor as number));
+  return descriptor as number;
+}
 
 describe.skipIf(process.platform !== 'linux')('shared memory', () => {
   it('has no name that a killed process could leave behind', () => {
-    using memory = maybeSharedMemory() as SharedMemory;
-    expect(fstatSync(memory.descriptor).nlink).toBe(0);
+    expect(fstatSync(closedLater(openMemoryFile('test'))).nlink).toBe(0);
   });
 
-  it('holds the pixels of the two tasks in flight, and no more', () => {
-    using memory = maybeSharedMemory() as SharedMemory;
-    const put = pixelSender(3, memory.descriptor);
+  it('holds the pixels of the two tasks in flight, and no more', async () => {
+    const memory = closedLater(openMemoryFile('test'));
+    const put = pixelSender(3, memory);
     for (let task = 0; task < 10; task += 2) {
-      const places = [put(pixels(task)), put(pixels(task + 1))];
-      expect(places.map((place) => memory.read(place as Exclude<typeof place, Uint8Array>).slice())).toEqual([
-        pixels(task),
-        pixels(task + 1),
-      ]);
+      for (const [index, place] of [put(pixels(task)), put(pixels(task + 1))].entries()) {
+        const received = new Uint8Array(6);
+        await receivePixels(memory, place, [received.subarray(0, 3), received.subarray(3)]);
+        expect(received).toEqual(pixels(task + index));
+      }
     }
-    expect(fstatSync(memory.descriptor).size).toBeLessThanOrEqual(2 * 32 * 3);
+    expect(fstatSync(memory).size).toBeLessThanOrEqual(2 * 32 * 3);
+  });
+
+  it('caches images for the workers of one job, and not for another job or other pixels', async () => {
+    await using folder = await tempFolder();
+    const slotOf = async (job: string, key: string, index = 1) => {
+      const run = new RunCache({ job, runDirectory: 'run' }, folder.path);
+      return cacheSlot(closedLater(await openHostCache(run, key, 2 ** 30)), 3, 6, index);
+    };
+    const workers = await Promise.all([slotOf('job', 'key'), slotOf('job', 'key'), slotOf('job', 'key')]);
+    workers[1].set(pixels(7));
+    expect(workers.map((slot) => slot.get())).toEqual([pixels(7), pixels(7), pixels(7)]);
+    const others = [await slotOf('job', 'key', 2), await slotOf('job', 'other'), await slotOf('other', 'key')];
+    expect(others.map((slot) => slot.get())).toEqual([null, null, null]);
   });
 });
 
-describe('pixelSender', () => {
-  it('returns the pixels themselves if shared memory is missing or full', () => {
+describe('without room in shared memory', () => {
+  it('pixels travel in the message', () => {
     expect(pixelSender(3, null)(pixels(1))).toEqual(pixels(1));
-    const unwritable = openSync(process.execPath, 'r');
-    onTestFinished(() => closeSync(unwritable));
-    expect(pixelSender(3, unwritable)(pixels(1))).toEqual(pixels(1));
+    expect(pixelSender(3, closedLater(openSync(process.execPath, 'r')))(pixels(1))).toEqual(pixels(1));
   });
 });

@@ -77,8 +77,8 @@ describe('maybeDecodeSmallJpeg', () => {
     const left = {
       'a progressive file': await noise(16, 16).jpeg({ progressive: true }).toBuffer(),
       CMYK: await noise(16, 16).toColourspace('cmyk').jpeg().toBuffer(),
-      'more pixels': await noise(257, 256).jpeg().toBuffer(),
-      'a file with much beside the image': Buffer.concat([file, Buffer.alloc(2 ** 18)]),
+      'more pixels': await noise(1025, 2048).jpeg({ quality: 1 }).toBuffer(),
+      'a file with much beside the image': Buffer.concat([file, Buffer.alloc(2 ** 21)]),
       'arithmetic coding': patched(file, 0xc0, 1, 0xc9),
       'half a file': file.subarray(0, file.length / 2),
       'a header alone': file.subarray(0, 100),

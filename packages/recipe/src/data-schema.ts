@@ -138,7 +138,7 @@ const data = z.strictObject({
     .nullable()
     .default(null)
     .describe(
-      'Image-decoding processes for each worker, like num_workers in PyTorch. The batches do not depend on it. null: 1 on the CPU; on a GPU, one for every 2 cores of its share of the host, at most 16.',
+      'Image-decoding processes for each worker, like num_workers in PyTorch. The batches do not depend on it. null: 1 on the CPU; on a GPU, three for every 4 cores of its share of the host, at most 16.',
     ),
   faces: z
     .boolean()

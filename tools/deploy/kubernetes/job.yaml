@@ -122,6 +122,6 @@ spec:
             secretName: circlet
             defaultMode: 0440
             items: [{ key: metrics-token, path: metrics-token }]
-        # The decoders pass images to their workers through /dev/shm, of which a container has only 64 MB by default.
+        # A container's /dev/shm has only 64 MB by default.
         - name: shm
           emptyDir: { medium: Memory }

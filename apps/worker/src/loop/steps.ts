@@ -62,6 +62,7 @@ export class Steps {
       if (standIns === undefined) throw loaded;
       return { step, index, microBatches: standIns, diskFault: loaded };
     }
+    if (this.#lastLoaded !== undefined && this.#lastLoaded !== loaded) data.recycle?.(this.#lastLoaded);
     this.#lastLoaded = loaded;
     onLoaded();
     return { step, index, microBatches: loaded, diskFault: null };

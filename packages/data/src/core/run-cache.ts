@@ -47,6 +47,11 @@ export class RunCache {
     this.#startMs = startMs;
   }
 
+  /** Returns a name that differs between jobs and between keys. */
+  identify(key: unknown): string {
+    return checksumOf([this.#run.job, key]);
+  }
+
   /** Names the run's data, so that no value is kept which lacks one of its images. */
   watch(reads: ImageReads): void {
     this.#reads = reads;

@@ -42,7 +42,6 @@ export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
       augment: {},
       seed: 0,
       threads: 1,
-      cachesImages: false,
       decodeTimeoutMs: 30_000,
     });
   const mainPool = startPool(options.processes);
@@ -58,7 +57,7 @@ export function bytesDecoder(options: BytesDecoderOptions): BytesDecoder {
       const pixels = new Uint8Array(height * width * channels);
       const location = { kind: 'memory', path: name, contents: bytes, decoding } as const;
       // This is a batch of one image. A null `position` disables augmentation.
-      const job = { location, position: null, item: { id: name, classIndex: 0 }, slot: 0 };
+      const job = { location, itemIndex: 0, position: null, item: { id: name, classIndex: 0 }, slot: 0 };
       const isLarge = isLargePhoto(bytes);
       const pool = poolFor(isLarge);
       if (isLarge) numLargeInFlight++;

@@ -3,14 +3,13 @@ import { closeSync, existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { createInterface } from 'node:readline';
 import { NOTE_PREFIX } from '@circlet/common';
-import { crashOutput, openNameless, spawnNode } from '@circlet/common/internal';
-import { isInstance } from '@circlet/common/internal/realms';
+import { crashOutput, openMemoryFile, openNameless, spawnNode } from '@circlet/common/internal';
 import { abortIfOutOfThreads } from '@circlet/common/system';
 import type { DiskFault } from '../core/disk-faults.ts';
 import { DecoderStartError } from '../errors.ts';
 import { type BlockingRead, blockingReadOf } from './blocking-read.ts';
 import { type FailedJob, type DecoderSettings, type FromDecoder, type ToDecoder } from './messages.ts';
-import { maybeSharedMemory, type SharedMemory } from './shared-memory.ts';
+import { receivePixels } from './shared-memory.ts';
 
 /** This is the parent's handle to one decoder process. */
 export interface DecoderProcess {
@@ -29,8 +28,10 @@ export interface DecoderEvents {
   progress(): void;
   /** Receives a fault when an asynchronous read stalls, and null when it has ended. */
   disk(fault: DiskFault | null): void;
-  /** Receives a finished task, which is a group of images. `pixels` has the shape [images, height, width, channels]. */
-  decoded(task: number, pixels: Uint8Array, broken: readonly FailedJob[]): void;
+  /** Returns the place of each image of a task, which is a group of images. */
+  targetsOf(task: number): readonly Uint8Array[];
+  /** Is called once a task's images are in their places. */
+  decoded(task: number, broken: readonly FailedJob[]): void;
   /** `exitReason` completes a message, such as `exited with code 1` or `was killed by SIGKILL`. */
   exit(exitReason: string): void;
 }
@@ -49,17 +50,27 @@ export function startDecoder(
 ): DecoderProcess {
   const program = fileURLToPath(entry);
   if (!existsSync(program)) throw new DecoderStartError(`"${program}" does not exist`);
-  const memory = maybeSharedMemory();
+  const memory = openMemoryFile('circlet-pixels');
   let readsFile = openNameless();
   const child = spawnNode([program], {
     serialization: 'advanced', // This sends typed arrays in binary, at 800 MB/s, instead of as JSON.
-    stdio: ['ignore', 'ignore', 'pipe', 'ipc', memory?.descriptor ?? 'ignore', readsFile ?? 'ignore'],
+    stdio: [
+      'ignore',
+      'ignore',
+      'pipe',
+      'ipc',
+      memory ?? 'ignore',
+      readsFile ?? 'ignore',
+      settings.cache?.descriptor ?? 'ignore',
+    ],
     // Node parses all extra certificates when it starts, and a decoder opens no connection.
     env: { ...process.env, UV_THREADPOOL_SIZE: String(settings.threads), NODE_EXTRA_CA_CERTS: undefined },
   });
   const output = crashOutput();
   if (child.stderr != null) createInterface({ input: child.stderr }).on('line', (text) => output.add(text));
   abortIfOutOfThreads(child);
+  // Tasks are received in turn, because the child reuses their memory in that order.
+  let receiving = Promise.resolve();
   child.on('message', (received) => {
     const message = received as FromDecoder;
     if (message.kind === 'ready') return events.ready();
@@ -67,12 +78,20 @@ export function startDecoder(
     if (message.kind === 'disk') return events.disk(message.fault);
     if (message.kind === 'note') return printOnce(message.text);
     const { task, pixels, broken } = message;
-    // The message holds either the pixels, or their position in the shared memory.
-    events.decoded(task, isInstance(pixels, Uint8Array) ? pixels : (memory as SharedMemory).read(pixels), broken);
+    receiving = receiving
+      .then(async () => {
+        await receivePixels(memory, pixels, events.targetsOf(task));
+        events.decoded(task, broken);
+      })
+      .catch((error: unknown) => {
+        output.add(String(error));
+        child.kill('SIGKILL'); // The task is then retried.
+      });
   });
-  const exited = waitForExit(child).then((exitReason) => {
+  const exited = waitForExit(child).then(async (exitReason) => {
     child.removeAllListeners('message'); // A late message must not read the shared memory after it is closed.
-    memory?.[Symbol.dispose]();
+    await receiving;
+    if (memory !== null) closeSync(memory);
     if (readsFile !== null) closeSync(readsFile);
     readsFile = null;
     const lastLine = output.fatalLine ?? output.lastLines.findLast((line) => line.trim() !== '');

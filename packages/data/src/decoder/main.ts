@@ -9,13 +9,13 @@ import { nameOf } from '../core/read-or-skip.ts';
 import { watchDisk } from '../core/retry-read.ts';
 import { applyTransforms } from '../custom/plugin-transforms.ts';
 import { HeicDecoderMissingError } from '../errors.ts';
-import { imageCache } from '../image/image-cache.ts';
+import { cacheSlot } from '../image/image-cache.ts';
 import { imageReader, type ImageReader } from '../image/read-image.ts';
 import { setSharpLoader } from '../image/sharp.ts';
 import { augmentImage, trainingCrop } from '../transforms/augment.ts';
 import { notingBlockingReads } from './blocking-read.ts';
 import type { FailedJob, DecodeJob, DecoderSettings, FromDecoder, ToDecoder } from './messages.ts';
-import { CHILD_DESCRIPTOR, pixelSender } from './shared-memory.ts';
+import { CACHE_DESCRIPTOR, CHILD_DESCRIPTOR, pixelSender } from './shared-memory.ts';
 
 /**
  * Runs a decoder process, which reads, decodes and augments images like a `DataLoader` worker. Each message is a task:
@@ -53,10 +53,7 @@ function main(): void {
   process.on('message', (message: ToDecoder) => {
     if (message.kind === 'configure') {
       settings = message.settings;
-      reader = imageReader(
-        { ...settings.resize, runBlocking: notingBlockingReads(message.notesReads), onRangeNote },
-        settings.cachesImages ? imageCache() : undefined,
-      );
+      reader = imageReader({ ...settings.resize, runBlocking: notingBlockingReads(message.notesReads), onRangeNote });
       // With `hasMemory`, this process has inherited a shared-memory file as the file descriptor CHILD_DESCRIPTOR.
       packPixels = pixelSender(imageBytesOf(settings), message.hasMemory ? CHILD_DESCRIPTOR : null);
       return;
@@ -98,7 +95,7 @@ async function decodeAll(
   settings: DecoderSettings,
   reader: ImageReader,
 ): Promise<{ pixels: Uint8Array; broken: FailedJob[] }> {
-  const { shape, augment, transforms = [], seed, threads } = settings;
+  const { shape, augment, transforms = [], seed, threads, cache } = settings;
   const imageBytes = imageBytesOf(settings);
   const numBytes = jobs.length * imageBytes;
   if (taskBuffer.length < numBytes) taskBuffer = new Uint8Array(numBytes);
@@ -107,7 +104,7 @@ async function decodeAll(
   let reportedMs = performance.now();
   await forEachIndex(jobs.length, threads, async (jobIndex) => {
     // `position` is [epoch, step, micro-batch, index in it] and seeds the augmentation. Null disables it.
-    const { location, position } = jobs[jobIndex] as DecodeJob;
+    const { location, itemIndex, position } = jobs[jobIndex] as DecodeJob;
     try {
       const isTransformed = position !== null && transforms.length > 0;
       if (isTransformed || location.kind === 'plugin') {
@@ -115,7 +112,8 @@ async function decodeAll(
         await pluginsLoaded;
       }
       const crop = position === null ? undefined : trainingCrop(augment, [seed, ...position]);
-      const values = await reader.read(location, shape, crop);
+      const slot = cache && cacheSlot(CACHE_DESCRIPTOR, cache.numImages, imageBytes, itemIndex);
+      const values = await reader.read(location, shape, crop, slot);
       if (position !== null) augmentImage(values, shape, augment, [seed, ...position]);
       if (isTransformed) await applyTransforms(values, shape, transforms, [seed, ...position]);
       pixels.set(values, jobIndex * imageBytes);

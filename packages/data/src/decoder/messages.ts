@@ -17,13 +17,15 @@ export interface DecoderSettings {
   readonly seed: number;
   /** This many images are decoded concurrently. It is the size of the process's libuv pool. */
   readonly threads: number;
-  /** Whether decoded images are cached for the next epoch. */
-  readonly cachesImages: boolean;
+  /** The file that keeps decoded images for the next epoch (image-cache.ts), and its number of slots. */
+  readonly cache?: { readonly descriptor: number; readonly numImages: number } | undefined;
 }
 
 /** A job is one image to decode. A task is the group of jobs in one message from the loader to a decoder process. */
 export interface DecodeJob {
   readonly location: ImageLocation;
+  /** The image's index in its data set, which is its slot in the cache. */
+  readonly itemIndex: number;
   /** These numbers seed the augmentation, and null disables it. `shard` is the micro-batch, which `index` indexes. */
   readonly position: readonly [epoch: number, step: number, shard: number, index: number] | null;
 }

@@ -126,7 +126,8 @@ class Pool implements DecoderPool {
       disk: (fault) => {
         if (this.#failure === null) watchdog.onStall(fault);
       },
-      decoded: (task, pixels, broken) => this.#onDecoded(decoder, task, pixels, broken),
+      targetsOf: (task) => this.#targetsOf(decoder.inFlight.get(task) as Task),
+      decoded: (task, broken) => this.#onDecoded(decoder, task, broken),
       exit: (exitReason) => this.#onExit(decoder, exitReason),
     };
     const process = startDecoder(this.#options, events, this.#options.entry);
@@ -150,7 +151,7 @@ class Pool implements DecoderPool {
       while (decoder.isReady && this.#queue.length > 0 && canAccept(decoder, this.#queue[0] as Task)) {
         const task = this.#queue.shift() as Task;
         decoder.inFlight.set(task.id, task);
-        const jobs = task.jobs.map(({ location, position }) => ({ location, position }));
+        const jobs = task.jobs.map(({ location, itemIndex, position }) => ({ location, itemIndex, position }));
         decoder.process.send({ kind: 'decode', task: task.id, jobs });
         this.#resetWatchdog(decoder);
       }
@@ -167,22 +168,22 @@ class Pool implements DecoderPool {
     this.#dispatch();
   }
 
-  #onDecoded(decoder: Decoder, taskId: number, pixels: Uint8Array, broken: readonly FailedJob[]): void {
+  #targetsOf({ batch, jobs }: Task): Uint8Array[] {
+    return jobs.map(({ slot }) => batch.pixels.subarray(slot * this.#imageBytes, (slot + 1) * this.#imageBytes));
+  }
+
+  #onDecoded(decoder: Decoder, taskId: number, broken: readonly FailedJob[]): void {
     const task = decoder.inFlight.get(taskId);
     decoder.inFlight.delete(taskId);
     this.#resetWatchdog(decoder);
-    if (task !== undefined) this.#finish(task, pixels, broken);
+    if (task !== undefined) this.#finish(task, broken);
     this.#dispatch();
   }
 
-  #finish({ batch, jobs }: Task, pixels: Uint8Array, broken: readonly FailedJob[]): void {
+  #finish({ batch, jobs }: Task, broken: readonly FailedJob[]): void {
     const fault = broken.find(({ isPluginFault }) => isPluginFault);
     if (fault !== undefined) return batch.reject(new PluginFailedError(fault.reason));
     if (broken.some(({ isDecoderMissing }) => isDecoderMissing)) return batch.reject(new HeicDecoderMissingError());
-    jobs.forEach((job, jobIndex) => {
-      const from = jobIndex * this.#imageBytes;
-      batch.pixels.set(pixels.subarray(from, from + this.#imageBytes), job.slot * this.#imageBytes);
-    });
     for (const failed of broken) batch.broken.push({ ...failed, slot: (jobs[failed.jobIndex] as PoolJob).slot });
     batch.numLeft -= jobs.length;
     // Sorting makes the result independent of which process answered first.

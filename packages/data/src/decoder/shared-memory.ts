@@ -1,44 +1,28 @@
-import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
+// Pixels travel from a decoder process to its parent through a file in memory, which the child inherits. The IPC
+// channel would split them into socket-sized chunks, and the parent's main thread would have to copy them.
+import { readv, writeSync } from 'node:fs';
+import { promisify } from 'node:util';
 import { IMAGES_PER_TASK, type SharedMemoryRange, TASKS_IN_FLIGHT } from './messages.ts';
 
-/**
- * Pixels travel from a decoder process to its parent through an unnamed file in memory, which the child inherits. The
- * IPC channel would split them into socket-sized chunks, and both processes would wait for the scheduler at each.
- */
-export interface SharedMemory extends Disposable {
-  /** The child inherits this descriptor through `stdio`. */
-  readonly descriptor: number;
-  /** The result is valid until the next call. */
-  read(range: SharedMemoryRange): Uint8Array;
-}
-
-const TMPFS_FOLDER = '/dev/shm';
-
-/** Node lacks this Linux flag. It creates a file without a name, so a killed process leaves nothing behind. */
-const O_TMPFILE = 0o20_000_000 | constants.O_DIRECTORY;
-
-/** This is the file's index in the child's `stdio`, after the IPC channel. */
+/** These are the indices in the child's `stdio` of the file for pixels, which follows the IPC channel, and of the image cache. */
 export const CHILD_DESCRIPTOR = 4;
+export const CACHE_DESCRIPTOR = 6;
 
-/** Creates shared memory, or returns null if the system has none. The pixels are then sent in the messages. */
-export function maybeSharedMemory(): SharedMemory | null {
-  let descriptor: number;
-  try {
-    descriptor = openSync(TMPFS_FOLDER, O_TMPFILE | constants.O_RDWR, 0o600);
-  } catch {
-    return null;
+const readvAsync = promisify(readv);
+
+/** Copies a task's images to their places in a batch. From shared memory, a thread of libuv's pool does that. */
+export async function receivePixels(
+  descriptor: number | null,
+  pixels: Uint8Array | SharedMemoryRange,
+  targets: readonly Uint8Array[],
+): Promise<void> {
+  if ('offset' in pixels) {
+    const { bytesRead } = await readvAsync(descriptor as number, targets, pixels.offset);
+    if (bytesRead !== pixels.numBytes) throw new Error(`read ${bytesRead} of a decoder's ${pixels.numBytes} bytes`);
+    return;
   }
-  let buffer = new Uint8Array(0);
-  return {
-    descriptor,
-    read({ offset, numBytes }) {
-      if (buffer.length < numBytes) buffer = new Uint8Array(numBytes);
-      const pixels = buffer.subarray(0, numBytes);
-      readSync(descriptor, pixels, 0, numBytes, offset);
-      return pixels;
-    },
-    [Symbol.dispose]: () => closeSync(descriptor),
-  };
+  for (const [index, target] of targets.entries())
+    target.set(pixels.subarray(index * target.length, (index + 1) * target.length));
 }
 
 /**
@@ -60,7 +44,7 @@ export function pixelSender(
       const numBytes = writeSync(descriptor, pixels, 0, pixels.length, offset);
       return numBytes === pixels.length ? { offset, numBytes } : pixels;
     } catch {
-      return pixels; // Containers often have a small /dev/shm.
+      return pixels; // There is no room.
     }
   };
 }

@@ -38,14 +38,17 @@ export async function maybeDecodeSpecialFormat(
   return maybeDecodeBmp(bytes) ?? (await withShortErrors(bytes, () => maybeDecodeCmyk(bytes, decoding)));
 }
 
-/** The fast decoder knows nothing of orientations, so it leaves files with EXIF data to sharp. */
+/** The fast decoders know nothing of orientations, so they leave such files to sharp. */
+export function mustBeTurned(bytes: Uint8Array, decoding: Decoding): boolean {
+  return decoding === 'viewer' && maybeJpegTraits(bytes)?.mayBeTurned === true;
+}
+
 export async function maybeDecodeUprightJpeg(
   bytes: Uint8Array,
   decoding: Decoding,
   size?: Pick<ImageShape, 'height' | 'width'>,
 ): Promise<Pixels | null> {
-  if (decoding === 'viewer' && maybeJpegTraits(bytes)?.hasExif === true) return null;
-  return await maybeDecodeSmallJpeg(bytes, size);
+  return mustBeTurned(bytes, decoding) ? null : await maybeDecodeSmallJpeg(bytes, size);
 }
 
 /**

@@ -2,17 +2,18 @@ import { pilResizedSize, type Pixels, sizeBeforeCrop, toChannels } from '@circle
 import type { ImageShape } from '../contract.ts';
 import type { Decoding } from '../core/image-dataset.ts';
 import { cropRegion } from '../transforms/crop-region.ts';
-import type { ChooseCrop } from '../transforms/random-resized-crop.ts';
+import type { Box, ChooseCrop } from '../transforms/random-resized-crop.ts';
 import {
   decodeUsualFormat,
   maybeDecodeSpecialFormat,
   maybeDecodeUprightJpeg,
+  mustBeTurned,
   openOnWhite,
   toPixels,
 } from './decode-formats.ts';
 import { fitPixels, isPilKernel, type ResizeOptions, resizeWithSharp, vipsKernelOf } from './resize.ts';
 import { type Reduced, sizeOf, withShortErrors } from './sharp-input.ts';
-import { maybeJpegTraits } from './small-jpeg.ts';
+import { maybeDecodeInWorkspace, maybeJpegTraits } from './small-jpeg.ts';
 import type { RangeOptions } from './value-range.ts';
 
 interface DecodeOptions extends ResizeOptions {
@@ -44,14 +45,21 @@ export async function decodeImage(
     const alignedFace = cropRegion(await decodePixels(bytes, decoding, options), { landmarks });
     return fitPixels(alignedFace, shape, options);
   }
-  // A small JPEG of exactly the right size is tried first. It decodes so fast that the other checks would matter.
+  const target = sizeBeforeCrop(shape, options.cropFraction);
+  const averagesAreas = options.averagesAreas === true && bytes.length <= MAX_AVERAGED_FILE_BYTES;
+  const isDecodedInFull = ({ height, width }: Omit<ImageShape, 'channels'>): boolean => {
+    if (isPilKernel(options.kernel)) return !shrinksOnLoad(bytes, target, options);
+    if (options.averagesAreas === true) return averagesAreas;
+    return Math.min(height / target.height, width / target.width) < MIN_SHARP_SHRINK_ON_LOAD;
+  };
+  // Small JPEGs are tried first. They decode so fast that the other checks would matter.
   const pixels =
-    (await maybeDecodeUprightJpeg(bytes, decoding, sizeBeforeCrop(shape, options.cropFraction))) ??
+    (mustBeTurned(bytes, decoding) ? null : maybeDecodeInWorkspace(bytes, isDecodedInFull)) ??
+    (await maybeDecodeUprightJpeg(bytes, decoding, target)) ??
     (await maybeDecodeSpecialFormat(bytes, decoding, options)) ??
     (await maybeShrinkOnLoad(bytes, shape, options));
   if (pixels !== null) return fitPixels(pixels, shape, options);
 
-  const averagesAreas = options.averagesAreas === true && bytes.length <= MAX_AVERAGED_FILE_BYTES;
   const libvipsLacksMethod = isPilKernel(options.kernel) || averagesAreas;
   if (libvipsLacksMethod) return fitPixels(await decodeUsualFormat(bytes, decoding), shape, options);
   return await withShortErrors(bytes, () => resizeWithSharp(openOnWhite(bytes, decoding), shape, options));
@@ -59,6 +67,9 @@ export async function decodeImage(
 
 /** Area interpolation is used up to this file size. libvips shrinks larger files faster. */
 const MAX_AVERAGED_FILE_BYTES = 2 ** 15;
+
+/** From this factor on, sharp decodes a JPEG at a reduced scale, which changes the pixels. */
+const MIN_SHARP_SHRINK_ON_LOAD = 3;
 
 /** Half the size is libjpeg's first reduced scale. Smaller images keep PIL's exact pixels. */
 const MIN_SHRINK_ON_LOAD = 2;
@@ -100,7 +111,12 @@ export async function decodeCrop(
   const isLargeJpeg = bytes.length >= MIN_SCALED_DECODE_BYTES && maybeJpegTraits(bytes)?.isCmyk === false;
   const shrinksFirst = (isLargeJpeg && !isPilKernel(kernel)) || shrinksOnLoad(bytes, shape, options);
   if (!shrinksFirst) {
-    return resizeCrop(await decodePixels(bytes, decoding, options), shape, { kernel }, chooseCrop);
+    // The box is drawn once, even if the first decoder gives up on the file.
+    let box: Box | undefined;
+    const chooseOnce: ChooseCrop = (size) => (box ??= chooseCrop(size));
+    const cropped = mustBeTurned(bytes, decoding) ? null : maybeDecodeInWorkspace(bytes, () => true, chooseOnce);
+    if (cropped !== null) return fitPixels(cropped, shape, { kernel });
+    return resizeCrop(await decodePixels(bytes, decoding, options), shape, { kernel }, chooseOnce);
   }
   return await withShortErrors(bytes, async () => {
     const image = openOnWhite(bytes, decoding);

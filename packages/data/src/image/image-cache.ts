@@ -1,40 +1,90 @@
+// Decoded and resized images are kept in a file in memory, which all decoder processes of a loader inherit. The file has
+// one byte for each image that says whether it is there, and then one slot for each image. Nothing is ever evicted,
+// and all who write a slot write the same bytes, so no lock is needed.
+import { closeSync, openSync, readlinkSync, readSync, writeSync } from 'node:fs';
+import { openMemoryFile } from '@circlet/common/internal';
 import type { ImageShape } from '../contract.ts';
-import type { ImageDataset, ImageLocation } from '../core/image-dataset.ts';
+import type { ImageDataset } from '../core/image-dataset.ts';
+import type { RunCache } from '../core/run-cache.ts';
 
-/** Each decoder process may cache this many bytes of resized images. */
-const MAX_CACHE_BYTES = 128 * 2 ** 20;
+/** A loader caches at most this many bytes of resized images by default. */
+export const DEFAULT_CACHE_BYTES: number = 128 * 2 ** 20;
 
-/** This caches decoded and resized images by their location, before rotation and augmentation. */
-export interface ImageCache {
-  /** Returns a copy, because augmentation changes images in place. */
-  get(location: ImageLocation): Uint8Array | null;
-  set(location: ImageLocation, values: Uint8Array): void;
+/** A smaller cache is not worth an entry in the run's cache. */
+const MIN_SHARED_BYTES = 8 * 2 ** 20;
+
+/** The place of one image in the cache, before rotation and augmentation. */
+export interface CacheSlot {
+  get(): Uint8Array | null;
+  set(values: Uint8Array): void;
 }
 
 /**
- * Returns whether a whole data set fits in the cache, so that it is decoded only once. Caching part of a larger one
- * would help little, because an epoch reads every image before it repeats any.
+ * Returns the size of a data set's cache. A set is cached whole or not at all, because an epoch reads every image
+ * before it repeats any, so that a part would help little.
  */
-export function fitsInCache({ items }: ImageDataset, { height, width, channels }: ImageShape): boolean {
-  return items.length * height * width * channels <= MAX_CACHE_BYTES;
+export function cacheBytes({ items }: ImageDataset, { height, width, channels }: ImageShape): number {
+  return items.length * (height * width * channels + 1);
 }
 
-export function imageCache(): ImageCache {
-  const images = new Map<string, Uint8Array>();
-  // The constructor copies, where `slice` would return a view if the pixels are in a Buffer.
+export function cacheSlot(descriptor: number, numImages: number, imageBytes: number, index: number): CacheSlot {
+  const offset = numImages + index * imageBytes;
   return {
-    get(location) {
-      const values = images.get(cacheKey(location));
-      return values === undefined ? null : new Uint8Array(values);
+    get() {
+      const isThere = Uint8Array.of(0);
+      readSync(descriptor, isThere, 0, 1, index);
+      if (isThere[0] === 0) return null;
+      const values = Buffer.allocUnsafeSlow(imageBytes);
+      readSync(descriptor, values, 0, imageBytes, offset);
+      return new Uint8Array(values.buffer);
     },
-    set: (location, values) => void images.set(cacheKey(location), new Uint8Array(values)),
+    set(values) {
+      try {
+        if (writeSync(descriptor, values, 0, imageBytes, offset) === imageBytes)
+          writeSync(descriptor, Uint8Array.of(1), 0, 1, index);
+      } catch {
+        // Without room for it, the image is decoded again.
+      }
+    },
   };
 }
 
-/** The key ignores rotation. It includes the landmarks or box, because a photo may show several faces. */
-function cacheKey(location: ImageLocation): string {
-  if (location.kind === 'file') return `${location.path}\0${(location.landmarks ?? location.box)?.join(' ') ?? ''}`;
-  if (location.kind === 'memory') return location.path;
-  if (location.kind === 'plugin') return `${location.path}\0${location.id}`;
-  return `${location.path}\0${location.kind === 'zip' ? location.headerOffset : location.offset}`;
+/**
+ * Opens the cache that a job's workers on this host share. The first creates it, and the others open it through that
+ * process. It is freed when the last of them has closed it or died.
+ *
+ * @param key - All that the pixels depend on, as JSON data.
+ * @returns The descriptor, or null if the system has no room.
+ */
+export async function openHostCache(run: RunCache, key: unknown, numBytes: number): Promise<number | null> {
+  const name = `circlet-images-${run.identify(key)}`;
+  let descriptor: number | null = null;
+  await run.get({
+    format: 'images-1',
+    key,
+    build() {
+      descriptor = openMemoryFile(name);
+      return Promise.resolve(`/proc/${process.pid}/fd/${descriptor}`);
+    },
+    isWorthKeeping: () => numBytes >= MIN_SHARED_BYTES,
+    isUsable(path) {
+      descriptor = maybeOpenNamed(path, name);
+      return Promise.resolve(descriptor !== null);
+    },
+  });
+  return descriptor;
+}
+
+/** The path may be that of a process which has ended, and may now lead to any file. */
+function maybeOpenNamed(path: string, name: string): number | null {
+  const isNamed = (link: string): boolean => readlinkSync(link) === `/memfd:${name} (deleted)`;
+  try {
+    if (!isNamed(path)) return null;
+    const descriptor = openSync(path, 'r+');
+    if (isNamed(`/proc/self/fd/${descriptor}`)) return descriptor;
+    closeSync(descriptor);
+  } catch {
+    // This worker then makes a cache of its own.
+  }
+  return null;
 }

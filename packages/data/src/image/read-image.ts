@@ -8,7 +8,7 @@ import { cropRegion } from '../transforms/crop-region.ts';
 import type { ChooseCrop } from '../transforms/random-resized-crop.ts';
 import { decodeCrop, decodeImage, decodePixels, resizeCrop } from './decode.ts';
 import { fitPixels, type ResizeOptions } from './resize.ts';
-import type { ImageCache } from './image-cache.ts';
+import type { CacheSlot } from './image-cache.ts';
 import { type DiskOptions, storedReader, type StoredReader } from './read-stored.ts';
 import type { Reduced } from './sharp-input.ts';
 import type { RangeOptions } from './value-range.ts';
@@ -18,17 +18,17 @@ export interface ImageReader extends StoredReader {
   /**
    * Decodes an image and resizes it to `shape`.
    * @param chooseCrop Picks a box that is stretched to `shape`, as in RandomResizedCrop. It replaces the usual resize.
+   * @param cache Keeps the resized image. It cannot keep a crop's source, unless that is an aligned face.
    * @throws as `stored` does, and an Error if the image is corrupt
    */
-  read(location: ImageLocation, shape: ImageShape, chooseCrop?: ChooseCrop): Promise<Uint8Array>;
+  read(location: ImageLocation, shape: ImageShape, chooseCrop?: ChooseCrop, cache?: CacheSlot): Promise<Uint8Array>;
 }
 
-/** Creates a reader. Decoded images are cached only if `cache` is given. */
-export function imageReader(options: ResizeOptions & DiskOptions, cache?: ImageCache): ImageReader {
+export function imageReader(options: ResizeOptions & DiskOptions): ImageReader {
   const disk = storedReader(options);
   const { stored } = disk;
-  const readResized = async (location: ImageLocation, shape: ImageShape): Promise<Uint8Array> => {
-    const cached = cache?.get(location);
+  const readResized = async (location: ImageLocation, shape: ImageShape, cache?: CacheSlot): Promise<Uint8Array> => {
+    const cached = cache?.get();
     if (cached) return cached;
     const image = await stored(location);
     if (image.kind === 'pixels') return fitPixels(image.pixels, shape, options);
@@ -39,7 +39,7 @@ export function imageReader(options: ResizeOptions & DiskOptions, cache?: ImageC
       location.kind === 'file' && location.box !== undefined
         ? await fitPixels(cropRegion(await decodePixels(image.bytes, decoding, options), location), shape, options)
         : await decodeImage(image.bytes, shape, { ...options, decoding }, landmarks);
-    cache?.set(location, values);
+    cache?.set(values);
     return values;
   };
   const readCropped = async (location: ImageLocation, shape: ImageShape, crop: ChooseCrop): Promise<Uint8Array> => {
@@ -51,23 +51,29 @@ export function imageReader(options: ResizeOptions & DiskOptions, cache?: ImageC
       ? resizeCrop(cropRegion(await decodePixels(image.bytes, decoding, options), location), shape, options, crop)
       : decodeCrop(image.bytes, shape, { ...options, decoding }, crop);
   };
-  const readFace = async (location: ImageLocation, shape: ImageShape, crop?: ChooseCrop): Promise<Uint8Array> => {
+  const readFace = async (
+    location: ImageLocation,
+    shape: ImageShape,
+    crop?: ChooseCrop,
+    cache?: CacheSlot,
+  ): Promise<Uint8Array> => {
     // `face` holds the landmarks to align by, or `aligned`, or null if the detector found no face.
     if (location.face == null) throw new Error(NO_FACE);
-    let values = cache?.get(location);
+    let values = cache?.get();
     if (values == null) {
       values = alignedFace(await photoOf(await stored(location), location, options), location.face, shape).values;
-      cache?.set(location, values);
+      cache?.set(values);
     }
     return crop === undefined ? values : resizeCrop({ ...shape, values }, shape, options, crop);
   };
   return {
     ...disk,
-    async read(location, shape, crop) {
+    async read(location, shape, crop, cache) {
       let values: Uint8Array;
       // `withFaces` or a prepared set sets `face`, for face models. A null (no face found) also goes to `readFace`, which throws.
-      if (location.face !== undefined) values = await readFace(location, shape, crop);
-      else values = await (crop === undefined ? readResized(location, shape) : readCropped(location, shape, crop));
+      if (location.face !== undefined) values = await readFace(location, shape, crop, cache);
+      else
+        values = await (crop === undefined ? readResized(location, shape, cache) : readCropped(location, shape, crop));
       return location.quarterTurns === undefined ? values : rotateQuarterTurns(values, shape, location.quarterTurns);
     },
   };

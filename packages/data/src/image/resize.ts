@@ -1,7 +1,7 @@
-// This file resizes images, either in JavaScript or with the library sharp, which wraps libvips.
+// This file resizes images, either with the loops of simd-loops.ts or with the library sharp, which wraps libvips.
 import {
   centerCrop,
-  fitPixels as fitPixelsInJs,
+  fitPixels as fitWithLoops,
   type Pixels,
   type ResizeKernel,
   sizeBeforeCrop,
@@ -11,6 +11,7 @@ import type { Sharp } from 'sharp';
 import type { ImageShape } from '../contract.ts';
 import type { Known } from '../known-options.ts';
 import { toPixels } from './decode-formats.ts';
+import { ownValues, SIMD_LOOPS } from './simd-loops.ts';
 import { loadSharp } from './sharp.ts';
 import type { RangeOptions } from './value-range.ts';
 
@@ -19,7 +20,7 @@ export interface ResizeOptions extends RangeOptions {
   /** `fill` stretches both sides, as re-ID and face models do. `cover` keeps the aspect ratio and crops the centre. Default: `fill`. */
   readonly fit?: 'fill' | 'cover';
   /**
-   * Kernels named `pil-…` match PIL bit for bit. The others are libvips' and faster. On average they differ from PIL by
+   * Kernels named `pil-…` match PIL bit for bit. The others are libvips'. On average they differ from PIL by
    * 0.2 grey levels when shrinking and 1.8 when enlarging. Default: `linear`.
    */
   readonly kernel?: ResizeKernel;
@@ -48,23 +49,22 @@ export const RESIZE_OPTIONS: Known<ResizeOptions> = {
 /** Despite `averagesAreas`, a larger image is resized with a kernel, which is faster. */
 const MAX_AVERAGED_PIXELS = 2 ** 18;
 
-/**
- * An image is resized in JavaScript, with the same result as libvips, if input and output together have at most this
- * many values. Beyond that, libvips' SIMD code outweighs the 3 ms that its pipeline costs.
- */
-const MAX_JS_RESIZE_VALUES = 40_000;
+/** The loops block their thread for about a millisecond for each megapixel. Beyond this size, libvips' threads take over. */
+const MAX_BLOCKING_PIXELS = 2 ** 22;
+/** Cubic enlarging has no SIMD loop. Beyond this many values of output, libvips outweighs the 3 ms that its pipeline costs. */
+const MAX_CUBIC_VALUES = 40_000;
 
-/** Resizes decoded pixels to `shape`. */
+/** Resizes decoded pixels to `shape`. They may lie in the workspace. */
 export async function fitPixels(pixels: Pixels, shape: ImageShape, options: ResizeOptions): Promise<Uint8Array> {
   const { height, width, channels, values } = pixels;
   if (options.averagesAreas === true && height * width <= MAX_AVERAGED_PIXELS) return averageAreas(pixels, shape);
   const { kernel = 'linear', fit = 'fill', cropFraction } = options;
   const size = sizeBeforeCrop(shape, cropFraction);
-  const hasTargetSize = height === size.height && width === size.width;
-  const isSmall = values.length + size.height * size.width * channels <= MAX_JS_RESIZE_VALUES;
-  if (hasTargetSize || isSmall || isPilKernel(kernel))
-    return fitPixelsInJs(pixels, shape, { kernel, fit, cropFraction }).values;
-  return await resizeWithSharp(loadSharp()(values, { raw: { height, width, channels } }), shape, options);
+  const enlarges = height < size.height || width < size.width;
+  const isSlow = enlarges && kernel !== 'linear' && size.height * size.width * channels > MAX_CUBIC_VALUES;
+  if (isPilKernel(kernel) || (!isSlow && height * width <= MAX_BLOCKING_PIXELS))
+    return ownValues(fitWithLoops(pixels, shape, { kernel, fit, cropFraction, loops: SIMD_LOOPS }).values);
+  return await resizeWithSharp(loadSharp()(ownValues(values), { raw: { height, width, channels } }), shape, options);
 }
 
 export function isPilKernel(kernel: ResizeKernel | undefined): kernel is Extract<ResizeKernel, `pil-${string}`> {

@@ -1,15 +1,17 @@
 import { createRequire } from 'node:module';
 import { type Pixels, toChannels } from '@circlet/pixels';
+import type { ChooseCrop } from '../transforms/random-resized-crop.ts';
+import { ownValues } from './simd-loops.ts';
 import { maybeOpenTurboJpeg, type NativeJpegDecoder } from './turbojpeg.ts';
 
 /**
- * Images up to 256×256 are decoded without sharp, which spends 1 ms before its first pixel. WebAssembly takes a third
- * of libvips' CPU time at 112×112, half at 256×256, and the same at 512×512.
+ * Small images are decoded without sharp, which spends 1 ms before its first pixel. That blocks the thread, for about
+ * 10 ms at the native library's limit. WebAssembly takes half of libvips' CPU time at its limit, and the same at 512×512.
  */
-const MAX_FAST_PATH_PIXELS = 2 ** 16;
+const [MAX_NATIVE_PIXELS, MAX_WASM_PIXELS] = [2 ** 21, 2 ** 16];
 
-/** This limits the time that tables and scans can take. A 256×256 image has 150 kB at quality 100. */
-const MAX_FILE_BYTES = 2 ** 18;
+/** These limit the time that tables and scans can take. A 256×256 image has 150 kB at quality 100. */
+const [MAX_NATIVE_BYTES, MAX_WASM_BYTES] = [2 ** 21, 2 ** 18];
 
 /** Each error leaks stack in the WebAssembly module, which runs out after about 4,000. The module is reloaded after this many. */
 const MAX_FAILURES = 256;
@@ -37,7 +39,7 @@ interface Decoder {
 
 /** The module is loaded once, for the first JPEG. */
 let decoder: Promise<Decoder> | null = null;
-/** The system's libturbojpeg is undefined until it has been sought, and null if it is missing. */
+/** The native library is undefined until it has been sought, and null if it is missing. */
 let native: NativeJpegDecoder | null | undefined;
 
 /**
@@ -47,24 +49,41 @@ let native: NativeJpegDecoder | null | undefined;
  * @returns RGB pixels, or null for any other or damaged file. sharp then decodes it or reports the fault.
  */
 export async function maybeDecodeSmallJpeg(bytes: Uint8Array, size?: Size): Promise<Pixels | null> {
-  const frame = maybeBaselineFrame(bytes);
-  if (frame === null || frame.height * frame.width > MAX_FAST_PATH_PIXELS) return null;
-  if (size !== undefined && (size.height !== frame.height || size.width !== frame.width)) return null;
+  const isWanted = (frame: Size): boolean =>
+    size === undefined || (size.height === frame.height && size.width === frame.width);
+  const pixels = maybeDecodeInWorkspace(bytes, isWanted);
+  if (pixels !== null) return { ...pixels, values: ownValues(pixels.values) };
+  const frame = native === null ? maybeBaselineFrame(bytes, MAX_WASM_BYTES) : null;
+  if (frame === null || frame.height * frame.width > MAX_WASM_PIXELS || !isWanted(frame)) return null;
+  return await maybeDecodeInWasm(bytes, frame);
+}
+
+/**
+ * Works like {@link maybeDecodeSmallJpeg} with only the native library, and leaves the pixels in the workspace. Resize them
+ * before the next `await`.
+ *
+ * @param chooseCrop Picks the part to decode. Default: all.
+ */
+export function maybeDecodeInWorkspace(
+  bytes: Uint8Array,
+  isWanted: (size: Size) => boolean,
+  chooseCrop?: ChooseCrop,
+): Pixels | null {
+  const frame = maybeBaselineFrame(bytes, MAX_NATIVE_BYTES);
+  if (frame === null || frame.height * frame.width > MAX_NATIVE_PIXELS || !isWanted(frame)) return null;
   if (native === undefined) native = maybeOpenTurboJpeg();
-  if (native === null) return await maybeDecodeInWasm(bytes, frame);
-  const values = native(bytes, frame);
-  return values && { ...frame, channels: 3, values };
+  return frame.height * frame.width === 0 ? null : (native?.(bytes, frame, chooseCrop?.(frame)) ?? null);
 }
 
 /** Beyond this size, WebAssembly would hold the event loop for more than a few milliseconds. */
 const MAX_SANDBOXED_PIXELS = 2 ** 19;
 
 /**
- * Decodes a small baseline JPEG without EXIF data in WebAssembly, where no file can crash or stall the process.
+ * Decodes a small baseline JPEG that is stored upright in WebAssembly, where no file can crash or stall the process.
  * @returns The same pixels as `decodePixels`, or null for any other or damaged file.
  */
 export async function maybeDecodeSandboxed(bytes: Uint8Array): Promise<Pixels | null> {
-  const frame = maybeJpegTraits(bytes)?.hasExif === false ? maybeBaselineFrame(bytes) : null;
+  const frame = maybeJpegTraits(bytes)?.mayBeTurned === false ? maybeBaselineFrame(bytes, MAX_WASM_BYTES) : null;
   if (frame === null || frame.height * frame.width > MAX_SANDBOXED_PIXELS) return null;
   return await maybeDecodeInWasm(bytes, frame);
 }
@@ -78,7 +97,7 @@ export function isLargePhoto(bytes: Uint8Array): boolean {
   return jpeg === null ? bytes.length > LARGE_PHOTO_BYTES : jpeg.numPixels > LARGE_PHOTO_PIXELS;
 }
 
-/** Decodes a baseline JPEG on a system without libturbojpeg. It returns null for a damaged file. */
+/** Decodes a baseline JPEG on a system without the native library. It returns null for a damaged file. */
 export async function maybeDecodeInWasm(bytes: Uint8Array, frame: Frame): Promise<Pixels | null> {
   decoder ??= loadDecoder();
   const current = await decoder;
@@ -102,7 +121,8 @@ async function loadDecoder(): Promise<Decoder> {
 }
 
 interface JpegTraits {
-  readonly hasExif: boolean;
+  /** This is false only if the file certainly has no orientation to apply. */
+  readonly mayBeTurned: boolean;
   readonly isCmyk: boolean;
   readonly numPixels: number;
 }
@@ -114,11 +134,12 @@ interface JpegTraits {
 export function maybeJpegTraits(bytes: Uint8Array): JpegTraits | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (bytes.length < 4 || view.getUint16(0) !== START_OF_IMAGE) return null;
-  const traits = { hasExif: false, isCmyk: false, numPixels: 0 };
+  const traits = { mayBeTurned: false, isCmyk: false, numPixels: 0 };
   for (let offset = 2; offset + 10 <= bytes.length; offset += 2 + view.getUint16(offset + 2)) {
     const marker = view.getUint16(offset);
     if (marker === START_OF_SCAN) break;
-    if (marker === EXIF) traits.hasExif = true;
+    if (marker === EXIF)
+      traits.mayBeTurned ||= !isUprightExif(bytes.subarray(offset + 4, offset + 2 + view.getUint16(offset + 2)));
     if (marker < BASELINE_FRAME || marker > PROGRESSIVE_FRAME) continue;
     traits.isCmyk = view.getUint8(offset + 9) === 4;
     traits.numPixels = view.getUint16(offset + 5) * view.getUint16(offset + 7);
@@ -126,10 +147,28 @@ export function maybeJpegTraits(bytes: Uint8Array): JpegTraits | null {
   return traits;
 }
 
+const [ORIENTATION_TAG, SHORT_TYPE, UPRIGHT] = [0x112, 3, 1];
+
+/** Tells whether a segment is intact EXIF data whose first directory has no orientation but the upright one (TIFF 6.0, section 2). */
+function isUprightExif(segment: Uint8Array): boolean {
+  const head = String.fromCharCode(...segment.subarray(0, 8));
+  if (segment.length < 14 || (head !== 'Exif\0\0II' && head !== 'Exif\0\0MM')) return false;
+  const tiff = new DataView(segment.buffer, segment.byteOffset + 6, segment.length - 6);
+  const shortAt = (offset: number): number => tiff.getUint16(offset, head.endsWith('I'));
+  const begin = tiff.getUint32(4, head.endsWith('I')) + 2;
+  const end = begin > tiff.byteLength ? Infinity : begin + 12 * shortAt(begin - 2);
+  if (end > tiff.byteLength) return false;
+  for (let entry = begin; entry < end; entry += 12) {
+    if (shortAt(entry) === ORIENTATION_TAG && (shortAt(entry + 2) !== SHORT_TYPE || shortAt(entry + 8) !== UPRIGHT))
+      return false;
+  }
+  return true;
+}
+
 /** Returns the size of a grey or three-channel 8-bit baseline JPEG, or null if the file has any other feature that affects decoding. */
-function maybeBaselineFrame(bytes: Uint8Array): Frame | null {
+function maybeBaselineFrame(bytes: Uint8Array, maxBytes: number): Frame | null {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-  if (bytes.length < 4 || bytes.length > MAX_FILE_BYTES || view.getUint16(0) !== START_OF_IMAGE) return null;
+  if (bytes.length < 4 || bytes.length > maxBytes || view.getUint16(0) !== START_OF_IMAGE) return null;
   let frame: Frame | null = null;
   for (let offset = 2; offset + 10 <= bytes.length; offset += 2 + view.getUint16(offset + 2)) {
     const marker = view.getUint16(offset);

@@ -1,3 +1,5 @@
+import { closeSync } from 'node:fs';
+import { openMemoryFile } from '@circlet/common/internal';
 import { activePlugins } from '@circlet/plugins';
 import type { ImageBatch, ImageShape, Item, Loader, LoadRequest } from '../contract.ts';
 import { type ClassIndex, indexByClass, itemsOfClass } from '../core/class-index.ts';
@@ -10,11 +12,12 @@ import { decoderPool, type FailedImage, type PoolJob } from '../decoder/pool.ts'
 import { LoaderClosedError, TooManyBrokenImagesError } from '../errors.ts';
 import { RESIZE_OPTIONS, type ResizeOptions } from '../image/resize.ts';
 import { probeImage } from '../image/read-stored.ts';
-import { fitsInCache } from '../image/image-cache.ts';
+import { cacheBytes, DEFAULT_CACHE_BYTES } from '../image/image-cache.ts';
 import { type Known, SHAPE_KEYS, warnOfUnknown } from '../known-options.ts';
 import { checkOptions } from '../options.ts';
 import { keyedRandom, randomUse } from '../random.ts';
 import { AUGMENT_OPTIONS, type AugmentOptions, checkAugment } from '../transforms/augment.ts';
+import { BatchBuffers } from './batch-buffers.ts';
 import { FailedImages } from './failed-images.ts';
 import { prefetchQueue } from './prefetch-queue.ts';
 
@@ -46,7 +49,7 @@ export interface LoaderOptions {
    * not count. Default: 60,000, or half of `CIRCLET_DISK_RETRY_SECONDS` if you set it to more.
    */
   readonly decodeTimeoutMs?: number;
-  /** Whether a data set of at most 128 MiB of resized pixels is kept in memory after its first epoch. Default: true. */
+  /** Whether a data set of at most 128 MiB of resized pixels is kept in memory after its first epoch, once for all processes. Default: true. */
   readonly cache?: boolean;
 }
 
@@ -69,6 +72,8 @@ const LOADER_OPTIONS: Known<LoaderOptions> = {
 export interface LoaderDependencies {
   /** The program that decoder processes run. Default: this package's. */
   readonly decoderEntry?: URL;
+  /** An open file that takes the place of the loader's own cache, and has no limit. The loader closes it. */
+  readonly cacheDescriptor?: number | null;
 }
 
 export interface ImageLoader extends Loader {
@@ -77,6 +82,11 @@ export interface ImageLoader extends Loader {
   readonly busySeconds?: number;
   /** Tells whether an image is replaced for good, because it is corrupt or shows no face. The disk may withhold any other for a while. */
   isUnusable?(itemIndex: number): boolean;
+  /**
+   * Gives a batch's `images` back, so that a later batch overwrites them. That spares the garbage collector, whose pauses
+   * matter at a GPU's pace. A batch that is not given back never changes.
+   */
+  recycle?(batch: Pick<ImageBatch, 'images'>): void;
 }
 
 /**
@@ -109,12 +119,15 @@ export function imageLoader(
   const { decodeTimeoutMs = Math.max(60_000, 500 * retrySeconds(/* byDefault */ 0)) } = options;
   validateOptions(options);
   const { decoderEntry: entry } = dependencies;
-  const cachesImages = options.cache !== false && fitsInCache(dataset, shape);
+  const fitsInCache = options.cache !== false && cacheBytes(dataset, shape) <= DEFAULT_CACHE_BYTES;
+  const descriptor = dependencies.cacheDescriptor ?? (fitsInCache ? openMemoryFile('circlet-images') : null);
+  const cache = descriptor === null ? undefined : { descriptor, numImages: dataset.items.length };
   const { files, hash } = activePlugins();
   const custom = { transforms: options.transforms ?? [], plugins: { files, hash } };
-  const poolOptions = { shape, seed, resize, augment, ...custom, processes, threads, cachesImages, decodeTimeoutMs };
+  const poolOptions = { shape, seed, resize, augment, ...custom, processes, threads, cache, decodeTimeoutMs };
   const pool = decoderPool(entry === undefined ? poolOptions : { ...poolOptions, entry });
   const imageBytes = shape.height * shape.width * shape.channels;
+  const buffers = new BatchBuffers();
   const failedImages = new FailedImages(maxBroken);
   const reads = readsOf(dataset);
   let byClass: ClassIndex | null = null;
@@ -128,7 +141,7 @@ export function imageLoader(
   async function decodeBatch({ items: requested, augment: position }: LoadRequest): Promise<ImageBatch> {
     if (isClosed) throw new LoaderClosedError();
     const items = requested.slice();
-    const images = new Uint8Array(items.length * imageBytes);
+    const images = buffers.lend(items.length * imageBytes);
     const numDraws = new Int32Array(items.length);
     const failedItems = new Set<number>();
     let slots = [...items.keys()];
@@ -143,7 +156,13 @@ export function imageLoader(
         }
         const randomKey = position === null ? null : ([position.epoch, position.step, position.shard, slot] as const);
         const itemIndex = items[slot] as number;
-        jobs.push({ slot, position: randomKey, item: itemAt(itemIndex), location: dataset.locate(itemIndex) });
+        jobs.push({
+          slot,
+          itemIndex,
+          position: randomKey,
+          item: itemAt(itemIndex),
+          location: dataset.locate(itemIndex),
+        });
       }
       const localJobs = jobs.some(isRemote) ? await Promise.all(jobs.map(withDownloadedRecord)) : jobs;
       // The pool writes each image into its slot of `images`.
@@ -210,6 +229,7 @@ export function imageLoader(
   return {
     skipped: failedImages.skipped,
     isUnusable: (itemIndex) => failedImages.isUnusable(itemIndex),
+    recycle: ({ images }) => buffers.takeBack(images),
     get processIds() {
       return pool.processIds;
     },
@@ -224,6 +244,7 @@ export function imageLoader(
       return queue.take(request);
     },
     async [Symbol.asyncDispose]() {
+      if (!isClosed && descriptor !== null) closeSync(descriptor);
       isClosed = true;
       await pool[Symbol.asyncDispose]();
     },

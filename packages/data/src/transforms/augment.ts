@@ -249,9 +249,8 @@ function eraseRectangle(
     if (h >= height || w >= width) continue;
     const top = random.below(height - h + 1);
     const left = random.below(width - w + 1);
-    for (let y = top; y < top + h; y++) {
-      for (let x = left; x < left + w; x++) values.set(colour, (y * width + x) * channels);
-    }
+    const row = Buffer.alloc(w * channels, Uint8Array.from(colour));
+    for (let y = top; y < top + h; y++) values.set(row, (y * width + left) * channels);
     return;
   }
 }

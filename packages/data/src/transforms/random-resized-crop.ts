@@ -9,7 +9,7 @@ export interface RandomResizedCropOptions {
   readonly ratio: readonly [min: number, max: number];
 }
 
-type Box = readonly [left: number, top: number, right: number, bottom: number];
+export type Box = readonly [left: number, top: number, right: number, bottom: number];
 
 /** Chooses the part of an image that becomes the network's input, given the size of the upright image. */
 export type ChooseCrop = (size: { readonly height: number; readonly width: number }) => Box;

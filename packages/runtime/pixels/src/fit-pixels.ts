@@ -1,3 +1,4 @@
+import { type PixelLoops, PLAIN_LOOPS } from './loops.ts';
 import { type Pixels, toChannels } from './pixels.ts';
 import { resample, type ResampleFilter } from './resample.ts';
 import { shrinkHeight, shrinkWidth, shrunkSide } from './vips-axis.ts';
@@ -16,6 +17,8 @@ export interface FitOptions {
    * 0.875 with `cover` is torchvision's `Resize(256)` and `CenterCrop(224)`.
    */
   readonly cropFraction?: number | undefined;
+  /** Default: those in plain JavaScript. */
+  readonly loops?: PixelLoops;
 }
 
 type Size = Pick<Pixels, 'height' | 'width'>;
@@ -47,12 +50,12 @@ function sharpCropOffset(excess: number): number {
 }
 
 /** A libvips kernel returns exactly this size. A PIL kernel with `cover` may leave a longer side, which the caller crops. */
-function resize(image: Pixels, { height, width }: Size, { fit, kernel }: FitOptions): Pixels {
+function resize(image: Pixels, { height, width }: Size, { fit, kernel, loops = PLAIN_LOOPS }: FitOptions): Pixels {
   if (image.height === height && image.width === width) return image;
   if (kernel === 'linear' || kernel === 'cubic' || kernel === 'lanczos3') {
     const [shrinkX, shrinkY] = [image.width / width, image.height / height];
     if (fit === 'fill')
-      return vipsResize(image, Math.min(shrinkX, image.width), Math.min(shrinkY, image.height), kernel);
+      return vipsResize(image, Math.min(shrinkX, image.width), Math.min(shrinkY, image.height), kernel, loops);
     // The smaller factor covers the target, and no side shrinks below one pixel.
     const shrink = Math.min(shrinkX, shrinkY, image.width, image.height);
     // libvips computes only the pixels that the crop keeps, so its rounding depends on where the crop starts.
@@ -60,11 +63,11 @@ function resize(image: Pixels, { height, width }: Size, { fit, kernel }: FitOpti
       top: sharpCropOffset(shrunkSide(image.height, shrink) - height),
       left: sharpCropOffset(shrunkSide(image.width, shrink) - width),
     };
-    return cropWithOffset(vipsResize(image, shrink, shrink, kernel, corner), height, width, sharpCropOffset);
+    return cropWithOffset(vipsResize(image, shrink, shrink, kernel, loops, corner), height, width, sharpCropOffset);
   }
   const filter = kernel.slice('pil-'.length) as ResampleFilter;
   const size = pilResizedSize(image, { height, width }, fit);
-  return resample(image, size.height, size.width, filter);
+  return resample(image, size.height, size.width, filter, loops);
 }
 
 /** Returns the size that a PIL kernel resizes an image to, before any crop. */
@@ -108,13 +111,14 @@ function vipsResize(
   shrinkX: number,
   shrinkY: number,
   kernel: VipsKernel,
+  loops: PixelLoops,
   { top, left }: Corner = { top: 0, left: 0 },
 ): Pixels {
   // libvips inverts the scale twice. Simplifying that would change the rounding.
   const [scaleX, scaleY] = [Math.max(1 / shrinkX, 1 / image.width), Math.max(1 / shrinkY, 1 / image.height)];
   let result = image;
-  if (scaleY < 1) result = shrinkHeight(result, 1 / scaleY, kernel, top);
-  if (scaleX < 1) result = shrinkWidth(result, 1 / scaleX, kernel, left);
+  if (scaleY < 1) result = shrinkHeight(result, 1 / scaleY, kernel, top, loops);
+  if (scaleX < 1) result = shrinkWidth(result, 1 / scaleX, kernel, left, loops);
   if (scaleX <= 1 && scaleY <= 1) return result;
-  return enlarge(result, Math.max(1, scaleX), Math.max(1, scaleY), kernel, left);
+  return enlarge(result, Math.max(1, scaleX), Math.max(1, scaleY), kernel, left, loops);
 }

@@ -32,31 +32,23 @@ export interface VipsWeights {
   readonly numPoints: number;
 }
 
-/** This is an LRU cache. Images of one size share their weights, and computing them takes longer than resizing a small image. */
-const cache = new Map<string, VipsWeights>();
-const MAX_CACHED = 16;
-
-/** Returns the resampling weights that the image library libvips uses to shrink an axis by the factor `shrink`. */
+/**
+ * Returns the resampling weights that the image library libvips uses to shrink an axis by the factor `shrink`
+ * (calculate_coefficients in libvips/resample/templates.h).
+ */
 export function vipsWeights(kernel: VipsKernel, shrink: number): VipsWeights {
-  const key = `${kernel} ${shrink}`;
-  const weights = cache.get(key) ?? coefficients(kernel, shrink);
-  cache.delete(key);
-  cache.set(key, weights);
-  const [oldest] = cache.keys();
-  if (cache.size > MAX_CACHED && oldest !== undefined) cache.delete(oldest);
-  return weights;
-}
-
-/** This follows calculate_coefficients in libvips/resample/templates.h. */
-function coefficients(kernel: VipsKernel, shrink: number): VipsWeights {
   const { support, weight } = KERNELS[kernel];
   const numPoints = 2 * roundHalfEven(support * shrink) + 1;
-  const weights = Array.from({ length: SUBPIXELS + 1 }, (_, subpixelOffset) => {
+  const exact = new Float64Array(numPoints);
+  const weights: Int32Array[] = [];
+  for (let subpixelOffset = 0; subpixelOffset <= SUBPIXELS; subpixelOffset++) {
     const kernelCentre = subpixelOffset / SUBPIXELS + numPoints / 2 - 1;
-    const exact = Array.from({ length: numPoints }, (_point, i) => weight((i - kernelCentre) / shrink));
-    const sum = exact.reduce((total, value) => total + value, 0);
-    return Int32Array.from(exact, (value) => Math.trunc((value / sum) * 2 ** SHIFT));
-  });
+    let sum = 0;
+    for (let i = 0; i < numPoints; i++) sum += exact[i] = weight((i - kernelCentre) / shrink);
+    const truncated = new Int32Array(numPoints);
+    for (let i = 0; i < numPoints; i++) truncated[i] = ((exact[i] as number) / sum) * 2 ** SHIFT;
+    weights.push(truncated);
+  }
   return { weights, numPoints };
 }
 

@@ -247,8 +247,8 @@ export interface Engine extends AsyncDisposable {
    */
   hold(variable: Variable): Promise<HostBuffer>;
   upload(spec: TensorSpec, value: HostArray): DeviceTensor;
-  /** Works like `upload`, but waits for the device on a pool thread. An engine without a device may lack it. */
-  uploadAsync?(spec: TensorSpec, value: HostArray): Promise<DeviceTensor>;
+  /** Uploads the concatenation of arrays of the tensor's type. It copies and waits on pool threads. An engine without a device may lack it. */
+  uploadAsync?(spec: TensorSpec, parts: readonly HostArray[]): Promise<DeviceTensor>;
   compile(definition: ProgramDefinition): Program;
   /**
    * Sets the function that is called when a program starts its first run, in which TensorFlow optimizes the graph and

@@ -23,7 +23,7 @@ export function tensorflowEngine(runtime: Runtime): Engine {
     allocate: (spec) => new NativeBuffer(runtime, spec),
     hold: (variable) => (variable as NativeVariable).hold(),
     upload: (spec, value) => placeTensor(runtime, spec, value),
-    uploadAsync: (spec, value) => placeTensorAsync(runtime, spec, value),
+    uploadAsync: (spec, parts) => placeTensorAsync(runtime, spec, parts),
     compile(definition) {
       const functionName = `${prefix}_${definition.name.replaceAll(/\W/g, '_')}_${numNames++}`;
       const program = compileProgram(runtime, tfjs, definition, functionName);

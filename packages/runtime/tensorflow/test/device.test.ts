@@ -86,7 +86,7 @@ describe('decoder processes', () => {
     const [gpu = null] = newGpus(1);
     const count = (cores: number, memoryBytes = 1e11): number =>
       defaultDecoders({ gpu, cores, memoryBytes, numaNode: null });
-    expect([count(1), count(12), count(128), count(128, 4e9)]).toEqual([1, 6, 16, 2]);
+    expect([count(1), count(12), count(128), count(128, 4e9)]).toEqual([1, 9, 16, 2]);
     expect(defaultDecoders({ gpu: null, cores: 64, memoryBytes: 1e11, numaNode: null })).toBe(1);
   });
 });

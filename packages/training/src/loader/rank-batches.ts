@@ -1,3 +1,4 @@
+import { isInstance } from '@circlet/common/internal/realms';
 import { type ImageDataset, type ImageLoader, type Item, placeOfStep, type PlannedSampler } from '@circlet/data';
 import { countRows, type MicroBatchRange, type Rows } from '../plan/micro-batch-plan.ts';
 import type { TrainingBatch } from '../trainer.ts';
@@ -22,6 +23,8 @@ export interface RankBatches {
    * It returns nothing after the run's last batch, and where the frozen layers would have to run.
    */
   peek?(position: number): Promise<TrainingBatch[]> | undefined;
+  /** Lets later steps overwrite the images of micro-batches that nothing reads any more. */
+  recycle?(batches: readonly TrainingBatch[]): void;
   /** Returns the total time in which images were being read or decoded. */
   loadingSeconds?(): number;
   /** Returns the corrupt images that were found since the last call, each with its replacement. */
@@ -104,6 +107,7 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
         replaced.push(...replacedImages(firstSample, items, loadedItems, train.items, loader.skipped));
       });
       latestLoaded = { position, batches: loaded };
+      if (peeked?.position === position) peeked = null;
       return loaded;
     },
     peek(position) {
@@ -111,6 +115,10 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       peeked = { position, loading: load(position) };
       peeked.loading.catch(() => undefined); // `batches` reports the failure.
       return peeked.loading;
+    },
+    recycle(batches) {
+      if (batches === latestLoaded?.batches) return;
+      for (const { images } of batches) if (isInstance(images, Uint8Array)) loader.recycle?.({ images });
     },
     loadingSeconds: () => loader.busySeconds ?? 0,
     takeReplaced() {

@@ -16,7 +16,14 @@ import {
 } from '@circlet/data';
 import { type DecodingOptions, gatherImages, type Images } from '@circlet/data/copies';
 import type { DoubtfulPhoto, FaceDataset } from '@circlet/data/faces';
-import { isLarge, readsOf, type RunCache } from '@circlet/data/internal';
+import {
+  cacheBytes,
+  DEFAULT_CACHE_BYTES,
+  isLarge,
+  openHostCache,
+  readsOf,
+  type RunCache,
+} from '@circlet/data/internal';
 import { cachesFeatures, type Recipe, totalSteps } from '@circlet/recipe';
 import { type RunRecord, runRecord, unfairValidationWarnings } from '../record/run-record.ts';
 import type { FeatureExtractor } from '../trainer.ts';
@@ -97,6 +104,7 @@ const IMAGES_PER_DECODER = 64;
  * @param runFolder The run's folder, if this host sees it.
  * @param findFaces Finds the faces of the data set, if the recipe has `data.faces`.
  * @param cache Keeps the results of passes over the data, for the other workers of this host and for a resume.
+ * @param maxCacheBytes The resized training images are kept in memory if they fit in this. A host's workers share them.
  * @throws DataError for any problem with the data
  */
 export async function openTrainingData(
@@ -108,6 +116,7 @@ export async function openTrainingData(
   runFolder?: string,
   findFaces?: (photos: ImageDataset) => Promise<FaceDataset>,
   cache?: RunCache,
+  maxCacheBytes: number = DEFAULT_CACHE_BYTES,
 ): Promise<TrainingData> {
   const sources = await openSources(recipe, source, numMicroBatches, onProgress, findFaces, cache);
   const { dataset, more } = sources;
@@ -119,17 +128,26 @@ export async function openTrainingData(
   const { augmentation, maxBroken, resize } = recipe.data;
   const shape = shapeOf(recipe);
   const extraImages = (decoders - 1) * IMAGES_PER_DECODER;
-  const loader = imageLoader(split.train, {
-    processes: decoders,
-    shape,
-    seed: recipe.seed,
-    resize,
-    augment: augmentOptions(augmentation, source),
-    transforms: recipe.data.transforms,
-    // This limit on queued micro-batches is never reached, because a rank queues only its own.
-    prefetch: (PREFETCHED_BATCHES + 1) * recipe.batch.global + extraImages,
-    maxBroken,
-  });
+  const numBytes = cacheBytes(split.train, shape);
+  const pixelsKey = [split.train.fingerprint, shape, resize];
+  // With cached features, an image is read only once.
+  const sharesCache = cache !== undefined && numBytes <= maxCacheBytes && !cachesFeatures(recipe);
+  const cacheDescriptor = sharesCache ? await openHostCache(cache, pixelsKey, numBytes) : null;
+  const loader = imageLoader(
+    split.train,
+    {
+      processes: decoders,
+      shape,
+      seed: recipe.seed,
+      resize,
+      augment: augmentOptions(augmentation, source),
+      transforms: recipe.data.transforms,
+      // This limit on queued micro-batches is never reached, because a rank queues only its own.
+      prefetch: (PREFETCHED_BATCHES + 1) * recipe.batch.global + extraImages,
+      maxBroken,
+    },
+    { cacheDescriptor },
+  );
   const caches = featureCaches();
   let content: string | undefined;
   const evaluated = evaluationImages(recipe, decoders, caches, (key, numImages, build) => {

@@ -63,8 +63,11 @@ export class BatchFeed implements Disposable {
   #startUpload(index: number): void {
     const batches = batchesByGraph(this.#plan, this.#microBatches)[index];
     if (batches === undefined || this.#uploads.has(index)) return;
-    const [spec, images] = [imagesSpec(planOfGraph(this.#plan, index)), concatenatedImages(batches)];
-    const upload = this.#engine.uploadAsync?.(spec, images) ?? Promise.resolve(this.#engine.upload(spec, images));
+    const spec = imagesSpec(planOfGraph(this.#plan, index));
+    const parts = batches.map(({ images }) => images);
+    const upload =
+      this.#engine.uploadAsync?.(spec, parts) ??
+      Promise.resolve(this.#engine.upload(spec, concatenatedImages(batches)));
     upload.catch(noop); // The graph that needs them reports the failure.
     this.#uploads.set(index, upload);
   }

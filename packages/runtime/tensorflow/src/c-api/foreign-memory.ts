@@ -9,9 +9,22 @@ let memcpy: NativeFunction | undefined;
 
 type Memory = Pointer | ArrayBufferLike | ArrayBufferView;
 
+function copyFunction(): NativeFunction {
+  return (memcpy ??= cLibrary().func('void memcpy(void *target, const void *source, size_t size)'));
+}
+
 export function copyMemory(target: Memory, source: Memory, numBytes: number): void {
-  memcpy ??= cLibrary().func('void memcpy(void *target, const void *source, size_t size)');
-  memcpy(target, source, numBytes);
+  copyFunction()(target, source, numBytes);
+}
+
+/** Copies an array on a pool thread. */
+export async function copyMemoryAsync(target: Pointer, source: ArrayBufferView): Promise<void> {
+  await new Promise((resolve, reject) => {
+    // The callback holds the array, so that it is not collected meanwhile.
+    copyFunction().async(target, source, source.byteLength, (error: Error | null) =>
+      error == null ? resolve(source) : reject(error),
+    );
+  });
 }
 
 let madvise: NativeFunction | undefined;

@@ -1,5 +1,6 @@
 import type { Pointer } from '../c-api/declarations.ts';
-import { dtypeOf } from '../dtypes.ts';
+import { copyMemoryAsync } from '../c-api/foreign-memory.ts';
+import { bytesPerElement, dtypeOf, numElements, toDims } from '../dtypes.ts';
 import { newHandle, readHandle, readHandleSync } from '../eager/eager-binding.ts';
 import type { DeviceTensor, HostArray, HostBuffer, TensorSpec, Variable } from '../engine.ts';
 import { gpusOf, type Runtime } from '../runtime.ts';
@@ -64,12 +65,50 @@ export function placeTensor(runtime: Runtime, spec: TensorSpec, value: HostArray
   return new NativeTensor(runtime, spec, handle);
 }
 
-/** Works like {@link placeTensor}. The copy waits for the kernels that are queued, and does so on a pool thread. */
-export async function placeTensorAsync(runtime: Runtime, spec: TensorSpec, value: HostArray): Promise<NativeTensor> {
+/** Works like {@link uploadTensor} for the concatenation of some arrays, which pool threads copy. */
+async function uploadParts(runtime: Runtime, spec: TensorSpec, parts: readonly HostArray[]): Promise<NativeTensor> {
+  const { api } = runtime;
+  const { shape } = spec;
+  const dtype = dtypeOf(spec.dtype);
+  const numBytes = numElements(shape) * bytesPerElement(dtype);
+  const tensor = api.TF_AllocateTensor(dtype, toDims(shape), shape.length, numBytes);
+  try {
+    let address = api.TF_TensorData(tensor);
+    const numGiven = parts.reduce((sum, part) => sum + part.byteLength, 0);
+    if (address === null || numGiven !== numBytes) {
+      const fault = address === null ? 'could not be allocated' : `got ${numGiven} bytes instead of ${numBytes}`;
+      throw new RangeError(`a tensor of shape [${shape.join(', ')}] ${fault}`);
+    }
+    for (const part of parts) {
+      await copyMemoryAsync(address, part);
+      address += BigInt(part.byteLength);
+    }
+    return new NativeTensor(
+      runtime,
+      spec,
+      checked(api, 'upload', (status) => api.TFE_NewTensorHandle(tensor, status)),
+    );
+  } finally {
+    api.TF_DeleteTensor(tensor);
+  }
+}
+
+/**
+ * Works like {@link placeTensor} for a value, or for a list of its parts. The copy to the device waits for the kernels
+ * that are queued, and does so on a pool thread.
+ */
+export async function placeTensorAsync(
+  runtime: Runtime,
+  spec: TensorSpec,
+  value: HostArray | readonly HostArray[],
+): Promise<NativeTensor> {
   const { api, context } = runtime;
+  const uploaded = ArrayBuffer.isView(value)
+    ? uploadTensor(runtime, spec, value)
+    : await uploadParts(runtime, spec, value);
   const gpu = gpuFor(runtime, spec);
-  if (gpu === undefined) return uploadTensor(runtime, spec, value);
-  using host = uploadTensor(runtime, spec, value);
+  if (gpu === undefined) return uploaded;
+  using host = uploaded;
   const handle = await checkedAsync<Pointer>(api, 'upload', (status, done) =>
     api.TFE_TensorHandleCopyToDevice.async(host.handle, context, gpu, status, done),
   );
