@@ -30,7 +30,7 @@ describe('formatAudit', () => {
     expect(lines).toContain('data       13 training images, f');
     expect(lines).toContain('run 1      run, 2 workers: steps 0 to 99; complete');
     expect(lines).toContain('trained    100 steps and 400 samples are in the weights');
-    expect(lines).toContain('skipped    broken-3, replaced by whole-3 at position 12, and at 3 more: no image');
+    expect(lines).toContain('skipped    broken-3, first replaced by whole-3 at position 12: no image');
     expect(lines.filter((line) => line.startsWith('skipped')).length).toBe(20);
     expect(lines.at(-1)).toBe('  There are 5 more; --json lists all.');
   });

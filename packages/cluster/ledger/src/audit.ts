@@ -33,7 +33,7 @@ export interface Audit {
   readonly abandonedPositions: number;
   /** The refused batches that survive. Each extends the plan by one batch. */
   readonly refused: readonly RecordOf<'refused'>[];
-  /** The corrupt images in surviving batches, each with the image that was trained instead. */
+  /** The corrupt images in surviving batches, each with the image that was first trained instead. */
   readonly replaced: readonly RecordOf<'replaced'>[];
   /** The size of an incomplete last record, whose writer was killed. The audit ignores it. */
   readonly tornBytes: number;

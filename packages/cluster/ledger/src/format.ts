@@ -45,6 +45,12 @@ export function readLedger(path: string, bytes: Buffer): StoredLedger {
   const records: LedgerRecord[] = [];
   let chain = NO_CHAIN;
   let wholeBytes = 0;
+  // An older ledger may name the same images millions of times, so equal texts share their memory.
+  const texts = new Map<string, string>();
+  const shared = (text: string): string => {
+    if (!texts.has(text)) texts.set(text, text);
+    return texts.get(text) as string;
+  };
   for (;;) {
     const end = bytes.indexOf(NEWLINE, wholeBytes);
     if (end < 0) return { records, chain, wholeBytes, tornBytes: bytes.length - wholeBytes, damage: null };
@@ -56,7 +62,17 @@ export function readLedger(path: string, bytes: Buffer): StoredLedger {
       const damage = { record: records.length + 1, problem: problem ?? '' };
       return { records, chain, wholeBytes, tornBytes: 0, damage };
     }
-    records.push(decoded.record);
+    const { record } = decoded;
+    records.push(
+      record.kind === 'replaced'
+        ? {
+            ...record,
+            image: shared(record.image),
+            replacement: shared(record.replacement),
+            reason: shared(record.reason),
+          }
+        : record,
+    );
     chain = decoded.chain;
     wholeBytes = end + 1;
   }

@@ -24,7 +24,7 @@ export interface LedgerKeeper {
   trained(step: Pick<ControlBodies['progress'], 'step' | 'batch'>): void;
   /** Records a batch that was skipped because its loss or gradient was not finite. */
   refused(step: Pick<ControlBodies['batchRefused'], 'step' | 'batch' | 'loss' | 'gradientNorm'>): void;
-  /** Records the replacements of corrupt images. Only the first for each position of a generation counts. */
+  /** Records the first replacement of each corrupt image. If a rollback undoes that, the next one is recorded. */
   replaced(images: ControlBodies['imagesReplaced']['images']): void;
   /** Records the missing steps up to a worker's count of `batches`. Their reports were lost with a failed rank. */
   account(report: Pick<ControlBodies['available'], 'batches' | 'refused'>): void;
@@ -70,8 +70,6 @@ interface ActiveGeneration {
   readonly plan: PositionPlan;
   step: number;
   position: number;
-  /** The positions whose image was replaced. */
-  readonly replaced: Set<number>;
 }
 
 export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper {
@@ -83,8 +81,8 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
   const run = (last?.run ?? 0) + (isSameRun ? 0 : 1);
   // Each record's checksum includes the previous record's, which `chain` holds.
   let chain = previous?.chain ?? NO_CHAIN;
-  let current: ActiveGeneration | null =
-    isSameRun && last !== undefined ? resumeGeneration(last, history.replaced) : null;
+  let current: ActiveGeneration | null = isSameRun && last !== undefined ? resumeGeneration(last) : null;
+  const replacedAt = firstReplacements(history);
   let buffered: { readonly span: BatchSpan; readonly sinceMs: number } | null = null;
   let numReplaced = history.replaced.filter((replaced) => replaced.run === run).length;
 
@@ -113,7 +111,8 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
         write(abandoned);
         surviving.splice(0, surviving.length, ...withoutPositions(surviving, abandoned.positions).remaining);
       }
-      current = { generation, plan, step, position, replaced: new Set() };
+      forgetFrom(replacedAt, position);
+      current = { generation, plan, step, position };
       const [firstLostStep, endOfLostSteps] = abandoned?.steps ?? [0, 0];
       onProgress(position, endOfLostSteps - firstLostStep);
     },
@@ -149,8 +148,8 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
       if (current === null) return;
       for (const { position: inPlan, image, replacement, reason } of images) {
         const position = positionOfBatch(current.plan, 0) + inPlan;
-        if (current.replaced.has(position)) continue;
-        current.replaced.add(position);
+        if (replacedAt.has(image)) continue;
+        replacedAt.set(image, position);
         const fields = { run, generation: current.generation, position, image, replacement };
         write({ kind: 'replaced', ...fields, reason: reason.slice(0, REASON_CHARACTERS) });
         numReplaced++;
@@ -185,10 +184,33 @@ export function keepLedger(dependencies: LedgerKeeperDependencies): LedgerKeeper
 }
 
 /** Restores the active generation of a run whose coordinator was killed. Returns null if the run had ended. */
-function resumeGeneration(last: GenerationHistory, replaced: History['replaced']): ActiveGeneration | null {
-  if (last.ended !== null) return null;
-  const ofGeneration = replaced.filter(({ run, generation }) => run === last.run && generation === last.generation);
-  const { generation, plan, endStep: step, endPosition: position } = last;
-  const positions = new Set(ofGeneration.map((image) => image.position));
-  return { generation, plan, step, position, replaced: positions };
+function resumeGeneration({
+  ended,
+  generation,
+  plan,
+  endStep,
+  endPosition,
+}: GenerationHistory): ActiveGeneration | null {
+  return ended === null ? { generation, plan, step: endStep, position: endPosition } : null;
+}
+
+/** Returns the position of each image's first recorded replacement that no rollback has undone. */
+function firstReplacements({ generations, replaced }: History): Map<string, number> {
+  const replacedAt = new Map<string, number>();
+  let next = 0;
+  for (const { run, generation, position } of generations) {
+    forgetFrom(replacedAt, position);
+    for (
+      let record = replaced[next];
+      record?.run === run && record.generation === generation;
+      record = replaced[++next]
+    ) {
+      if (!replacedAt.has(record.image)) replacedAt.set(record.image, record.position);
+    }
+  }
+  return replacedAt;
+}
+
+function forgetFrom(replacedAt: Map<string, number>, firstPosition: number): void {
+  for (const [image, position] of replacedAt) if (position >= firstPosition) replacedAt.delete(image);
 }

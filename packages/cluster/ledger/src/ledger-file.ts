@@ -38,8 +38,9 @@ export function ledgerFile(
   fileExists = false,
 ): LedgerFile {
   const path = join(folder, LEDGER_FILE);
-  const pieces = [history];
-  let numWritten = fileExists ? 1 : 0;
+  const lines: string[] = [];
+  let numWritten = 0;
+  let hasHistory = fileExists || history.length === 0;
   let file: FileHandle | null = null;
   let isFailing = false;
 
@@ -49,23 +50,25 @@ export function ledgerFile(
     file = null;
   };
   const write = async (): Promise<void> => {
-    const [unwritten, numPieces] = [Buffer.concat(pieces.slice(numWritten)), pieces.length];
-    if (unwritten.length === 0) return;
+    const numLines = lines.length;
+    if (hasHistory && numWritten === numLines) return;
     try {
       if (file === null) {
-        await writeWhole(path, Buffer.concat(pieces));
+        await writeWhole(path, Buffer.concat([history, Buffer.from(lines.join(''))]));
         await flushPath(folder);
         file = await open(path, 'a');
       } else {
         await confirmMayWrite(path);
-        await file.appendFile(unwritten);
+        await file.appendFile(lines.slice(numWritten, numLines).join(''));
         await file.sync();
       }
-      numWritten = numPieces;
+      numWritten = numLines;
+      hasHistory = true;
     } catch (error) {
       // A failed fsync may have lost earlier records too.
       await close();
       numWritten = 0;
+      hasHistory = false;
       throw error;
     }
   };
@@ -86,7 +89,7 @@ export function ledgerFile(
   const sync = backgroundWriter(path, () => writeOrWarn('catches up'));
   return {
     append(text) {
-      pieces.push(Buffer.from(text));
+      lines.push(text);
       void sync();
     },
     sync,
@@ -109,7 +112,9 @@ export function ledgerOf(folder: string): FoundLedger | null {
   if (!pathExists(path) || !statSync(path).isFile()) return null;
   const { size } = statSync(path);
   if (size > MAX_LEDGER_BYTES) {
-    throw new UsageError(`${path}: expected a ledger of at most ${MAX_LEDGER_BYTES} bytes, got ${size}`);
+    throw new UsageError(
+      `${path}: expected a ledger of at most ${MAX_LEDGER_BYTES} bytes, got ${size}; move it out of the folder to resume without an audit of the earlier steps`,
+    );
   }
   const bytes = readFileSync(path);
   return { stored: readLedger(path, bytes), bytes };

@@ -82,7 +82,7 @@ export type LedgerRecord =
       readonly positions: Range;
       readonly notFinite: readonly NotFinite[];
     })
-  /** The image at this position was corrupt, and another was trained instead. */
+  /** The image at this position was corrupt, and another was trained instead. Its later draws need no record. */
   | (RecordOrigin & {
       readonly kind: 'replaced';
       readonly position: number;

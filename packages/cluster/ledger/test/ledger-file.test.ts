@@ -158,8 +158,8 @@ describe('ledgerFile', () => {
     expect(ledgerOf(folder)).toBeNull();
     rmSync(path, { recursive: true });
     writeFileSync(path, '');
-    truncateSync(path, 2 ** 28 + 1);
-    expect(() => ledgerOf(folder)).toThrow(usageError(path, 2 ** 28));
+    truncateSync(path, 2 ** 31);
+    expect(() => ledgerOf(folder)).toThrow(usageError(path, 2 ** 31));
   });
 });
 

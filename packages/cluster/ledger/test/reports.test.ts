@@ -5,7 +5,7 @@ import type { LedgerRecord } from '../src/record.ts';
 import { first, HEADER, plan, resumed, second } from './support/records.ts';
 
 const NAN = { loss: Number.NaN, gradientNorm: 1 };
-const image = (position: number) => ({ position, image: 'a', replacement: 'b', reason: 'torn' });
+const image = (position: number) => ({ position, image: `a${position}`, replacement: 'b', reason: 'torn' });
 const at = (generation: number, step: number, batches = step) => ({
   folder: 'run',
   workers: 2,
@@ -43,6 +43,23 @@ describe("the workers' reports", () => {
       report();
     }
     expect(added()).toEqual([first.began(0), first.replaced(1), first.replaced(2), first.refused(0)]);
+  });
+
+  it('name a corrupt image once, also after a resume, and again only if that record was rolled back', () => {
+    const again = (drawn: number, position: number) => ({ ...image(drawn), position });
+    const { keeper, added } = keeperAfter([first.began(0), first.replaced(1), first.replaced(5), first.trained(0, 2)]);
+    keeper.begin(at(1, 1));
+    keeper.replaced([again(1, 4), image(5), again(5, 9), image(10), again(10, 11)]);
+    keeper.begin(at(2, 2));
+    keeper.replaced([again(1, 8), again(5, 9), image(10)]);
+    const listed = added().flatMap((record) =>
+      record.kind === 'replaced' ? [[record.generation, record.position]] : [],
+    );
+    expect(listed).toEqual([
+      [1, 5],
+      [1, 10],
+      [2, 10],
+    ]);
   });
 
   it('count for nothing before a generation has begun', () => {

@@ -70,6 +70,7 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       ? peeked.loading
       : Promise.all(requests(position).map((request) => loader.load(request)));
   let replaced: ReplacedImage[] = [];
+  const reasons = new Map<string, string>();
   return {
     deal(range, rows = samplerRows(range)) {
       assigned = { first: range.first, rows };
@@ -101,10 +102,11 @@ export function rankBatches(options: RankBatchesOptions): RankBatches {
       loaded = await withTeacher(loaded);
       // The rank got a new range during the load, so this step was abandoned and nothing is recorded.
       if (assignedAtStart !== assigned) return loaded;
+      for (const { id, reason } of loader.skipped.slice(reasons.size)) reasons.set(id, reason);
       requested.forEach(({ items }, index) => {
         const firstSample = position * globalBatch + (assigned.rows[index] as Rows).first;
         const loadedItems = loaded[index]?.items ?? items;
-        replaced.push(...replacedImages(firstSample, items, loadedItems, train.items, loader.skipped));
+        replaced.push(...replacedImages(firstSample, items, loadedItems, train.items, reasons));
       });
       latestLoaded = { position, batches: loaded };
       if (peeked?.position === position) peeked = null;
@@ -167,21 +169,21 @@ export interface ReplacedImage {
  * Finds the replaced images of a micro-batch, by comparing its planned items with the loaded ones.
  *
  * @param firstSample The index of the micro-batch's first image in the global sample order.
- * @param skipped The corrupt images found so far, with their reasons.
+ * @param reasons Why each corrupt image that was found so far is unusable, by its ID.
  */
 export function replacedImages(
   firstSample: number,
   planned: Int32Array,
   loaded: Int32Array,
   items: { at(index: number): Pick<Item, 'id'> | undefined },
-  skipped: readonly { readonly id: string; readonly reason: string }[],
+  reasons: ReadonlyMap<string, string>,
 ): ReplacedImage[] {
   return [...planned].flatMap((itemIndex, index) => {
     const loadedIndex = loaded[index] as number;
     if (loadedIndex === itemIndex) return [];
     const image = (items.at(itemIndex) as Item).id;
     const replacement = (items.at(loadedIndex) as Item).id;
-    const reason = skipped.find(({ id }) => id === image)?.reason ?? '';
+    const reason = reasons.get(image) ?? '';
     return [{ position: firstSample + index, image, replacement, reason }];
   });
 }

@@ -12,14 +12,14 @@ const items = ['a', 'b', 'c', 'd'].map((id) => ({ id }));
 
 describe('replacedImages', () => {
   it('finds nothing where all was as planned', () => {
-    expect(replacedImages(8, Int32Array.of(0, 1), Int32Array.of(0, 1), items, [])).toEqual([]);
+    expect(replacedImages(8, Int32Array.of(0, 1), Int32Array.of(0, 1), items, new Map())).toEqual([]);
   });
 
   it('names each broken image, its position, what stood in for it and why', () => {
-    const skipped = [
-      { id: 'c', reason: 'cut off' },
-      { id: 'a', reason: 'no image' },
-    ];
+    const skipped = new Map([
+      ['c', 'cut off'],
+      ['a', 'no image'],
+    ]);
     expect(replacedImages(8, Int32Array.of(0, 1, 2), Int32Array.of(3, 1, 1), items, skipped)).toEqual([
       { position: 8, image: 'a', replacement: 'd', reason: 'no image' },
       { position: 10, image: 'c', replacement: 'b', reason: 'cut off' },

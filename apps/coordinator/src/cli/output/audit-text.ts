@@ -94,7 +94,7 @@ function corruptImageLines(replaced: readonly RecordOf<'replaced'>[]): string[] 
   }
   return [...byImage].map(([image, [first, ...others]]) => {
     const more = others.length === 0 ? '' : `, and at ${others.length} more`;
-    const replacement = `replaced by ${first?.replacement} at position ${first?.position}${more}`;
+    const replacement = `first replaced by ${first?.replacement} at position ${first?.position}${more}`;
     return row('skipped', `${image}, ${replacement}: ${first?.reason}`);
   });
 }

@@ -35,7 +35,9 @@ export function live(scripts: readonly RunScript[], completes: boolean): Rehears
         keeper.refused({ step: now.step, batch: now.batch, loss: Number.NaN, gradientNorm: 1 });
         now = { ...now, batch: now.batch + 1, refused: [...now.refused, now.batch] };
       }
-      keeper.replaced([{ position: now.batch * GLOBAL_BATCH + 1, image: 'a', replacement: 'b', reason: 'torn' }]);
+      keeper.replaced([
+        { position: now.batch * GLOBAL_BATCH + 1, image: `a${now.batch}`, replacement: 'b', reason: 'torn' },
+      ]);
       keeper.trained({ step: now.step, batch: now.batch });
       now = { ...now, step: now.step + 1, batch: now.batch + 1, trained: [...now.trained, now.batch] };
       if (count < script.steps - script.lost) {

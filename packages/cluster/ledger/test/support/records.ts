@@ -42,7 +42,7 @@ export function recordsOf(run: number, generation: number) {
       ...of,
       kind: 'replaced',
       position,
-      image: 'a',
+      image: `a${position}`,
       replacement: 'b',
       reason: 'torn',
     }),
