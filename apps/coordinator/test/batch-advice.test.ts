@@ -177,3 +177,13 @@ it.each<[batchSize: number, numWorkers: number, set: string[]]>([
     }
   },
 );
+
+it.each<[string, string[], RegExp]>([
+  ['reid-r50', [], /^8 GPUs will be slower than one, because SyncBatchNorm .* Use --workers=1\.$/],
+  ['paper/table4-market-r50-circle', ['collective.nccl=true'], /Use --workers=2\.$/],
+  ['paper/table4-market-r50-circle', ['model.batchNorm=per-shard'], /Use --workers=2\.$/],
+  ['paper/table4-market-r50-am-softmax', ['model.batchNorm=per-shard'], /Use --workers=2, or try --batch-size=256 /],
+])('names the cost of SyncBatchNorm, and advises no batch that the loss dislikes: %s with %j', (name, set, advice) => {
+  const recipe = recipeOf(name, undefined, set);
+  expect(idleGpusWarning(recipe, recipe, { numWorkers: 8, numMicroBatches: 8 })).toMatch(advice);
+});

@@ -62,6 +62,22 @@ it('says so and uses the host if NCCL fails its test on known values', async () 
   for (const { events } of logs) expect(namesOf(events).at(-1)).toBe('abort');
 });
 
+it.each([
+  { flags: [], capability: '9.0', numWorkers: 1 },
+  { flags: ['--workers=2'], capability: '9.0', numWorkers: 2 },
+  { flags: ['--min-workers=2'], capability: '9.0', numWorkers: 2 },
+  { flags: ['--set=model.batchNorm=per-shard'], capability: '9.0', numWorkers: 2 },
+  { flags: [], capability: '7.5', numWorkers: 2 },
+])(
+  'starts $numWorkers for SyncBatchNorm through the host, with $flags at $capability',
+  async ({ flags, capability, numWorkers }) => {
+    const host = ['--set=collective.nccl=false', '--set=xla=false', '--set=model.batchNorm=synchronised'];
+    const { stdout, logs } = await launch([...host, ...flags], { computeCapability: capability });
+    expect(logs).toHaveLength(numWorkers);
+    expect(stdout.includes('uses one of the 2 GPUs, because SyncBatchNorm')).toBe(numWorkers === 1);
+  },
+);
+
 it('says so and uses the host without XLA', async () => {
   const { stdout, logs } = await launch(['--set=xla=false']);
   expect(stdout).toContain('not through NCCL, because worker 0 has no GPU, or trains without XLA');

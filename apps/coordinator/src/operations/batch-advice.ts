@@ -3,6 +3,7 @@ import { UsageError } from '@circlet/common';
 import { counted } from '@circlet/common/format';
 import { isBuiltIn, parseWrittenRecipe, type Recipe, RecipeInvalidError } from '@circlet/recipe';
 import { unevenDealCost } from '@circlet/recipe/internal';
+import { whyOneGpuIsFaster } from '../cluster/settings/lone-gpu.ts';
 import { ENOUGH_CLASSES } from '../cluster/settings/micro-batches.ts';
 import { flagValues } from '../cluster/settings/recipe-overrides.ts';
 import { batchNormSize } from '../cluster/settings/resume-changes.ts';
@@ -203,6 +204,8 @@ export function idleGpusWarning(
 ): string | null {
   const { batch } = recipe;
   const enough = enoughImages(recipe, numNodes);
+  const slower = numGpus === 1 ? null : whyOneGpuIsFaster(recipe);
+  if (slower !== null) return `${numGpus} GPUs will be slower than one, because ${slower}. Use --workers=1.`;
   if (numGpus === 1 || batch.global >= enough * numGpus) return null;
   const busiest = Math.ceil((Math.ceil(numMicroBatches / numGpus) * batch.global) / numMicroBatches);
   const share =
@@ -220,11 +223,15 @@ export function idleGpusWarning(
   const unit = batchUnit(recipe, numGpus * (batch.shardSize ?? 1));
   const larger = unit * Math.ceil((enough * numGpus) / unit);
   const numClasses = larger / imagesPerClass(recipe);
-  return (
+  const useFewer =
     `With ${numGpus} GPUs, a batch of ${batch.global} gives ${share}. ` +
     `Below about ${enough}${numNodes > 1 ? ' on several nodes' : ''}, a GPU spends much of its time waiting for the host and the network. ` +
-    `Use --workers=${fewer}${numNodes > 1 && fewer <= gpusPerNode ? ' on one node' : ''}, ` +
-    `or try --batch-size=${larger} ${rateAdvice(original, recipe, larger)}.` +
+    `Use --workers=${fewer}${numNodes > 1 && fewer <= gpusPerNode ? ' on one node' : ''}`;
+  // Class-level Circle loss on a class-balanced batch learns less with more classes in it (fast-reid's issues 41 and 350).
+  if (typeof recipe.data.sampler !== 'string' && recipe.losses.some(({ kind }) => kind === 'class-circle'))
+    return `${useFewer}.`;
+  return (
+    `${useFewer}, or try --batch-size=${larger} ${rateAdvice(original, recipe, larger)}.` +
     (typeof recipe.data.sampler === 'string' ? '' : ` A batch of ${larger} needs ${numClasses} training classes.`)
   );
 }

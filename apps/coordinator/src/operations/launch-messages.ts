@@ -28,7 +28,7 @@ export async function printCheck(
   const log = launchLog(launch);
   const usesGpus = device === 'gpu' || gpus.length > 0 || (device === 'auto' && numWorkers >= MIN_GPU_JOB_WORKERS);
   const numGpuNodes = usesGpus ? assumedNodes(numWorkers) : null;
-  if (rateAdvice !== null) log('note', rateAdvice);
+  for (const note of [rateAdvice, loneGpuNote(launch)]) if (note !== null) log('note', note);
   if (recipe.data.source === null) log('note', 'The recipe names no data, so it cannot train without --data=PATH.');
   else if (launch.resume === null && existsSync(recipe.data.source))
     log('note', await lengthNote(recipe, options.numMicroBatches));
@@ -36,6 +36,11 @@ export async function printCheck(
   process.stdout.write(
     formatJobRecipe({ ...options, recipe: withoutGraph(recipe) }, workersChoosePrecision ? 'auto' : recipe.precision),
   );
+}
+
+function loneGpuNote({ loneGpuReason, numWorkers, gpus }: ResolvedLaunch): string | null {
+  if (loneGpuReason === null || numWorkers > 1) return null;
+  return `The run uses one of the ${gpus.length} GPUs, because ${loneGpuReason}. --workers=${gpus.length} uses them all.`;
 }
 
 /** A check stays quick, so it lists the data for at most this long. */
@@ -63,7 +68,15 @@ export async function printStart(
   printIntroduction(options, reporter);
   const mayTakeAll =
     gpus.length <= recipe.batch.global / (recipe.batch.shardSize ?? 2) && recipe.model.linearProbe !== true;
-  if (resume !== null && group === null && launch.flags.workers === undefined && numWorkers < gpus.length && mayTakeAll)
+  const loneGpu = loneGpuNote(launch);
+  if (loneGpu !== null) reporter.note(loneGpu);
+  else if (
+    resume !== null &&
+    group === null &&
+    launch.flags.workers === undefined &&
+    numWorkers < gpus.length &&
+    mayTakeAll
+  )
     reporter.note(`The run keeps its number of workers. To use all GPUs of this host, pass --workers=${gpus.length}.`);
   if (rateAdvice !== null) reporter.note(rateAdvice);
   const weightsWarning = resume === null ? missingWeights(recipe) : null;

@@ -12,6 +12,7 @@ import {
   type GpuSelection,
 } from '@circlet/tensorflow/hardware';
 import { indexOf } from '@circlet/tensorflow/internal';
+import { whyLoneGpu } from '../cluster/settings/lone-gpu.ts';
 import { type SavedRun, savedRun } from '../cluster/settings/resume-changes.ts';
 import { defaultRecipe, withStoredValues } from '../cluster/settings/built-in-recipe.ts';
 import { resumePoint } from '../cluster/settings/resume-point.ts';
@@ -132,6 +133,8 @@ export interface ResolvedLaunch extends Start, Hardware, LoadedRecipe {
   /** The recipe to train, with its `auto` values resolved. */
   readonly recipe: Recipe;
   readonly numWorkers: number;
+  /** Why this host's GPUs together would be slower than one of them, if no flag has chosen their number. */
+  readonly loneGpuReason: string | null;
   /** Whether the hardware of the joining workers will decide the precision. `recipe` says fp32 until then. */
   readonly isPrecisionOpen: boolean;
 }
@@ -144,13 +147,14 @@ export async function resolveLaunch(request: LaunchRequest, planner: Planner | u
   // A linear probe gets one worker by default, because every worker would compute all features for itself.
   const isLoneProbe =
     written.model.linearProbe === true && flags.workers === undefined && group === null && resume === null;
-  const numWorkers = isLoneProbe ? 1 : hardware.usualWorkers;
   const isPrecisionOpen = hardware.mayTrainElsewhere && resume === null && written.precision === 'auto';
   const precision = isPrecisionOpen ? 'fp32' : hardware.hostPrecision;
   if (start.earlier?.resume != null) assertMounted(written, start.earlier.recipe);
   // `written` already has all flags applied. Only two are passed again, as the rest would undo the plugins' changes.
   const recipe = effectiveRecipe(written, { data: flags.data, check: flags.check }, precision);
-  return { ...start, ...hardware, text, written, detector, recipe, numWorkers, isPrecisionOpen };
+  const loneGpuReason = group === null ? whyLoneGpu(recipe, hardware.gpus, flags) : null;
+  const numWorkers = isLoneProbe || (loneGpuReason !== null && resume === null) ? 1 : hardware.usualWorkers;
+  return { ...start, ...hardware, text, written, detector, recipe, numWorkers, loneGpuReason, isPrecisionOpen };
 }
 
 async function findStart(request: LaunchRequest, planner: Planner | undefined): Promise<Start> {

@@ -4,6 +4,7 @@ import type { Command } from '../command.ts';
 import { defaultRecipe } from '../../cluster/settings/built-in-recipe.ts';
 import { autoPrecision, numWorkersOf, threadsOf } from '../../cluster/settings/defaults.ts';
 import { overriddenRecipe, readRecipe } from '../../cluster/settings/effective-recipe.ts';
+import { whyLoneGpu } from '../../cluster/settings/lone-gpu.ts';
 import type { RecipeFlags } from '../../cluster/settings/recipe-overrides.ts';
 import { deviceChoice } from '../../cluster/settings/parse-values.ts';
 import { type Derivation, explainEnvironment, type Explanation } from '../../cluster/launchers/explain.ts';
@@ -45,14 +46,16 @@ export async function explainEnv(flags: ExplainEnvFlags): Promise<number> {
   const device = deviceChoice(flags.device);
   const selection = await chooseGpus(device, process.env);
   const { gpus } = selection;
-  const workers = numWorkersOf(flags.workers, resume, gpus);
-  const { value: autoDtype, because: whyAuto } = autoPrecision(resume, gpus.slice(0, workers.value));
+  const usualWorkers = numWorkersOf(flags.workers, resume, gpus);
+  const { value: autoDtype, because: whyAuto } = autoPrecision(resume, gpus.slice(0, usualWorkers.value));
   // Both the recipe file and the flags may say `precision: auto`.
   const recipe = overriddenRecipe(
     readRecipe(flags.recipe ?? resume?.recipe ?? defaultRecipe(flags), autoDtype),
     flags,
     autoDtype,
   );
+  const because = resume === null ? whyLoneGpu(recipe, gpus, flags) : null;
+  const workers = because === null ? usualWorkers : { value: 1, because };
   const explanation = explainEnvironment(
     process.env,
     {

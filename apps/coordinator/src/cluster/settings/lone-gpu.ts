@@ -1,0 +1,25 @@
+import type { Recipe } from '@circlet/recipe';
+import { type Gpu, hasNativeBf16 } from '@circlet/tensorflow/hardware';
+
+/** A GPU with bf16 computes a step on this many pixels in less time than SyncBatchNorm's exchanges take. */
+const MAX_PIXELS = 256 * 112 * 112;
+
+/** Returns why several GPUs would train the recipe more slowly than one, or null if they need not. */
+export function whyOneGpuIsFaster({ model, batch, collective }: Recipe): string | null {
+  const [height, width] = model.inputShape;
+  const isSmall = batch.global * height * width <= MAX_PIXELS;
+  const synchronises = model.batchNorm === 'synchronised' && model.backbone !== 'vit';
+  return synchronises && isSmall && collective.nccl !== true
+    ? `SyncBatchNorm exchanges statistics through the host twice in each layer, which takes longer than one GPU needs for the whole batch of ${batch.global}`
+    : null;
+}
+
+/** Returns why a new run takes only one of this host's GPUs, or null. GPUs without bf16 are so slow that several still pay. */
+export function whyLoneGpu(
+  recipe: Recipe,
+  gpus: readonly Gpu[],
+  { workers, minWorkers = 1 }: { readonly workers?: number | undefined; readonly minWorkers?: number | undefined },
+): string | null {
+  const isFree = workers === undefined && minWorkers === 1;
+  return isFree && gpus.length > 1 && hasNativeBf16(gpus) ? whyOneGpuIsFaster(recipe) : null;
+}
