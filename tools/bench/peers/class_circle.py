@@ -5,8 +5,8 @@ import torch.nn.functional as F
 
 def class_circle(embeddings, weights, labels, margin=0.25, gamma=256.0):
     cosines = F.normalize(embeddings) @ F.normalize(weights).t()
-    own = F.one_hot(labels, cosines.shape[1]).bool()
-    positive = cosines[torch.arange(len(labels)), labels]
+    own = torch.arange(len(weights), device=labels.device) == labels[:, None]
+    positive = cosines.gather(1, labels[:, None])[:, 0]
     alpha_p = (1 + margin - positive.detach()).clamp_min(0)
     alpha_n = (cosines.detach() + margin).clamp_min(0)
     negative_logits = (gamma * alpha_n * (cosines - margin)).masked_fill(own, -1e30)

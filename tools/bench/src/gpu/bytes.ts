@@ -14,7 +14,6 @@ export type StepBytes = Readonly<Record<string, number>>;
 const BATCH_SIZE = 128;
 const KINDS = [...KERNEL_KINDS, 'optimizer'];
 
-/** For this network, the default is the same as `xla=true`. */
 export const BYTE_VARIANTS: Readonly<Record<string, Record<string, OverrideValue>>> = {
   default: {},
   'xla=false': { xla: false },

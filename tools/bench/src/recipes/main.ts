@@ -2,12 +2,12 @@ import { readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { numElements } from '@circlet/common';
 import { applyOverrides, parseRecipe, presetText, type Recipe } from '@circlet/recipe';
-import { processorHasBf16 } from '@circlet/tensorflow';
+import { chooseGpus, hasNativeBf16 } from '@circlet/tensorflow/hardware';
 import { buildNetwork } from '@circlet/training';
 import { readFlags, runBench } from '../command-line.ts';
 import { startLineProcess } from '../line-process.ts';
 import { columns } from '../report.ts';
-import { type Speeds, TASKS, timeLaunch } from './time-launch.ts';
+import { type Hardware, type Speeds, TASKS, timeLaunch } from './time-launch.ts';
 
 const shipped = (name: string): Recipe => parseRecipe(presetText(name));
 
@@ -23,23 +23,24 @@ const RECIPES: Readonly<Record<string, () => Recipe>> = {
   vit: () => parseRecipe(readFileSync(join(import.meta.dirname, '../../src/recipes/vit.yaml'), 'utf8')),
 };
 
-const USAGE = `Times real launches of the shipped recipes on one worker and on two, in turn with the faster of eager and compiled PyTorch on the
-same cores. A speedup above 1 means that Circlet is faster.
+const USAGE = `Times real launches of the shipped recipes in turn with the fastest PyTorch, which is eager or compiled. On a GPU, PyTorch
+also tries a CUDA graph of its whole step. Without one, Circlet runs on one worker and on two. A speedup above 1 means that Circlet is faster.
+CUDA_VISIBLE_DEVICES chooses the GPU, and hides it if it is empty.
 
   npx nx run bench:recipes --data=Market-1501 --peer-python=python3
 
   --data=FOLDER       images with thousands of test images, such as Market-1501
-  --peer-python=PATH  a Python with torch and numpy; torch.compile needs a C++ compiler
+  --peer-python=PATH  a Python with torch and numpy, built with CUDA for a GPU; torch.compile needs a C++ compiler
   --recipes=A,B       some of ${Object.keys(RECIPES).join(', ')} (default: all)
-  --precision=P       fp32 or bf16 (default: bf16 if the CPU has it, as for a user)
-  --threads=N         the threads of each side, which two workers share (default 2)
+  --precision=P       fp32 or bf16 (default: bf16 if the device has it, as for a user)
+  --threads=N         the threads of each side on a CPU, which two workers share (default 2)
   --help              this text`;
 
 interface Options {
   readonly data: string;
   readonly python: string;
   readonly names: readonly string[];
-  readonly precision: string;
+  readonly precision: string | undefined;
   readonly threads: number;
 }
 
@@ -52,12 +53,11 @@ function parseOptions(args: readonly string[]): Options | null {
   for (const name of ['data', 'peer-python']) if (!flags.isSet(name)) flags.problems.push(`--${name} is required`);
   const threads = flags.count('threads', 2);
   flags.mustBeRight();
-  const precision = flags.text('precision') ?? (processorHasBf16() ? 'bf16' : 'fp32');
   return {
     data: resolve(flags.text('data') ?? ''),
     python: flags.text('peer-python') ?? '',
     names,
-    precision,
+    precision: flags.text('precision'),
     threads,
   };
 }
@@ -66,7 +66,12 @@ function parseOptions(args: readonly string[]): Options | null {
 const NUM_CLASSES = 751;
 
 /** Prints a recipe's rows. PyTorch is timed before and after each launch, and idles during it. */
-async function timeRecipe(name: string, { data, python, precision, threads }: Options): Promise<void> {
+async function timeRecipe(
+  name: string,
+  { data, python, threads }: Options,
+  device: Hardware['device'],
+  precision: string,
+): Promise<void> {
   const source = {
     'data.source': data,
     'data.unseenEvery': 2,
@@ -75,7 +80,7 @@ async function timeRecipe(name: string, { data, python, precision, threads }: Op
   };
   const recipe = applyOverrides((RECIPES[name] as () => Recipe)(), { ...source, precision });
   const script = join(import.meta.dirname, '../../peers/torch_recipe.py');
-  const settings = JSON.stringify({ ...recipe, threads, numClasses: NUM_CLASSES });
+  const settings = JSON.stringify({ ...recipe, threads, device, numClasses: NUM_CLASSES });
   await using peer = startLineProcess(`the peer of ${name}`, python, [script, settings]);
   const { modes, numParameters } = (await peer.next()) as { modes: Record<string, string>; numParameters: number };
   const expected = buildNetwork(recipe.model).parameters.reduce((sum, { shape }) => sum + numElements(shape), 0);
@@ -85,8 +90,9 @@ async function timeRecipe(name: string, { data, python, precision, threads }: Op
     return (await peer.next()) as Record<string, number>;
   };
   let before = await timePeer();
-  for (const workers of threads > 1 ? [1, 2] : [1]) {
-    const speeds: Speeds = await timeLaunch(recipe, workers, Math.floor(threads / workers));
+  for (const workers of device === 'cpu' && threads > 1 ? [1, 2] : [1]) {
+    const hardware = { device, workers, threads: device === 'cpu' ? Math.floor(threads / workers) : null };
+    const speeds: Speeds = await timeLaunch(recipe, hardware);
     const after = await timePeer();
     for (const task of TASKS) {
       const [own, peers] = [speeds[task], ((before[task] ?? NaN) + (after[task] ?? NaN)) / 2];
@@ -99,7 +105,11 @@ async function timeRecipe(name: string, { data, python, precision, threads }: Op
 }
 
 await runBench(parseOptions, USAGE, async (options) => {
-  console.log(`Images per second in ${options.precision}${processorHasBf16() ? '' : ', on a CPU without bf16'}`);
+  const gpus = (await chooseGpus('auto', process.env)).gpus.slice(0, 1);
+  const precision = options.precision ?? (hasNativeBf16(gpus) ? 'bf16' : 'fp32');
+  console.log(
+    `Images per second in ${precision}, on ${gpus[0]?.name ?? 'a CPU'}${hasNativeBf16(gpus) ? '' : ' without bf16'}`,
+  );
   console.log('recipe        task        workers   Circlet   PyTorch   speedup  PyTorch is');
-  for (const name of options.names) await timeRecipe(name, options);
+  for (const name of options.names) await timeRecipe(name, options, gpus.length > 0 ? 'gpu' : 'cpu', precision);
 });

@@ -66,13 +66,3 @@ export const BF16_LEFT_OUT =
 export function computedHere(configurations: readonly StepConfiguration[], hasBf16: boolean): StepConfiguration[] {
   return configurations.filter(({ precision }) => precision === 'fp32' || hasBf16);
 }
-
-/** The GPU tables have small batches, and one that fills the GPU. */
-export const GPU_TABLE: readonly StepConfiguration[] = gpuRows(['r100', 'reid50']);
-export const WHOLE_GPU_TABLE: readonly StepConfiguration[] = gpuRows(['r18', 'r34', 'r50', 'r100', 'reid50']);
-
-function gpuRows(networks: readonly NetworkName[]): StepConfiguration[] {
-  return networks.flatMap((network) =>
-    [8, 32, 128].flatMap((batch) => PRECISIONS.map((precision) => ({ network, batch, precision }))),
-  );
-}

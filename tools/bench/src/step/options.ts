@@ -18,8 +18,8 @@ export interface StepOptions {
   readonly json: boolean;
 }
 
-export const USAGE: string = `Times one network's training step on a batch in memory, and PyTorch's in turn. Ratios are PyTorch's time over ours: above 1 is faster.
-bench:recipes times whole launches.
+export const USAGE: string = `Times one network's training step on a CPU, on a batch in memory, and PyTorch's in turn. Ratios are PyTorch's time over ours: above 1 is faster.
+bench:recipes times whole launches, on a GPU too.
 
   npx nx run bench:step --depth=100 --precision=bf16 --peer-python=python3
 

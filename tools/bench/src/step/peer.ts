@@ -26,12 +26,11 @@ export interface PeerStep extends Outcome {
 export async function startPeer(
   python: string,
   { configuration, threads, classes, peerCompile }: StepOptions,
-  device: 'cpu' | 'cuda',
 ): Promise<Peer> {
   const { network, batch, precision } = configuration;
   await using weights = await firstWeights({ configuration, classes });
   const script = fileURLToPath(new URL('../../peers/torch_step.py', import.meta.url));
-  const values = { net: network, batch, precision, threads, classes, device, weights: weights.folder };
+  const values = { net: network, batch, precision, threads, classes, weights: weights.folder };
   const beginMs = performance.now();
   const peer = startLineProcess(`the peer at ${nameOf({ network, batch, precision })}`, python, [
     script,

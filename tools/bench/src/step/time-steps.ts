@@ -1,8 +1,7 @@
-import { gpusOf, locateRuntime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
+import { locateRuntime, startRuntime, tensorflowEngine } from '@circlet/tensorflow';
 import { type FirstSteps, median, type Pair, row, type Summary, summarise } from '../report.ts';
 import { assertAgreement } from './agreement.ts';
 import { nameOf, type StepConfiguration } from './configuration.ts';
-import { deviceIdle } from './device-idle.ts';
 import type { StepOptions } from './options.ts';
 import { startPeer } from './peer.ts';
 import { trainingStep, WARM_UP_STEPS } from './training-step.ts';
@@ -22,28 +21,24 @@ export interface StepReport extends StepConfiguration, Summary, FirstSteps {
 /** Times Circlet's steps in this process and PyTorch's in alternation, and prints each pair. */
 export async function timeSteps(options: StepOptions): Promise<StepReport> {
   const { configuration, threads, classes } = options;
+  process.env['CUDA_VISIBLE_DEVICES'] = '';
   const { directory } = locateRuntime();
   const runtime = startRuntime({ directory, intraOpThreads: threads, interOpThreads: Math.max(2, threads) });
-  const isGpu = gpusOf(runtime).length > 0;
   await using engine = tensorflowEngine(runtime);
   const startSeconds = performance.now() / 1000;
-  await using peer =
-    options.peerPython === null ? null : await startPeer(options.peerPython, options, isGpu ? 'cuda' : 'cpu');
+  await using peer = options.peerPython === null ? null : await startPeer(options.peerPython, options);
   console.log(
     `${nameOf(configuration)}, ${threads} threads: ${engine.description}${peer === null ? '' : ` beside ${peer.version}`}, whole steps in turn, in seconds`,
   );
   const buildsMs = performance.now();
   await using step = trainingStep(engine, configuration, classes);
-  using idle = isGpu ? deviceIdle(engine) : null;
   const first = await step.run();
-  await idle?.wait();
   const firstStepSeconds = startSeconds + (performance.now() - buildsMs) / 1000;
   const peerFirst = await peer?.step();
   // Only the first step is compared, because rounding errors grow quickly in an untrained network.
   if (peerFirst !== undefined) assertAgreement(configuration, first, peerFirst);
   for (let index = 1; index < WARM_UP_STEPS; index++) {
     await step.run();
-    await idle?.wait();
     await peer?.step();
   }
   console.log('pair               circlet      peer     ratio');
@@ -54,7 +49,6 @@ export async function timeSteps(options: StepOptions): Promise<StepReport> {
     const loopBefore = performance.eventLoopUtilization();
     const start = performance.now();
     const { loss } = await step.run();
-    await idle?.wait();
     const seconds = (performance.now() - start) / 1000;
     busyShares.push(performance.eventLoopUtilization(loopBefore).utilization);
     if (!Number.isFinite(loss)) {

@@ -1,6 +1,6 @@
 // This program runs one rank of the data-parallel benchmark. `serveRank` describes its protocol.
 import { serveRank } from '../rank-program.ts';
-import { deviceIdle } from '../step/device-idle.ts';
+import { deviceIdle } from './device-idle.ts';
 import { trainingStep } from '../step/training-step.ts';
 import type { RankStep, RankTask } from './teams.ts';
 

@@ -3,11 +3,10 @@ import { BenchUsageError } from '../../src/command-line.ts';
 import { parseOptions } from '../../src/gpu/options.ts';
 
 describe('the command line of bench:gpu', () => {
-  it('times the short table without a peer by default', () => {
+  it('times the GPUs without a peer by default', () => {
     expect(parseOptions([])).toEqual({
       bytes: false,
       cpuWorkers: null,
-      full: false,
       pairs: 20,
       threads: 2,
       classes: 1000,
@@ -20,7 +19,6 @@ describe('the command line of bench:gpu', () => {
     const args = [
       '--bytes',
       '--cpu-workers=2',
-      '--full',
       '--pairs=3',
       '--threads=4',
       '--classes=10',
@@ -30,7 +28,6 @@ describe('the command line of bench:gpu', () => {
     expect(parseOptions(args)).toEqual({
       bytes: true,
       cpuWorkers: 2,
-      full: true,
       pairs: 3,
       threads: 4,
       classes: 10,
