@@ -175,9 +175,10 @@ const GROUPS = {
     code: ['packages/runtime/tensorflow/src', 'packages/cluster/diagnostics/src/doctor', 'tools/null-gpu/src'],
   },
   'gpu-faults': {
-    tests: ['tools/null-gpu/test/bad-gpus.*', 'tools/null-gpu/test/larger-share.*'],
+    tests: ['tools/null-gpu/test/bad-gpus.*', 'tools/null-gpu/test/larger-share.*', 'tools/null-gpu/test/nccl.*'],
     code: [
       'packages/runtime/tensorflow/src/hardware',
+      'packages/runtime/tensorflow/src/nccl',
       'apps/coordinator/src/cluster/membership',
       'apps/worker/src/elastic',
     ],

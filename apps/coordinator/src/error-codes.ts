@@ -534,8 +534,8 @@ export const ERRORS: Readonly<Record<string, ErrorHelp>> = {
   },
   CIRCLET_TENSORFLOW_DEVICE: {
     cause:
-      '`nvidia-smi` fails or hangs, `CUDA_VISIBLE_DEVICES` is invalid, no GPU is free, cuDNN is too old, or XLA cannot turn TF32 off.',
-    remedy: 'Fix the driver or the variable, or pass `--device=cpu`. For TF32, set `xla=false` or `tf32=true`.',
+      '`nvidia-smi` fails or hangs, `CUDA_VISIBLE_DEVICES` is invalid, no GPU is free, or the driver or cuDNN is too old.',
+    remedy: 'Fix the driver or the variable, or pass `--device=cpu`.',
   },
   CIRCLET_TENSORFLOW_INSTALL: {
     cause: "TensorFlow's libraries could not be installed. No partial installation is left.",

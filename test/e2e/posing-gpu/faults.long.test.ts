@@ -18,6 +18,7 @@ const UNCOMPILED = 'sharded head, pair loss, SyncBatchNorm';
 const RESNET = 'ResNet with pooling and frozen batch norm';
 const XLA = 'xla: true, sharded head';
 const VIT = 'ViT with fused GELU, LayerNorm and softmax';
+const UNCOMPILED_VIT = 'ViT without XLA';
 const WITHOUT_XLA = '--set=xla=false';
 
 const CASES: readonly Case[] = [
@@ -58,7 +59,7 @@ const CASES: readonly Case[] = [
     what: 'equal weights that swap places in their common cast',
     code: /\.reshape\((parts\d*)\[(index\d*)\], (node\d*)\.shape\), depth/,
     replacement: '.reshape($1[lengths.lastIndexOf(lengths[$2])], $3.shape), depth',
-    trial: VIT,
+    trial: UNCOMPILED_VIT,
     part: 'gradients',
     remedy: '--precision=fp32',
   },
@@ -66,7 +67,7 @@ const CASES: readonly Case[] = [
     what: 'frozen weights that enter their common cast in reverse order',
     code: /(concatenated\d* \?\? graph\d*\.concat\(nodes)/,
     replacement: '$1.toReversed()',
-    trial: VIT,
+    trial: UNCOMPILED_VIT,
     part: 'gradients',
     remedy: '--precision=fp32',
   },
@@ -80,7 +81,7 @@ const CASES: readonly Case[] = [
   },
   {
     what: 'a compiled update that does not clip',
-    code: /(updateGroups\()(recipe\d*)(, members)/,
+    code: /(updateGroups\()(recipe\d*)(, groups\d*, allowsFusedAdam\d*, scope\d*\);)/,
     replacement: '$1xla ? { ...$2, optimizer: { ...$2.optimizer, clipNorm: null } } : $2$3',
     trial: PLAIN,
     part: 'optimizer state',
@@ -98,7 +99,7 @@ const CASES: readonly Case[] = [
     what: 'padding on the wrong side',
     code: /(\.tensor2d\(attributes\d*\["paddings"\])/,
     replacement: '$1.map(([a, b]) => (a === 1 && b === 0 ? [b, a] : [a, b]))',
-    trial: VIT,
+    trial: UNCOMPILED_VIT,
     part: 'gradients',
     remedy: null,
   },
@@ -144,8 +145,8 @@ const CASES: readonly Case[] = [
   },
   {
     what: 'a compiled update that skips the large tensors',
-    code: /(update\(groups\.filter\(\(\{ isFlat: \w+)( \}\) => !\w+)/,
-    replacement: '$1, name: n$2 && (!xla || n === HEAD)',
+    code: /(updateGroups\(recipe\d*, groups\d*)(, allowsFusedAdam\d*, scope\d*\);)/,
+    replacement: '$1.filter((group) => !xla || group.isFlat || group.name === HEAD)$2',
     trial: RESNET,
     part: 'optimizer state',
     remedy: WITHOUT_XLA,
@@ -176,8 +177,9 @@ const CASES: readonly Case[] = [
   },
   {
     what: 'doubled results of the collective ops in a compiled pass',
-    code: /(trace\d*)\.xla\.cutAtCollective\(\);\s+return addOp\d*\([^)]*\)/,
-    replacement: '$&.map((n) => ($1.xla.isInWholePass ? $1.graph.add1("AddV2", [n, n], []) : n))',
+    code: /return addOp\d*\((program\d*)\.collectives, [^)]*\)/,
+    replacement:
+      '$&.map((n) => ($1.trace.xla && !/bucket|totals/.test($1.collectives.ops.at(-1).name) ? $1.trace.graph.add1("AddV2", [n, n], []) : n))',
     trial: XLA,
     part: 'gradients',
     remedy: WITHOUT_XLA,

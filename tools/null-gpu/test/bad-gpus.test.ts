@@ -101,3 +101,11 @@ it('names a cuDNN that TensorFlow would refuse, and trains with the oldest one t
     naming('cuDNN 9.9.0', 'LD_LIBRARY_PATH', 'GPU is lost', 'CUDA_VISIBLE_DEVICES=0'),
   );
 });
+
+it('names a driver that is too old for an H100, in a run and in doctor', async () => {
+  const named = naming('CUDA 12.2', 'driver to 555');
+  const machine = { driverVersion: '535.129.03' };
+  expect(await launch([], machine)).toMatchObject({ exitCode: 2, output: named });
+  const { stdout } = await circlet('coordinator', ['doctor'], { cwd: trainingFolder(), ...machine });
+  expect(stdout.replaceAll(/\s+/g, ' ')).toEqual(named);
+});

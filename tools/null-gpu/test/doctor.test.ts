@@ -30,8 +30,7 @@ it('doctor --gpus trains on every GPU, and reports that a GPU which computes not
   const report = readFileSync(join(runs, file), 'utf8');
   expect(report).toContain(block);
   expect(report).toContain('name: tiny');
-  expect(report.match(/^FAILED .*\n +it trained 0 steps in 1 s/gm)).toHaveLength(6);
-  // This recipe uses XLA anyway.
-  expect(report).not.toContain('--set=xla=true');
+  expect(report.match(/^FAILED .*\n +it trained 0 steps in 1 s/gm)).toHaveLength(7);
+  expect(report).toContain('FAILED --set=collective.nccl=true');
   expect(report).toContain('FAILED --set=timestampedAllocator=true');
 });

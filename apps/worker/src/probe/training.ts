@@ -118,6 +118,11 @@ const TF32_TRIAL = 'matrix products without TF32';
  */
 function trialsOf({ mixedPrecision }: TrialSettings): Record<string, Overrides> {
   const buckets = { 'collective.bf16Buckets': mixedPrecision === 'bf16' ? { megabytes: 0.05 } : null };
+  const vit = {
+    model: VIT,
+    precision: mixedPrecision ?? 'fp32',
+    optimizer: { ...ADAM, kind: 'adamw', weightDecay: 1, rateFactors: VIT_RATE_FACTORS },
+  };
   return {
     'replicated head, activation checkpointing': {
       ...buckets,
@@ -142,7 +147,7 @@ function trialsOf({ mixedPrecision }: TrialSettings): Record<string, Overrides> 
       optimizer: { ...ADAM, kind: 'adam', weightDecay: 0.02 },
     },
     ...(mixedPrecision === null ? {} : { 'mixed precision': { ...buckets, precision: mixedPrecision } }),
-    // With one micro-batch on each GPU, the head's collective ops lie within the compiled pass.
+    // With one micro-batch on each GPU, the head's collective ops lie between the compiled segments.
     'xla: true, sharded head': {
       xla: true,
       'head.sharded': true,
@@ -151,11 +156,8 @@ function trialsOf({ mixedPrecision }: TrialSettings): Record<string, Overrides> 
       // A kernel could mistake the height for the width, or assume that they are even.
       'model.inputShape': [21, 17, 3],
     },
-    'ViT with fused GELU, LayerNorm and softmax': {
-      model: VIT,
-      precision: mixedPrecision ?? 'fp32',
-      optimizer: { ...ADAM, kind: 'adamw', weightDecay: 1, rateFactors: VIT_RATE_FACTORS },
-    },
+    'ViT with fused GELU, LayerNorm and softmax': vit,
+    'ViT without XLA': { ...vit, xla: false },
     'ResNet with pooling and frozen batch norm': {
       model: RESNET,
       'batch.shardSize': IMAGES_PER_GPU / 2,

@@ -1,5 +1,6 @@
 import koffi from 'koffi';
 import { OperationError } from './errors.ts';
+import { compareVersions } from './install/platform.ts';
 import { tryOr } from './try-or.ts';
 
 /** What CUDA's own libraries report in this process. nvidia-smi can differ, for example under a forward-compatibility package. */
@@ -15,8 +16,14 @@ export interface CudaFacts {
 /** These are CU_DEVICE_ATTRIBUTE_COMPUTE_CAPABILITY_MAJOR and _MINOR of cuda.h. */
 const CAPABILITY_ATTRIBUTES = [75, 76] as const;
 
-/** TensorFlow 2.22 has machine code for older GPUs. From this capability on, the driver compiles kernels from PTX. */
+/** From this capability on, the driver compiles all of TensorFlow's kernels from PTX. At 9.0 it compiles most, and below none. */
 const FIRST_PTX_CAPABILITY = 10;
+
+/** The first CUDA release, and its driver, that can compile TensorFlow's PTX for the GPUs from a capability on. */
+const NEEDED_DRIVERS = [
+  { capability: FIRST_PTX_CAPABILITY, cuda: '12.8', driver: 570 },
+  { capability: 9, cuda: '12.5', driver: 555 },
+];
 
 /** Asks the driver and cuDNN. Call this only after TensorFlow has found a GPU, because it has then opened both libraries. */
 export function cudaFacts(): CudaFacts {
@@ -64,7 +71,17 @@ export function assertGpuOpens(): void {
   );
 }
 
-/** Returns a note about the wait for the driver to compile kernels, or null on a GPU that needs none compiled. */
+/** Returns why the driver cannot run the kernels of the TensorFlow that Circlet installs, or null. */
+export function driverProblem({ capability, driverCuda }: CudaFacts): string | null {
+  const needed = NEEDED_DRIVERS.find((each) => capability >= each.capability);
+  if (needed === undefined || compareVersions(driverCuda, needed.cuda) >= 0) return null;
+  return (
+    `NVIDIA's driver supports CUDA ${driverCuda}, but on a GPU of compute capability ${capability.toFixed(1)} TensorFlow needs CUDA ${needed.cuda}. ` +
+    `Update the driver to ${needed.driver} or later, or put NVIDIA's package cuda-compat on LD_LIBRARY_PATH.`
+  );
+}
+
+/** Returns a note about the wait for the driver to compile kernels, or null on a GPU where that wait is short. */
 export function compilationNote({ capability }: CudaFacts): string | null {
   if (capability < FIRST_PTX_CAPABILITY) return null;
   return (

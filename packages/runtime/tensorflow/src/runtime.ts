@@ -3,7 +3,7 @@ import type { LogLevel } from './c-api/log-level.ts';
 import type { CApi, Pointer } from './c-api/declarations.ts';
 import { maxBlockedThreads, threadBudget, type ThreadBudget } from './compile/thread-budget.ts';
 import { encodeConfigProto, checkSessionOptions, type SessionOptions } from './config-proto.ts';
-import { assertGpuOpens, cudaFacts } from './cuda.ts';
+import { assertGpuOpens, cudaFacts, driverProblem } from './cuda.ts';
 import { cudnnProblem } from './cuda-libraries.ts';
 import { bundledCompiler, preferBundledCompiler } from './cuda-compiler.ts';
 import { DeviceError, RuntimeStartedError } from './errors.ts';
@@ -88,7 +88,7 @@ let started: Runtime | undefined;
  * @throws RuntimeOptionsError naming every option out of its range
  * @throws RuntimeMissingError when no directory is given and TensorFlow is not installed
  * @throws RuntimeLoadError when the libraries cannot be opened
- * @throws DeviceError when the user's cuDNN is too old for TensorFlow
+ * @throws DeviceError when the driver or the user's cuDNN is too old for TensorFlow
  * @throws RuntimeStartedError when it already runs with other options
  */
 export function startRuntime(options: RuntimeOptions): Runtime {
@@ -126,8 +126,12 @@ export function startRuntime(options: RuntimeOptions): Runtime {
   api.TFE_DeleteContextOptions(contextOptions);
   const devices = listDevices(api, context);
   const cuda = gpusOf({ devices }).length > 0 ? cudaFacts() : null;
-  const problem = cuda === null ? null : cudnnProblem(cuda.cudnn, { version, directory }, process.env);
-  if (problem !== null) throw new DeviceError(problem);
+  if (cuda !== null) {
+    // A user's own build of TensorFlow may have machine code for the GPU.
+    const ofDriver = bundledCompiler(directory) === null ? null : driverProblem(cuda);
+    const problem = ofDriver ?? cudnnProblem(cuda.cudnn, { version, directory }, process.env);
+    if (problem !== null) throw new DeviceError(problem);
+  }
   started = {
     api,
     context,

@@ -11,10 +11,11 @@ import { processorFlags } from './hardware/cpu-flags.ts';
 import type { Gpu } from './hardware/nvidia-smi.ts';
 import { tryOr } from './try-or.ts';
 
-/** XLA fails the step if it cannot write, so the cache needs far more free space than its 20 kB for each kernel. */
+/** XLA fails the step if it cannot write, so the cache needs far more free space than the megabytes of one program. */
 const MIN_FREE_BYTES = 256 * 2 ** 20;
-/** A network needs some hundred entries. Beyond this number, the oldest ones are removed. */
+/** A network needs up to some hundred entries. Beyond these limits, the oldest ones are removed, because each start reads all. */
 const MAX_ENTRIES = 4_000;
+const MAX_BYTES = 256 * 2 ** 20;
 /** A temporary file of this age was left by a process that was killed. */
 const ABANDONED_MS = 3_600_000;
 
@@ -80,14 +81,16 @@ function prune(directory: string): boolean {
     const entries = readdirSync(directory).map((name) => {
       const file = join(directory, name);
       // The temporary files of other processes come and go.
-      const modifiedMs = statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-      return { file, isWritten: name.endsWith('.pb'), modifiedMs };
+      const { mtimeMs: modifiedMs = 0, size = 0 } = statSync(file, { throwIfNoEntry: false }) ?? {};
+      return { file, isWritten: name.endsWith('.pb'), modifiedMs, size };
     });
     const written = entries.filter(({ isWritten }) => isWritten).sort((a, b) => b.modifiedMs - a.modifiedMs);
+    let bytes = 0;
+    const numKept = written.slice(0, MAX_ENTRIES).filter(({ size }) => (bytes += size) <= MAX_BYTES).length;
     const stale = [
       ...entries.filter(({ isWritten, modifiedMs }) => !isWritten && ageOfMs(modifiedMs) > ABANDONED_MS),
-      ...written.slice(MAX_ENTRIES),
-      ...written.slice(0, MAX_ENTRIES).filter(({ file }) => !isCompleteMessage(readFileSync(file))),
+      ...written.slice(numKept),
+      ...written.slice(0, numKept).filter(({ file }) => !isCompleteMessage(readFileSync(file))),
     ];
     stale.forEach(({ file }) => rmSync(file, { force: true }));
     return true;

@@ -1,4 +1,13 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -18,6 +27,20 @@ describe('the cache folder in TF_XLA_FLAGS', () => {
     enableXlaCache('2.21.0', cache, gpu);
     return process.env['TF_XLA_FLAGS'];
   };
+
+  it('keeps the newest entries that fit into 256 MiB', () => {
+    const [, directory = ''] = /cache_directory=(\S+)/.exec(flags('', folder) ?? '') ?? [];
+    // This is a message with one field of 100 MiB.
+    const header = Uint8Array.of(0x0a, 0x80, 0x80, 0x80, 0x32);
+    for (const age of [1, 2, 3]) {
+      const file = join(directory, `${age}.pb`);
+      writeFileSync(file, header);
+      truncateSync(file, header.length + 100 * 2 ** 20);
+      utimesSync(file, 10 - age, 10 - age);
+    }
+    flags('', folder);
+    expect(readdirSync(directory).sort()).toEqual(['1.pb', '2.pb']);
+  });
 
   it("is appended to the user's flags", () => {
     expect(flags('--tf_xla_clustering_debug', folder)).toMatch(

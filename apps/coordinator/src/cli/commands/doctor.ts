@@ -104,7 +104,7 @@ export const command: Command<DoctorFlags> = {
       {
         name: 'recipe',
         value: 'NAME|FILE',
-        help: 'Train its first steps with and without XLA, bf16 buckets, mixed precision and the timestamped allocator, and compare and time them',
+        help: 'Train its first steps with and without XLA, NCCL, bf16 buckets, mixed precision and the timestamped allocator, and compare and time them',
       },
       { name: 'data', value: 'PATH', help: 'Training images, as for launch' },
       { name: 'pretrained', value: 'PATH', help: 'Pretrained weights, as for launch' },

@@ -13,6 +13,7 @@ it('two worker processes whose host views are copies train to the results of one
     'fp32',
     'bf16',
     'bf16',
+    'bf16',
     'fp32',
   ]);
 });

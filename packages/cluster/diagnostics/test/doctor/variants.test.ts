@@ -70,7 +70,7 @@ it('is an error if the recipe fails as it is, and says what works instead', () =
 
 it('tries buckets only on several GPUs, and fp16 only without bf16', () => {
   expect([variantFlags(8, true), variantFlags(1, true), variantFlags(8, false)].map(({ length }) => length)).toEqual([
-    7, 5, 5,
+    7, 4, 5,
   ]);
   expect(variantFlags(8, true).flat()).not.toContain('--precision=fp16');
   expect(variantFlags(8, false).flat()).toContain('--precision=fp16');
@@ -85,21 +85,13 @@ it('tries fp32 with XLA only if mixed precision is the one fault of the tiny net
 });
 
 it.each([
-  ['iresnet', 'per-shard', 'precision: bf16', false],
-  ['iresnet', 'per-shard', 'precision: auto', false],
-  ['iresnet', 'per-shard', 'precision: bf16\nxla: false', true],
-  ['iresnet', 'per-shard', 'precision: fp32', true],
-  ['iresnet', 'synchronised', 'precision: bf16', true],
-  ['resnet', 'per-shard', 'precision: bf16', true],
-  ['resnet', 'per-shard', 'xla: true', false],
-])('tries xla=true only where it changes the step: %s, %s, %j', (backbone, batchNorm, keys, isTried) => {
-  const recipe = `model:\n  backbone: ${backbone}\n  batchNorm: ${batchNorm}\n${keys}\n`;
-  expect(variantFlags(1, true, recipe).flat().includes('--set=xla=true')).toBe(isTried);
-});
-
-it.each([true, false])('tries XLA unless the recipe is deterministic (%s)', (isDeterministic) => {
-  const flags = variantFlags(1, true, `deterministic: ${isDeterministic}`).flat();
-  expect(flags.includes('--set=xla=true')).toBe(!isDeterministic);
+  [8, '', true],
+  [1, '', false],
+  [8, 'collective:\n  nccl: true', false],
+  [8, 'xla: false', false],
+  [8, 'deterministic: true', false],
+])('tries NCCL only where it changes the step: %i GPUs, %j', (numGpus, recipe, isTried) => {
+  expect(variantFlags(numGpus, true, recipe).flat().includes('--set=collective.nccl=true')).toBe(isTried);
 });
 
 it.each([

@@ -48,7 +48,11 @@ const TOLERANCE = { loss: 0.03, gradientNorm: 0.25 };
 /** A later variant must be faster by this factor, so that noise recommends no flag. */
 const MIN_SPEEDUP = 1.03;
 
-const OPT_INS: ReadonlySet<string> = new Set(['--set=timestampedAllocator=true', '--precision=fp16']);
+const OPT_INS: ReadonlySet<string> = new Set([
+  '--set=timestampedAllocator=true',
+  '--set=collective.nccl=true',
+  '--precision=fp16',
+]);
 
 /**
  * Lists the flags of each variant. The first is the recipe as it is. Those that only a GPU can prove follow, and each
@@ -74,6 +78,9 @@ export function variantFlags(
   const variants = [
     [],
     ...(hasTimestampedAllocator ? [[]] : [['--set=timestampedAllocator=true']]),
+    ...(numGpus > 1 && !/^ *(nccl: true|xla: false|deterministic: true)/m.test(recipe)
+      ? [['--set=collective.nccl=true']]
+      : []),
     ...(hasBf16 ? [] : [['--precision=fp16']]),
     [withoutXla],
     // A single GPU has no buckets.
