@@ -6,7 +6,7 @@ const LAUNCH = ['launch', '--recipe=tiny.yaml', ...ONE_STEP, '--epochs=99', '--l
 const NCCL = ['--set=collective.nccl=true', '--set=model.width=0.0625'];
 
 async function launch(flags: readonly string[], options: RunOptions = {}) {
-  const cwd = trainingFolder();
+  const cwd = trainingFolder(3);
   const result = await circlet('coordinator', [...LAUNCH, ...NCCL, ...flags], { gpus: 2, cwd, ...options });
   expect(result.exitCode, result.stdout + result.stderr).toBe(0);
   expect(await circlet('coordinator', ['audit', 'run'], { cwd })).toMatchObject({ exitCode: 0 });
@@ -47,7 +47,13 @@ it('aborts after a death, forms a new group with unequal shares, and loses no st
     if (isKilled || soFar.split('"event":"step"').length < 3) return;
     isKilled = process.kill(Number(/"pid":(\d+)/.exec(soFar)?.[1]), 'SIGKILL');
   };
-  const flags = ['--steps=60', '--batch-size=9', '--max-failures=1', '--set=losses=[{ kind: pair-circle }]'];
+  const flags = [
+    '--steps=60',
+    '--batch-size=9',
+    '--max-failures=1',
+    '--set=losses=[{ kind: pair-circle }]',
+    '--set=data.sampler={ P: 3, K: 3 }',
+  ];
   const { stdout, logs } = await launch(flags, { gpus: 3, onStdout });
   expect(stdout).toMatch(/3 GPUs exchange directly[^]*"worker lost"[^]*2 GPUs exchange directly/);
   expect(stdout).not.toContain('weights were lost');

@@ -96,7 +96,7 @@ export class FusibleBatchNorm {
   /** Works like `preluGradient` for a ReLU with the result y. */
   reluGradient(dy: tf.Tensor, y: tf.Tensor): tf.Tensor | null {
     const operands = this.#tensorsOf<Operands>(operandsOfRelus.get(this.#nodeOf(y)));
-    if (operands === undefined || process.env['X_NO_RELU']) return null;
+    if (operands === undefined) return null;
     return this.#trace.fp32Scope(() => this.#rectifierGradient([dy, tf.zerosLike(dy), ...operands]));
   }
 

@@ -18,7 +18,6 @@ import { explicitPaddingKernels } from './explicit-padding.ts';
 import { filterGradientKernel } from './filter-gradient.ts';
 import { fusedReluKernels } from './fused-relu.ts';
 import { backendType, type Kernel, kernelFunction, overrideKernel } from './kernel.ts';
-import { pointwiseConvolutionKernels } from './pointwise-convolution.ts';
 import { winogradKernels } from './winograd.ts';
 
 /** Registers TensorFlow's fast kernels for @circlet/ops, and replaces tfjs-node's kernels that cannot be traced. */
@@ -64,7 +63,6 @@ export function registerKernels(runtime: Runtime, tfjs: TfjsBackend): void {
   winogradKernels(runtime, tfjs);
   fusedReluKernels(tfjs);
   fuseReluWithBatchNorm(tfjs);
-  pointwiseConvolutionKernels(tfjs);
   registerMissingGradients();
 }
 
