@@ -50,9 +50,10 @@ it.each([true, false])('overlaps the copies of a step with its passes (XLA: %s)'
   expect(beforeForward).toMatchObject({ deviceToHost: { count: 0 }, syncs: 0 });
 
   const left = copies(events, 'deviceToHost').filter(({ bytes, pageable }) => !pageable && bucketBytes.includes(bytes));
-  expect(left.map(({ bytes }) => bytes)).toEqual(bucketBytes);
+  // With XLA, each bucket leaves as soon as it is complete, even if that is before the one that is sent first.
+  const inOrder = (sizes: number[]): number[] => (xla ? sizes.toSorted() : sizes);
+  expect(inOrder(left.map(({ bytes }) => bytes))).toEqual(inOrder(bucketBytes));
   expect(left.length).toBeGreaterThan(4);
-  // Only the first block, which XLA compiles as a whole, may hold back its buckets.
   const late = left.filter((copy) => events.indexOf(copy) > events.findLastIndex(isConvolution));
   expect(late.length).toBeLessThanOrEqual(xla ? 2 : 1);
 });

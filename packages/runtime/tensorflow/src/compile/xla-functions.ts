@@ -106,8 +106,11 @@ class GraphCopy implements Disposable {
   /** This has the placeholders and the results of calls. */
   readonly #tensors = new Map<string, GraphNode['output']>();
 
-  /** The calls are launched in their order. A bucket then leaves before the next segment, and all ranks call NCCL in one order. */
-  #lastCall: readonly Predecessor[] = [];
+  /**
+   * The next call waits for these ops. So all ranks call NCCL in one order, and a bucket's copy to the host is queued before the
+   * next segment's kernels, for all of which it would otherwise wait.
+   */
+  #beforeNextCall: Predecessor[] = [];
 
   constructor(runtime: Runtime) {
     this.#runtime = runtime;
@@ -125,14 +128,15 @@ class GraphCopy implements Disposable {
     const copy =
       addSource?.(this.#graph).output.oper ?? this.#graph.addOperation(type, copies, attributes, this.#awaited([op]));
     this.#ops.set(operation, copy);
+    if (type === 'Snapshot') this.#beforeNextCall.push({ operation: copy, depth: 0 });
   }
 
   addCall(name: string, { ops, inputs, outputs, effects }: Segment): void {
     const type = effects.length === 0 ? 'PartitionedCall' : 'StatefulPartitionedCall';
     const attributes = xlaCallAttributes(name, inputs, outputs);
-    const awaited = [...this.#lastCall, ...this.#awaited(ops)];
+    const awaited = [...this.#beforeNextCall, ...this.#awaited(ops)];
     const call = this.#graph.addOperation(type, [inputs.map(this.#copyOf)], attributes, awaited);
-    this.#lastCall = [{ operation: call, depth: 0 }];
+    this.#beforeNextCall = [{ operation: call, depth: 0 }];
     for (const { operation } of ops) this.#ops.getOrInsert(operation, call);
     for (const [index, node] of outputs.entries()) this.#tensors.set(keyOf(node), { oper: call, index });
   }
