@@ -209,13 +209,18 @@ export class Graph {
   }
 
   /** Cuts a vector into parts. TensorFlow copies nothing if every part starts at an aligned address. */
-  split(vector: GraphNode, lengths: readonly number[]): GraphNode[] {
+  split(vector: GraphNode, lengths: readonly number[], attributes: readonly OpAttribute[] = []): GraphNode[] {
     if (lengths.length === 1) return [vector];
     const count = lengths.length;
     const sizes = this.constant([count], DT.INT32, Int32Array.from(lengths));
     const axis = this.constant([], DT.INT32, Int32Array.of(0));
     const types = [typeAttribute('T', vector.dtype), typeAttribute('Tlen', DT.INT32)];
-    return this.add('SplitV', [vector, sizes, axis], [intAttribute('num_split', count), ...types], count);
+    return this.add(
+      'SplitV',
+      [vector, sizes, axis],
+      [intAttribute('num_split', count), ...types, ...attributes],
+      count,
+    );
   }
 
   /** Reinterprets the bytes as another type. For example, bfloat16 [N, 2] becomes float32 [N], and the reverse. */

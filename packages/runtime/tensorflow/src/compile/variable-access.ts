@@ -6,6 +6,7 @@ import type { AdamUpdate, MomentumUpdate, ProgramDefinition, TensorSpec } from '
 import { ProgramDefinitionError } from '../errors.ts';
 import { boolAttribute, type GraphNode, operationOf, typeAttribute } from './graph.ts';
 import type { Trace } from './trace.ts';
+import { SPLITS_VARIABLE } from './xla-support.ts';
 
 // A TensorFlow graph reaches a variable through a resource handle, and runs independent ops in any order. So an update
 // could overtake a read of the same variable. To prevent that, updates are queued during tracing, and `finish` adds
@@ -81,7 +82,7 @@ export class VariableAccess {
     const { graph } = this.#trace;
     const read = this.#reads.get(variable) as Read;
     const lengths = parts.map(({ shape }) => numElements(shape));
-    const pieces = graph.split(value, lengths);
+    const pieces = graph.split(value, lengths, [SPLITS_VARIABLE]);
     return parts.map(({ name, shape }, index) => {
       // Collective ops start in the order of their depth in the graph. A part gets its variable's depth, so that this
       // order does not depend on how parameters are packed.

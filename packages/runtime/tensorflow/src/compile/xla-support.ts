@@ -1,7 +1,8 @@
 import { DT } from '../dtypes.ts';
+import type { OpAttribute } from '../native-binding.ts';
 import type { Runtime } from '../runtime.ts';
 import { callKindOf } from './device-collectives.ts';
-import type { GraphNode, RecordedOp } from './graph.ts';
+import { boolAttribute, type GraphNode, type RecordedOp } from './graph.ts';
 import { PRODUCT_OPS } from './precision.ts';
 
 /** XLA has no kernel for these ops, which tfjs or Circlet can add to a graph. */
@@ -13,11 +14,18 @@ const LACKED_OPS: ReadonlySet<string> = new Set(
 /** These ops hand a collective op its buffer. TensorFlow's kernels copy nothing for that, and XLA's would. */
 const HANDOVER_OPS: ReadonlySet<string> = new Set(['Bitcast', 'Snapshot']);
 
+/**
+ * This attribute marks the split of a flat variable, which TensorFlow does without a copy. XLA would fuse each part's offset into
+ * the kernels that read it, so equal layers could share no kernel, and compiling would take almost twice as long.
+ */
+export const SPLITS_VARIABLE: OpAttribute = boolAttribute('_circlet_splits_variable', true);
+
 /** Returns whether an op belongs into a segment. TensorFlow's own kernels run the others, apart from a bucket's calls to NCCL. */
 export function isCompiled({ hasUnwantedTf32 }: Runtime, op: RecordedOp): boolean {
   const { type, inputs } = op;
   const operands = inputs.flat();
   if (callKindOf(op) === 'start' || callKindOf(op) === 'wait') return false;
+  if (op.attributes.includes(SPLITS_VARIABLE)) return false;
   if (LACKED_OPS.has(type) || HANDOVER_OPS.has(type) || drawsRandomNumbers(type, operands)) return false;
   return !(hasUnwantedTf32 === true && PRODUCT_OPS.has(type) && operands.some(({ dtype }) => dtype === DT.FLOAT));
 }
