@@ -11,6 +11,8 @@ const ENVIRONMENT = {
   PATH: `${join(PREFIX, 'debian/usr/lib/wine')}:${process.env['PATH']}`,
   WINEPREFIX: PREFIX,
   WINEDEBUG: '-all',
+  // Debian's Wine corrupts its heap if this is set.
+  TMPDIR: undefined,
   WINEPATH: 'C:\\Python;C:\\Program Files\\nodejs',
   // Wine decodes file names by the locale.
   LC_ALL: 'C.UTF-8',
